@@ -112,9 +112,11 @@ const START = Int32Array.of(
 
 /** v[a] += v[b]; v[b] = v[b] rotated left by less than 32, xor v[a]. */
 function addRotateMix(v: Int32Array, a: number, b: number, by: number): void {
-  const [low, high] = [v[b] as number, v[b + 1] as number]
-  const sum = ((v[a] as number) + low) | 0
-  const carry = sum >>> 0 < low >>> 0 ? 1 : 0
+  const own = v[a] as number
+  const low = v[b] as number
+  const high = v[b + 1] as number
+  const sum = (own + low) | 0
+  const carry = ((own & low) | ((own | low) & ~sum)) >>> 31 // a branch would be mispredicted every other time
   const sumHigh = ((v[a + 1] as number) + high + carry) | 0
   v[a] = sum
   v[a + 1] = sumHigh

@@ -42,23 +42,29 @@ export class WeightedSampler implements PeerSampler {
   }
 
   sample(count: number): PeerId[] {
-    const left = this.#source.neighbours.map((peer) => ({ peer, weight: positive(this.#weightOf(peer)) }))
+    const peers = this.#source.neighbours.slice()
+    const weights = new Array<number>(peers.length)
+    for (let i = 0; i < peers.length; i++) weights[i] = positive(this.#weightOf(peers[i] as PeerId))
     const drawn: PeerId[] = []
-    while (drawn.length < count && left.length > 0) {
-      const [{ peer } = { peer: undefined }] = left.splice(this.#draw(left), 1)
-      if (peer !== undefined) drawn.push(peer)
+    while (drawn.length < count && peers.length > 0) {
+      const place = this.#draw(weights)
+      drawn.push(peers[place] as PeerId)
+      if (drawn.length === count) break
+      peers.splice(place, 1)
+      weights.splice(place, 1)
     }
     return drawn
   }
 
   /** @returns a place in the list, which is not empty */
-  #draw(peers: readonly { readonly weight: number }[]): number {
-    const sum = peers.reduce((all, { weight }) => all + weight, 0)
-    const place = unit(this.#random)
-    if (sum === 0 || unit(this.#random) < this.#floor) return Math.floor(place * peers.length)
-    let left = place * sum
-    const at = peers.findIndex(({ weight }) => (left -= weight) < 0)
-    return at === -1 ? peers.length - 1 : at // sums of fractions may fall short of the end
+  #draw(weights: readonly number[]): number {
+    let sum = 0
+    for (let i = 0; i < weights.length; i++) sum += weights[i] as number
+    const share = unit(this.#random)
+    if (sum === 0 || unit(this.#random) < this.#floor) return Math.floor(share * weights.length)
+    let left = share * sum
+    for (let i = 0; i < weights.length; i++) if ((left -= weights[i] as number) < 0) return i
+    return weights.length - 1 // sums of fractions may fall short of the end
   }
 }
 
