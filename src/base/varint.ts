@@ -64,6 +64,14 @@ export class VarintReader {
     this.at = this.at + length <= this.#end ? this.at + length : Number.NaN
   }
 
+  /** Passes over these bytes if they come next. @returns whether they do */
+  skipIf(bytes: Uint8Array): boolean {
+    if (!(this.at + bytes.length <= this.#end)) return false
+    for (let i = 0; i < bytes.length; i++) if (this.#bytes[this.at + i] !== bytes[i]) return false
+    this.at += bytes.length
+    return true
+  }
+
   /** Whether everything has been read. */
   get isAtEnd(): boolean {
     return this.at === this.#end

@@ -97,8 +97,8 @@ export class Reader {
     const size = lead === 0xca ? 4 : 8
     const start = this.at + 1
     this.#fixed(size, 0)
-    const view = new DataView(this.bytes.buffer, this.bytes.byteOffset + start, size)
-    return size === 4 ? view.getFloat32(0) : view.getFloat64(0)
+    for (let i = 0; i < size; i++) FLOAT.setUint8(i, this.bytes[start + i] as number)
+    return size === 4 ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
   }
 
   /** Text of any raw, str or bin form, or an array of byte values; nil is ''. Invalid UTF-8 survives (base/utf8). */
@@ -292,3 +292,6 @@ export function truncated(): WireError {
 export function badValue(message: string): WireError {
   return new WireError('ERR_BAD_VALUE', message)
 }
+
+/** Where a float and its bytes meet: each ack has a dozen, and a view for each would be garbage. */
+const FLOAT = new DataView(new ArrayBuffer(8))

@@ -102,7 +102,8 @@ export class Writer implements Sink {
   float(value: number): void {
     this.#reserve(9)
     this.#bytes[this.#at] = 0xcb
-    new DataView(this.#bytes.buffer).setFloat64(this.#at + 1, value)
+    FLOAT.setFloat64(0, value)
+    for (let i = 0; i < 8; i++) this.#bytes[this.#at + 1 + i] = FLOAT.getUint8(i)
     this.#at += 9
   }
 
@@ -183,3 +184,6 @@ export class Writer implements Sink {
     this.#bytes = wider
   }
 }
+
+/** Where a float and its bytes meet: each ack has a dozen, and a view for each would be garbage. */
+const FLOAT = new DataView(new ArrayBuffer(8))

@@ -84,6 +84,25 @@ export const TEXT: Field<string> = {
   read: (reader) => decodeUtf8(readBytes(reader)),
 }
 
+/** {@link TEXT} that is mostly the same as the one before, as the topics of a digest are: it is converted once. */
+export function repeatedText(): Field<string> {
+  let written = { text: '', bytes: encodeUtf8('') }
+  let read = written
+  return {
+    write(sink, text) {
+      if (text !== written.text) written = { text, bytes: encodeUtf8(text) }
+      writeBytes(sink, written.bytes)
+    },
+    read(reader) {
+      const length = readUint(reader)
+      if (length === read.bytes.length && reader.skipIf(read.bytes)) return read.text
+      const bytes = taken(reader, length).slice() // a view would hold its packet
+      read = { text: decodeUtf8(bytes), bytes }
+      return read.text
+    },
+  }
+}
+
 /** Several, behind their number. @param most more are no honest message's */
 export function list<T>(of: Field<T>, most: number): Field<readonly T[]> {
   return {
@@ -114,14 +133,15 @@ export function optional<T>(of: Field<T>): Field<T | undefined> {
 
 /** A record: its fields one after the other, without names. What is undefined is left out when it is read. */
 export function record<T extends object>(fields: { readonly [K in keyof T]-?: Field<T[K]> }): Field<T> {
-  const entries = Object.entries(fields) as [keyof T, Field<unknown>][]
+  const names = Object.keys(fields) as (keyof T)[]
+  const entries = names.map((name) => ({ name, field: fields[name] as Field<unknown> }))
   return {
     write(sink, value, addresses) {
-      for (const [name, field] of entries) field.write(sink, value[name], addresses)
+      for (const { name, field } of entries) field.write(sink, value[name], addresses)
     },
     read(reader, addresses) {
       const value: Partial<Record<keyof T, unknown>> = {}
-      for (const [name, field] of entries) {
+      for (const { name, field } of entries) {
         const read = field.read(reader, addresses)
         if (read !== undefined) value[name] = read
       }

@@ -18,7 +18,20 @@ import type { Addresses } from '../memberlist/addresses.ts'
 import type { Sink } from '../msgpack/sink.ts'
 import { WireError } from '../wire-error.ts'
 import { AGGREGATION_BODIES } from './aggregation-bodies.ts'
-import { type Bodies, BYTES, type Field, FLAG, HASH, list, optional, PEER, record, TEXT, UINT } from './fields.ts'
+import {
+  type Bodies,
+  BYTES,
+  type Field,
+  FLAG,
+  HASH,
+  list,
+  optional,
+  PEER,
+  record,
+  repeatedText,
+  TEXT,
+  UINT,
+} from './fields.ts'
 import { PARTITION_BODIES } from './partition-bodies.ts'
 import { STORE_BODIES } from './store-bodies.ts'
 
@@ -39,7 +52,7 @@ type Native =
 const MOST_PEERS = 256
 const PEERS = list(PEER, MOST_PEERS)
 const ANNOUNCEMENTS = list(record({ id: UINT, hops: UINT }), 64)
-const LOGS = list(record({ topic: TEXT, origin: UINT, through: UINT, greatest: UINT, floor: UINT }), 256)
+const LOGS = list(record({ topic: repeatedText(), origin: UINT, through: UINT, greatest: UINT, floor: UINT }), 256)
 const ARRIVAL = record({ agoUs: UINT, from: PEER, duplicates: UINT, hops: optional(UINT) })
 const WANTED = list(record({ origin: UINT, first: UINT, last: UINT }), 64)
 

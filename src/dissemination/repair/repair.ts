@@ -234,7 +234,8 @@ export class Repair implements Layer<RepairMessage> {
 
   #knowsMoreThan(logs: readonly LogState[]): boolean {
     const since = this.#env.now() - this.#options.keepMs
-    const told = new Map(logs.map(({ origin, through }) => [origin, through]))
+    const told = new Map<number, number>()
+    for (const { origin, through } of logs) told.set(origin, through)
     for (const { through, origin, activeAt } of this.#logs.all()) {
       if (activeAt >= since && through > (told.get(origin) ?? 0)) return true
     }
