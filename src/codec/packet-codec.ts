@@ -134,6 +134,8 @@ export class PacketCodec {
   }
 
   #sizeOfPart(message: Message): number {
+    const kept = this.#gossip.get(message)
+    if (kept !== undefined) return kept.length
     if (GOSSIPED.has(message.tag)) return this.#gossipBytes(message).length
     this.#counter.truncate(0)
     this.#messages.writeDatagram(this.#counter, message)

@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
@@ -40,6 +41,18 @@ describe('the wire of a simulation', () => {
   it('charges what really travels: no mark of a stream, no label, no compression', () => {
     for (const message of [...datagrams, ...streams]) expect(sizeOf(message)).toBe(wire.encode(message).length - 1)
     expect(packetBudget).toBe(1398)
+  })
+
+  it('charges every ping and every ack what the codec writes', () => {
+    const [sequence, name] = [fc.nat(0xffffffff), fc.string({ unit: 'binary', maxLength: 40, size: 'max' })]
+    const ping = fc.record(
+      { tag: fc.constant(SWIM_TAGS.ping), sequence, node: name, source: fc.nat(NODES - 1), sourceNode: name },
+      { requiredKeys: ['tag', 'sequence', 'node'] },
+    )
+    const payload = fc.uint8Array({ maxLength: 100, size: 'max' })
+    const ack = fc.record({ tag: fc.constant(SWIM_TAGS.ack), sequence, payload })
+    const isExact = (message: Message): boolean => sizeOf(message) === wire.encode(message).length - 1
+    fc.assert(fc.property(fc.oneof(ping, ack), isExact), { numRuns: 1000 })
   })
 
   it('charges a table over a shared base what it really is', () => {

@@ -1,11 +1,13 @@
 import { below } from '../base/rng.ts'
 import { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SWIM_TAGS } from '../core/tags.ts'
 import type { MemberRecord, PushPull } from '../membership/swim/messages.ts'
 import { changesOf } from '../membership/swim/shared-views.ts'
 import type { SimOptions, Wire } from '../sim/index.ts'
 import { PacketCodec } from './packet-codec.ts'
+import { withProbeSizes } from './probe-sizes.ts'
 import { StreamCodec } from './stream-codec.ts'
 import { WireError } from './wire-error.ts'
 import type { WireOptions } from './wire-options.ts'
@@ -26,7 +28,8 @@ export function virtualAddress(index: number): Uint8Array {
 export function simWire(nodes: number, compressesStreams = false): ReturnType<typeof virtualWire> {
   const book = new AddressBook()
   for (let i = 0; i < nodes; i++) book.pin(book.intern(virtualAddress(i), VIRTUAL_PORT))
-  return virtualWire(book, compressesStreams)
+  const virtual = virtualWire(book, compressesStreams)
+  return nodes > 0 ? { ...virtual, sizeOf: withProbeSizes(virtual.sizeOf, 0 as PeerId) } : virtual
 }
 
 /** What a simulation needs so that sizes are the real ones and, with `wire`, every message is really encoded. */
@@ -58,18 +61,23 @@ export function virtualWire(
     },
   }
   const bases = new WeakMap<readonly MemberRecord[], number>()
+  const records = new WeakMap<MemberRecord, number>()
   const sizeOf = (message: Message): number => {
     const role = STREAM_ROLES[message.tag]
     if (role === undefined) return packets.sizeOf(message)
     const { members, state } = message as Partial<PushPull>
     if (members === undefined || state !== undefined) return streams.encode(message, role).length
-    const sizeWith = (records: readonly MemberRecord[]): number =>
-      streams.encode({ ...message, members: records } as PushPull, role).length
+    const sizeWith = (some: readonly MemberRecord[]): number =>
+      streams.encode({ ...message, members: some } as PushPull, role).length
     const changes = compressesStreams ? undefined : changesOf(members)
     const { base, now, before } = changes ?? { base: members, now: [], before: [] }
     let size = bases.get(base) // the nodes of a simulation may share it
     if (size === undefined) bases.set(base, (size = sizeWith(base)))
-    return now.length === 0 ? size : size + sizeWith(now) - sizeWith(before)
+    const sizeOfRecord = (record: MemberRecord): number => {
+      if (!records.has(record)) records.set(record, sizeWith([record]) - sizeWith([]))
+      return records.get(record) as number
+    }
+    return now.reduce((sum, record, i) => sum + sizeOfRecord(record) - sizeOfRecord(before[i] as MemberRecord), size)
   }
   return { wire, sizeOf, packetBudget: packets.packetBudget }
 }
