@@ -26,18 +26,11 @@ export interface KnownClusterPlan {
   readonly settings?: Partial<SwimOptions>
 }
 
-/** A simulation of SWIM nodes, and the nodes' layers by index. */
-export interface KnownCluster {
-  readonly sim: Simulation
-  readonly swims: readonly Swim[]
-}
-
 /** Whole SWIM nodes in groups in which everybody knows everybody, and has nothing to tell: as long after the joins. */
-export function knownCluster({ nodes, groupSize, loss, trace, settings }: KnownClusterPlan): KnownCluster {
+export function knownCluster({ nodes, groupSize, loss, trace, settings }: KnownClusterPlan): Simulation {
   const { sizeOf, packetBudget } = simWire(nodes)
   const sim = new Simulation({ seed: 1, network: { latency: LATENCY, loss }, sizeOf, packetBudget, trace })
   const options = { ...swimOptions('lan'), ...settings }
-  const swims: Swim[] = []
   for (let first = 0; first < nodes; first += groupSize) {
     const size = Math.min(groupSize, nodes - first)
     const base = new MemberBase(Array.from({ length: size }, (_, i) => record(first + i)))
@@ -45,13 +38,13 @@ export function knownCluster({ nodes, groupSize, loss, trace, settings }: KnownC
       const node = sim.addNode((env) => {
         const stack = new Stack(env)
         const identity = { node: base.name(i), members: new SharedMemberTable(base) }
-        swims[env.self] = stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
+        stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
         return stack
       })
       if (node.index !== first + i) throw new Error(`node ${first + i} has the index ${node.index}`)
     }
   }
-  return { sim, swims }
+  return sim
 }
 
 function record(node: number): MemberRecord {

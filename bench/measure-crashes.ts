@@ -2,7 +2,7 @@ import type { MembershipEvent } from '../src/core/ports.ts'
 import { SWIM_TAGS } from '../src/core/tags.ts'
 import type { SwimOptions } from '../src/membership/swim/options.ts'
 import type { Simulation } from '../src/sim/index.ts'
-import { type KnownCluster, knownCluster } from './known-cluster.ts'
+import { knownCluster } from './known-cluster.ts'
 
 /** A cluster with full membership, part of which crashes: processes end, their hosts go on and refuse. */
 export interface CrashPlan {
@@ -47,14 +47,14 @@ const SETTINGS: Partial<SwimOptions> = { gossipIntervalMs: 500, retransmitMult: 
 export function measureCrashes(plan: CrashPlan, progress: (text: string) => void = () => {}): CrashFigures {
   const started = process.cpuUsage()
   const { nodes } = plan
-  const cluster = knownCluster({ nodes, groupSize: nodes, loss: 0, trace: 'hash', settings: SETTINGS })
-  const deaths = new Deaths(plan, cluster)
+  const sim = knownCluster({ nodes, groupSize: nodes, loss: 0, trace: 'hash', settings: SETTINGS })
+  const deaths = new Deaths(plan, sim)
   for (let at = 0; at < plan.virtualMs; at += SECOND_MS) {
-    cluster.sim.run(Math.min(SECOND_MS, plan.virtualMs - at))
+    sim.run(Math.min(SECOND_MS, plan.virtualMs - at))
     progress(`${at / SECOND_MS + 1} of ${plan.virtualMs / SECOND_MS} virtual seconds`)
   }
   const { user, system } = process.cpuUsage(started)
-  const { counters, traceHash } = cluster.sim
+  const { counters, traceHash } = sim
   const newsSent = [SWIM_TAGS.suspect, SWIM_TAGS.dead].reduce((sum, tag) => sum + (counters.byTag[tag] ?? 0), 0)
   const { events } = counters
   const peakBytes = process.resourceUsage().maxRSS * 1024
@@ -73,7 +73,7 @@ class Deaths {
   readonly #tookMs: number[] = []
   #falseDeaths = 0
 
-  constructor({ nodes, crashes, crashMs }: CrashPlan, { sim }: KnownCluster) {
+  constructor({ nodes, crashes, crashMs }: CrashPlan, sim: Simulation) {
     this.#sim = sim
     this.#survivors = nodes - crashes
     const victims = Array.from({ length: crashes }, (_, i) => Math.floor((i * nodes) / crashes))

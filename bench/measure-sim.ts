@@ -28,7 +28,7 @@ const WARM_UP_MS = 3000
 /** Simulates whole SWIM nodes in groups that know each other from the beginning. */
 export function measureSim(plan: SimPlan): SimFigures {
   const before = heapInUse()
-  const sim = plan.layer === 'swim' ? knownCluster(plan).sim : pingersOf(plan)
+  const sim = plan.layer === 'swim' ? knownCluster(plan) : pingersOf(plan)
   sim.run(WARM_UP_MS)
   const [events, started] = [sim.counters.events, process.cpuUsage()]
   sim.run(plan.virtualMs)

@@ -36,6 +36,11 @@ export class Bitset {
     this.#words.fill(0)
   }
 
+  /** The objects that it consists of. */
+  workingSet(): unknown[] {
+    return [this, this.#words]
+  }
+
   /** How many members it has. */
   count(): number {
     let count = 0

@@ -225,16 +225,20 @@ export class TimingWheel {
   }
 
   #insert(entry: number): void {
+    const words = this.#words
+    const ends = this.#ends
     const ahead = this.atOf(entry) - this.#base
     const bucket = ahead >= TURN ? OVERFLOW : this.#bucketFor(ahead | 0)
-    const tail = this.#ends[2 * bucket + 1] as number
-    this.#words[entry * ENTRY_WORDS + BUCKET] = bucket
-    this.#words[entry * ENTRY_WORDS + NEXT] = NONE
-    this.#words[entry * ENTRY_WORDS + PREV] = tail
-    this.#ends[2 * bucket + 1] = entry
-    if (tail === NONE) this.#ends[2 * bucket] = entry
-    else this.#words[tail * ENTRY_WORDS + NEXT] = entry
-    if (tail === NONE && bucket !== OVERFLOW) this.#setBit(bucket)
+    const tail = ends[2 * bucket + 1] as number
+    words[entry * ENTRY_WORDS + BUCKET] = bucket
+    words[entry * ENTRY_WORDS + NEXT] = NONE
+    words[entry * ENTRY_WORDS + PREV] = tail
+    ends[2 * bucket + 1] = entry
+    if (tail !== NONE) words[tail * ENTRY_WORDS + NEXT] = entry
+    else {
+      ends[2 * bucket] = entry
+      if (bucket !== OVERFLOW) this.#setBit(bucket)
+    }
   }
 
   #unlink(entry: number): void {

@@ -17,9 +17,8 @@ export interface Layer<M extends Message = Message> {
   /** A fact from the runtime or from a layer below. */
   onEvent(event: Event): void
   /**
-   * Reads, and does nothing with, what its next message or timer will need: at step 0 of itself, and one reference
-   * deeper at each step. A large simulation calls it ahead of time, so that the waits for memory of many nodes overlap.
-   * @returns anything, for reading without a use would be optimized away
+   * The objects that nearly each of its messages and timers reads, the most needed first. A large simulation fetches them
+   * into the processor's cache ahead of time, and changes none. Default: the layer itself.
    */
-  touch?(step: number): number
+  workingSet?(): unknown[]
 }

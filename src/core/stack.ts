@@ -11,10 +11,10 @@ import { WrappedEnv } from './wrapped-env.ts'
  */
 export class Stack implements Layer {
   readonly #env: Env
-  readonly #layers: Layer[] = []
+  #layers: readonly Layer[] = []
   #routes = Routes.none
   /** By type of event: the indexes of the layers that hear it. Many are told for each message that arrives. */
-  readonly #hearers = new Map<string, readonly number[]>()
+  #hearers: Map<string, readonly number[]> | undefined
 
   constructor(env: Env) {
     this.#env = env
@@ -28,10 +28,10 @@ export class Stack implements Layer {
    */
   add<L extends Layer>(tags: Readonly<Record<string, number>>, make: (env: Env) => L): L {
     const index = this.#layers.length
-    const layer = make(new LayerEnv(this.#env, index, (event) => this.#tell(index + 1, event)))
+    const layer = make(new LayerEnv(this.#env, index, this))
     this.#routes = this.#routes.with(tags)
-    this.#layers.push(layer)
-    this.#hearers.clear()
+    this.#layers = this.#layers.concat(layer) // no longer than it must be
+    this.#hearers = undefined
     return layer
   }
 
@@ -40,8 +40,9 @@ export class Stack implements Layer {
   }
 
   onMessage(from: PeerId, message: Message): void {
-    if (message.tag === PACKET) for (const part of (message as Packet).parts) this.onMessage(from, part)
-    else this.#layers[this.#routes.layerOf(message.tag)]?.onMessage(from, message)
+    const { tag } = message // of objects of many shapes, hence dear
+    if (tag === PACKET) for (const part of (message as Packet).parts) this.onMessage(from, part)
+    else this.#layers[this.#routes.layerOf(tag)]?.onMessage(from, message)
   }
 
   onTimer(kind: number, key: number): void {
@@ -52,14 +53,12 @@ export class Stack implements Layer {
     for (const layer of this.#layers) layer.onEvent(event)
   }
 
-  touch(step: number): number {
-    if (step === 0) return this.#layers.length
-    let read = 0
-    for (let i = 0; i < this.#layers.length; i++) read += this.#layers[i]?.touch?.(step - 1) ?? 0
-    return read
+  workingSet(): unknown[] {
+    return [this, this.#layers, ...this.#layers.flatMap((layer) => layer.workingSet?.() ?? [layer])]
   }
 
-  #tell(above: number, event: Event): void {
+  /** @internal Tells the layers from the index `above` on, and then the runtime. */
+  tell(above: number, event: Event): void {
     if (above < this.#layers.length) {
       for (const index of this.#hearersOf(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)
     }
@@ -67,6 +66,7 @@ export class Stack implements Layer {
   }
 
   #hearersOf(type: string): readonly number[] {
+    this.#hearers ??= new Map()
     const known = this.#hearers.get(type)
     if (known !== undefined) return known
     const hearers = [...this.#layers.keys()].filter((index) => this.#layers[index]?.hears?.includes(type) ?? true)
@@ -77,20 +77,20 @@ export class Stack implements Layer {
 
 /** What one layer sees of the stack's environment: its own timers, and events that start above it. */
 class LayerEnv extends WrappedEnv {
-  readonly #kindBase: number
-  readonly #emit: (event: Event) => void
+  readonly #index: number
+  readonly #stack: Stack
 
-  constructor(outer: Env, index: number, emit: (event: Event) => void) {
+  constructor(outer: Env, index: number, stack: Stack) {
     super(outer)
-    this.#kindBase = index << 8
-    this.#emit = emit
+    this.#index = index
+    this.#stack = stack
   }
 
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
-    return super.setTimer(delayMs, this.#kindBase | kind, key)
+    return super.setTimer(delayMs, (this.#index << 8) | kind, key)
   }
 
   override emit(event: Event): void {
-    this.#emit(event)
+    this.#stack.tell(this.#index + 1, event)
   }
 }

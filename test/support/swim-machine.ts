@@ -3,11 +3,9 @@ import type { PeerId } from '../../src/core/env.ts'
 import type { Message } from '../../src/core/message.ts'
 import { RecordingEnv } from '../../src/core/recording-env.ts'
 import { SWIM_TAGS } from '../../src/core/tags.ts'
-import { Awareness } from '../../src/membership/swim/awareness.ts'
-import type { SwimContext } from '../../src/membership/swim/context.ts'
+import { SwimContext } from '../../src/membership/swim/context.ts'
 import { Hearing } from '../../src/membership/swim/hearing.ts'
 import { MemberTable } from '../../src/membership/swim/member-table.ts'
-import { NO_ROW } from '../../src/membership/swim/members.ts'
 import type { MemberRecord } from '../../src/membership/swim/messages.ts'
 import { swimOptions } from '../../src/membership/swim/options.ts'
 import { Planes } from '../../src/membership/swim/planes.ts'
@@ -29,20 +27,14 @@ export class SwimMachine {
 
   constructor(deadNodeReclaimMs = 0) {
     this.env = new RecordingEnv({ self: this.peer('127.0.0.1', 7946) })
-    this.context = {
+    this.context = new SwimContext({
       env: this.env,
       options: swimOptions('lan', { deadNodeReclaimMs }),
       node: 'self',
       versions: BARE_VERSIONS,
       table: new MemberTable(),
-      awareness: new Awareness(8),
-      leaving: false,
-      selfRow: NO_ROW,
-      random: () => this.env.random(),
       planes: new Planes(() => {}),
-      counters: { probes: 0, failedProbes: 0, suspicions: 0, refutations: 0, pushPulls: 0, misdirectedPings: 0 },
-      onDetection: undefined,
-    }
+    })
     const hearing = new Hearing(this.context, () => {})
     this.rules = new Rules(this.context, { broadcast: (message) => this.news.push(message) }, hearing, () => {})
     this.#exchange = new PushPullExchange(this.context, this.rules)

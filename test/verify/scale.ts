@@ -38,7 +38,7 @@ export const scaleCheck: Check = {
 /** How large a cluster it can take while members crash. */
 export const crashesCheck: Check = {
   name: 'crashes',
-  title: '75,000 SWIM nodes with full membership, 750 of which crash, in less than 8 GiB (takes hours)',
+  title: '75,000 SWIM nodes with full membership, 750 of which crash, in less than 8 GiB (takes an hour or so)',
   run: checkCrashes,
 }
 

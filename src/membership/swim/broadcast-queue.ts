@@ -44,7 +44,8 @@ export class BroadcastQueue {
     const hash = name === undefined ? 0 : hashText(name)
     if (name !== undefined) this.#replace(name, hash)
     if (onSent !== undefined) (this.#onSent ??= new Map()).set(message, onSent)
-    if (this.#messages.length === this.#ranks.length) this.#makeRoom()
+    const hasManyGaps = this.#messages.length >= 1.5 * this.#size + LEAST_PLACES // each is looked through
+    if (hasManyGaps || this.#messages.length === this.#ranks.length) this.#makeRoom()
     const place = this.#messages.push(message) - 1
     this.#names.push(name)
     this.#hashes[place] = hash
@@ -88,6 +89,11 @@ export class BroadcastQueue {
   /** Keeps the `keep` messages that are to be sent next. The others count as sent. */
   prune(keep: number): void {
     while (this.#size > Math.max(0, keep)) this.#finish([this.#last()])
+  }
+
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    return [this, this.#ranks, this.#hashes, this.#names, this.#messages]
   }
 
   /** One more transmission for each. @param end rank of what was sent often enough */
@@ -160,7 +166,7 @@ export class BroadcastQueue {
       this.#hashes = new Int32Array(2 * ranks.length)
     }
     let to = 0
-    for (let place = 0; place < ranks.length; place++) {
+    for (let place = 0; place < this.#messages.length; place++) {
       if (ranks[place] === GONE) continue
       this.#ranks[to] = ranks[place] as number
       this.#hashes[to] = hashes[place] as number

@@ -1,43 +1,57 @@
 import type { Env } from '../../core/env.ts'
 import type { MembershipEvent } from '../../core/ports.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
-import type { Awareness } from './awareness.ts'
+import { Awareness } from './awareness.ts'
 import type { DetectionFact } from './detection-facts.ts'
-import type { Members, Row } from './members.ts'
+import { type Members, NO_ROW, type Row } from './members.ts'
 import type { Alive, Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import type { Planes } from './planes.ts'
 
-/** What the parts of the SWIM layer share. */
-export interface SwimContext {
+/**
+ * What the parts of the SWIM layer share. A class, as its counters are: V8 puts long-lived literals into memory of their
+ * own, far from the rest of their node, which a large simulation pays for at each event.
+ */
+export class SwimContext {
+  // What each message needs comes first, so that it lies close together.
   readonly env: Env
   readonly options: SwimOptions
+  readonly table: Members
   /** This node's name. */
   readonly node: string
-  readonly versions: Versions
-  readonly table: Members
-  readonly awareness: Awareness
-  /** Whether this node has begun to leave. */
-  leaving: boolean
   /** This node's own row. */
-  selfRow: Row
-  /** Draws from the node's stream; kept as a function for the sampling helpers. */
-  readonly random: () => number
-  readonly counters: SwimCounters
+  selfRow: Row = NO_ROW
+  /** Whether this node has begun to leave. */
+  leaving = false
+  readonly awareness: Awareness
+  readonly counters: SwimCounters = new SwimCounters()
   readonly planes: Planes
   /** Told why members are suspected and held for dead, if anybody wants to know. */
   onDetection: ((fact: DetectionFact) => void) | undefined
+  /** Draws from the node's stream; kept as a function for the sampling helpers. */
+  readonly random = (): number => this.env.random()
+  readonly versions: Versions
+
+  constructor(given: Pick<SwimContext, 'env' | 'options' | 'table' | 'node' | 'planes' | 'versions'>) {
+    this.env = given.env
+    this.options = given.options
+    this.table = given.table
+    this.node = given.node
+    this.awareness = new Awareness(given.options.awarenessMaxMultiplier)
+    this.planes = given.planes
+    this.versions = given.versions
+  }
 }
 
 /** What the layer counts, for metrics. */
-export interface SwimCounters {
-  probes: number
-  failedProbes: number
-  suspicions: number
-  refutations: number
-  pushPulls: number
+export class SwimCounters {
+  probes = 0
+  failedProbes = 0
+  suspicions = 0
+  refutations = 0
+  pushPulls = 0
   /** Pings that were meant for another name at our address. */
-  misdirectedPings: number
+  misdirectedPings = 0
 }
 
 /** What this node says of itself. */

@@ -35,7 +35,7 @@ export class Evidence {
   readonly #context: SwimContext
   readonly #nextSequence: () => number
   readonly #listener: EvidenceListener
-  readonly #looks = new Map<number, Look>()
+  #looks: Map<number, Look> | undefined
 
   constructor(context: SwimContext, nextSequence: () => number, listener: EvidenceListener) {
     this.#context = context
@@ -52,6 +52,7 @@ export class Evidence {
 
   look(row: Row, isLast: boolean): void {
     const { env, table, node } = this.#context
+    this.#looks ??= new Map()
     if (table.greatestVersion(row) < STREAM_PING_VERSION || this.#looks.size >= MAX_LOOKS) return
     const sequence = this.#nextSequence()
     const name = table.node(row)
@@ -68,14 +69,14 @@ export class Evidence {
 
   /** It lives: no evidence, and the suspicion goes its ordinary way. */
   onStreamAck({ sequence }: StreamAck): void {
-    this.#looks.delete(sequence)
+    this.#looks?.delete(sequence)
   }
 
   onUndeliverable({ message, refused }: UndeliverableEvent): void {
     const { tag, sequence } = message as StreamPing
-    const look = tag === SWIM_TAGS.streamPing ? this.#looks.get(sequence) : undefined
+    const look = tag === SWIM_TAGS.streamPing ? this.#looks?.get(sequence) : undefined
     if (look === undefined) return
-    this.#looks.delete(sequence)
+    this.#looks?.delete(sequence)
     if (refused) this.#onRefused(look)
   }
 

@@ -13,7 +13,7 @@ export class GossipTurn {
   readonly #context: SwimContext
   readonly #isTold: (row: Row) => boolean
   /** The round in which a row had its turn last. */
-  readonly #lastTurn = new Map<Row, number>()
+  #lastTurn: Map<Row, number> | undefined
   #round = 0
 
   /** @param isTold whether a member is to be told at all */
@@ -30,11 +30,12 @@ export class GossipTurn {
     shuffle(rows, random)
     const chosen = rows.sort((a, b) => this.#turnOf(a) - this.#turnOf(b)).slice(0, count)
     this.#round++
+    this.#lastTurn ??= new Map()
     for (const row of chosen) this.#lastTurn.set(row, this.#round)
     return chosen
   }
 
   #turnOf(row: Row): number {
-    return this.#lastTurn.get(row) ?? 0
+    return this.#lastTurn?.get(row) ?? 0
   }
 }

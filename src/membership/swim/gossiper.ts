@@ -129,9 +129,10 @@ export class Gossiper {
     if (targets.length > 0 || table.live > 1) this.wake()
   }
 
-  /** Reads what sending needs: see {@link Layer.touch}. */
-  touch(): number {
-    return this.#dueAt
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    if (this.#lanes === NO_LANES) return [this]
+    return [this, this.#turn, this.#lanes, ...this.#lanes.flatMap((lane) => lane.workingSet())]
   }
 
   /** The dead are told for a while: it is how one that lives learns that it must refute. */
@@ -179,7 +180,7 @@ export class Gossiper {
   }
 
   #queue(lane: Lane): BroadcastQueue {
-    while (this.#lanes.length <= lane) this.#lanes = [...this.#lanes, new BroadcastQueue()]
+    while (this.#lanes.length <= lane) this.#lanes = this.#lanes.concat(new BroadcastQueue())
     return this.#lanes[lane] as BroadcastQueue
   }
 }

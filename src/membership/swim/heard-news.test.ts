@@ -4,22 +4,24 @@ import { HeardNews } from './heard-news.ts'
 describe('HeardNews', () => {
   it('a piece of news is new once', () => {
     const heard = new HeardNews()
-    expect([heard.add(7), heard.add(7), heard.add(8), heard.add(7)]).toEqual([false, true, false, true])
+    expect(heard.has(7)).toBe(false)
+    heard.add(7)
+    expect([heard.has(7), heard.has(8)]).toEqual([true, false])
   })
 
   it('much later news makes room for itself: what came up before it is never taken for heard', () => {
     const heard = new HeardNews()
     heard.add(1)
-    expect(heard.add(1_000_000)).toBe(false)
-    expect(heard.add(1_000_000)).toBe(true)
-    expect(heard.add(1)).toBe(false)
-    expect(heard.add(1)).toBe(false)
+    expect(heard.has(1_000_000)).toBe(false)
+    heard.add(1_000_000)
+    heard.add(1)
+    expect([heard.has(1_000_000), heard.has(1_000_001), heard.has(1)]).toEqual([true, false, false])
   })
 
   it('what is forgotten is new again', () => {
     const heard = new HeardNews()
     heard.add(3)
     heard.clear()
-    expect(heard.add(3)).toBe(false)
+    expect(heard.has(3)).toBe(false)
   })
 })

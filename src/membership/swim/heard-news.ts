@@ -1,7 +1,7 @@
 import { Bitset } from '../../base/bitset.ts'
 
 /** So many pieces of news are kept in mind. */
-const MOST = 1 << 14
+const MOST = 1 << 13
 
 /**
  * Which of the latest news a node of a simulation has heard: one bit each. Everybody hears everything some twenty times,
@@ -12,11 +12,18 @@ export class HeardNews {
   /** What came up before is forgotten. */
   #first = 0
 
-  /** @returns whether it is in mind from before */
-  add(number: number): boolean {
-    if (number < this.#first) return false
+  has(number: number): boolean {
+    return number >= this.#first && this.#bits.has(number - this.#first)
+  }
+
+  add(number: number): void {
     if (number >= this.#first + MOST) this.clear(number)
-    return !this.#bits.add(number - this.#first)
+    if (number >= this.#first) this.#bits.add(number - this.#first)
+  }
+
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    return [this, ...this.#bits.workingSet()]
   }
 
   /** Forgets all. @param first the number of the first piece that is kept in mind from now on */

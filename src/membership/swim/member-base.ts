@@ -1,4 +1,3 @@
-import { Column } from '../../base/columns.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import type { MemberView } from '../../core/ports.ts'
@@ -12,13 +11,12 @@ import type { MemberState } from './messages.ts'
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
-  readonly #names: string[]
+  /** Members that everybody knows from the beginning; their rows come first. */
+  readonly size: number
+  readonly #names: string[] = []
   readonly #rows = new Map<string, Row>()
-  /** What is asked for most often of `views`, close together. */
-  readonly #peers: Int32Array
-  readonly #incarnations: Uint32Array
-  readonly #greatestVersions: Uint8Array
-  readonly #slots = new Column((n) => new Int32Array(n))
+  /** The numbers of each row side by side, so that one wait for memory brings them all: see {@link SLOT} and below. */
+  #cells: Int32Array
   readonly #slotRows: Row[] = []
   /** By slot and state: the last view made of it, as most nodes need the same. */
   readonly #lastViews: (MemberView | undefined)[] = []
@@ -29,25 +27,21 @@ export class MemberBase {
   /** @throws RangeError if two members have the same name, or one is not alive */
   constructor(views: readonly MemberView[]) {
     this.views = views.map((view) => Object.freeze({ ...view }))
-    this.#names = views.map(({ node }) => node)
-    this.#peers = Int32Array.from(views, ({ peer }) => peer)
-    this.#incarnations = Uint32Array.from(views, ({ incarnation }) => incarnation)
-    this.#greatestVersions = Uint8Array.from(views, ({ versions }) => versions[1] ?? 0)
-    for (const { node, state } of views) {
+    this.size = views.length
+    this.#cells = new Int32Array(CELLS * (views.length + 1))
+    for (const { node, state, peer, incarnation, versions } of views) {
       if (this.#rows.has(node)) throw new RangeError(`two members are called ${node}`)
       if (state !== 'alive') throw new RangeError(`${node} is ${state}, but a cluster begins with live members`)
-      this.#addRow(node)
+      const first = CELLS * this.#addRow(node)
+      this.#cells[first + PEER] = peer
+      this.#cells[first + INCARNATION] = incarnation
+      this.#cells[first + GREATEST_VERSION] = versions[1] ?? 0
     }
-  }
-
-  /** Members that everybody knows from the beginning; their rows come first. */
-  get size(): number {
-    return this.views.length
   }
 
   /** Rows in all, with those of members that only some know. */
   get rowCount(): number {
-    return this.#slots.length
+    return this.#names.length
   }
 
   /** The row of a member that somebody knows. */
@@ -58,9 +52,7 @@ export class MemberBase {
   /** The row of a member that perhaps nobody has known so far. */
   rowFor(node: string): Row {
     const known = this.find(node)
-    if (known !== NO_ROW) return known
-    this.#names.push(node)
-    return this.#addRow(node)
+    return known === NO_ROW ? this.#addRow(node) : known
   }
 
   name(row: Row): string {
@@ -68,20 +60,20 @@ export class MemberBase {
   }
 
   peer(row: Row): PeerId {
-    return (this.#peers[row] ?? 0) as PeerId
+    return (this.#cells[CELLS * row + PEER] ?? 0) as PeerId
   }
 
   incarnation(row: Row): number {
-    return this.#incarnations[row] ?? 0
+    return (this.#cells[CELLS * row + INCARNATION] ?? 0) >>> 0
   }
 
   greatestVersion(row: Row): number {
-    return this.#greatestVersions[row] ?? 0
+    return this.#cells[CELLS * row + GREATEST_VERSION] ?? 0
   }
 
   /** The slot of a row that somebody has changed, or {@link NO_SLOT}. */
   slotOf(row: Row): number {
-    return row < 0 ? NO_SLOT : this.#slots.get(row)
+    return row < 0 ? NO_SLOT : (this.#cells[CELLS * row + SLOT] as number)
   }
 
   /** The slot of a row that is going to be changed. */
@@ -89,7 +81,7 @@ export class MemberBase {
     const known = this.slotOf(row)
     if (known !== NO_SLOT) return known
     const slot = this.#slotRows.push(row) - 1
-    this.#slots.set(row, slot)
+    this.#cells[CELLS * row + SLOT] = slot
     return slot
   }
 
@@ -114,12 +106,23 @@ export class MemberBase {
   }
 
   #addRow(node: string): Row {
-    const row = this.#slots.length
+    const row = this.#names.push(node) - 1
     this.#rows.set(node, row)
-    this.#slots.push(NO_SLOT)
+    if (CELLS * row === this.#cells.length) {
+      const wider = new Int32Array(2 * this.#cells.length)
+      wider.set(this.#cells)
+      this.#cells = wider
+    }
+    this.#cells[CELLS * row + SLOT] = NO_SLOT
     return row
   }
 }
+
+const SLOT = 0
+const PEER = 1
+const INCARNATION = 2
+const GREATEST_VERSION = 3
+const CELLS = 4
 
 /** Nobody has changed the row. */
 export const NO_SLOT = -1

@@ -177,6 +177,12 @@ export class MemberTable implements Members {
   }
 
   /** The rules find out as quickly. */
+  workingSet(): unknown[] {
+    return [this]
+  }
+
+  noteHeard(): void {}
+
   hasHeard(): boolean {
     return false
   }

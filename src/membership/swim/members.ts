@@ -64,11 +64,12 @@ export interface Members {
   /** The row's suspicion is settled, until there is another one. */
   settle(row: Row): void
   setSuspicion(row: Row, suspicion: Suspicion | undefined): void
-  /**
-   * Notes that an accusation or a death of another member is being heard. @returns whether the very same message was
-   * heard before and can have no effect any more; a table may leave it open, and say no
-   */
+  /** An accusation or a death of another member is being heard. */
+  noteHeard(news: Suspect | Dead): void
+  /** Whether the very same message was heard before and can have no effect any more; a table may leave it open, and say no. */
   hasHeard(news: Suspect | Dead): boolean
   /** The row as an object that stays as it is. */
   view(row: Row): MemberView
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[]
 }

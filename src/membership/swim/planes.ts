@@ -12,6 +12,8 @@ const MISSES_IN_A_ROW = 3
 export class Planes {
   /** One number a peer, in the bits named below: a node of a large cluster knows very many peers. */
   readonly #known = new Map<PeerId, number>()
+  /** Whether a way was ever broken or a link wanted: until then no packet needs a look at its receiver. */
+  #mayNeedLinks = false
   readonly #onChange: (peer: PeerId, plane: Plane, isUp: boolean) => void
 
   /** @param onChange told when a way breaks, and when a broken one works again */
@@ -21,6 +23,7 @@ export class Planes {
 
   /** How to send what needs no answer of its own. */
   channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'link'> {
+    if (!this.#mayNeedLinks) return 'datagram'
     const known = this.#of(peer)
     const isNeeded = stateOf(known, 'datagram') === 'down' && (known & LINK_REFUSED) === 0
     return isNeeded || (known & LINK_WANTED) !== 0 ? 'link' : 'datagram'
@@ -35,8 +38,9 @@ export class Planes {
   observe(peer: PeerId, plane: Plane, isUp: boolean): void {
     const known = this.#of(peer)
     const before = stateOf(known, plane)
+    if (!isUp) this.#mayNeedLinks = true
     const after = isUp ? 'up' : 'down'
-    const now = withState(isUp ? known & ~DOUBTS[plane] : known, plane, after)
+    const now = withState(isUp ? known & ~doubtsOf(plane) : known, plane, after)
     if (now !== known) this.#known.set(peer, now)
     if (before !== after && (before !== 'unknown' || !isUp)) this.#onChange(peer, plane, isUp)
     if (isUp && (now & STREAM_DOUBTED) !== 0) this.observe(peer, 'stream', false)
@@ -64,6 +68,7 @@ export class Planes {
   /** The peer has opened a link to us, or it is gone. */
   wantLink(peer: PeerId, isOpen: boolean): void {
     const known = this.#of(peer)
+    this.#mayNeedLinks ||= isOpen
     if (isOpen) this.#known.set(peer, known | LINK_WANTED)
     else if ((known & LINK_WANTED) !== 0) this.#known.set(peer, known & ~LINK_WANTED)
   }
@@ -80,9 +85,9 @@ export class Planes {
     }
   }
 
-  /** Reads what the next answer needs: see {@link Layer.touch}. */
-  touch(): number {
-    return this.#known.size
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    return [this, this.#known]
   }
 
   #of(peer: PeerId): number {
@@ -92,7 +97,6 @@ export class Planes {
 
 /** States by number; two bits of each plane. */
 const STATES: readonly PlaneState[] = ['unknown', 'up', 'down']
-const SHIFT: Readonly<Record<Plane, number>> = { datagram: 0, stream: 2 }
 /** Whether the peer refused to have packets brought over a link. */
 const LINK_REFUSED = 1 << 4
 /** Whether a stream has failed since one passed. */
@@ -102,13 +106,20 @@ const LINK_WANTED = 1 << 6
 /** Datagrams in a row that brought no answer while helpers had one; the highest bits. */
 const MISSED_SHIFT = 7
 const MISSED = -1 << MISSED_SHIFT
+
 /** What is over when a way has been seen to work. */
-const DOUBTS: Readonly<Record<Plane, number>> = { datagram: LINK_REFUSED | MISSED, stream: STREAM_DOUBTED }
+function doubtsOf(plane: Plane): number {
+  return plane === 'datagram' ? LINK_REFUSED | MISSED : STREAM_DOUBTED
+}
+
+function shiftOf(plane: Plane): number {
+  return plane === 'datagram' ? 0 : 2
+}
 
 function stateOf(known: number, plane: Plane): PlaneState {
-  return STATES[(known >>> SHIFT[plane]) & 3] as PlaneState
+  return STATES[(known >>> shiftOf(plane)) & 3] as PlaneState
 }
 
 function withState(known: number, plane: Plane, state: PlaneState): number {
-  return (known & ~(3 << SHIFT[plane])) | (STATES.indexOf(state) << SHIFT[plane])
+  return (known & ~(3 << shiftOf(plane))) | (STATES.indexOf(state) << shiftOf(plane))
 }

@@ -55,7 +55,7 @@ export class Prober {
   #probe: Probe | undefined
   /** A datagram ping whose probe was answered over a link first; its own answer may still come. */
   #unanswered: Probe | undefined
-  #answer = (): Uint8Array => NO_PAYLOAD
+  #answer: (() => Uint8Array) | undefined
 
   constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, forgetDead: () => void) {
     this.#context = context
@@ -97,7 +97,7 @@ export class Prober {
 
   onPing(from: PeerId, ping: Ping): void {
     if (!this.#isForUs(ping.node)) return
-    const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#answer() }
+    const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#answer?.() ?? NO_PAYLOAD }
     this.#gossip.sendWithNews(ping.source ?? from, ping.sourceNode, ack, 'datagram') // back the way that the ping came
   }
 
@@ -123,11 +123,6 @@ export class Prober {
       return
     }
     this.#relays.onAck(ack)
-  }
-
-  /** Reads what the next tick or answer needs: see {@link Layer.touch}. */
-  touch(): number {
-    return this.#sequence + (this.#probe?.sequence ?? 0)
   }
 
   #onProbeAck(from: PeerId, probe: Probe, ack: Ack): void {

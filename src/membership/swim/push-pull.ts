@@ -20,8 +20,8 @@ export type StateProvider = (join: boolean) => Message | undefined
 export class PushPullExchange {
   readonly #context: SwimContext
   readonly #rules: Rules
-  readonly #joining = new Set<PeerId>()
-  #provideState: StateProvider = () => undefined
+  #joining: Set<PeerId> | undefined
+  #provideState: StateProvider | undefined
 
   constructor(context: SwimContext, rules: Rules) {
     this.#context = context
@@ -47,6 +47,7 @@ export class PushPullExchange {
 
   /** Exchanges with a peer that need not be a member yet. */
   join(peer: PeerId): void {
+    this.#joining ??= new Set()
     if (this.#joining.has(peer)) return // its outcome will be told once, for both
     this.#joining.add(peer)
     this.#push(peer, true)
@@ -63,7 +64,7 @@ export class PushPullExchange {
   onReply(from: PeerId, theirs: PushPullReply): void {
     this.#context.planes.observe(from, 'stream', true)
     const refused = this.#merge(from, theirs)
-    if (!this.#joining.delete(from)) return
+    if (!this.#joining?.delete(from)) return
     if (refused === undefined) tell(this.#context, { type: 'joined', peer: from })
     else tell(this.#context, { type: 'join-failed', peer: from, reason: refused })
   }
@@ -79,7 +80,7 @@ export class PushPullExchange {
   }
 
   #failJoin(peer: PeerId, reason: string): void {
-    if (this.#joining.delete(peer)) tell(this.#context, { type: 'join-failed', peer, reason })
+    if (this.#joining?.delete(peer)) tell(this.#context, { type: 'join-failed', peer, reason })
   }
 
   #push(peer: PeerId, join: boolean): void {
@@ -89,7 +90,7 @@ export class PushPullExchange {
   }
 
   #table(join: boolean): { join: boolean; members: readonly MemberRecord[]; state: Message | undefined } {
-    return { join, members: this.#members(), state: this.#provideState(join) }
+    return { join, members: this.#members(), state: this.#provideState?.(join) }
   }
 
   #members(): readonly MemberRecord[] {

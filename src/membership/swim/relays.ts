@@ -15,7 +15,8 @@ interface Relay {
 export class Relays {
   readonly #context: SwimContext
   readonly #gossip: Gossiper
-  readonly #open = new Map<number, Relay>()
+  /** Only while there are some: most nodes of a large simulation have none. */
+  #open: Map<number, Relay> | undefined
 
   constructor(context: SwimContext, gossip: Gossiper) {
     this.#context = context
@@ -25,6 +26,7 @@ export class Relays {
   /** @param sequence a fresh number of this node's own */
   begin(from: PeerId, asked: IndirectPing, sequence: number): void {
     const { env, node, options } = this.#context
+    this.#open ??= new Map()
     if (this.#open.size >= MAX_RELAYS) return // a flood; the asker has other helpers
     const { source: requester = from, sourceNode: requesterNode } = asked
     this.#open.set(sequence, { requester, requesterNode, sequence: asked.sequence })
@@ -36,16 +38,16 @@ export class Relays {
 
   /** Passes an answer on, if it is one to a ping of these. */
   onAck({ sequence }: Ack): void {
-    const relay = this.#open.get(sequence)
+    const relay = this.#open?.get(sequence)
     if (relay === undefined) return
-    this.#open.delete(sequence)
+    this.end(sequence)
     const answer: Ack = { tag: SWIM_TAGS.ack, sequence: relay.sequence, payload: NO_PAYLOAD }
     this.#gossip.sendWithNews(relay.requester, relay.requesterNode, answer)
   }
 
   /** Says that the target has not answered so far. A later ack is passed on all the same. */
   sendNack(sequence: number): void {
-    const relay = this.#open.get(sequence)
+    const relay = this.#open?.get(sequence)
     if (relay === undefined) return
     const nack: Nack = { tag: SWIM_TAGS.nack, sequence: relay.sequence }
     this.#gossip.sendWithNews(relay.requester, relay.requesterNode, nack)
@@ -53,7 +55,8 @@ export class Relays {
 
   /** No answer counts any more. */
   end(sequence: number): void {
-    this.#open.delete(sequence)
+    this.#open?.delete(sequence)
+    if (this.#open?.size === 0) this.#open = undefined
   }
 }
 

@@ -1,5 +1,7 @@
+import type { Suspicion } from './suspicion.ts'
+
 /**
- * What one node believes of members otherwise than the base has it, by slot: 13 bytes each, where a simulation of 75,000
+ * What one node believes of members otherwise than the base has it, by slot: 21 bytes each, where a simulation of 75,000
  * nodes in which 750 members die has 56 million of them. Slots are numbered as news comes up, so that what is asked for
  * together, which is the latest news, lies together.
  */
@@ -7,6 +9,7 @@ export class RowChanges {
   #codes: Uint8Array = new Uint8Array(0)
   #incarnations: Uint32Array = new Uint32Array(0)
   #changedAt: Float64Array = new Float64Array(0)
+  readonly #suspicions: (Suspicion | undefined)[] = []
 
   /** Slots that there is room for; whatever lies beyond, or below 0, is as the base has it. */
   get length(): number {
@@ -27,11 +30,30 @@ export class RowChanges {
     return this.#has(slot) ? (this.#changedAt[slot] as number) : 0
   }
 
+  suspicion(slot: number): Suspicion | undefined {
+    return slot >= 0 && slot < this.#suspicions.length ? this.#suspicions[slot] : undefined
+  }
+
+  setSuspicion(slot: number, suspicion: Suspicion | undefined): void {
+    while (this.#suspicions.length < slot) this.#suspicions.push(undefined)
+    this.#suspicions[slot] = suspicion
+  }
+
+  /** @param slot one that was set before */
+  setCode(slot: number, code: number): void {
+    this.#codes[slot] = code
+  }
+
   set(slot: number, code: number, incarnation: number, changedAt: number): void {
     if (slot >= this.length) this.#grow(slot)
     this.#codes[slot] = code
     this.#incarnations[slot] = incarnation
     this.#changedAt[slot] = changedAt
+  }
+
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    return [this, this.#codes, this.#incarnations, this.#changedAt, this.#suspicions]
   }
 
   #has(slot: number): boolean {

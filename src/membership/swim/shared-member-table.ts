@@ -29,7 +29,6 @@ export class SharedMemberTable implements Members {
   readonly #base: MemberBase
   // Each of these is made when it is needed.
   #changes: RowChanges | undefined
-  #suspicions: Map<Row, Suspicion> | undefined
   #identities: Map<Row, Identity> | undefined
   /** Forgotten as soon as a member is back or unknown: accusations of it may then count again. */
   #heard: HeardNews | undefined
@@ -96,7 +95,7 @@ export class SharedMemberTable implements Members {
       const isOfBase = row < this.#base.size
       this.#ownChanges().set(this.#base.slotOf(row), isOfBase ? FORGOTTEN : AS_BASE, 0, 0)
       this.#identities?.delete(row)
-      this.#suspicions?.delete(row)
+      this.setSuspicion(row, undefined)
       this.#heard?.clear()
       this.#size--
       if (!isOfBase) this.#strangers--
@@ -205,7 +204,7 @@ export class SharedMemberTable implements Members {
   }
 
   suspicion(row: Row): Suspicion | undefined {
-    return this.#suspicions?.get(row)
+    return this.#changes?.suspicion(this.#base.slotOf(row))
   }
 
   isSettled(row: Row): boolean {
@@ -213,16 +212,11 @@ export class SharedMemberTable implements Members {
   }
 
   settle(row: Row): void {
-    const slot = this.#base.slotFor(row)
-    this.#ownChanges().set(slot, SETTLED, this.incarnation(row), this.changedAt(row))
+    this.#ownChanges().setCode(this.#base.slotOf(row), SETTLED) // a suspect differs from the base
   }
 
   setSuspicion(row: Row, suspicion: Suspicion | undefined): void {
-    if (suspicion === undefined) this.#suspicions?.delete(row)
-    else {
-      this.#suspicions ??= new Map()
-      this.#suspicions.set(row, suspicion)
-    }
+    this.#ownChanges().setSuspicion(this.#base.slotFor(row), suspicion)
   }
 
   view(row: Row): MemberView {
@@ -236,8 +230,16 @@ export class SharedMemberTable implements Members {
   }
 
   hasHeard(news: Suspect | Dead): boolean {
+    return this.#heard?.has(this.#base.newsNumber(news)) ?? false
+  }
+
+  noteHeard(news: Suspect | Dead): void {
     this.#heard ??= new HeardNews()
-    return this.#heard.add(this.#base.newsNumber(news))
+    this.#heard.add(this.#base.newsNumber(news))
+  }
+
+  workingSet(): unknown[] {
+    return [this, this.#order, ...(this.#changes?.workingSet() ?? []), ...(this.#heard?.workingSet() ?? [])]
   }
 
   #codeAt(slot: number): number {

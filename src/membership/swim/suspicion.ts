@@ -14,10 +14,14 @@ export class Suspicion {
   readonly #maxMs: number
   readonly #startedAt: number
   readonly #accuser: string
-  // Both stay short, and most suspicions need neither: lists take far less memory than sets. `concat` makes them just as
-  // long as they must be; a list that is pushed or spread to gets room for sixteen more.
-  #confirmers: readonly string[] = NOBODY
-  #witnesses: readonly string[] = NOBODY
+  // Names lie in the suspicion itself as far as memberlist's settings need them: a large simulation has millions of
+  // suspicions, and would wait for memory twice more with each list.
+  #confirmations = 0
+  #firstConfirmer: string | undefined
+  #laterConfirmers: string[] | undefined
+  /** Two witnesses are passed on, and decide. Who else was refused does not matter any more. */
+  #firstWitness: string | undefined
+  #secondWitness: string | undefined
   #provenMs: number | undefined
 
   /** @param k confirmations after which the least time counts */
@@ -31,31 +35,36 @@ export class Suspicion {
 
   /** Confirmations that would still shorten it. */
   get missing(): number {
-    return this.#k - this.#confirmers.length
+    return this.#k - this.#confirmations
   }
 
   /** Whether nothing that anybody else says of the suspect matters any more: most of what comes in. */
   get isSettled(): boolean {
-    return this.missing <= 0 && this.#witnesses.length >= MAX_WITNESSES
+    return this.missing <= 0 && this.#secondWitness !== undefined
   }
 
   /** Counts an independent accusation. @returns whether it was new and still needed */
   confirm(from: string): boolean {
-    if (this.missing <= 0 || from === this.#accuser || this.#confirmers.includes(from)) return false
-    this.#confirmers = this.#confirmers.concat(from)
+    if (this.missing <= 0 || from === this.#accuser || from === this.#firstConfirmer) return false
+    if (this.#laterConfirmers?.includes(from)) return false
+    this.#confirmations++
+    if (this.#firstConfirmer === undefined) this.#firstConfirmer = from
+    else if (this.missing > 0) (this.#laterConfirmers ??= []).push(from) // after the last nobody is compared
     return true
   }
 
   /** Counts somebody whom the suspect's host has refused. @returns whether it is new */
   addWitness(from: string): boolean {
-    if (this.#witnesses.length >= MAX_WITNESSES || this.#witnesses.includes(from)) return false
-    this.#witnesses = this.#witnesses.concat(from)
+    if (this.#secondWitness !== undefined || from === this.#firstWitness) return false
+    if (this.#firstWitness === undefined) this.#firstWitness = from
+    else this.#secondWitness = from
     return true
   }
 
   /** Whether `self` was refused, and somebody else too if there is anybody else. */
   isWitnessed(self: string, others: number): boolean {
-    return this.#witnesses.includes(self) && (this.#witnesses.length > 1 || others === 0)
+    if (self === this.#secondWitness) return true
+    return self === this.#firstWitness && (this.#secondWitness !== undefined || others === 0)
   }
 
   /** The process is gone for all that we can find out: the suspect has only so long in all. */
@@ -65,7 +74,7 @@ export class Suspicion {
 
   /** Milliseconds until the verdict; 0 or less means now. */
   remainingMs(now: number): number {
-    const total = dynamicSuspicionMs(this.#confirmers.length, this.#k, this.#minMs, this.#maxMs)
+    const total = dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs)
     return Math.min(total, this.#provenMs ?? total) - this.elapsedMs(now)
   }
 
@@ -73,7 +82,3 @@ export class Suspicion {
     return now - this.#startedAt
   }
 }
-
-/** So many are passed on, and decide: the first, and whoever was refused next. Who else was does not matter any more. */
-const MAX_WITNESSES = 2
-const NOBODY: readonly string[] = []

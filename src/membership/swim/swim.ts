@@ -4,21 +4,22 @@ import type { Layer } from '../../core/layer.ts'
 import type { Message } from '../../core/message.ts'
 import type { Accusable, Lane, Membership, MemberView, Plane, PlaneStates, ProbeAnswers } from '../../core/ports.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
-import { Awareness } from './awareness.ts'
-import { adjustHealth, type SwimContext, type SwimCounters, TIMER, tell } from './context.ts'
+import { adjustHealth, SwimContext, type SwimCounters, TIMER, tell } from './context.ts'
 import type { DetectionFact } from './detection-facts.ts'
 import { Gossiper } from './gossiper.ts'
 import { Evidence } from './evidence.ts'
 import { Hearing } from './hearing.ts'
 import { MemberTable } from './member-table.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
-import type { Alive, Dead, Suspect, SwimMessage, Versions } from './messages.ts'
+import type { Dead, Suspect, SwimMessage, Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import { Planes } from './planes.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StateProvider } from './push-pull.ts'
 import { Rules } from './rules.ts'
 import { SERF_VERSIONS } from './versions.ts'
+
+const NO_META = new Uint8Array(0)
 
 /** What a SWIM node is. */
 export interface SwimIdentity {
@@ -47,21 +48,15 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
   #left = false
 
   constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
-    this.#meta = identity.meta ?? new Uint8Array(0)
-    this.#context = {
+    this.#meta = identity.meta ?? NO_META
+    this.#context = new SwimContext({
       env,
       options,
       node: identity.node,
       versions: identity.versions ?? SERF_VERSIONS,
       table: identity.members ?? new MemberTable(),
-      awareness: new Awareness(options.awarenessMaxMultiplier),
-      leaving: false,
-      selfRow: NO_ROW,
-      random: () => env.random(),
       planes: new Planes((peer, plane, isUp) => this.#onPlane(peer, plane, isUp)),
-      counters: { probes: 0, failedProbes: 0, suspicions: 0, refutations: 0, pushPulls: 0, misdirectedPings: 0 },
-      onDetection: undefined,
-    }
+    })
     this.#gossip = new Gossiper(this.#context)
     this.#hearing = new Hearing(this.#context, (to, message) => this.#gossip.tellOne(to, message))
     this.#rules = new Rules(
@@ -213,6 +208,13 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
 
   onMessage(from: PeerId, message: SwimMessage): void {
     switch (message.tag) {
+      case SWIM_TAGS.suspect:
+      case SWIM_TAGS.dead:
+        if (!this.#context.table.hasHeard(message) || this.#context.onDetection) this.#onAccusation(from, message)
+        return
+      case SWIM_TAGS.alive:
+        this.#rules.onAlive(message)
+        return this.#gossip.wake() // there may be somebody now whom news that waits can be told
       case SWIM_TAGS.ping:
         this.#hearing.onPing(from, message)
         return this.#prober.onPing(from, message)
@@ -237,8 +239,6 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
         return tell(this.#context, { type: 'user-data', from, payload: message.payload })
       case SWIM_TAGS.foreignState:
         return
-      default:
-        return this.#onGossip(from, message)
     }
   }
 
@@ -261,22 +261,16 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     this.#evidence.onUndeliverable(fact)
   }
 
-  touch(step: number): number {
-    if (step === 0) return this.#meta.length
-    if (step === 1) return this.#context.selfRow + this.#gossip.touch() + this.#prober.touch() + this.#hearing.touch()
+  workingSet(): unknown[] {
     const { awareness, counters, planes, table, node, env } = this.#context
-    return awareness.score + counters.probes + planes.touch() + table.alive + node.length + env.self
+    const parts = [this.#context, this.#prober, this.#hearing, awareness, counters, node, env]
+    return [this, ...parts, ...planes.workingSet(), ...table.workingSet(), ...this.#gossip.workingSet()]
   }
 
-  #onGossip(from: PeerId, message: Alive | Suspect | Dead): void {
-    if (message.tag === SWIM_TAGS.alive) {
-      this.#rules.onAlive(message)
-      this.#gossip.wake() // there may be somebody now whom news that waits can be told
-      return
-    }
-    const { table, selfRow, node, onDetection } = this.#context
-    if (onDetection === undefined && message.node !== node && table.hasHeard(message)) return
+  #onAccusation(from: PeerId, message: Suspect | Dead): void {
+    const { table, selfRow } = this.#context
     const row = table.find(message.node)
+    if (row !== selfRow) table.noteHeard(message) // who accuses us is answered each time
     if (message.tag === SWIM_TAGS.suspect) this.#rules.onSuspect(message, row)
     else this.#rules.onDead(message, row)
     if (row !== NO_ROW && row === selfRow) this.#hearing.answer(from)

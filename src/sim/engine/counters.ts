@@ -30,8 +30,9 @@ export class Counters {
 
   /** Counts a message, and its parts if it is a packet. */
   countTags(message: Message): void {
-    this.byTag[message.tag] = (this.byTag[message.tag] ?? 0) + 1
-    if (message.tag !== PACKET) return
+    const { tag } = message
+    this.byTag[tag] = (this.byTag[tag] ?? 0) + 1
+    if (tag !== PACKET) return
     const { parts } = message as Packet
     for (let i = 0; i < parts.length; i++) this.countTags(parts[i] as Message)
   }

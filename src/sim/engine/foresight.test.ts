@@ -4,10 +4,18 @@ import type { Layer } from '../../core/layer.ts'
 import { Stack } from '../../core/stack.ts'
 import { Simulation } from './simulation.ts'
 
-/** Sets one timer at random within 20 ms, and notes what is asked of it. */
+class WatchedMap extends Map {
+  reads = 0
+
+  override get size(): number {
+    return ++this.reads
+  }
+}
+
+/** Sets one timer at random within 20 ms, and notes whether its state was read before. */
 class Sleeper implements Layer {
-  readonly steps: number[] = []
-  touchedInTime = 0
+  readonly state = new WatchedMap()
+  readInTime = false
   readonly #env: Env
 
   constructor(env: Env) {
@@ -15,19 +23,19 @@ class Sleeper implements Layer {
   }
 
   start(): void {
-    this.#env.setTimer(this.#env.random() % 20, 0, 0)
+    this.#env.setTimer(10 + (this.#env.random() % 10), 0, 0)
   }
 
   onMessage(): void {}
 
   onTimer(): void {
-    this.touchedInTime = this.steps.length
+    this.readInTime = this.state.reads > 0
   }
 
   onEvent(): void {}
 
-  touch(step: number): number {
-    return this.steps.push(step)
+  workingSet(): unknown[] {
+    return [this, this.state]
   }
 }
 
@@ -47,20 +55,19 @@ function run(nodes: number, make: (env: Env) => Sleeper = (env) => new Sleeper(e
 }
 
 describe('foresight', () => {
-  it('touches the nodes of a large simulation before their events, one step after the other', () => {
+  it('reads what the nodes of a large simulation need before their events', () => {
     const [layers] = run(6000)
-    const inTime = layers.filter(({ touchedInTime }) => touchedInTime > 0)
+    const inTime = layers.filter(({ readInTime }) => readInTime)
     expect(inTime.length).toBeGreaterThan(5500)
-    for (const { steps } of inTime) expect(steps.slice(0, 3)).toEqual([0, 1, 2])
   })
 
   it('leaves a small one alone, whose memory is at hand', () => {
     const [layers] = run(1000)
-    expect(layers.flatMap(({ steps }) => steps)).toEqual([])
+    expect(layers.filter(({ state }) => state.reads > 0)).toEqual([])
   })
 
   it('changes nothing of what happens', () => {
-    const blind = (env: Env): Sleeper => Object.assign(new Sleeper(env), { touch: undefined })
+    const blind = (env: Env): Sleeper => Object.assign(new Sleeper(env), { workingSet: undefined })
     expect(run(6000, blind)[1]).toBe(run(6000)[1])
   })
 })

@@ -1,5 +1,6 @@
 import type { Places } from './places.ts'
 import type { SimNode } from './sim-node.ts'
+import { WorkingSets } from './working-sets.ts'
 import type { World } from './world.ts'
 
 /**
@@ -14,6 +15,9 @@ export class Foresight {
   readonly #nodes: readonly SimNode[]
   readonly #places: Places
   readonly #entries = new Int32Array(AHEAD)
+  readonly #owners = new Int32Array(AHEAD)
+  readonly #workingSets = new WorkingSets()
+  #looks = 0
   /** Events until it looks again. */
   #left = 0
   /** What was read goes somewhere, or compilers would see that it need not be read. */
@@ -25,36 +29,45 @@ export class Foresight {
     this.#places = places
   }
 
+  /** A node was added. */
+  onNode(node: SimNode): void {
+    if (this.#nodes.length === LARGE) for (const each of this.#nodes) this.#renew(each.index)
+    else if (this.#nodes.length > LARGE) this.#renew(node.index)
+  }
+
   /** An event was taken. */
   advance(): void {
     if (--this.#left < 0 && this.#nodes.length >= LARGE) this.#look()
   }
 
   #look(): void {
-    const found = this.#world.wheel.upcoming(this.#entries)
-    let read = 0
-    for (let i = 0; i < found; i++) read += this.#touchBooks(this.#entries[i] as number)
-    for (let step = 0; step < STEPS; step++) {
-      for (let i = 0; i < found; i++) read += this.#touchNode(this.#entries[i] as number, step)
-    }
-    this.#sink = (this.#sink + read) | 0
-    this.#left = found
-  }
-
-  #touchBooks(entry: number): number {
     const { wheel, timers } = this.#world
-    const owner = wheel.ownerOf(entry)
-    return owner < 0 ? 0 : timers.touch(owner, entry) + this.#places.touch(owner)
+    const found = wheel.upcoming(this.#entries)
+    let count = 0
+    let read = 0
+    for (let i = 0; i < found; i++) {
+      const entry = this.#entries[i] as number
+      const owner = wheel.ownerOf(entry)
+      if (owner < 0 || this.#nodes[owner] === undefined) continue
+      read += timers.touch(owner, entry)
+      this.#owners[count] = owner
+      count += Number(wheel.now - this.#places.lastTick(owner) > WARM_TICKS) // a branch would wait for memory
+    }
+    this.#sink = (this.#sink + read + this.#workingSets.prefetch(this.#owners, count)) | 0
+    this.#left = found
+    if (++this.#looks % RENEW_EVERY === 0) for (let i = 0; i < count; i++) this.#renew(this.#owners[i] as number)
   }
 
-  #touchNode(entry: number, step: number): number {
-    return this.#nodes[this.#world.wheel.ownerOf(entry)]?.touch(step) ?? 0
+  #renew(index: number): void {
+    this.#workingSets.set(index, (this.#nodes[index] as SimNode).workingSet())
   }
 }
 
-/** Events that are looked at together; about as many misses as a processor has under way at once. */
-const AHEAD = 16
-/** From the node down to what its layer's parts refer to. */
-const STEPS = 5
+/** Events that are looked at together; enough to keep as many misses under way as a processor can. */
+const AHEAD = 32
+/** Who has sent so lately is still in the cache: a round trip in a LAN. */
+const WARM_TICKS = 3500
+/** Nodes restart, and layers make parts when they need them: at one look in so many they are asked anew. */
+const RENEW_EVERY = 128
 /** With fewer nodes than this what they need stays in the cache (measured: docs/reference/performance.md). */
 const LARGE = 5000

@@ -13,8 +13,8 @@ export class Places {
     return place
   }
 
-  /** Reads what the next call for the sender needs. */
-  touch(sender: number): number {
+  /** When it sent last; 0 if it never did. */
+  lastTick(sender: number): number {
     return this.#cells[sender * 2] ?? 0
   }
 

@@ -109,6 +109,7 @@ export class Simulation {
     this.#nodes.push(node)
     if (at === undefined) node.restart(make)
     else this.at(at, () => node.restart(make))
+    this.#foresight.onNode(node)
     return node
   }
 

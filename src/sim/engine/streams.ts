@@ -209,6 +209,7 @@ export class Streams {
   #answer(exchange: Exchange, message: Message): void {
     const unanswered = this.#unanswered.get(exchange.to) as Exchange[]
     unanswered.splice(unanswered.indexOf(exchange), 1)
+    if (unanswered.length === 0) this.#unanswered.delete(exchange.to)
     const [reply, replySize] = this.#encode(message)
     if (!exchange.isOpen) {
       this.#exchanges.delete(exchange.id)

@@ -119,8 +119,8 @@ export class StemRelay implements Layer, Dissemination {
     this.#inner.onEvent(event)
   }
 
-  touch(step: number): number {
-    return step === 0 ? this.#held.size : (this.#inner.touch?.(step - 1) ?? 0)
+  workingSet(): unknown[] {
+    return [this, ...(this.#inner.workingSet?.() ?? [this.#inner])]
   }
 
   #onEpoch(): void {

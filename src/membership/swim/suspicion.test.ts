@@ -1,0 +1,31 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { Suspicion } from './suspicion.ts'
+
+const names = fc.array(fc.constantFrom('accuser', 'self', 'a', 'b', 'c', 'd'), { maxLength: 20 })
+
+describe('a suspicion', () => {
+  it('is confirmed once by each but its accuser, until it has as many as it expects', () => {
+    fc.assert(
+      fc.property(names, fc.nat(6), (froms, k) => {
+        const suspicion = new Suspicion('accuser', 0, k, 1000, 6000)
+        const expected = [...new Set(froms)].filter((from) => from !== 'accuser').slice(0, k)
+        expect(froms.filter((from) => suspicion.confirm(from))).toEqual(expected)
+        expect(suspicion.missing).toBe(k - expected.length)
+      }),
+    )
+  })
+
+  it('counts its first two witnesses, and is witnessed for these if there are both or nobody else could be', () => {
+    fc.assert(
+      fc.property(names, fc.nat(1), (froms, others) => {
+        const suspicion = new Suspicion('accuser', 0, 0, 1000, 6000)
+        const expected = [...new Set(froms)].slice(0, 2)
+        expect(froms.filter((from) => suspicion.addWitness(from))).toEqual(expected)
+        expect(suspicion.isSettled).toBe(expected.length === 2)
+        const isEnough = expected.length === 2 || others === 0
+        expect(suspicion.isWitnessed('self', others)).toBe(expected.includes('self') && isEnough)
+      }),
+    )
+  })
+})
