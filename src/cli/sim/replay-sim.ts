@@ -9,6 +9,7 @@ import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
 import { codeVersion } from './code-version.ts'
 import { readInput, refusing } from './files.ts'
+import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
 import { readScenarioFile } from './run-sim.ts'
 import { showShare } from '../output/status-line.ts'
@@ -68,7 +69,9 @@ function sourceOf(what: string, { scenario }: SimReplayOptions): Source {
   }
   if (/^\d+$/.test(what)) throw new CliError(EXIT.usage, `seed ${what} of which scenario? Add --scenario FILE`)
   const text = readInput(what)
-  return refusing(() => readScenarioCapsule(text, what))
+  const source = refusing(() => readScenarioCapsule(text, what))
+  assertFits(source.scenario.nodes, `${what}: options.nodes`)
+  return source
 }
 
 function warnOfVersion(what: string, { capsule }: Source): void {

@@ -11,6 +11,7 @@ import { Output, outputMode } from '../output/output.ts'
 import { checkDeterminism } from './check-determinism.ts'
 import { codeVersion } from './code-version.ts'
 import { readInput, refusing, writeOutput } from './files.ts'
+import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
 import { showShare, showStatus } from '../output/status-line.ts'
 import { writeTrace } from './trace-file.ts'
@@ -51,6 +52,7 @@ export async function runSim(file: string, options: SimRunOptions): Promise<void
 export function readScenarioFile(file: string, seed: number | undefined): Scenario {
   const text = readInput(file)
   const scenario = refusing(() => readScenario(text, file))
+  assertFits(scenario.nodes, `${file}: nodes`)
   return seed === undefined ? scenario : { ...scenario, seed }
 }
 

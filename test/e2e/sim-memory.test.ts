@@ -1,0 +1,27 @@
+import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
+import { describe, expect, it } from 'vitest'
+import { HEARSAY } from '../support/project.ts'
+
+/** The first seconds, in which all join, take the most. */
+function runInSmallHeap(nodes: number): SpawnSyncReturns<string> {
+  const input = JSON.stringify({ nodes, durationMs: 2000, properties: [] })
+  const args = ['--max-old-space-size=120', HEARSAY, 'sim', 'run', '-']
+  return spawnSync(process.execPath, ['--max-semi-space-size=16', ...args], {
+    input,
+    encoding: 'utf8',
+    timeout: 100_000,
+  })
+}
+
+describe('hearsay sim run', () => {
+  it('refuses more nodes than its memory can take, and runs as many as it says would fit', () => {
+    const refused = runInSmallHeap(1000)
+    const fitting = Number(/(\d+) nodes would fit/.exec(refused.stderr)?.[1])
+    expect(refused.status).toBe(2)
+    expect(fitting).toBeGreaterThan(200)
+    expect(runInSmallHeap(fitting)).toMatchObject({
+      status: 0,
+      stdout: expect.stringContaining(`${fitting} of ${fitting}`),
+    })
+  })
+})
