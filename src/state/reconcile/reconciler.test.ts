@@ -37,7 +37,7 @@ describe.each(Object.keys(METHODS))('by %s', (name) => {
         const expected = differenceOf(items.slice(common, common + mine), items.slice(common + mine))
         expect(idsOf(reconciler.difference)).toEqual(expected)
       }),
-      { numRuns: 6 },
+      { numRuns: 7, examples: [[423, 214, 243, 228]] }, // in frames a range of these is compared twice
     )
   })
 
