@@ -22,6 +22,7 @@ import { ipcRequests } from '../vectors/check-ipc-vectors.ts'
 import { dangerInPacket } from './dangers.ts'
 import { heapInUse } from '../support/heap.ts'
 import { mended, mutant, pick } from './mutate.ts'
+import { PAYLOAD_CODECS } from './payload-codecs.ts'
 
 /** How much to try. */
 export interface FuzzOptions {
@@ -31,6 +32,8 @@ export interface FuzzOptions {
   readonly rpcs: number
   /** Sessions of Serf's command line. */
   readonly sessions: number
+  /** For each of {@link PAYLOAD_CODECS}. */
+  readonly payloads: number
   /** Of the random stream; the same seed tries the same inputs. */
   readonly seed: number
   /** Called now and then. */
@@ -63,6 +66,11 @@ export function fuzzDecoders(options: FuzzOptions): FuzzResult {
   return new Fuzzer(options).run()
 }
 
+/** How many inputs are tried in all. */
+export function inputsOf({ packets, streams, rpcs, sessions, payloads }: FuzzOptions): number {
+  return packets + streams + 2 * rpcs + sessions + PAYLOAD_CODECS.length * payloads
+}
+
 /** One input in so many is encoded again if it decodes, and must decode once more. */
 const REENCODED = 16
 const MOST_CRASHES = 20
@@ -89,7 +97,7 @@ class Fuzzer {
   }
 
   run(): FuzzResult {
-    const { packets, streams, rpcs, sessions } = this.#options
+    const { packets, streams, rpcs, sessions, payloads } = this.#options
     const datagrams = [...corpus('udp'), ...this.#sealed('udp')]
     const exchanges = [...corpus('tcp'), ...this.#sealed('tcp')]
     const topics = rpcCorpus()
@@ -104,6 +112,7 @@ class Fuzzer {
     for (let i = 0; i < rpcs; i++) this.#try(topics, (bytes) => this.#rpc(bytes))
     for (let i = 0; i < rpcs; i++) this.#try(states, (bytes) => this.#state(bytes))
     for (let i = 0; i < sessions; i++) this.#try(clients, (bytes) => this.#session(bytes))
+    for (const codec of PAYLOAD_CODECS) for (let i = 0; i < payloads; i++) this.#try(codec.corpus, codec.feed)
     const totalMs = performance.now() - start
     const refused = Object.fromEntries([...this.#refused].sort(([a], [b]) => (a < b ? -1 : 1)))
     const heapAfter = heapInUse()
@@ -134,12 +143,7 @@ class Fuzzer {
     }
     this.#maxMs = Math.max(this.#maxMs, performance.now() - start)
     this.#done++
-    if (this.#done % STEP === 0) this.#options.onProgress?.(this.#done, this.#total)
-  }
-
-  get #total(): number {
-    const { packets, streams, rpcs, sessions } = this.#options
-    return packets + streams + 2 * rpcs + sessions
+    if (this.#done % STEP === 0) this.#options.onProgress?.(this.#done, inputsOf(this.#options))
   }
 
   /** Crashes stay: there must be none, whenever. */

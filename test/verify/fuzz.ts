@@ -1,4 +1,4 @@
-import type { FuzzResult } from '../fuzz/fuzz-decoders.ts'
+import { type FuzzResult, inputsOf } from '../fuzz/fuzz-decoders.ts'
 import type { LiveFuzzResult, LiveTargetResult } from '../fuzz/fuzz-live-node.ts'
 import { type FuzzOutcome, type FuzzPlan, runFuzz } from '../fuzz/run-fuzz.ts'
 import { isCompiled, runApart } from '../support/run-apart.ts'
@@ -6,11 +6,11 @@ import type { Check, Report } from './check.ts'
 
 const PLANS: Readonly<Record<'small' | 'full', FuzzPlan>> = {
   small: {
-    decoders: { packets: 60_000, streams: 3000, rpcs: 10_000, sessions: 10_000, seed: 1 },
+    decoders: { packets: 60_000, streams: 3000, rpcs: 10_000, sessions: 10_000, payloads: 10_000, seed: 1 },
     live: { packets: 6000, streams: 300, seed: 1 },
   },
   full: {
-    decoders: { packets: 2_000_000, streams: 100_000, rpcs: 500_000, sessions: 500_000, seed: 2 },
+    decoders: { packets: 2e6, streams: 1e6, rpcs: 1e6, sessions: 1e6, payloads: 1e6, seed: 2 },
     live: { packets: 201_000, streams: 6000, seed: 2 },
   },
 }
@@ -43,16 +43,16 @@ function tellDecoders(report: Report, plan: FuzzPlan, result: FuzzResult): void 
   report.figure('streams into the decoders', result.streams)
   report.figure('messages of GossipSub, and states of Alertmanagers, into the decoders', result.rpcs, 'each')
   report.figure('sessions of Serf’s command line into the decoder', result.sessions)
+  report.figure('compact blocks, their indexes, and posts, into the decoders', plan.decoders.payloads, 'each')
   report.figure('… that decoded', result.accepted)
   for (const [code, count] of Object.entries(result.refused)) report.figure(`… refused with ${code}`, count)
   report.figure('… that did anything else', result.crashes.length)
   report.figure('longest single input', result.maxMs, 'ms')
   report.figure('decoders in all', result.totalMs / 1000, 's')
   for (const { hex, error } of result.crashes) report.expect(false, `${error} from ${hex}`)
-  const { packets, streams, rpcs, sessions } = plan.decoders
-  const tried = packets + streams + 2 * rpcs + sessions
+  const tried = inputsOf(plan.decoders)
   const refused = Object.values(result.refused).reduce((sum, count) => sum + count, 0)
-  report.expect(result.accepted > packets / 100, 'hardly an input decoded: the mutants are too wild')
+  report.expect(result.accepted > result.packets / 100, 'hardly an input decoded: the mutants are too wild')
   const told = result.accepted + refused
   report.expect(told === tried, `of ${tried} inputs ${told} decoded or were refused`)
 }
