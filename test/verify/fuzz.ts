@@ -59,13 +59,16 @@ function tellDecoders(report: Report, plan: FuzzPlan, result: FuzzResult): void 
 
 function tellTarget(report: Report, target: LiveTargetResult): void {
   const { name } = target
-  const dropped = Object.values(target.dropped).reduce((sum, count) => sum + count, 0)
+  // An ack decodes whatever its coordinate is, which is looked at only if the ack happens to fit a running probe.
+  const { ERR_BAD_COORDINATE: coordinates = 0, ...unreadable } = target.dropped
+  const dropped = Object.values(unreadable).reduce((sum, count) => sum + count, 0)
   const figure = (what: string, value: number | string, unit = ''): void =>
     report.figure(`${name} node: ${what}`, value, unit)
   figure('packets received', target.received, `of ${target.sent}`)
   figure('streams', target.streams)
   figure('inputs that crash peers', target.killers)
   figure('dropped and counted', dropped, `of ${target.refused} bad ones`)
+  figure('coordinates refused besides', coordinates)
   figure('reasons', Object.keys(target.dropped).length)
   figure('warnings', target.warnings)
   figure('forged members', target.forgedMembers)
