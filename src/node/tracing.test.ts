@@ -23,9 +23,10 @@ describe('the trace of a message', () => {
     const nodes = await clusterOf(net, 25)
     const heard = new Map<string, number>()
     for (const node of nodes) node.topic('orders').on('message', ({ at }) => heard.set(node.name, at))
-    await net.advance(5000) // while its links are new the tree may miss somebody, whom repair tells
+    await net.advance(5000) // while its links are new the tree may miss somebody
     const publishedAt = net.now
-    const { id } = await (nodes[7] as HearsayNode).topic('orders').publish('x')
+    // repair, which counts no hops, would overtake the tree here and there
+    const { id } = await (nodes[7] as HearsayNode).topic('orders', { delivery: 'best-effort' }).publish('x')
     await net.advance(2000)
     const { arrivals, ...rest } = await trace(net, nodes[3] as HearsayNode, id)
     expect(rest).toMatchObject({ id, author: 'n7', unaware: [], silent: [] })
