@@ -1,3 +1,6 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Conditions } from '../src/experiments/plan/conditions.ts'
 import type { Performance } from '../src/experiments/plan/measure-settings.ts'
 import type { SwimOptions } from '../src/membership/swim/options.ts'
@@ -10,11 +13,14 @@ import { measureLatency } from './plan/loopback-latency.ts'
 /** A plan and how its recommendation is tried. */
 export interface PlanTrial
   extends Pick<RealLife, 'happenings' | 'restLimitMs' | 'mortals' | 'perProcess' | 'makeHost' | 'progress' | 'signal'> {
+  /** Members that are planned for. */
+  readonly plannedNodes: number
+  /** Members that really run. */
   readonly nodes: number
   readonly loss: number
   /** As on the command line. */
   readonly targets: readonly string[]
-  /** Clusters that the plan simulates for the recommended settings. */
+  /** Clusters that are simulated to predict the real one. */
   readonly runs: number
 }
 
@@ -28,6 +34,7 @@ export interface PlanFigures {
 
 /** A full trial, but for what makes hosts. */
 export const PLAN_TRIAL: Omit<PlanTrial, 'makeHost' | 'progress' | 'signal'> = {
+  plannedNodes: 500,
   nodes: 32,
   loss: 0.01,
   targets: ['--detect-p99', '5s', '--bytes', '20k'],
@@ -38,46 +45,60 @@ export const PLAN_TRIAL: Omit<PlanTrial, 'makeHost' | 'progress' | 'signal'> = {
   perProcess: 13,
 }
 
-const PLAN_LIMIT_MS = 600_000
+const PLAN_LIMIT_MS = 1_800_000
 
-/** What `hearsay plan --json` prints, as far as it is needed here. */
-interface PlanOutput {
+/** What `hearsay plan --check FILE --json` prints, as far as it is needed here. */
+interface Prediction {
   readonly conditions: Conditions
-  readonly chosen: { readonly settings: Partial<SwimOptions>; readonly performance: Performance }
+  readonly settings: Partial<SwimOptions>
+  readonly performance: Performance
 }
 
 /**
- * Plans a cluster with the command that ships, runs what it recommends for real, and compares. The network is loopback
- * as it is on this machine, whose latency is measured first, with the loss that the plan was told.
+ * Plans a cluster with the command that ships, asks it what that configuration does among as many nodes as one machine
+ * runs, runs these for real, and compares. Their network is loopback as it is on this machine, whose latency is
+ * measured, with the loss that the plan was told.
  * @throws Error if there is no plan, or the cluster does not form
  */
 export async function measurePlan(trial: PlanTrial): Promise<PlanFigures> {
-  const { progress, makeHost, signal } = trial
-  progress('latency of loopback')
-  const latencyMs = await measureLatency(makeHost, signal)
-  const args = planArguments(trial, latencyMs)
+  const { plannedNodes, loss, targets, progress, makeHost, signal } = trial
+  const args = ['plan', '--nodes', String(plannedNodes), '--loss', String(loss), ...targets]
   const command = `hearsay ${args.join(' ')}`
   progress(command)
-  const { conditions, chosen } = await plan(args, signal)
-  const { settings, performance } = chosen
+  const configuration = await plan(args, signal)
+  progress('latency of loopback')
+  const latencyMs = await measureLatency(makeHost, signal)
+  progress(`what it predicts of ${trial.nodes} nodes, ${latencyMs.toFixed(3)} ms apart`)
+  const { conditions, settings, performance } = await predict(configuration, trial, latencyMs)
   const real = await liveOnLoopback({ ...trial, settings, conditions })
   return { command, settings, comparisons: comparePlan(performance.samples, real), real }
 }
 
-function planArguments({ nodes, loss, targets, runs }: PlanTrial, latencyMs: number): string[] {
-  const network = ['--nodes', String(nodes), '--loss', String(loss), '--latency', `${latencyMs.toFixed(3)}ms`]
-  return ['plan', ...network, ...targets, '--runs', String(runs)]
+/** The same configuration from one thread and from two, since it must not depend on that. */
+async function plan(args: readonly string[], signal: AbortSignal): Promise<string> {
+  const one = await hearsay([...args, '--workers', '1'], signal)
+  const two = await hearsay([...args, '--workers', '2'], signal)
+  if (one !== two) throw new Error(`${args.join(' ')}: one worker and two came to different plans`)
+  return one
 }
 
-/** The same plan from one thread and from two, since it must not depend on that. */
-async function plan(args: readonly string[], signal: AbortSignal): Promise<PlanOutput> {
-  const run = async (workers: string): Promise<string> => {
-    const all = [HEARSAY, ...args, '--json', '--workers', workers]
-    const { code, stdout, stderr } = await runProgram(process.execPath, all, { limitMs: PLAN_LIMIT_MS, signal })
-    if (code !== 0) throw new Error(`hearsay ${args.join(' ')} ended with ${code}: ${stderr.slice(-1000)}`)
-    return stdout
+async function predict(configuration: string, trial: PlanTrial, latencyMs: number): Promise<Prediction> {
+  const { nodes, loss, runs, signal } = trial
+  const network = ['--nodes', String(nodes), '--loss', String(loss), '--latency', `${latencyMs.toFixed(3)}ms`]
+  const folder = await mkdtemp(join(tmpdir(), 'hearsay-plan-'))
+  try {
+    const file = join(folder, 'hearsay.yaml')
+    await writeFile(file, configuration)
+    const printed = await hearsay(['plan', '--check', file, ...network, '--runs', String(runs), '--json'], signal)
+    return JSON.parse(printed) as Prediction
+  } finally {
+    await rm(folder, { recursive: true })
   }
-  const [one, two] = [await run('1'), await run('2')]
-  if (one !== two) throw new Error(`${args.join(' ')}: one worker and two came to different plans`)
-  return JSON.parse(one) as PlanOutput
+}
+
+async function hearsay(args: readonly string[], signal: AbortSignal): Promise<string> {
+  const limits = { limitMs: PLAN_LIMIT_MS, signal }
+  const { code, stdout, stderr } = await runProgram(process.execPath, [HEARSAY, ...args], limits)
+  if (code !== 0) throw new Error(`hearsay ${args.join(' ')} ended with ${code}: ${stderr.slice(-1000)}`)
+  return stdout
 }

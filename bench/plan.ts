@@ -3,8 +3,8 @@ import { forkedHost } from './plan/host.ts'
 import { measurePlan, PLAN_TRIAL } from './measure-plan.ts'
 
 /**
- * `npm run bench -- plan [--json]`: `hearsay plan` for 32 nodes, then 32 real nodes in eight processes with what it
- * recommends, and whether what they do lies where the plan predicts. The exit code is 1 if something does not.
+ * `npm run bench -- plan [--json]`: `hearsay plan` for 500 nodes, then 32 real nodes in eight processes with what it
+ * recommends, and whether what they do lies where it predicts of 32. The exit code is 1 if something does not.
  */
 const cancel = new AbortController()
 process.once('SIGINT', () => cancel.abort(new Error('interrupted')))

@@ -10,6 +10,7 @@ import type { Check, Report } from './check.ts'
 
 const TRIALS = {
   small: {
+    plannedNodes: 8,
     nodes: 6,
     loss: 0.01,
     targets: ['--detect-p99', '2s'],
