@@ -32,6 +32,7 @@ import { Backpressure } from './backpressure.ts'
 import { HearsayError } from './errors.ts'
 import { idOf } from './message-id.ts'
 import { Gauges } from './gauges.ts'
+import { ownBytes } from './own-bytes.ts'
 import { Payloads } from './payloads/payloads.ts'
 import type { Runtime } from './runtime.ts'
 import { Topic, type TopicHost } from './topic.ts'
@@ -184,7 +185,7 @@ export class Broadcasts implements TopicHost {
       throw new HearsayError('ERR_TOO_LARGE', message)
     }
     const published = this.#backpressure.mustWait(name)
-      ? await this.#backpressure.wait(name, () => this.#send(name, payload, after), signal)
+      ? await this.#sendLater(name, payload, after, signal)
       : this.#send(name, payload, after)
     await this.#runtime.drained()
     return published
@@ -260,6 +261,17 @@ export class Broadcasts implements TopicHost {
 
   release(topic: string, reader: TopicReader): void {
     this.#backpressure.release(topic, reader)
+  }
+
+  /** The payload is copied: its owner may write to it while it waits. */
+  #sendLater(
+    name: string,
+    payload: Uint8Array,
+    after: (() => readonly PostRef[]) | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Published> {
+    const copy = ownBytes(payload)
+    return this.#backpressure.wait(name, () => this.#send(name, copy, after), signal)
   }
 
   #send(name: string, payload: Uint8Array, after: (() => readonly PostRef[]) | undefined): Published {

@@ -1,4 +1,3 @@
-import { encodeUtf8 } from '../base/utf8.ts'
 import type { Event } from '../core/event.ts'
 import type { MembershipEvent } from '../core/ports.ts'
 import { Stack } from '../core/stack.ts'
@@ -29,6 +28,7 @@ import { Joiner, type JoinOptions } from './joiner.ts'
 import { MemberViews } from './member-views.ts'
 import { type CheckedOptions, DEFAULT_PORT, packTags } from './node-options.ts'
 import { Partition } from './partition.ts'
+import { ownBytes } from './own-bytes.ts'
 import { PinnedPeers } from './pinned-peers.ts'
 import { NameConflicts } from './queries/name-conflicts.ts'
 import { NodeQueries } from './queries/node-queries.ts'
@@ -226,7 +226,7 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
    */
   sendEvent(name: string, payload: string | Uint8Array = new Uint8Array(0), options: SendOptions = {}): SendResult {
     this.#assertSerf('user events')
-    const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload.slice()
+    const bytes = ownBytes(payload)
     assertEventFits(this.#runtime.env, this.#options.serf.userEventLimit, name, bytes)
     const ltime = this.#runtime.run(() => this.#serf.sendEvent(name, bytes, options.coalesce ?? false))
     return { ltime, recipients: this.#swim.liveCount - 1 }

@@ -79,7 +79,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    * @throws HearsayError ERR_TOO_LARGE, ERR_ABORTED, ERR_CLOSED
    */
   publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<Published> {
-    const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload.slice()
+    const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload
     const after = this.#options.delivery === 'best-effort' ? undefined : () => this.#takeNews()
     return this.#host.publish(this.name, bytes, after, options)
   }
@@ -174,6 +174,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
   }
 
   #takeNews(): PostRef[] {
+    if (this.#news.size === 0) return []
     const news = [...this.#news].map(([origin, sequence]) => ({ origin, sequence }))
     this.#news.clear()
     return news

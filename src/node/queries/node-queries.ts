@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { ownBytes } from '../own-bytes.ts'
 import type { Message } from '../../core/message.ts'
 import type { QueryAnswerEvent, QueryEndEvent, QueryEvent } from '../../membership/serf/events.ts'
 import type { Query } from '../../membership/serf/messages.ts'
@@ -36,7 +36,7 @@ export class NodeQueries {
 
   /** Asks for a user. @throws HearsayError ERR_BAD_OPTION, ERR_TOO_LARGE, ERR_ABORTED */
   ask(name: string, payload: string | Uint8Array, options: QueryOptions): RunningQuery {
-    const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload.slice()
+    const bytes = ownBytes(payload)
     checkQuery(name, bytes, options)
     return this.askAny(name, bytes, options)
   }

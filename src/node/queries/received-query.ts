@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../base/utf8.ts'
+import { ownBytes } from '../own-bytes.ts'
 import type { Query } from '../../membership/serf/messages.ts'
 import { HearsayError } from '../errors.ts'
 
@@ -51,7 +51,7 @@ export class ReceivedQuery {
       const advice = 'ask with a longer timeout, or look at remainingMs'
       throw new HearsayError('ERR_TOO_LATE', `nobody waits for an answer to query "${this.name}" any more: ${advice}`)
     }
-    this.#responder.respond(typeof payload === 'string' ? encodeUtf8(payload) : payload.slice())
+    this.#responder.respond(ownBytes(payload))
     this.#isAnswered = true
   }
 }
