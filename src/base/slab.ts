@@ -12,13 +12,13 @@ export class Slab {
   #at = 0
 
   copy(bytes: Uint8Array): Uint8Array {
-    const copy = this.room(bytes.length)
+    const copy = this.#room(bytes.length)
     copy.set(bytes)
     return copy
   }
 
   /** So many bytes that nobody else uses, to be written to. */
-  room(length: number): Uint8Array {
+  #room(length: number): Uint8Array {
     if (length > MOST_SHARED) return new Uint8Array(length)
     if (this.#at + length > this.#memory.length) {
       this.#memory = new Uint8Array(SLAB_BYTES)

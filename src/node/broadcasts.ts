@@ -61,6 +61,8 @@ const OVERLAY: Partial<HyParViewOptions> = { activeSize: 24, passiveSize: 48, re
 const TREE: Partial<PlumtreeOptions> = {
   channel: 'link',
   announces: 'few',
+  // every node has work to do so long after a message; programs publish at round intervals, and would meet it each time
+  settleMs: 223,
   rememberMs: 30_000,
   keepMs: 5000,
   mostKeptBytes: 4 * 1024 * 1024,

@@ -1,4 +1,3 @@
-import { Slab } from '../base/slab.ts'
 import type { Message } from '../core/message.ts'
 import { type Outgoing, sharePackets } from './share-packets.ts'
 
@@ -33,26 +32,30 @@ export class Bursts {
   of(outgoing: readonly Outgoing[]): Burst {
     const known = this.#made.find((burst) => isSame(burst.of, outgoing))
     if (known !== undefined) return known
-    const burst = { of: outgoing, ...this.#make(outgoing) }
+    const burst = this.#make(outgoing)
     if (this.#made.length === 0) setImmediate(this.#forget)
     this.#made.push(burst)
     return burst
   }
 
-  #make(outgoing: readonly Outgoing[]): Burst {
+  #make(outgoing: readonly Outgoing[]): Made {
     const packets = sharePackets(outgoing).map((packet) => behindItsLength(this.#encode(packet)))
-    const [first = NOTHING] = packets
-    return { bytes: packets.length === 1 ? first : Buffer.concat(packets), packets: packets.length }
+    const bytes = packets.length === 1 ? (packets[0] as Buffer) : Buffer.concat(packets)
+    return { of: outgoing, bytes, packets: packets.length }
   }
 }
 
-const NOTHING = new Uint8Array(0)
-/** All nodes of a process fill it. */
-const slab = new Slab()
+/** The length that stands before a packet. */
+export function readLength(header: Uint8Array): number {
+  let length = 0
+  for (let i = 0; i < LENGTH_BYTES; i++) length = 256 * length + (header[i] as number)
+  return length
+}
 
-function behindItsLength(packet: Uint8Array): Uint8Array {
+/** A Buffer, or each socket would make one of it. */
+function behindItsLength(packet: Uint8Array): Buffer {
   const { length } = packet
-  const framed = slab.room(LENGTH_BYTES + length)
+  const framed = Buffer.allocUnsafe(LENGTH_BYTES + length)
   for (let i = 0; i < LENGTH_BYTES; i++) framed[i] = length >>> (8 * (LENGTH_BYTES - 1 - i))
   framed.set(packet, LENGTH_BYTES)
   return framed

@@ -5,7 +5,7 @@ import type { Event } from '../core/event.ts'
  * its end, in their order, so that a listener may call the node: what comes of that is told after what was found before.
  */
 export class FactQueue {
-  readonly #facts: Event[] = []
+  #facts: Event[] = []
   #isTelling = false
 
   add(fact: Event): void {
@@ -15,12 +15,13 @@ export class FactQueue {
   /** Tells what waits, and what comes of telling it. */
   tell(listener: (fact: Event) => void): void {
     if (this.#isTelling) return // a listener has called the node: whoever called the listener goes on
+    if (this.#facts.length === 0) return
     this.#isTelling = true
     let told = 0
     try {
       while (told < this.#facts.length) listener(this.#facts[told++] as Event)
     } finally {
-      this.#facts.splice(0, told)
+      this.#facts = told === this.#facts.length ? [] : this.#facts.slice(told)
       this.#isTelling = false
     }
   }

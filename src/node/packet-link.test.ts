@@ -49,3 +49,14 @@ it('a link brings messages and large packets in their order, and tells when all 
   await new Promise<void>((resolve) => dialler.onceDrained(resolve))
   acceptor.close()
 })
+
+it('a link tells when all has left to one who asks only after the last was written', async () => {
+  const { dialler, acceptor, received } = await linked()
+  let sent = 0
+  while (dialler.waitingBytes < 500_000 && dialler.sendLarge(Buffer.alloc(100_000))) sent++
+  expect(dialler.waitingBytes).toBeGreaterThan(0)
+  await new Promise<void>((resolve) => dialler.onceDrained(resolve))
+  expect(dialler.waitingBytes).toBe(0)
+  await expect.poll(() => received.length).toBe(sent)
+  for (const link of [dialler, acceptor]) link.close()
+})

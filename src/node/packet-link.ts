@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
-import { LENGTH_BYTES } from './bursts.ts'
+import { LENGTH_BYTES, readLength } from './bursts.ts'
+import { atEndOfTick } from './end-of-tick.ts'
 import { PacketInput } from './packet-input.ts'
 import type { Outgoing } from './share-packets.ts'
 
@@ -19,6 +20,8 @@ const MAX_WAITING_BYTES = 1 << 20
 const QUIET_MS = 20
 /** So long the other side may take to close a link that has ended here. */
 const CLOSING_MS = 10_000
+
+const NOTHING = new Uint8Array(0)
 
 /** What a link tells its owner. */
 export interface LinkListener {
@@ -74,7 +77,7 @@ export class PacketLink {
     const bytes = this.#listener.pack(this, this.#unsent)
     this.#unsent = []
     this.#unsentBytes = 0
-    if (this.#socket.writable) this.#socket.write(bytes, this.#onWritten)
+    if (this.#socket.writable) this.#write(bytes)
     this.usedAt = performance.now()
   }
 
@@ -102,8 +105,14 @@ export class PacketLink {
 
   /** Calls back once, when nothing waits any more or the link is gone. */
   onceDrained(go: () => void): void {
-    if (this.#socket.destroyed) go()
-    else this.#afterwards.push(go)
+    if (this.#socket.destroyed) return go()
+    const isFirst = this.#afterwards.push(go) === 1
+    if (isFirst && this.#socket.writable) this.#write(NOTHING) // it is written when all before it is
+  }
+
+  /** To be told that something is written costs a tick: it is asked for only while somebody waits. */
+  #write(bytes: Uint8Array): void {
+    this.#socket.write(bytes, this.#afterwards.length > 0 ? this.#onWritten : undefined)
   }
 
   /** The event "drain" would not do: a socket tells it only of what it had to keep, and much leaves at once. */
@@ -132,7 +141,7 @@ export class PacketLink {
 
   /** On a busy link what is sent for all that has arrived by now shares a packet; a quiet one need not wait for more. */
   #flushSoon(): void {
-    if (performance.now() - this.usedAt > QUIET_MS) process.nextTick(this.#flush)
+    if (performance.now() - this.usedAt > QUIET_MS) atEndOfTick(this.#flush)
     else setImmediate(this.#flush)
   }
 
@@ -144,7 +153,7 @@ export class PacketLink {
     length.writeUInt32BE(packet.length)
     this.#socket.cork()
     this.#socket.write(length)
-    this.#socket.write(packet, this.#onWritten)
+    this.#write(packet)
     this.#socket.uncork()
     this.usedAt = performance.now()
     return true
@@ -166,14 +175,14 @@ export class PacketLink {
     this.#isHeard = true
     this.#input.add(chunk)
     if (!this.#hasHello && !this.#readHello()) return
-    while (this.#readPacket());
+    while (this.#input.available > 0 && this.#readPacket());
   }
 
   /** @returns whether a whole packet was there */
   #readPacket(): boolean {
     const header = this.#socket.destroyed ? undefined : this.#input.peek(LENGTH_BYTES)
     if (header === undefined) return false
-    const length = new DataView(header.buffer, header.byteOffset).getUint32(0)
+    const length = readLength(header)
     if (length === 0 || length > MAX_PACKET) {
       this.#refuse(`a packet of ${length} bytes`)
       return false

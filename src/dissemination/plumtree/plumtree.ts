@@ -52,7 +52,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   /** How many take part, this node included; undefined if it is not known. */
   readonly #everybody: { readonly liveCount: number } | undefined
   readonly #shaper: Shaper
-  #isShaping = false
+  /** The message that will shape the tree, unless a better one comes. */
+  #shaping: Pick<Gossip, 'hops' | 'payload'> | undefined
   /** Since when there are links that no message has tried; undefined if there are none. */
   #untriedSince: number | undefined
   /** Whether ways are longer than they need be, and no message has looked for shorter ones since. */
@@ -229,10 +230,14 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
       this.#pace.tried(now)
       this.#isLong = false
     }
-    const mayShape = this.#options.settleMs > 0 && this.#shaper.add(rankOf(id, payload), id, from, now)
-    if (mayShape || this.#options.announces === 'all') this.#kept.add(id, hops, payload, now)
-    if (mayShape && !this.#isShaping) this.#shapeAfter(this.#options.settleMs)
-    if (this.#options.announces === 'all') this.#tell(this.#lazy, id, hops, from)
+    if (this.#options.settleMs > 0 && this.#shaper.add(rankOf(id, payload), id, from, now)) {
+      if (this.#shaping === undefined) this.#shapeAfter(this.#options.settleMs)
+      this.#shaping = { hops, payload }
+    }
+    if (this.#options.announces === 'all') {
+      this.#kept.add(id, hops, payload, now)
+      this.#tell(this.#lazy, id, hops, from)
+    }
     if (payload.length === 0) return
     const event: DeliveredEvent = { type: 'delivered', id, from, hops, payload }
     this.#env.emit(event)
@@ -248,21 +253,24 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   #shapeAfter(delayMs: number): void {
-    this.#isShaping = true
     this.#env.setTimer(delayMs, TIMER.shape, 0)
   }
 
   /** Cuts the links over which the chosen message came again, and announces it where the tree may be broken. */
   #shape(): void {
-    this.#isShaping = false
+    if (this.#shaping === undefined) return
     const remainingMs = this.#shaper.remainingMs(this.#env.now())
     if (remainingMs >= 1) return this.#shapeAfter(remainingMs) // clocks are not exact
     const { id, from, since } = this.#shaper
+    const { hops, payload } = this.#shaping
+    this.#shaping = undefined
     if (this.#untriedSince !== undefined && since >= this.#untriedSince) this.#untriedSince = undefined
     const again = this.#shaper.settle()
     const isRooted = from === this.#env.self || (from !== undefined && this.#eager.has(from))
     for (const peer of again) if (isRooted) this.#cut(peer)
-    if (this.#options.announces === 'few') this.#tell(this.#fewLazy(), id, this.#kept.hops(id) ?? 0, from)
+    if (this.#options.announces === 'all') return
+    this.#kept.add(id, hops, payload, since) // only now: nobody asks for what was not announced
+    this.#tell(this.#fewLazy(), id, hops, from)
   }
 
   #onIHave(from: PeerId, messages: readonly Announcement[]): void {

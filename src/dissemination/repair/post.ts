@@ -66,7 +66,8 @@ export function encodePost(post: Post): Uint8Array {
 export function decodePost(bytes: Uint8Array, known?: (origin: number) => Origin | undefined): Post | undefined {
   const reader = new VarintReader(bytes)
   if (reader.next() !== VERSION) return undefined
-  const [origin, sequence] = [reader.next(), reader.next()]
+  const origin = reader.next()
+  const sequence = reader.next()
   const floor = sequence - reader.next()
   const after = readRefs(reader)
   if (after === undefined || !(floor >= 0)) return undefined

@@ -161,10 +161,9 @@ export class Repair implements Layer<RepairMessage> {
     else if (fact.type === 'neighbour' && fact.isUp) this.#tell(fact.peer, this.#recent(), true) // it tells us too
   }
 
-  #broadcast(post: Omit<Post, 'author'>): PostRef {
-    const { topic, origin, sequence } = post
+  #broadcast({ topic, origin, sequence, floor, after, body }: Omit<Post, 'author'>): PostRef {
     if (utf8Length(topic) > MOST_TOPIC_BYTES) throw new RangeError(`a topic of more than ${MOST_TOPIC_BYTES} bytes`)
-    this.#below.broadcast(encodePost({ ...post, author: this.#author }))
+    this.#below.broadcast(encodePost({ topic, author: this.#author, origin, sequence, floor, after, body }))
     return { origin, sequence }
   }
 
