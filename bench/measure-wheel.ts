@@ -48,7 +48,7 @@ function hold(wheel: TimingWheel, delays: Delays, operations: number, before: nu
     const entry = wheel.pop(Number.POSITIVE_INFINITY)
     const at = wheel.atOf(entry)
     const owner = wheel.ownerOf(entry)
-    checksum = (Math.imul(checksum, 31) + ((at % 0x100000000) | 0) + owner) | 0
+    checksum = (Math.imul(checksum, 31) + (at | 0) + owner) | 0
     wheel.schedule(at + delays.next(), owner, 0, wheel.keyOf(entry))
   }
   return checksum
