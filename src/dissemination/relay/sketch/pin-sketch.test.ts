@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { Rng } from '../../../base/rng.ts'
 import { inverse, multiply } from './field.ts'
 import { PinSketch } from './pin-sketch.ts'
 
@@ -45,7 +46,10 @@ describe('a sketch', () => {
 
   it('says so if it holds too much', () => {
     fc.assert(
-      fc.property(fc.uniqueArray(ELEMENT, { minLength: 1, maxLength: 20 }), fc.integer(), (elements, draw) => {
+      fc.property(fc.integer({ min: 1, max: 20 }), fc.nat(), fc.integer(), (length, seed, draw) => {
+        // only of elements that are like hashes, as short ids are: 24, 26, 28 and 30 add up to nothing
+        const rng = new Rng(seed)
+        const elements = Array.from({ length }, () => rng.next())
         const capacity = 1 + (Math.abs(draw) % elements.length)
         expect(sketchOf(elements, capacity).elements()).toBeUndefined()
       }),
