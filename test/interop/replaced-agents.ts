@@ -23,6 +23,12 @@ interface Sent {
   readonly to: readonly Party[]
 }
 
+/** An agent has said that a member failed. */
+interface Accusation {
+  readonly by: Party
+  readonly member: string
+}
+
 /** A cluster of agents that are replaced by those of the other program, one after the other, while events go on. */
 export class ReplacedAgents {
   readonly #program: string
@@ -30,7 +36,10 @@ export class ReplacedAgents {
   /** Everybody who ever was there. */
   readonly #parties: Party[] = []
   readonly #sent: Sent[] = []
-  readonly #beganAt = performance.now()
+  readonly #accused: Accusation[] = []
+  #missedLeaves = 0
+  /** Until when the journals have been searched for accusations. */
+  #judgedAt = performance.now()
   /** Whoever is about to leave is told nothing more. */
   #isLeaving: Party | undefined
   #stream: NodeJS.Timeout | undefined
@@ -65,10 +74,18 @@ export class ReplacedAgents {
     return this.#sent.length
   }
 
-  /** Who was ever seen failed, by whom. */
+  /**
+   * How often a Serf agent took the leave of another for a failure. Serf leaves its intent to gossip, which now and then
+   * misses a member or comes after the news that the leaver is gone: that happens among Serf agents alone, too.
+   */
+  get missedLeaves(): number {
+    return this.#missedLeaves
+  }
+
+  /** Who was ever seen failed, by whom, but for {@link missedLeaves}. */
   get accused(): string[] {
-    return this.#parties.flatMap(({ name, kind, journal }) =>
-      journal.accused('failed', this.#beganAt).map((member) => `${member}, by ${name} (${kind})`),
+    return [...this.#accused, ...this.#newAccusations()].map(
+      ({ member, by }) => `${member}, by ${by.name} (${by.kind})`,
     )
   }
 
@@ -89,8 +106,10 @@ export class ReplacedAgents {
     this.#isLeaving = before
     await this.#untilHeard(before)
     const began = performance.now()
+    this.#judge()
     await before.leave()
     await before.ended()
+    this.#judge(before)
     const door = this.#places[(index + 1) % this.#places.length]?.party.address
     const party = this.#partyOf(kind, place)
     await party.start(door)
@@ -119,6 +138,19 @@ export class ReplacedAgents {
         : new HearsayParty({ name, port, httpPort: controlPort })
     this.#parties.push(party)
     return party
+  }
+
+  #newAccusations(): Accusation[] {
+    return this.#parties.flatMap((by) => by.journal.accused('failed', this.#judgedAt).map((member) => ({ by, member })))
+  }
+
+  /** Sorts what has been said since the last time. @param leaver who has left meanwhile */
+  #judge(leaver?: Party): void {
+    for (const { by, member } of this.#newAccusations()) {
+      if (leaver?.kind === 'serf' && by.kind === 'serf' && member === leaver.name) this.#missedLeaves++
+      else this.#accused.push({ by, member })
+    }
+    this.#judgedAt = performance.now()
   }
 
   async #sendNext(): Promise<void> {

@@ -4,7 +4,10 @@ import { Journal } from './journal.ts'
 import type { Party, View } from './party.ts'
 import { readSerfLine } from './serf-log.ts'
 
-/** A Serf agent in a scenario: its log and its event stream become a journal. */
+/**
+ * A Serf agent in a scenario: its log and its user events become a journal. Failures are read from the log, which has
+ * each at once; the stream of events has them seconds later, or not at all if the member is back by then.
+ */
 export class SerfParty implements Party {
   readonly kind = 'serf'
   readonly journal: Journal = new Journal()
@@ -25,7 +28,7 @@ export class SerfParty implements Party {
 
   async start(join?: string): Promise<void> {
     await this.agent.start(join)
-    await this.agent.ipc.stream('user,member-failed', (record) => this.#onRecord(record))
+    await this.agent.ipc.stream('user', (record) => this.#onEvent(record))
   }
 
   kill(): Promise<void> {
@@ -66,9 +69,7 @@ export class SerfParty implements Party {
     if (saying !== undefined) this.journal.add(saying)
   }
 
-  #onRecord({ Event, Name = '', Payload, Members = [] }: SerfIpcRecord): void {
-    if (Event === 'user') {
-      this.journal.add({ what: 'event', name: Name, payload: Buffer.from(Payload ?? []).toString('base64') })
-    } else for (const member of Members) this.journal.add({ what: 'failed', member: member.Name })
+  #onEvent({ Name = '', Payload }: SerfIpcRecord): void {
+    this.journal.add({ what: 'event', name: Name, payload: Buffer.from(Payload ?? []).toString('base64') })
   }
 }

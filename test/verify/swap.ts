@@ -10,7 +10,7 @@ const REPLACED = { small: 1, full: AGENTS }
 export const swapCheck: Check = {
   name: 'swap',
   title:
-    'the agents of a Serf cluster are replaced by hearsay’s one by one, and back: nobody is seen failed, no event is lost',
+    'the agents of a Serf cluster are replaced by hearsay’s one by one, and back: no event is lost, and nobody is seen failed, unless Serf misses a leave of Serf',
   smallLimitMs: 240_000,
   async run(size, report, signal) {
     const program = findPeer('serf')
@@ -33,10 +33,12 @@ export const swapCheck: Check = {
   },
 }
 
-function tell(report: Report, { events, accused, misheard }: ReplacedAgents, took: readonly number[]): void {
+function tell(report: Report, cluster: ReplacedAgents, took: readonly number[]): void {
+  const { events, accused, missedLeaves, misheard } = cluster
   report.figure('agents replaced', took.length)
   report.figure('longest time until all saw all alive again', Math.max(...took), 'ms')
   report.figure('events meanwhile', events)
+  report.figure('leaves of Serf that Serf took for failures', missedLeaves)
   report.expect(events > 0, 'there were no events')
   report.expect(accused.length === 0, `seen failed: ${accused.join('; ')}`)
   report.expect(misheard.length === 0, `not heard once: ${misheard.slice(0, 10).join('; ')}`)
