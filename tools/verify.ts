@@ -30,7 +30,8 @@ async function main(args: readonly string[]): Promise<number> {
 
 function list(): number {
   const width = Math.max(0, ...checks.map((check) => check.name.length))
-  for (const check of checks) process.stdout.write(`${check.name.padEnd(width)}  ${check.title}\n`)
+  // In one piece: `head` closes the pipe after its lines.
+  process.stdout.write(checks.map((check) => `${check.name.padEnd(width)}  ${check.title}\n`).join(''))
   return 0
 }
 
