@@ -28,6 +28,8 @@ export interface PlanTrial
 export interface PlanFigures {
   readonly command: string
   readonly settings: Partial<SwimOptions>
+  /** Of one hop, as the prediction was told. */
+  readonly latencyMs: number
   readonly comparisons: readonly PlanComparison[]
   readonly real: RealFigures
 }
@@ -61,17 +63,17 @@ interface Prediction {
  * @throws Error if there is no plan, or the cluster does not form
  */
 export async function measurePlan(trial: PlanTrial): Promise<PlanFigures> {
-  const { plannedNodes, loss, targets, progress, makeHost, signal } = trial
+  const { plannedNodes, loss, targets, progress, signal } = trial
   const args = ['plan', '--nodes', String(plannedNodes), '--loss', String(loss), ...targets]
   const command = `hearsay ${args.join(' ')}`
   progress(command)
   const configuration = await plan(args, signal)
   progress('latency of loopback')
-  const latencyMs = await measureLatency(makeHost, signal)
+  const latencyMs = await measureLatency(trial)
   progress(`what it predicts of ${trial.nodes} nodes, ${latencyMs.toFixed(3)} ms apart`)
   const { conditions, settings, performance } = await predict(configuration, trial, latencyMs)
   const real = await liveOnLoopback({ ...trial, settings, conditions })
-  return { command, settings, comparisons: comparePlan(performance.samples, real), real }
+  return { command, settings, latencyMs, comparisons: comparePlan(performance.samples, real), real }
 }
 
 /** The same configuration from one thread and from two, since it must not depend on that. */

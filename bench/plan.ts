@@ -10,7 +10,7 @@ const cancel = new AbortController()
 process.once('SIGINT', () => cancel.abort(new Error('interrupted')))
 const { signal } = cancel
 const progress = (text: string): boolean => process.stderr.write(`  … ${text}\n`)
-const { command, settings, comparisons, real } = await measurePlan({
+const { command, settings, latencyMs, comparisons, real } = await measurePlan({
   ...PLAN_TRIAL,
   makeHost: forkedHost,
   progress,
@@ -18,9 +18,14 @@ const { command, settings, comparisons, real } = await measurePlan({
 })
 const isInside = comparisons.every((one) => one.isInside)
 if (process.argv.includes('--json')) {
-  process.stdout.write(`${JSON.stringify({ command, settings, comparisons, isInside, real })}\n`)
+  process.stdout.write(`${JSON.stringify({ command, settings, latencyMs, comparisons, isInside, real })}\n`)
 } else {
-  const lines = [command, JSON.stringify(settings), ...comparisons.map(describePlanComparison)]
+  const lines = [
+    command,
+    JSON.stringify(settings),
+    `one hop: ${latencyMs.toFixed(2)} ms`,
+    ...comparisons.map(describePlanComparison),
+  ]
   process.stdout.write(`${lines.join('\n')}\nfalse deaths: ${real.falseDeaths}\n`)
 }
 process.exitCode = isInside ? 0 : 1

@@ -67,6 +67,11 @@ export class LoopbackCluster implements AsyncDisposable {
     return this.#dwellings.flatMap(({ places }) => places.map(({ name }) => name))
   }
 
+  /** Where a node listens, as the others name it. */
+  addressOf(node: string): string {
+    return `127.0.0.1:${this.#placeOf(node).port}`
+  }
+
   /** Sent by all nodes so far. */
   async sent(): Promise<Sent> {
     const all = (await this.#askAll({ type: 'traffic' })) as Sent[]
@@ -83,8 +88,7 @@ export class LoopbackCluster implements AsyncDisposable {
 
   /** Nothing passes to or from a node, as if its host were gone, or everything does again. */
   async silence(node: string, isSilent: boolean): Promise<void> {
-    const { port } = this.#placeOf(node)
-    await this.#askAll({ type: 'silence', address: `127.0.0.1:${port}`, isSilent }, node)
+    await this.#askAll({ type: 'silence', address: this.addressOf(node), isSilent }, node)
   }
 
   /** Kills the process of a mortal node. @returns when the last survivor told it failed, or `limitMs` from now */
@@ -127,7 +131,7 @@ export class LoopbackCluster implements AsyncDisposable {
     const { swim, loss } = this.#options
     const seeds = this.#dwellings.flatMap((other) => other.places.slice(0, 1)).slice(-3)
     const join = seeds.filter(({ name }) => !places.some((place) => place.name === name))
-    await host.ask({ type: 'open', places, join: join.map(({ port }) => `127.0.0.1:${port}`), swim, loss })
+    await host.ask({ type: 'open', places, join: join.map(({ name }) => this.addressOf(name)), swim, loss })
   }
 
   /** @returns when the last of them told it, or when the time is over */

@@ -36,6 +36,8 @@ export interface Fact {
   readonly of: string
   /** See {@link monotonicMs}. */
   readonly at: number
+  /** The address from which the node had its last packet: who brought the news, if somebody did. */
+  readonly from: string | undefined
 }
 
 /** Milliseconds of the machine's own clock, which all its processes share. */
@@ -48,6 +50,8 @@ export class NodeHost {
   readonly #nodes: HearsayNode[] = []
   readonly #tell: (fact: Fact) => void
   readonly #silent = new Set<string>()
+  /** By the name of a node. */
+  readonly #lastSenders = new Map<string, string>()
   #loss = 0
 
   constructor(tell: (fact: Fact) => void) {
@@ -82,6 +86,7 @@ export class NodeHost {
       const options = { name, bind, join: others, profile: 'lan', swim, broadcasts: false } as const
       const node = await openNode(options, (address, direction, plane) => {
         if (this.#silent.has(address)) return false
+        if (direction === 'in') this.#lastSenders.set(name, address)
         return direction === 'out' || plane === 'stream' || Math.random() >= this.#loss
       })
       this.#nodes.push(node)
@@ -90,7 +95,8 @@ export class NodeHost {
   }
 
   #watch(node: HearsayNode): void {
-    const tell = (type: Fact['type'], of: string): void => this.#tell({ type, by: node.name, of, at: monotonicMs() })
+    const tell = (type: Fact['type'], of: string): void =>
+      this.#tell({ type, by: node.name, of, at: monotonicMs(), from: this.#lastSenders.get(node.name) })
     node.on('join', (member) => tell('join', member.name))
     node.on('fail', (member) => tell('fail', member.name))
     node.on('event', (event) => tell('event', event.name))

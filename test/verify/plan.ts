@@ -37,6 +37,7 @@ export const planCheck: Check = {
     const figures = await measurePlan({ ...TRIALS[size], makeHost, progress, signal })
     report.note(figures.command)
     report.note(JSON.stringify(figures.settings))
+    report.figure('one hop', figures.latencyMs, 'ms')
     for (const comparison of figures.comparisons) {
       const { what, unit, measured, predicted, isInside } = comparison
       const { low = Number.NaN, high = Number.NaN } = predicted
