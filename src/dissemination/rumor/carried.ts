@@ -40,7 +40,8 @@ export class Carried {
 
   /** Takes one in. @param age cycles @returns the one that has to go for it, if any */
   add(rumor: Pick<CarriedRumor, 'id' | 'hops' | 'heardIn' | 'interest'>, age: number): CarriedRumor | undefined {
-    this.#rumors.set(rumor.id, { ...rumor, bornIn: rumor.heardIn + this.#missed - age })
+    const { id, hops, heardIn, interest } = rumor
+    this.#rumors.set(id, { id, hops, heardIn, interest, bornIn: heardIn + this.#missed - age })
     if (this.#rumors.size <= this.#most) return undefined
     const [oldest] = this.#rumors.values()
     if (oldest !== undefined) this.#rumors.delete(oldest.id)

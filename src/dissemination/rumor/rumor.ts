@@ -326,12 +326,11 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   #entriesOf(rumors: readonly RumorEntry[]): RumorEntry[] {
     let room = this.#options.bodies === 'at-once' ? this.#env.packetBudget : 0
     const entries: RumorEntry[] = []
-    for (const rumor of rumors) {
-      const entry = { ...rumor, hops: rumor.hops + 1 }
-      const payload = this.#remembered.payload(rumor.id)
+    for (const { id, hops, age, counter } of rumors) {
+      const payload = this.#remembered.payload(id)
       if (payload === undefined) continue // there was no room for it any more
       room -= payload.length + ENTRY_BYTES
-      entries.push(room < 0 ? entry : { ...entry, payload })
+      entries.push(room < 0 ? { id, hops: hops + 1, age, counter } : { id, hops: hops + 1, age, counter, payload })
     }
     return entries
   }

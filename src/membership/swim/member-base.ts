@@ -26,7 +26,7 @@ export class MemberBase {
 
   /** @throws RangeError if two members have the same name, or one is not alive */
   constructor(views: readonly MemberView[]) {
-    this.views = views.map((view) => Object.freeze({ ...view }))
+    this.views = views.map(frozen)
     this.size = views.length
     this.#cells = new Int32Array(CELLS * (views.length + 1))
     for (const { node, state, peer, incarnation, versions } of views) {
@@ -116,6 +116,11 @@ export class MemberBase {
     this.#cells[CELLS * row + SLOT] = NO_SLOT
     return row
   }
+}
+
+/** Field by field: V8 gives each frozen copy that was made by spreading a hidden class of its own. */
+function frozen({ node, peer, meta, incarnation, state, versions }: MemberView): MemberView {
+  return Object.freeze({ node, peer, meta, incarnation, state, versions })
 }
 
 const SLOT = 0

@@ -56,7 +56,7 @@ export class PushPullExchange {
   /** Somebody exchanges with us: answer with the table as it is before theirs is merged. */
   onPushPull(from: PeerId, theirs: PushPull): void {
     const { env } = this.#context
-    const ours: PushPullReply = { ...this.#table(theirs.join), tag: SWIM_TAGS.pushPullReply }
+    const ours: PushPullReply = this.#table(SWIM_TAGS.pushPullReply, theirs.join)
     env.send(from, ours, 'stream')
     this.#merge(from, theirs, ours.members)
   }
@@ -85,12 +85,12 @@ export class PushPullExchange {
 
   #push(peer: PeerId, join: boolean): void {
     this.#context.counters.pushPulls++
-    const message: PushPull = { ...this.#table(join), tag: SWIM_TAGS.pushPull }
+    const message: PushPull = this.#table(SWIM_TAGS.pushPull, join)
     this.#context.env.send(peer, message, 'stream')
   }
 
-  #table(join: boolean): { join: boolean; members: readonly MemberRecord[]; state: Message | undefined } {
-    return { join, members: this.#members(), state: this.#provideState?.(join) }
+  #table<Tag>(tag: Tag, join: boolean): Omit<PushPull, 'tag'> & { readonly tag: Tag } {
+    return { tag, join, members: this.#members(), state: this.#provideState?.(join) }
   }
 
   #members(): readonly MemberRecord[] {
