@@ -1,4 +1,4 @@
-import type { PeerId, TimerId } from '../../core/env.ts'
+import type { PeerId } from '../../core/env.ts'
 import type { UndeliverableEvent } from '../../core/event.ts'
 import { PACKET, packet } from '../../core/message.ts'
 import type { Plane } from '../../core/ports.ts'
@@ -9,35 +9,9 @@ import type { ProbeFailedFact } from './detection-facts.ts'
 import type { Gossiper } from './gossiper.ts'
 import { NO_ROW, type Row } from './members.ts'
 import type { Ack, IndirectPing, Nack, Ping, StreamAck, StreamPing, Suspect } from './messages.ts'
+import { type Pinged, Probe } from './probe.ts'
 import { Relays } from './relays.ts'
 import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.ts'
-
-/** A probe in progress. One at a time: the next waits for its end. */
-interface Probe {
-  readonly sequence: number
-  /** Of the second ping, over a link, to a peer whom datagrams do not reach. */
-  readonly linkSequence: number | undefined
-  readonly row: Row
-  readonly node: string
-  /** As of the start: an answer that is missing says nothing about a life that began later. */
-  readonly incarnation: number
-  readonly startedAt: number
-  /** When it ends if no answer comes: with the tick that is nearest. */
-  readonly endsAt: number
-  /** What is tried next, if no answer comes. */
-  timer: TimerId
-  /** Whether a stream ping was sent. */
-  streamTried: boolean
-  /** Whether helpers have been asked. */
-  indirect: boolean
-  helpers: number
-  expectedNacks: number
-  nacks: number
-  /** Whether the target answered over a stream. */
-  streamAnswered: boolean
-  /** Whether the target's host said that nobody listens there. */
-  refused: boolean
-}
 
 /**
  * SWIM's failure detector (section 3.1, with the round-robin order of 4.3) and Lifeguard's additions: each period one
@@ -52,9 +26,9 @@ export class Prober {
   /** Suspects that should be probed before the order's next, because the cluster waits for confirmations; mostly none. */
   #preferred: Set<string> | undefined
   #sequence = 0
-  #probe: Probe | undefined
+  readonly #latest = new Probe()
   /** A datagram ping whose probe was answered over a link first; its own answer may still come. */
-  #unanswered: Probe | undefined
+  #unanswered: Pinged | undefined
   #answer: (() => Uint8Array) | undefined
 
   constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, forgetDead: () => void) {
@@ -129,7 +103,8 @@ export class Prober {
     const { table } = this.#context
     const target = this.#targetOf(probe)
     const isDirect = !probe.indirect || (table.isLive(target) && table.peer(target) === from)
-    if (ack.sequence === probe.linkSequence) this.#unanswered = probe
+    if (ack.sequence === probe.linkSequence)
+      this.#unanswered = { sequence: probe.sequence, row: probe.row, node: probe.node }
     else if (!isDirect) this.#missDatagram(target)
     else {
       this.#observe(target, 'datagram', true)
@@ -168,45 +143,44 @@ export class Prober {
     probe.timer = env.setTimer(options.probeTimeoutMs * REFUSAL_GRACE, TIMER.probeEnd, probe.sequence)
   }
 
+  /** See {@link Layer.workingSet}. */
+  workingSet(): unknown[] {
+    return [this, this.#latest]
+  }
+
+  /** The probe in progress. */
+  get #probe(): Probe | undefined {
+    return this.#latest.isRunning ? this.#latest : undefined
+  }
+
   #onTick(): void {
     const { env, options, leaving } = this.#context
-    const probe = this.#probe
-    if (probe !== undefined && env.now() > probe.endsAt - options.probeIntervalMs / 2) this.#end(probe.sequence)
-    if (this.#probe === undefined && !leaving) {
+    const probe = this.#latest
+    const now = env.now()
+    if (probe.isRunning && now > probe.startedAt + probe.lastsMs - options.probeIntervalMs / 2)
+      this.#end(probe.sequence)
+    if (!probe.isRunning && !leaving) {
       const row = this.#nextTarget()
-      if (row !== undefined) this.#start(row)
+      if (row !== undefined) this.#start(row, now)
     }
     env.setTimer(options.probeIntervalMs, TIMER.probeTick, 0)
   }
 
-  #start(row: Row): void {
+  #start(row: Row, now: number): void {
     const { env, options, awareness, table, node, planes } = this.#context
     if (this.#unanswered !== undefined) this.#missDatagram(this.#targetOf(this.#unanswered))
     this.#unanswered = undefined
+    const probe = this.#latest
+    const peer = table.peer(row)
     const sequence = this.nextSequence()
-    const isLinked = planes.channelTo(table.peer(row)) === 'link'
-    this.#probe = {
-      sequence,
-      linkSequence: isLinked ? this.nextSequence() : undefined,
-      row,
-      node: table.node(row),
-      incarnation: table.incarnation(row),
-      startedAt: env.now(),
-      endsAt: env.now() + awareness.scale(options.probeIntervalMs),
-      timer: env.setTimer(options.probeTimeoutMs * LATE, TIMER.probeLate, sequence),
-      streamTried: false,
-      indirect: false,
-      helpers: 0,
-      expectedNacks: 0,
-      nacks: 0,
-      streamAnswered: false,
-      refused: false,
-    }
+    probe.begin(sequence, row, table.node(row), table.incarnation(row), now, awareness.scale(options.probeIntervalMs))
+    if (planes.channelTo(peer) === 'link') probe.linkSequence = this.nextSequence()
+    probe.timer = env.setTimer(options.probeTimeoutMs * LATE, TIMER.probeLate, sequence)
     this.#context.counters.probes++
-    const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: table.node(row), source: env.self, sourceNode: node }
+    const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: probe.node, source: env.self, sourceNode: node }
     if (options.buddySystem && table.state(row) === 'suspect') this.#pingSuspect(row, ping)
-    else this.#gossip.sendWithNews(table.peer(row), ping.node, ping, 'datagram')
-    if (this.#probe.linkSequence !== undefined) this.#pingOverLink({ ...ping, sequence: this.#probe.linkSequence }, row)
+    else this.#gossip.sendWithNews(peer, ping.node, ping, 'datagram')
+    if (probe.linkSequence !== undefined) this.#pingOverLink({ ...ping, sequence: probe.linkSequence }, row)
   }
 
   /** Beside the datagram, which shows whether that way works again. */
@@ -315,7 +289,7 @@ export class Prober {
   }
 
   /** The target's row, if it is still a member. */
-  #targetOf({ row, node }: Probe): Row {
+  #targetOf({ row, node }: Pinged): Row {
     const { table } = this.#context
     return table.node(row) === node ? row : table.find(node)
   }
@@ -332,7 +306,7 @@ export class Prober {
 
   #finish(probe: Probe): void {
     this.#context.env.clearTimer(probe.timer)
-    this.#probe = undefined
+    probe.isRunning = false
   }
 
   #tellProbed(probe: Probe, row: Row, ack: Ack): void {

@@ -263,7 +263,7 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
 
   workingSet(): unknown[] {
     const { awareness, counters, planes, table, node, env } = this.#context
-    const parts = [this.#context, this.#prober, this.#hearing, awareness, counters, node, env]
+    const parts = [this.#context, ...this.#prober.workingSet(), this.#hearing, awareness, counters, node, env]
     return [this, ...parts, ...planes.workingSet(), ...table.workingSet(), ...this.#gossip.workingSet()]
   }
 
