@@ -10,12 +10,13 @@ const NOBODY = 255
 export class Routes {
   static readonly none: Routes = new Routes(0, new Uint8Array(TAG_COUNT).fill(NOBODY))
 
-  readonly #layers: number
+  /** How many layers there are. */
+  readonly height: number
   readonly #byTag: Uint8Array
   readonly #longer = new Map<string, Routes>()
 
-  private constructor(layers: number, byTag: Uint8Array) {
-    this.#layers = layers
+  private constructor(height: number, byTag: Uint8Array) {
+    this.height = height
     this.#byTag = byTag
   }
 
@@ -32,9 +33,9 @@ export class Routes {
     const byTag = this.#byTag.slice()
     for (const [name, tag] of Object.entries(tags)) {
       if (byTag[tag] !== NOBODY) throw new Error(`message tag ${tag} (${name}) belongs to two layers`)
-      byTag[tag] = this.#layers
+      byTag[tag] = this.height
     }
-    const longer = new Routes(this.#layers + 1, byTag)
+    const longer = new Routes(this.height + 1, byTag)
     this.#longer.set(key, longer)
     return longer
   }

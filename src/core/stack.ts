@@ -11,8 +11,10 @@ import { WrappedEnv } from './wrapped-env.ts'
  */
 export class Stack implements Layer {
   readonly #env: Env
-  #layers: readonly Layer[] = []
   #routes = Routes.none
+  /** It gets most messages and timers; in a large simulation a look into the list would be a wait for memory. */
+  #bottom: Layer | undefined
+  #layers: readonly Layer[] = []
   /** By type of event: the indexes of the layers that hear it. Many are told for each message that arrives. */
   #hearers: Map<string, readonly number[]> | undefined
 
@@ -31,6 +33,7 @@ export class Stack implements Layer {
     const layer = make(new LayerEnv(this.#env, index, this))
     this.#routes = this.#routes.with(tags)
     this.#layers = this.#layers.concat(layer) // no longer than it must be
+    this.#bottom ??= layer
     this.#hearers = undefined
     return layer
   }
@@ -42,11 +45,11 @@ export class Stack implements Layer {
   onMessage(from: PeerId, message: Message): void {
     const { tag } = message // of objects of many shapes, hence dear
     if (tag === PACKET) for (const part of (message as Packet).parts) this.onMessage(from, part)
-    else this.#layers[this.#routes.layerOf(tag)]?.onMessage(from, message)
+    else this.#layerAt(this.#routes.layerOf(tag))?.onMessage(from, message)
   }
 
   onTimer(kind: number, key: number): void {
-    this.#layers[kind >>> 8]?.onTimer(kind & 255, key)
+    this.#layerAt(kind >>> 8)?.onTimer(kind & 255, key)
   }
 
   onEvent(event: Event): void {
@@ -54,15 +57,20 @@ export class Stack implements Layer {
   }
 
   workingSet(): unknown[] {
-    return [this, this.#layers, ...this.#layers.flatMap((layer) => layer.workingSet?.() ?? [layer])]
+    const layers = this.#layers.flatMap((layer) => layer.workingSet?.() ?? [layer])
+    return this.#routes.height > 1 ? [this, this.#layers, ...layers] : [this, ...layers]
   }
 
   /** @internal Tells the layers from the index `above` on, and then the runtime. */
   tell(above: number, event: Event): void {
-    if (above < this.#layers.length) {
+    if (above < this.#routes.height) {
       for (const index of this.#hearersOf(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)
     }
     this.#env.emit(event)
+  }
+
+  #layerAt(index: number): Layer | undefined {
+    return index === 0 ? this.#bottom : this.#layers[index]
   }
 
   #hearersOf(type: string): readonly number[] {

@@ -31,8 +31,9 @@ export class Datagrams {
     counters.datagramsSent++
     counters.datagramBytes += size
     counters.countTags(message)
-    const sending = network.sendingDelay(from.peer, wheel.now, size, 'datagram')
-    const delay = network.datagramDelay(from.peer, to, wheel.now, this.#places.next(from.index, wheel.now))
+    const { now } = wheel
+    const sending = network.sendingDelay(from.peer, now, size, 'datagram')
+    const delay = network.datagramDelay(from.peer, to, now, this.#places.next(from.index, now))
     if (delay < 0 || sending < 0) return this.#lose(from.index, to, message, size)
     this.#dispatch(from.index, to, message, this.#carry(message, bytes, 'first'), size, sending + delay)
     const second = network.duplicateDelay(from.peer, to)

@@ -30,7 +30,7 @@ export class WorkingSets {
     let read = 0
     for (let place = 0; place < MOST && countAt(this.#objects, nodes, count, place) > 0; place += LINE) read++
     for (let place = 0; place < MOST && readAt(this.#objects, nodes, count, place) > 0; place++) read++
-    for (let i = 0; i < count; i++) read += readContents(this.#objects, (nodes[i] as number) * MOST)
+    for (let place = 0; place < MOST && contentsAt(this.#objects, nodes, count, place) > 0; place++) read++
     return read
   }
 }
@@ -52,14 +52,14 @@ function readAt(objects: readonly unknown[], nodes: Int32Array, count: number, p
   return found
 }
 
-function readContents(objects: readonly unknown[], first: number): number {
+/** Reads what the objects at a place contain. @returns 0 if none of them contains anything that lies elsewhere */
+function contentsAt(objects: readonly unknown[], nodes: Int32Array, count: number, place: number): number {
   let read = 0
-  for (let i = first; i < first + MOST; i++) {
-    const object = objects[i]
-    if (Array.isArray(object)) read += readLatest(object)
-    else if (object instanceof Map) read += object.size
-    else if (object instanceof Int32Array) read += readLatestCells(object)
-    else break
+  for (let i = 0; i < count; i++) {
+    const object = objects[(nodes[i] as number) * MOST + place]
+    if (object instanceof Map) read += 1 + object.size
+    else if (Array.isArray(object)) read += 1 + readLatest(object)
+    else if (object instanceof Int32Array) read += 1 + readLatestCells(object)
   }
   return read
 }
