@@ -32,37 +32,42 @@ export interface AnomalyOutcome {
   readonly bytes: number
 }
 
-/** What a run is made of. */
-export interface AnomalyRun extends Anomaly {
+/** A cluster of which some members can be blocked. */
+export interface AnomalousCluster extends Pick<Anomaly, 'concurrent'> {
   readonly seed: number
   readonly members: number
-  readonly lastsMs: number
   readonly swim: Partial<SwimOptions>
   readonly blocking: Blocking
   readonly network?: NetworkOptions
 }
 
+/** What a run is made of. */
+export interface AnomalyRun extends Anomaly, AnomalousCluster {
+  readonly lastsMs: number
+}
+
 /** Members that are blocked again and again while a cluster runs. */
 export function runAnomaly(run: AnomalyRun): AnomalyOutcome {
-  const { seed, members, swim, network, blocking } = run
-  const cluster = new SwimCluster({
-    seed,
-    size: members,
-    swim,
-    gate: gateOf(blocking, swim),
-    ...(network && { network }),
-  })
-  const anomalous = draw(cluster, run.concurrent)
+  const { cluster, anomalous } = settled(run)
   const count = { falsePositives: 0, atHealthy: 0 }
   cluster.onEvent((node, event) => {
     if (event.type !== 'member-gone' || anomalous.has(indexOf(event.member))) return
     count.falsePositives++
     if (!anomalous.has(node)) count.atHealthy++
   })
-  cluster.sim.run(SETTLE_MS)
   block(cluster, [...anomalous], run, cluster.sim.now + run.lastsMs)
   cluster.sim.run(run.lastsMs)
   return { ...count, messages: cluster.messages, bytes: cluster.sim.counters.bytes }
+}
+
+/** A cluster that has run in peace for a while, and those of its members that are going to be blocked. */
+export function settled(plan: AnomalousCluster): { cluster: SwimCluster; anomalous: ReadonlySet<number> } {
+  const { seed, members, swim, network, blocking } = plan
+  const gate = gateOf(blocking, swim)
+  const cluster = new SwimCluster({ seed, size: members, swim, gate, ...(network && { network }) })
+  const anomalous = draw(cluster, plan.concurrent)
+  cluster.sim.run(SETTLE_MS)
+  return { cluster, anomalous }
 }
 
 function draw(cluster: SwimCluster, count: number): Set<number> {

@@ -1,9 +1,5 @@
 import type { Claim } from '../experiment.ts'
 
-/** Why the smallest alpha decides nothing. */
-const OVER_FORMULA =
-  'the least suspicion of 4.2 s, half a period and the probe make 49 %, with or without the confirmations that the paper waits for; it does not say what else its figure holds'
-
 /** Why most counts at healthy members decide nothing. */
 const TOO_FEW =
   'in the paper one false positive in 250 is told at a healthy member: a thinned grid has a handful of them, or one burst of a hundred, and their ratios are chance'
@@ -94,9 +90,16 @@ const TUNING: readonly Claim[] = [
     provenance: 'source',
     band: { least: 3 },
   },
-  percent('alpha5-latency', 'With alpha 5 Lifeguard detects as fast as SWIM', 'latency at alpha 5', 100, 95, 105),
+  percent(
+    'alpha5-latency',
+    'With alpha 5 all know of a failure as soon as under SWIM',
+    'latency at alpha 5',
+    100,
+    95,
+    105,
+  ),
   percent('alpha4-latency', 'With alpha 4 in 84.5 % of the time', 'latency at alpha 4', 84.5, 79.5, 89.5),
-  percent('alpha2-latency', 'With alpha 2 in 57 % of the time', 'latency at alpha 2', 57, 50, 65, OVER_FORMULA),
+  percent('alpha2-latency', 'With alpha 2 in 57 % of the time', 'latency at alpha 2', 57, 50, 65),
   {
     id: 'swim-latency',
     text: 'SWIM with alpha 5 detects in 11 to 13 s: half a period, 10.54 s, a tick',

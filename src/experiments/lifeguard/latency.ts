@@ -1,7 +1,8 @@
 import { below } from '../../base/rng.ts'
 import type { SwimOptions } from '../../membership/swim/options.ts'
 import { firstTold } from '../cluster/first-told.ts'
-import { SwimCluster } from '../cluster/swim-cluster.ts'
+import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
+import { type AnomalousCluster, settled } from './anomaly-run.ts'
 
 /** Milliseconds from each crash to the first verdict on it, wherever it falls; one crash after the other. */
 export function detectionTimes(seed: number, members: number, swim: Partial<SwimOptions>, crashes: number): number[] {
@@ -16,6 +17,26 @@ export function detectionTimes(seed: number, members: number, swim: Partial<Swim
     sim.runUntil(() => firstAt.has(victim), LIMIT_MS, 50)
     return (firstAt.get(victim) ?? sim.now) - crashedAt
   })
+}
+
+/**
+ * The "full detection latency" of the authors' figure: members are blocked at the same moment and stay so.
+ * @returns of each of them the milliseconds until every healthy member holds it for dead; Infinity if not all come to
+ */
+export function fullDetectionTimes(plan: AnomalousCluster): number[] {
+  const { cluster, anomalous } = settled(plan)
+  const { sim } = cluster
+  const blockedAt = sim.now
+  const knownBy = new Map([...anomalous].map((member) => [member, new Set<number>()]))
+  const times: number[] = []
+  cluster.onEvent((node, event) => {
+    if (event.type !== 'member-gone' || anomalous.has(node)) return
+    const knowers = knownBy.get(indexOf(event.member))
+    if (knowers?.add(node).size === plan.members - anomalous.size) times.push(sim.now - blockedAt)
+  })
+  for (const node of anomalous) cluster.gate(node).shut()
+  sim.runUntil(() => times.length === anomalous.size, LIMIT_MS, 50)
+  return Array.from(anomalous, (_, i) => times[i] ?? Number.POSITIVE_INFINITY)
 }
 
 const SETTLE_MS = 3000

@@ -3,7 +3,7 @@ import { type Blocking, runAnomaly } from './anomaly-run.ts'
 import { lifeguardClaims } from './claims.ts'
 import { leastSuspicionSeconds, suspicionErrorMs, wrongRetransmitLimits } from './formulas-check.ts'
 import { cellsOf, everyOtherCellOf } from './grid.ts'
-import { detectionTimes } from './latency.ts'
+import { detectionTimes, fullDetectionTimes } from './latency.ts'
 import { lifeguard } from './lifeguard.ts'
 import { lifeguardCpu } from './lifeguard-cpu.ts'
 import { type VariantName, VARIANTS } from './variants.ts'
@@ -64,6 +64,20 @@ describe('latency', () => {
       expect(ms).toBeGreaterThan(6000) // a suspicion of 16 members lasts 6.02 s
       expect(ms).toBeLessThan(12_000)
     }
+  })
+
+  const blocked = { seed: 1, members: 16, concurrent: 4, blocking: 'threads' } as const
+
+  it('of full detection is told of each blocked member, and is no shorter than a probe and its suspicion', () => {
+    const times = fullDetectionTimes({ ...blocked, swim: VARIANTS.swim })
+    expect(times).toHaveLength(4)
+    expect(Math.min(...times)).toBeGreaterThan(6500)
+    expect(Math.max(...times)).toBeLessThan(20_000)
+  })
+
+  it('of full detection is infinite where the verdict does not come', () => {
+    const times = fullDetectionTimes({ ...blocked, swim: { ...VARIANTS.swim, suspicionMult: 1000 } })
+    expect(times).toEqual(Array.from({ length: 4 }, () => Number.POSITIVE_INFINITY))
   })
 })
 

@@ -4,7 +4,7 @@ import { breathe, quantile } from '../measure.ts'
 import { lifeguardClaims } from './claims.ts'
 import { leastSuspicionSeconds, suspicionErrorMs, wrongRetransmitLimits } from './formulas-check.ts'
 import { cellsOf, everyOtherCellOf, type GridRun, runGrid, type Totals } from './grid.ts'
-import { detectionTimes } from './latency.ts'
+import { detectionTimes, fullDetectionTimes } from './latency.ts'
 import { ratio } from './ratio.ts'
 import { type VariantName, VARIANTS } from './variants.ts'
 
@@ -17,6 +17,8 @@ const LASTS_MS = 60_000
 /** The members of the paper share a few machines: a datagram takes tens of microseconds. */
 const NETWORK = { latency: { kind: 'uniform', minMs: 0.03, maxMs: 0.1 } } as const
 const CRASHES = 60
+/** How many are blocked at once where full detection is timed: all nine of the paper, each so often. */
+const FULL_DETECTION = { concurrent: [1, 4, 8, 12, 16, 20, 24, 28, 32], repeats: 10 } as const
 const MAIN = ['swim', 'probe', 'suspicion', 'buddy', 'lifeguard', 'hearsay'] as const
 const SWEEP = ['alpha2', 'alpha3', 'alpha4', 'lifeguard'] as const
 /** Where the alpha sweep is run. */
@@ -36,7 +38,8 @@ export const lifeguard: Experiment = {
     cells: 'every other one of these',
     'virtual seconds per run': LASTS_MS / 1000,
     'alpha, beta': '5, 6',
-    'crashes for each latency': CRASHES,
+    'crashes for each first detection': CRASHES,
+    'blocked at once for full detection': `${FULL_DETECTION.concurrent.join(', ')}, ${FULL_DETECTION.repeats} times`,
   },
   claims: lifeguardClaims,
   run: measure,
@@ -65,6 +68,7 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
     ...perRun(main.swim, cells.length),
     ...order(main),
     ...sweepOf(sweep),
+    ...(await fullLatencies(grid, Math.max(1, Math.round(FULL_DETECTION.repeats * scale)))),
     ...(await latencies(seed, members, Math.max(2, Math.round(CRASHES * scale)), signal)),
     'suspicion vectors, largest error': { value: suspicionErrorMs() },
     'wrong retransmit limits': { value: wrongRetransmitLimits() },
@@ -122,6 +126,29 @@ function sweepOf(totals: Readonly<Record<(typeof SWEEP)[number], Totals>>): Reco
   }
 }
 
+/** The medians of three alphas against that of SWIM, as the authors' figure has them. */
+async function fullLatencies(grid: GridRun, repeats: number): Promise<Record<string, Measurement>> {
+  const swim = await medianFullLatency('swim', grid, repeats)
+  return {
+    'latency at alpha 5': ratio(await medianFullLatency('lifeguard', grid, repeats), swim),
+    'latency at alpha 4': ratio(await medianFullLatency('alpha4', grid, repeats), swim),
+    'latency at alpha 2': ratio(await medianFullLatency('alpha2', grid, repeats), swim),
+  }
+}
+
+async function medianFullLatency(name: VariantName, grid: GridRun, repeats: number): Promise<number> {
+  const times: number[] = []
+  for (const concurrent of FULL_DETECTION.concurrent.filter((count) => count <= grid.members / 4)) {
+    for (let repeat = 0; repeat < repeats; repeat++) {
+      await breathe(grid.signal)
+      const seed = deriveSeed(grid.seed, FULL_LATENCY, concurrent, repeat)
+      times.push(...fullDetectionTimes({ ...grid, seed, concurrent, swim: VARIANTS[name] }))
+    }
+  }
+  return quantile(times, 0.5)
+}
+
+/** Real crashes, until the first verdict. */
 async function latencies(
   seed: number,
   members: number,
@@ -129,16 +156,13 @@ async function latencies(
   signal: AbortSignal,
 ): Promise<Record<string, Measurement>> {
   const medians: Partial<Record<VariantName, number>> = {}
-  for (const name of ['swim', 'alpha2', 'alpha4', 'lifeguard', 'hearsay', 'hearsayUnrefused'] as const) {
+  for (const name of ['swim', 'hearsay', 'hearsayUnrefused'] as const) {
     await breathe(signal)
     medians[name] = medianLatency(seed, members, name, crashes)
   }
-  const { swim = 0, alpha2 = 0, alpha4 = 0, lifeguard: five = 0, hearsay = 0, hearsayUnrefused = 0 } = medians
+  const { swim = 0, hearsay = 0, hearsayUnrefused = 0 } = medians
   return {
     'swim latency': { value: swim / 1000, n: crashes },
-    'latency at alpha 5': ratio(five, swim),
-    'latency at alpha 4': ratio(alpha4, swim),
-    'latency at alpha 2': ratio(alpha2, swim),
     'hearsay latency': ratio(hearsayUnrefused, swim),
     'hearsay latency, refused': ratio(hearsay, swim),
   }
@@ -156,3 +180,4 @@ function medianLatency(seed: number, members: number, name: VariantName, crashes
 
 const CRASHES_PER_CLUSTER = 10
 const LATENCY = 0x1a7
+const FULL_LATENCY = 0x1a8
