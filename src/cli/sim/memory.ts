@@ -1,15 +1,10 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { memoryNeeded } from '../../experiments/scenario/memory-needed.ts'
+import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 
 const MIB = 2 ** 20
-/** The program itself, the facts that it keeps, and room for young objects. */
-const BASE_BYTES = 100 * MIB
-/**
- * Every member knows every other one, and has that to tell while all join. Measured with 200 and 500 nodes: up to 960 bytes
- * then, 310 to 420 later. The rest is room for the collector.
- */
-const PAIR_BYTES = 1300
 
 /** What a process may take, bytes. */
 export interface Room {
@@ -22,15 +17,27 @@ export interface Room {
  * @param field where the number of nodes stands, for the message
  * @throws CliError that says what would fit
  */
-export function assertFits(nodes: number, field: string, { heap, machine }: Room = roomHere()): void {
-  const needed = BASE_BYTES + PAIR_BYTES * nodes * nodes
+export function assertFits(scenario: Scenario, field: string, { heap, machine }: Room = roomHere()): void {
+  const needed = memoryNeeded(scenario)
   const room = Math.min(heap, machine)
   if (needed <= room) return
   const neededMiB = Math.ceil(needed / MIB)
-  const most = Math.floor(Math.sqrt(Math.max(0, room - BASE_BYTES) / PAIR_BYTES))
   const more = needed <= machine ? `set NODE_OPTIONS=--max-old-space-size=${neededMiB}` : 'take a larger machine'
-  const lack = `${nodes} nodes need about ${neededMiB} MiB, and there are ${Math.floor(room / MIB)}`
-  throw new CliError(EXIT.usage, `${field}: ${lack}: ${most} nodes would fit; for all of them ${more}`)
+  const shared = memoryNeeded({ ...scenario, stack: 'swim' }) <= room ? ', or do with "stack: swim"' : ''
+  const lack = `${scenario.nodes} nodes need about ${neededMiB} MiB, and there are ${Math.floor(room / MIB)}`
+  const fit = `${mostNodes(scenario, room)} nodes would fit`
+  throw new CliError(EXIT.usage, `${field}: ${lack}: ${fit}; for all of them ${more}${shared}`)
+}
+
+/** By bisection. */
+function mostNodes(scenario: Scenario, room: number): number {
+  let [fitting, tooMany] = [0, scenario.nodes]
+  while (tooMany - fitting > 1) {
+    const nodes = (fitting + tooMany) >> 1
+    if (memoryNeeded({ ...scenario, nodes }) <= room) fitting = nodes
+    else tooMany = nodes
+  }
+  return fitting
 }
 
 function roomHere(): Room {

@@ -70,7 +70,7 @@ function sourceOf(what: string, { scenario }: SimReplayOptions): Source {
   if (/^\d+$/.test(what)) throw new CliError(EXIT.usage, `seed ${what} of which scenario? Add --scenario FILE`)
   const text = readInput(what)
   const source = refusing(() => readScenarioCapsule(text, what))
-  assertFits(source.scenario.nodes, `${what}: options.nodes`)
+  assertFits(source.scenario, `${what}: options.nodes`)
   return source
 }
 

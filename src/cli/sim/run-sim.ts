@@ -52,7 +52,7 @@ export async function runSim(file: string, options: SimRunOptions): Promise<void
 export function readScenarioFile(file: string, seed: number | undefined): Scenario {
   const text = readInput(file)
   const scenario = refusing(() => readScenario(text, file))
-  assertFits(scenario.nodes, `${file}: nodes`)
+  assertFits(scenario, `${file}: nodes`)
   return seed === undefined ? scenario : { ...scenario, seed }
 }
 

@@ -4,11 +4,14 @@ import { nodeName, type SimStack } from '../cluster/full-node.ts'
 /** Whether the nodes that are up see every node as it is. */
 export class Agreement {
   readonly #sim: Simulation
+  readonly #isBeyondDoubt: (node: SimNode) => boolean
   /** Who disagreed last, and about whom. Most often they still do, which spares looking at all pairs. */
   #last: readonly [SimNode, SimNode] | undefined
 
-  constructor(sim: Simulation) {
+  /** @param isBeyondDoubt whether all are known to see a node as it is: 10^5 nodes have too many pairs to look at */
+  constructor(sim: Simulation, isBeyondDoubt: (node: SimNode) => boolean = () => false) {
     this.#sim = sim
+    this.#isBeyondDoubt = isBeyondDoubt
   }
 
   holds(): boolean {
@@ -25,8 +28,9 @@ export class Agreement {
   }
 
   *#pairs(): Generator<readonly [SimNode, SimNode], undefined> {
+    const others = this.#sim.nodes.filter((node) => !this.#isBeyondDoubt(node))
     for (const node of this.#sim.nodes) {
-      for (const other of this.#sim.nodes) if (isWrong(node, other)) yield [node, other]
+      for (const other of others) if (isWrong(node, other)) yield [node, other]
     }
     return undefined
   }

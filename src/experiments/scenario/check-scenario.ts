@@ -1,14 +1,14 @@
 import { OptionError } from '../../base/option-error.ts'
 import { type AccrualOptions, accrualOptions } from '../../detection/phi/evidence/options.ts'
 import { type SwimOptions, swimOptions } from '../../membership/swim/options.ts'
-import { list, object, wholeWithin } from '../../sim/check.ts'
+import { list, object, shown, wholeWithin } from '../../sim/check.ts'
 import { checkSchedule, type Fault, type NetworkOptions, Simulation } from '../../sim/index.ts'
 import { checkProperties, USUAL_PROPERTIES } from './property.ts'
 import { refuseOthers } from './refuse-others.ts'
 import type { Scenario, ScenarioEvent } from './scenario.ts'
 
-/** Every member holds a table of all. */
-const MOST_NODES = 5000
+/** Under Serf's part every member holds a table of all. */
+const MOST_NODES = { serf: 5000, swim: 100_000 }
 const MOST_DURATION_MS = 86_400_000
 const NETWORK_KEYS = [
   'latency',
@@ -24,6 +24,7 @@ const NETWORK_KEYS = [
 /** Every field of a scenario. */
 export const SCENARIO_KEYS: readonly (keyof Scenario)[] = [
   'seed',
+  'stack',
   'nodes',
   'durationMs',
   'swim',
@@ -42,10 +43,12 @@ const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 export function checkScenario(value: unknown): Scenario {
   const given = object(value ?? {}, 'scenario')
   refuseOthers(given, SCENARIO_KEYS)
-  const nodes = wholeWithin(given['nodes'] ?? 10, 2, MOST_NODES, 'nodes')
+  const stack = checkStack(given['stack'] ?? 'serf')
+  const nodes = checkNodes(given['nodes'] ?? 10, stack)
   const durationMs = wholeWithin(given['durationMs'] ?? 60_000, 1, MOST_DURATION_MS, 'durationMs')
   const scenario: Scenario = {
     seed: wholeWithin(given['seed'] ?? 1, 0, Number.MAX_SAFE_INTEGER, 'seed'),
+    stack,
     nodes,
     durationMs,
     swim: checkSwim(given['swim']),
@@ -56,12 +59,30 @@ export function checkScenario(value: unknown): Scenario {
     properties: checkProperties(given['properties'] ?? USUAL_PROPERTIES, durationMs),
   }
   assertNetwork(scenario.network)
+  if (stack === 'swim') assertSwimAlone(scenario)
   return scenario
 }
 
 /** Whether an error says that a scenario cannot be. */
 export function isRefusal(error: unknown): error is Error {
   return error instanceof RangeError || error instanceof OptionError
+}
+
+function checkStack(value: unknown): Scenario['stack'] {
+  if (value === 'serf' || value === 'swim') return value
+  throw new RangeError(`stack: ${shown(value)} is no stack; there are serf and swim`)
+}
+
+function checkNodes(value: unknown, stack: Scenario['stack']): number {
+  const most = MOST_NODES[stack]
+  if (stack === 'swim' || !(typeof value === 'number' && value > most)) return wholeWithin(value, 2, most, 'nodes')
+  const other = `"stack: swim" takes up to ${MOST_NODES.swim}`
+  throw new RangeError(`nodes: ${value} is not a whole number from 2 to ${most}; ${other}`)
+}
+
+function assertSwimAlone({ events, accrual }: Scenario): void {
+  const field = events.length > 0 ? 'events' : accrual && 'accrual'
+  if (field !== undefined) throw new RangeError(`${field}: it needs "stack: serf"; these nodes run SWIM alone`)
 }
 
 /** A simulation refuses a network that cannot be, by the field's name. */

@@ -36,7 +36,7 @@ export function readScenarioCapsule(text: string, path: string): { capsule: Caps
 }
 
 /** What a capsule has elsewhere, or need not have. */
-const NOT_NEEDED: ReadonlySet<keyof Scenario> = new Set(['seed', 'faults', 'accrual'])
+const NOT_NEEDED: ReadonlySet<keyof Scenario> = new Set(['seed', 'faults', 'accrual', 'stack'])
 
 /** @throws RangeError that begins with the path of the capsule's field */
 function scenarioOf({ seed, options, schedule }: Capsule): Scenario {

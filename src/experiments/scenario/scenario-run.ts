@@ -3,6 +3,7 @@ import { simWire } from '../../codec/index.ts'
 import type { MembershipEvent } from '../../core/ports.ts'
 import type { SerfEvent } from '../../membership/serf/events.ts'
 import { applySchedule, type Fault, InvariantError, Simulation, type SimNode, type TraceMode } from '../../sim/index.ts'
+import { formedNodeMaker } from '../cluster/formed-node.ts'
 import { nodeMaker, nodeName, type SimStack } from '../cluster/full-node.ts'
 import { Agreement } from './agreement.ts'
 import type { Happening } from './property.ts'
@@ -61,18 +62,20 @@ export class ScenarioRun {
   readonly #events: { firedAt: number; by: string; reached: number; afterMs: number }[] = []
   readonly #faults: Fault[] = []
   #faultsBegun = 0
+  /** Members of whom anything was told. */
+  readonly #toldOf = new Set<number>()
   readonly #first = new Map<Happening, string>()
   #violation: InvariantError | undefined
 
   constructor(scenario: Scenario, trace: TraceMode, mostFacts: number = MOST_FACTS) {
-    const { seed, nodes, durationMs, swim, accrual, network, faults, events, properties } = scenario
+    const { seed, stack, nodes, durationMs, swim, accrual, network, faults, events, properties } = scenario
     this.#mostFacts = mostFacts
     const { sizeOf, packetBudget, wire } = simWire(nodes)
     const hasBits = (network.corruption ?? 0) > 0 || faults.some(({ kind }) => kind === 'corruption')
-    const make = nodeMaker(swim, accrual)
     this.#durationMs = durationMs
     this.sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...(hasBits && { wire }) })
     this.sim.onEvent((node, event) => this.#onEvent(node, event as MembershipEvent | SerfEvent))
+    const make = stack === 'swim' ? formedNodeMaker(this.sim, nodes, swim) : nodeMaker(swim, accrual)
     for (let i = 0; i < nodes; i++) this.sim.addNode(make)
     const onBegin = (fault: Fault): void => {
       this.#faultsBegun++
@@ -80,7 +83,9 @@ export class ScenarioRun {
     }
     applySchedule(this.sim, faults, { restart: make, onBegin })
     for (const { at, node } of events) this.sim.at(at, () => this.#fire(node))
-    this.#agreement = new Agreement(this.sim)
+    const isAsAtFirst = ({ index, state, processes }: SimNode): boolean =>
+      state === 'up' && processes === 1 && !this.#toldOf.has(index)
+    this.#agreement = new Agreement(this.sim, stack === 'swim' ? isAsAtFirst : undefined)
     const witness = { agreement: this.#agreement, first: (happening: Happening) => this.#first.get(happening) }
     for (const property of properties) this.sim.addInvariant(invariantOf(property, witness))
   }
@@ -142,6 +147,7 @@ export class ScenarioRun {
     const said = what === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : what
     const fact: ScenarioFact = { at: this.sim.now, by: nodeName(node.index), what: said, of: event.member.node }
     this.#told[said] = (this.#told[said] ?? 0) + 1
+    this.#toldOf.add(event.member.peer)
     if (this.#facts.length < this.#mostFacts) this.#facts.push(fact)
     this.#note(fact, this.sim.nodes[event.member.peer]?.state === 'up')
   }

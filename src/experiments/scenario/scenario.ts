@@ -6,6 +6,11 @@ import type { ScenarioProperty } from './property.ts'
 /** A cluster, its network and what happens to it, as data. */
 export interface Scenario {
   readonly seed: number
+  /**
+   * What nodes run. 'serf': SWIM and Serf's part, as a real node; they begin as strangers, and join. 'swim': SWIM alone; all
+   * know one another from the beginning and share what their tables have in common, so that there may be 10^5.
+   */
+  readonly stack: 'serf' | 'swim'
   /** Members, all started at once. */
   readonly nodes: number
   /** How long it lives, virtual ms. */
