@@ -1,7 +1,7 @@
-import type { MembershipEvent } from '../src/core/ports.ts'
-import { SWIM_TAGS } from '../src/core/tags.ts'
-import type { SwimOptions } from '../src/membership/swim/options.ts'
-import type { Simulation } from '../src/sim/index.ts'
+import type { MembershipEvent } from '../packages/hearsay/src/core/ports.ts'
+import { SWIM_TAGS } from '../packages/hearsay/src/core/tags.ts'
+import type { SwimOptions } from '../packages/hearsay/src/protocols/membership/swim/options.ts'
+import type { Simulation } from '../packages/hearsay/src/sim/index.ts'
 import { knownCluster } from './known-cluster.ts'
 
 /** A cluster with full membership, part of which crashes: processes end, their hosts go on and refuse. */
@@ -24,12 +24,12 @@ export interface CrashFigures extends CrashPlan {
   /** Crashed members that every survivor knows to be gone. */
   readonly knownToAll: number
   /** Of the survivors, the share that know of the crash that fewest know of. */
-  readonly leastKnownTo: number
+  readonly minKnownTo: number
   /** Deaths told of members that live. */
   readonly falseDeaths: number
   /** From a crash until the last survivor knows of it, ms: median and greatest, of those that all know. */
   readonly medianMs: number
-  readonly greatestMs: number
+  readonly maxMs: number
   /** Suspicions and deaths sent, each time that one was. */
   readonly newsSent: number
   readonly traceHash: string
@@ -87,15 +87,15 @@ class Deaths {
     })
   }
 
-  figures(): Pick<CrashFigures, 'knownToAll' | 'leastKnownTo' | 'falseDeaths' | 'medianMs' | 'greatestMs'> {
+  figures(): Pick<CrashFigures, 'knownToAll' | 'minKnownTo' | 'falseDeaths' | 'medianMs' | 'maxMs'> {
     const tookMs = this.#tookMs.toSorted((a, b) => a - b)
     const fewest = Math.min(...[...this.#victims].map((victim) => this.#knownBy.get(victim) ?? 0))
     return {
       knownToAll: tookMs.length,
-      leastKnownTo: fewest / this.#survivors,
+      minKnownTo: fewest / this.#survivors,
       falseDeaths: this.#falseDeaths,
       medianMs: tookMs[tookMs.length >> 1] ?? Number.NaN,
-      greatestMs: tookMs.at(-1) ?? Number.NaN,
+      maxMs: tookMs.at(-1) ?? Number.NaN,
     }
   }
 

@@ -98,7 +98,7 @@ async function measureBoth(
 const SERF_RATE = 5000
 
 /** Fewer, and what was measured is not the cost of an answer. */
-const LEAST_ANSWERED = 0.5
+const MIN_ANSWERED = 0.5
 
 async function startEcho(port: number): Promise<TestProcess> {
   const echo = new TestProcess(process.execPath, [ECHO, String(port)])
@@ -120,7 +120,7 @@ async function costOf(plan: PacketPathPlan, port: number, target: TestProcess, r
     await source.run(rate, plan.seconds)
     const microseconds = (cpuSeconds(target.pid) - before.cpu) * 1e6
     const [answered, sent] = [source.answered - before.answered, source.sent - before.sent]
-    if (answered < LEAST_ANSWERED * sent) throw new Error(`only ${answered} of ${sent} pings were answered`)
+    if (answered < MIN_ANSWERED * sent) throw new Error(`only ${answered} of ${sent} pings were answered`)
     return microseconds / answered
   } finally {
     source.close()

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { spread, type SpreadEngine, type SpreadPlan } from '../src/population/index.ts'
+import { spread, type SpreadEngine, type SpreadPlan } from '../packages/lab/src/population/index.ts'
 import { inProject } from '../test/support/project.ts'
 import { runProgram } from '../test/support/run-program.ts'
 

@@ -1,4 +1,4 @@
-import { Rng } from '../src/base/rng.ts'
+import { Rng } from '../packages/hearsay/src/base/rng.ts'
 import {
   AnyAnswerer,
   type Answerer,
@@ -13,7 +13,7 @@ import {
   RangeAsker,
   RatelessAsker,
   Reconciler,
-} from '../src/state/index.ts'
+} from '../packages/hearsay/src/protocols/state/index.ts'
 
 /** What to reconcile. */
 export interface ReconcilePlan {
@@ -69,7 +69,7 @@ export type MethodName = 'merkle' | 'ranges' | 'rateless' | 'auto'
 const KEY = Uint8Array.from({ length: 16 }, (_, i) => i)
 const ID_BYTES = 32
 /** Cassandra's tree has at most 2^15 leaves, of 32 bytes each. Smaller sets get fewer, so that as many keys share one. */
-const MOST_LEAVES = 32_768
+const MAX_LEAVES = 32_768
 const KEYS_PER_LEAF = 30
 /** Writes that are timed. */
 const UPDATES = 10_000
@@ -87,7 +87,7 @@ export function measureReconcile(
   for (const item of common) theirs.add(item)
   const tree = { rebuildMs, updateNs: updateNs(ours, common, items) }
   const [coded, other] = [new CodedSet(ours, KEY), new CodedSet(theirs, KEY)]
-  const most = Math.min(coded.mostSymbols, Math.ceil(1.4 * (differences.at(-1) ?? 0)) + 1024)
+  const most = Math.min(coded.maxSymbols, Math.ceil(1.4 * (differences.at(-1) ?? 0)) + 1024)
   const codedMs = cpuMs(() => coded.at(coded.version, 0, most))
   other.at(other.version, 0, most)
   const codedSymbols = { rebuildMs: codedMs, updateNs: Math.max(0, updateNs(ours, common, items) - tree.updateNs) }
@@ -150,7 +150,7 @@ function areSame(ids: readonly Uint8Array[], items: readonly Item[]): boolean {
 
 /** Every key of a leaf in which anything differs goes both ways. */
 function repairLeaves({ coded, missing, surplus }: Sides, keys: number): LeafRepairFigures {
-  const leaves = Math.min(MOST_LEAVES, 2 ** Math.floor(Math.log2(keys / KEYS_PER_LEAF)))
+  const leaves = Math.min(MAX_LEAVES, 2 ** Math.floor(Math.log2(keys / KEYS_PER_LEAF)))
   const differing = new Set([...missing, ...surplus].map(({ id }) => leafOf(id, leaves)))
   let streamed = missing.length - surplus.length // theirs are ours, less the surplus, with what is missing
   for (const leaf of differing)

@@ -1,4 +1,4 @@
-import { Simulation } from '../src/sim/index.ts'
+import { Simulation } from '../packages/hearsay/src/sim/index.ts'
 import { heapInUse } from '../test/support/heap.ts'
 import { type KnownClusterPlan, knownCluster, LATENCY } from './known-cluster.ts'
 import { Pinger } from './pinger.ts'

@@ -1,7 +1,7 @@
-import { below } from '../src/base/rng.ts'
-import type { Env, PeerId, TimerId } from '../src/core/env.ts'
-import type { Layer } from '../src/core/layer.ts'
-import type { Message } from '../src/core/message.ts'
+import { below } from '../packages/hearsay/src/base/rng.ts'
+import type { Env, PeerId, TimerId } from '../packages/hearsay/src/core/env.ts'
+import type { Layer } from '../packages/hearsay/src/core/layer.ts'
+import type { Message } from '../packages/hearsay/src/core/message.ts'
 
 const PING: Message = { tag: 1 }
 const ACK: Message = { tag: 2 }

@@ -1,4 +1,4 @@
-import type { SpreadEngine } from '../src/population/index.ts'
+import type { SpreadEngine } from '../packages/lab/src/population/index.ts'
 import { type EngineFigures, measureEngine, measureReference } from './measure-population.ts'
 
 /** `npm run bench -- population [--json]`: push-pull until all know, by each engine and by C++. */

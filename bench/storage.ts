@@ -1,8 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LmdbStorage } from '../src/node/stores/lmdb-storage.ts'
-import { MemoryStorage, type RecordStorage } from '../src/state/index.ts'
+import { LmdbStorage } from '../packages/hearsay/src/node/stores/lmdb-storage.ts'
+import { MemoryStorage, type RecordStorage } from '../packages/hearsay/src/protocols/state/index.ts'
 
 const SECONDS = 2
 const KEYS = 10_000

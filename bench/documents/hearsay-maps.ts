@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { HybridClock, LwwMap, MvRegister, OrMap, Replica } from '../../src/state/index.ts'
+import { HybridClock, LwwMap, MvRegister, OrMap, Replica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { Batch, MapCopy, MapKind } from './map-kind.ts'
 import { exchangeOutlines, type Outlined } from './outlines.ts'
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { toHex } from '../../src/base/hex.ts'
-import { AnyAnswerer, AutoAsker, CodedSet, type Item, ItemSet, Reconciler } from '../../src/state/index.ts'
+import { toHex } from '../../packages/hearsay/src/base/hex.ts'
+import { AnyAnswerer, AutoAsker, CodedSet, type Item, ItemSet, Reconciler } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { Link } from './link.ts'
 import type { MapCopy, MapKind } from './map-kind.ts'
 

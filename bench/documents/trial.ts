@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { toHex } from '../../src/base/hex.ts'
-import { Rng } from '../../src/base/rng.ts'
+import { toHex } from '../../packages/hearsay/src/base/hex.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { heapInUse } from '../../test/support/heap.ts'
 import { automergeMap } from './automerge-map.ts'
 import { lwwMap, orMap } from './hearsay-maps.ts'

@@ -1,6 +1,6 @@
-import type { Measurement } from '../../src/experiments/experiment.ts'
-import type { Samples } from '../../src/experiments/plan/measure-settings.ts'
-import { predictNext, predictQuantile } from '../../src/experiments/plan/prediction.ts'
+import type { Measurement } from '../../packages/lab/src/experiments/experiment.ts'
+import type { Samples } from '../../packages/lab/src/experiments/plan/measure-settings.ts'
+import { predictNext, predictQuantile } from '../../packages/lab/src/experiments/plan/prediction.ts'
 
 /** One figure of a real cluster beside what simulated ones let expect. */
 export interface PlanComparison {

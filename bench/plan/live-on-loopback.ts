@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Conditions } from '../../src/experiments/plan/conditions.ts'
+import type { Conditions } from '../../packages/lab/src/experiments/plan/conditions.ts'
 import {
   EVENT_BYTES,
   EVENT_GAP_MS,
@@ -7,10 +7,10 @@ import {
   HEADER_BYTES,
   RECOVERY_MS,
   restMs,
-} from '../../src/experiments/plan/life.ts'
-import type { DeathKind } from '../../src/experiments/plan/living-cluster.ts'
-import type { Samples } from '../../src/experiments/plan/measure-settings.ts'
-import { swimOptions, type SwimOptions } from '../../src/membership/swim/options.ts'
+} from '../../packages/lab/src/experiments/plan/life.ts'
+import type { DeathKind } from '../../packages/lab/src/experiments/plan/living-cluster.ts'
+import type { Samples } from '../../packages/lab/src/experiments/plan/measure-settings.ts'
+import { swimOptions, type SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 import type { MakeHost } from './host.ts'
 import { LoopbackCluster } from './loopback-cluster.ts'
 import { monotonicMs } from './node-host.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { SwimOptions } from '../../src/membership/swim/options.ts'
+import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 import { freePorts } from '../../test/support/free-ports.ts'
 import type { Host, MakeHost } from './host.ts'
 import { type Fact, monotonicMs, type NodePlace, type Sent } from './node-host.ts'

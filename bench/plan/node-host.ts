@@ -1,6 +1,6 @@
-import type { SwimOptions } from '../../src/membership/swim/options.ts'
-import { openNode } from '../../src/node/create-node.ts'
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
+import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
+import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 
 /** A node to be opened on 127.0.0.1. */
 export interface NodePlace {

@@ -1,4 +1,4 @@
-import { createNode, type HearsayNode, type Topic } from '../../src/index.ts'
+import { createNode, type HearsayNode, type Topic } from '../../packages/hearsay/src/index.ts'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { type Contestant, type OnDelivery, TOPIC } from './contestant.ts'
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, Rng } from '../../src/base/rng.ts'
-import { quantile } from '../../src/experiments/measure.ts'
+import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { providePromiseMethods } from '../../test/interop/gossipsub/promise-methods.ts'
 import { heapInUse } from '../../test/support/heap.ts'
 import { cpuSeconds, residentMiB } from '../process-cost.ts'

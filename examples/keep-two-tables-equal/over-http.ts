@@ -4,7 +4,7 @@ import type { Change, Row } from './table.ts'
 
 const HASH_BYTES = 32
 /** Of one request. */
-const MOST_BYTES = 64 * 1024 * 1024
+const MAX_BYTES = 64 * 1024 * 1024
 /** While a side hashes a large table, its connections rest for some seconds. */
 const REST_MS = 60_000
 
@@ -40,7 +40,7 @@ async function readBody(request: IncomingMessage): Promise<Buffer> {
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length
-    if (bytes > MOST_BYTES) throw new Error(`a request has more than ${MOST_BYTES} bytes`)
+    if (bytes > MAX_BYTES) throw new Error(`a request has more than ${MAX_BYTES} bytes`)
     parts.push(part)
   }
   return Buffer.concat(parts)

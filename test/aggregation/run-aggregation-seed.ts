@@ -1,6 +1,6 @@
-import { AggregatingCluster } from '../../src/experiments/aggregation/aggregating-cluster.ts'
-import { applySchedule } from '../../src/sim/index.ts'
-import type { Aggregates, AggregatedEvent } from '../../src/state/index.ts'
+import { AggregatingCluster } from '../../packages/lab/src/experiments/aggregation/aggregating-cluster.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
+import type { Aggregates, AggregatedEvent } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -12,14 +12,14 @@ export interface AggregationOutcome extends RunOutcome {
   /** Nodes that are dead in the end, and talked to still. */
   readonly dead: number
   /** Once the faults are over: the greatest relative error of a count or a mean. */
-  readonly greatestError: number
+  readonly maxError: number
 }
 
 const EPOCH_MS = 30_000
 /** Epochs in peace: one that the faults have still touched, one to begin anew, one that tells the truth. */
 const EPOCHS = 3
 /** The dead are asked too, so that a few nodes among many dead ones have fewer exchanges that work. */
-const MOST_ERROR = 0.05
+const MAX_ERROR = 0.05
 
 /** One random cluster that aggregates, random faults, then peace: all must know what all have. */
 export function runAggregationSeed(seed: number): AggregationOutcome {
@@ -38,10 +38,10 @@ export function runAggregationSeed(seed: number): AggregationOutcome {
   endFaults(sim)
   sim.run(EPOCHS * EPOCH_MS)
   const live = sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
-  const greatestError = Math.max(...live.map((node) => errorOf(cluster.layers[node]?.latest, live)))
-  const wrong = greatestError <= MOST_ERROR ? undefined : `somebody is off by ${greatestError} in peace`
+  const maxError = Math.max(...live.map((node) => errorOf(cluster.layers[node]?.latest, live)))
+  const wrong = maxError <= MAX_ERROR ? undefined : `somebody is off by ${maxError} in peace`
   return {
-    ...{ nodes, faults: schedule.length, results, dead: nodes - live.length, greatestError },
+    ...{ nodes, faults: schedule.length, results, dead: nodes - live.length, maxError },
     ...{ traceHash: sim.traceHash, failure: nonsense ?? wrong },
   }
 }

@@ -1,5 +1,5 @@
-import { Rng } from '../../src/base/rng.ts'
-import { binomial } from '../../src/population/index.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { binomial } from '../../packages/lab/src/population/index.ts'
 import { binomialChances, chiSquare, chiSquareLimit, meanAndError } from './statistics.ts'
 
 /** Both algorithms, both sides of 1/2, and where they meet. */

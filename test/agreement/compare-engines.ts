@@ -1,4 +1,4 @@
-import { spread, type SpreadEngine, type SpreadMode, type SpreadPlan } from '../../src/population/index.ts'
+import { spread, type SpreadEngine, type SpreadMode, type SpreadPlan } from '../../packages/lab/src/population/index.ts'
 import { ksDistance, ksLimit } from './statistics.ts'
 
 /** Two engines on one plan. */

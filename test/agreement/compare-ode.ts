@@ -5,7 +5,7 @@ import {
   spread,
   type SpreadPlan,
   type SpreadResult,
-} from '../../src/population/index.ts'
+} from '../../packages/lab/src/population/index.ts'
 import { meanAndError } from './statistics.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Rng, unit } from '../../src/base/rng.ts'
+import { Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
 import { binomialChances, chiSquare, chiSquareLimit, ksDistance, ksLimit, meanAndError } from './statistics.ts'
 
 const rng = new Rng(1)

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, Rng, unit } from '../../src/base/rng.ts'
-import { openNode } from '../../src/node/create-node.ts'
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
-import type { TopicMessage } from '../../src/node/topic-api.ts'
+import { below, Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 /** How hard to try a cluster. */

@@ -1,6 +1,6 @@
-import type { Member, NodeOptions } from '../../src/node/api.ts'
-import { openNode } from '../../src/node/create-node.ts'
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
+import type { Member, NodeOptions } from '../../packages/hearsay/src/node/api.ts'
+import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 /** Nodes that start at once: an acceptor answers 128 streams at a time. */

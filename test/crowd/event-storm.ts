@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { residentMiB } from '../../bench/process-cost.ts'
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -22,7 +22,7 @@ export interface StormResult {
   readonly suspicions: number
   /** Memory of the largest agent before, and at its most, MiB. */
   readonly restMiB: number
-  readonly mostMiB: number
+  readonly maxMiB: number
   /** The longest that an agent took to answer over HTTP meanwhile. */
   readonly slowestAnswerMs: number
   /** After the last event, until no agent had anything left to tell. */
@@ -66,7 +66,7 @@ async function storm(
   const falseDeaths: string[] = []
   sender.on('fail', ({ name }) => falseDeaths.push(`${name}, by sender`))
   const restMiB = largest(agents)
-  let [mostMiB, slowestAnswerMs, offered] = [restMiB, 0, 0]
+  let [maxMiB, slowestAnswerMs, offered] = [restMiB, 0, 0]
   const began = performance.now()
   const due = (): number => Math.floor(((performance.now() - began) * eventsPerSecond) / 1000)
   const sending = setInterval(() => {
@@ -76,7 +76,7 @@ async function storm(
     while (performance.now() - began < seconds * 1000) {
       signal.throwIfAborted()
       slowestAnswerMs = Math.max(slowestAnswerMs, ...(await Promise.all(agents.map(answerMs))))
-      mostMiB = Math.max(mostMiB, largest(agents))
+      maxMiB = Math.max(maxMiB, largest(agents))
       await sleep(LOOK_MS)
     }
   } finally {
@@ -90,7 +90,7 @@ async function storm(
     delivered: Math.min(...watched.map(({ delivered }) => delivered)),
     falseDeaths: [...falseDeaths, ...watched.flatMap(({ falseDeaths: deaths }) => deaths)],
     suspicions: watched.reduce((sum, { suspicions }) => sum + suspicions, 0),
-    ...{ restMiB, mostMiB, slowestAnswerMs, calmAfterMs },
+    ...{ restMiB, maxMiB, slowestAnswerMs, calmAfterMs },
   }
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NodeOptions } from '../../src/node/api.ts'
+import type { NodeOptions } from '../../packages/hearsay/src/node/api.ts'
 import { Crowd } from './crowd.ts'
 
 /** How to cut a crowd in two. */

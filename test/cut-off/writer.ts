@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../src/node/create-node.ts'
-import { HearsayError } from '../../src/node/errors.ts'
-import type { HealingReport } from '../../src/node/partition-api.ts'
-import type { ReplicatedStore } from '../../src/node/stores/replicated-store.ts'
+import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
+import { HearsayError } from '../../packages/hearsay/src/node/errors.ts'
+import type { HealingReport } from '../../packages/hearsay/src/node/partition-api.ts'
+import type { ReplicatedStore } from '../../packages/hearsay/src/node/stores/replicated-store.ts'
 
 /** What a process does whose writes may be refused. */
 export interface WriterPlan {

@@ -1,4 +1,4 @@
-import type { MembersAnswer, StatusAnswer } from '../../src/agent/index.ts'
+import type { MembersAnswer, StatusAnswer } from '../../packages/agent/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { HEARSAY } from '../support/project.ts'
 import { type ProgramEnd, runProgram } from '../support/run-program.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { FAMILIES, MEMBERLIST_CLIENT, TIMES } from '../../src/agent/metrics/families.ts'
+import { FAMILIES, MEMBERLIST_CLIENT, TIMES } from '../../packages/agent/src/metrics/families.ts'
 import { inProject } from '../support/project.ts'
 
 describe('the page of metrics', () => {

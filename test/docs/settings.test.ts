@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { flagOf, SETTINGS, variableOf } from '../../src/agent/config/settings.ts'
-import { ACCRUAL_DEFAULTS } from '../../src/detection/phi/evidence/options.ts'
-import { REPAIR_DEFAULTS } from '../../src/dissemination/index.ts'
-import { PARTITION_DEFAULTS } from '../../src/guard/index.ts'
-import { SERF_DEFAULTS } from '../../src/membership/serf/options.ts'
-import { PROFILES } from '../../src/membership/swim/options.ts'
-import { storeOptions } from '../../src/state/index.ts'
+import { flagOf, SETTINGS, variableOf } from '../../packages/agent/src/config/settings.ts'
+import { ACCRUAL_DEFAULTS } from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
+import { REPAIR_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/index.ts'
+import { SERF_DEFAULTS } from '../../packages/hearsay/src/protocols/membership/serf/options.ts'
+import { PROFILES } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
+import { storeOptions } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 const page = readFileSync(fileURLToPath(new URL('../../docs/reference/settings.md', import.meta.url)), 'utf8')
 const rows = page.split('\n').filter((line) => line.startsWith('| `'))

@@ -1,4 +1,4 @@
-import { below, type Rng } from '../../src/base/rng.ts'
+import { below, type Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { DiskEvent, DiskWrite } from './trace.ts'
 
 /** What a disk writes whole or not at all. */

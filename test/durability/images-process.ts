@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Rng } from '../../src/base/rng.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { CrashDisk } from './crash-disk.ts'
 import { judgeStore } from './judge-store.ts'
 import { Judge } from './storm.ts'

@@ -1,4 +1,4 @@
-import { LmdbStorage } from '../../src/node/stores/lmdb-storage.ts'
+import { LmdbStorage } from '../../packages/hearsay/src/node/stores/lmdb-storage.ts'
 import type { Judge } from './storm.ts'
 
 /** Opens a storage after a crash. @returns what is wrong, undefined if nothing is */

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, Rng, unit } from '../../src/base/rng.ts'
+import { below, Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { judgeStore } from './judge-store.ts'
 import { Judge } from './storm.ts'
@@ -28,7 +28,7 @@ export interface KillResult {
 
 /** Damage adds up: so many processes are killed over one storage before another one begins. */
 const LIVES = 25
-const MOST_WAIT_MS = 100
+const MAX_WAIT_MS = 100
 
 /** Kills processes that write to a storage, and looks at what is there afterwards. */
 export async function runKills({ runs, folder, script, progress, signal }: KillPlan): Promise<KillResult> {
@@ -47,7 +47,7 @@ export async function runKills({ runs, folder, script, progress, signal }: KillP
     }
     const plan = { folder: store, inFlight: 1 + below(random, 50), batches: Number.MAX_SAFE_INTEGER }
     const isEarly = below(random, 5) === 0
-    const last = await killStorm(script, plan, isEarly, unit(random) * MOST_WAIT_MS)
+    const last = await killStorm(script, plan, isEarly, unit(random) * MAX_WAIT_MS)
     acknowledged += Math.max(0, last - before)
     early += Number(last === 0)
     before = Math.max(before, last)

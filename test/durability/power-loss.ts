@@ -18,14 +18,14 @@ export interface PowerLossPlan {
 
 const LIMIT_MS = 600_000
 /** More than is ever written at once. */
-const MOST_BYTES = 10_000_000
+const MAX_BYTES = 10_000_000
 
 /** Records what a storm really writes to its disk, and loses the power at each point of it. */
 export async function runPowerLoss(plan: PowerLossPlan): Promise<ImagesResult> {
   const { batches, inFlight, strace, scripts, signal } = plan
   const log = join(plan.folder, 'trace')
   const storm: StormPlan = { folder: join(plan.folder, 'storm'), batches, inFlight }
-  const flags = ['-f', '-xx', '-s', `${MOST_BYTES}`, '-e', `trace=${TRACED}`, '-o', log]
+  const flags = ['-f', '-xx', '-s', `${MAX_BYTES}`, '-e', `trace=${TRACED}`, '-o', log]
   await run(strace, [...flags, process.execPath, scripts.storm, JSON.stringify(storm)], signal)
   const images: ImagesPlan = { log, folder: join(plan.folder, 'images') }
   await mkdir(images.folder)

@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs'
-import { LmdbStorage } from '../../src/node/stores/lmdb-storage.ts'
+import { LmdbStorage } from '../../packages/hearsay/src/node/stores/lmdb-storage.ts'
 import { batchOf, lastBatchIn } from './storm.ts'
 
 /** What a storm writes to, and how much. */

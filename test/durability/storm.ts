@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { below, Rng } from '../../src/base/rng.ts'
-import { MemoryStorage, type RecordStorage, type StorageWrite } from '../../src/state/store/storage.ts'
+import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { MemoryStorage, type RecordStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/store/storage.ts'
 
 /** Few, so that each is written and deleted again and again. */
 const KEYS = 300

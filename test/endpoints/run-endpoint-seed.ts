@@ -1,7 +1,7 @@
-import { below, unit } from '../../src/base/rng.ts'
-import type { PeerId } from '../../src/core/env.ts'
-import { EndpointCluster } from '../../src/experiments/endpoint-gossip/endpoint-cluster.ts'
-import { applySchedule } from '../../src/sim/index.ts'
+import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
+import { EndpointCluster } from '../../packages/lab/src/experiments/endpoint-gossip/endpoint-cluster.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -19,7 +19,7 @@ export interface EndpointOutcome extends RunOutcome {
 const HEAL_LIMIT_MS = 180_000
 const LOOK_MS = 1000
 const KEYS = 4
-const MOST_BETWEEN_MS = 5000
+const MAX_BETWEEN_MS = 5000
 
 /** One random cluster whose nodes tell values, random faults, then peace: all must know who lives and what they tell. */
 export function runEndpointSeed(seed: number): EndpointOutcome {
@@ -72,7 +72,7 @@ class TellingNodes {
 
   #tellLater(node: number): void {
     const { sim, layers } = this.#cluster
-    sim.at(sim.now + unit(this.#random) * MOST_BETWEEN_MS, () => {
+    sim.at(sim.now + unit(this.#random) * MAX_BETWEEN_MS, () => {
       if (this.isOver) return
       if (sim.nodes[node]?.state === 'up') this.#act(node, layers)
       this.#tellLater(node)

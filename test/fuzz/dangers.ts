@@ -1,10 +1,10 @@
-import { CHECKSUM, CHECKSUM_SIZE } from '../../src/codec/frame/checksum.ts'
-import { COMPOUND, readCompound } from '../../src/codec/frame/compound.ts'
-import { COMPRESS, COMPRESS_BODY } from '../../src/codec/frame/compression.ts'
-import { LzwDecoder } from '../../src/codec/frame/lzw-decoder.ts'
-import { ALIVE, PUSH_PULL_HEADER, PUSH_PULL_NODE, USER_HEADER } from '../../src/codec/memberlist/bodies.ts'
-import { WIRE_IDS } from '../../src/codec/memberlist/message-ids.ts'
-import { Reader } from '../../src/codec/msgpack/reader.ts'
+import { CHECKSUM, CHECKSUM_SIZE } from '../../packages/hearsay/src/codec/frame/checksum.ts'
+import { COMPOUND, readCompound } from '../../packages/hearsay/src/codec/frame/compound.ts'
+import { COMPRESS, COMPRESS_BODY } from '../../packages/hearsay/src/codec/frame/compression.ts'
+import { LzwDecoder } from '../../packages/hearsay/src/codec/frame/lzw-decoder.ts'
+import { ALIVE, PUSH_PULL_HEADER, PUSH_PULL_NODE, USER_HEADER } from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
+import { WIRE_IDS } from '../../packages/hearsay/src/codec/memberlist/message-ids.ts'
+import { Reader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 
 const LIMIT = 1 << 26
 const VERSIONS = 6

@@ -1,10 +1,10 @@
-import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../src/codec/index.ts'
-import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../../src/core/index.ts'
-import { SWIM_TAGS } from '../../src/core/tags.ts'
-import type { SwimMessage } from '../../src/membership/swim/messages.ts'
+import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
+import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../../packages/hearsay/src/core/index.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import type { SwimMessage } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 
 /** Members that a flood may forge. Without a key anyone can: what is tried here is bad bytes, not good lies. */
-const MOST_MEMBERS = 100
+const MAX_MEMBERS = 100
 
 /** What a node will make of an input. */
 export type Verdict = 'accepted' | 'refused' | 'not to be sent'
@@ -85,7 +85,7 @@ export class ForgeryJudge {
 
   #admits(name: string): boolean {
     if (this.#names.has(name)) return true
-    if (this.#names.size >= MOST_MEMBERS) return false
+    if (this.#names.size >= MAX_MEMBERS) return false
     this.#names.add(name)
     return true
   }

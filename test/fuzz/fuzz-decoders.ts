@@ -1,10 +1,10 @@
-import { below, Rng } from '../../src/base/rng.ts'
-import { COMMANDS } from '../../src/agent/rpc/commands.ts'
-import { RequestReader } from '../../src/agent/rpc/request-reader.ts'
-import { RpcFrameReader } from '../../src/codec/libp2p/rpc-frames.ts'
-import { decodeRpc } from '../../src/codec/libp2p/rpc-reader.ts'
-import { sizeOfRpc } from '../../src/codec/libp2p/rpc-size.ts'
-import { encodeRpc } from '../../src/codec/libp2p/rpc-writer.ts'
+import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
+import { RequestReader } from '../../packages/agent/src/rpc/request-reader.ts'
+import { RpcFrameReader } from '../../packages/hearsay/src/codec/libp2p/rpc-frames.ts'
+import { decodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-reader.ts'
+import { sizeOfRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-size.ts'
+import { encodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-writer.ts'
 import {
   ALERTMANAGER_PARTS,
   coordinateCodec,
@@ -13,11 +13,11 @@ import {
   StreamCodec,
   WireError,
   type WireOptions,
-} from '../../src/codec/index.ts'
-import { AddressBook, type Message, PACKET, type Packet } from '../../src/core/index.ts'
+} from '../../packages/hearsay/src/codec/index.ts'
+import { AddressBook, type Message, PACKET, type Packet } from '../../packages/hearsay/src/core/index.ts'
 import { corpus, partCorpus, rpcCorpus } from './corpus.ts'
-import { SWIM_TAGS } from '../../src/core/tags.ts'
-import type { Ack } from '../../src/membership/swim/messages.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import type { Ack } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { ipcRequests } from '../vectors/check-ipc-vectors.ts'
 import { dangerInPacket } from './dangers.ts'
 import { heapInUse } from '../support/heap.ts'
@@ -73,7 +73,7 @@ export function inputsOf({ packets, streams, rpcs, sessions, payloads }: FuzzOpt
 
 /** One input in so many is encoded again if it decodes, and must decode once more. */
 const REENCODED = 16
-const MOST_CRASHES = 20
+const MAX_CRASHES = 20
 const STEP = 10_000
 
 class Fuzzer {
@@ -154,7 +154,7 @@ class Fuzzer {
 
   #note(bytes: Uint8Array, error: unknown): void {
     if (error instanceof WireError) this.#refused.set(error.code, (this.#refused.get(error.code) ?? 0) + 1)
-    else if (this.#crashes.length < MOST_CRASHES) {
+    else if (this.#crashes.length < MAX_CRASHES) {
       this.#crashes.push({ hex: Buffer.from(bytes).toString('hex'), error: String(error) })
     }
   }

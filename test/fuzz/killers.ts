@@ -1,5 +1,5 @@
 import { createCipheriv } from 'node:crypto'
-import type { Sealer } from '../../src/codec/index.ts'
+import type { Sealer } from '../../packages/hearsay/src/codec/index.ts'
 
 /** An input that crashes, or once crashed, a peer written in Go. */
 export interface Killer {

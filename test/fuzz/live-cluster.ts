@@ -1,6 +1,6 @@
-import type { NodeOptions, NodeWarning } from '../../src/node/api.ts'
-import { createNode, openNode } from '../../src/node/create-node.ts'
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
+import type { NodeOptions, NodeWarning } from '../../packages/hearsay/src/node/api.ts'
+import { createNode, openNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const PEERS = 2

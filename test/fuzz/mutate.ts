@@ -1,5 +1,5 @@
-import { crc32 } from '../../src/codec/frame/crc32.ts'
-import { below, type Rng } from '../../src/base/rng.ts'
+import { crc32 } from '../../packages/hearsay/src/codec/frame/crc32.ts'
+import { below, type Rng } from '../../packages/hearsay/src/base/rng.ts'
 
 /** Lead bytes and lengths at which decoders tend to go wrong. */
 const SPITEFUL: readonly number[] = [

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
-import { PacketCodec } from '../../src/codec/index.ts'
-import { type Message, packet } from '../../src/core/index.ts'
-import { SWIM_TAGS } from '../../src/core/tags.ts'
-import type { Nack } from '../../src/membership/swim/messages.ts'
+import { PacketCodec } from '../../packages/hearsay/src/codec/index.ts'
+import { type Message, packet } from '../../packages/hearsay/src/core/index.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import type { Nack } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { optionsWith, ownDatagrams as ownMessages } from '../support/arbitrary-messages.ts'
 
 /** Enough to meet every kind several times. */

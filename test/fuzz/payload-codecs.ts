@@ -4,9 +4,9 @@ import {
   decodeIndexes,
   encodeCompactBlock,
   encodeIndexes,
-} from '../../src/codec/bip152/compact-block.ts'
-import { WireError } from '../../src/codec/index.ts'
-import { decodePost, encodePost, type Post } from '../../src/dissemination/repair/post.ts'
+} from '../../packages/hearsay/src/codec/bip152/compact-block.ts'
+import { WireError } from '../../packages/hearsay/src/codec/index.ts'
+import { decodePost, encodePost, type Post } from '../../packages/hearsay/src/protocols/dissemination/repair/post.ts'
 
 /** A codec of what travels inside messages, where the decoders of packets do not look. */
 interface PayloadCodec {

@@ -1,4 +1,4 @@
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { DistantHosts } from '../support/distant-hosts.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { runProgram } from '../support/run-program.ts'

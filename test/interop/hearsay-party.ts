@@ -1,4 +1,4 @@
-import type { EventLine } from '../../src/agent/http/shapes.ts'
+import type { EventLine } from '../../packages/agent/src/http/shapes.ts'
 import { HearsayAgent, type HearsayAgentOptions } from '../support/hearsay-agent.ts'
 import { Journal, type Saying } from './journal.ts'
 import type { Party, View } from './party.ts'

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -24,7 +24,7 @@ export interface KilledAgain {
 
 const NAME = 'killed'
 /** The longest life, ms. The shortest ends while the agent joins. */
-const MOST_LIFE_MS = 1500
+const MAX_LIFE_MS = 1500
 const LIMIT_MS = 60_000
 
 /** Kills an agent and starts it again at once, over and over; in the end it is killed for good, and pruned. */
@@ -38,7 +38,7 @@ export async function killAgain({ ms, snapshot, progress, signal }: KillPlan): P
     await agent.start(a.address)
     for (const until = performance.now() + ms; performance.now() < until; lives++) {
       progress(`life ${lives}`)
-      await sleep(Math.random() * MOST_LIFE_MS, undefined, { signal })
+      await sleep(Math.random() * MAX_LIFE_MS, undefined, { signal })
       await agent.kill()
       await agent.start()
     }

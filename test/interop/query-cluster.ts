@@ -1,4 +1,4 @@
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { SerfAgent } from '../support/serf-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'

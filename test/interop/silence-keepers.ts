@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { AlertsAnswer, SilencesAnswer } from '../../src/agent/index.ts'
+import type { AlertsAnswer, SilencesAnswer } from '../../packages/agent/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { HEARSAY } from '../support/project.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { SerfAgent } from '../support/serf-agent.ts'

@@ -1,4 +1,4 @@
-import type { Json } from '../../src/maelstrom/index.ts'
+import type { Json } from '../../packages/lab/src/maelstrom/index.ts'
 
 /** One operation of a transaction: read or write, register, value. */
 export type Operation = readonly ['r' | 'w', number, number | null]

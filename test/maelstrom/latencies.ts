@@ -1,5 +1,5 @@
-import { ln } from '../../src/base/logarithm.ts'
-import { type Rng, unit } from '../../src/base/rng.ts'
+import { ln } from '../../packages/hearsay/src/base/logarithm.ts'
+import { type Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
 
 /** Latencies as Maelstrom's `--latency-dist exponential` draws them: most short, some several times the mean. */
 export function exponential(meanMs: number, random: Rng): () => number {

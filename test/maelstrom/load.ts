@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, type Rng, shuffle, unit } from '../../src/base/rng.ts'
+import { below, type Rng, shuffle, unit } from '../../packages/hearsay/src/base/rng.ts'
 import type { PlayedNetwork } from './played-network.ts'
 
 /** What clients do, and how long. */

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type WorkloadName } from '../../src/maelstrom/index.ts'
+import { type WorkloadName } from '../../packages/lab/src/maelstrom/index.ts'
 import { HEARSAY } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 

@@ -1,4 +1,4 @@
-import { type Body, type Envelope, isDefinite, type WorkloadName } from '../../src/maelstrom/index.ts'
+import { type Body, type Envelope, isDefinite, type WorkloadName } from '../../packages/lab/src/maelstrom/index.ts'
 import { ServedNode } from './served-node.ts'
 
 /** How a network is played. */

@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { type Envelope, readEnvelope, type WorkloadName, writeEnvelope } from '../../src/maelstrom/index.ts'
+import { type Envelope, readEnvelope, type WorkloadName, writeEnvelope } from '../../packages/lab/src/maelstrom/index.ts'
 import { HEARSAY } from '../support/project.ts'
 import { tracked } from '../support/tracked-child.ts'
 

@@ -1,5 +1,5 @@
-import type { Rng } from '../../src/base/rng.ts'
-import type { Body, Json } from '../../src/maelstrom/index.ts'
+import type { Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { Body, Json } from '../../packages/lab/src/maelstrom/index.ts'
 import { CallError, type PlayedNetwork } from './played-network.ts'
 
 /** What clients see of a network. */

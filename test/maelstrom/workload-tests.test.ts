@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Rng } from '../../src/base/rng.ts'
-import type { Body, Json } from '../../src/maelstrom/index.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { Body, Json } from '../../packages/lab/src/maelstrom/index.ts'
 import { CallError } from './played-network.ts'
 import type { Network, WorkloadTest } from './workload-test.ts'
 import { broadcastTest, WORKLOAD_TESTS } from './workload-tests.ts'

@@ -1,13 +1,13 @@
-import type { Env } from '../../src/core/env.ts'
-import type { Event } from '../../src/core/event.ts'
-import { everybodyElse } from '../../src/experiments/cluster/everybody-else.ts'
+import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import type { Event } from '../../packages/hearsay/src/core/event.ts'
+import { everybodyElse } from '../../packages/lab/src/experiments/cluster/everybody-else.ts'
 import {
   type DataState,
   type PartitionGuardEvent,
   PartitionGuard,
   type PartitionOptions,
-} from '../../src/guard/index.ts'
-import { type NetworkOptions, Simulation } from '../../src/sim/index.ts'
+} from '../../packages/hearsay/src/protocols/guard/index.ts'
+import { type NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 
 /** A cluster of guards. */
 export interface GuardedOptions {

@@ -1,5 +1,5 @@
-import { below, deriveSeed, Rng } from '../../src/base/rng.ts'
-import type { Undo } from '../../src/sim/index.ts'
+import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { Undo } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { GuardedCluster } from './guarded-cluster.ts'
 

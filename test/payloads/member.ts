@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../src/node/create-node.ts'
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
-import type { PayloadProgress } from '../../src/node/payloads/payload-api.ts'
-import type { TopicMessage } from '../../src/node/topic-api.ts'
+import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { PayloadProgress } from '../../packages/hearsay/src/node/payloads/payload-api.ts'
+import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 /** What a process does that takes part in a large payload. */

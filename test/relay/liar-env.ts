@@ -1,7 +1,7 @@
-import type { Channel, PeerId } from '../../src/core/env.ts'
-import type { Message } from '../../src/core/message.ts'
-import { RELAY_TAGS } from '../../src/core/tags.ts'
-import { WrappedEnv } from '../../src/core/wrapped-env.ts'
+import type { Channel, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
+import { RELAY_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
 /** How a node that takes part answers requests: as it should, never, or with something else under the same number. */
 export type Manner = 'honest' | 'mute' | 'liar'

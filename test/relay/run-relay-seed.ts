@@ -1,21 +1,21 @@
-import { below, deriveSeed, Rng } from '../../src/base/rng.ts'
-import { simWire } from '../../src/codec/index.ts'
-import type { Env, PeerId } from '../../src/core/env.ts'
-import type { Event } from '../../src/core/event.ts'
-import type { DeliveredEvent, Dissemination } from '../../src/core/ports.ts'
-import { ANNOUNCE_TAGS, BATCH_TAGS, HYPARVIEW_TAGS, RELAY_TAGS, STEM_TAGS } from '../../src/core/tags.ts'
+import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Event } from '../../packages/hearsay/src/core/event.ts'
+import type { DeliveredEvent, Dissemination } from '../../packages/hearsay/src/core/ports.ts'
+import { ANNOUNCE_TAGS, BATCH_TAGS, HYPARVIEW_TAGS, RELAY_TAGS, STEM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import {
   type AnnounceOptions,
   AnnounceRelay,
   type BatchEvent,
   BatchRelay,
   StemRelay,
-} from '../../src/dissemination/index.ts'
-import { relayBytes } from '../../src/experiments/bitcoin/relay-bytes.ts'
-import { nodeMaker, type SimStack } from '../../src/experiments/cluster/full-node.ts'
-import { HyParView } from '../../src/sampling/index.ts'
-import { applySchedule, Simulation } from '../../src/sim/index.ts'
-import { type Links, reachedByFlood } from '../../src/experiments/overlay/graph.ts'
+} from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import { relayBytes } from '../../packages/lab/src/experiments/bitcoin/relay-bytes.ts'
+import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { HyParView } from '../../packages/hearsay/src/protocols/sampling/index.ts'
+import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { type Links, reachedByFlood } from '../../packages/lab/src/experiments/overlay/graph.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { sha256 } from '../support/sha256.ts'
 import { heal } from '../swarm/heal.ts'
@@ -233,7 +233,7 @@ function mannersOf(seed: number, nodes: number): Manner[] {
 
 const HOUR_MS = 3_600_000
 const ANNOUNCE = { trickleMs: 200, requestTimeoutMs: 500, catchUpMs: 5000, rememberMs: HOUR_MS } as const
-const BATCH = { requestTimeoutMs: 500, catchUpMs: 5000, mostKept: 100 } as const
+const BATCH = { requestTimeoutMs: 500, catchUpMs: 5000, maxKept: 100 } as const
 const STEM = { epochMs: 20_000, embargoMinMs: 2000, embargoMeanMs: 4000 } as const
 
 const MESSAGE_TAGS = { ...ANNOUNCE_TAGS, ...STEM_TAGS }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
-import { createNode } from '../../src/node/create-node.ts'
-import type { ReplicatedStore } from '../../src/node/stores/replicated-store.ts'
-import type { StoreInfo } from '../../src/node/stores/store-api.ts'
+import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
+import type { ReplicatedStore } from '../../packages/hearsay/src/node/stores/replicated-store.ts'
+import type { StoreInfo } from '../../packages/hearsay/src/node/stores/store-api.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { keyOf, valueOf, type Written } from './written.ts'
 
@@ -35,7 +35,7 @@ export type ReplicaLine =
 const TICK_MS = 50
 const STATE_MS = 100
 /** Batches that wait for the disk at a time. */
-const MOST_OPEN = 20
+const MAX_OPEN = 20
 /** Tag of a node that does not write yet. */
 const FETCHING = 'fetching'
 
@@ -83,7 +83,7 @@ async function write(
       due += ((now - last) * plan.writesPerSecond) / 1000 / writers()
       last = now
       const to = Math.floor(due)
-      if (stop.aborted || to === next || open.size >= MOST_OPEN) return stop.aborted
+      if (stop.aborted || to === next || open.size >= MAX_OPEN) return stop.aborted
       const batch = writeBatch(store, writer, { from: next, to }).finally(() => open.delete(batch))
       open.add(batch)
       next = to

@@ -23,7 +23,7 @@ export interface RuleOutcome {
   readonly failures: readonly string[]
 }
 
-const MOST_FAILURES = 20
+const MAX_FAILURES = 20
 
 /** Every stored belief and every message: the message wins exactly if SWIM's table says so. */
 export function checkEveryPair(): RuleOutcome {
@@ -70,7 +70,7 @@ class Outcome implements RuleOutcome {
 
   add(isRight: boolean, text: () => string): void {
     this.tried++
-    if (!isRight && this.failures.length < MOST_FAILURES) this.failures.push(text())
+    if (!isRight && this.failures.length < MAX_FAILURES) this.failures.push(text())
   }
 }
 

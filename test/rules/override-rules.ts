@@ -1,5 +1,5 @@
-import { SWIM_TAGS } from '../../src/core/tags.ts'
-import { BARE_VERSIONS } from '../../src/membership/swim/versions.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { BARE_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 
 /** What a member can be believed to be; `left` is a death that the member announced itself. */

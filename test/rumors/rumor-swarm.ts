@@ -1,13 +1,13 @@
-import { simWire } from '../../src/codec/index.ts'
-import { below } from '../../src/base/rng.ts'
-import type { Env } from '../../src/core/env.ts'
-import type { DeliveredEvent } from '../../src/core/ports.ts'
-import { RUMOR_TAGS } from '../../src/core/tags.ts'
-import { Rumor, type RumorMessage, rumorOptions, type RumorOptions } from '../../src/dissemination/index.ts'
-import { nodeMaker, type SimStack } from '../../src/experiments/cluster/full-node.ts'
-import { rumorSize } from '../../src/experiments/rumor/rumor-size.ts'
-import { UniformSampler } from '../../src/sampling/index.ts'
-import { Simulation, type SimNode } from '../../src/sim/index.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import { below } from '../../packages/hearsay/src/base/rng.ts'
+import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import type { DeliveredEvent } from '../../packages/hearsay/src/core/ports.ts'
+import { RUMOR_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { Rumor, type RumorMessage, rumorOptions, type RumorOptions } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { rumorSize } from '../../packages/lab/src/experiments/rumor/rumor-size.ts'
+import { UniformSampler } from '../../packages/hearsay/src/protocols/sampling/index.ts'
+import { Simulation, type SimNode } from '../../packages/hearsay/src/sim/index.ts'
 
 /** Payloads: most fit into a packet, some do not. */
 const SIZES = [20, 200, 900, 3000]
@@ -70,10 +70,10 @@ export class RumorSwarm {
 
   /** Looks at what every node holds. */
   look(): void {
-    const { mostCarried, mostRemembered, mostKeptBytes } = this.#options
+    const { maxCarried, maxRemembered, maxKeptBytes } = this.#options
     for (const { index } of this.#live) {
       const { carried, held } = this.#layers[index] as Rumor
-      if (carried <= mostCarried && held.numbers <= mostRemembered && held.bytes <= mostKeptBytes) continue
+      if (carried <= maxCarried && held.numbers <= maxRemembered && held.bytes <= maxKeptBytes) continue
       this.violation ??= `node ${index} carries ${carried} rumours and holds ${JSON.stringify(held)}`
     }
   }

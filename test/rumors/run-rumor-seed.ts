@@ -1,4 +1,4 @@
-import { applySchedule } from '../../src/sim/index.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -27,7 +27,7 @@ const SPREAD_MS = 15_000
 /** Mail may be held for two minutes: who gets it then must know still that it was here. */
 const REMEMBER = { rememberMs: 300_000 }
 /** So that bounds are met. */
-const TIGHT = { mostCarried: 4, mostKeptBytes: 64 * 1024, mostRemembered: 200 }
+const TIGHT = { maxCarried: 4, maxKeptBytes: 64 * 1024, maxRemembered: 200 }
 
 /** One random cluster that tells rumours, random faults, then peace. */
 export function runRumorSeed(seed: number): RumorOutcome {

@@ -1,4 +1,4 @@
-import type { RumorOptions } from '../../src/dissemination/index.ts'
+import type { RumorOptions } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 
 /** A way of spreading rumours, and what it promises in a cluster that is whole. */
 export interface Variant {

@@ -1,13 +1,13 @@
-import { below, unit } from '../../src/base/rng.ts'
-import { simWire } from '../../src/codec/index.ts'
-import type { Env } from '../../src/core/env.ts'
-import { SCUTTLEBUTT_TAGS } from '../../src/core/tags.ts'
-import { nodeMaker, type SimStack } from '../../src/experiments/cluster/full-node.ts'
-import { disagreementOf } from '../../src/experiments/scuttlebutt/agreement.ts'
-import { scuttlebuttSize } from '../../src/experiments/scuttlebutt/size-of.ts'
-import { UniformSampler } from '../../src/sampling/index.ts'
-import { applySchedule, Simulation } from '../../src/sim/index.ts'
-import { Scuttlebutt, type ScuttlebuttOptions } from '../../src/state/index.ts'
+import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import { SCUTTLEBUTT_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { disagreementOf } from '../../packages/lab/src/experiments/scuttlebutt/agreement.ts'
+import { scuttlebuttSize } from '../../packages/lab/src/experiments/scuttlebutt/size-of.ts'
+import { UniformSampler } from '../../packages/hearsay/src/protocols/sampling/index.ts'
+import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { Scuttlebutt, type ScuttlebuttOptions } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -105,10 +105,10 @@ class WritingCluster {
 
   #writeLater(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + unit(random) * MOST_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + unit(random) * MAX_BETWEEN_MS, () => {
       if (!this.isWriting) return
       const key = `key-${below(random, KEYS)}`
-      const value = new Uint8Array(below(random, MOST_VALUE_BYTES)).fill(random() & 255)
+      const value = new Uint8Array(below(random, MAX_VALUE_BYTES)).fill(random() & 255)
       if (this.sim.nodes[node]?.state === 'up') this.#write(node, key, value)
       this.#writeLater(node)
     })
@@ -121,5 +121,5 @@ class WritingCluster {
 }
 
 const KEYS = 20
-const MOST_BETWEEN_MS = 2000
-const MOST_VALUE_BYTES = 40
+const MAX_BETWEEN_MS = 2000
+const MAX_VALUE_BYTES = 40

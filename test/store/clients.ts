@@ -1,5 +1,5 @@
-import { below, unit } from '../../src/base/rng.ts'
-import type { Session, Store, StoreWrite } from '../../src/state/index.ts'
+import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import type { Session, Store, StoreWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { Operation } from './history.ts'
 import type { StoreCluster } from './store-cluster.ts'
 
@@ -13,7 +13,7 @@ export type Conduct =
 
 /** Keys that clients write; every third one keeps all values. */
 const KEYS = 12
-const MOST_BETWEEN_MS = 80
+const MAX_BETWEEN_MS = 80
 /** One step in so many is a move to another node. */
 const ONE_MOVE_IN = 40
 /** After this a client takes what it waits for to be lost, and begins anew. */
@@ -65,7 +65,7 @@ export class Clients {
 
   #goOn(): void {
     const { sim } = this.#cluster
-    sim.at(sim.now + unit(this.#random) * MOST_BETWEEN_MS, () => {
+    sim.at(sim.now + unit(this.#random) * MAX_BETWEEN_MS, () => {
       if (this.isOver) return
       this.#step(this.#clients[below(this.#random, this.#clients.length)] as Client)
       this.#goOn()

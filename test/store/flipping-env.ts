@@ -1,7 +1,7 @@
-import { below } from '../../src/base/rng.ts'
-import type { Channel, Env, PeerId } from '../../src/core/env.ts'
-import type { Message } from '../../src/core/message.ts'
-import { WrappedEnv } from '../../src/core/wrapped-env.ts'
+import { below } from '../../packages/hearsay/src/base/rng.ts'
+import type { Channel, Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
+import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
 /** One record in so many is sent with a wrong bit. */
 const ONE_IN = 100

@@ -1,6 +1,6 @@
-import { compareStamps, type Stamp } from '../../src/state/index.ts'
-import type { StoreRecord } from '../../src/state/store/record.ts'
-import type { Version } from '../../src/state/store/version.ts'
+import { compareStamps, type Stamp } from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { StoreRecord } from '../../packages/hearsay/src/protocols/state/store/record.ts'
+import type { Version } from '../../packages/hearsay/src/protocols/state/store/version.ts'
 
 /** What has become of a write. */
 export interface Fate {

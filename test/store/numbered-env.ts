@@ -1,6 +1,6 @@
-import type { Channel, PeerId } from '../../src/core/env.ts'
-import type { Message } from '../../src/core/message.ts'
-import { WrappedEnv } from '../../src/core/wrapped-env.ts'
+import type { Channel, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
+import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
 /** A way out on which messages say which store they are of, as the codec wants it. */
 export class NumberedEnv extends WrappedEnv {

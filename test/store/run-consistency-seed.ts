@@ -1,7 +1,7 @@
-import { below, deriveSeed, Rng } from '../../src/base/rng.ts'
-import type { Env } from '../../src/core/env.ts'
-import { applySchedule, RANDOM_FAULTS, randomSchedule } from '../../src/sim/index.ts'
-import type { Store } from '../../src/state/index.ts'
+import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import { applySchedule, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
+import type { Store } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { Clients, type Conduct } from './clients.ts'
@@ -27,7 +27,7 @@ const KEEPING_ALL = 'all/'
 const HEAL_LIMIT_MS = 60_000
 const LOOK_MS = 500
 /** Clocks are off by so much at most; more would make writes look older than causes may be. */
-const MOST_SKEW_MS = 10_000
+const MAX_SKEW_MS = 10_000
 
 /** Clients at a random cluster under random faults: what they read and wrote must be causally consistent. */
 export function runConsistencySeed(seed: number, conduct: Conduct = 'careful'): ConsistencyOutcome {
@@ -63,7 +63,7 @@ class ConsistencyRun {
     const network = { loss: below(this.#random, 10) / 100, duplication: 0.02 }
     this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts: { [KEEPING_ALL]: 'all' } })
     for (const { index } of this.cluster.sim.nodes)
-      this.cluster.skewMs[index] = below(this.#random, 2 * MOST_SKEW_MS) - MOST_SKEW_MS
+      this.cluster.skewMs[index] = below(this.#random, 2 * MAX_SKEW_MS) - MAX_SKEW_MS
     this.clients = new Clients(this.cluster, 2 * nodes, conduct)
     applySchedule(this.cluster.sim, schedule, { restart: this.#restart })
   }

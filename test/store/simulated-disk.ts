@@ -1,5 +1,5 @@
-import type { SimNode, Simulation } from '../../src/sim/index.ts'
-import { MemoryStorage, type RecordStorage, type StorageWrite } from '../../src/state/index.ts'
+import type { SimNode, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { MemoryStorage, type RecordStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /** What one flush takes. */
 const FLUSH_MS = 5

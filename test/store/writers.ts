@@ -1,13 +1,13 @@
-import { below, unit } from '../../src/base/rng.ts'
-import type { Stamp } from '../../src/state/index.ts'
-import { unseal } from '../../src/state/store/record.ts'
+import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import type { Stamp } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { unseal } from '../../packages/hearsay/src/protocols/state/store/record.ts'
 import { Ledger } from './ledger.ts'
 import type { StoreCluster } from './store-cluster.ts'
 
 /** Keys that nodes write; every third one keeps all values. */
 const KEYS = 12
-const MOST_BETWEEN_MS = 400
-const MOST_TTL_MS = 15_000
+const MAX_BETWEEN_MS = 400
+const MAX_TTL_MS = 15_000
 
 /** Nodes that set and delete keys, and wall clocks that are set now and then. */
 export class Writers {
@@ -25,7 +25,7 @@ export class Writers {
 
   #goOn(): void {
     const { sim } = this.#cluster
-    sim.at(sim.now + unit(this.#random) * MOST_BETWEEN_MS, () => {
+    sim.at(sim.now + unit(this.#random) * MAX_BETWEEN_MS, () => {
       if (this.isOver) return
       const node = below(this.#random, sim.nodes.length)
       if (below(this.#random, 50) === 0) this.#setClock(node)
@@ -46,7 +46,7 @@ export class Writers {
     const key = `${number % 3 === 0 ? 'all' : 'last'}/${number}`
     const kind = below(this.#random, 8)
     const value = kind < 2 ? undefined : `write ${++this.writes}`
-    const ttlMs = kind === 2 ? 1 + below(this.#random, MOST_TTL_MS) : Number.POSITIVE_INFINITY
+    const ttlMs = kind === 2 ? 1 + below(this.#random, MAX_TTL_MS) : Number.POSITIVE_INFINITY
     const versionsOf = (): readonly { readonly stamp: Stamp }[] => {
       const bytes = disk.get(key)
       return bytes === undefined ? [] : unseal(bytes).versions

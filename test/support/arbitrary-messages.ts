@@ -1,9 +1,9 @@
 import fc from 'fast-check'
-import { AddressBook, type Message, type PeerId } from '../../src/core/index.ts'
-import { HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../../src/core/tags.ts'
-import type { WireOptions } from '../../src/codec/index.ts'
-import type { QueryFilter } from '../../src/membership/serf/messages.ts'
-import { MEMBER_STATES, type MemberRecord } from '../../src/membership/swim/messages.ts'
+import { AddressBook, type Message, type PeerId } from '../../packages/hearsay/src/core/index.ts'
+import { HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import type { WireOptions } from '../../packages/hearsay/src/codec/index.ts'
+import type { QueryFilter } from '../../packages/hearsay/src/protocols/membership/serf/messages.ts'
+import { MEMBER_STATES, type MemberRecord } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { nativeMessages } from './arbitrary-native.ts'
 
 /** What every arbitrary message refers to: forty peers, half of them over IPv6. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
-import type { PeerId } from '../../src/core/env.ts'
-import type { Message } from '../../src/core/message.ts'
+import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import {
   AGGREGATION_TAGS,
   BULK_TAGS,
@@ -14,11 +14,11 @@ import {
   STORES_TAGS,
   TRACE_TAGS,
   VALUES_TAGS,
-} from '../../src/core/tags.ts'
-import type { BulkMessage, Pause, PlumtreeMessage, RepairMessage, TraceMessage } from '../../src/dissemination/index.ts'
-import type { PartitionMessage } from '../../src/guard/index.ts'
-import type { HyParViewMessage, RendezvousMessage } from '../../src/sampling/index.ts'
-import type { AggregationMessage, StoresMessage, ValuesMessage } from '../../src/state/index.ts'
+} from '../../packages/hearsay/src/core/tags.ts'
+import type { BulkMessage, Pause, PlumtreeMessage, RepairMessage, TraceMessage } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import type { PartitionMessage } from '../../packages/hearsay/src/protocols/guard/index.ts'
+import type { HyParViewMessage, RendezvousMessage } from '../../packages/hearsay/src/protocols/sampling/index.ts'
+import type { AggregationMessage, StoresMessage, ValuesMessage } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 type Native =
   | AggregationMessage

@@ -1,4 +1,4 @@
-import { type Crdt, HybridClock, Replica, type State } from '../../src/state/index.ts'
+import { type Crdt, HybridClock, Replica, type State } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /** Copies of a replicated value by the names of their replicas. Their clocks stand still unless told the time. */
 export function copies<S extends State<S>, Api>(

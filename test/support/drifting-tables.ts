@@ -1,5 +1,5 @@
 import type { Change, Row, Table } from '../../examples/keep-two-tables-equal/table.ts'
-import { below, drawn, Rng } from '../../src/base/rng.ts'
+import { below, drawn, Rng } from '../../packages/hearsay/src/base/rng.ts'
 
 /** Ways in which a row comes to differ. */
 export const DRIFTS = 7

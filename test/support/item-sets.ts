@@ -1,5 +1,5 @@
-import { toHex } from '../../src/base/hex.ts'
-import { Rng } from '../../src/base/rng.ts'
+import { toHex } from '../../packages/hearsay/src/base/hex.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import {
   type Answerer,
   type Asker,
@@ -8,7 +8,7 @@ import {
   type Item,
   ItemSet,
   Reconciler,
-} from '../../src/state/index.ts'
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /** A key that all sides share. */
 export const SHARED_KEY: Uint8Array = new Uint8Array(16).fill(7)

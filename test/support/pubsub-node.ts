@@ -1,10 +1,10 @@
-import type { PeerId } from '../../src/core/env.ts'
-import type { TopicMessageEvent } from '../../src/core/ports.ts'
-import { RecordingEnv, type RecordingOptions } from '../../src/core/recording-env.ts'
-import { PUBSUB_TAGS } from '../../src/core/tags.ts'
-import { GossipSub, type GossipSubConfig } from '../../src/dissemination/pubsub/gossip-sub.ts'
-import { authored } from '../../src/dissemination/pubsub/message-policies.ts'
-import type { Control, Rpc, TopicMessage } from '../../src/dissemination/pubsub/messages.ts'
+import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { TopicMessageEvent } from '../../packages/hearsay/src/core/ports.ts'
+import { RecordingEnv, type RecordingOptions } from '../../packages/hearsay/src/core/recording-env.ts'
+import { PUBSUB_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { GossipSub, type GossipSubConfig } from '../../packages/hearsay/src/protocols/dissemination/pubsub/gossip-sub.ts'
+import { authored } from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
+import type { Control, Rpc, TopicMessage } from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
 
 /** A node 0 of GossipSub among neighbours 1, 2, 3…, with what it sends and tells as lists. */
 export class PubSubNode {

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { stripVTControlCharacters } from 'node:util'
 import { vi } from 'vitest'
-import { main } from '../../src/cli/program.ts'
+import { main } from '../../packages/agent/src/cli/program.ts'
 import type { ProgramEnd } from './run-program.ts'
 
 /** What a command line finds when it is run. */

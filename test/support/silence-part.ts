@@ -1,4 +1,4 @@
-import { ProtobufWriter } from '../../src/codec/protobuf/protobuf-writer.ts'
+import { ProtobufWriter } from '../../packages/hearsay/src/codec/protobuf/protobuf-writer.ts'
 
 /** What a test says of a silence; the rest does not matter to it. */
 export interface TestSilence {

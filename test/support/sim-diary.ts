@@ -1,7 +1,7 @@
-import type { Env, PeerId } from '../../src/core/env.ts'
-import type { Event, LagEvent, UndeliverableEvent } from '../../src/core/event.ts'
-import type { Layer } from '../../src/core/layer.ts'
-import type { Message } from '../../src/core/message.ts'
+import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
+import type { Event, LagEvent, UndeliverableEvent } from '../../packages/hearsay/src/core/event.ts'
+import type { Layer } from '../../packages/hearsay/src/core/layer.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
 
 /** What a diary does besides writing. */
 export interface DiaryScript {

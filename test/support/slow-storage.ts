@@ -1,4 +1,4 @@
-import { MemoryStorage, type StorageWrite } from '../../src/state/index.ts'
+import { MemoryStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /** A storage whose writes are durable when the test says so. */
 export class SlowStorage extends MemoryStorage {

@@ -1,4 +1,4 @@
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 
 /** How a node sees its cluster: status by name. */
 export function statuses(node: HearsayNode): Record<string, string> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { below, Rng } from '../../src/base/rng.ts'
-import type { RecordStorage, StorageWrite } from '../../src/state/index.ts'
+import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll } from 'vitest'
 import { runCli } from './run-cli.ts'
 import type { ProgramEnd } from './run-program.ts'
 import { waitUntil } from './wait-until.ts'
-import { type Agent, type AgentOptions, createAgent } from '../../src/agent/index.ts'
+import { type Agent, type AgentOptions, createAgent } from '../../packages/agent/src/index.ts'
 
 /** Nobody listens there. */
 export const NOWHERE = '127.0.0.1:1'

@@ -1,5 +1,5 @@
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
-import type { VirtualNetwork } from '../../src/testing/index.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
 /** Nodes n0, n1… of one cluster whose overlay is whole. */
 export async function clusterOf(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {

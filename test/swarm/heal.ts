@@ -1,4 +1,4 @@
-import type { Simulation } from '../../src/sim/index.ts'
+import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { disagreement } from './properties.ts'
 
 /** How long a cluster may take to agree on its members after the faults. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { swimOptions } from '../../src/membership/swim/options.ts'
-import { drawKnobs, type Knobs, Simulation } from '../../src/sim/index.ts'
+import { swimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
+import { drawKnobs, type Knobs, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { KNOBS, networkKnobs, simKnobs, swimKnobs } from './knobs.ts'
 import { planOf, SETTLE_MS } from './plan.ts'
 import { runSeed } from './run-seed.ts'

@@ -1,7 +1,7 @@
-import { namedSeed } from '../../src/base/rng.ts'
-import type { Env } from '../../src/core/env.ts'
-import type { SwimOptions } from '../../src/membership/swim/options.ts'
-import type { KnobChoices, Knobs, MakeLayer, NetworkOptions, SimOptions } from '../../src/sim/index.ts'
+import { namedSeed } from '../../packages/hearsay/src/base/rng.ts'
+import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
+import type { KnobChoices, Knobs, MakeLayer, NetworkOptions, SimOptions } from '../../packages/hearsay/src/sim/index.ts'
 import { LateTimers } from './late-timers.ts'
 
 /** Settings of a run that may be extreme, by where they belong: README.md says what is left out, and why. */

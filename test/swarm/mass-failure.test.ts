@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { indexOf, SwimCluster } from '../../src/experiments/cluster/swim-cluster.ts'
-import type { SwimOptions } from '../../src/membership/swim/options.ts'
+import { indexOf, SwimCluster } from '../../packages/lab/src/experiments/cluster/swim-cluster.ts'
+import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 
 const MEMBERS = 40
 const VICTIMS = 30

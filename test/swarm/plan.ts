@@ -1,4 +1,4 @@
-import { below, deriveSeed, Rng } from '../../src/base/rng.ts'
+import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import {
   drawKnobs,
   type Fault,
@@ -6,7 +6,7 @@ import {
   type Knobs,
   RANDOM_FAULTS,
   randomSchedule,
-} from '../../src/sim/index.ts'
+} from '../../packages/hearsay/src/sim/index.ts'
 import { KNOBS } from './knobs.ts'
 
 /** Every choice of a run. Plain data. */

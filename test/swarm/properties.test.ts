@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Simulation } from '../../src/sim/index.ts'
+import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { Talkers } from './properties.ts'
 
 /** Nodes as far as talkers look at them. */

@@ -1,6 +1,6 @@
-import type { MemberGoneEvent, MemberView } from '../../src/core/ports.ts'
-import type { Invariant, Simulation, SimNode } from '../../src/sim/index.ts'
-import { nodeName, type SimStack } from '../../src/experiments/cluster/full-node.ts'
+import type { MemberGoneEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
+import type { Invariant, Simulation, SimNode } from '../../packages/hearsay/src/sim/index.ts'
+import { nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
 /** After the faults everybody sees exactly the live nodes alive. */
 export const AGREEMENT = { name: 'live nodes agree', kind: 'eventually' } as const

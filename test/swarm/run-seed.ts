@@ -1,11 +1,11 @@
-import { applySchedule, fingerprintOf, InvariantError, type Knobs, Simulation } from '../../src/sim/index.ts'
+import { applySchedule, fingerprintOf, InvariantError, type Knobs, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal, HEAL_LIMIT_MS } from './heal.ts'
 import { knobsText, networkKnobs, simKnobs, swimKnobs, withKnobs } from './knobs.ts'
 import { type Plan, planOf, SETTLE_MS } from './plan.ts'
 import { AGREEMENT, disagreement, incarnationsNeverFall, SILENCE, Talkers } from './properties.ts'
-import { simWire } from '../../src/codec/index.ts'
-import { nodeMaker } from '../../src/experiments/cluster/full-node.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import { nodeMaker } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
 /** How one seed ended. */
 export interface SeedOutcome extends RunOutcome {

@@ -1,4 +1,4 @@
-import { Rng } from '../../src/base/rng.ts'
+import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import {
   applySchedule,
   type FaultSchedule,
@@ -9,9 +9,9 @@ import {
   randomSchedule,
   type SimOptions,
   Simulation,
-} from '../../src/sim/index.ts'
-import { simWire } from '../../src/codec/index.ts'
-import { nodeMaker } from '../../src/experiments/cluster/full-node.ts'
+} from '../../packages/hearsay/src/sim/index.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import { nodeMaker } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
 /** A run whose every event must follow from its seed. */
 export interface Scenario {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { applySchedule, Simulation } from '../../src/sim/index.ts'
-import type { MembershipEvent } from '../../src/core/ports.ts'
-import { simWire } from '../../src/codec/index.ts'
-import { nodeMaker, nodeName, type SimStack } from '../../src/experiments/cluster/full-node.ts'
+import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import type { MembershipEvent } from '../../packages/hearsay/src/core/ports.ts'
+import { simWire } from '../../packages/hearsay/src/codec/index.ts'
+import { nodeMaker, nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
 const NODES = 5
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { readCapsule } from '../../src/sim/index.ts'
+import { readCapsule } from '../../packages/hearsay/src/sim/index.ts'
 import { planOf } from './plan.ts'
 import { runSeed, type SeedOptions, type SeedOutcome } from './run-seed.ts'
 import { replayCapsule, shrinkSeed, type ShrunkSeed } from './shrink-seed.ts'

@@ -7,7 +7,7 @@ import {
   shrink,
   type Shrunk,
   writeCapsule,
-} from '../../src/sim/index.ts'
+} from '../../packages/hearsay/src/sim/index.ts'
 import { HEAL_LIMIT_MS } from './heal.ts'
 import { KNOBS } from './knobs.ts'
 import { type Plan, planOf } from './plan.ts'
@@ -29,9 +29,9 @@ export interface ShrinkSeedOptions extends SeedOptions {
   readonly maxRuns?: number
 }
 
-const LEAST_NODES = 3
+const MIN_NODES = 3
 /** More than any seed has; every node knows every other. */
-const MOST_NODES = 1000
+const MAX_NODES = 1000
 
 /** Makes the run of a failing seed small: fewer faults, fewer nodes, fewer knobs, shorter faults. */
 export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed {
@@ -40,7 +40,7 @@ export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed
   const shrunk = shrink(plan, {
     fingerprint,
     maxRuns,
-    leastNodes: LEAST_NODES,
+    minNodes: MIN_NODES,
     run: (candidate) => runSeed(seed, { ...own, plan: { ...plan, ...candidate } }),
   })
   const { schedule, nodes, knobs = {}, traceHash } = shrunk
@@ -84,8 +84,8 @@ export function replayCapsule(
 }
 
 function nodesOf(nodes: number): number {
-  if (Number.isInteger(nodes) && nodes >= 1 && nodes <= MOST_NODES) return nodes
-  throw new RangeError(`options.nodes: ${nodes} is not a whole number from 1 to ${MOST_NODES}`)
+  if (Number.isInteger(nodes) && nodes >= 1 && nodes <= MAX_NODES) return nodes
+  throw new RangeError(`options.nodes: ${nodes} is not a whole number from 1 to ${MAX_NODES}`)
 }
 
 function typed<T extends 'number' | 'boolean'>(

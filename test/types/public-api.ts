@@ -33,8 +33,8 @@ import {
   type StoreSession,
   type UserEventDelivery,
   type Verdict,
-} from '../../src/index.ts'
-import { type VirtualNetwork, virtualNetwork } from '../../src/testing/index.ts'
+} from '../../packages/hearsay/src/index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
 // This file is compiled, not run: it holds as long as it compiles.
 

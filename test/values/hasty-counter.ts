@@ -1,4 +1,4 @@
-import { BoundedCounter } from '../../src/state/index.ts'
+import { BoundedCounter } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 /** What must not be done: inherits from whoever seems dead, though it may be cut off and go on selling. */
 export class HastyCounter extends BoundedCounter {

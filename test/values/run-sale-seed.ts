@@ -1,4 +1,4 @@
-import { below, deriveSeed, Rng, shuffle, unit } from '../../src/base/rng.ts'
+import { below, deriveSeed, Rng, shuffle, unit } from '../../packages/hearsay/src/base/rng.ts'
 import {
   applySchedule,
   type Fault,
@@ -7,10 +7,10 @@ import {
   RANDOM_FAULTS,
   randomSchedule,
   type Simulation,
-} from '../../src/sim/index.ts'
-import type { Escrow } from '../../src/state/crdt/escrow.ts'
-import type { Tally } from '../../src/state/crdt/tally.ts'
-import type { Crdt } from '../../src/state/index.ts'
+} from '../../packages/hearsay/src/sim/index.ts'
+import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/escrow.ts'
+import type { Tally } from '../../packages/hearsay/src/protocols/state/crdt/tally.ts'
+import type { Crdt } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { afterSettling, SETTLE_MS } from '../swarm/plan.ts'

@@ -1,7 +1,7 @@
-import { below, unit } from '../../src/base/rng.ts'
-import { VALUES_TAGS } from '../../src/core/tags.ts'
-import { applySchedule, type MakeLayer, type Simulation } from '../../src/sim/index.ts'
-import { BoundedCounter, LwwMap, OrSet, type Replica } from '../../src/state/index.ts'
+import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { VALUES_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { applySchedule, type MakeLayer, type Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { BoundedCounter, LwwMap, OrSet, type Replica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -115,7 +115,7 @@ class Shop {
 
   #actLater(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + unit(random) * MOST_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + unit(random) * MAX_BETWEEN_MS, () => {
       if (!this.isOpen) return
       if (this.sim.nodes[node]?.state === 'up') this.#act(this.#replicas[node] as Replicas, random)
       this.#actLater(node)
@@ -141,4 +141,4 @@ class Shop {
   }
 }
 
-const MOST_BETWEEN_MS = 4000
+const MAX_BETWEEN_MS = 4000

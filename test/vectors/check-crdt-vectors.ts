@@ -1,4 +1,4 @@
-import { type Causality, HybridClock, type Stamp, VersionVector } from '../../src/state/index.ts'
+import { type Causality, HybridClock, type Stamp, VersionVector } from '../../packages/hearsay/src/protocols/state/index.ts'
 import { count } from './count.ts'
 import { type Compare, type Counts, TRACES } from './crdt-traces.ts'
 import { compareHistory, compareSettled, compareSync } from './dvvset-cases.ts'

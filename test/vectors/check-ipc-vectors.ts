@@ -1,4 +1,4 @@
-import { answerBytes } from '../../src/agent/rpc/answer-bytes.ts'
+import { answerBytes } from '../../packages/agent/src/rpc/answer-bytes.ts'
 import {
   ANSWER_HEADER,
   ANSWER_RECORD,
@@ -6,11 +6,11 @@ import {
   MEMBER_RECORD,
   QUERY_RECORD,
   USER_RECORD,
-} from '../../src/agent/rpc/bodies.ts'
-import { COMMANDS } from '../../src/agent/rpc/commands.ts'
-import { RequestReader, type RpcRequest } from '../../src/agent/rpc/request-reader.ts'
-import type { Kind } from '../../src/codec/msgpack/kinds.ts'
-import { Reader } from '../../src/codec/msgpack/reader.ts'
+} from '../../packages/agent/src/rpc/bodies.ts'
+import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
+import { RequestReader, type RpcRequest } from '../../packages/agent/src/rpc/request-reader.ts'
+import type { Kind } from '../../packages/hearsay/src/codec/msgpack/kinds.ts'
+import { Reader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 import { readVectors } from './read-vectors.ts'
 import { difference, fromHex, toHex, type Tree } from './vector-files.ts'
 

@@ -1,4 +1,4 @@
-import { RecordingEnv } from '../../src/core/recording-env.ts'
+import { RecordingEnv } from '../../packages/hearsay/src/core/recording-env.ts'
 import {
   type Body,
   type Envelope,
@@ -12,7 +12,7 @@ import {
   REFUSED,
   type WorkloadName,
   WORKLOADS,
-} from '../../src/maelstrom/index.ts'
+} from '../../packages/lab/src/maelstrom/index.ts'
 import { readVectors } from './read-vectors.ts'
 
 interface ErrorCode {

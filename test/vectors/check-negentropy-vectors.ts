@@ -1,5 +1,5 @@
-import { DecodeError, ItemSet, RangeAnswerer, RangeAsker, ReconcileError } from '../../src/state/index.ts'
-import { fingerprint } from '../../src/state/reconcile/ranges/fingerprint.ts'
+import { DecodeError, ItemSet, RangeAnswerer, RangeAsker, ReconcileError } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { fingerprint } from '../../packages/hearsay/src/protocols/state/reconcile/ranges/fingerprint.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
 import { fromHex, toHex } from './vector-files.ts'

@@ -1,7 +1,7 @@
-import { CodedSymbols } from '../../src/state/reconcile/rateless/coded-symbols.ts'
-import { DifferenceDecoder } from '../../src/state/reconcile/rateless/difference-decoder.ts'
-import { IndexSequence } from '../../src/state/reconcile/rateless/index-sequence.ts'
-import { type HashedSymbol, SymbolHasher } from '../../src/state/reconcile/rateless/symbol.ts'
+import { CodedSymbols } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/coded-symbols.ts'
+import { DifferenceDecoder } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/difference-decoder.ts'
+import { IndexSequence } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/index-sequence.ts'
+import { type HashedSymbol, SymbolHasher } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/symbol.ts'
 import { wordsToBytes } from "../../src/state/reconcile/words.ts"
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'

@@ -1,18 +1,18 @@
-import type { Message } from '../../src/core/message.ts'
-import type { MembershipEvent, MemberView } from '../../src/core/ports.ts'
-import { SWIM_TAGS } from '../../src/core/tags.ts'
-import { encodeUtf8, decodeUtf8 } from '../../src/base/utf8.ts'
-import { Awareness } from '../../src/membership/swim/awareness.ts'
-import { BroadcastQueue } from '../../src/membership/swim/broadcast-queue.ts'
+import type { Message } from '../../packages/hearsay/src/core/message.ts'
+import type { MembershipEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { encodeUtf8, decodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
+import { Awareness } from '../../packages/hearsay/src/protocols/membership/swim/awareness.ts'
+import { BroadcastQueue } from '../../packages/hearsay/src/protocols/membership/swim/broadcast-queue.ts'
 import {
   dynamicSuspicionMs,
   pushPullIntervalMs,
   retransmitLimit,
   suspicionTimeoutMs,
-} from '../../src/membership/swim/formulas.ts'
-import type { Alive, Dead, MemberRecord, Suspect } from '../../src/membership/swim/messages.ts'
-import { MEMBER_STATES } from '../../src/membership/swim/messages.ts'
-import { BARE_VERSIONS, findIncompatible } from '../../src/membership/swim/versions.ts'
+} from '../../packages/hearsay/src/protocols/membership/swim/formulas.ts'
+import type { Alive, Dead, MemberRecord, Suspect } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { MEMBER_STATES } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 import { readVectors } from './read-vectors.ts'
 

@@ -9,8 +9,8 @@ import {
   PnCounter,
   Replica,
   type State,
-} from '../../src/state/index.ts'
-import { DotStore } from '../../src/state/crdt/dot-store.ts'
+} from '../../packages/hearsay/src/protocols/state/index.ts'
+import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
 
 /** Notes what differs from what a case says. */
 export type Compare = (what: string, ours: unknown, theirs: unknown) => void

@@ -1,5 +1,5 @@
-import { CausalContext, HybridClock, MvRegister, type PlainValue } from '../../src/state/index.ts'
-import { DotStore } from '../../src/state/crdt/dot-store.ts'
+import { CausalContext, HybridClock, MvRegister, type PlainValue } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
 import { type Compare, copiesOf, type Counts, countsOf } from './crdt-traces.ts'
 
 /** A dotted version vector set: how many events of each replica, and the values of the latest, the newest first. */

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs'
-import { encodeUtf8 } from '../../src/base/utf8.ts'
+import { encodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
 import { inProject } from '../support/project.ts'
 import { readVectors } from './read-vectors.ts'
 

@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto'
-import { padPkcs7, type Sealer, unpadPkcs7 } from '../../src/codec/index.ts'
+import { padPkcs7, type Sealer, unpadPkcs7 } from '../../packages/hearsay/src/codec/index.ts'
 import { fromHex } from './vector-files.ts'
 
 const NONCE = 12

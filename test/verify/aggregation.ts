@@ -11,6 +11,6 @@ export const aggregationCheck: Check = seedCheck({
   tell(report, outcomes) {
     tellTried(report, outcomes, { results: 'results in all' })
     report.figure('dead nodes that were talked to still', Math.max(...outcomes.map(({ dead }) => dead)), 'at most')
-    report.figure('greatest relative error in peace', Math.max(...outcomes.map((outcome) => outcome.greatestError)))
+    report.figure('greatest relative error in peace', Math.max(...outcomes.map((outcome) => outcome.maxError)))
   },
 })

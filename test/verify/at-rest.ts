@@ -7,8 +7,8 @@ const PLANS: Readonly<Record<'small' | 'full', RestPlan>> = {
   full: { members: 100, seconds: 60 },
 }
 /** Node itself takes some 40 MiB, HTTP and the rest as much again; what one member more costs is not to be seen there. */
-const MOST_MIB = 160
-const MOST_CPU_PERCENT = 5
+const MAX_MIB = 160
+const MAX_CPU_PERCENT = 5
 
 /** What an agent costs while nothing happens, beside Serf's. */
 export const atRestCheck: Check = {
@@ -26,7 +26,7 @@ export const atRestCheck: Check = {
       report.figure(`${kind}: CPU`, cpuPercent, '% of a core')
     }
     const { residentMiB, cpuPercent } = costs.hearsay
-    report.expect(residentMiB > 0 && residentMiB <= MOST_MIB, `${residentMiB.toFixed(0)} MiB`)
-    if (size === 'full') report.expect(cpuPercent <= MOST_CPU_PERCENT, `${cpuPercent.toFixed(1)} % of a core`)
+    report.expect(residentMiB > 0 && residentMiB <= MAX_MIB, `${residentMiB.toFixed(0)} MiB`)
+    if (size === 'full') report.expect(cpuPercent <= MAX_CPU_PERCENT, `${cpuPercent.toFixed(1)} % of a core`)
   },
 }

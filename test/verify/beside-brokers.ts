@@ -10,7 +10,7 @@ const PLANS = {
   full: PUBSUB_PLAN,
 }
 /** Copies of a message that may come to a node of hearsay, on average. */
-const MOST_COPIES = 1.2
+const MAX_COPIES = 1.2
 
 /** The benchmark `pubsub` with its limits. The small form judges no time and no memory: it sees that all tell everything once. */
 export const besideBrokersCheck: Check = {
@@ -54,6 +54,6 @@ function judgeCopies(report: Report, rows: readonly PubSubRow[]): void {
   const rounds = rows.filter(({ contestant }) => contestant === 'hearsay').flatMap((row) => row.rounds)
   const sum = (of: (one: LoadFigures) => number): number => rounds.reduce((all, one) => all + of(one), 0)
   const copies = sum((one) => one.published * (one.copies ?? 0)) / sum((one) => one.published)
-  report.figure('copies for each receipt at hearsay', copies, `(at most ${MOST_COPIES})`)
-  report.expect(copies >= 1 && copies <= MOST_COPIES, `${copies.toFixed(2)} copies for each receipt`)
+  report.figure('copies for each receipt at hearsay', copies, `(at most ${MAX_COPIES})`)
+  report.expect(copies >= 1 && copies <= MAX_COPIES, `${copies.toFixed(2)} copies for each receipt`)
 }

@@ -8,7 +8,7 @@ const PLANTED: Readonly<Record<Exclude<Conduct, 'careful'>, string>> = {
   unveiled: 'clients that see effects without causes',
   forgetful: 'clients that move without a token',
 }
-const MOST_PLANTED = 50
+const MAX_PLANTED = 50
 
 /** Clients of stores under random faults, in virtual time, and what they have read. */
 export const consistencyCheck: Check = seedCheck({
@@ -26,7 +26,7 @@ export const consistencyCheck: Check = seedCheck({
       wiped: 'disks lost',
     })
     report.figure('clients that waited for what was lost', sum(outcomes, 'disappointed'))
-    if (outcomes.length > 1) findPlanted(report, Math.min(outcomes.length, MOST_PLANTED))
+    if (outcomes.length > 1) findPlanted(report, Math.min(outcomes.length, MAX_PLANTED))
   },
 })
 

@@ -1,5 +1,5 @@
-import type { HearsayNode } from '../../src/node/hearsay-node.ts'
-import { virtualNetwork } from '../../src/testing/index.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import type { Check, Report } from './check.ts'
 
 const SIZES = { small: [8, 32], full: [8, 64, 256] }
@@ -12,7 +12,7 @@ const MEASURED_MS = 60_000
  * A ping and an ack for the probe that it makes, the same for the one it answers: two sent a second in the lan profile.
  * The rest is for the overlay of broadcasts, and tables that are exchanged.
  */
-const MOST_PER_SECOND = 2.25
+const MAX_PER_SECOND = 2.25
 
 /** What a node sends in peace must not grow with the cluster. */
 export const constantTrafficCheck: Check = {
@@ -25,7 +25,7 @@ export const constantTrafficCheck: Check = {
       const perSecond = await packetsPerNodeAndSecond(nodes, report)
       report.figure(`packets sent per node and second, ${nodes} nodes`, perSecond)
       report.expect(perSecond > 0.5, `${nodes} nodes are silent`)
-      report.expect(perSecond <= MOST_PER_SECOND, `${nodes} nodes send ${perSecond.toFixed(2)} packets/s each`)
+      report.expect(perSecond <= MAX_PER_SECOND, `${nodes} nodes send ${perSecond.toFixed(2)} packets/s each`)
     }
   },
 }

@@ -7,7 +7,7 @@ import type { Check, CheckSize, Report } from './check.ts'
 /** How far an estimate may be from the truth, beside what a busy machine adds, and from the other kind's, as a share. */
 const TOLERANCE = 0.2
 /** What a machine may add to a round trip, ms, for the estimates to say anything: half of the shortest. */
-const MOST_LAG_MS = 15
+const MAX_LAG_MS = 15
 /** Members probe one other a second, and find their places by a hundred probes or two. */
 const LIMITS_MS: Readonly<Record<CheckSize, number>> = { small: 90_000, full: 600_000 }
 
@@ -80,7 +80,7 @@ async function compareEstimates(
   report.figure('both kinds estimate all round trips after', tookMs / 1000, 's')
   tell(report, seen)
   report.figure('what the machine adds to a round trip', cluster.lagMs, 'ms')
-  if (size === 'full' && cluster.lagMs > MOST_LAG_MS) {
+  if (size === 'full' && cluster.lagMs > MAX_LAG_MS) {
     report.skip('both kinds agree, but this machine is too busy to say whether they are right')
   }
 }

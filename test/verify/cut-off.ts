@@ -8,7 +8,7 @@ const PLANS: Readonly<Record<CheckSize, CutOffPlan>> = {
   full: { majority: 3, minority: 2, cutMs: 20_000, limitMs: 300_000 },
 }
 /** Writes are refused within so many times of what it takes to find the others dead. */
-const MOST_DETECTIONS = 2
+const MAX_DETECTIONS = 2
 
 /** Who is cut off by the kernel takes no writes, until the network is whole. */
 export const cutOffCheck: Check = {
@@ -50,7 +50,7 @@ function tell(report: Report, node: CutOffNode): void {
   report.figure(`${name}: records that came over`, fetched)
   report.note(`${name}: ${JSON.stringify(node.report)}`)
   report.expect(code === 'ERR_READ_ONLY_PARTITION', `${name} refused writes with ${code}`)
-  const isSoon = refusedAfterMs <= MOST_DETECTIONS * detectedAfterMs
+  const isSoon = refusedAfterMs <= MAX_DETECTIONS * detectedAfterMs
   report.expect(isSoon, `${name} took writes for ${refusedAfterMs} ms, and detection for ${detectedAfterMs} ms`)
   report.expect(isComplete && phases.length > 0, `${name}: the healing came to no end`)
   report.expect(fetched > 0, `${name} got nothing of what the others had written meanwhile`)

@@ -3,7 +3,7 @@ import type { Check, Report } from './check.ts'
 
 const PLANS = { small: { keys: 2000, changes: 10, rounds: 1, apart: false }, full: DOCUMENTS_PLAN }
 /** Of the whole, that may go over the link where only the difference does. */
-const MOST_SHARE = { small: 0.2, full: 0.01 }
+const MAX_SHARE = { small: 0.2, full: 0.01 }
 
 /** The benchmark `documents`. Every trial fails unless both copies end with all that was written on either side. */
 export const documentsCheck: Check = {
@@ -15,7 +15,7 @@ export const documentsCheck: Check = {
     for (const { contestant, bytesThere, bytesBack, storedBytes } of rows) {
       if (contestant !== 'OrMap' && contestant !== 'reconcile') continue
       const share = (bytesThere + bytesBack) / storedBytes
-      report.expect(share <= MOST_SHARE[size], `${contestant} sends ${(100 * share).toFixed(1)} % of the whole`)
+      report.expect(share <= MAX_SHARE[size], `${contestant} sends ${(100 * share).toFixed(1)} % of the whole`)
     }
   },
 }

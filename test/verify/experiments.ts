@@ -1,5 +1,5 @@
-import { ledger } from '../../src/experiments/claims/ledger.ts'
-import { ExperimentThreads } from '../../src/experiments/experiment-threads.ts'
+import { ledger } from '../../packages/lab/src/experiments/claims/ledger.ts'
+import { ExperimentThreads } from '../../packages/lab/src/experiments/experiment-threads.ts'
 import {
   type Experiment,
   type ExperimentResult,
@@ -7,8 +7,8 @@ import {
   type JudgedClaim,
   type RunProgress,
   runExperiments,
-} from '../../src/experiments/index.ts'
-import { bandText, quantityText } from '../../src/experiments/number-text.ts'
+} from '../../packages/lab/src/experiments/index.ts'
+import { bandText, quantityText } from '../../packages/lab/src/experiments/number-text.ts'
 import { isCompiled } from '../support/run-apart.ts'
 import type { Check, CheckSize, Report } from './check.ts'
 

@@ -16,7 +16,7 @@ const PLANS: Readonly<Record<'small' | 'full', FuzzPlan>> = {
 }
 
 /** What a flood may leave behind: tables of forged members, caches of addresses and reasons, all of them bounded. */
-const MOST_GROWTH_BYTES = 12 << 20
+const MAX_GROWTH_BYTES = 12 << 20
 const MEBIBYTE = 1 << 20
 
 /** Nothing that comes from outside brings a node down. */
@@ -99,6 +99,6 @@ function tellMemory(report: Report, { decoders, live }: FuzzOutcome): void {
   report.figure('memory at its end', live.heapAfter / MEBIBYTE, 'MiB')
   for (const { heapBefore, heapAfter } of [decoders, live]) {
     const growth = heapAfter - heapBefore
-    report.expect(growth < MOST_GROWTH_BYTES, `memory grew by ${growth} bytes`)
+    report.expect(growth < MAX_GROWTH_BYTES, `memory grew by ${growth} bytes`)
   }
 }

@@ -41,7 +41,7 @@ const VARIANTS: Readonly<Record<'small' | 'full', readonly Variant[]>> = {
 }
 
 /** Fewer views than this share, and the cut was none. */
-const LEAST_FAILED = 0.9
+const MIN_FAILED = 0.9
 
 /** A healed network heals the cluster. */
 export const halvesCheck: Check = {
@@ -69,7 +69,7 @@ function tell(report: Report, by: string, plan: SplitPlan, result: SplitResult):
   figure('views of the other half that were "failed" when the cut ended', result.failedViews, `of ${result.views}`)
   figure('everybody saw everybody alive again after', seconds(result.oneAfterMs), 's')
   figure('nodes that got an event afterwards', result.heard, `of ${result.live}`)
-  const isCut = result.failedViews >= result.views * LEAST_FAILED
+  const isCut = result.failedViews >= result.views * MIN_FAILED
   report.expect(isCut, `${by}: the halves did not find each other failed: was there a cut?`)
   report.expect(result.oneAfterMs !== undefined, `${by}: they were not one within ${plan.healLimitMs} ms`)
   report.expect(result.heard === result.live, `${by}: an event reached ${result.heard} of ${result.live} nodes`)

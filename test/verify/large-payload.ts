@@ -7,7 +7,7 @@ const PLANS: Readonly<Record<'small' | 'full', PayloadPlan>> = {
   small: { bytes: 8 * MIB + 12_345, receivers: 2, limitMs: 60_000 },
   full: { bytes: 1024 * MIB, receivers: 10, limitMs: 1_200_000 },
 }
-const MOST_MEMORY = 64 * MIB
+const MAX_MEMORY = 64 * MIB
 
 /** A large payload comes whole to everybody, in little memory, and an end in the middle costs nothing. */
 export const largePayloadCheck: Check = {
@@ -42,8 +42,8 @@ function tell(report: Report, { bytes, receivers: count }: PayloadPlan, result: 
   report.expect(falseDeaths === 0, `${falseDeaths} verdicts fell on members that lived`)
   report.expect(receivers.length === count, `${receivers.length} of ${count} fetched it`)
   for (const { name, isSame } of receivers) report.expect(isSame, `the file of ${name} is another`)
-  report.expect(memory <= MOST_MEMORY, `a process that fetched took ${memory} bytes more than at rest`)
-  report.expect(sharerMemory <= MOST_MEMORY, `the process that shared took ${sharerMemory} bytes more than at rest`)
+  report.expect(memory <= MAX_MEMORY, `a process that fetched took ${memory} bytes more than at rest`)
+  report.expect(sharerMemory <= MAX_MEMORY, `the process that shared took ${sharerMemory} bytes more than at rest`)
   report.expect(killed.had * 2 >= bytes, 'it was killed before half was there')
   report.expect(killed.fetched <= bytes - killed.had, `it fetched ${killed.fetched} bytes, more than were missing`)
   report.expect(killed.fetched > 0, 'it fetched nothing in its next life')

@@ -1,4 +1,4 @@
-import { deriveSeed, Rng } from '../../src/base/rng.ts'
+import { deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { exponential } from '../maelstrom/latencies.ts'
 import { ORIGINAL_TESTS, originalProgram, runOriginal } from '../maelstrom/original.ts'
 import { runWorkload, type WorkloadOutcome, type WorkloadRun } from '../maelstrom/run-workload.ts'
@@ -6,7 +6,7 @@ import { replayedSeed } from '../support/seed.ts'
 import type { Check, Report } from './check.ts'
 
 /** Nodes answer out of memory. If that takes longer, times are those of a machine that is busy otherwise. */
-const MOST_ANSWER_MS = 25
+const MAX_ANSWER_MS = 25
 
 /** What a run must keep besides being right, at full size only: the small form judges no numbers. */
 interface Limits {
@@ -103,7 +103,7 @@ function tell(report: Report, name: string, outcome: WorkloadOutcome): void {
 }
 
 function judge(report: Report, name: string, outcome: WorkloadOutcome, limits: Limits): void {
-  if (outcome.answerMs > MOST_ANSWER_MS) {
+  if (outcome.answerMs > MAX_ANSWER_MS) {
     return report.note(
       `${name}: nodes had to wait for a processor, so its figures say nothing of them: only what is said was judged`,
     )

@@ -14,7 +14,7 @@ const FLOODS = {
 }
 /** Of hearsay's cost, in that of the other. */
 const RATIO_LIMITS = { echo: 1.5, serf: 0.25 }
-const LEAST_ABSORBED = 30_000
+const MIN_ABSORBED = 30_000
 
 /** The benchmarks `packet-path` and `flood` with their limits; the small form judges no time. */
 export const packetPathCheck: Check = {
@@ -52,5 +52,5 @@ async function checkFlood(size: CheckSize, report: Report): Promise<void> {
   report.expect(flood.notAlive === 0, `${flood.notAlive} views have a member that is not alive`)
   if (size === 'small') return report.expect(flood.receivedPerSecond > 0, 'nothing was received')
   report.expect(flood.suspicions === 0, `${flood.suspicions} suspicions during the flood`)
-  report.expect(flood.receivedPerSecond >= LEAST_ABSORBED, `only ${flood.receivedPerSecond.toFixed(0)} packets/s`)
+  report.expect(flood.receivedPerSecond >= MIN_ABSORBED, `only ${flood.receivedPerSecond.toFixed(0)} packets/s`)
 }

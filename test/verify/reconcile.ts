@@ -10,9 +10,9 @@ const AUTO_LIMIT = 1.15
 /** Coded symbols for each that differs, by difference. One run scatters: by a tenth at 100, by 0.002 at 10^5. */
 const OVERHEAD_LIMITS: Readonly<Record<number, number>> = { 100: 1.8, 100_000: 1.4 }
 /** How many times the bytes a repair by whole leaves needs at a difference of 100. */
-const LEAST_SAVING = 20
+const MIN_SAVING = 20
 /** How many writes a rebuild of the tree costs at least. */
-const LEAST_UPDATES_PER_REBUILD = 20
+const MIN_UPDATES_PER_REBUILD = 20
 
 /** The benchmark `reconcile` with its limits. */
 export const reconcileCheck: Check = {
@@ -25,7 +25,7 @@ export const reconcileCheck: Check = {
     report.figure('… to coded symbols besides', codedSymbols.updateNs / 1000, 'µs')
     report.figure('a rebuild of the tree', tree.rebuildMs, 'ms')
     const updates = (tree.rebuildMs * 1e6) / tree.updateNs
-    report.expect(updates >= LEAST_UPDATES_PER_REBUILD, `a rebuild costs only ${updates.toFixed(1)} writes`)
+    report.expect(updates >= MIN_UPDATES_PER_REBUILD, `a rebuild costs only ${updates.toFixed(1)} writes`)
     return Promise.resolve()
   },
 }
@@ -46,6 +46,6 @@ function checkDifference(
   }
   if (difference !== 100) return
   const saving = wholeLeaves.streamedBytes / methods.auto.bytes
-  report.figure('a repair by whole leaves, streamed alone', saving, `times the bytes (at least ${LEAST_SAVING})`)
-  report.expect(saving >= LEAST_SAVING, `a repair by whole leaves streams only ${saving.toFixed(1)} times the bytes`)
+  report.figure('a repair by whole leaves, streamed alone', saving, `times the bytes (at least ${MIN_SAVING})`)
+  report.expect(saving >= MIN_SAVING, `a repair by whole leaves streams only ${saving.toFixed(1)} times the bytes`)
 }

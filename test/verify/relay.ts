@@ -3,7 +3,7 @@ import type { Check } from './check.ts'
 import { seedCheck, sum, tellTried } from './seed-check.ts'
 
 /** Random nodes that do not answer hardly ever surround others. */
-const MOST_CUT_OFF = 0.05
+const MAX_CUT_OFF = 0.05
 
 /** Relays under random faults, and among nodes that do not answer or lie, in virtual time. */
 export const relayCheck: Check = seedCheck({
@@ -24,6 +24,6 @@ export const relayCheck: Check = seedCheck({
     })
     const cutOff = outcomes.length - judged.length
     report.figure('seeds in which nodes that do not answer lay between others', cutOff)
-    report.expect(cutOff <= Math.max(1, MOST_CUT_OFF * outcomes.length), `${cutOff} seeds were cut off`)
+    report.expect(cutOff <= Math.max(1, MAX_CUT_OFF * outcomes.length), `${cutOff} seeds were cut off`)
   },
 })

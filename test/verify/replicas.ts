@@ -7,7 +7,7 @@ const PLANS: Readonly<Record<CheckSize, ReplicasPlan>> = {
   full: { nodes: 9, writesPerSecond: 2000, writingMs: 30_000, killed: 3, awayMs: 5000, limitMs: 600_000 },
 }
 /** What is moved to get back what is missing, against the least. While all go on writing, much comes as news too; slow machines ask twice. */
-const MOST_OVERHEAD = 5
+const MAX_OVERHEAD = 5
 
 /** Copies of a durable store that lose processes and a disk, and are the same in the end. */
 export const replicasCheck: Check = {
@@ -20,7 +20,7 @@ export const replicasCheck: Check = {
       runReplicas(plan, script, (text) => report.progress(text), signal),
     )
     tell(report, plan, result)
-    for (const recovery of result.recoveries) tellRecovery(report, recovery, MOST_OVERHEAD)
+    for (const recovery of result.recoveries) tellRecovery(report, recovery, MAX_OVERHEAD)
   },
 }
 

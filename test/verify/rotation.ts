@@ -1,4 +1,4 @@
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { newKey } from '../interop/key-cluster.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import type { Check, CheckSize, Report } from './check.ts'

@@ -21,9 +21,9 @@ const CRASH_PLANS: Readonly<Record<CheckSize, CrashPlan>> = {
   small: { nodes: 2000, crashes: 10, crashMs: 2000, virtualMs: 12_000 },
   full: CRASHES,
 }
-const MOST_BYTES = 8 * 2 ** 30
+const MAX_BYTES = 8 * 2 ** 30
 /** Gossip tells everybody with a probability that grows with time, and the last crashes are ten seconds old at the end. */
-const LEAST_TOLD = 0.999
+const MIN_TOLD = 0.999
 
 /** How fast the simulator is. */
 export const scaleCheck: Check = {
@@ -88,12 +88,12 @@ async function checkCrashes(size: CheckSize, report: Report, signal: AbortSignal
   report.figure(`${what}: CPU`, figures.cpuSeconds, `s for ${plan.virtualMs / 1000} virtual s`)
   report.figure(`${what}: suspicions and deaths sent`, figures.newsSent)
   report.figure('crashes that all survivors know of', figures.knownToAll)
-  report.figure('survivors who know of each crash, at least', 100 * figures.leastKnownTo, '%')
+  report.figure('survivors who know of each crash, at least', 100 * figures.minKnownTo, '%')
   report.figure('from a crash until they do, median', figures.medianMs, 'ms')
-  report.figure('from a crash until they do, greatest', figures.greatestMs, 'ms')
+  report.figure('from a crash until they do, greatest', figures.maxMs, 'ms')
   report.figure('deaths told of the living', figures.falseDeaths)
-  report.expect(figures.peakBytes < MOST_BYTES, `it took ${(figures.peakBytes / 2 ** 30).toFixed(2)} GiB`)
-  const told = `${(100 * figures.leastKnownTo).toFixed(3)} % of the survivors`
-  report.expect(figures.leastKnownTo >= LEAST_TOLD, `of one crash only ${told} know`)
+  report.expect(figures.peakBytes < MAX_BYTES, `it took ${(figures.peakBytes / 2 ** 30).toFixed(2)} GiB`)
+  const told = `${(100 * figures.minKnownTo).toFixed(3)} % of the survivors`
+  report.expect(figures.minKnownTo >= MIN_TOLD, `of one crash only ${told} know`)
   report.expect(figures.falseDeaths === 0, `${figures.falseDeaths} deaths were told of the living`)
 }

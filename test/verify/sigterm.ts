@@ -1,4 +1,4 @@
-import { createNode, type HearsayNode } from '../../src/index.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { HEARSAY } from '../support/project.ts'
 import { waitUntil } from '../support/wait-until.ts'

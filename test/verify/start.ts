@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { UpLine } from '../../src/cli/up/up-line.ts'
+import type { UpLine } from '../../packages/agent/src/cli/up/up-line.ts'
 import { HEARSAY, PROJECT } from '../support/project.ts'
 import { type ProgramEnd, runProgram } from '../support/run-program.ts'
 import type { Check, Report } from './check.ts'

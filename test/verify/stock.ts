@@ -1,4 +1,4 @@
-import { BoundedCounter, Stock } from '../../src/state/index.ts'
+import { BoundedCounter, Stock } from '../../packages/hearsay/src/protocols/state/index.ts'
 import { replayedSeed } from '../support/seed.ts'
 import { HastyCounter } from '../values/hasty-counter.ts'
 import { runSaleSeed, type SaleOutcome } from '../values/run-sale-seed.ts'

@@ -6,7 +6,7 @@ const PLANS: Readonly<Record<'small' | 'full', StormPlan>> = {
   full: { agents: 4, eventsPerSecond: 5000, seconds: 30 },
 }
 /** What an agent may need more than at rest: some thousand events that wait, and what a busy heap leaves lying about. */
-const MOST_GROWTH_MIB = 200
+const MAX_GROWTH_MIB = 200
 
 /** Far more user events than gossip is for. */
 export const stormCheck: Check = {
@@ -20,16 +20,16 @@ export const stormCheck: Check = {
 }
 
 function tell(report: Report, result: StormResult): void {
-  const { offered, delivered, falseDeaths, suspicions, restMiB, mostMiB, slowestAnswerMs, calmAfterMs } = result
+  const { offered, delivered, falseDeaths, suspicions, restMiB, maxMiB, slowestAnswerMs, calmAfterMs } = result
   report.figure('events offered', offered)
   report.figure('of them delivered by the agent with the fewest', delivered)
   report.figure('suspicions', suspicions)
   report.figure('found dead', falseDeaths.length)
   report.figure('memory of the largest agent at rest', restMiB, 'MiB')
-  report.figure('at its most', mostMiB, 'MiB')
+  report.figure('at its most', maxMiB, 'MiB')
   report.figure('slowest answer over HTTP', slowestAnswerMs, 'ms')
   report.figure('all told after', calmAfterMs, 'ms')
   report.expect(delivered > 0, 'no event was delivered')
   report.expect(falseDeaths.length === 0, `found dead: ${falseDeaths.join('; ')}`)
-  report.expect(mostMiB - restMiB <= MOST_GROWTH_MIB, `an agent grew by ${(mostMiB - restMiB).toFixed(0)} MiB`)
+  report.expect(maxMiB - restMiB <= MAX_GROWTH_MIB, `an agent grew by ${(maxMiB - restMiB).toFixed(0)} MiB`)
 }

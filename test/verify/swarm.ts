@@ -1,16 +1,16 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { toChromeTrace } from '../../src/sim/index.ts'
+import { toChromeTrace } from '../../packages/hearsay/src/sim/index.ts'
 import { commitId } from '../support/commit.ts'
 import { replayedSeed } from '../support/seed.ts'
 import { KNOBS, knobsText } from '../swarm/knobs.ts'
 import { runSeed, type SeedOptions, type SeedOutcome } from '../swarm/run-seed.ts'
 import { replayCapsule, shrinkSeed } from '../swarm/shrink-seed.ts'
-import { nodeName } from '../../src/experiments/cluster/full-node.ts'
+import { nodeName } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import type { Check, Report } from './check.ts'
 import { seedCheck, sum } from './seed-check.ts'
 
 /** So many failing seeds are made small, each in at most so many runs. */
-const MOST_SHRUNK = 2
+const MAX_SHRUNK = 2
 const SHRINK_RUNS = 200
 /** Without refutation nobody comes back, however long one waits. */
 const BUG: SeedOptions = { plantBug: true, healLimitMs: 100_000 }
@@ -99,7 +99,7 @@ function tell(report: Report, outcomes: readonly SeedOutcome[]): void {
   report.figure('agreement after the faults, median', (healed[healed.length >> 1] ?? 0) / 1000, 'virtual s')
   report.figure('agreement after the faults, worst', (healed.at(-1) ?? 0) / 1000, 'virtual s')
   const failed = outcomes.filter(({ failure }) => failure !== undefined)
-  for (const outcome of failed.slice(0, MOST_SHRUNK)) tellShrunk(outcome, report)
+  for (const outcome of failed.slice(0, MAX_SHRUNK)) tellShrunk(outcome, report)
 }
 
 function plantedBug(report: Report, seeds: number): void {

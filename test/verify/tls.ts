@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../src/index.ts'
+import { createNode } from '../../packages/hearsay/src/index.ts'
 import { TlsCluster } from '../interop/tls-cluster.ts'
 import { CertificateAuthority, replaceFiles } from '../support/certificates.ts'
 import { findPeer, missingPeer } from '../support/peers.ts'

@@ -16,7 +16,7 @@ import type { Check, Report } from './check.ts'
 
 const PLANS = { small: { rows: 2000, changes: 3 }, full: { rows: 100_000, changes: 15 } }
 /** Of the bytes of all rows, that may go over the link. */
-const MOST_SHARE = { small: 0.2, full: 0.01 }
+const MAX_SHARE = { small: 0.2, full: 0.01 }
 const SECRET = new Uint8Array(16).fill(3)
 
 /** A rule with what must come of it: how many kinds of drift are written here and there, and all rows afterwards. */
@@ -97,7 +97,7 @@ async function judge({ name, rule, kindsHere, kindsThere, expected }: Case, scen
   report.figure(`${name}, ${DRIFTS * changes} rows differ`, first.bytes, `bytes in ${first.requests} requests`)
   report.figure('… all rows', whole.length, 'bytes')
   report.figure('… when nothing differs', second.bytes, `bytes in ${second.requests} requests`)
-  report.expect(first.bytes <= MOST_SHARE[size] * whole.length, `${name}: ${first.bytes} bytes of ${whole.length}`)
+  report.expect(first.bytes <= MAX_SHARE[size] * whole.length, `${name}: ${first.bytes} bytes of ${whole.length}`)
 }
 
 /** Somebody else has written a row after it was compared. */

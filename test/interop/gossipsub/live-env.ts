@@ -1,8 +1,8 @@
-import { Rng } from '../../../src/base/rng.ts'
-import type { Channel, Env, PeerId, TimerId } from '../../../src/core/env.ts'
-import type { Event } from '../../../src/core/event.ts'
-import type { Layer } from '../../../src/core/layer.ts'
-import type { Message } from '../../../src/core/message.ts'
+import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import type { Channel, Env, PeerId, TimerId } from '../../../packages/hearsay/src/core/env.ts'
+import type { Event } from '../../../packages/hearsay/src/core/event.ts'
+import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'
+import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 
 /** A layer's world in real time, over whatever carries its messages. */
 export class LiveEnv implements Env {

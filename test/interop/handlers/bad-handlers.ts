@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { HandlerStats, InfoAnswer } from '../../../src/agent/index.ts'
+import type { HandlerStats, InfoAnswer } from '../../../packages/agent/src/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { HearsayAgent } from '../../support/hearsay-agent.ts'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -18,7 +18,7 @@ const SCRIPTS = {
 type Script = keyof typeof SCRIPTS
 
 /** What a gigabyte that is kept would exceed by far, MiB. */
-const MOST_GROWTH_MIB = 128
+const MAX_GROWTH_MIB = 128
 
 /** An agent whose handlers misbehave, several times each. */
 export async function badHandlers(times: number, report: Report, signal: AbortSignal): Promise<void> {
@@ -36,7 +36,7 @@ export async function badHandlers(times: number, report: Report, signal: AbortSi
     judge(agent, await handlersOf(agent), folder, times, report)
     const growth = memoryMib(agent) - before
     report.figure('the agent’s memory has grown by', growth, 'MiB')
-    report.expect(growth < MOST_GROWTH_MIB, `the agent’s memory has grown by ${growth} MiB`)
+    report.expect(growth < MAX_GROWTH_MIB, `the agent’s memory has grown by ${growth} MiB`)
   } finally {
     await agent.kill()
     rmSync(folder, { recursive: true, force: true })

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createNode, type HearsayNode } from '../../../src/index.ts'
+import { createNode, type HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { HearsayAgent } from '../../support/hearsay-agent.ts'
 import { SerfAgent } from '../../support/serf-agent.ts'

@@ -1,0 +1,215 @@
+import { describe, expect, it } from 'vitest'
+import { runCli } from '../../../../../test/support/run-cli.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import type { InfoAnswer, StatusAnswer } from '../../index.ts'
+import type { Member } from '../../../../hearsay/src/node/api.ts'
+import { a, b, start, ask, NOWHERE } from '../../../../../test/support/two-agents.ts'
+
+describe('hearsay members', () => {
+  it('prints a row a member: tabs without a header, tags by key, nothing of a name that breaks a row', async () => {
+    expect(await ask('members')).toEqual({
+      code: 0,
+      stdout: `a\t${a.node.address}\talive\trole=web, zone=x\ntab\\u0009name\t${b.node.address}\talive\trole=db\n`,
+      stderr: '',
+    })
+  })
+
+  it('prints incarnation and versions too, if asked', async () => {
+    const [first = ''] = (await ask('members', '--long', '--tag', 'role=web')).stdout.split('\n')
+    expect(first.split('\t').slice(4)).toEqual([String(a.node.incarnation), '1.110.2.2.5.5'])
+  })
+
+  it('prints a table with a header on a terminal', async () => {
+    const { stdout } = await runCli(['members', '--http', a.httpAddress ?? ''], { isTerminal: true })
+    const [header = '', first = '', second = ''] = stdout.split('\n')
+    expect(header).toMatch(/^NAME +ADDRESS +STATUS +TAGS$/)
+    expect(first).toMatch(/^a +127\.0\.0\.1:\d+ +alive +role=web, zone=x$/)
+    expect(second).toMatch(/^tab\\u0009name +/)
+    expect(header.indexOf('STATUS')).toBe(first.indexOf('alive'))
+  })
+
+  it('takes those of a status and of every tag that is named', async () => {
+    const names = async (...filter: string[]): Promise<string[]> => {
+      const { stdout } = await ask('members', '--json', ...filter)
+      return (JSON.parse(stdout) as { members: Member[] }).members.map(({ name }) => name)
+    }
+    expect(await names()).toEqual(['a', 'tab\tname'])
+    expect(await names('--tag', 'role=web', '--tag', 'zone=x')).toEqual(['a'])
+    expect(await names('--tag', 'role=web', '--tag', 'zone=y')).toEqual([])
+    expect(await names('--tag', 'zone=')).toEqual([])
+    expect(await names('--status', 'alive')).toHaveLength(2)
+    expect(await names('--status', 'failed')).toEqual([])
+  })
+
+  it('refuses a tag without a value, a status that is none, and to watch without a terminal', async () => {
+    expect(await ask('members', '--tag', 'role')).toEqual({
+      code: 2,
+      stdout: '',
+      stderr: 'hearsay: --tag "role" is not KEY=VALUE\n',
+    })
+    expect((await ask('members', '--status', 'dead')).code).toBe(2)
+    expect(await ask('members', '--watch')).toMatchObject({
+      code: 2,
+      stderr: 'hearsay: --watch needs a terminal, or --json\n',
+    })
+  })
+})
+
+describe('hearsay info', () => {
+  it('prints facts in pairs, or all of them as JSON', async () => {
+    const { code, stdout } = await ask('info')
+    const facts = new Map(stdout.split('\n').map((line) => line.split('\t') as [string, string]))
+    expect(code).toBe(0)
+    const expected = { name: 'a', address: a.node.address, http: a.httpAddress, encrypted: 'no', label: 'none' }
+    expect(Object.fromEntries(facts)).toMatchObject({ ...expected, dropped: 'nothing' })
+    const info = JSON.parse((await ask('info', '--json')).stdout) as InfoAnswer
+    expect(info).toMatchObject({ schema: 1, name: 'a', tags: { role: 'web', zone: 'x' }, stats: { liveMembers: 2 } })
+  })
+})
+
+describe('hearsay log-level and config reload', () => {
+  it('change how much is logged, and say that a program’s agent has no configuration', async () => {
+    const at = (): void => {}
+    const logger = { level: 'info', debug: at, info: at, warn: at, error: at }
+    const http = (await start('c', { logger })).httpAddress ?? ''
+    expect(await runCli(['log-level', '--http', http])).toMatchObject({ code: 0, stdout: 'info\n' })
+    expect(await runCli(['log-level', 'debug', '--http', http])).toMatchObject({ code: 0, stdout: 'debug\n' })
+    expect(logger.level).toBe('debug')
+    expect((await ask('log-level', 'loud')).code).toBe(2)
+    expect(await ask('log-level')).toMatchObject({ code: 1, stderr: expect.stringContaining('no log') as string })
+    expect(await ask('config', 'reload')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('a program') as string,
+    })
+  })
+})
+
+describe('hearsay status', () => {
+  it('says in one screen how members, partition and stores stand, and what was warned of', async () => {
+    const other = await start('of another cluster', { label: 'blue' })
+    await other.node.join(a.node.address)
+    await waitUntil('a warns', () => a.status().warnings.length > 0)
+    await a.store('inventory')
+    await b.store('inventory')
+    await waitUntil('they were compared', () => a.status().stores[0]?.comparison !== null)
+    const { code, stdout, stderr } = await ask('status')
+    expect([code, stderr]).toEqual([0, ''])
+    expect(stdout).toMatch(/^node\ta on 127\.0\.0\.1:\d+, up (?:\d+ min )?\d+ s\nhealth\t\d/)
+    expect(stdout).toContain('\nmembers\t2 alive\npartition\tforming: too few have come yet; may write\n')
+    expect(stdout).toMatch(
+      /^store inventory\t0 keys, digest [0-9a-f]{12}, others that have it: 1, equal to that of tab/m,
+    )
+    expect(stdout).toMatch(/^warning\t\d\d:\d\d:\d\d\.\d{3} ERR_FOREIGN_LABEL: /m)
+    const status = JSON.parse((await ask('status', '--json')).stdout) as StatusAnswer
+    const stores = [{ name: 'inventory', size: 0, partners: ['tab\tname'], differing: [] }]
+    expect(status).toMatchObject({ schema: 1, name: 'a', members: { alive: ['a', 'tab\tname'] }, stores })
+  })
+})
+
+describe('hearsay join', () => {
+  it('ends with what became of it: all, some or none', async () => {
+    expect(await ask('join', b.node.address)).toEqual({ code: 0, stdout: `${b.node.address}\tjoined\n`, stderr: '' })
+    const some = await ask('join', b.node.address, NOWHERE)
+    expect([some.code, some.stdout]).toEqual([
+      4,
+      expect.stringMatching(/\tjoined\n127\.0\.0\.1:1\t.*ECONNREFUSED.*\n$/),
+    ])
+    const none = await ask('join', NOWHERE, '--json')
+    expect(none.code).toBe(1)
+    expect(JSON.parse(none.stdout)).toMatchObject({ schema: 1, joined: [], failed: [{ address: NOWHERE }] })
+  })
+
+  it('tells an address that is none from one where nobody answers', async () => {
+    expect(await ask('join', 'a b')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('"a b" is not an address'),
+    })
+    expect((await ask('join')).code).toBe(2)
+  })
+})
+
+describe('hearsay tags', () => {
+  it('shows the agent’s own, changes those that are named, and leaves the others', async () => {
+    const rows = 'role\tweb\nzone\tx\n'
+    expect(await ask('tags')).toEqual({ code: 0, stdout: rows, stderr: '' })
+    expect((await ask('tags', '--set', 'canary=a=b', '--delete', 'zone')).stdout).toBe('canary\ta=b\nrole\tweb\n')
+    expect((await ask('tags', '--set', 'zone=x', '--delete', 'canary', '--json')).stdout).toBe(
+      '{"schema":1,"tags":{"role":"web","zone":"x"}}\n',
+    )
+    expect(await ask('tags', '--set', 'zone')).toMatchObject({
+      code: 2,
+      stderr: 'hearsay: --set "zone" is not KEY=VALUE\n',
+    })
+  })
+})
+
+describe('hearsay remove', () => {
+  it('is silent when it is done, and says by its end why it is not', async () => {
+    expect(await ask('remove', 'nobody')).toEqual({
+      code: 3,
+      stdout: '',
+      stderr: 'hearsay: there is no member "nobody"\n',
+    })
+    expect(await ask('remove', 'tab\tname')).toMatchObject({
+      code: 6,
+      stderr: expect.stringMatching(/is alive: let it/),
+    })
+    const gone = await start('gone', { join: a.node.address })
+    await waitUntil('a sees it', () => a.node.member('gone')?.status === 'alive')
+    await gone.leave()
+    // whoever has not heard of the leave itself would date the removal before it
+    await waitUntil('all know that it has left, and when', () => {
+      const [here, there] = [a, b].map(({ node }) => node.member('gone'))
+      return here?.status === 'left' && there?.status === 'left' && here.statusLtime === there.statusLtime
+    })
+    expect(await ask('remove', 'gone', '--prune')).toEqual({ code: 0, stdout: '', stderr: '' })
+    await waitUntil('all forget it', () => b.node.member('gone') === undefined)
+  })
+})
+
+describe('hearsay leave', () => {
+  it('makes the agent leave and end, and says so beside the data', async () => {
+    for (const [name, flags, stdout] of [
+      ['l1', [], ''],
+      ['l2', ['--json'], '{"schema":1,"left":true}\n'],
+    ] as const) {
+      const agent = await start(name)
+      await agent.node.join(a.node.address)
+      const end = await runCli(['leave', ...flags, '--http', agent.httpAddress ?? ''])
+      expect([end.code, end.stdout]).toEqual([0, stdout])
+      await agent.ended
+      await waitUntil('a sees it left', () => a.node.member(name)?.status === 'left')
+    }
+  })
+})
+
+describe('a command that asks an agent', () => {
+  it('says where it looked when there is none', async () => {
+    for (const args of [
+      ['members'],
+      ['info'],
+      ['status'],
+      ['store', 'get', 'x'],
+      ['store', 'repair'],
+      ['join', 'x'],
+      ['event', 'x'],
+      ['monitor'],
+      ['publish', 't'],
+      ['subscribe', 't'],
+      ['trace', 'x'],
+      ['query', 'x'],
+      ['ping'],
+      ['why', 'x'],
+      ['doctor'],
+      ['diff-views'],
+      ['reach'],
+      ['top', '--json'],
+      ['debug', '-o', 'x.tgz'],
+      ['leave'],
+    ]) {
+      const { code, stdout, stderr } = await runCli([...args, '--http', NOWHERE])
+      expect([code, stdout]).toEqual([5, ''])
+      expect(stderr).toMatch(/^hearsay: no agent answers on 127\.0\.0\.1:1: start one with "hearsay agent"/)
+    }
+  })
+})

@@ -1,0 +1,55 @@
+import { randomBytes } from 'node:crypto'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { runCli } from '../../../../../test/support/run-cli.ts'
+import type { ProgramEnd } from '../../../../../test/support/run-program.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { type Agent, createAgent } from '../../index.ts'
+import { fingerprint, parseKey } from '../../../../hearsay/src/node/keyring.ts'
+
+const OLD = randomBytes(32).toString('base64')
+const oldName = fingerprint(parseKey(OLD))
+let a: Agent
+let b: Agent
+
+beforeAll(async () => {
+  const options = { bind: '127.0.0.1:0', http: '127.0.0.1:0', key: OLD }
+  a = await createAgent({ ...options, name: 'a' })
+  b = await createAgent({ ...options, name: 'b', join: a.node.address })
+  await waitUntil('they know each other', () => [a, b].every(({ node }) => node.members().length === 2))
+}, 60_000)
+
+afterAll(() => Promise.all([a, b].map((agent) => agent.close())))
+
+/** Asks the first agent. */
+function keys(...args: string[]): Promise<ProgramEnd> {
+  return runCli(['keys', ...args, '--http', a.httpAddress ?? ''])
+}
+
+describe('hearsay keys', () => {
+  it('show fingerprints, and the keys themselves only if told to', async () => {
+    expect(await keys('list')).toMatchObject({ code: 0, stdout: `${oldName}\t2\t2\n` })
+    expect((await keys('list', '--reveal')).stdout).toContain(OLD)
+  })
+
+  it('bring a new key to all members, one step after the other, and take the old one away', async () => {
+    const key = (await runCli(['keys', 'generate'])).stdout.trim()
+    const name = fingerprint(parseKey(key))
+    expect(await keys('remove', oldName)).toMatchObject({ code: 6, stdout: '' })
+    expect(await keys('use', name)).toMatchObject({ code: 2, stdout: '' })
+    expect(await keys('add', key)).toMatchObject({ code: 0, stdout: '2\t2\n' })
+    expect(await keys('verify')).toMatchObject({ code: 1 })
+    expect(await keys('use', name)).toMatchObject({ code: 0 })
+    expect(await keys('remove', oldName)).toMatchObject({ code: 0 })
+    expect(await keys('verify')).toMatchObject({ code: 0, stdout: `${name}\t2\t2\n` })
+  })
+
+  it('do the same at once', async () => {
+    const { code, stdout } = await keys('rotate', '--json')
+    const phases = stdout
+      .trim()
+      .split('\n')
+      .map((line) => (JSON.parse(line) as { readonly phase: string }).phase)
+    expect([code, phases]).toEqual([0, ['installed', 'used', 'removed']])
+    expect(b.node.keys.ring).toHaveLength(1)
+  })
+})

@@ -1,0 +1,22 @@
+import { describe, expect, it } from 'vitest'
+import type { ArrivalLine } from '../../index.ts'
+import { arrivalTree } from './arrival-tree.ts'
+
+function arrival(member: string, via: string | null): ArrivalLine {
+  return { member, via, afterMs: 0, errorMs: 0, hops: 0, duplicates: 0 }
+}
+
+function drawn(...arrivals: ArrivalLine[]): string[] {
+  return arrivalTree(arrivals).map(({ label }) => label)
+}
+
+describe('the tree of arrivals', () => {
+  it('has each member below the one that brought it the message', () => {
+    const [a, b, c, d] = [arrival('a', null), arrival('b', 'a'), arrival('c', 'a'), arrival('d', 'b')]
+    expect(drawn(a, b, c, d, arrival('e', 'd'))).toEqual(['a', '├─ b', '│  └─ d', '│     └─ e', '└─ c'])
+  })
+
+  it('has a root more for each whose bringer is not known', () => {
+    expect(drawn(arrival('b', 'a'), arrival('c', 'b'), arrival('d', 'x'))).toEqual(['b', '└─ c', 'd'])
+  })
+})

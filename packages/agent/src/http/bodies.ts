@@ -1,0 +1,175 @@
+import * as v from 'valibot'
+import {
+  DELIVERIES,
+  type Delivery,
+  type OrderName,
+  ORDERS,
+  SLOW_POLICIES,
+  type SlowPolicy,
+} from '../../../hearsay/src/node/topic-api.ts'
+import type { QueryOptions } from '../../../hearsay/src/node/queries/query-api.ts'
+import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
+import { RequestError } from './request-error.ts'
+
+/** More addresses, tags or bytes than anybody has are refused before anything is done with them. */
+const MAX_ADDRESSES = 256
+const MAX_TEXT = 65_536
+/** A message of a topic may have 61,440 bytes, a third more characters as base64; the node itself refuses more. */
+const MAX_PAYLOAD_TEXT = 98_304
+
+/** `POST join`. */
+export const joinBody: v.GenericSchema<unknown, { addresses: string[]; replay?: boolean | undefined }> = v.strictObject(
+  {
+    addresses: v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.minLength(1), v.maxLength(MAX_ADDRESSES)),
+    replay: v.optional(v.boolean()),
+  },
+)
+
+/** A payload as text or as base64. */
+export interface PayloadBody {
+  readonly payload?: string | undefined
+  readonly payloadBase64?: string | undefined
+}
+
+type Optional<T> = v.OptionalSchema<v.GenericSchema<T>, undefined>
+
+/** What a body may carry. @param most characters */
+export function payloadFields(most: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
+  return {
+    payload: v.optional(v.pipe(v.string(), v.maxLength(most))),
+    payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(most), v.check(isBase64, 'it is not base64'))),
+  }
+}
+
+/** The check of the library overflows the stack with megabytes. */
+function isBase64(text: string): boolean {
+  return text.length % 4 === 0 && /^[\da-z+/]*={0,2}$/i.test(text)
+}
+
+/** What is said if {@link isOne} is not so. */
+export const NOT_BOTH = 'give payload or payloadBase64, not both'
+
+/** Whether there are not two payloads. */
+export function isOne({ payload, payloadBase64 }: PayloadBody): boolean {
+  return payload === undefined || payloadBase64 === undefined
+}
+
+/** What a body carries; nothing if it names no payload. */
+export function payloadOf({ payload, payloadBase64 }: PayloadBody): string | Uint8Array {
+  return payloadBase64 === undefined ? (payload ?? '') : new Uint8Array(Buffer.from(payloadBase64, 'base64'))
+}
+
+/** `POST event`. */
+export const eventBody: v.GenericSchema<unknown, PayloadBody & { name: string; coalesce?: boolean | undefined }> =
+  v.pipe(
+    v.strictObject({
+      name: v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_TEXT)),
+      ...payloadFields(MAX_PAYLOAD_TEXT),
+      coalesce: v.optional(v.boolean()),
+    }),
+    v.check((body) => isOne(body), NOT_BOTH),
+  )
+
+/** More than a query of the greatest size has room for. */
+const MAX_FILTERS = 256
+
+/** `POST query`. */
+export const queryBody: v.GenericSchema<
+  unknown,
+  PayloadBody & { name: string } & Pick<QueryOptions, 'nodes' | 'tags' | 'ack' | 'relay' | 'timeoutMs'>
+> = v.pipe(
+  v.strictObject({
+    name: v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_TEXT)),
+    ...payloadFields(MAX_PAYLOAD_TEXT),
+    nodes: v.exactOptional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.maxLength(MAX_FILTERS))),
+    tags: v.exactOptional(v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT)))),
+    ack: v.exactOptional(v.boolean()),
+    relay: v.exactOptional(v.number()),
+    timeoutMs: v.exactOptional(v.number()),
+  }),
+  v.check((body) => isOne(body), NOT_BOTH),
+)
+
+/** `POST respond`. */
+export const respondBody: v.GenericSchema<unknown, PayloadBody & { id: string }> = v.pipe(
+  v.strictObject({ id: v.pipe(v.string(), v.maxLength(64)), ...payloadFields(MAX_PAYLOAD_TEXT) }),
+  v.check((body) => isOne(body), NOT_BOTH),
+)
+
+const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
+
+/** `POST publish`. */
+export const publishBody: v.GenericSchema<unknown, PayloadBody & { topic: string; delivery: Delivery }> = v.pipe(
+  v.strictObject({
+    topic: topicName,
+    delivery: v.optional(v.picklist(DELIVERIES), 'repaired'),
+    ...payloadFields(MAX_PAYLOAD_TEXT),
+  }),
+  v.check((body) => isOne(body), NOT_BOTH),
+)
+
+/** For how long a request may wait for answers of members. */
+const MAX_TRACE_MS = 30_000
+/** How many messages may wait for one reader over HTTP. */
+const MAX_WAITING = 100_000
+
+/** `GET subscribe`, with the defaults of a topic. */
+export const subscribeQuery: v.GenericSchema<
+  unknown,
+  { topic: string; order: OrderName; slow: SlowPolicy; limit: number }
+> = v.strictObject({
+  topic: topicName,
+  order: v.optional(v.picklist(ORDERS), 'sender'),
+  slow: v.optional(v.picklist(SLOW_POLICIES), 'lose'),
+  limit: v.optional(v.pipe(v.string(), v.toNumber(), v.integer(), v.minValue(1), v.maxValue(MAX_WAITING)), '1024'),
+})
+
+/** `PUT tags`. */
+export const tagsBody: v.GenericSchema<unknown, { tags: Record<string, string> }> = v.strictObject({
+  tags: v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT))),
+})
+
+/** `PUT log-level`. */
+export const logLevelBody: v.GenericSchema<unknown, { level: LogLevel }> = v.strictObject({
+  level: v.picklist(LOG_LEVELS),
+})
+
+/** `PATCH tags`. */
+export const tagChangesBody: v.GenericSchema<unknown, { set: Record<string, string>; delete: string[] }> =
+  v.strictObject({
+    set: v.optional(v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT))), {}),
+    delete: v.optional(v.array(v.string()), []),
+  })
+
+/** `POST remove`. */
+export const removeBody: v.GenericSchema<unknown, { name: string; prune: boolean; force: boolean }> = v.strictObject({
+  name: v.string(),
+  prune: v.optional(v.boolean(), false),
+  force: v.optional(v.boolean(), false),
+})
+
+/** `GET events`. */
+export const eventsQuery: v.GenericSchema<unknown, { types?: string | undefined }> = v.strictObject({
+  types: v.optional(v.pipe(v.string(), v.maxLength(1024))),
+})
+
+/** `GET rtt`. */
+export const rttQuery: v.GenericSchema<unknown, { a: string; b?: string | undefined }> = v.strictObject({
+  a: v.pipe(v.string(), v.maxLength(512)),
+  b: v.optional(v.pipe(v.string(), v.maxLength(512))),
+})
+
+/** `GET trace`. */
+export const traceQuery: v.GenericSchema<unknown, { id: string; timeoutMs?: number | undefined }> = v.strictObject({
+  id: v.string(),
+  timeoutMs: v.optional(v.pipe(v.string(), v.toNumber(), v.minValue(0), v.maxValue(MAX_TRACE_MS))),
+})
+
+/** Checks what a request brought. @throws RequestError 400 naming the field */
+export function checked<T>(schema: v.GenericSchema<unknown, T>, input: unknown): T {
+  const result = v.safeParse(schema, input ?? {})
+  if (result.success) return result.output
+  const [issue] = result.issues
+  const path = v.getDotPath(issue)
+  throw new RequestError(400, 'ERR_BAD_REQUEST', `${path === null ? 'the body' : path}: ${issue.message}`)
+}

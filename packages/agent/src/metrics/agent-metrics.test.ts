@@ -1,0 +1,85 @@
+import { afterEach, describe, expect, it } from 'vitest'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
+import { FAMILIES, MEMBERLIST_CLIENT, TIMES } from './families.ts'
+
+const running: Agent[] = []
+
+async function start(name: string, options: AgentOptions = {}): Promise<Agent> {
+  const serf = { leavePropagateMs: 20 }
+  const agent = await createAgent({ name, bind: '127.0.0.1:0', http: '127.0.0.1:0', serf, ...options })
+  running.push(agent)
+  return agent
+}
+
+afterEach(async () => {
+  await Promise.all(running.splice(0).map((agent) => agent.close()))
+})
+
+async function scrape(address: string | undefined): Promise<Map<string, number>> {
+  const answer = await fetch(`http://${address}/metrics`)
+  expect(answer.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/)
+  const samples = (await answer.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
+  return new Map(
+    samples.map((line) => [line.slice(0, line.lastIndexOf(' ')), Number(line.slice(line.lastIndexOf(' ')))]),
+  )
+}
+
+describe('the metrics of an agent', () => {
+  it('say what its node has counted, and of whom it knows', async () => {
+    const [a, b] = [await start('a', { partition: { expected: 2 }, stores: { carts: {} } }), await start('b')]
+    await b.node.join(a.node.address)
+    await waitUntil('a sees b', () => a.node.members().length === 2)
+    const samples = await scrape(a.httpAddress)
+    expect(Object.fromEntries(samples)).toMatchObject({
+      'hearsay_members{state="alive"}': 2,
+      'hearsay_members{state="failed"}': 0,
+      'hearsay_state_changes_total{from="none",to="alive"}': 1,
+      hearsay_false_positives_total: 0,
+      'hearsay_store_keys{store="carts"}': 0,
+      hearsay_may_write: expect.any(Number) as number,
+      process_start_time_seconds: expect.any(Number) as number,
+    })
+    expect(samples.get('hearsay_messages_received_total{type="swim_push_pull",transport="stream"}')).toBe(1)
+    const theirs = await scrape(b.httpAddress)
+    expect(theirs.get('hearsay_push_pull_duration_seconds_count{result="answered"}')).toBe(1)
+    expect(theirs.get('hearsay_push_pull_duration_seconds_bucket{result="answered",le="+Inf"}')).toBe(1)
+    await waitUntil('both agree', async () => {
+      const [one, other] = await Promise.all([scrape(a.httpAddress), scrape(b.httpAddress)])
+      return one.get('hearsay_view_digest') === other.get('hearsay_view_digest')
+    })
+  })
+
+  it('measure how long news takes once somebody looks', async () => {
+    const [a, b] = [await start('a'), await start('b')]
+    await b.node.join(a.node.address)
+    await Promise.all([a, b].map(({ node }) => node.topic('any').ready()))
+    await scrape(a.httpAddress) // listens from now on
+    await scrape(b.httpAddress) // publishes
+    await waitUntil('a beacon has come', async () => {
+      return (await scrape(a.httpAddress)).get('hearsay_propagation_seconds_count') === 1
+    })
+  })
+
+  it('have other names beside their own if that is asked for, and each name once', async () => {
+    const agent = await start('a', { metricsCompat: ['memberlist_client'], dialect: 'memberlist' })
+    const samples = await scrape(agent.httpAddress)
+    expect(samples.get('memberlist_client_cluster_members_count')).toBe(1)
+    expect((await scrape((await start('b')).httpAddress)).has('memberlist_client_cluster_members_count')).toBe(false)
+    const names = [...FAMILIES, ...TIMES, ...MEMBERLIST_CLIENT].map(({ name }) => name)
+    expect(new Set(names).size).toBe(names.length)
+  })
+
+  it('may have a place of their own, with health and nothing else', async () => {
+    const agent = await start('a', { monitor: '127.0.0.1:0', http: false })
+    const statusOf = async (path: string): Promise<number> =>
+      (await fetch(`http://${agent.monitorAddress}${path}`)).status
+    expect(agent.info()).toMatchObject({ http: 'off', monitor: agent.monitorAddress })
+    expect(await Promise.all(['/metrics', '/v1/hearsay/health/live', '/v1/hearsay/members'].map(statusOf))).toEqual([
+      200, 200, 404,
+    ])
+    const samples = await scrape(agent.monitorAddress)
+    const members = 'hearsay_http_request_duration_seconds_count{route="none",method="GET",code="404"}'
+    expect(samples.get(members)).toBe(1)
+  })
+})

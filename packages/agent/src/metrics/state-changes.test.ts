@@ -1,0 +1,39 @@
+import { EventEmitter } from 'node:events'
+import { describe, expect, it } from 'vitest'
+import type { Member } from '../../../hearsay/src/node/api.ts'
+import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import { StateChanges } from './state-changes.ts'
+import { viewDigest } from './view-digest.ts'
+
+function member(name: string, status: Member['status'] = 'alive', incarnation = 1): Member {
+  return { name, address: '10.0.0.1:7946', status, incarnation } as Member
+}
+
+describe('the changes of members', () => {
+  it('are counted from state to state, until a member is forgotten', () => {
+    const node = new EventEmitter()
+    const changes = new StateChanges(node as unknown as HearsayNode)
+    for (const type of ['join', 'suspect', 'refute', 'suspect', 'fail', 'reap', 'join', 'leave'])
+      node.emit(type, member('web-1'))
+    node.emit('join', member('web-2'))
+    expect(changes.all).toEqual([
+      { from: 'none', to: 'alive', count: 3 },
+      { from: 'alive', to: 'suspect', count: 2 },
+      { from: 'suspect', to: 'alive', count: 1 },
+      { from: 'suspect', to: 'failed', count: 1 },
+      { from: 'failed', to: 'none', count: 1 },
+      { from: 'alive', to: 'left', count: 1 },
+    ])
+  })
+})
+
+describe('the digest of a view', () => {
+  it('differs with who is there and as what, not with who is remembered as gone or who is doubted', () => {
+    const view = [member('web-1'), member('web-2')]
+    const digest = viewDigest(view)
+    expect(Number.isSafeInteger(digest)).toBe(true)
+    expect(viewDigest([member('web-1', 'suspect'), member('web-2'), member('web-3', 'failed')])).toBe(digest)
+    expect(viewDigest(view.slice(1))).not.toBe(digest)
+    expect(viewDigest([member('web-1', 'alive', 2), member('web-2')])).not.toBe(digest)
+  })
+})

@@ -1,0 +1,149 @@
+import { afterEach, describe, expect, it } from 'vitest'
+import { SerfIpc, type SerfIpcRecord } from '../../../../../test/support/serf-ipc.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { type Agent, type AgentOptions, createAgent } from '../../agent.ts'
+
+const running: Agent[] = []
+const clients: SerfIpc[] = []
+
+afterEach(async () => {
+  for (const client of clients.splice(0)) client.close()
+  await Promise.all(running.splice(0).map((agent) => agent.close()))
+})
+
+/** An agent, and a client of it. */
+interface Served {
+  readonly agent: Agent
+  readonly ipc: SerfIpc
+}
+
+async function start(name: string, options: AgentOptions = {}): Promise<Served> {
+  const serf = { leavePropagateMs: 20 }
+  const places = { bind: '127.0.0.1:0', http: false, rpc: '127.0.0.1:0' } as const
+  const agent = await createAgent({ name, ...places, serf, tags: { role: name }, ...options })
+  running.push(agent)
+  const ipc = await SerfIpc.open(Number(agent.rpcAddress?.split(':').at(-1)))
+  clients.push(ipc)
+  return { agent, ipc }
+}
+
+/** Two agents, the second of which has joined the first by RPC. */
+async function pair(options: AgentOptions = {}): Promise<{ readonly a: Served; readonly b: Served }> {
+  const [a, b] = [await start('a', options), await start('b', options)]
+  const joined = await b.ipc.call('join', { Existing: [a.agent.node.address], Replay: false }, true)
+  expect(joined).toEqual({ Num: 1 })
+  await waitUntil('both know both', () => a.agent.node.members().length === 2)
+  return { a, b }
+}
+
+describe('the commands of Serf’s clients', () => {
+  it('tell who is there, all or some', async () => {
+    const { a } = await pair()
+    const [first, second] = await a.ipc.members()
+    expect(first).toMatchObject({
+      Name: 'a',
+      Addr: Buffer.of(127, 0, 0, 1),
+      Port: Number(a.agent.node.address.split(':')[1]),
+      Status: 'alive',
+      Tags: { role: 'a' },
+      DelegateCur: 5,
+    })
+    const filtered = await a.ipc.call('members-filtered', { Tags: { role: 'b' }, Status: 'alive', Name: '' }, true)
+    expect(filtered).toEqual({ Members: [second] })
+    await expect(a.ipc.call('members-filtered', { Tags: {}, Status: '', Name: '(' }, true)).rejects.toThrow()
+  })
+
+  it('say why nobody could be joined, and count those who could', async () => {
+    const [a, b] = [await start('a'), await start('b')]
+    const join = (...Existing: string[]): Promise<unknown> => a.ipc.call('join', { Existing, Replay: true }, true)
+    await expect(join('127.0.0.1:1', 'no address')).rejects.toThrow(/^2 errors occurred:\n\t\* Failed to join /)
+    expect(await join('127.0.0.1:1', b.agent.node.address)).toEqual({ Num: 1 })
+  })
+
+  it('change single tags', async () => {
+    const { agent, ipc } = await start('a')
+    await ipc.call('tags', { Tags: { zone: '1', role: 'db' }, DeleteTags: ['role', 'nothing'] }, false)
+    expect(agent.node.tags).toEqual({ role: 'db', zone: '1' })
+    await ipc.call('tags', { Tags: null, DeleteTags: ['role'] }, false)
+    expect(agent.node.tags).toEqual({ zone: '1' })
+    await expect(ipc.call('tags', { Tags: { a: 'x'.repeat(600) }, DeleteTags: null }, false)).rejects.toThrow(/512/)
+  })
+
+  it('tell events as they happen, until they are stopped, and let queries be answered', async () => {
+    const { a, b } = await pair()
+    const records: SerfIpcRecord[] = []
+    await a.ipc.stream('member-update,user:deploy,query', (record) => {
+      records.push(record)
+      const { ID } = record as { ID?: number }
+      if (ID !== undefined) void a.ipc.call('respond', { ID, Payload: Buffer.from('fine') }, false)
+    })
+    await b.ipc.event('other', Uint8Array.of(1))
+    await b.ipc.event('deploy', Uint8Array.of(2))
+    b.agent.node.setTags({ role: 'c' })
+    await waitUntil('both are told', () => records.length === 2)
+    expect(records).toContainEqual({
+      Event: 'user',
+      LTime: 2,
+      Name: 'deploy',
+      Payload: Uint8Array.of(2),
+      Coalesce: false,
+    })
+    expect(records).toContainEqual({ Event: 'member-update', Members: [(await a.ipc.members())[1]] })
+    const { acks, responses } = await b.ipc.query('how', Uint8Array.of(3), 2000)
+    expect([acks, [...responses]]).toEqual([['a', 'b'], [['a', 'fine']]])
+    await expect(a.ipc.call('respond', { ID: 99, Payload: null }, false)).rejects.toThrow('No pending queries')
+    await expect(a.ipc.call('stream', { Type: 'join' }, false)).rejects.toThrow('Invalid event filter')
+  })
+
+  it('show the log, what was written before too, once at a time', async () => {
+    const { agent, ipc } = await start('a')
+    const told: string[] = []
+    agent.node.setTags({ role: 'b' })
+    const listen = (record: SerfIpcRecord): void => void told.push((record as { Log?: string }).Log ?? '')
+    await ipc.monitor('debug', listen)
+    await expect(ipc.monitor('debug', listen)).rejects.toThrow('Monitor already exists')
+    await expect(ipc.monitor('loud', listen)).rejects.toThrow('Unknown log level: LOUD')
+    agent.node.sendEvent('deploy')
+    await waitUntil('the event is logged', () => told.some((line) => line.includes('event=deploy')))
+    expect(told.at(-1)).toMatch(/^\d{4}(\/\d\d){2} \d\d(:\d\d){2} \[DEBUG\] user event event=deploy ltime=1$/)
+  })
+
+  it('tell how the agent stands, all as text', async () => {
+    const { a } = await pair()
+    expect(await a.ipc.call('stats', undefined, true)).toMatchObject({
+      agent: { name: 'a' },
+      runtime: { os: 'linux' },
+      serf: { members: '2', failed: '0', left: '0', event_time: '1', encrypted: 'false' },
+      tags: { role: 'a' },
+    })
+  })
+
+  it('let the agent leave, answer before it ends, and have it forgotten', async () => {
+    const { a, b } = await pair()
+    expect(await b.ipc.call('leave', undefined, false)).toBeUndefined()
+    await b.agent.ended
+    await waitUntil('the other knows', () => a.agent.node.member('b')?.status === 'left')
+    await a.ipc.call('force-leave', { Node: 'b', Prune: true }, false)
+    expect(a.agent.node.members()).toHaveLength(1)
+    await a.ipc.call('force-leave', { Node: 'nobody', Prune: false }, false)
+  })
+
+  it('change the keys of the whole cluster', async () => {
+    const [first, second] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string]
+    const { a } = await pair({ key: first })
+    const all = { Messages: {}, NumNodes: 2, NumErr: 0, NumResp: 2 }
+    expect(await a.ipc.call('install-key', { Key: second }, true)).toEqual({ ...all, Keys: null })
+    expect(await a.ipc.call('list-keys', undefined, true)).toEqual({ ...all, Keys: { [first]: 2, [second]: 2 } })
+    await a.ipc.call('use-key', { Key: second }, true)
+    await a.ipc.call('remove-key', { Key: first }, true)
+    expect(await a.ipc.call('list-keys', undefined, true)).toEqual({ ...all, Keys: { [second]: 2 } })
+    await expect(a.ipc.call('remove-key', { Key: second }, true)).rejects.toThrow(/use another one first/)
+  })
+
+  it('say for each member that there are no keys in a cluster without encryption', async () => {
+    const { ipc } = await start('a')
+    const Key = Buffer.alloc(32).toString('base64')
+    await expect(ipc.call('list-keys', undefined, true)).rejects.toThrow('1/1 nodes reported failure')
+    await expect(ipc.call('install-key', { Key }, true)).rejects.toThrow('1/1 nodes reported failure')
+  })
+})

@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest'
+import type { Member } from '../../../hearsay/src/node/api.ts'
+import type { CoalescedEvent } from '../../../hearsay/src/node/coalescer.ts'
+import type { ReceivedQuery } from '../../../hearsay/src/node/queries/received-query.ts'
+import { eventFilter } from './event-filter.ts'
+import { memberBody } from './member-body.ts'
+import { memberFilter } from './member-filter.ts'
+
+const member: Member = {
+  name: 'web-1',
+  address: '[fe80::1]:7946',
+  host: 'fe80::1',
+  port: 7946,
+  status: 'suspect',
+  tags: { role: 'web' },
+  incarnation: 1,
+  versions: [1, 5, 2, 2, 5, 5],
+  statusLtime: 1,
+  planes: { datagram: true, stream: true },
+  self: false,
+} as unknown as Member
+
+function passes(filter: { tags?: Record<string, string>; status?: string; name?: string }): boolean {
+  const { tags = {}, status = '', name = '' } = filter
+  return memberFilter({ Tags: new Map(Object.entries(tags)), Status: status, Name: name })(memberBody(member))
+}
+
+describe('a filter of members', () => {
+  it('wants the whole of a tag, the status or the name, and takes a suspect for alive', () => {
+    expect([
+      passes({}),
+      passes({ tags: { role: 'web' } }),
+      passes({ status: 'alive' }),
+      passes({ name: 'web-.' }),
+    ]).toEqual([true, true, true, true])
+    expect([passes({ tags: { role: 'we' } }), passes({ status: 'fail' }), passes({ name: 'web' })]).toEqual([
+      false,
+      false,
+      false,
+    ])
+    expect([passes({ tags: { zone: '' } }), passes({ tags: { zone: '.+' } })]).toEqual([true, false])
+  })
+
+  it('reads alternatives as Serf does: the first from the beginning, the last to the end', () => {
+    expect([passes({ name: 'web|x' }), passes({ name: 'x|1' }), passes({ name: 'x|web' })]).toEqual([true, true, false])
+  })
+
+  it('refuses what is no expression, or would take for ever', () => {
+    expect(() => passes({ name: '(' })).toThrow()
+    expect(() => passes({ name: '(a{1000}){1000}' })).toThrow(/repeat less/)
+  })
+})
+
+describe('a filter of events', () => {
+  const at = 1
+  const join: CoalescedEvent = { type: 'join', at, members: [member] }
+  const deploy: CoalescedEvent = {
+    type: 'event',
+    at,
+    event: { name: 'deploy', payload: Uint8Array.of(1), ltime: 1, coalesce: false },
+  }
+  const load: CoalescedEvent = { type: 'query', at, query: { name: 'load' } as ReceivedQuery }
+
+  function matched(text: string): (boolean | undefined)[] {
+    return [join, deploy, load].map((event) => eventFilter(text)?.matches(event))
+  }
+
+  it('knows Serf’s names, and single user events and queries', () => {
+    expect(matched('')).toEqual([true, true, true])
+    expect(matched('*')).toEqual([true, true, true])
+    expect(matched('member-join,user')).toEqual([true, true, false])
+    expect(matched('user:deploy,query:other')).toEqual([false, true, false])
+    expect(matched('user:other,query')).toEqual([false, false, true])
+    expect(eventFilter('member-join')?.types).toEqual(['join'])
+  })
+
+  it('refuses a name that Serf does not have', () => {
+    for (const text of ['join', 'member-join,', 'member-join:web-1', 'health'])
+      expect(eventFilter(text)).toBeUndefined()
+  })
+})

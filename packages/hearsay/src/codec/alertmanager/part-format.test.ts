@@ -1,0 +1,114 @@
+import { describe, expect, it } from 'vitest'
+import { silenceData } from '../../../../../test/support/silence-part.ts'
+import { fromHex } from '../../../../../test/vectors/vector-files.ts'
+import { readVectors } from '../../../../../test/vectors/read-vectors.ts'
+import type { StateEntry, StatePart } from '../../protocols/membership/alertmanager/state-entry.ts'
+import { ProtobufWriter } from '../protobuf/protobuf-writer.ts'
+import { readNotification } from './notification.ts'
+import { ALERTMANAGER_PARTS, dataOf } from './part-format.ts'
+import { readSilence } from './silence.ts'
+
+const { readPart, readState, writePart, writeState } = ALERTMANAGER_PARTS
+
+interface Recorded {
+  readonly decoded: unknown
+}
+
+/** Every user message and user state that two Alertmanagers were heard to send, in hexadecimal. */
+function recorded(field: 'payload' | 'userState'): string[] {
+  const found = new Set<string>()
+  JSON.stringify(readVectors<readonly Recorded[]>('memberlist/captured-alertmanager.json'), (key, value: unknown) => {
+    const { $bytes } = (key === field ? value : {}) as { readonly $bytes?: string }
+    if ($bytes !== undefined) found.add($bytes)
+    return value
+  })
+  return [...found]
+}
+
+function fail(reason: string): never {
+  throw new Error(reason)
+}
+
+function entriesOf(part: StatePart | undefined): readonly StateEntry[] {
+  return part !== undefined && 'entries' in part ? part.entries : []
+}
+
+describe('the state of Alertmanagers', () => {
+  it('is written as it was read, byte for byte, whatever two real ones have sent', () => {
+    const messages = recorded('payload')
+    const states = recorded('userState')
+    expect([messages.length, states.length]).toEqual([3, 2])
+    for (const hex of messages) {
+      const [part = fail('no part')] = readPart(fromHex(hex), fail)
+      expect(Buffer.from(writePart(part)).toString('hex')).toBe(hex)
+    }
+    for (const hex of states) {
+      expect(Buffer.from(writeState(readState(fromHex(hex), fail))).toString('hex')).toBe(hex)
+    }
+  })
+
+  it('tells what a silence is for, until when, and whose it is', () => {
+    const [hex = ''] = recorded('payload')
+    const [entry = fail('no entry')] = entriesOf(readPart(fromHex(hex), fail)[0])
+    const silence = readSilence(entry.wire)
+    expect(silence).toMatchObject({
+      id: entry.id,
+      matchers: [{ name: 'alertname', operator: '=', value: 'Beforepublic' }],
+      createdBy: 'probe-public',
+      comment: 'x',
+    })
+    expect(silence.expiresAt.seconds - silence.endsAt.seconds).toBe(5 * 86_400)
+  })
+
+  it('tells what was notified of a group of alerts, however its numbers are written', () => {
+    const writer = new ProtobufWriter()
+    writer.messageField(1, () => {
+      writer.textField(1, '{}:{alertname="Down"}')
+      writer.messageField(2, () => {
+        writer.textField(1, 'team')
+        writer.textField(2, 'webhook')
+        writer.varintField(3, 1)
+      })
+      writer.messageField(5, () => writer.varintField(1, 1700))
+      writer.bytesField(6, Uint8Array.of(0xff, 0x01, 0x05, 0x80, 0x01)) // three numbers, packed
+      writer.varintField(7, 300)
+    })
+    writer.messageField(2, () => writer.varintField(1, 1800))
+    expect(readNotification(writer.finish())).toEqual({
+      groupKey: '{}:{alertname="Down"}',
+      receiver: 'team/webhook/1',
+      notifiedAt: { seconds: 1700, nanos: 0 },
+      firing: 3,
+      resolved: 1,
+      expiresAt: { seconds: 1800, nanos: 0 },
+    })
+  })
+
+  it('keeps fields of later versions, and keys that nobody knows', () => {
+    const silences = silenceData({ id: 'a', updatedAt: 5 }, { id: 'b', updatedAt: 6 })
+    const parts = readState(
+      writeState([
+        { key: 'sil', data: silences },
+        { key: 'new', data: Uint8Array.of(1, 2, 3) },
+      ]),
+      fail,
+    )
+    const [first, second] = parts
+    expect(entriesOf(first).map(({ id }) => id)).toEqual(['a', 'b'])
+    expect(dataOf(entriesOf(first))).toEqual(silences)
+    expect(second).toEqual({ key: 'new', data: Uint8Array.of(1, 2, 3) })
+  })
+
+  it('does without a part that cannot be read, and says why', () => {
+    const reasons: string[] = []
+    const torn = writeState([
+      { key: 'nfl', data: Uint8Array.of(9, 1) },
+      { key: 'sil', data: silenceData({ id: 'a', updatedAt: 5 }) },
+    ])
+    const parts = readState(torn, (reason) => reasons.push(reason))
+    expect(parts.map(({ key }) => key)).toEqual(['sil'])
+    expect(reasons).toEqual(['9 bytes are not there'])
+    expect(readPart(Uint8Array.of(0x0a), (reason) => reasons.push(reason))).toEqual([])
+    expect(reasons).toHaveLength(2)
+  })
+})

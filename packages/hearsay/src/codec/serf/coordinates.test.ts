@@ -1,0 +1,27 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { checkCoordinateBytes } from '../../../../../test/vectors/check-coordinate-vectors.ts'
+import { origin } from '../../protocols/membership/coordinates/coordinate.ts'
+import { WireError } from '../wire-error.ts'
+import { coordinateCodec, decodeCoordinate, encodeCoordinate } from './coordinates.ts'
+
+describe('a coordinate on the wire', () => {
+  it('has the bytes that Serf agents send', () => {
+    const { checked, failures } = checkCoordinateBytes()
+    expect(failures).toEqual([])
+    expect(checked).toBeGreaterThan(1)
+    expect(encodeCoordinate(origin())).toHaveLength(130)
+  })
+
+  it('is none in another version, cut short, or as anything else', () => {
+    const bytes = encodeCoordinate(origin())
+    for (const bad of [bytes.with(0, 2), bytes.slice(0, 129), new Uint8Array(0)]) {
+      expect(() => decodeCoordinate(bad)).toThrow(WireError)
+      expect(coordinateCodec.decode(bad)).toBeUndefined()
+    }
+    const property = fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {
+      coordinateCodec.decode(Uint8Array.of(1, ...noise))
+    })
+    fc.assert(property)
+  })
+})

@@ -1,0 +1,128 @@
+import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { open } from 'lmdb'
+import { describe, expect, it } from 'vitest'
+import { TestProcess } from '../../../../../test/support/child-process.ts'
+import { describeStorage, written } from '../../../../../test/support/storage-contract.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { LmdbStorage } from './lmdb-storage.ts'
+
+const BYTES = Uint8Array.of(1, 2, 3)
+
+const onFailure = (error: Error): never => {
+  throw error
+}
+
+async function withFolder(test: (folder: string) => Promise<void>): Promise<void> {
+  const folder = await mkdtemp(join(tmpdir(), 'hearsay-store-'))
+  try {
+    await test(folder)
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+}
+
+describeStorage('LMDB', (test) =>
+  withFolder(async (folder) => {
+    const storage = await LmdbStorage.open(folder, { onFailure })
+    try {
+      await test(storage)
+    } finally {
+      await storage.close()
+    }
+  }),
+)
+
+/** Another program that reads the file, says whether it could, and stays. */
+function otherProgram(folder: string, maxReaders: number): TestProcess {
+  const options = { encoding: 'binary', keyEncoding: 'binary', noSubdir: true, maxReaders }
+  const script = `
+    const db = require('lmdb').open(${JSON.stringify(join(folder, 'records.mdb'))}, ${JSON.stringify(options)})
+    try { db.get(Buffer.of(0)); console.log('reads') } catch (error) { console.log(error.message) }
+    setInterval(() => {}, 1000)`
+  return new TestProcess(process.execPath, ['-e', script])
+}
+
+describe('a storage of LMDB', () => {
+  it('has when it is opened again what was written before it was closed', () =>
+    withFolder(async (folder) => {
+      const first = await LmdbStorage.open(join(folder, 'new'), { onFailure })
+      const order: string[] = []
+      first.write(
+        [
+          ['', BYTES],
+          ['😀', BYTES],
+        ],
+        () => order.push(`durable: ${first.get('')?.length} bytes`),
+      )
+      await first.close().then(() => order.push('closed'))
+      expect(order).toEqual(['durable: 3 bytes', 'closed'])
+      const second = await LmdbStorage.open(join(folder, 'new'), { onFailure })
+      expect([...second.keys('')]).toEqual(['', '😀'])
+      expect(second.get('😀')).toEqual(BYTES)
+      await second.close()
+      expect(await readdir(join(folder, 'new'))).toEqual(['records.mdb', 'records.mdb-lock'])
+    }))
+
+  it('does nothing once it is closed', () =>
+    withFolder(async (folder) => {
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      await storage.close()
+      await storage.close()
+      const closed = expect.objectContaining({ code: 'ERR_CLOSED' })
+      expect(() => storage.get('a')).toThrow(closed)
+      expect(() => storage.write([['a', BYTES]], () => undefined)).toThrow(closed)
+    }))
+
+  it('is for one at a time, and free once that one is gone', () =>
+    withFolder(async (folder) => {
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      await written(storage, [['a', BYTES]])
+      const busy = expect.objectContaining({ code: 'ERR_BUSY', message: expect.stringContaining('in use') })
+      await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(busy)
+      const refused = otherProgram(folder, 1)
+      await waitUntil('the other program has tried', () => refused.output !== '', { seen: () => refused.output })
+      expect(refused.output).toContain('MDB_READERS_FULL')
+      await refused.kill()
+      expect(storage.get('a')).toEqual(BYTES)
+      await storage.close()
+      for (const maxReaders of [1, 126]) {
+        await rm(join(folder, 'records.mdb-lock'))
+        const holder = otherProgram(folder, maxReaders)
+        await waitUntil('the other program reads', () => holder.output === 'reads\n', { seen: () => holder.output })
+        await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(busy)
+        await holder.kill()
+        const next = await LmdbStorage.open(folder, { onFailure })
+        expect(next.get('a')).toEqual(BYTES)
+        await next.close()
+      }
+    }))
+
+  it('refuses a file of a later version, and one that is something else', () =>
+    withFolder(async (folder) => {
+      await LmdbStorage.open(folder, { onFailure }).then((storage) => storage.close())
+      for (const [layout, code, text] of [
+        [Buffer.of(2), 'ERR_UNSUPPORTED', 'it has layout 2, this version knows 1): update hearsay'],
+        [undefined, 'ERR_FILE', 'no store of hearsay'],
+      ] as const) {
+        const database = open<Buffer, Buffer>(join(folder, 'records.mdb'), {
+          encoding: 'binary',
+          keyEncoding: 'binary',
+        })
+        if (layout === undefined) await database.remove(Buffer.of(0))
+        else await database.put(Buffer.of(0), layout)
+        await database.close()
+        const refusal = expect.objectContaining({ code, message: expect.stringContaining(text) })
+        await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(refusal)
+      }
+    }))
+
+  it('says what is wrong with a path', () =>
+    withFolder(async (folder) => {
+      const refused = (path: string, code: string): Promise<void> =>
+        expect(LmdbStorage.open(path, { onFailure })).rejects.toMatchObject({ code })
+      await refused(join(folder, 'not', 'there'), 'ERR_NO_SUCH_FILE')
+      await refused(process.execPath, 'ERR_FILE')
+    }))
+})

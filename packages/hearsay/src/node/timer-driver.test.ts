@@ -1,0 +1,140 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { describe, expect, it } from 'vitest'
+import { RunningClock } from './running-clock.ts'
+import { TimerDriver } from './timer-driver.ts'
+
+function block(ms: number): void {
+  const until = performance.now() + ms
+  while (performance.now() < until) {
+    // the event loop stands still
+  }
+}
+
+interface Seen {
+  readonly fired: number[]
+  readonly lags: number[]
+}
+
+function driver(): { driver: TimerDriver; seen: Seen } {
+  const seen: Seen = { fired: [], lags: [] }
+  const target = {
+    onTimer: (kind: number) => seen.fired.push(kind),
+    onLag: (ms: number) => seen.lags.push(ms),
+    afterTimers: () => {},
+  }
+  return { driver: new TimerDriver(target), seen }
+}
+
+describe('a running clock', () => {
+  it('does not count the time for which it was stopped', () => {
+    let real = 1000
+    const clock = new RunningClock(() => real)
+    real += 50
+    expect(clock.now()).toBe(50)
+    real += 2000
+    expect(clock.freezeAt(60)).toBe(1990)
+    expect(clock.now()).toBe(60)
+    real += 5
+    clock.thaw()
+    expect(clock.now()).toBe(60)
+    real += 10
+    expect(clock.now()).toBe(70)
+  })
+})
+
+describe('the driver of timers', () => {
+  it('fires timers in their order, by one timer of the system', async () => {
+    const { driver: timers, seen } = driver()
+    timers.setTimer(30, 3, 0)
+    timers.setTimer(10, 1, 0)
+    timers.clearTimer(timers.setTimer(15, 9, 0))
+    timers.setTimer(20, 2, 0)
+    await sleep(80)
+    expect(seen.fired).toEqual([1, 2, 3])
+    timers.close()
+  })
+
+  it('waits for a timer that is further off than the system’s timers reach', async () => {
+    const { driver: timers, seen } = driver()
+    const warnings: string[] = []
+    const onWarning = ({ name }: Error): void => void warnings.push(name)
+    process.on('warning', onWarning)
+    timers.setTimer(0x80000000, 1, 0)
+    await sleep(30)
+    process.off('warning', onWarning)
+    expect([seen, warnings]).toEqual([{ fired: [], lags: [] }, []])
+    timers.close()
+  })
+
+  it('tells of a blocked event loop, and takes the lost time off the clock', async () => {
+    const { driver: timers, seen } = driver()
+    timers.setTimer(20, 1, 0)
+    const before = timers.now()
+    block(400)
+    await waitUntil('it has fired', () => seen.fired.length > 0)
+    expect(seen.lags).toHaveLength(1)
+    expect(seen.lags[0]).toBeGreaterThan(300)
+    expect(timers.now() - before).toBeLessThan(200)
+    timers.close()
+  })
+
+  it('takes no time back that it has told', async () => {
+    const { driver: timers, seen } = driver()
+    const told: number[] = []
+    timers.setTimer(20, 1, 0)
+    for (const ms of [30, 0, 400]) {
+      block(ms)
+      told.push(timers.now())
+    }
+    await waitUntil('it has fired', () => seen.fired.length > 0)
+    told.push(timers.now())
+    expect(told).toEqual(told.toSorted((a, b) => a - b))
+    expect(seen.lags).toHaveLength(1)
+    timers.close()
+  })
+
+  it('reads what has arrived before it fires a timer that is late', async () => {
+    const { driver: timers, seen } = driver()
+    timers.setTimer(20, 1, 0)
+    const order: string[] = []
+    block(200)
+    setImmediate(() => {
+      timers.onInput() // a packet that lay in the socket
+      order.push(`input, ${seen.fired.length} fired`)
+    })
+    await sleep(40)
+    expect(order).toEqual(['input, 0 fired'])
+    expect(seen.fired).toEqual([1])
+    timers.close()
+  })
+
+  it('waits until no datagram is left of those that had arrived, but not for what comes on', async () => {
+    const { driver: timers, seen } = driver()
+    timers.setTimer(20, 1, 0)
+    const fired: number[] = []
+    const turn = (datagrams: number): void => {
+      for (let i = 0; i < datagrams; i++) timers.onDatagram()
+      fired.push(seen.fired.length)
+      if (fired.length < 12) setImmediate(turn, fired.length < 6 ? 32 : 31) // as many as a turn takes, then fewer
+    }
+    block(200)
+    setImmediate(turn, 32)
+    await sleep(60)
+    expect(fired.slice(0, 6)).toEqual([0, 0, 0, 0, 0, 0])
+    expect(fired.at(-1)).toBe(1)
+    timers.close()
+  })
+
+  it('notices a pause from the first packet, if that comes before the timer', async () => {
+    const { driver: timers, seen } = driver()
+    timers.setTimer(20, 1, 0)
+    block(200)
+    timers.onInput()
+    expect(seen.lags).toHaveLength(1)
+    expect(seen.fired).toEqual([])
+    await sleep(40)
+    expect(seen.fired).toEqual([1])
+    timers.close()
+  })
+})

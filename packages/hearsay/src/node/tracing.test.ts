@@ -1,0 +1,114 @@
+import { describe, expect, it } from 'vitest'
+import { clusterOf } from '../../../../test/support/virtual-cluster.ts'
+import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import type { HearsayNode } from './hearsay-node.ts'
+import type { MessageTrace } from './tracing.ts'
+
+type Three = [HearsayNode, HearsayNode, HearsayNode]
+
+/** Publishes a message that has reached all who can be reached, and traces it. */
+async function published(net: VirtualNetwork, author: HearsayNode): Promise<string> {
+  const { id } = await author.topic('orders').publish('x')
+  await net.advance(2000)
+  return id
+}
+
+function trace(net: VirtualNetwork, node: HearsayNode, id: string): Promise<MessageTrace> {
+  return net.settle(node.trace(id))
+}
+
+describe('the trace of a message', () => {
+  it('says of each member when it has come, over how many links and from whom, no wronger than it says', async () => {
+    const net = virtualNetwork({ seed: 5, latency: { kind: 'uniform', minMs: 1, maxMs: 30 } })
+    const nodes = await clusterOf(net, 25)
+    const heard = new Map<string, number>()
+    for (const node of nodes) node.topic('orders').on('message', ({ at }) => heard.set(node.name, at))
+    await net.advance(5000) // while its links are new the tree may miss somebody
+    const publishedAt = net.now
+    // repair, which counts no hops, would overtake the tree here and there
+    const { id } = await (nodes[7] as HearsayNode).topic('orders', { delivery: 'best-effort' }).publish('x')
+    await net.advance(2000)
+    const { arrivals, ...rest } = await trace(net, nodes[3] as HearsayNode, id)
+    expect(rest).toMatchObject({ id, author: 'n7', unaware: [], silent: [] })
+    expect(arrivals.map(({ member }) => member).toSorted()).toEqual(nodes.map(({ name }) => name).toSorted())
+    const [first, ...others] = arrivals
+    expect(first).toMatchObject({ member: 'n7', afterMs: 0, errorMs: 0, hops: 0, via: undefined })
+    const hopsOf = new Map(arrivals.map(({ member, hops = Number.NaN }) => [member, hops]))
+    for (const { member, afterMs, errorMs, hops, via } of others) {
+      expect(hops).toBe((hopsOf.get(via ?? '') as number) + 1)
+      const really = (heard.get(member) as number) - publishedAt
+      expect(Math.abs(afterMs - really)).toBeLessThanOrEqual(errorMs)
+    }
+  })
+
+  it('counts the copies that come later, over links that are not yet known to be needless', async () => {
+    const net = virtualNetwork()
+    const [a] = (await clusterOf(net, 3)) as Three
+    await net.advance(10_000)
+    const late = await net.createNode({ name: 'late', join: 'n0' })
+    await net.until(() => late.stats().broadcasts?.neighbours === 3)
+    const { arrivals } = await trace(net, a, await published(net, a))
+    expect(arrivals.reduce((sum, { duplicates }) => sum + duplicates, 0)).toBeGreaterThan(0)
+  })
+
+  it('counts the time in which a member stood still', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const id = await published(net, a)
+    net.pause(b)
+    await net.advance(2500)
+    net.resume(b)
+    await net.advance(100)
+    const { arrivals } = await trace(net, c, id)
+    expect(arrivals).toHaveLength(3)
+    for (const { afterMs } of arrivals) expect(afterMs).toBeLessThan(20)
+  })
+
+  it('says what repair has brought, who does not know of it, and who does not answer', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const heal = net.partition([a, b], [c])
+    const id = await published(net, a)
+    const cut = await trace(net, a, id)
+    expect([cut.arrivals.map(({ member }) => member), cut.silent]).toEqual([['n0', 'n1'], ['n2']])
+    heal()
+    await net.until(() => c.stats().broadcasts?.repaired === 1 && b.member('n2')?.status === 'alive')
+    const repaired = (await trace(net, b, id)).arrivals[2]
+    expect(repaired).toMatchObject({ member: 'n2', hops: undefined })
+    expect(repaired?.afterMs).toBeGreaterThan(2000)
+    const newcomer = await net.createNode({ name: 'late', join: 'n0' })
+    await net.until(() => newcomer.members().length === 4 && a.members().length === 4)
+    expect(await trace(net, a, id)).toMatchObject({ unaware: ['late'], silent: [] })
+    const stranger = await trace(net, a, '0123456789ab-1')
+    expect(stranger).toMatchObject({ author: undefined, publishedAt: undefined, arrivals: [] })
+    expect(stranger.unaware).toHaveLength(4)
+  })
+
+  it('counts from the first arrival that is known if the author is gone', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const id = await published(net, a)
+    await net.settle(a.leave())
+    await net.until(() => b.member('n0')?.status === 'left')
+    const { author, arrivals } = await trace(net, c, id)
+    expect([author, arrivals[0]?.afterMs, arrivals.length]).toEqual([undefined, 0, 2])
+  })
+
+  it('ends with the signal or the node, and refuses what is no id or no time', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await clusterOf(net, 3)) as Three
+    const id = await published(net, a)
+    const abort = new AbortController()
+    const aborted = expect(b.trace(id, { signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    abort.abort()
+    await aborted
+    await expect(b.trace(id, { signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    for (const wrong of ['', 'x', `${id} `, '0123456789ab-0', '0123456789ab-1e3', 'x'.repeat(1000)]) {
+      await expect(b.trace(wrong)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+    }
+    await expect(b.trace(id, { timeoutMs: Number.NaN })).rejects.toThrow('timeoutMs is NaN')
+    const closed = expect(b.trace(id)).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    await net.settle(b.close())
+    await closed
+  })
+})

@@ -1,0 +1,53 @@
+import { SipHash } from '../../../../base/siphash.ts'
+import { PinSketch } from '../sketch/pin-sketch.ts'
+
+/** Numbers of messages under their short ids, which another round gives them anew: nobody can make some that collide. */
+export class ShortSet {
+  readonly round: number
+  /** Numbers whose short id another one has: they cannot be compared. */
+  readonly collided: number[] = []
+  readonly #ids = new Map<number, number>()
+
+  /** @param round a random number of 32 bits */
+  constructor(round: number, ids: Iterable<number>) {
+    this.round = round
+    const key = new Uint8Array(16)
+    new DataView(key.buffer).setUint32(0, round)
+    const hash = new SipHash(key)
+    for (const id of ids) {
+      const short = shortIdOf(hash, id)
+      if (this.#ids.has(short)) this.collided.push(id)
+      else this.#ids.set(short, id)
+    }
+  }
+
+  get size(): number {
+    return this.#ids.size
+  }
+
+  has(short: number): boolean {
+    return this.#ids.has(short)
+  }
+
+  /** By short id. */
+  entries(): Iterable<readonly [short: number, id: number]> {
+    return this.#ids
+  }
+
+  ids(): Iterable<number> {
+    return this.#ids.values()
+  }
+
+  sketch(capacity: number): PinSketch {
+    const sketch = new PinSketch(capacity)
+    for (const short of this.#ids.keys()) sketch.toggle(short)
+    return sketch
+  }
+}
+
+/** As in BIP330, from 1 to 2^32 - 1. */
+function shortIdOf(hash: SipHash, id: number): number {
+  const bytes = new Uint8Array(8)
+  new DataView(bytes.buffer).setFloat64(0, id)
+  return 1 + (hash.hash64(bytes)[0] % 0xffffffff)
+}

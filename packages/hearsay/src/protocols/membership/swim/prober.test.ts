@@ -1,0 +1,251 @@
+import { describe, expect, it } from 'vitest'
+import type { PeerId } from '../../../core/env.ts'
+import { SWIM_TAGS } from '../../../core/tags.ts'
+import type { Ack, IndirectPing, Nack, Ping, StreamPing } from './messages.ts'
+import { NOTHING, cluster, name, alive, ofTag, refusalOf, nextPing } from '../../../../../../test/support/swim-bench.ts'
+
+describe('the failure detector', () => {
+  it('probes every member once in each turn, in a new order', () => {
+    const { swim, env } = cluster(6)
+    const turns = [0, 1, 2].map(() =>
+      Array.from({ length: 6 }, () => {
+        const { to, message } = nextPing(swim, env)
+        swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
+        return to
+      }),
+    )
+    for (const turn of turns.slice(1)) expect([...turn].sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6])
+    expect(turns[1]).not.toEqual(turns[2])
+  })
+
+  it('probes in every period, also after a probe that failed', () => {
+    const { swim, env } = cluster(6, { localHealth: false })
+    nextPing(swim, env)
+    const waitsMs = Array.from({ length: 8 }, () => {
+      const sinceMs = env.now()
+      nextPing(swim, env)
+      return env.now() - sinceMs
+    })
+    expect(waitsMs).toEqual(Array(8).fill(1000))
+  })
+
+  it('does not blame a new life for the silence of the one before', () => {
+    const { swim, env } = cluster(4)
+    const { to } = nextPing(swim, env)
+    env.advance(swim, 600)
+    alive(swim, to, 2)
+    env.takeEvents()
+    env.advance(swim, 300)
+    expect(swim.find(name(to))?.state).toBe('alive')
+    env.advance(swim, 200)
+    expect(env.takeEvents().filter((event) => event.type === 'member-suspected')).toEqual([])
+  })
+
+  it('ends a probe soon when the host says that nobody listens, without doubting itself', () => {
+    const { swim, env } = cluster(5)
+    const { to } = nextPing(swim, env)
+    env.advance(swim, 500)
+    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalOf(to, streamPing?.message))
+    env.advance(swim, 95)
+    expect(swim.find(name(to))?.state).toBe('alive')
+    env.advance(swim, 10)
+    expect(swim.find(name(to))?.state).toBe('suspect')
+    expect(swim.health).toBe(0)
+  })
+
+  it('believes a helper that reaches the target over a host that refuses streams', () => {
+    const { swim, env } = cluster(5)
+    const { to, message: ping } = nextPing(swim, env)
+    env.advance(swim, 500)
+    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalOf(to, streamPing?.message))
+    env.advance(swim, 50)
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: NOTHING })
+    env.advance(swim, 100)
+    expect(swim.find(name(to))?.state).toBe('alive')
+  })
+
+  it('asks helpers when an ack is late, and ends when all of them have nacked', () => {
+    const { swim, env } = cluster(5, { streamPing: false })
+    const { to, message: ping } = nextPing(swim, env)
+    env.advance(swim, 190)
+    expect(ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)).toEqual([])
+    env.advance(swim, 10)
+    const helpers = ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
+    expect(helpers).toHaveLength(3)
+    for (const helper of helpers) {
+      expect(swim.find(name(to))?.state).toBe('alive')
+      swim.onMessage(helper.to, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
+    }
+    expect([swim.find(name(to))?.state, swim.health]).toEqual(['suspect', 0])
+  })
+
+  it('heeds no nack that it did not ask for', () => {
+    const { swim, env } = cluster(5, { streamPing: false })
+    const { to, message: ping } = nextPing(swim, env)
+    const nack = (): void => swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
+    nack() // nobody was asked yet
+    env.advance(swim, 100)
+    expect(swim.find(name(to))?.state).toBe('alive')
+    env.advance(swim, 110)
+    for (let i = 0; i < 2; i++) nack()
+    expect(swim.find(name(to))?.state).toBe('alive') // the third helper may still reach it
+  })
+
+  it('gains no health by nacks that come more than once', () => {
+    const { swim, env } = cluster(2, { streamPing: false, earlyHelp: false, refusalEvidence: false })
+    swim.onEvent({ type: 'lag', ms: 500 } as { type: string })
+    const { message: ping } = nextPing(swim, env)
+    env.advance(swim, 510)
+    for (let i = 0; i < 4; i++) swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
+    env.advance(swim, 2000)
+    expect([swim.find(ping.node)?.state, swim.health]).toEqual(['suspect', 1])
+  })
+
+  it('still believes the target itself after helpers were asked', () => {
+    const { swim, env } = cluster(5)
+    const { to, message: ping } = nextPing(swim, env)
+    env.advance(swim, 300)
+    swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: NOTHING })
+    env.advance(swim, 690)
+    expect(swim.find(name(to))?.state).toBe('alive')
+    expect(swim.planesTo(to).datagram).toBe('up')
+  })
+
+  it('waits for the period’s end after a refusal if it is told to', () => {
+    const { swim, env } = cluster(5, { refusalEvidence: false })
+    const { to } = nextPing(swim, env)
+    env.advance(swim, 500)
+    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalOf(to, streamPing?.message))
+    env.advance(swim, 480)
+    expect(swim.find(name(to))?.state).toBe('alive')
+    env.advance(swim, 30)
+    expect(swim.find(name(to))?.state).toBe('suspect')
+  })
+
+  it('asks others and the stream when a ping is not answered, and suspects when nobody reaches the target', () => {
+    const { swim, env } = cluster(5)
+    const { to, message: ping } = nextPing(swim, env)
+    env.advance(swim, 510)
+    const sent = env.takeSent()
+    const asked = ofTag<IndirectPing>(sent, SWIM_TAGS.indirectPing)
+    expect(asked).toHaveLength(3)
+    for (const { message } of asked) expect(message).toMatchObject({ sequence: ping.sequence, target: to, nack: true })
+    expect(ofTag(sent, SWIM_TAGS.streamPing).map((s) => s.to)).toEqual([to])
+    env.advance(swim, 500)
+    expect(swim.find(ping.node)?.state).toBe('suspect')
+  })
+
+  it('believes a target that answers through a helper or over the stream', () => {
+    for (const answer of ['helper', 'stream'] as const) {
+      const { swim, env } = cluster(5)
+      const { message: ping } = nextPing(swim, env)
+      env.advance(swim, 600)
+      if (answer === 'helper')
+        swim.onMessage(4 as PeerId, { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: NOTHING })
+      else swim.onMessage(4 as PeerId, { tag: SWIM_TAGS.streamAck, sequence: ping.sequence })
+      env.advance(swim, 900)
+      expect([answer, swim.find(ping.node)?.state]).toEqual([answer, 'alive'])
+    }
+  })
+
+  it('is not ended by an ack of a number that was never sent', () => {
+    const { swim, env } = cluster(5)
+    const { to, message: ping } = nextPing(swim, env)
+    for (const sequence of [0, ping.sequence + 1])
+      swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence, payload: NOTHING })
+    env.advance(swim, 1010)
+    expect(swim.find(name(to))?.state).toBe('suspect')
+  })
+
+  it('answers a ping to the address it names, and not at all for another name', () => {
+    const { swim, env } = cluster(1)
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 7, node: 'self', source: 5 as PeerId })
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 8, node: 'other' })
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 9, node: '' })
+    expect(ofTag<Ack>(env.takeSent(), SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([
+      [5, 7],
+      [9, 9],
+    ])
+    expect(swim.counters.misdirectedPings).toBe(1)
+  })
+
+  it('pings for others, and says so when the target is silent', () => {
+    const { swim, env } = cluster(2)
+    const ask = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
+    swim.onMessage(1 as PeerId, { ...ask, sequence: 70 })
+    swim.onMessage(1 as PeerId, { ...ask, sequence: 71 })
+    const pings = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
+    expect(pings.map(({ to, message }) => [to, message.node])).toEqual([
+      [2, 'b'],
+      [2, 'b'],
+    ])
+    swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: pings[0]?.message.sequence ?? 0, payload: NOTHING })
+    env.advance(swim, 399)
+    const sent = env.takeSent()
+    expect(ofTag<Ack>(sent, SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([[1, 70]])
+    expect(ofTag<Nack>(sent, SWIM_TAGS.nack)).toEqual([])
+    env.advance(swim, 2)
+    const nacks = ofTag<Nack>(env.takeSent(), SWIM_TAGS.nack)
+    expect(nacks.map(({ to, message }) => [to, message.sequence])).toEqual([[1, 71]])
+  })
+
+  it('passes an ack on that comes after the nack, until the time-out', () => {
+    const { swim, env } = cluster(2)
+    const ask = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
+    swim.onMessage(1 as PeerId, { ...ask, sequence: 70 })
+    swim.onMessage(1 as PeerId, { ...ask, sequence: 71 })
+    const [first, second] = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping).map(({ message }) => message.sequence)
+    env.advance(swim, 450)
+    swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: first ?? 0, payload: NOTHING })
+    env.advance(swim, 51)
+    swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: second ?? 0, payload: NOTHING })
+    const acks = ofTag<Ack>(env.takeSent(), SWIM_TAGS.ack)
+    expect(acks.map(({ to, message }) => [to, message.sequence])).toEqual([[1, 70]])
+  })
+})
+
+describe('local health', () => {
+  it('worsens for each nack that did not come, and recovers with each answered probe', () => {
+    const { swim, env } = cluster(5)
+    const { message: ping } = nextPing(swim, env)
+    env.advance(swim, 510)
+    const [helper] = ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
+    swim.onMessage(helper?.to as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
+    env.advance(swim, 500)
+    expect(swim.health).toBe(2) // of three helpers one was heard
+    for (let i = 0; i < 2; i++) {
+      const { to, message } = nextPing(swim, env)
+      swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
+    }
+    expect(swim.health).toBe(0)
+  })
+
+  it('does not suffer from a probe whose target was found to be dead meanwhile', () => {
+    const { swim, env } = cluster(5)
+    const { message: ping } = nextPing(swim, env)
+    const told = { incarnation: 9, node: ping.node, from: 'n9' }
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.dead, ...told })
+    env.advance(swim, 1100)
+    expect([swim.find(ping.node)?.state, swim.counters.failedProbes, swim.health]).toEqual(['dead', 1, 0])
+  })
+
+  it('stretches the probe of a node that has reason to doubt itself', () => {
+    const { swim, env } = cluster(2)
+    swim.onEvent({ type: 'lag', ms: 2000 } as { type: string })
+    expect(swim.health).toBe(3)
+    const { message: ping } = nextPing(swim, env)
+    env.advance(swim, 3900)
+    expect(swim.find(ping.node)?.state).toBe('alive')
+    env.advance(swim, 200)
+    expect(swim.find(ping.node)?.state).toBe('suspect')
+  })
+
+  it('can be switched off', () => {
+    const { swim } = cluster(2, { localHealth: false })
+    swim.onEvent({ type: 'lag', ms: 5000 } as { type: string })
+    expect(swim.health).toBe(0)
+  })
+})

@@ -1,0 +1,67 @@
+import { describe, expect, it } from 'vitest'
+import type { PeerId } from '../../../core/env.ts'
+import { SWIM_TAGS } from '../../../core/tags.ts'
+import type { PushPullReply } from './messages.ts'
+import { SERF_VERSIONS } from './versions.ts'
+import { NOTHING, cluster, ofTag } from '../../../../../../test/support/swim-bench.ts'
+
+describe('an exchange of member tables', () => {
+  it('answers with the table as it was, then merges', () => {
+    const { swim, env } = cluster(1)
+    const record = {
+      node: 'z',
+      peer: 26 as PeerId,
+      meta: NOTHING,
+      incarnation: 4,
+      state: 'alive',
+      versions: SERF_VERSIONS,
+    } as const
+    swim.onMessage(30 as PeerId, { tag: SWIM_TAGS.pushPull, join: true, members: [record], state: undefined })
+    const [reply] = ofTag<PushPullReply>(env.takeSent(), SWIM_TAGS.pushPullReply)
+    expect(reply?.to).toBe(30)
+    expect(reply?.message.members.map((m) => m.node).sort()).toEqual(['a', 'self'])
+    expect(swim.find('z')?.incarnation).toBe(4)
+  })
+
+  it('tells how a join ended', () => {
+    const { swim, env } = cluster(0)
+    swim.join(1 as PeerId)
+    swim.join(2 as PeerId)
+    swim.join(3 as PeerId)
+    const [, second] = env.takeSent()
+    const reply = { tag: SWIM_TAGS.pushPullReply, join: true, members: [], state: undefined } as const
+    swim.onMessage(1 as PeerId, reply)
+    swim.onEvent({
+      type: 'undeliverable',
+      to: 2 as PeerId,
+      message: second?.message,
+      reason: 'refused',
+      refused: true,
+    } as {
+      type: string
+    })
+    swim.onMessage(3 as PeerId, { tag: SWIM_TAGS.refusal, reason: 'no key' })
+    expect(env.takeEvents().filter((e) => e.type.startsWith('join'))).toEqual([
+      { type: 'joined', peer: 1 },
+      { type: 'join-failed', peer: 2, reason: 'refused' },
+      { type: 'join-failed', peer: 3, reason: 'refused: no key' },
+    ])
+  })
+
+  it('refuses a table whose versions nobody here understands, and says who', () => {
+    const { swim, env } = cluster(0)
+    swim.join(1 as PeerId)
+    const odd = {
+      node: 'odd',
+      peer: 1 as PeerId,
+      meta: NOTHING,
+      incarnation: 1,
+      state: 'alive',
+      versions: [7, 9, 8, 2, 5, 5],
+    } as const
+    swim.onMessage(1 as PeerId, { tag: SWIM_TAGS.pushPullReply, join: true, members: [odd], state: undefined })
+    expect(swim.find('odd')).toBeUndefined()
+    const failed = env.takeEvents().find((e) => e.type === 'join-failed') as { reason?: string } | undefined
+    expect(failed?.reason).toMatch(/odd|self/)
+  })
+})

@@ -1,0 +1,47 @@
+import { describe, expect, it } from 'vitest'
+import { codedSetOf, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../../test/support/item-sets.ts'
+import type { Item } from '../items/item.ts'
+import { RatelessAnswerer, RatelessAsker } from './rateless.ts'
+
+describe('reconciliation by coded symbols', () => {
+  const items = itemsOf(2, 3000)
+
+  it('of equal sets takes one trip and a dozen bytes', () => {
+    const { bytes, roundTrips } = reconcile(
+      new RatelessAsker(codedSetOf(items)),
+      new RatelessAnswerer(codedSetOf(items)),
+    )
+    expect({ bytes, roundTrips }).toEqual({ bytes: 11, roundTrips: 1 })
+  })
+
+  it('compares both sets as they were at its beginning, while they change', () => {
+    const [ours, other] = [codedSetOf(items.slice(0, 2500)), codedSetOf(items.slice(500))]
+    const extra = itemsOf(3, 100)
+    const { difference } = reconcile(new RatelessAsker(ours), new RatelessAnswerer(other), () => {
+      for (const { set } of [ours, other]) set.replace(extra.pop() as Item, extra.pop() as Item)
+      other.set.delete(items[1000] as Item)
+    })
+    expect(idsOf(difference)).toEqual(differenceOf(items.slice(0, 500), items.slice(2500)))
+  })
+
+  it('keeps coded symbols true through changes: they are those of a set that was made anew', () => {
+    const changed = codedSetOf(items.slice(0, 1000))
+    changed.at(changed.version, 0, 500)
+    for (let i = 0; i < 500; i++) changed.set.replace(items[i] as Item, items[1000 + i] as Item)
+    const fresh = codedSetOf(items.slice(500, 1500))
+    const [ours, theirs] = [changed.at(changed.version, 0, 500), fresh.at(fresh.version, 0, 500)]
+    for (let i = 0; i < 500; i++) ours.add(i, theirs, i, -1)
+    expect(
+      Array.from({ length: 500 }, (_, i) => ours.isEmpty(i) && ours.sum(i).every((word) => word === 0)),
+    ).not.toContain(false)
+  })
+
+  it('estimates a difference of any size from a few dozen counts', () => {
+    for (const difference of [50, 500, 2000]) {
+      const asker = new RatelessAsker(codedSetOf(items.slice(0, 3000 - difference / 2)))
+      reconcile(asker, new RatelessAnswerer(codedSetOf(items.slice(difference / 2))))
+      const { value, error } = asker.estimate
+      expect(Math.abs(value / difference - 1)).toBeLessThan(4 * error)
+    }
+  })
+})

@@ -1,0 +1,134 @@
+import { deriveSeed, Rng, unit } from '../../../../hearsay/src/base/rng.ts'
+import type { AggregationOptions } from '../../../../hearsay/src/protocols/state/index.ts'
+import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
+import { maxOf, meanOf } from '../measure.ts'
+import { SeriesRunner } from '../series-runner.ts'
+import { AggregatingCluster } from './aggregating-cluster.ts'
+import { aggregationClaims } from './claims.ts'
+import { averagingCycle, type Meeting, PushSumRounds, varianceOf } from './rounds.ts'
+
+const ERRORS = ['1e-2', '1e-4', '1e-8']
+const PUSH_SUM_NODES = 1000
+const AVERAGING_NODES = 100_000
+const AVERAGING_CYCLES = 10
+const COUNT_CYCLES = 30
+const LAYER_NODES = 300
+const LAYER_LOSS = 0.1
+
+/** Push-sum and averaging in rounds, and the layer that ships. */
+export const aggregation: Experiment = {
+  id: 'aggregation',
+  title: 'Averages and counts without a centre: push-sum, push-pull averaging, COUNT',
+  source:
+    'Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003; Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005',
+  parameters: {
+    'push-sum': `${PUSH_SUM_NODES} nodes whose values are squares of uniform numbers, synchronous rounds, 500 runs`,
+    averaging: `${AVERAGING_NODES} nodes with uniformly distributed values, ${AVERAGING_CYCLES} cycles, 10 runs`,
+    count: `the same nodes, ${COUNT_CYCLES} cycles, 3 runs`,
+    layer: `${LAYER_NODES} nodes, latency 1 to 50 ms, ${LAYER_LOSS * 100} % of all messages lost, the second epoch, 2 runs`,
+  },
+  claims: aggregationClaims,
+  run: measure,
+}
+
+async function measure(context: RunContext): Promise<Measurements> {
+  const runner = new SeriesRunner(context, 7)
+  return {
+    ...(await measurePushSum(runner)),
+    ...(await measureAveraging(runner, Math.max(1000, Math.round(AVERAGING_NODES * context.scale)))),
+    ...(await measureLayer(runner, 'push-pull')),
+    ...(await measureLayer(runner, 'push-sum')),
+  }
+}
+
+async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
+  const runs = await runner.run(500, 5, (_, seed) => pushSum(seed))
+  const rounds = ERRORS.map((error, i) => [
+    `push-sum, rounds to ${error}`,
+    meanOf(runs.map((run) => run.rounds[i] as number)),
+  ])
+  const perDigit = meanOf(runs.map(({ rounds: [, middle, last] }) => ((last as number) - (middle as number)) / 4))
+  return {
+    ...(Object.fromEntries(rounds) as Measurements),
+    'push-sum, rounds per digit': perDigit,
+    'push-sum, change of the sums': maxOf(runs.map(({ change }) => change)),
+  }
+}
+
+/** Rounds until everybody is within each error, and by how much the sums have changed until then. */
+function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
+  const random = randomOf(seed)
+  const values = Float64Array.from({ length: PUSH_SUM_NODES }, () => square(unit(random)))
+  const nodes = new PushSumRounds(values, random)
+  let round = 0
+  const rounds = ERRORS.map((error) => {
+    for (; nodes.error > Number(error); round++) nodes.step()
+    return round
+  })
+  return { rounds, change: Math.max(...nodes.kept.map((share) => Math.abs(share - 1))) }
+}
+
+async function measureAveraging(runner: SeriesRunner, nodes: number): Promise<Measurements> {
+  const factors = async (meeting: Meeting): Promise<number[][]> =>
+    await runner.run(10, 2, (_, seed) => varianceFactors(nodes, meeting, randomOf(seed)))
+  const [matching, random] = [await factors('matching'), await factors('random')]
+  const sequential = await factors('sequential')
+  return {
+    'variance left, matching': meanOf(matching.map(geometricMean)),
+    'variance left, random': meanOf(random.map(geometricMean)),
+    'variance left, sequential': meanOf(sequential.map(geometricMean)),
+    'variance left, sequential, first cycle': meanOf(sequential.map(([first]) => first as number)),
+    'count, greatest error': maxOf(await runner.run(3, 1, (_, seed) => countError(nodes, randomOf(seed)))),
+  }
+}
+
+/** What each cycle leaves of the variance. */
+function varianceFactors(nodes: number, meeting: Meeting, random: () => number): number[] {
+  const values = Float64Array.from({ length: nodes }, () => unit(random))
+  let before = varianceOf(values)
+  return Array.from({ length: AVERAGING_CYCLES }, () => {
+    averagingCycle(values, meeting, random)
+    const after = varianceOf(values)
+    const factor = after / before
+    before = after
+    return factor
+  })
+}
+
+function geometricMean(factors: readonly number[]): number {
+  return factors.reduce((product, factor) => product * factor, 1) ** (1 / factors.length)
+}
+
+function countError(nodes: number, random: () => number): number {
+  const values = new Float64Array(nodes)
+  values[0] = 1
+  for (let cycle = 0; cycle < COUNT_CYCLES; cycle++) averagingCycle(values, 'sequential', random)
+  return values.reduce((worst, value) => Math.max(worst, Math.abs(1 / value / nodes - 1)), 0)
+}
+
+async function measureLayer(runner: SeriesRunner, method: AggregationOptions['method']): Promise<Measurements> {
+  const errors = await runner.run(2, 1, (_, seed) => layerError(seed, method))
+  const error: Measurement = maxOf(errors)
+  return { [`layer, ${method}, greatest error`]: error }
+}
+
+/** How far off the worst node's count is when the second epoch is over. */
+function layerError(seed: number, method: AggregationOptions['method']): number {
+  const cluster = new AggregatingCluster({
+    seed,
+    nodes: LAYER_NODES,
+    network: { loss: LAYER_LOSS },
+    settings: { method },
+  })
+  cluster.sim.run(62_000)
+  return Math.max(...cluster.layers.map(({ latest }) => Math.abs((latest?.nodes.value ?? 0) / LAYER_NODES - 1)))
+}
+
+function square(x: number): number {
+  return x * x
+}
+
+function randomOf(seed: number): () => number {
+  const rng = new Rng(deriveSeed(seed, 0))
+  return () => rng.next()
+}

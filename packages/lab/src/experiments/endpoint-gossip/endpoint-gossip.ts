@@ -1,0 +1,108 @@
+import type { EndpointEvent } from '../../../../hearsay/src/protocols/membership/endpoint-state/events.ts'
+import type { NetworkOptions } from '../../../../hearsay/src/sim/index.ts'
+import type { Experiment, Measurements, RunContext } from '../experiment.ts'
+import { maxOf, meanOf, quantile } from '../measure.ts'
+import { SeriesRunner } from '../series-runner.ts'
+import { endpointGossipClaims } from './claims.ts'
+import { EndpointCluster } from './endpoint-cluster.ts'
+
+const SPREAD_NODES = 300
+const NODES = 100
+const SEEDS = 3
+const VALUES = 20
+/** The same for all messages: two rounds are then two seconds, which detectors learn, and no more. */
+const NETWORK: NetworkOptions = { latency: 1 }
+/** Until everybody knows everybody, and detectors know the pace. */
+const FORM_MS = 20_000
+const WARM_MS = 100_000
+
+/** Cassandra's gossip: its traffic, how fast news spreads, when the dead are convicted. */
+export const endpointGossip: Experiment = {
+  id: 'endpoint-gossip',
+  title: 'Cassandra’s gossip: messages, spreading, conviction',
+  source:
+    'Apache Cassandra, Gossiper.java and FailureDetector.java; Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009, section 5',
+  parameters: {
+    rounds: 'one a second, at a phase of each node’s own; latency 1 ms',
+    seeds: SEEDS,
+    spreading: `${VALUES} values at once, ${SPREAD_NODES} nodes`,
+    conviction: `${NODES} nodes, φ 8, one crash after ${(FORM_MS + WARM_MS) / 1000} s, 4 runs`,
+  },
+  claims: endpointGossipClaims,
+  run: measure,
+}
+
+async function measure(context: RunContext): Promise<Measurements> {
+  const runner = new SeriesRunner(context, 2)
+  const nodes = Math.max(NODES, Math.round(SPREAD_NODES * context.scale))
+  const spreads = (await runner.run(1, 1, (_, seed) => spread(nodes, seed))).flat()
+  const crashes = await runner.run(4, 1, (_, seed) => crash(seed))
+  const mean = (of: (one: Crash) => number): ReturnType<typeof meanOf> => meanOf(crashes.map(of))
+  return {
+    'until all know a value': meanOf(spreads),
+    'until all know all': maxOf(crashes.map(({ formedAfterS }) => formedAfterS)),
+    'messages, per node and second': mean(({ messages }) => messages),
+    'conviction, first': mean(({ convictions }) => Math.min(...convictions)),
+    'conviction, median': mean(({ convictions }) => quantile(convictions, 0.5)),
+    'conviction, last': mean(({ convictions }) => Math.max(...convictions)),
+    'false convictions': maxOf(crashes.map(({ mistakes }) => mistakes)),
+  }
+}
+
+/** Seconds until all nodes know each of some values, which are told at the same moment by different nodes. */
+function spread(nodes: number, seed: number): number[] {
+  const cluster = new EndpointCluster({ seed, nodes, seeds: SEEDS, network: NETWORK })
+  const { sim } = cluster
+  sim.run(FORM_MS)
+  const toldAt = sim.now
+  const knownBy = new Map<number, number>()
+  const times: number[] = []
+  sim.onEvent((_, event) => {
+    const { type, peer } = event as EndpointEvent & { type: 'endpoint-value' }
+    if (type !== 'endpoint-value') return
+    const count = (knownBy.get(peer) ?? 0) + 1
+    knownBy.set(peer, count)
+    if (count === nodes) times.push((sim.now - toldAt) / 1000)
+  })
+  for (let node = 0; node < VALUES; node++) cluster.layers[node]?.set('news', Uint8Array.of(1))
+  sim.runUntil(() => times.length === VALUES, FORM_MS * 2, 1000)
+  return times
+}
+
+interface Crash {
+  readonly formedAfterS: number
+  /** Sent by a node in a second. */
+  readonly messages: number
+  /** When each of the others has convicted the dead, s. */
+  readonly convictions: readonly number[]
+  /** Convictions of the living. */
+  readonly mistakes: number
+}
+
+/** A cluster forms, runs for a while, and loses a node. */
+function crash(seed: number): Crash {
+  const cluster = new EndpointCluster({ seed, nodes: NODES, seeds: SEEDS, network: NETWORK })
+  const { sim } = cluster
+  sim.runUntil(() => cluster.disagreement() === undefined, 3 * FORM_MS, 100)
+  const formedAfterS = sim.now / 1000
+  const victim = NODES - 1
+  const convictions: number[] = []
+  let [mistakes, crashedAt] = [0, Number.POSITIVE_INFINITY]
+  sim.onEvent((_, event) => {
+    const { type, peer } = event as EndpointEvent & { type: 'endpoint-down' }
+    if (type !== 'endpoint-down') return
+    if (peer === victim && sim.now > crashedAt) convictions.push((sim.now - crashedAt) / 1000)
+    else mistakes++
+  })
+  const before = sentIn(cluster)
+  sim.run(WARM_MS)
+  const messages = (sentIn(cluster) - before) / NODES / (WARM_MS / 1000)
+  crashedAt = sim.now
+  sim.nodes[victim]?.crash()
+  sim.runUntil(() => convictions.length === NODES - 1, 3 * FORM_MS, 1000)
+  return { formedAfterS, messages, convictions, mistakes }
+}
+
+function sentIn({ sim: { counters } }: EndpointCluster): number {
+  return counters.datagramsSent + counters.streamsOpened
+}
