@@ -1,22 +1,23 @@
 import { spawnSync } from 'node:child_process'
-import { ownNetwork } from '../test/support/own-network.ts'
+import { networkNamespacePrefix } from '../test/support/network-namespace.ts'
 import { findPeer } from '../test/support/peers.ts'
-import { compareClusters, describeComparison } from './cluster-report.ts'
-import { CLUSTER_PLAN, measureClusters } from './measure-cluster.ts'
+import { compareClusters, describeComparison } from './cluster/report.ts'
+import { CLUSTER_PLAN, measureClusters } from './cluster/measure-cluster.ts'
 
-const ALONE = 'HEARSAY_BENCH_ALONE'
+const ISOLATED = 'HEARSAY_BENCH_ALONE'
 
 /**
- * `npm run bench -- cluster [--json]`: five Serf agents beside five hearsay agents, same LAN settings, same machine,
- * same time. Where it may, it moves to a network namespace of its own first, so that idle packets are counted exactly.
+ * `npm run bench -- cluster [--json]`: compares five Serf agents with five hearsay agents, running at the same time on
+ * the same machine with the same LAN settings. If permitted, the benchmark first moves into its own network namespace
+ * so that idle packets are counted exactly.
  */
-const wrapper = process.env[ALONE] === '1' ? [] : ownNetwork()
-if (wrapper.length > 0) runAlone(wrapper)
+const wrapper = process.env[ISOLATED] === '1' ? [] : networkNamespacePrefix()
+if (wrapper.length > 0) runIsolated(wrapper)
 else await run(process.argv.includes('--json'))
 
-function runAlone([program, ...before]: readonly string[]): void {
-  const args = [...before, process.execPath, ...process.argv.slice(1)]
-  const { status } = spawnSync(program as string, args, { stdio: 'inherit', env: { ...process.env, [ALONE]: '1' } })
+function runIsolated([program, ...wrapperArgs]: readonly string[]): void {
+  const args = [...wrapperArgs, process.execPath, ...process.argv.slice(1)]
+  const { status } = spawnSync(program as string, args, { stdio: 'inherit', env: { ...process.env, [ISOLATED]: '1' } })
   process.exitCode = status ?? 1
 }
 
@@ -36,5 +37,5 @@ async function run(isJson: boolean): Promise<void> {
   const lost = `serf ${figures.serf.lostEvents}, hearsay ${figures.hearsay.lostEvents}`
   process.stdout.write('times: min / median / p95 / max\n')
   for (const row of compareClusters(figures.serf, figures.hearsay)) process.stdout.write(`${describeComparison(row)}\n`)
-  process.stdout.write(`events that not all had within 5 s: ${lost}\n`)
+  process.stdout.write(`events not delivered to all members within 5 s: ${lost}\n`)
 }

@@ -1,6 +1,6 @@
-import { measureFlood } from './measure-flood.ts'
+import { measureFlood } from './flood/measure-flood.ts'
 
-/** `npm run bench -- flood`: how many packets a second one agent absorbs while its cluster stays calm. */
+/** `npm run bench -- flood`: measures how many packets per second one agent can absorb without causing suspicions. */
 for (const rate of [30_000, 45_000, 60_000]) {
   const figures = await measureFlood({ nodes: 5, seconds: 10, rate })
   process.stdout.write(

@@ -1,9 +1,11 @@
 import { findPeer } from '../test/support/peers.ts'
-import { measurePacketPath } from './measure-packet-path.ts'
-import { compareCosts } from './packet-costs.ts'
-import type { Summary } from './statistics.ts'
+import { measurePacketPath } from './packet-path/measure-packet-path.ts'
+import { compareCosts } from './packet-path/packet-costs.ts'
+import type { Summary } from './support/statistics.ts'
 
-/** `npm run bench -- packet-path`: CPU per ping answered by a hearsay agent, beside a bare echo and beside a Serf agent. */
+/**
+ * `npm run bench -- packet-path`: compares the CPU time per ping of a hearsay agent, an echo server and a Serf agent.
+ */
 const all = await measurePacketPath({
   serf: findPeer('serf'),
   rounds: 5,
@@ -13,12 +15,12 @@ const all = await measurePacketPath({
 })
 for (const costs of all) {
   const { hearsay, other, ratio } = compareCosts(costs)
-  tell(costs.beside, costs.rate, other)
-  tell('hearsay', costs.rate, hearsay)
-  process.stdout.write(`hearsay / ${costs.beside} ${ratio.toFixed(2)}\n`)
+  print(costs.baseline, costs.rate, other)
+  print('hearsay', costs.rate, hearsay)
+  process.stdout.write(`hearsay / ${costs.baseline} ${ratio.toFixed(2)}\n`)
 }
 
-function tell(name: string, rate: number, { min, median, max }: Summary): void {
+function print(name: string, rate: number, { min, median, max }: Summary): void {
   const times = [min, median, max].map((us) => us.toFixed(1)).join(' / ')
   process.stdout.write(`${name.padEnd(8)} ${times} µs CPU per ping at ${rate}/s (min / median / max)\n`)
 }

@@ -1,10 +1,11 @@
 import { describePlanComparison } from './plan/compare.ts'
 import { forkedHost } from './plan/host.ts'
-import { measurePlan, PLAN_TRIAL } from './measure-plan.ts'
+import { measurePlan, PLAN_TRIAL } from './plan/measure-plan.ts'
 
 /**
- * `npm run bench -- plan [--json]`: `hearsay plan` for 500 nodes, then 32 real nodes in eight processes with what it
- * recommends, and whether what they do lies where it predicts of 32. The exit code is 1 if something does not.
+ * `npm run bench -- plan [--json]`: runs `hearsay-lab plan` for 500 nodes, starts 32 real nodes in eight processes with
+ * the recommended settings, and compares them with the planner's prediction for 32 nodes. Exits with code 1 if a
+ * measurement is outside its prediction interval.
  */
 const cancel = new AbortController()
 process.once('SIGINT', () => cancel.abort(new Error('interrupted')))
@@ -12,7 +13,7 @@ const { signal } = cancel
 const progress = (text: string): boolean => process.stderr.write(`  … ${text}\n`)
 const { command, settings, latencyMs, comparisons, real } = await measurePlan({
   ...PLAN_TRIAL,
-  makeHost: forkedHost,
+  createHost: forkedHost,
   progress,
   signal,
 })

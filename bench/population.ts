@@ -1,7 +1,7 @@
 import type { SpreadEngine } from '../packages/lab/src/population/index.ts'
-import { type EngineFigures, measureEngine, measureReference } from './measure-population.ts'
+import { type EngineFigures, measureEngine, measureReference } from './population/measure-population.ts'
 
-/** `npm run bench -- population [--json]`: push-pull until all know, by each engine and by C++. */
+/** `npm run bench -- population [--json]`: times push-pull gossip to completion on each engine and in C++. */
 const SIZES: readonly (readonly [SpreadEngine, number])[] = [
   ['contacts', 1e5],
   ['contacts', 1e6],
@@ -26,7 +26,7 @@ if (reference !== undefined) {
 if (process.argv.includes('--json')) process.stdout.write(`${JSON.stringify(figures)}\n`)
 else {
   for (const [name, { rounds, cpuMs, nsPerNodeRound }] of Object.entries(figures)) {
-    const perNode = nsPerNodeRound >= 1e-3 ? `${nsPerNodeRound.toFixed(3)} ns per node and round` : ''
+    const perNode = nsPerNodeRound >= 1e-3 ? `${nsPerNodeRound.toFixed(3)} ns per node per round` : ''
     process.stdout.write(`${name.padEnd(32)} ${cpuMs.toFixed(2).padStart(10)} ms  ${rounds} rounds  ${perNode}\n`)
   }
 }

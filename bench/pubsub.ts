@@ -1,12 +1,12 @@
 import { parseArgs } from 'node:util'
 import { findPeer, missingPeer } from '../test/support/peers.ts'
-import { measurePubSub, PUBSUB_PLAN, type PubSubPlan, type PubSubRow } from './measure-pubsub.ts'
+import { measurePubSub, PUBSUB_PLAN, type PubSubPlan, type PubSubRow } from './pubsub/measure-pubsub.ts'
 import { CONTESTANTS, type ContestantName, SERVERS } from './pubsub/contestant.ts'
-import { comparePubSub, describePubSub } from './pubsub-report.ts'
+import { comparePubSub, describePubSub } from './pubsub/report.ts'
 
 /**
- * `npm run bench -- pubsub [--json] [--rounds N] [NAME…]`: topics of hearsay beside GossipSub of js-libp2p, Redis pub/sub
- * and NATS, or beside those of them that are named: 20 nodes each, each kind in a process of its own, all under the same
+ * `npm run bench -- pubsub [--json] [--rounds N] [NAME…]`: compares hearsay topics with js-libp2p GossipSub, Redis
+ * pub/sub and NATS, or only the named contestants. Each contestant runs 20 nodes in its own process under the same
  * loads.
  */
 try {
@@ -14,7 +14,7 @@ try {
   const progress = (text: string): boolean => process.stderr.write(`  … ${text}\n`)
   const rows = await measurePubSub({ ...PUBSUB_PLAN, ...plan, progress })
   if (isJson) process.stdout.write(`${JSON.stringify({ comparisons: comparePubSub(rows), rows })}\n`)
-  else tell(rows)
+  else print(rows)
 } catch (error) {
   process.stderr.write(`${(error as Error).message}\n`)
   process.exitCode = 1
@@ -25,9 +25,10 @@ function readArguments(): Pick<PubSubPlan, 'contestants' | 'rounds'> & { isJson:
   const { values, positionals: names } = parseArgs({ options, allowPositionals: true })
   const rounds = Number(values.rounds ?? PUBSUB_PLAN.rounds)
   if (!Number.isInteger(rounds) || rounds < 1)
-    throw new Error(`--rounds is ${values.rounds}, but must be a whole number`)
+    throw new Error(`--rounds must be a positive integer, got ${values.rounds}`)
   const unknown = names.filter((name) => !CONTESTANTS.includes(name as ContestantName))
-  if (unknown.length > 0) throw new Error(`there is no ${unknown.join(', ')}: choose among ${CONTESTANTS.join(', ')}`)
+  if (unknown.length > 0)
+    throw new Error(`unknown contestant ${unknown.join(', ')}: choose from ${CONTESTANTS.join(', ')}`)
   const wanted = names.length === 0 ? CONTESTANTS : CONTESTANTS.filter((name) => names.includes(name))
   return { isJson: values.json, rounds, contestants: wanted.filter(isInstalled) }
 }
@@ -35,15 +36,15 @@ function readArguments(): Pick<PubSubPlan, 'contestants' | 'rounds'> & { isJson:
 function isInstalled(name: ContestantName): boolean {
   const server = SERVERS[name]
   if (server === undefined || findPeer(server) !== undefined) return true
-  process.stderr.write(`without ${name}: ${missingPeer(server)}\n`)
+  process.stderr.write(`skipping ${name}: ${missingPeer(server)}\n`)
   return false
 }
 
-function tell(rows: readonly PubSubRow[]): void {
+function print(rows: readonly PubSubRow[]): void {
   for (const comparison of comparePubSub(rows)) process.stdout.write(`${describePubSub(comparison)}\n`)
   for (const { contestant, kind, bytes, rounds } of rows) {
     const lost = rounds.reduce((sum, round) => sum + round.lost, 0)
-    const what = kind === 'death' ? 'while a node died' : `of ${bytes} bytes, ${kind}`
-    if (lost > 0 || kind === 'death') process.stdout.write(`messages that ${contestant} lost ${what}: ${lost}\n`)
+    const load = kind === 'death' ? 'while a node crashed' : `at ${bytes} bytes, ${kind} load`
+    if (lost > 0 || kind === 'death') process.stdout.write(`messages lost by ${contestant} ${load}: ${lost}\n`)
   }
 }

@@ -1,11 +1,12 @@
-import type { CrashFigures } from './measure-crashes.ts'
-import type { SimFigures } from './measure-sim.ts'
-import { measureWheel, type WheelFigures } from './measure-wheel.ts'
-import { CRASHES, crashCase, simCase, simPlan } from './sim-cases.ts'
+import type { CrashFigures } from './sim/measure-crashes.ts'
+import type { SimFigures } from './sim/measure-sim.ts'
+import { measureWheel, type WheelFigures } from './sim/measure-wheel.ts'
+import { CRASHES, crashCase, simCase, simPlan } from './sim/cases.ts'
 
 /**
- * `npm run bench -- sim [--json]`: the simulator with whole SWIM nodes, at rest and while members crash, and its event
- * queue beside C++'s. All times are CPU times. The crashes take most of an hour; `--no-crashes` leaves them out.
+ * `npm run bench -- sim [--json]`: measures the simulator with full SWIM nodes, idle and during crashes, and compares
+ * its event queue with `std::priority_queue`. All times are CPU times. The crash case takes almost an hour;
+ * `--no-crashes` skips it.
  */
 const CASES = [
   simPlan('pings', 1000, 1, 300_000),
@@ -31,7 +32,7 @@ else {
   process.stdout.write(`${lines.join('\n')}\n`)
 }
 if (wheel.some(({ isSameOrder }) => !isSameOrder)) {
-  process.stderr.write('the queues did not give their entries out in the same order\n')
+  process.stderr.write('the queues dequeued their entries in different orders\n')
   process.exitCode = 1
 }
 
@@ -42,24 +43,24 @@ function progress(text: string): void {
 function simLine(figures: SimFigures): string {
   const { layer, nodes, groupSize, eventsPerSecond, virtualSecondsPerSecond, bytesPerNode } = figures
   return (
-    `${nodes} ${layer === 'swim' ? `SWIM nodes that know ${groupSize} each` : 'nodes that only ping'}: ${Math.round(eventsPerSecond / 1000)} k events/s, ` +
-    `${virtualSecondsPerSecond.toPrecision(3)} virtual s per s, ${(bytesPerNode / 1024).toFixed(1)} KiB a node`
+    `${nodes} ${layer === 'swim' ? `SWIM nodes in groups of ${groupSize}` : 'ping-only nodes'}: ${Math.round(eventsPerSecond / 1000)} k events/s, ` +
+    `${virtualSecondsPerSecond.toPrecision(3)} virtual s per s, ${(bytesPerNode / 1024).toFixed(1)} KiB per node`
   )
 }
 
 function wheelLine({ pending, wheelNs, priorityQueueNs, isSameOrder }: WheelFigures): string {
-  const beside =
+  const comparison =
     priorityQueueNs === undefined
-      ? 'no g++ here to compare with'
+      ? 'no comparison (g++ is not installed)'
       : `std::priority_queue ${priorityQueueNs.toFixed(0)} ns (${(priorityQueueNs / wheelNs).toFixed(2)} times as long)`
-  return `${pending} pending: wheel ${wheelNs.toFixed(0)} ns, ${beside}${isSameOrder ? '' : ' – ANOTHER ORDER'}`
+  return `${pending} pending: wheel ${wheelNs.toFixed(0)} ns, ${comparison}${isSameOrder ? '' : ' – ORDER DIFFERS'}`
 }
 
 function crashLine(figures: CrashFigures): string {
-  const { nodes, crashes: victims, virtualMs, cpuSeconds, peakBytes, knownToAll, falseDeaths, medianMs } = figures
+  const { nodes, crashes: victims, virtualMs, cpuSeconds, peakBytes, detectedByAll, falseDeaths, medianMs } = figures
   return (
     `${nodes} SWIM nodes of which ${victims} crash: ${virtualMs / 1000} virtual s in ${cpuSeconds.toFixed(0)} s, ` +
-    `${(peakBytes / 2 ** 30).toFixed(1)} GiB at most; all survivors know of ${knownToAll} after ${Math.round(medianMs)} ms (median), ` +
+    `${(peakBytes / 2 ** 30).toFixed(1)} GiB peak; all survivors detected ${detectedByAll} after ${Math.round(medianMs)} ms (median), ` +
     `${falseDeaths} false deaths`
   )
 }

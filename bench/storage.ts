@@ -8,7 +8,7 @@ const SECONDS = 2
 const KEYS = 10_000
 const RECORD = new Uint8Array(200)
 
-/** `npm run bench -- storage`: durable writes of 200 bytes a second, on disk and in memory. */
+/** `npm run bench -- storage`: measures durable 200-byte writes per second, on disk and in memory. */
 const folder = await mkdtemp(join(tmpdir(), 'hearsay-bench-'))
 const disk = await LmdbStorage.open(folder, { onFailure: (error) => process.stderr.write(`${error.message}\n`) })
 for (const inFlight of [1, 10, 100, 1000]) {
@@ -22,7 +22,7 @@ for (const inFlight of [1, 10, 100, 1000]) {
 await disk.close()
 await rm(folder, { recursive: true })
 
-/** As many writers, each of which goes on when its last write is durable. */
+/** Runs `inFlight` concurrent writers, each of which waits for its previous write to be durable. */
 async function writesPerSecond(storage: RecordStorage, inFlight: number): Promise<number> {
   const end = performance.now() + SECONDS * 1000
   let writes = 0

@@ -1,70 +1,87 @@
-import type { Check } from '../test/verify/check.ts'
-import { CollectingReport, figureLines } from '../test/verify/collect.ts'
-import { checks } from '../test/verify/index.ts'
+// The command behind `npm run verify` and `npm run nightly`.
+import { parseArgs } from 'node:util'
 import { nearest } from '../packages/hearsay/src/base/nearest.ts'
+import { installPeers } from '../test/support/peers.ts'
+import { CollectingReport, figureLines } from '../test/verify/report.ts'
+import { type CheckFile, listChecks, loadCheck } from '../test/verify/suites.ts'
 
-const USAGE = `usage: npm run verify -- --list          the checks and what each must show
-       npm run verify -- NAME [NAME…]   some of them, at full size
-       npm run verify -- --all          all of them
+const USAGE = `usage: npm run verify -- --list          list the checks
+       npm run verify -- NAME [NAME…]   run checks at full size
+       npm run nightly                  run every check at full size (takes hours)
+       npm run nightly -- NAME [NAME…]  run some of them; NAME may also be a suite, such as simulation
 `
 
-type Outcome = 'holds' | 'skipped' | 'failed'
+type Outcome = 'passed' | 'skipped' | 'failed'
 
-process.exitCode = await main(process.argv.slice(2))
+process.exitCode = await main()
 
-async function main(args: readonly string[]): Promise<number> {
-  if (args.includes('--list')) return list()
-  const names = args.includes('--all') ? checks.map((check) => check.name) : args
-  if (names.length === 0 || names.includes('--help')) {
+async function main(): Promise<number> {
+  const flag = { type: 'boolean' } as const
+  const { values, positionals } = parseArgs({
+    options: { list: flag, help: flag, nightly: flag },
+    strict: false,
+    allowPositionals: true,
+  })
+  const isNightly = values.nightly === true
+  const all = listChecks()
+  if (values.list === true) return list(all)
+  if (values.help === true || (positionals.length === 0 && !isNightly)) {
     process.stdout.write(USAGE)
-    return names.length === 0 ? 2 : 0
+    return values.help === true ? 0 : 2
   }
-  const chosen: Check[] = []
-  for (const name of names) {
-    const check = checks.find((candidate) => candidate.name === name)
-    if (check === undefined) return unknown(name)
-    chosen.push(check)
+  const selected: CheckFile[] = positionals.length === 0 ? all : []
+  for (const name of positionals) {
+    const matches = all.filter((file) => file.name === name || (isNightly && file.suite === name))
+    if (matches.length === 0) {
+      const guess = nearest(
+        name,
+        all.map((file) => file.name),
+      )
+      return usageError(`unknown check "${name}"; ${guess === undefined ? 'see --list' : `did you mean "${guess}"?`}`)
+    }
+    if (!isNightly && matches[0]?.suite === 'nightly') {
+      return usageError(`"${name}" takes longer than five minutes; run: npm run nightly -- ${name}`)
+    }
+    selected.push(...matches)
   }
-  return runAll(chosen)
+  if (selected.some(({ suite }) => suite === 'interop')) installPeers((text) => process.stderr.write(`${text}\n`))
+  return runAll(selected)
 }
 
-function list(): number {
-  const width = Math.max(0, ...checks.map((check) => check.name.length))
-  // In one piece: `head` closes the pipe after its lines.
-  process.stdout.write(checks.map((check) => `${check.name.padEnd(width)}  ${check.title}\n`).join(''))
+async function list(files: readonly CheckFile[]): Promise<number> {
+  const width = Math.max(...files.map(({ name }) => name.length))
+  const lines = await Promise.all(
+    files.map(
+      async (file) => `${file.name.padEnd(width)}  ${file.suite.padEnd(10)}  ${(await loadCheck(file)).title}\n`,
+    ),
+  )
+  process.stdout.write(lines.join('')) // one write, because `head` may close the pipe early
   return 0
 }
 
-function unknown(name: string): number {
-  const guess = nearest(
-    name,
-    checks.map((check) => check.name),
-  )
-  process.stderr.write(`there is no check "${name}"; did you mean "${guess ?? '--list'}"?\n`)
+function usageError(message: string): number {
+  process.stderr.write(`${message}\n`)
   return 2
 }
 
-async function runAll(chosen: readonly Check[]): Promise<number> {
-  const named: Record<Outcome, string[]> = { holds: [], skipped: [], failed: [] }
+async function runAll(files: readonly CheckFile[]): Promise<number> {
+  const names: Record<Outcome, string[]> = { passed: [], skipped: [], failed: [] }
   const interrupt = new AbortController()
   process.once('SIGINT', () => interrupt.abort(new Error('interrupted')))
-  for (const check of chosen) {
+  for (const file of files) {
     if (interrupt.signal.aborted) break
-    named[await runOne(check, interrupt.signal)].push(check.name)
+    names[await runOne(file, interrupt.signal)].push(file.name)
   }
-  if (chosen.length > 1) process.stdout.write(`${summary(named)}\n`)
-  return named.failed.length > 0 || interrupt.signal.aborted ? 1 : 0
+  for (const outcome of ['skipped', 'failed'] as const) {
+    if (names[outcome].length > 0) process.stdout.write(`${outcome}: ${names[outcome].join(', ')}\n`)
+  }
+  process.stdout.write(`${names.passed.length} passed, ${names.failed.length} failed\n`)
+  return names.failed.length > 0 || interrupt.signal.aborted ? 1 : 0
 }
 
-/** A check that was skipped has shown nothing. */
-function summary({ skipped, failed }: Record<Outcome, string[]>): string {
-  const others = Object.entries({ failed, skipped }).filter(([, names]) => names.length > 0)
-  if (others.length === 0) return 'every check holds'
-  return others.map(([outcome, names]) => `${outcome}: ${names.join(', ')}`).join('; ')
-}
-
-/** Runs one check and prints what it found. */
-async function runOne(check: Check, signal: AbortSignal): Promise<Outcome> {
+/** Runs one check at full size and prints its report. */
+async function runOne(file: CheckFile, signal: AbortSignal): Promise<Outcome> {
+  const check = await loadCheck(file)
   const report = new CollectingReport((text) => process.stderr.write(`  … ${text}\n`))
   process.stdout.write(`${check.name}: ${check.title}\n`)
   const started = performance.now()
@@ -77,17 +94,8 @@ async function runOne(check: Check, signal: AbortSignal): Promise<Outcome> {
   for (const line of figureLines(report.figures)) process.stdout.write(`  ${line}\n`)
   for (const note of report.notes) process.stdout.write(`  note: ${note}\n`)
   for (const failure of report.failures) process.stdout.write(`  FAILED: ${failure}\n`)
-  process.stdout.write(`  ${verdict(report)} after ${seconds} s\n\n`)
-  return outcomeOf(report)
-}
-
-function outcomeOf(report: CollectingReport): Outcome {
-  if (report.failures.length > 0) return 'failed'
-  return report.skipped === undefined ? 'holds' : 'skipped'
-}
-
-function verdict(report: CollectingReport): string {
-  const outcome = outcomeOf(report)
-  if (outcome === 'skipped') return `skipped: ${report.skipped}`
-  return outcome === 'failed' ? 'does not hold' : outcome
+  if (report.skipped !== undefined) process.stdout.write(`  skipped: ${report.skipped}\n`)
+  const outcome = report.passed ? 'passed' : report.failures.length > 0 ? 'failed' : 'skipped'
+  process.stdout.write(`  ${outcome} after ${seconds} s\n\n`)
+  return outcome
 }

@@ -5,7 +5,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
@@ -15,8 +15,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
-      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends serf prometheus-alertmanager redis-server nats-server postgresql strace openssl
-      - run: bash .ci/run
+      # The network namespace tests need root.
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
   audit:
     runs-on: ubuntu-latest
     steps:

@@ -1,12 +1,15 @@
 import * as Automerge from '@automerge/automerge'
-import type { Link } from './link.ts'
-import type { MapCopy, MapKind } from './map-kind.ts'
+import type { TrafficCounter } from './traffic-counter.ts'
+import type { MapReplica, MapImplementation } from './map-implementation.ts'
 
 type Doc = Automerge.Doc<Record<string, Automerge.ImmutableString>>
 
-/** The root of an Automerge document, by its sync protocol. Its plain texts are for co-authors; these are values. */
-export const automergeMap: MapKind<AutomergeCopy> = {
-  /** By the engine below: `change` copies the root each time, which for so many batches takes minutes. */
+/**
+ * The root of an Automerge document, synchronized with Automerge's sync protocol. Values are immutable strings, because
+ * plain strings are collaborative text.
+ */
+export const automergeMap: MapImplementation<AutomergeReplica> = {
+  /** Writes through the backend: `change` copies the root each time, which takes minutes for this many batches. */
   build(batches) {
     const doc: Doc = Automerge.init()
     const engine = Automerge.getBackend(doc)
@@ -16,17 +19,17 @@ export const automergeMap: MapKind<AutomergeCopy> = {
     }
     return this.load(engine.save())
   },
-  load: (encoded) => new AutomergeCopy(Automerge.load(encoded)),
-  reconcile(here, there, link) {
-    const [ours, theirs] = [new Talk(here), new Talk(there)]
-    for (let isSilent = false; !isSilent; ) {
-      const [question, answer] = [ours.tell(theirs, link, 'there'), theirs.tell(ours, link, 'back')]
-      isSilent = !question && !answer
+  load: (encoded) => new AutomergeReplica(Automerge.load(encoded)),
+  reconcile(local, remote, traffic) {
+    const [ours, theirs] = [new SyncSession(local), new SyncSession(remote)]
+    for (let isDone = false; !isDone; ) {
+      const [sent, received] = [ours.sendTo(theirs, traffic, 'toRemote'), theirs.sendTo(ours, traffic, 'toLocal')]
+      isDone = !sent && !received
     }
   },
 }
 
-class AutomergeCopy implements MapCopy {
+class AutomergeReplica implements MapReplica {
   doc: Doc
 
   constructor(doc: Doc) {
@@ -49,21 +52,21 @@ class AutomergeCopy implements MapCopy {
 }
 
 /** One side of the sync protocol. */
-class Talk {
-  readonly #copy: AutomergeCopy
+class SyncSession {
+  readonly #replica: AutomergeReplica
   #state = Automerge.initSyncState()
 
-  constructor(copy: AutomergeCopy) {
-    this.#copy = copy
+  constructor(replica: AutomergeReplica) {
+    this.#replica = replica
   }
 
-  /** @returns whether there was anything to say */
-  tell(other: Talk, link: Link, direction: 'there' | 'back'): boolean {
-    const [state, message] = Automerge.generateSyncMessage(this.#copy.doc, this.#state)
+  /** Sends the next sync message, and returns whether there was one. */
+  sendTo(other: SyncSession, traffic: TrafficCounter, direction: 'toRemote' | 'toLocal'): boolean {
+    const [state, message] = Automerge.generateSyncMessage(this.#replica.doc, this.#state)
     this.#state = state
     if (message === null) return false
-    link[direction](message)
-    ;[other.#copy.doc, other.#state] = Automerge.receiveSyncMessage(other.#copy.doc, other.#state, message)
+    traffic[direction](message)
+    ;[other.#replica.doc, other.#state] = Automerge.receiveSyncMessage(other.#replica.doc, other.#state, message)
     return true
   }
 }

@@ -1,30 +1,36 @@
 import { randomInt } from 'node:crypto'
-import { HybridClock, LwwMap, MvRegister, OrMap, Replica } from '../../packages/hearsay/src/protocols/state/index.ts'
-import type { Batch, MapCopy, MapKind } from './map-kind.ts'
-import { exchangeOutlines, type Outlined } from './outlines.ts'
+import {
+  HybridClock,
+  LwwMap,
+  MvRegister,
+  OrMap,
+  CrdtReplica,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { Batch, MapReplica, MapImplementation } from './map-implementation.ts'
+import { exchangeDeltas, type DeltaReplica } from './delta-sync.ts'
 
-/** A copy of a replicated type. */
-interface HearsayCopy extends MapCopy, Outlined {}
+/** A replica of a hearsay CRDT. */
+interface HearsayReplica extends MapReplica, DeltaReplica {}
 
-/** hearsay's map in which the last write wins. */
-export const lwwMap: MapKind<HearsayCopy> = kindOf(() => {
-  const replica = new Replica(LwwMap, someReplica())
-  return copyOf(replica, {
+/** hearsay's last-writer-wins map. */
+export const lwwMap: MapImplementation<HearsayReplica> = createImplementation(() => {
+  const replica = new CrdtReplica(LwwMap, randomIdentity())
+  return adapt(replica, {
     get: (key) => replica.value.get(key) as string | undefined,
     set: (key, value) => replica.value.set(key, value),
   })
 })
 
-/** hearsay's map of replicated values, here of registers. */
-export const orMap: MapKind<HearsayCopy> = kindOf(() => {
-  const replica = new Replica(OrMap, someReplica())
-  return copyOf(replica, {
+/** hearsay's observed-remove map, with multi-value registers as values. */
+export const orMap: MapImplementation<HearsayReplica> = createImplementation(() => {
+  const replica = new CrdtReplica(OrMap, randomIdentity())
+  return adapt(replica, {
     get: (key) => replica.value.at(key, MvRegister).values[0] as string | undefined,
     set: (key, value) => replica.value.at(key, MvRegister).set(value),
   })
 })
 
-function kindOf(create: () => HearsayCopy): MapKind<HearsayCopy> {
+function createImplementation(create: () => HearsayReplica): MapImplementation<HearsayReplica> {
   return {
     build(batches: readonly Batch[]) {
       const copy = create()
@@ -36,22 +42,25 @@ function kindOf(create: () => HearsayCopy): MapKind<HearsayCopy> {
       copy.receive(encoded)
       return copy
     },
-    reconcile: exchangeOutlines,
+    reconcile: exchangeDeltas,
   }
 }
 
-function copyOf(replica: Outlined & Pick<MapCopy, 'encode'>, { get, set }: Pick<MapCopy, 'get' | 'set'>): HearsayCopy {
+function adapt(
+  replica: DeltaReplica & Pick<MapReplica, 'encode'>,
+  { get, set }: Pick<MapReplica, 'get' | 'set'>,
+): HearsayReplica {
   return {
     get,
     set,
     encode: () => replica.encode(),
-    outline: () => replica.outline(),
-    since: (outline) => replica.since(outline),
+    summary: () => replica.summary(),
+    since: (summary) => replica.since(summary),
     receive: (delta) => replica.receive(delta),
   }
 }
 
-function someReplica(): { replica: string; clock: HybridClock } {
+function randomIdentity(): { replica: string; clock: HybridClock } {
   const node = randomInt(2 ** 32)
   return { replica: `copy-${node}`, clock: new HybridClock(Date.now, { node }) }
 }

@@ -1,50 +1,61 @@
 import { createHash } from 'node:crypto'
 import { toHex } from '../../packages/hearsay/src/base/hex.ts'
-import { AnyAnswerer, AutoAsker, CodedSet, type Item, ItemSet, Reconciler } from '../../packages/hearsay/src/protocols/state/index.ts'
-import type { Link } from './link.ts'
-import type { MapCopy, MapKind } from './map-kind.ts'
+import {
+  AnyResponder,
+  AutoInitiator,
+  CodedSet,
+  type Item,
+  ItemSet,
+  Reconciler,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { TrafficCounter } from './traffic-counter.ts'
+import type { MapReplica, MapImplementation } from './map-implementation.ts'
 
-/** A value and when it was written, ms since 1970. */
+/** A key, its value, and the write time in milliseconds since the epoch. */
 type Entry = readonly [key: string, value: string, time: number]
 
 const SECRET = new Uint8Array(16).fill(7)
 
-/** An ordinary map that the reconcile toolkit is put beside: the later write wins. */
-export const reconciledMap: MapKind<ReconciledCopy> = {
+/** A plain last-writer-wins map, synchronized with the reconcile toolkit. */
+export const reconciledMap: MapImplementation<ReconciledReplica> = {
   build(batches) {
-    const copy = new ReconciledCopy()
+    const copy = new ReconciledReplica()
     for (const [key, value] of batches.flat()) copy.set(key, value)
     return copy
   },
   load(encoded) {
-    const copy = new ReconciledCopy()
-    copy.take(read(encoded))
+    const copy = new ReconciledReplica()
+    copy.merge(decodeEntries(encoded))
     return copy
   },
-  reconcile(here, there, link) {
-    const { have, need } = findDifference(here, there, link)
-    const entries = written(here.entriesOf(have))
-    link.there(...need, entries)
-    const answer = written(there.entriesOf(need))
-    there.take(read(entries))
-    link.back(answer)
-    here.take(read(answer))
+  reconcile(local, remote, traffic) {
+    const { have, need } = findDifference(local, remote, traffic)
+    const entries = encodeEntries(local.entriesOf(have))
+    traffic.toRemote(...need, entries)
+    const answer = encodeEntries(remote.entriesOf(need))
+    remote.merge(decodeEntries(entries))
+    traffic.toLocal(answer)
+    local.merge(decodeEntries(answer))
   },
 }
 
-function findDifference(here: ReconciledCopy, there: ReconciledCopy, link: Link): Reconciler['difference'] {
-  const reconciler = new Reconciler(new AutoAsker(here.coded))
-  const answerer = new AnyAnswerer(there.coded)
+function findDifference(
+  local: ReconciledReplica,
+  remote: ReconciledReplica,
+  traffic: TrafficCounter,
+): Reconciler['difference'] {
+  const reconciler = new Reconciler(new AutoInitiator(local.coded))
+  const answerer = new AnyResponder(remote.coded)
   for (let message: Uint8Array | undefined = reconciler.begin(); message !== undefined; ) {
-    link.there(message)
-    const answer = answerer.answer(message)
-    link.back(answer)
+    traffic.toRemote(message)
+    const answer = answerer.respond(message)
+    traffic.toLocal(answer)
     message = reconciler.receive(answer)
   }
   return reconciler.difference
 }
 
-class ReconciledCopy implements MapCopy {
+class ReconciledReplica implements MapReplica {
   readonly #entries = new Map<string, Entry>()
   readonly #keys = new Map<string, string>()
   readonly #items = new ItemSet()
@@ -55,19 +66,19 @@ class ReconciledCopy implements MapCopy {
   }
 
   set(key: string, value: string): void {
-    this.take([[key, value, Math.max(Date.now(), 1 + (this.#entries.get(key)?.[2] ?? 0))]])
+    this.merge([[key, value, Math.max(Date.now(), 1 + (this.#entries.get(key)?.[2] ?? 0))]])
   }
 
   encode(): Uint8Array {
-    return written([...this.#entries.values()])
+    return encodeEntries([...this.#entries.values()])
   }
 
-  /** Takes in what is later than what is here. */
-  take(entries: readonly Entry[]): void {
+  /** Applies the entries that are newer than the local ones. */
+  merge(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const old = this.#entries.get(entry[0])
       if (old !== undefined && old[2] >= entry[2]) continue
-      if (old !== undefined) this.#forget(old)
+      if (old !== undefined) this.#remove(old)
       const item = itemOf(entry)
       this.#items.add(item)
       this.#keys.set(toHex(item.id), entry[0])
@@ -79,7 +90,7 @@ class ReconciledCopy implements MapCopy {
     return ids.map((id) => this.#entries.get(this.#keys.get(toHex(id)) as string) as Entry)
   }
 
-  #forget(entry: Entry): void {
+  #remove(entry: Entry): void {
     const item = itemOf(entry)
     this.#items.delete(item)
     this.#keys.delete(toHex(item.id))
@@ -90,10 +101,10 @@ function itemOf(entry: Entry): Item {
   return { time: 0, id: createHash('sha256').update(JSON.stringify(entry)).digest() }
 }
 
-function written(entries: readonly Entry[]): Uint8Array {
+function encodeEntries(entries: readonly Entry[]): Uint8Array {
   return Buffer.from(JSON.stringify(entries))
 }
 
-function read(bytes: Uint8Array): Entry[] {
+function decodeEntries(bytes: Uint8Array): Entry[] {
   return JSON.parse(Buffer.from(bytes).toString()) as Entry[]
 }

@@ -1,4 +1,4 @@
-import { answerApart } from '../../test/support/run-apart.ts'
+import { respondToParent } from '../../test/support/run-in-child.ts'
 import { runTrial } from './trial.ts'
 
-await answerApart(runTrial)
+await respondToParent(runTrial)

@@ -4,56 +4,63 @@ import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { heapInUse } from '../../test/support/heap.ts'
 import { automergeMap } from './automerge-map.ts'
 import { lwwMap, orMap } from './hearsay-maps.ts'
-import { Link } from './link.ts'
-import type { Batch, MapCopy, MapKind } from './map-kind.ts'
+import { TrafficCounter } from './traffic-counter.ts'
+import type { Batch, MapReplica, MapImplementation } from './map-implementation.ts'
 import { reconciledMap } from './reconciled-map.ts'
 import { yjsMap } from './yjs-map.ts'
 
-/** What is compared. */
+/** The implementations to compare. */
 export const CONTESTANTS = ['LwwMap', 'OrMap', 'reconcile', 'Yjs', 'Automerge'] as const
 export type ContestantName = (typeof CONTESTANTS)[number]
 
 /** One trial of one contestant. */
 export interface TrialPlan {
   readonly contestant: ContestantName
-  /** A map of {@link buildMap}. */
+  /** A file containing the output of {@link buildMap}. */
   readonly file: string
   readonly keys: number
-  /** Values that are written anew: half of them in either copy, none in both. */
+  /** The number of values to overwrite. Each replica overwrites half of them, and no key is written on both. */
   readonly changes: number
 }
 
-/** What it cost. CPU is that of all threads. */
+/** The cost of a trial. CPU times include all threads. */
 export interface TrialFigures {
-  /** The whole, as it is stored. */
+  /** The size of the encoded full state. */
   readonly storedBytes: number
   readonly loadMs: number
-  /** One copy in memory. Means something only in a process of its own. */
+  /** The memory used by one replica. Only meaningful if the trial runs in its own process. */
   readonly memoryBytes: number
-  /** One value. */
+  /** CPU time to write one value. */
   readonly writeMs: number
-  readonly bytesThere: number
-  readonly bytesBack: number
+  readonly bytesSent: number
+  readonly bytesReceived: number
   readonly roundTrips: number
-  /** Both sides together, from the first message until both have all. */
+  /** CPU time of both sides, from the first message until the replicas have converged. */
   readonly reconcileMs: number
 }
 
-/** Values that are written at once while a map is built. */
+/** The number of values per transaction when building a map. */
 const BATCH = 100
 
-/** The stored form of a map, of which the copies of every trial are made. */
+/** Returns the encoded map from which every trial loads its replicas. */
 export function buildMap(contestant: ContestantName, keys: number): Uint8Array {
-  return withKind(contestant, (kind) => kind.build(batchesOf(keys)).encode())
+  return withImplementation(contestant, (implementation) => implementation.build(batchesOf(keys)).encode())
 }
 
-/** Two copies of one map are loaded, changed on both sides and made equal. @throws Error if they are not as they must be */
+/**
+ * Loads two replicas of a map, changes both and synchronizes them.
+ *
+ * @throws {Error} If a replica ends up with a wrong value.
+ */
 export function runTrial(plan: TrialPlan): TrialFigures {
-  return withKind(plan.contestant, (kind) => measure(kind, plan))
+  return withImplementation(plan.contestant, (implementation) => measure(implementation, plan))
 }
 
-/** One call for each, since a kind and its copies belong together. */
-function withKind<T>(name: ContestantName, use: <Copy extends MapCopy>(kind: MapKind<Copy>) => T): T {
+/** Uses a separate call per contestant so that each implementation is typed with its own replica type. */
+function withImplementation<T>(
+  name: ContestantName,
+  use: <Copy extends MapReplica>(implementation: MapImplementation<Copy>) => T,
+): T {
   switch (name) {
     case 'LwwMap':
       return use(lwwMap)
@@ -68,39 +75,44 @@ function withKind<T>(name: ContestantName, use: <Copy extends MapCopy>(kind: Map
   }
 }
 
-function measure<Copy extends MapCopy>(kind: MapKind<Copy>, { file, keys, changes }: TrialPlan): TrialFigures {
+function measure<Copy extends MapReplica>(
+  implementation: MapImplementation<Copy>,
+  { file, keys, changes }: TrialPlan,
+): TrialFigures {
   const stored = new Uint8Array(readFileSync(file))
   const before = heapInUse()
-  const [loadMs, here] = cpuMs(() => kind.load(stored))
+  const [loadMs, local] = cpuMs(() => implementation.load(stored))
   const memoryBytes = heapInUse() - before
-  const there = kind.load(stored)
-  const news = new Map(batchesOf(changes).flatMap((batch) => batch.map(([key], i) => [key, `news ${i}`])))
-  const [writingMs] = cpuMs(() => [...news].forEach(([key, value], i) => (i % 2 === 0 ? here : there).set(key, value)))
-  const link = new Link()
-  const [reconcileMs] = cpuMs(() => kind.reconcile(here, there, link))
-  for (const copy of [here, there]) checkCopy(copy, keys, news)
-  const { bytesThere, bytesBack, roundTrips } = link
+  const remote = implementation.load(stored)
+  const updates = new Map(batchesOf(changes).flatMap((batch) => batch.map(([key], i) => [key, `news ${i}`])))
+  const [writingMs] = cpuMs(() =>
+    [...updates].forEach(([key, value], i) => (i % 2 === 0 ? local : remote).set(key, value)),
+  )
+  const traffic = new TrafficCounter()
+  const [reconcileMs] = cpuMs(() => implementation.reconcile(local, remote, traffic))
+  for (const copy of [local, remote]) checkReplica(copy, keys, updates)
+  const { bytesSent, bytesReceived, roundTrips } = traffic
   const writeMs = writingMs / changes
   return {
     storedBytes: stored.length,
     loadMs,
     memoryBytes,
     writeMs,
-    bytesThere,
-    bytesBack,
+    bytesSent,
+    bytesReceived,
     roundTrips,
     reconcileMs,
   }
 }
 
-function checkCopy(copy: MapCopy, keys: number, news: ReadonlyMap<string, string>): void {
+function checkReplica(copy: MapReplica, keys: number, updates: ReadonlyMap<string, string>): void {
   for (const [key, value] of batchesOf(keys).flat()) {
-    const [expected, found] = [news.get(key) ?? value, copy.get(key)]
-    if (found !== expected) throw new Error(`${key} is ${found} and not ${expected}`)
+    const [expected, found] = [updates.get(key) ?? value, copy.get(key)]
+    if (found !== expected) throw new Error(`expected ${key} to be ${expected}, got ${found}`)
   }
 }
 
-/** The same keys and values each time, which no compression makes much shorter. */
+/** Returns deterministic keys with incompressible values. */
 function batchesOf(keys: number): Batch[] {
   const random = new Rng(1)
   const batches: (readonly [key: string, value: string])[][] = []

@@ -1,23 +1,23 @@
 import * as Y from 'yjs'
-import type { MapCopy, MapKind } from './map-kind.ts'
-import { exchangeOutlines, type Outlined } from './outlines.ts'
+import type { MapReplica, MapImplementation } from './map-implementation.ts'
+import { exchangeDeltas, type DeltaReplica } from './delta-sync.ts'
 
-/** A `Y.Map`, by state vectors and the updates since them. */
-export const yjsMap: MapKind<YjsCopy> = {
+/** A `Y.Map`, synchronized by exchanging state vectors and updates. */
+export const yjsMap: MapImplementation<YjsReplica> = {
   build(batches) {
-    const copy = new YjsCopy()
+    const copy = new YjsReplica()
     for (const batch of batches) copy.doc.transact(() => batch.forEach(([key, value]) => copy.set(key, value)))
     return copy
   },
   load(encoded) {
-    const copy = new YjsCopy()
+    const copy = new YjsReplica()
     copy.receive(encoded)
     return copy
   },
-  reconcile: exchangeOutlines,
+  reconcile: exchangeDeltas,
 }
 
-class YjsCopy implements MapCopy, Outlined {
+class YjsReplica implements MapReplica, DeltaReplica {
   readonly doc: Y.Doc = new Y.Doc()
   readonly #map = this.doc.getMap<string>('map')
 
@@ -33,12 +33,12 @@ class YjsCopy implements MapCopy, Outlined {
     return Y.encodeStateAsUpdate(this.doc)
   }
 
-  outline(): Uint8Array {
+  summary(): Uint8Array {
     return Y.encodeStateVector(this.doc)
   }
 
-  since(outline: Uint8Array): Uint8Array {
-    return Y.encodeStateAsUpdate(this.doc, outline)
+  since(summary: Uint8Array): Uint8Array {
+    return Y.encodeStateAsUpdate(this.doc, summary)
   }
 
   receive(delta: Uint8Array): void {

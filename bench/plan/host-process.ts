@@ -1,6 +1,6 @@
-import { answerParent, tellParent } from '../forked.ts'
+import { serveParent, emitToParent } from '../support/forked-process.ts'
 import { NodeHost } from './node-host.ts'
 
-// The body of a process with nodes in it: see forkedHost.
-const host = new NodeHost(tellParent)
-answerParent(host.answer.bind(host))
+// Entry point of a child process that runs nodes. See forkedHost.
+const host = new NodeHost(emitToParent)
+serveParent(host.execute.bind(host))

@@ -1,23 +1,27 @@
 import { fileURLToPath } from 'node:url'
-import { Forked } from '../forked.ts'
-import { type Fact, type HostOrder, NodeHost } from './node-host.ts'
+import { ForkedProcess } from '../support/forked-process.ts'
+import { type HostEvent, type HostCommand, NodeHost } from './node-host.ts'
 
-/** Where nodes run. */
+/** A process that runs nodes. */
 export interface Host {
-  ask(order: HostOrder): Promise<unknown>
-  /** Ends it without a word: its ports refuse. */
+  request(command: HostCommand): Promise<unknown>
+  /** Stops the nodes without a graceful leave. Their ports then refuse connections. */
   kill(): Promise<void>
 }
 
-/** Makes a host that tells facts. */
-export type MakeHost = (tell: (fact: Fact) => void) => Host
+/** Creates a host that reports the events of its nodes to `onEvent`. */
+export type HostFactory = (onEvent: (event: HostEvent) => void) => Host
 
-/** Nodes in this process. */
-export const localHost: MakeHost = (tell) => {
-  const host = new NodeHost(tell)
-  return { ask: (order) => host.answer(order), kill: () => host.close() }
+/** Runs nodes in this process. */
+export const localHost: HostFactory = (onEvent) => {
+  const host = new NodeHost(onEvent)
+  return { request: (command) => host.execute(command), kill: () => host.close() }
 }
 
-/** Nodes in a process of their own, which takes compiled code. */
-export const forkedHost: MakeHost = (tell) =>
-  new Forked<HostOrder, unknown, Fact>(fileURLToPath(new URL('./host-process.js', import.meta.url)), [], tell)
+/** Runs nodes in a child process. Requires compiled code. */
+export const forkedHost: HostFactory = (onEvent) =>
+  new ForkedProcess<HostCommand, unknown, HostEvent>(
+    fileURLToPath(new URL('./host-process.js', import.meta.url)),
+    [],
+    onEvent,
+  )

@@ -1,52 +1,52 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 import { freePorts } from '../../test/support/free-ports.ts'
-import type { Host, MakeHost } from './host.ts'
-import { type Fact, monotonicMs, type NodePlace, type Sent } from './node-host.ts'
+import type { Host, HostFactory } from './host.ts'
+import { type HostEvent, monotonicMs, type NodeEndpoint, type SentTraffic } from './node-host.ts'
 
-/** How to spread real nodes over processes. */
+/** How to distribute real nodes over processes. */
 export interface LoopbackOptions {
   readonly nodes: number
-  /** Nodes that have a process of their own, which can be killed. */
-  readonly mortals: number
-  /** Nodes in each of the other processes, at most. */
+  /** The number of nodes that run in their own process and can therefore be killed. */
+  readonly killableNodes: number
+  /** The maximum number of nodes in each of the other processes. */
   readonly perProcess: number
   readonly swim: Partial<SwimOptions>
   readonly loss: number
-  readonly makeHost: MakeHost
+  readonly createHost: HostFactory
   readonly signal: AbortSignal
 }
 
 const OPEN_LIMIT_MS = 60_000
 
-/** Waits for a fact from each of some nodes. */
-interface Awaited {
+/** A wait for one event from each of a set of nodes. */
+interface EventWaiter {
   readonly pending: Set<string>
-  readonly type: Fact['type']
-  readonly of: string
+  readonly type: HostEvent['type']
+  readonly subject: string
   readonly resolve: (at: number) => void
 }
 
-/** A process, and who lives in it. */
-interface Dwelling {
+/** A process and the nodes that run in it. */
+interface HostProcess {
   host: Host
-  readonly places: readonly NodePlace[]
+  readonly endpoints: readonly NodeEndpoint[]
 }
 
-/** Real nodes on loopback, over UDP and TCP, in several processes. */
+/** A cluster of real nodes in several processes, communicating over UDP and TCP on loopback. */
 export class LoopbackCluster implements AsyncDisposable {
-  /** Told of members that live. */
+  /** The number of times a live member was reported as failed. */
   falseDeaths = 0
   readonly #options: LoopbackOptions
-  readonly #dwellings: Dwelling[] = []
+  readonly #processes: HostProcess[] = []
   readonly #dead = new Set<string>()
-  readonly #awaited = new Set<Awaited>()
+  readonly #waiters = new Set<EventWaiter>()
 
   private constructor(options: LoopbackOptions) {
     this.#options = options
   }
 
-  /** Starts the nodes and waits until all know all. */
+  /** Starts the nodes and waits until every node knows all members. */
   static async open(options: LoopbackOptions): Promise<LoopbackCluster> {
     const cluster = new LoopbackCluster(options)
     try {
@@ -59,124 +59,132 @@ export class LoopbackCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#dwellings.map(({ host }) => host.kill()))
+    await Promise.all(this.#processes.map(({ host }) => host.kill()))
   }
 
-  /** Names of all nodes; those that can die come first. */
+  /** The names of all nodes, with the killable ones first. */
   get names(): string[] {
-    return this.#dwellings.flatMap(({ places }) => places.map(({ name }) => name))
+    return this.#processes.flatMap(({ endpoints }) => endpoints.map(({ name }) => name))
   }
 
-  /** Where a node listens, as the others name it. */
+  /** Returns the address of a node. */
   addressOf(node: string): string {
-    return `127.0.0.1:${this.#placeOf(node).port}`
+    return `127.0.0.1:${this.#endpointOf(node).port}`
   }
 
-  /** Sent by all nodes so far. */
-  async sent(): Promise<Sent> {
-    const all = (await this.#askAll({ type: 'traffic' })) as Sent[]
-    const total = (of: (sent: Sent) => number): number => all.reduce((sum, one) => sum + of(one), 0)
+  /** Returns the total traffic sent by all nodes so far. */
+  async sent(): Promise<SentTraffic> {
+    const all = (await this.#requestAll({ type: 'traffic' })) as SentTraffic[]
+    const total = (select: (sent: SentTraffic) => number): number => all.reduce((sum, one) => sum + select(one), 0)
     return { packets: total((one) => one.packets), bytes: total((one) => one.bytes) }
   }
 
-  /** @returns how long it took until the last other node had the event, ms; `limitMs` if one did not get it */
+  /** Sends a user event and returns the milliseconds until the last node received it, or `limitMs` on timeout. */
   async fire(node: string, event: string, bytes: number, limitMs: number): Promise<number> {
-    const heard = this.#await('event', event, node, limitMs)
-    const firedAt = await this.#dwellingOf(node).host.ask({ type: 'fire', node, event, bytes })
-    return (await heard) - (firedAt as number)
+    const received = this.#await('event', event, node, limitMs)
+    const firedAt = await this.#processOf(node).host.request({ type: 'fire', node, event, bytes })
+    return (await received) - (firedAt as number)
   }
 
-  /** Nothing passes to or from a node, as if its host were gone, or everything does again. */
+  /** Blocks or unblocks all traffic to and from a node, as if its host were down. */
   async silence(node: string, isSilent: boolean): Promise<void> {
-    await this.#askAll({ type: 'silence', address: this.addressOf(node), isSilent }, node)
+    await this.#requestAll({ type: 'silence', address: this.addressOf(node), isSilent }, node)
   }
 
-  /** Kills the process of a mortal node. @returns when the last survivor told it failed, or `limitMs` from now */
+  /**
+   * Kills the process of a killable node. Returns the time at which the last survivor reported the failure, or the
+   * deadline.
+   */
   async kill(node: string, limitMs: number): Promise<number> {
     const known = this.#await('fail', node, node, limitMs)
     this.#dead.add(node)
-    await this.#dwellingOf(node).host.kill()
+    await this.#processOf(node).host.kill()
     return known
   }
 
-  /** A new process for a killed node. Resolves when all have told that it is back. @throws Error if they do not in time */
-  async revive(node: string, limitMs: number): Promise<void> {
-    const dwelling = this.#dwellingOf(node)
+  /**
+   * Restarts a killed node in a new process, and resolves when all nodes have reported its join.
+   *
+   * @throws {Error} If that takes longer than `limitMs`.
+   */
+  async restart(node: string, limitMs: number): Promise<void> {
+    const hostProcess = this.#processOf(node)
     const deadline = monotonicMs() + limitMs
     const back = this.#await('join', node, node, limitMs)
     this.#dead.delete(node)
-    dwelling.host = this.#newHost()
-    await this.#settle(dwelling)
-    if ((await back) >= deadline) throw new Error(`not within ${limitMs} ms: all see ${node} back`)
+    hostProcess.host = this.#newHost()
+    await this.#startNodes(hostProcess)
+    if ((await back) >= deadline)
+      throw new Error(`timed out after ${limitMs} ms waiting for all nodes to see ${node} rejoin`)
   }
 
   async #open(): Promise<void> {
-    const { nodes, mortals, perProcess } = this.#options
-    const places = (await freePorts(nodes)).map((port, i) => ({ name: `n${i}`, port }))
-    const groups = places.slice(0, mortals).map((place) => [place])
-    for (let i = mortals; i < nodes; i += perProcess) groups.push(places.slice(i, i + perProcess))
+    const { nodes, killableNodes, perProcess } = this.#options
+    const endpoints = (await freePorts(nodes)).map((port, i) => ({ name: `n${i}`, port }))
+    const groups = endpoints.slice(0, killableNodes).map((endpoint) => [endpoint])
+    for (let i = killableNodes; i < nodes; i += perProcess) groups.push(endpoints.slice(i, i + perProcess))
     const deadline = monotonicMs() + OPEN_LIMIT_MS
-    const seen = places.map(({ name }) => this.#await('join', name, name, OPEN_LIMIT_MS, places))
-    for (const group of groups) this.#dwellings.push({ host: this.#newHost(), places: group })
-    for (const dwelling of this.#dwellings) await this.#settle(dwelling)
+    const seen = endpoints.map(({ name }) => this.#await('join', name, name, OPEN_LIMIT_MS, endpoints))
+    for (const group of groups) this.#processes.push({ host: this.#newHost(), endpoints: group })
+    for (const hostProcess of this.#processes) await this.#startNodes(hostProcess)
     const last = Math.max(...(await Promise.all(seen)))
-    if (last >= deadline) throw new Error(`not within ${OPEN_LIMIT_MS} ms: all nodes know all`)
+    if (last >= deadline) throw new Error(`timed out after ${OPEN_LIMIT_MS} ms waiting for the cluster to form`)
   }
 
   #newHost(): Host {
-    return this.#options.makeHost((fact) => this.#onFact(fact))
+    return this.#options.createHost((event) => this.#onEvent(event))
   }
 
-  async #settle({ host, places }: Dwelling): Promise<void> {
+  async #startNodes({ host, endpoints }: HostProcess): Promise<void> {
     const { swim, loss } = this.#options
-    const seeds = this.#dwellings.flatMap((other) => other.places.slice(0, 1)).slice(-3)
-    const join = seeds.filter(({ name }) => !places.some((place) => place.name === name))
-    await host.ask({ type: 'open', places, join: join.map(({ name }) => this.addressOf(name)), swim, loss })
+    const seeds = this.#processes.flatMap((other) => other.endpoints.slice(0, 1)).slice(-3)
+    const join = seeds.filter(({ name }) => !endpoints.some((endpoint) => endpoint.name === name))
+    await host.request({ type: 'open', endpoints, join: join.map(({ name }) => this.addressOf(name)), swim, loss })
   }
 
-  /** @returns when the last of them told it, or when the time is over */
+  /** Resolves with the time at which the last node reported the event, or with the deadline on timeout. */
   async #await(
-    type: Fact['type'],
-    of: string,
+    type: HostEvent['type'],
+    subject: string,
     except: string,
     limitMs: number,
-    places: readonly NodePlace[] = this.#dwellings.flatMap((dwelling) => dwelling.places),
+    endpoints: readonly NodeEndpoint[] = this.#processes.flatMap((hostProcess) => hostProcess.endpoints),
   ): Promise<number> {
     const { signal } = this.#options
-    const pending = new Set(places.map(({ name }) => name).filter((name) => name !== except))
-    const told = new Promise<number>((resolve) => this.#awaited.add({ pending, type, of, resolve }))
+    const pending = new Set(endpoints.map(({ name }) => name).filter((name) => name !== except))
+    const reported = new Promise<number>((resolve) => this.#waiters.add({ pending, type, subject, resolve }))
     const limit = new AbortController()
-    const late = sleep(limitMs, monotonicMs() + limitMs, { signal: AbortSignal.any([limit.signal, signal]) })
+    const timeout = sleep(limitMs, monotonicMs() + limitMs, { signal: AbortSignal.any([limit.signal, signal]) })
     try {
-      return await Promise.race([told, late])
+      return await Promise.race([reported, timeout])
     } finally {
       limit.abort()
-      late.catch(() => {})
+      timeout.catch(() => {})
     }
   }
 
-  #onFact({ type, by, of, at }: Fact): void {
-    if (type === 'fail' && !this.#dead.has(of) && !this.#dead.has(by)) this.falseDeaths++
-    for (const awaited of this.#awaited) {
-      if (awaited.type !== type || awaited.of !== of || !awaited.pending.delete(by)) continue
-      if (awaited.pending.size > 0) continue
-      this.#awaited.delete(awaited)
-      awaited.resolve(at)
+  #onEvent({ type, reporter, subject, at }: HostEvent): void {
+    if (type === 'fail' && !this.#dead.has(subject) && !this.#dead.has(reporter)) this.falseDeaths++
+    for (const waiter of this.#waiters) {
+      if (waiter.type !== type || waiter.subject !== subject || !waiter.pending.delete(reporter)) continue
+      if (waiter.pending.size > 0) continue
+      this.#waiters.delete(waiter)
+      waiter.resolve(at)
     }
   }
 
-  #askAll(order: Parameters<Host['ask']>[0], except?: string): Promise<unknown[]> {
-    const hosts = this.#dwellings.filter(({ places }) => !places.some(({ name }) => name === except))
-    return Promise.all(hosts.map(({ host }) => host.ask(order)))
+  #requestAll(command: Parameters<Host['request']>[0], except?: string): Promise<unknown[]> {
+    const hosts = this.#processes.filter(({ endpoints }) => !endpoints.some(({ name }) => name === except))
+    return Promise.all(hosts.map(({ host }) => host.request(command)))
   }
 
-  #dwellingOf(node: string): Dwelling {
-    const found = this.#dwellings.find(({ places }) => places.some(({ name }) => name === node))
-    if (found === undefined) throw new Error(`there is no node ${node}`)
+  #processOf(node: string): HostProcess {
+    const found = this.#processes.find(({ endpoints }) => endpoints.some(({ name }) => name === node))
+    if (found === undefined) throw new Error(`unknown node ${node}`)
     return found
   }
 
-  #placeOf(node: string): NodePlace {
-    return this.#dwellingOf(node).places.find(({ name }) => name === node) as NodePlace
+  #endpointOf(node: string): NodeEndpoint {
+    return this.#processOf(node).endpoints.find(({ name }) => name === node) as NodeEndpoint
   }
 }

@@ -1,51 +1,53 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { meanOf } from '../../packages/lab/src/experiments/measure.ts'
-import { EVENT_BYTES } from '../../packages/lab/src/experiments/plan/life.ts'
-import { quantileOf } from '../../packages/lab/src/experiments/plan/order-statistics.ts'
-import type { MakeHost } from './host.ts'
+import { meanOf, quantile } from '../../packages/lab/src/experiments/measure.ts'
+import { EVENT_BYTES } from '../../packages/lab/src/experiments/plan/trial.ts'
+import type { HostFactory } from './host.ts'
 import { LoopbackCluster, type LoopbackOptions } from './loopback-cluster.ts'
-import type { Fact } from './node-host.ts'
+import type { HostEvent } from './node-host.ts'
 
-/** From one event to the next all is told: three rounds of gossip, and the pause that follows a round. */
+/** Time for one event to finish spreading before the next: three gossip rounds plus the pause after a round. */
 const GAP_MS = 700
 const LIMIT_MS = 5000
-/** A hop that takes so many times the median has waited for a probe or a later round, as it does in the simulator. */
-const WAITED = 10
+/**
+ * A hop longer than this multiple of the median waited for a probe or a later round, which the simulator models itself.
+ */
+const OUTLIER_FACTOR = 10
 
 /**
- * How long one hop takes, ms: from the moment at which a node has an event until a node that it tells has it. That is more
- * than a datagram's way over loopback: the timers of Node have whole milliseconds, packets are encoded, decoded and read
- * when the event loop gets to them. The simulator's nodes take no time for any of that, so it belongs to the latency that
- * a plan is told.
+ * Returns the mean duration of one gossip hop, in milliseconds: the time from a node receiving an event until the peer
+ * it forwards to receives it. This exceeds the loopback latency, because Node.js timers have millisecond resolution and
+ * packets must be encoded, decoded and picked up by the event loop. Simulated nodes spend no time on any of that, so it
+ * belongs in the latency passed to the planner.
  *
- * News makes all nodes work at the same moment, and on one machine they wait for each other: two idle nodes are much
- * closer. So this is measured among as many nodes in as many processes as will be compared, but in a cluster of its own,
- * with default settings and no loss. Each node fires one event. The result is a mean, since hops add up along a way.
+ * Gossip makes all nodes busy at once, and on one machine they compete for the CPU; two idle nodes would show a much
+ * lower latency. The measurement therefore uses the same number of nodes and processes as the comparison, in a separate
+ * cluster with default settings and no loss. Each node sends one event. The result is a mean because hops add up along
+ * a path.
  */
 export async function measureLatency(layout: Omit<LoopbackOptions, 'swim' | 'loss'>): Promise<number> {
-  const facts: Fact[] = []
-  const makeHost: MakeHost = (tell) =>
-    layout.makeHost((fact) => {
-      facts.push(fact)
-      tell(fact)
+  const events: HostEvent[] = []
+  const createHost: HostFactory = (onEvent) =>
+    layout.createHost((hostEvent) => {
+      events.push(hostEvent)
+      onEvent(hostEvent)
     })
-  await using cluster = await LoopbackCluster.open({ ...layout, swim: {}, loss: 0, makeHost })
+  await using cluster = await LoopbackCluster.open({ ...layout, swim: {}, loss: 0, createHost })
   const hops: number[] = []
   for (const source of cluster.names) {
     await sleep(GAP_MS, undefined, { signal: layout.signal })
     const event = `from-${source}`
     await cluster.fire(source, event, EVENT_BYTES, LIMIT_MS)
-    const arrivals = facts.filter(({ of }) => of === event)
-    hops.push(...hopsOf(arrivals, source, cluster))
+    const arrivals = events.filter(({ subject }) => subject === event)
+    hops.push(...hopLatencies(arrivals, source, cluster))
   }
-  const longest = WAITED * quantileOf(hops, 0.5).value
+  const longest = OUTLIER_FACTOR * quantile(hops, 0.5)
   return meanOf(hops.filter((ms) => ms <= longest)).value
 }
 
-/** For each node that was told of an event, how much later it had it than the one that told it, ms. */
-function hopsOf(arrivals: readonly Fact[], source: string, cluster: LoopbackCluster): number[] {
-  return arrivals.flatMap(({ by, from, at }) => {
-    const teller = arrivals.find((other) => cluster.addressOf(other.by) === from)
-    return by === source || teller === undefined ? [] : [at - teller.at]
+/** Returns, for each node that received an event, the milliseconds since its sender received it. */
+function hopLatencies(arrivals: readonly HostEvent[], source: string, cluster: LoopbackCluster): number[] {
+  return arrivals.flatMap(({ reporter, from, at }) => {
+    const sender = arrivals.find((other) => cluster.addressOf(other.reporter) === from)
+    return reporter === source || sender === undefined ? [] : [at - sender.at]
   })
 }

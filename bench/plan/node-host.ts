@@ -2,92 +2,92 @@ import type { SwimOptions } from '../../packages/hearsay/src/protocols/membershi
 import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 
-/** A node to be opened on 127.0.0.1. */
-export interface NodePlace {
+/** The name and port of a node to start on 127.0.0.1. */
+export interface NodeEndpoint {
   readonly name: string
   readonly port: number
 }
 
-/** What a process with nodes in it is told. */
-export type HostOrder =
+/** A command for a process that runs nodes. */
+export type HostCommand =
   | {
       readonly type: 'open'
-      readonly places: readonly NodePlace[]
+      readonly endpoints: readonly NodeEndpoint[]
       readonly join: readonly string[]
       readonly swim: Partial<SwimOptions>
-      /** Share of datagrams that are lost on the way to these nodes: loopback itself loses none. */
+      /** The fraction of incoming datagrams to drop, since loopback loses none. */
       readonly loss: number
     }
-  /** From now on nothing passes to or from this address, or everything does again. */
+  /** Blocks or unblocks all traffic to and from this address. */
   | { readonly type: 'silence'; readonly address: string; readonly isSilent: boolean }
   | { readonly type: 'fire'; readonly node: string; readonly event: string; readonly bytes: number }
   | { readonly type: 'traffic' }
 
-/** What the nodes of a process have sent. */
-export interface Sent {
+/** The traffic sent by the nodes of a process. */
+export interface SentTraffic {
   readonly packets: number
   readonly bytes: number
 }
 
-/** What a node told: of a member, or of an event by its name. */
-export interface Fact {
+/** A membership event or user event reported by a node. `subject` is the name of the member or of the user event. */
+export interface HostEvent {
   readonly type: 'join' | 'fail' | 'event'
-  readonly by: string
-  readonly of: string
+  readonly reporter: string
+  readonly subject: string
   /** See {@link monotonicMs}. */
   readonly at: number
-  /** The address from which the node had its last packet: who brought the news, if somebody did. */
+  /** The sender of the node's most recent packet, which is the peer that delivered the update, if any did. */
   readonly from: string | undefined
 }
 
-/** Milliseconds of the machine's own clock, which all its processes share. */
+/** Returns the machine's monotonic clock in milliseconds. All processes on the machine share it. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint()) / 1e6
 }
 
-/** Real nodes of one process, and a network around them that loses datagrams and can fall silent. */
+/** Runs real nodes in one process, behind a packet filter that drops datagrams and can block addresses. */
 export class NodeHost {
   readonly #nodes: HearsayNode[] = []
-  readonly #tell: (fact: Fact) => void
-  readonly #silent = new Set<string>()
-  /** By the name of a node. */
+  readonly #onEvent: (event: HostEvent) => void
+  readonly #blocked = new Set<string>()
+  /** Keyed by node name. */
   readonly #lastSenders = new Map<string, string>()
   #loss = 0
 
-  constructor(tell: (fact: Fact) => void) {
-    this.#tell = tell
+  constructor(emit: (event: HostEvent) => void) {
+    this.#onEvent = emit
   }
 
-  /** @returns bytes and packets for `traffic`, the moment (see monotonicMs) for `fire` */
-  async answer(order: HostOrder): Promise<unknown> {
-    switch (order.type) {
+  /** Executes a command. Returns the traffic for `traffic`, and the send time (see {@link monotonicMs}) for `fire`. */
+  async execute(command: HostCommand): Promise<unknown> {
+    switch (command.type) {
       case 'open':
-        return this.#open(order)
+        return this.#open(command)
       case 'silence':
-        return order.isSilent ? this.#silent.add(order.address).size : this.#silent.delete(order.address)
+        return command.isSilent ? this.#blocked.add(command.address).size : this.#blocked.delete(command.address)
       case 'fire':
-        return this.#fire(order.node, order.event, order.bytes)
+        return this.#fire(command.node, command.event, command.bytes)
       case 'traffic':
         return this.#traffic()
     }
   }
 
-  /** Ends all nodes without a word. */
+  /** Closes all nodes without a graceful leave. */
   async close(): Promise<void> {
     await Promise.all(this.#nodes.map((node) => node.close()))
   }
 
-  async #open({ places, join, swim, loss }: Extract<HostOrder, { type: 'open' }>): Promise<void> {
+  async #open({ endpoints, join, swim, loss }: Extract<HostCommand, { type: 'open' }>): Promise<void> {
     this.#loss = loss
-    for (const { name, port } of places) {
+    for (const { name, port } of endpoints) {
       const others = [...join, ...this.#nodes.map((node) => node.address)]
       const bind = `127.0.0.1:${port}`
-      // A plan speaks of membership: the overlay of broadcasts is beside it.
+      // The planner covers membership only, so the broadcast overlay is disabled.
       const options = { name, bind, join: others, profile: 'lan', swim, broadcasts: false } as const
-      const node = await openNode(options, (address, direction, plane) => {
-        if (this.#silent.has(address)) return false
+      const node = await openNode(options, (address, direction, transport) => {
+        if (this.#blocked.has(address)) return false
         if (direction === 'in') this.#lastSenders.set(name, address)
-        return direction === 'out' || plane === 'stream' || Math.random() >= this.#loss
+        return direction === 'out' || transport === 'stream' || Math.random() >= this.#loss
       })
       this.#nodes.push(node)
       this.#watch(node)
@@ -95,16 +95,16 @@ export class NodeHost {
   }
 
   #watch(node: HearsayNode): void {
-    const tell = (type: Fact['type'], of: string): void =>
-      this.#tell({ type, by: node.name, of, at: monotonicMs(), from: this.#lastSenders.get(node.name) })
-    node.on('join', (member) => tell('join', member.name))
-    node.on('fail', (member) => tell('fail', member.name))
-    node.on('event', (event) => tell('event', event.name))
+    const emit = (type: HostEvent['type'], subject: string): void =>
+      this.#onEvent({ type, reporter: node.name, subject, at: monotonicMs(), from: this.#lastSenders.get(node.name) })
+    node.on('join', (member) => emit('join', member.name))
+    node.on('fail', (member) => emit('fail', member.name))
+    node.on('event', (event) => emit('event', event.name))
   }
 
   #node(name: string): HearsayNode {
     const node = this.#nodes.find((one) => one.name === name)
-    if (node === undefined) throw new Error(`there is no node ${name} here`)
+    if (node === undefined) throw new Error(`unknown node ${name} on this host`)
     return node
   }
 
@@ -114,9 +114,10 @@ export class NodeHost {
     return at
   }
 
-  #traffic(): Sent {
+  #traffic(): SentTraffic {
     const stats = this.#nodes.map((node) => node.stats())
-    const total = (of: (one: (typeof stats)[number]) => number): number => stats.reduce((sum, one) => sum + of(one), 0)
+    const total = (select: (one: (typeof stats)[number]) => number): number =>
+      stats.reduce((sum, one) => sum + select(one), 0)
     return { packets: total((one) => one.packetsSent), bytes: total((one) => one.bytesSent) }
   }
 }

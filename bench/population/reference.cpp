@@ -1,7 +1,7 @@
-// The yardstick of the engine `blocks`: push-pull until everybody knows, on a complete graph, block by block. Bits of
-// those that are answered are drawn 256 at a time from the binary digits of the chance; pushes are thrown one by one,
-// their number in each block being drawn first. usage: reference NODES RUNS SEED; prints one line per run: rounds,
-// pushes, answers, CPU seconds.
+// Reference implementation of the `blocks` engine: runs push-pull on a complete graph until every node is informed, one
+// block of nodes at a time. Pull results are sampled 256 bits at a time from the binary digits of the probability.
+// Pushes are placed one by one, after sampling their number per block.
+// Usage: reference NODES RUNS SEED. Prints one line per run: rounds, pushes, pull responses, CPU seconds.
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
@@ -10,7 +10,7 @@
 #include <random>
 #include <vector>
 
-// Eight generators xoshiro128+ beside one another, for the vector unit.
+// Eight parallel xoshiro128+ generators, one per SIMD lane.
 typedef uint32_t Lanes __attribute__((vector_size(32)));
 
 struct Generator {
@@ -53,8 +53,8 @@ static inline int countBits(Lanes lanes) {
          __builtin_popcountll(words[3]);
 }
 
-// Sets each clear bit with a chance, and answers how many it set.
-static uint64_t sprinkle(Generator &random, Lanes *block, uint64_t lanes, const std::vector<uint32_t> &digits) {
+// Sets each clear bit with the probability given by `digits`, and returns the number of bits set.
+static uint64_t setDense(Generator &random, Lanes *block, uint64_t lanes, const std::vector<uint32_t> &digits) {
   Generator local = random;
   uint64_t count = 0;
   for (uint64_t i = 0; i < lanes; i++) {
@@ -72,7 +72,7 @@ static uint64_t sprinkle(Generator &random, Lanes *block, uint64_t lanes, const 
   return count;
 }
 
-// Throws balls at the bits of a block of at most 2^17 nodes, and answers how many bits are newly set.
+// Throws balls at the bits of a block of at most 2^17 nodes, and returns the number of newly set bits.
 static uint64_t throwAt(Generator &random, Lanes *block, uint64_t size, uint64_t balls) {
   Generator local = random;
   uint32_t *words = (uint32_t *)block;
@@ -93,15 +93,15 @@ static uint64_t throwAt(Generator &random, Lanes *block, uint64_t size, uint64_t
   return count;
 }
 
-static uint64_t binomial(std::mt19937_64 &random, uint64_t trials, double chance) {
-  if (trials == 0 || chance <= 0) return 0;
-  if (chance >= 1) return trials;
-  return std::binomial_distribution<uint64_t>(trials, chance)(random);
+static uint64_t binomial(std::mt19937_64 &random, uint64_t trials, double probability) {
+  if (trials == 0 || probability <= 0) return 0;
+  if (probability >= 1) return trials;
+  return std::binomial_distribution<uint64_t>(trials, probability)(random);
 }
 
-static std::vector<uint32_t> digitsOf(double chance) {
+static std::vector<uint32_t> digitsOf(double probability) {
   std::vector<uint32_t> digits;
-  for (double left = chance; left > 0 && digits.size() < 64;) {
+  for (double left = probability; left > 0 && digits.size() < 64;) {
     left *= 2;
     digits.push_back(left >= 1 ? ~0u : 0u);
     if (left >= 1) left -= 1;
@@ -109,13 +109,11 @@ static std::vector<uint32_t> digitsOf(double chance) {
   return digits;
 }
 
-// Bits that are hit if each is with a small chance: so many different ones.
-static uint64_t scatter(std::mt19937_64 &random, Generator &fast, Lanes *block, uint64_t size, double chance) {
-  static std::vector<uint32_t> taken;
+// Sets each bit with a small probability by sampling a binomial number of distinct bits. Returns the number newly set.
+static uint64_t setSparse(std::mt19937_64 &random, Generator &fast, Lanes *block, uint64_t size, double probability) {
   uint64_t count = 0;
-  taken.clear();
   static Lanes scratch[BLOCK_LANES];
-  uint64_t left = binomial(random, size, chance);
+  uint64_t left = binomial(random, size, probability);
   for (uint64_t i = 0; i < BLOCK_LANES; i++) scratch[i] = Lanes{};
   while (left > 0) left -= throwAt(fast, scratch, size, left);
   for (uint64_t i = 0; i < (size + 255) / 256; i++) {
@@ -140,8 +138,8 @@ int main(int argc, char **argv) {
     std::vector<uint64_t> known(blocks);
     uint64_t informed = 1, pushes = 0, answers = 0, rounds = 0;
     for (; informed < nodes; rounds++) {
-      const double chance = (double)informed / (double)(nodes - 1);
-      const auto digits = digitsOf(chance);
+      const double probability = (double)informed / (double)(nodes - 1);
+      const auto digits = digitsOf(probability);
       uint64_t left = informed, nodesLeft = outside, fresh = 0;
       pushes += informed;
       for (uint64_t block = 0; block < blocks; block++) {
@@ -151,8 +149,8 @@ int main(int argc, char **argv) {
         nodesLeft -= size;
         if (known[block] == size) continue;
         Lanes *at = &bits[block * BLOCK_LANES];
-        const uint64_t pulled = chance < 1.0 / 16 ? scatter(random, fast, at, size, chance)
-                                                  : sprinkle(fast, at, (size + 255) / 256, digits);
+        const uint64_t pulled = probability < 1.0 / 16 ? setSparse(random, fast, at, size, probability)
+                                                  : setDense(fast, at, (size + 255) / 256, digits);
         const uint64_t pushed = throwAt(fast, at, size, balls);
         known[block] += pulled + pushed;
         answers += pulled;

@@ -1,29 +1,31 @@
 import type { PeerProgram } from '../../test/support/peers.ts'
 
-/** What may carry a topic. */
+/** The name of a pub/sub implementation. */
 export type ContestantName = 'hearsay' | 'libp2p' | 'redis' | 'nats'
 
 export const CONTESTANTS: readonly ContestantName[] = ['hearsay', 'libp2p', 'redis', 'nats']
 
-/** The servers of those that have one. */
+/** The server program of each broker-based contestant. */
 export const SERVERS: Partial<Record<ContestantName, PeerProgram>> = { redis: 'redis-server', nats: 'nats-server' }
 
-/** Told each time that a node is given a message. */
+/** Called each time a message is delivered to a node. */
 export type OnDelivery = (node: number, payload: Uint8Array) => void
 
-/** Nodes in this process that all read one topic, whatever carries it. */
+/** A set of nodes in this process that all subscribe to one topic. */
 export interface Contestant extends AsyncDisposable {
-  /** Process id of the server in their middle, if there is one. */
+  /** The process id of the broker, if there is one. */
   readonly serverPid?: number
-  /** Publishes from one of the nodes, which is given the message too. */
+  /** Publishes from one node. The message is also delivered to that node. */
   publish(node: number, payload: Buffer): Promise<unknown>
-  /** Messages that have come to nodes over links, each as often as it came. Without it, a server sends each once. */
+  /**
+   * Returns the number of messages received from the network, including duplicates. Absent if a broker sends each once.
+   */
   copies?(): number
-  /** Ends a node without a word. */
+  /** Stops a node without a graceful leave. */
   kill?(node: number): Promise<void>
 }
 
-/** Starts as many nodes; resolves when messages reach all of them. */
+/** Starts `nodes` nodes, and resolves once messages reach all of them. */
 export type StartContestant = (nodes: number, onDelivery: OnDelivery) => Promise<Contestant>
 
 export const TOPIC = 'bench'

@@ -2,7 +2,7 @@ import { createNode, type HearsayNode, type Topic } from '../../packages/hearsay
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { type Contestant, type OnDelivery, TOPIC } from './contestant.ts'
 
-/** Nodes of hearsay, as they come. */
+/** Starts hearsay nodes with default settings. */
 export async function startHearsay(count: number, onDelivery: OnDelivery): Promise<Contestant> {
   const nodes: HearsayNode[] = []
   for (let i = 0; i < count; i++) {
@@ -10,7 +10,7 @@ export async function startHearsay(count: number, onDelivery: OnDelivery): Promi
     nodes.push(await createNode({ name: `n${i}`, bind: '127.0.0.1:0', join }))
   }
   const topics = nodes.map((node, i) => openTopic(node, i, onDelivery))
-  await waitUntil('all know all', () => nodes.every((node) => node.members().length === count))
+  await waitUntil('all nodes know all members', () => nodes.every((node) => node.members().length === count))
   await Promise.all(topics.map((topic) => topic.ready({ minPeers: Math.min(2, count - 1) })))
   let published = 0
   return {
@@ -18,7 +18,7 @@ export async function startHearsay(count: number, onDelivery: OnDelivery): Promi
       published++
       return (topics[from] as Topic).publish(payload)
     },
-    copies: () => nodes.reduce((sum, node) => sum + takenIn(node), 0) - published,
+    copies: () => nodes.reduce((sum, node) => sum + receivedCount(node), 0) - published,
     kill: (node) => (nodes[node] as HearsayNode).close(),
     async [Symbol.asyncDispose]() {
       await Promise.all(nodes.map((node) => node.close()))
@@ -32,8 +32,8 @@ function openTopic(node: HearsayNode, index: number, onDelivery: OnDelivery): To
   return topic
 }
 
-/** Copies that came, and the node's own messages. */
-function takenIn(node: HearsayNode): number {
+/** Returns the number of messages that the node received, including duplicates and its own. */
+function receivedCount(node: HearsayNode): number {
   const { delivered = 0, duplicates = 0 } = node.stats().broadcasts ?? {}
   return delivered + duplicates
 }

@@ -4,26 +4,26 @@ import { noise } from '@libp2p/noise'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p, type Libp2p } from 'libp2p'
-import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { type Contestant, type OnDelivery, TOPIC } from './contestant.ts'
 import { readId } from './load.ts'
 
 type Host = Libp2p<{ pubsub: GossipSub }>
 
-/** Connections that each node opens; as many again are opened to it. */
+/** The number of connections that each node dials. It accepts about as many. */
 const DIALS = 5
-/** GossipSub's least degree (D_lo). */
-const MESH_LEAST = 4
+/** GossipSub's minimum mesh degree (D_lo). */
+const MIN_MESH_SIZE = 4
 
-/** Messages that came, each as often as it did. */
+/** A count of received messages, including duplicates. */
 interface Copies {
   count: number
 }
 
 /**
- * js-libp2p's nodes with GossipSub, set to be quick: no signatures, and numbers of messages that cost nothing. The penalty
- * on nodes that share an address is off, since here all do.
+ * Starts js-libp2p nodes with GossipSub tuned for speed: no signatures, and cheap message ids. The IP colocation
+ * penalty is off because all nodes share one address.
  */
 export async function startLibp2p(count: number, onDelivery: OnDelivery): Promise<Contestant> {
   const copies: Copies = { count: 0 }
@@ -33,8 +33,8 @@ export async function startLibp2p(count: number, onDelivery: OnDelivery): Promis
     services.pubsub.subscribe(TOPIC)
   }
   await connectAll(hosts)
-  const least = Math.min(MESH_LEAST, count - 1)
-  await waitUntil('every mesh is there', () => hosts.every((host) => meshSize(host) >= least))
+  const minMeshSize = Math.min(MIN_MESH_SIZE, count - 1)
+  await waitUntil('every node has a mesh', () => hosts.every((host) => meshSize(host) >= minMeshSize))
   return {
     publish: (from, payload) => (hosts[from] as Host).services.pubsub.publish(TOPIC, payload),
     copies: () => copies.count,
@@ -53,7 +53,7 @@ function startHost(copies: Copies, count: number): Promise<Host> {
     scoreParams: { IPColocationFactorWeight: 0 },
     globalSignaturePolicy: 'StrictNoSign',
     msgIdFn: ({ data }) => data.subarray(0, 4),
-    // asked for every copy, before anything else
+    // Called first for every received copy.
     fastMsgIdFn({ data }) {
       copies.count++
       return readId(data as Uint8Array)
@@ -64,24 +64,24 @@ function startHost(copies: Copies, count: number): Promise<Host> {
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    connectionManager: { inboundConnectionThreshold: count }, // a second, from one address: here that is all of them
-    connectionMonitor: { enabled: false }, // on a busy machine a late answer is no reason to hang up
+    connectionManager: { inboundConnectionThreshold: count }, // per second per address, and all nodes share one address
+    connectionMonitor: { enabled: false }, // on a busy machine a late response is no reason to disconnect
     services: { identify: identify(), pubsub },
   })
 }
 
-/** Each node to the next, so that all hang together, and to some by chance. */
+/** Connects each node to the next, which keeps the graph connected, and to a few random nodes. */
 async function connectAll(hosts: readonly Host[]): Promise<void> {
   const rng = new Rng(1)
   for (const [i, host] of hosts.entries()) {
     for (let k = 0; k < DIALS; k++) {
-      const other = hosts[k === 0 ? (i + 1) % hosts.length : below(() => rng.next(), hosts.length)] as Host
+      const other = hosts[k === 0 ? (i + 1) % hosts.length : randomInt(() => rng.next(), hosts.length)] as Host
       if (other !== host) await host.dial(other.getMultiaddrs())
     }
   }
 }
 
-/** Their interface leaves it out, their class has it. */
+/** `getMeshPeers` exists on the GossipSub class but is missing from its interface. */
 function meshSize({ services }: Host): number {
   return (services.pubsub as unknown as { getMeshPeers(topic: string): string[] }).getMeshPeers(TOPIC).length
 }

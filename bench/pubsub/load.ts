@@ -1,23 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** Messages to publish. */
+/** A publishing workload. */
 export interface Load {
   readonly bytes: number
   readonly seconds: number
-  /** So many a second, or as many as go with so many on their way. */
+  /** Either a fixed rate, or full speed with a fixed number of messages in flight. */
   readonly pace: { readonly perSecond: number } | { readonly inFlight: number }
-  /** A node that ends without a word after half of the time; it publishes nothing, and what it is given does not count. */
-  readonly dies?: number
+  /** A node to crash halfway through. It publishes nothing, and its deliveries are not counted. */
+  readonly crashNode?: number
 }
 
-/** Publishes at the load's pace. Resolves when every message has come to its end. @param publish one message */
+/** Calls `publish` once per message at the rate of the load, and resolves when every call has completed. */
 export async function publishAll({ pace, seconds }: Load, publish: () => Promise<void>): Promise<void> {
-  if ('perSecond' in pace) await steadily(pace.perSecond, seconds, publish)
+  if ('perSecond' in pace) await atFixedRate(pace.perSecond, seconds, publish)
   else await atFullSpeed(pace.inFlight, seconds, publish)
 }
 
-/** Whatever becomes of those before. */
-async function steadily(perSecond: number, seconds: number, publish: () => Promise<void>): Promise<void> {
+/** Publishes at a fixed rate without waiting for earlier messages (open loop). */
+async function atFixedRate(perSecond: number, seconds: number, publish: () => Promise<void>): Promise<void> {
   const began = performance.now()
   const all: Promise<void>[] = []
   for (let i = 0; i < perSecond * seconds; i++) {
@@ -27,23 +27,23 @@ async function steadily(perSecond: number, seconds: number, publish: () => Promi
   await Promise.all(all)
 }
 
-/** The next one when one has come to its end. */
+/** Publishes the next message as soon as an earlier one completes (closed loop). */
 async function atFullSpeed(inFlight: number, seconds: number, publish: () => Promise<void>): Promise<void> {
   const until = performance.now() + 1000 * seconds
-  const publishOn = async (): Promise<void> => {
+  const publishLoop = async (): Promise<void> => {
     while (performance.now() < until) await publish()
   }
-  await Promise.all(Array.from({ length: inFlight }, publishOn))
+  await Promise.all(Array.from({ length: inFlight }, publishLoop))
 }
 
-/** A message of that length: its number, then text as programs send it. */
-export function payloadOf(id: number, bytes: number): Buffer {
+/** Creates a payload of the given length: the message id followed by typical JSON text. */
+export function createPayload(id: number, bytes: number): Buffer {
   const payload = Buffer.alloc(bytes, '{"order":48151623,"state":"shipped","lines":[{"sku":"A-42","count":3}]},')
   payload.writeUInt32LE(id, 0)
   return payload
 }
 
-/** The number of a message. */
+/** Returns the message id of a payload. */
 export function readId(payload: Uint8Array): number {
   return new DataView(payload.buffer, payload.byteOffset, 4).getUint32(0, true)
 }

@@ -2,7 +2,7 @@ import { connect, type NatsConnection } from '@nats-io/transport-node'
 import { PeerServer } from '../../test/support/peer-server.ts'
 import { type Contestant, type OnDelivery, TOPIC } from './contestant.ts'
 
-/** Clients of one NATS server. */
+/** Starts a NATS server and connects `count` clients. */
 export async function startNats(count: number, onDelivery: OnDelivery): Promise<Contestant> {
   const server = await PeerServer.start('nats-server')
   const open = async (_: unknown, i: number): Promise<NatsConnection> => {

@@ -1,9 +1,9 @@
-import { answerParent } from '../forked.ts'
+import { serveParent } from '../support/forked-process.ts'
 import type { ContestantName } from './contestant.ts'
 import type { Load } from './load.ts'
-import { rehearse, Trial } from './trial.ts'
+import { warmUp, Trial } from './trial.ts'
 
-// The body of a process with nodes of one kind in it: see startTrial.
+// Entry point of the child process that runs one contestant. See startTrial.
 const [, , name, nodes] = process.argv
-const trial = rehearse(name as ContestantName).then(() => Trial.start(name as ContestantName, Number(nodes)))
-answerParent(async (load: Load) => (await trial).run(load))
+const trial = warmUp(name as ContestantName).then(() => Trial.start(name as ContestantName, Number(nodes)))
+serveParent(async (load: Load) => (await trial).run(load))

@@ -1,34 +1,34 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { providePromiseMethods } from '../../test/interop/gossipsub/promise-methods.ts'
 import { heapInUse } from '../../test/support/heap.ts'
-import { cpuSeconds, residentMiB } from '../process-cost.ts'
+import { cpuSeconds, residentMiB } from '../support/process-cost.ts'
 import type { Contestant, ContestantName, StartContestant } from './contestant.ts'
-import { Flights } from './flights.ts'
-import { type Load, payloadOf, publishAll, readId } from './load.ts'
+import { DeliveryTracker } from './delivery-tracker.ts'
+import { type Load, createPayload, publishAll, readId } from './load.ts'
 
-/** What came of a load. A server's cost is included. */
+/** The results of one load. Costs include the broker, if there is one. */
 export interface LoadFigures {
   readonly published: number
   readonly lost: number
-  readonly twice: number
-  /** CPU microseconds for each message at each node. */
+  readonly duplicates: number
+  /** CPU time per delivery, in microseconds. */
   readonly cpuPerDelivery: number
   readonly deliveriesPerSecond: number
-  /** From publishing until another node is given the message, ms. */
+  /** Time from publishing until delivery to another node, in milliseconds. */
   readonly p50Ms: number
   readonly p99Ms: number
-  /** How often a message came to a node that did not publish it; undefined where a server sends each once. */
+  /** Copies received per delivery to a node other than the publisher. Undefined if a broker sends each message once. */
   readonly copies?: number | undefined
-  /** What each node adds to the memory that the system has given, MiB; it may be room for more. */
+  /** Resident memory added per node, in MiB. This may include unused capacity. */
   readonly residentMiB: number
-  /** What each node adds to the memory that is in use, MiB. */
+  /** Memory in use added per node, in MiB. */
   readonly heldMiB: number
 }
 
-/** Code is loaded before nodes are, so that their memory is theirs alone. */
-const LOAD_CODE: Readonly<Record<ContestantName, () => Promise<StartContestant>>> = {
+/** Loads a contestant's modules before its nodes start, so that code does not count toward memory per node. */
+const IMPORTERS: Readonly<Record<ContestantName, () => Promise<StartContestant>>> = {
   hearsay: async () => (await import('./hearsay.ts')).startHearsay,
   async libp2p() {
     providePromiseMethods()
@@ -38,53 +38,56 @@ const LOAD_CODE: Readonly<Record<ContestantName, () => Promise<StartContestant>>
   nats: async () => (await import('./nats.ts')).startNats,
 }
 
-/** Few nodes, as quick as they go. */
-const REHEARSAL = { nodes: 3, load: { bytes: 1024, seconds: 2, pace: { inFlight: 8 } } }
-/** After so long the collector has given back what it needs no more, ms. */
+/** The warm-up workload: a few nodes at full speed. */
+const WARM_UP = { nodes: 3, load: { bytes: 1024, seconds: 2, pace: { inFlight: 8 } } }
+/** Time for the garbage collector to release unused memory, in milliseconds. */
 const REST_MS = 10_000
 
-/** What runs is compiled, and the collector takes more room: neither is the cost of a node, so both happen before it is measured. */
-export async function rehearse(name: ContestantName): Promise<void> {
-  const trial = await Trial.start(name, REHEARSAL.nodes)
-  await trial.run(REHEARSAL.load)
+/**
+ * Runs a short load before measuring, so that JIT compilation and heap growth do not count toward the cost per node.
+ */
+export async function warmUp(name: ContestantName): Promise<void> {
+  const trial = await Trial.start(name, WARM_UP.nodes)
+  await trial.run(WARM_UP.load)
   await trial[Symbol.asyncDispose]()
   await sleep(REST_MS)
 }
 
-/** Nodes of one kind in this process, ready to be put under load. */
+/** The running nodes of one contestant in this process. */
 export class Trial implements AsyncDisposable {
   readonly #contestant: Contestant
   readonly #serverPid: number | undefined
-  readonly #flights: Flights
-  readonly #bare: Memory
+  readonly #tracker: DeliveryTracker
+  readonly #baseline: Memory
   readonly #rng = new Rng(1)
-  /** Nodes that publish. */
+  /** The nodes that publish. */
   #nodes: readonly number[]
 
-  private constructor(contestant: Contestant, flights: Flights, nodes: number, bare: Memory) {
+  private constructor(contestant: Contestant, tracker: DeliveryTracker, nodes: number, baseline: Memory) {
     this.#contestant = contestant
     this.#serverPid = contestant.serverPid
-    this.#flights = flights
+    this.#tracker = tracker
     this.#nodes = Array.from({ length: nodes }, (_, i) => i)
-    this.#bare = bare
+    this.#baseline = baseline
   }
 
   static async start(name: ContestantName, nodes: number): Promise<Trial> {
-    const start = await LOAD_CODE[name]()
-    const flights = new Flights(nodes)
-    const bare = memoryNow()
-    const contestant = await start(nodes, (node, payload) => flights.onDelivery(node, readId(payload)))
-    return new Trial(contestant, flights, nodes, bare)
+    const start = await IMPORTERS[name]()
+    const tracker = new DeliveryTracker(nodes)
+    const baseline = memoryNow()
+    const contestant = await start(nodes, (node, payload) => tracker.onDelivery(node, readId(payload)))
+    return new Trial(contestant, tracker, nodes, baseline)
   }
 
-  /** After a load with a death the dead node publishes no more. */
+  /** Runs a load. A node that the load crashes does not publish in later loads either. */
   async run(load: Load): Promise<LoadFigures> {
-    const { dies } = load
-    if (dies !== undefined) this.#retire(dies)
-    const death = dies === undefined ? undefined : sleep(500 * load.seconds).then(() => this.#contestant.kill?.(dies))
+    const { crashNode } = load
+    if (crashNode !== undefined) this.#retire(crashNode)
+    const crash =
+      crashNode === undefined ? undefined : sleep(500 * load.seconds).then(() => this.#contestant.kill?.(crashNode))
     const before = this.#counts()
-    await this.#flights.whileTheyCome(publishAll(load, () => this.#publish(load.bytes)))
-    await death
+    await this.#tracker.waitWhileActive(publishAll(load, () => this.#publish(load.bytes)))
+    await crash
     return this.#figures(before)
   }
 
@@ -93,70 +96,78 @@ export class Trial implements AsyncDisposable {
   }
 
   #retire(node: number): void {
-    this.#flights.disregard(node)
+    this.#tracker.ignoreNode(node)
     this.#nodes = this.#nodes.filter((one) => one !== node)
   }
 
   async #publish(bytes: number): Promise<void> {
-    const from = this.#nodes[below(() => this.#rng.next(), this.#nodes.length)] as number
-    const { id, landed } = this.#flights.begin(from)
-    await this.#contestant.publish(from, payloadOf(id, bytes))
-    await landed
+    const from = this.#nodes[randomInt(() => this.#rng.next(), this.#nodes.length)] as number
+    const { id, delivered } = this.#tracker.begin(from)
+    await this.#contestant.publish(from, createPayload(id, bytes))
+    await delivered
   }
 
   #counts(): Counts {
-    const { published, deliveries, twice, underWay } = this.#flights
+    const { published, deliveries, duplicates, inFlight } = this.#tracker
     const cpu = ownCpuSeconds() + (this.#serverPid === undefined ? 0 : cpuSeconds(this.#serverPid))
-    return { at: performance.now(), cpu, published, deliveries, twice, underWay, copies: this.#contestant.copies?.() }
+    return {
+      at: performance.now(),
+      cpu,
+      published,
+      deliveries,
+      duplicates,
+      inFlight,
+      copies: this.#contestant.copies?.(),
+    }
   }
 
   #figures(before: Counts): LoadFigures {
     const after = this.#counts()
     const [published, deliveries] = [after.published - before.published, after.deliveries - before.deliveries]
-    const latencies = this.#flights.takeLatencies()
+    const latencies = this.#tracker.takeLatencies()
     const copies = after.copies === undefined ? undefined : after.copies - (before.copies ?? 0)
     return {
       published,
-      lost: after.underWay - before.underWay,
-      twice: after.twice - before.twice,
+      lost: after.inFlight - before.inFlight,
+      duplicates: after.duplicates - before.duplicates,
       cpuPerDelivery: (1e6 * (after.cpu - before.cpu)) / deliveries,
       deliveriesPerSecond: (1000 * deliveries) / (after.at - before.at),
       p50Ms: quantile(latencies, 0.5),
       p99Ms: quantile(latencies, 0.99),
       copies: copies && copies / (deliveries - published),
-      ...this.#memoryOfEach(),
+      ...this.#memoryPerNode(),
     }
   }
 
-  #memoryOfEach(): Pick<LoadFigures, 'residentMiB' | 'heldMiB'> {
+  #memoryPerNode(): Pick<LoadFigures, 'residentMiB' | 'heldMiB'> {
     const server = this.#serverPid === undefined ? 0 : residentMiB(this.#serverPid)
     const { resident, held } = memoryNow()
-    const share = (now: number, bare: number): number => (now - bare + server) / this.#nodes.length
-    return { residentMiB: share(resident, this.#bare.resident), heldMiB: share(held, this.#bare.held) }
+    const share = (now: number, baseline: number): number => (now - baseline + server) / this.#nodes.length
+    return { residentMiB: share(resident, this.#baseline.resident), heldMiB: share(held, this.#baseline.held) }
   }
 }
 
-/** Of this process, MiB. */
+/** The memory of this process, in MiB. */
 interface Memory {
   readonly resident: number
   readonly held: number
 }
 
 function memoryNow(): Memory {
-  const held = heapInUse() / 2 ** 20 // collects what nobody holds, hence first
+  const held = heapInUse() / 2 ** 20 // runs first because it collects garbage
   return { held, resident: residentMiB(process.pid) }
 }
 
-/** What had happened at some moment. */
+/** A snapshot of the counters. */
 interface Counts {
-  /** ms */
+  /** In milliseconds. */
   readonly at: number
-  /** s */
+  /** In seconds. */
   readonly cpu: number
   readonly published: number
   readonly deliveries: number
-  readonly twice: number
-  readonly underWay: number
+  readonly duplicates: number
+  readonly inFlight: number
   readonly copies: number | undefined
 }
 

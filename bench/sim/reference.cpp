@@ -1,6 +1,6 @@
-// The hold model (Vaucher and Duval, CACM 18, 1975) on std::priority_queue: take the earliest entry out, put one in
-// that is due a SWIM-like delay later. The same draws, the same order of equal times and the same checksum as
-// measure-wheel.ts. Usage: reference PENDING OPERATIONS; prints the checksum and the ns of CPU per operation.
+// The hold model (Vaucher and Duval, CACM 18, 1975) on std::priority_queue: dequeue the earliest entry, then enqueue one
+// that is due a SWIM-like delay later. Uses the same random numbers, tie-breaking and checksum as measure-wheel.ts.
+// Usage: reference PENDING OPERATIONS. Prints the checksum and the CPU nanoseconds per operation.
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -29,7 +29,7 @@ static uint32_t draw() {
   return state;
 }
 
-// Half are messages, the rest timers of gossip, probes and their time-outs; microseconds.
+// Returns a delay in microseconds: half are message latencies, the rest gossip, probe and timeout timers.
 static uint32_t delay() {
   const uint32_t word = draw();
   const uint32_t fine = (word >> 3) % 1000;

@@ -1,4 +1,4 @@
-# A cluster of three. It needs the image "hearsay" (../Dockerfile) and a secret with the cluster's key: see ../README.md.
+# A three-node cluster. Requires the "hearsay" image (../Dockerfile) and a secret with the cluster key: see ../README.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -7,10 +7,10 @@ metadata:
 data:
   hearsay.yaml: |
     bind: 0.0.0.0:7946
-    # Steered from within the pod alone; probes and Prometheus have a port of their own.
+    # The control API is reachable only inside the pod. Probes and Prometheus use the monitor port.
     http: 127.0.0.1:8500
     monitor: 0.0.0.0:8590
-    # The service below, whose name stands for every pod. It is looked up again and again.
+    # The headless service below, which resolves to every pod. The agent resolves it periodically.
     join: hearsay:7946
     keyFile: /etc/hearsay-key/key
     logFormat: json
@@ -22,7 +22,7 @@ metadata:
   labels: { app.kubernetes.io/name: hearsay }
 spec:
   clusterIP: None
-  # The first pods are ready only when they have found one another.
+  # Pods become ready only after joining, so they must be resolvable before they are ready.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: hearsay }
   ports:
@@ -37,7 +37,7 @@ metadata:
   labels: { app.kubernetes.io/name: hearsay }
 spec:
   serviceName: hearsay
-  # At least two: a pod is ready when another one has answered.
+  # At least two: a pod becomes ready once another pod has responded to its join.
   replicas: 3
   podManagementPolicy: Parallel
   selector:
@@ -49,9 +49,9 @@ spec:
         prometheus.io/scrape: 'true'
         prometheus.io/port: '8590'
     spec:
-      # Else every service would add variables that begin with its name.
+      # Otherwise Kubernetes injects HEARSAY_* variables for the service, which the agent reads as settings.
       enableServiceLinks: false
-      # The agent leaves the cluster by itself, within 10 s.
+      # On SIGTERM the agent leaves the cluster gracefully, within 10 s.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -76,7 +76,7 @@ spec:
           readinessProbe:
             httpGet: { path: /v1/hearsay/health/ready, port: monitor }
             periodSeconds: 5
-          # Only whether its event loop turns: that others are down is no reason to start it again.
+          # Checks only that the event loop responds. Unreachable peers are no reason to restart the pod.
           livenessProbe:
             httpGet: { path: /v1/hearsay/health/live, port: monitor }
             periodSeconds: 10

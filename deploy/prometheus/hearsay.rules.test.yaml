@@ -2,7 +2,7 @@
 rule_files: [hearsay.rules.yaml]
 evaluation_interval: 1m
 tests:
-  - name: a healthy cluster fires nothing
+  - name: a healthy cluster fires no alerts
     interval: 1m
     input_series:
       - { series: 'hearsay_members{job="a",instance="1",state="failed"}', values: '0x120' }
@@ -14,14 +14,14 @@ tests:
       - { series: 'hearsay_false_positives_total{job="a",instance="1"}', values: '0x120' }
       - { series: 'hearsay_broadcast_queue_messages{job="a",instance="1"}', values: '5000 0x120' }
       - { series: 'hearsay_decrypt_failures_total{job="a",instance="1"}', values: '3x120' }
-      - { series: 'hearsay_propagation_seconds_bucket{job="a",le="0.1"}', values: '0+1x120' }
-      - { series: 'hearsay_propagation_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
+      - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="0.1"}', values: '0+1x120' }
+      - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
       - { series: 'hearsay_eventloop_lag_seconds{job="a",instance="1"}', values: '0.01x120' }
-      - { series: 'hearsay_store_differing{job="a",instance="1",store="s"}', values: '1 0x120' }
+      - { series: 'hearsay_store_divergent_peers{job="a",instance="1",store="s"}', values: '1 0x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 100m }
 
-  - name: each alert fires by its own fault, not before its time
+  - name: each alert fires for its fault, and only after its pending period
     interval: 1m
     input_series:
       - { series: 'hearsay_members{job="a",instance="1",state="failed"}', values: '1x120' }
@@ -32,11 +32,11 @@ tests:
       - { series: 'hearsay_false_positives_total{job="a",instance="1"}', values: '0+1x120' }
       - { series: 'hearsay_broadcast_queue_messages{job="a",instance="1"}', values: '5000x120' }
       - { series: 'hearsay_decrypt_failures_total{job="a",instance="1"}', values: '0+1x120' }
-      - { series: 'hearsay_propagation_seconds_bucket{job="a",le="5"}', values: '0x120' }
-      - { series: 'hearsay_propagation_seconds_bucket{job="a",le="10"}', values: '0+1x120' }
-      - { series: 'hearsay_propagation_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
+      - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="5"}', values: '0x120' }
+      - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="10"}', values: '0+1x120' }
+      - { series: 'hearsay_propagation_duration_seconds_bucket{job="a",le="+Inf"}', values: '0+1x120' }
       - { series: 'hearsay_eventloop_lag_seconds{job="a",instance="1"}', values: '0.5x120' }
-      - { series: 'hearsay_store_differing{job="a",instance="1",store="s"}', values: '1x120' }
+      - { series: 'hearsay_store_divergent_peers{job="a",instance="1",store="s"}', values: '1x120' }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 4m }
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -48,6 +48,6 @@ tests:
           - { labels: '{alertname="HearsayFalsePositives"}', value: 1 }
           - { labels: '{alertname="HearsayQueueGrows"}', value: 1 }
           - { labels: '{alertname="HearsayDecryptFailures"}', value: 1 }
-          - { labels: '{alertname="HearsaySlowNews"}', value: 1 }
+          - { labels: '{alertname="HearsaySlowPropagation"}', value: 1 }
           - { labels: '{alertname="HearsayEventLoopLag"}', value: 1 }
           - { labels: '{alertname="HearsayStoreDiffers"}', value: 1 }

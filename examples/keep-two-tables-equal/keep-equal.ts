@@ -1,62 +1,64 @@
 import { type Difference, Reconciler } from 'hearsay/reconcile'
 import type { Side, TableSide } from './side.ts'
-import { type Change, type Row, textOf } from './table.ts'
+import { type Change, type Row, serializeRow } from './table.ts'
 
-/** What a row that differs shall be in both tables; nothing if it shall be in neither. */
-export type Rule = (here: Row | undefined, there: Row | undefined) => Row | undefined
+/** Picks the version of a differing row that both tables should hold. Returning undefined deletes the row from both. */
+export type Rule = (local: Row | undefined, remote: Row | undefined) => Row | undefined
 
-/** The newer row wins. One that is missing is no news: it may have been deleted here, or be new there. */
-export const newerWins: Rule = (here, there) => {
-  if (here === undefined || there === undefined) return here ?? there
-  return here.updated_at >= there.updated_at ? here : there
+/**
+ * Keeps the row with the later `updated_at`. A row that only one table has is copied, so deletions do not propagate.
+ */
+export const newerWins: Rule = (local, remote) => {
+  if (local === undefined || remote === undefined) return local ?? remote
+  return local.updated_at >= remote.updated_at ? local : remote
 }
 
-/** This table leads: what is not in it goes. */
-export const hereWins: Rule = (here) => here
+/** Treats the local table as the source of truth: rows that it lacks are deleted from the remote table. */
+export const localWins: Rule = (local) => local
 
-/** What was done. */
+/** The number of rows written to each table. */
 export interface Outcome {
-  readonly writtenHere: number
-  readonly writtenThere: number
+  readonly writtenLocal: number
+  readonly writtenRemote: number
 }
 
-/** Makes two tables equal. What changes meanwhile is left to the next time. */
-export async function keepEqual(here: TableSide, there: Side, rule: Rule): Promise<Outcome> {
-  await Promise.all([here.refresh(), there.refresh()])
-  const { have, need } = await compare(here, there)
-  const ours = byId(await here.rows(have))
-  const theirs = byId(need.length === 0 ? [] : await there.rows(need))
+/** Reconciles two tables. Rows that change during the run are picked up by the next run. */
+export async function keepEqual(local: TableSide, remote: Side, rule: Rule): Promise<Outcome> {
+  await Promise.all([local.refresh(), remote.refresh()])
+  const { have, need } = await compare(local, remote)
+  const ours = byId(await local.rows(have))
+  const theirs = byId(need.length === 0 ? [] : await remote.rows(need))
   const decisions = [...new Set([...ours.keys(), ...theirs.keys()])].map((id) => {
     const [before, other] = [ours.get(id), theirs.get(id)]
     return { before, other, after: rule(before, other) }
   })
   return {
-    writtenHere: await write(here, decisions),
-    writtenThere: await write(
-      there,
+    writtenLocal: await write(local, decisions),
+    writtenRemote: await write(
+      remote,
       decisions.map(({ other, after }) => ({ before: other, after })),
     ),
   }
 }
 
-/** Hashes of rows that only one side has. A row that was changed has two, one on each side. */
-async function compare(here: TableSide, there: Side): Promise<Difference> {
-  const reconciler = new Reconciler(here.asker())
+/** Returns the hashes of the rows that only one side has. A modified row yields one hash on each side. */
+async function compare(local: TableSide, remote: Side): Promise<Difference> {
+  const reconciler = new Reconciler(local.initiator())
   for (let message: Uint8Array | undefined = reconciler.begin(); message !== undefined; ) {
-    message = reconciler.receive(await there.answer(message))
+    message = reconciler.receive(await remote.respond(message))
   }
   return reconciler.difference
 }
 
 async function write(side: Side, all: readonly Change[]): Promise<number> {
   const changes = all
-    .filter(({ before, after }) => wordOf(before) !== wordOf(after))
+    .filter(({ before, after }) => serializeOptional(before) !== serializeOptional(after))
     .map(({ before, after }) => ({ before, after }))
   return changes.length === 0 ? 0 : side.write(changes)
 }
 
-function wordOf(row: Row | undefined): string | undefined {
-  return row === undefined ? undefined : textOf(row)
+function serializeOptional(row: Row | undefined): string | undefined {
+  return row === undefined ? undefined : serializeRow(row)
 }
 
 function byId(rows: readonly Row[]): Map<string, Row> {

@@ -3,35 +3,37 @@ import type { Side } from './side.ts'
 import type { Change, Row } from './table.ts'
 
 const HASH_BYTES = 32
-/** Of one request. */
-const MAX_BYTES = 64 * 1024 * 1024
-/** While a side hashes a large table, its connections rest for some seconds. */
-const REST_MS = 60_000
+/** Maximum size of a request body. */
+const MAX_BODY_BYTES = 64 * 1024 * 1024
+/** Keep-alive timeout. Connections sit idle for several seconds while one side hashes a large table. */
+const KEEP_ALIVE_MS = 60_000
 
-/** Lets others ask a side. Whoever reaches the port may read and write the table: put it behind what guards your services. */
+/**
+ * Serves a table over HTTP. There is no authentication: any client that reaches the port can read and write the table.
+ */
 export function serveSide(side: Side): Server {
-  return createServer({ keepAliveTimeout: REST_MS }, (request, response) => {
-    act(side, request).then(
-      (answer) => response.end(answer),
+  return createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
+    handleRequest(side, request).then(
+      (reply) => response.end(reply),
       (error: Error) => response.writeHead(400).end(error.message),
     )
   })
 }
 
-async function act(side: Side, request: IncomingMessage): Promise<Uint8Array> {
+async function handleRequest(side: Side, request: IncomingMessage): Promise<Uint8Array> {
   const body = await readBody(request)
   switch (request.url) {
     case '/refresh':
       await side.refresh()
       return new Uint8Array(0)
     case '/answer':
-      return side.answer(body)
+      return side.respond(body)
     case '/rows':
-      return written(await side.rows(cut(body)))
+      return toJsonBuffer(await side.rows(splitHashes(body)))
     case '/write':
-      return written(await side.write(JSON.parse(body.toString()) as Change[]))
+      return toJsonBuffer(await side.write(JSON.parse(body.toString()) as Change[]))
     default:
-      throw new Error(`there is no ${request.url}`)
+      throw new Error(`unknown route ${request.url}`)
   }
 }
 
@@ -40,19 +42,19 @@ async function readBody(request: IncomingMessage): Promise<Buffer> {
   let bytes = 0
   for await (const part of request as AsyncIterable<Buffer>) {
     bytes += part.length
-    if (bytes > MAX_BYTES) throw new Error(`a request has more than ${MAX_BYTES} bytes`)
+    if (bytes > MAX_BODY_BYTES) throw new Error(`request body exceeds ${MAX_BODY_BYTES} bytes`)
     parts.push(part)
   }
   return Buffer.concat(parts)
 }
 
-/** A side that is asked over HTTP. It counts what that costs. */
+/** An HTTP client for {@link serveSide} that counts requests and bytes. */
 export class RemoteSide implements Side {
   readonly #url: string
   #requests = 0
   #bytes = 0
 
-  /** @param url such as "http://127.0.0.1:8080" */
+  /** @param url - The server's base URL, such as "http://127.0.0.1:8080". */
   constructor(url: string) {
     this.#url = url
   }
@@ -61,7 +63,7 @@ export class RemoteSide implements Side {
     return this.#requests
   }
 
-  /** Of all bodies, in both directions. */
+  /** Total size of all request and response bodies. */
   get bytes(): number {
     return this.#bytes
   }
@@ -70,7 +72,7 @@ export class RemoteSide implements Side {
     await this.#post('refresh', new Uint8Array(0))
   }
 
-  answer(message: Uint8Array): Promise<Uint8Array> {
+  respond(message: Uint8Array): Promise<Uint8Array> {
     return this.#post('answer', message)
   }
 
@@ -79,24 +81,24 @@ export class RemoteSide implements Side {
   }
 
   async write(changes: readonly Change[]): Promise<number> {
-    return JSON.parse((await this.#post('write', written(changes))).toString()) as number
+    return JSON.parse((await this.#post('write', toJsonBuffer(changes))).toString()) as number
   }
 
-  async #post(what: string, body: Uint8Array): Promise<Buffer> {
-    const response = await fetch(`${this.#url}/${what}`, { method: 'POST', body: new Uint8Array(body) })
-    const answer = Buffer.from(await response.arrayBuffer())
+  async #post(route: string, body: Uint8Array): Promise<Buffer> {
+    const response = await fetch(`${this.#url}/${route}`, { method: 'POST', body: new Uint8Array(body) })
+    const reply = Buffer.from(await response.arrayBuffer())
     this.#requests++
-    this.#bytes += body.length + answer.length
-    if (!response.ok) throw new Error(`${this.#url}/${what} refuses: ${answer.toString()}`)
-    return answer
+    this.#bytes += body.length + reply.length
+    if (!response.ok) throw new Error(`request to ${this.#url}/${route} failed: ${reply.toString()}`)
+    return reply
   }
 }
 
-function written(value: unknown): Buffer {
+function toJsonBuffer(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
 }
 
-function cut(hashes: Buffer): Buffer[] {
+function splitHashes(hashes: Buffer): Buffer[] {
   return Array.from({ length: hashes.length / HASH_BYTES }, (_, i) =>
     hashes.subarray(i * HASH_BYTES, (i + 1) * HASH_BYTES),
   )

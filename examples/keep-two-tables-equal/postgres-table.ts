@@ -1,9 +1,9 @@
 import type { Client } from 'pg'
 import type { Change, Row, Table } from './table.ts'
 
-/** All changes go in one parameter, each with its two rows as the table has them. */
+/** Expands one JSON parameter into a set of changes, each with its `before` and `after` row. */
 const CHANGES = 'json_to_recordset($1) AS change(before products, after products)'
-/** A row that is no longer as it was before is left alone. */
+/** Conditional writes: a row that no longer matches `before` is skipped. */
 const STATEMENTS = [
   `INSERT INTO products SELECT (after).* FROM ${CHANGES} WHERE before IS NULL ON CONFLICT DO NOTHING`,
   `UPDATE products SET name = (after).name, price = (after).price, updated_at = (after).updated_at
@@ -11,7 +11,7 @@ const STATEMENTS = [
   `DELETE FROM products USING ${CHANGES} WHERE after IS NULL AND products.id = (before).id AND products = before`,
 ]
 
-/** The table `products` of a PostgreSQL database. */
+/** The `products` table of a PostgreSQL database. */
 export class PostgresTable implements Table {
   readonly #client: Client
 
@@ -42,7 +42,7 @@ export class PostgresTable implements Table {
     return done
   }
 
-  /** As numbers, `bigint` would come as text. */
+  /** Casts `updated_at` to `float8`, because the driver returns `bigint` columns as strings. */
   async #select(condition: string, values: readonly unknown[] = []): Promise<Row[]> {
     const columns = 'id, name, price, updated_at::float8'
     const { rows } = await this.#client.query<Row>(`SELECT ${columns} FROM products ${condition}`, [...values])

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis'
-import { type Change, type Row, type Table, textOf } from './table.ts'
+import { type Change, type Row, type Table, serializeRow } from './table.ts'
 
 const KEY = 'products'
-/** Three arguments for each change: id, text before, text after; nothing stands for no row. */
+/** A conditional write with three arguments per change: id, JSON before, JSON after. An empty string means no row. */
 const WRITE = `
   local done = 0
   for i = 1, #ARGV, 3 do
@@ -14,7 +14,7 @@ const WRITE = `
   end
   return done`
 
-/** The hash `products` of a Redis: by id, each row as JSON. */
+/** The Redis hash `products`, which maps each id to its row as JSON. */
 export class RedisTable implements Table {
   readonly #redis: Redis
 
@@ -23,23 +23,27 @@ export class RedisTable implements Table {
   }
 
   async all(): Promise<Row[]> {
-    return rowsOf(await this.#redis.hvals(KEY))
+    return parseRows(await this.#redis.hvals(KEY))
   }
 
   async read(ids: readonly string[]): Promise<Row[]> {
-    return ids.length === 0 ? [] : rowsOf((await this.#redis.call('HMGET', [KEY, ...ids])) as (string | null)[])
+    return ids.length === 0 ? [] : parseRows((await this.#redis.call('HMGET', [KEY, ...ids])) as (string | null)[])
   }
 
   async write(changes: readonly Change[]): Promise<number> {
-    const words = changes.flatMap(({ before, after }) => [(before ?? after)?.id ?? '', wordOf(before), wordOf(after)])
+    const words = changes.flatMap(({ before, after }) => [
+      (before ?? after)?.id ?? '',
+      serializeOptional(before),
+      serializeOptional(after),
+    ])
     return Number(await this.#redis.call('EVAL', [WRITE, 1, KEY, ...words]))
   }
 }
 
-function rowsOf(texts: readonly (string | null)[]): Row[] {
+function parseRows(texts: readonly (string | null)[]): Row[] {
   return texts.filter((text) => text !== null).map((text) => JSON.parse(text) as Row)
 }
 
-function wordOf(row: Row | undefined): string {
-  return row === undefined ? '' : textOf(row)
+function serializeOptional(row: Row | undefined): string {
+  return row === undefined ? '' : serializeRow(row)
 }

@@ -1,55 +1,55 @@
 import { createHash } from 'node:crypto'
-import { AnyAnswerer, type Asker, AutoAsker, CodedSet, ItemSet } from 'hearsay/reconcile'
-import { type Change, type Row, type Table, textOf } from './table.ts'
+import { AnyResponder, type Initiator, AutoInitiator, CodedSet, ItemSet } from 'hearsay/reconcile'
+import { type Change, type Row, type Table, serializeRow } from './table.ts'
 
-/** What can be asked of a table from afar. */
+/** The operations that one side of the reconciliation offers to the other. */
 export interface Side {
-  /** Looks at the table anew. */
+  /** Reloads and rehashes the table. */
   refresh(): Promise<void>
-  /** Answers one message of a reconciliation. */
-  answer(message: Uint8Array): Promise<Uint8Array>
-  /** The rows that had these hashes, as they are now. */
+  /** Responds to one reconciliation message. */
+  respond(message: Uint8Array): Promise<Uint8Array>
+  /** Returns the current contents of the rows that had these hashes at the last refresh. */
   rows(hashes: readonly Uint8Array[]): Promise<Row[]>
   /** See `Table.write`. */
   write(changes: readonly Change[]): Promise<number>
 }
 
-/** Works close to a table, and knows the hash of every row. */
+/** Runs next to a table and keeps the hash of every row. */
 export class TableSide implements Side {
   readonly #table: Table
   readonly #secret: Uint8Array
   #coded: CodedSet
-  #answerer: AnyAnswerer
-  /** Ids of rows by their hashes. */
+  #responder: AnyResponder
+  /** Row ids by row hash. */
   #ids = new Map<string, string>()
 
-  /** @param secret 16 bytes that both sides share */
+  /** @param secret - A 16-byte secret shared by both sides. */
   constructor(table: Table, secret: Uint8Array) {
     this.#table = table
     this.#secret = secret
     this.#coded = new CodedSet(new ItemSet(), secret)
-    this.#answerer = new AnyAnswerer(this.#coded)
+    this.#responder = new AnyResponder(this.#coded)
   }
 
   async refresh(): Promise<void> {
     const [items, ids] = [new ItemSet(), new Map<string, string>()]
     for (const row of await this.#table.all()) {
-      const hash = createHash('sha256').update(textOf(row)).digest()
+      const hash = createHash('sha256').update(serializeRow(row)).digest()
       items.add({ time: 0, id: hash })
       ids.set(hash.toString('hex'), row.id)
     }
     this.#ids = ids
     this.#coded = new CodedSet(items, this.#secret)
-    this.#answerer = new AnyAnswerer(this.#coded)
+    this.#responder = new AnyResponder(this.#coded)
   }
 
-  /** Asks another side in what it differs. */
-  asker(): Asker {
-    return new AutoAsker(this.#coded)
+  /** Creates the initiator for one reconciliation with the other side. */
+  initiator(): Initiator {
+    return new AutoInitiator(this.#coded)
   }
 
-  answer(message: Uint8Array): Promise<Uint8Array> {
-    return Promise.resolve(this.#answerer.answer(message))
+  respond(message: Uint8Array): Promise<Uint8Array> {
+    return Promise.resolve(this.#responder.respond(message))
   }
 
   rows(hashes: readonly Uint8Array[]): Promise<Row[]> {

@@ -1,29 +1,29 @@
-/** A row of both tables, with the columns in this order. */
+/** A row. Both tables have these columns, in this order. */
 export interface Row {
   readonly id: string
   readonly name: string
-  /** Cents. */
+  /** Price in cents. */
   readonly price: number
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   readonly updated_at: number
 }
 
-/** What becomes of a row; without `before` it is new, without `after` it goes. */
+/** A change to one row: an insert if `before` is undefined, a delete if `after` is undefined. */
 export interface Change {
   readonly before: Row | undefined
   readonly after: Row | undefined
 }
 
-/** A table, wherever it is. */
+/** A table in any database. */
 export interface Table {
   all(): Promise<Row[]>
-  /** Those that are there. */
+  /** Returns the rows with these ids, skipping ids that do not exist. */
   read(ids: readonly string[]): Promise<Row[]>
-  /** Does each change unless the row is no longer as it was before. @returns how many were done */
+  /** Applies each change whose row still matches `before`. Returns the number of changes applied. */
   write(changes: readonly Change[]): Promise<number>
 }
 
-/** The same text for equal rows. */
-export function textOf({ id, name, price, updated_at }: Row): string {
+/** Serializes a row canonically, so that equal rows produce equal strings. */
+export function serializeRow({ id, name, price, updated_at }: Row): string {
   return JSON.stringify({ id, name, price, updated_at })
 }

@@ -1,27 +1,32 @@
-import { spread, type SpreadEngine, type SpreadMode, type SpreadPlan } from '../../packages/lab/src/population/index.ts'
+import {
+  spread,
+  type SpreadEngine,
+  type SpreadMode,
+  type SpreadOptions,
+} from '../../packages/lab/src/population/index.ts'
 import { ksDistance, ksLimit } from './statistics.ts'
 
-/** Two engines on one plan. */
+/** A comparison of two engines with the same options. */
 export interface Comparison {
-  readonly plan: Omit<SpreadPlan, 'seed'>
+  readonly plan: Omit<SpreadOptions, 'seed'>
   readonly engines: readonly [SpreadEngine, SpreadEngine]
   readonly runs: number
 }
 
-/** What was compared, and how far apart the samples are in units of what chance allows. */
+/** A compared quantity, and the distance between its samples relative to the critical value. */
 export interface Agreement {
-  readonly what: string
+  readonly label: string
   readonly distance: number
 }
 
-/** With a hundred comparisons one in a hundred fresh seeds would fail; the seeds are fixed. */
+/** With a hundred comparisons, about one in a hundred seeds would fail at random, so the seeds are fixed. */
 const ALPHA = 1e-4
 
-/** Runs both and compares rounds, messages and who was reached. */
+/** Runs both engines and compares their rounds, messages, residue and mean arrival round. */
 export function compareEngines({ plan, engines, runs }: Comparison, seed: number): Agreement[] {
   const [a, b] = engines.map((engine, i) => sample(plan, engine, runs, seed + i * 1e6)) as [Sample, Sample]
   return MEASURES.map((measure) => ({
-    what: `${measure} of ${engines.join(' and ')} on ${JSON.stringify(plan)}`,
+    label: `${measure} of ${engines.join(' and ')} on ${JSON.stringify(plan)}`,
     distance: ksDistance(a[measure], b[measure]) / ksLimit(a[measure], b[measure], ALPHA),
   }))
 }
@@ -29,11 +34,11 @@ export function compareEngines({ plan, engines, runs }: Comparison, seed: number
 const MEASURES = ['rounds', 'messages', 'residue', 'tAve'] as const
 type Sample = Record<(typeof MEASURES)[number], number[]>
 
-function sample(plan: Omit<SpreadPlan, 'seed'>, engine: SpreadEngine, runs: number, seed: number): Sample {
+function sample(plan: Omit<SpreadOptions, 'seed'>, engine: SpreadEngine, runs: number, seed: number): Sample {
   const results = Array.from({ length: runs }, (_, run) => spread({ ...plan, seed: seed + run }, engine))
   return {
     rounds: results.map(({ rounds }) => rounds),
-    messages: results.map(({ messages }) => messages.pushes + messages.answers),
+    messages: results.map(({ messages }) => messages.pushes + messages.responses),
     residue: results.map(({ residue }) => residue),
     tAve: results.map(({ tAve }) => tAve),
   }
@@ -41,8 +46,8 @@ function sample(plan: Omit<SpreadPlan, 'seed'>, engine: SpreadEngine, runs: numb
 
 const MODES: readonly SpreadMode[] = ['push', 'pull', 'push-pull']
 
-/** The all-knowing end in every mode, plain and with fan-out and loss, by all three engines. */
-export function allKnowing(nodes: number, runs: number): Comparison[] {
+/** Compares all three engines under the `all-informed` rule in every mode, with and without fanout and loss. */
+export function allInformed(nodes: number, runs: number): Comparison[] {
   const plans = MODES.flatMap((mode) => [
     { nodes, mode },
     { nodes, mode, fanout: 3, loss: 0.2, informed: 5 },
@@ -53,15 +58,15 @@ export function allKnowing(nodes: number, runs: number): Comparison[] {
   ])
 }
 
-/** Populations of several blocks, the last of which is not full. */
+/** Compares engines on populations of several blocks, the last of which is partly filled. */
 export function severalBlocks(nodes: number, runs: number): Comparison[] {
   return MODES.map((mode) => ({ plan: { nodes, mode, loss: 0.1 }, runs, engines: ['blocks', 'counts'] }))
 }
 
-/** Demers' rules for push. */
+/** Compares engines on Demers' stop rules for push. */
 export function stopRules(nodes: number, runs: number): Comparison[] {
   const kinds = ['blind-coin', 'blind-counter', 'feedback-coin', 'feedback-counter'] as const
-  const plans: Omit<SpreadPlan, 'seed'>[] = kinds.map((kind) => ({
+  const plans: Omit<SpreadOptions, 'seed'>[] = kinds.map((kind) => ({
     ...{ nodes, mode: 'push', loss: 0.1, informed: 3 },
     stop: { kind, k: 2 },
   }))

@@ -1,76 +1,83 @@
-/** Mean and what chance leaves open of it. */
+/** A sample mean and its standard error. */
 export interface MeanAndError {
   readonly mean: number
   /** Standard error of the mean. */
   readonly error: number
 }
 
-/** Of a list with at least two entries. */
+/** Returns the mean and standard error of at least two values. */
 export function meanAndError(values: readonly number[]): MeanAndError {
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length
   const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0)
   return { mean, error: Math.sqrt(squares / (values.length - 1) / values.length) }
 }
 
-/** The greatest distance between two samples' distribution functions. */
+/**
+ * Returns the two-sample Kolmogorov–Smirnov statistic: the largest distance between the empirical distribution
+ * functions.
+ */
 export function ksDistance(a: readonly number[], b: readonly number[]): number {
   const [x, y] = [a, b].map((values) => values.toSorted((p, q) => p - q)) as [number[], number[]]
-  let [i, j, most] = [0, 0, 0]
+  let [i, j, max] = [0, 0, 0]
   while (i < x.length && j < y.length) {
     const value = Math.min(x[i] as number, y[j] as number)
     while (i < x.length && x[i] === value) i++
     while (j < y.length && y[j] === value) j++
-    most = Math.max(most, Math.abs(i / x.length - j / y.length))
+    max = Math.max(max, Math.abs(i / x.length - j / y.length))
   }
-  return most
+  return max
 }
 
 /**
- * The distance that samples of one distribution exceed with chance `alpha` (Smirnov's asymptotic formula; on whole
- * numbers they do so less often).
+ * Returns the distance that two samples of the same distribution exceed with probability `alpha` (Smirnov's asymptotic
+ * formula, which is conservative for discrete data).
  */
 export function ksLimit(a: readonly number[], b: readonly number[], alpha: number): number {
   return Math.sqrt(((-Math.log(alpha / 2) / 2) * (a.length + b.length)) / (a.length * b.length))
 }
 
-/** Pearson's statistic. */
+/** Pearson's chi-square statistic and its degrees of freedom. */
 export interface ChiSquare {
   readonly statistic: number
   readonly degrees: number
 }
 
-/** Cells in which fewer than ten are expected are joined with the next one. */
+/** Computes Pearson's statistic. A cell with an expected count below 10 is merged with the next one. */
 export function chiSquare(observed: readonly number[], expected: readonly number[]): ChiSquare {
-  const cells: { seen: number; due: number }[] = []
-  let cell = { seen: 0, due: 0 }
-  expected.forEach((due, i) => {
-    cell = { seen: cell.seen + (observed[i] ?? 0), due: cell.due + due }
-    if (cell.due < 10) return
+  const cells: { seen: number; expectedCount: number }[] = []
+  let cell = { seen: 0, expectedCount: 0 }
+  expected.forEach((expectedCount, i) => {
+    cell = { seen: cell.seen + (observed[i] ?? 0), expectedCount: cell.expectedCount + expectedCount }
+    if (cell.expectedCount < 10) return
     cells.push(cell)
-    cell = { seen: 0, due: 0 }
+    cell = { seen: 0, expectedCount: 0 }
   })
   const last = cells.at(-1)
-  if (last !== undefined) Object.assign(last, { seen: last.seen + cell.seen, due: last.due + cell.due })
-  const statistic = cells.reduce((sum, { seen, due }) => sum + (seen - due) ** 2 / due, 0)
+  if (last !== undefined)
+    Object.assign(last, { seen: last.seen + cell.seen, due: last.expectedCount + cell.expectedCount })
+  const statistic = cells.reduce((sum, { seen, expectedCount }) => sum + (seen - expectedCount) ** 2 / expectedCount, 0)
   return { statistic, degrees: cells.length - 1 }
 }
 
 /**
- * The statistic that is exceeded with chance 10^-4, by Wilson and Hilferty's approximation: 1 % too much at 10 degrees
- * of freedom, 2 % at 6, where the smallest comparison is.
+ * Returns the critical value for a significance level of 10^-4, by the Wilson–Hilferty approximation. It is 1 % too
+ * high at 10 degrees of freedom, and 2 % at 6, the fewest that the comparisons use.
  */
 export function chiSquareLimit(degrees: number): number {
   const t = 2 / (9 * degrees)
   return degrees * (1 - t + 3.719 * Math.sqrt(t)) ** 3
 }
 
-/** P(k successes) for k = 0 … trials, by the recurrence in logarithms: nothing of it is shared with src/. */
-export function binomialChances(trials: number, p: number): number[] {
+/**
+ * Returns P(k successes) for k = 0 … trials, by a recurrence in log space. Shares no code with the implementation under
+ * test.
+ */
+export function binomialProbabilities(trials: number, p: number): number[] {
   let log = trials * Math.log1p(-p)
-  const chances = [Math.exp(log)]
+  const probabilities = [Math.exp(log)]
   for (let k = 0; k < trials; k++) {
     log += Math.log(((trials - k) / (k + 1)) * (p / (1 - p)))
-    chances.push(Math.exp(log))
+    probabilities.push(Math.exp(log))
   }
-  return chances
+  return probabilities
 }

@@ -1,4 +1,4 @@
-import { answerApart } from '../support/run-apart.ts'
+import { respondToParent } from '../support/run-in-child.ts'
 import { runLossyChurn } from './lossy-churn.ts'
 
-await answerApart(runLossyChurn)
+await respondToParent(runLossyChurn)

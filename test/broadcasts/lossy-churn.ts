@@ -1,59 +1,60 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
+import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** How hard to try a cluster. */
+/** The parameters of a lossy-churn run. */
 export interface LossyChurnPlan {
   readonly nodes: number
-  /** Nodes that come and go; the others stay. */
+  /** The number of nodes that are replaced during the run. The others are stable. */
   readonly churning: number
-  /** Between a node's end and the next one's start, or the other way round, ms. */
+  /** The interval between stopping a node and starting one, or the reverse, in milliseconds. */
   readonly churnMs: number
   readonly seconds: number
-  /** Messages a second, of all nodes together. */
+  /** Messages per second, across all nodes. */
   readonly rate: number
-  /** Share of packets that get lost: datagrams and what links carry alike. */
+  /** The fraction of packets dropped, both datagrams and packets on connections. */
   readonly loss: number
   readonly seed: number
 }
 
-/** What came of it. */
+/** The result of a lossy-churn run. */
 export interface LossyChurnResult {
   readonly starts: number
-  readonly ends: number
-  /** Messages whose author lives, or lived until a node that stayed had them. */
+  readonly stops: number
+  /** Messages whose publisher is still running or that reached a stable node before the publisher stopped. */
   readonly published: number
-  /** Messages that ended with their author. */
-  readonly lastWords: number
-  /** Deliveries of the former to nodes that stayed that did not happen, and to whom. */
+  /** Messages that had reached no stable node when their publisher stopped. */
+  readonly orphaned: number
+  /** The number of missing deliveries of `published` messages at stable nodes. `missedBy` names the nodes. */
   readonly missing: number
   readonly missedBy: readonly string[]
-  /** Deliveries to nodes that stayed, of all messages. */
+  /** Total deliveries at stable nodes. */
   readonly deliveries: number
-  /** Deliveries of what had been delivered. */
-  readonly twice: number
-  /** Gaps that were told to nodes that stayed. */
+  /** Duplicate deliveries. */
+  readonly duplicates: number
+  /** Gaps reported at stable nodes. */
   readonly gaps: number
-  /** Packets that were lost on purpose. */
+  /** Packets dropped on purpose. */
   readonly lostPackets: number
   readonly repaired: number
-  /** Copies that came, for each first one. */
+  /** Copies received per delivery. */
   readonly copies: number
-  /** Bytes sent, of everything, for each delivery to any node. */
+  /** Total bytes sent per delivery, across all nodes. */
   readonly bytesPerDelivery: number
   readonly p50Ms: number
   readonly p99Ms: number
   readonly longestMs: number
 }
 
-/** Generous: while others use the machine the clocks of nodes stand still again and again, and repair waits for them. */
+/** Generous, because on a busy machine the nodes' clocks pause repeatedly, which delays repair. */
 const SETTLE_MS = 90_000
 const TOPIC = 'churn'
 
-/** Real nodes on loopback that publish while packets get lost and nodes come and go. */
+/** Runs real nodes on loopback that publish under packet loss and churn. */
 export async function runLossyChurn(
   plan: LossyChurnPlan,
   progress: (text: string) => void,
@@ -63,9 +64,9 @@ export async function runLossyChurn(
   try {
     progress(`starting ${plan.nodes} nodes`)
     await cluster.open()
-    progress('losing packets, ending and starting nodes')
-    await cluster.live(signal)
-    progress('waiting for what is still missing')
+    progress('dropping packets, stopping and starting nodes')
+    await cluster.run(signal)
+    progress('waiting for missing messages')
     await cluster.settle()
     return cluster.result()
   } finally {
@@ -73,32 +74,32 @@ export async function runLossyChurn(
   }
 }
 
-/** A message on its way. */
-interface Sending {
-  readonly author: HearsayNode
+/** A published message. */
+interface SentMessage {
+  readonly publisher: HearsayNode
   readonly at: number
 }
 
-/** What a node that stays has been given. */
-interface Reader {
+/** A stable node and the ids it has received. */
+interface Subscriber {
   readonly node: HearsayNode
-  readonly given: Set<string>
+  readonly received: Set<string>
 }
 
 class LossyCluster {
   readonly #plan: LossyChurnPlan
   readonly #rng: Rng
   readonly #open: HearsayNode[] = []
-  readonly #readers: Reader[] = []
-  readonly #sendings = new Map<string, Sending>()
-  /** Messages that no node that stayed had been given when their author ended: nobody may have them any more. */
-  readonly #lastWords = new Set<string>()
+  readonly #subscribers: Subscriber[] = []
+  readonly #sent = new Map<string, SentMessage>()
+  /** Messages that no stable node had received when their publisher stopped. They may be lost legitimately. */
+  readonly #orphaned = new Set<string>()
   readonly #latencies: number[] = []
   #isLossy = false
-  #named = 0
+  #nextIndex = 0
   #starts = 0
-  #ends = 0
-  #twice = 0
+  #stops = 0
+  #duplicates = 0
   #gaps = 0
   #lostPackets = 0
   #deliveries = 0
@@ -111,41 +112,40 @@ class LossyCluster {
 
   async open(): Promise<void> {
     for (let i = 0; i < this.#plan.nodes; i++) await this.#start(i < this.#plan.nodes - this.#plan.churning)
-    const isWhole = (): boolean => this.#open.every((node) => node.members().length === this.#plan.nodes)
-    await waitUntil('all know all', isWhole, { limitMs: 30_000 })
-    await Promise.all(this.#readers.map(({ node }) => node.topic(TOPIC).ready({ minPeers: 2 })))
+    const isConverged = (): boolean => this.#open.every((node) => node.members().length === this.#plan.nodes)
+    await waitUntil('all nodes see all members', isConverged, { timeoutMs: 30_000 })
+    await Promise.all(this.#subscribers.map(({ node }) => node.topic(TOPIC).ready({ minPeers: 2 })))
   }
 
-  async live(signal?: AbortSignal): Promise<void> {
+  async run(signal?: AbortSignal): Promise<void> {
     this.#isLossy = true
     const until = performance.now() + 1000 * this.#plan.seconds
     await Promise.all([this.#publishUntil(until, signal), this.#churnUntil(until, signal)])
   }
 
-  /** The loss goes on. */
+  /** Waits for missing messages. Packet loss continues meanwhile. */
   async settle(): Promise<void> {
-    await waitUntil('nothing is missing', () => this.#missing() === 0, { limitMs: SETTLE_MS, everyMs: 200 }).catch(
-      () => {}, // the result says what is
+    await waitUntil('nothing is missing', () => this.#missing() === 0, { timeoutMs: SETTLE_MS, everyMs: 200 }).catch(
+      () => {}, // the result reports what is missing
     )
   }
 
   result(): LossyChurnResult {
     for (const node of this.#open) this.#count(node)
-    const sorted = this.#latencies.toSorted((a, b) => a - b)
-    const at = (share: number): number => sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0
+    const at = (share: number): number => quantile(this.#latencies, share, 'upper') || 0
     const { copies, first, repaired, bytes } = this.#totals
     return {
       starts: this.#starts,
-      ends: this.#ends,
-      published: this.#sendings.size - this.#lastWords.size,
-      lastWords: this.#lastWords.size,
+      stops: this.#stops,
+      published: this.#sent.size - this.#orphaned.size,
+      orphaned: this.#orphaned.size,
       missing: this.#missing(),
-      missedBy: this.#readers.flatMap(({ node, given }) => {
-        const missed = this.#wanted().filter((id) => !given.has(id))
+      missedBy: this.#subscribers.flatMap(({ node, received }) => {
+        const missed = this.#expected().filter((id) => !received.has(id))
         return missed.length === 0 ? [] : [`${node.name} misses ${missed.length}, ${missed[0]} first`]
       }),
       deliveries: this.#deliveries,
-      twice: this.#twice,
+      duplicates: this.#duplicates,
       gaps: this.#gaps,
       lostPackets: this.#lostPackets,
       repaired,
@@ -164,77 +164,77 @@ class LossyCluster {
   async #publishUntil(until: number, signal?: AbortSignal): Promise<void> {
     for (let i = 0; performance.now() < until; i++) {
       signal?.throwIfAborted()
-      const author = this.#open[below(() => this.#rng.next(), this.#open.length)] as HearsayNode
-      const { id } = await author.topic(TOPIC).publish(`message ${i} `.padEnd(100, '.'))
-      this.#sendings.set(id, { author, at: performance.now() })
-      if (!this.#open.includes(author)) this.#noteLastWords(author) // it ended meanwhile
+      const publisher = this.#open[randomInt(() => this.#rng.next(), this.#open.length)] as HearsayNode
+      const { id } = await publisher.topic(TOPIC).publish(`message ${i} `.padEnd(100, '.'))
+      this.#sent.set(id, { publisher, at: performance.now() })
+      if (!this.#open.includes(publisher)) this.#markOrphaned(publisher) // the publisher stopped meanwhile
       await sleep(1000 / this.#plan.rate)
     }
   }
 
-  /** Ends one of the nodes that come and go without a word, and starts another one, in turn. */
+  /** Alternately stops a churning node without leaving and starts a new one. */
   async #churnUntil(until: number, signal?: AbortSignal): Promise<void> {
     for (let isEnd = true; performance.now() < until; isEnd = !isEnd) {
       signal?.throwIfAborted()
       await sleep(this.#plan.churnMs)
-      if (isEnd) await this.#end()
+      if (isEnd) await this.#stopOne()
       else await this.#start(false)
     }
   }
 
   async #start(stays: boolean): Promise<void> {
-    const name = `n${this.#named++}`
-    const join = this.#readers.slice(0, 3).map(({ node }) => node.address)
+    const name = `n${this.#nextIndex++}`
+    const join = this.#subscribers.slice(0, 3).map(({ node }) => node.address)
     const node = await openNode({ name, bind: '127.0.0.1:0', join }, (_other, direction) => this.#passes(direction))
     this.#starts++
     this.#open.push(node)
-    if (stays) this.#read(node)
+    if (stays) this.#subscribe(node)
     else node.topic(TOPIC)
   }
 
-  async #end(): Promise<void> {
+  async #stopOne(): Promise<void> {
     const first = this.#plan.nodes - this.#plan.churning
-    const [node] = this.#open.splice(first + below(() => this.#rng.next(), this.#open.length - first), 1)
+    const [node] = this.#open.splice(first + randomInt(() => this.#rng.next(), this.#open.length - first), 1)
     if (node === undefined) return
     this.#count(node)
-    this.#ends++
-    this.#noteLastWords(node)
+    this.#stops++
+    this.#markOrphaned(node)
     await node.close()
   }
 
-  #read(node: HearsayNode): void {
-    const given = new Set<string>()
-    this.#readers.push({ node, given })
+  #subscribe(node: HearsayNode): void {
+    const received = new Set<string>()
+    this.#subscribers.push({ node, received })
     const topic = node.topic(TOPIC)
     topic.on('gap', () => this.#gaps++)
     topic.on('message', ({ id }: TopicMessage) => {
-      if (given.has(id)) this.#twice++
-      given.add(id)
+      if (received.has(id)) this.#duplicates++
+      received.add(id)
       this.#deliveries++
-      const sending = this.#sendings.get(id)
-      if (sending !== undefined) this.#latencies.push(performance.now() - sending.at)
+      const sent = this.#sent.get(id)
+      if (sent !== undefined) this.#latencies.push(performance.now() - sent.at)
     })
   }
 
-  /** What comes in is lost by chance; a stream that is dialled is one that TCP would bring through. */
+  /** Drops incoming packets at random. Outgoing streams always pass, as they would with TCP. */
   #passes(direction: 'in' | 'out'): boolean {
-    const isLost = this.#isLossy && direction === 'in' && unit(() => this.#rng.next()) < this.#plan.loss
+    const isLost = this.#isLossy && direction === 'in' && randomFloat(() => this.#rng.next()) < this.#plan.loss
     if (isLost) this.#lostPackets++
     return !isLost
   }
 
-  #noteLastWords(ended: HearsayNode): void {
-    const isHeard = (id: string): boolean => this.#readers.some(({ given }) => given.has(id))
-    for (const [id, { author }] of this.#sendings) if (author === ended && !isHeard(id)) this.#lastWords.add(id)
+  #markOrphaned(ended: HearsayNode): void {
+    const isReceived = (id: string): boolean => this.#subscribers.some(({ received }) => received.has(id))
+    for (const [id, { publisher }] of this.#sent) if (publisher === ended && !isReceived(id)) this.#orphaned.add(id)
   }
 
-  #wanted(): string[] {
-    return [...this.#sendings.keys()].filter((id) => !this.#lastWords.has(id))
+  #expected(): string[] {
+    return [...this.#sent.keys()].filter((id) => !this.#orphaned.has(id))
   }
 
   #missing(): number {
-    const wanted = this.#wanted()
-    return this.#readers.reduce((sum, { given }) => sum + wanted.filter((id) => !given.has(id)).length, 0)
+    const expected = this.#expected()
+    return this.#subscribers.reduce((sum, { received }) => sum + expected.filter((id) => !received.has(id)).length, 0)
   }
 
   #count(node: HearsayNode): void {

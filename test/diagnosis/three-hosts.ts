@@ -1,15 +1,15 @@
-import type { MembersAnswer, StatusAnswer } from '../../packages/agent/src/index.ts'
+import type { MembersResponse, StatusResponse } from '../../packages/agent/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { HEARSAY } from '../support/project.ts'
-import { type ProgramEnd, runProgram } from '../support/run-program.ts'
+import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import type { TwoSwitches } from '../support/two-switches.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** Namespaces that nobody else can reach. */
+/** A fixed key is safe here, because the network namespaces are isolated. */
 const KEY = Buffer.alloc(32, 1).toString('base64')
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000
 
-/** Agents web-1, web-2 and web-3, each on a host of its own; the third is alone at its switch. */
+/** The agents web-1, web-2 and web-3, each in its own network namespace. The third is alone on its switch. */
 export class ThreeHosts {
   readonly #network: TwoSwitches
   readonly #agents: readonly TestProcess[]
@@ -19,38 +19,42 @@ export class ThreeHosts {
     this.#agents = [0, 1, 2].map((host) => {
       const join = host === 0 ? [] : ['--join', network.addressOf(0)]
       const bind = ['--name', `web-${host + 1}`, '--bind', `${network.addressOf(host)}:7946`]
-      const [command = '', ...before] = network.wrapperOf(host)
-      const args = [...before, process.execPath, HEARSAY, 'agent', ...bind, ...join, '--partition', 'expected=3']
+      const [command = '', ...wrapperArgs] = network.wrapperOf(host)
+      const args = [...wrapperArgs, process.execPath, HEARSAY, 'agent', ...bind, ...join, '--partition', 'expected=3']
       return new TestProcess(command, args, { HEARSAY_KEY: KEY })
     })
   }
 
-  /** Waits until a host knows with whom it is: it takes a while to believe what it sees. */
-  async untilWith(standing: 'majority' | 'minority', host: number): Promise<void> {
-    const isSo = async (): Promise<boolean> => {
+  /** Waits until a host reports a quorum status, which lags behind its membership view. */
+  async untilQuorumStatus(quorumStatus: 'majority' | 'minority', host: number): Promise<void> {
+    const condition = async (): Promise<boolean> => {
       const { code, stdout } = await this.run(host, 'status', '--json')
-      return code === 0 && (JSON.parse(stdout) as StatusAnswer).partition?.standing === standing
+      return code === 0 && (JSON.parse(stdout) as StatusResponse).partition?.quorumStatus === quorumStatus
     }
-    await waitUntil(`web-${host + 1} is with the ${standing}`, isSo, { limitMs: LIMIT_MS, everyMs: 1000 })
+    await waitUntil(`web-${host + 1} is in the ${quorumStatus}`, condition, { timeoutMs: TIMEOUT_MS, everyMs: 1000 })
   }
 
-  /** Waits until a host holds as many members for failed as it should. */
+  /** Waits until a host sees the given number of failed members, and no suspects. */
   async until(host: number, failed: number): Promise<void> {
-    const isSo = async (): Promise<boolean> => {
+    const condition = async (): Promise<boolean> => {
       const { code, stdout } = await this.run(host, 'members', '--json')
       if (code !== 0) return false
-      const { members } = JSON.parse(stdout) as MembersAnswer
+      const { members } = JSON.parse(stdout) as MembersResponse
       const dead = members.filter(({ status }) => status === 'failed').length
       return members.length === 3 && dead === failed && members.every(({ status }) => status !== 'suspect')
     }
     const seen = (): string => this.#agents[host]?.output.slice(-500) ?? ''
-    await waitUntil(`web-${host + 1} holds ${failed} for dead`, isSo, { limitMs: LIMIT_MS, everyMs: 1000, seen })
+    await waitUntil(`web-${host + 1} sees ${failed} failed members`, condition, {
+      timeoutMs: TIMEOUT_MS,
+      everyMs: 1000,
+      seen,
+    })
   }
 
-  /** Runs `hearsay` on a host, as its operator does. */
-  run(host: number, ...args: readonly string[]): Promise<ProgramEnd> {
-    const [command = '', ...before] = this.#network.wrapperOf(host)
-    return runProgram(command, [...before, process.execPath, HEARSAY, ...args])
+  /** Runs the `hearsay` CLI on a host. */
+  run(host: number, ...args: readonly string[]): Promise<ProgramResult> {
+    const [command = '', ...wrapperArgs] = this.#network.wrapperOf(host)
+    return runProgram(command, [...wrapperArgs, process.execPath, HEARSAY, ...args])
   }
 
   async close(): Promise<void> {

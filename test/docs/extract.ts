@@ -1,17 +1,17 @@
-/** A program in a page, and what it must print. */
+/** A runnable code block of a documentation page, with its expected output. */
 export interface Example {
   readonly page: string
   readonly line: number
-  /** A program in TypeScript, or commands for a shell. */
+  /** A TypeScript program, or shell commands. */
   readonly language: 'ts' | 'sh'
   readonly code: string
-  /** Lines that must be printed, in this order; others may come between. */
+  /** Lines that must be printed in this order. Other lines may appear between them. */
   readonly output: readonly string[]
 }
 
 const FENCE = /^```(\w+)(?: (\w+))?\n([\s\S]*?)^```$/gm
 
-/** The blocks of a page marked "ts run" or "sh run", each with the "text output" block that follows it, if one does. */
+/** Extracts the blocks marked `ts run` or `sh run`, each with the `text output` block that follows it, if any. */
 export function extractExamples(page: string, text: string): Example[] {
   const examples: Example[] = []
   for (const [whole, language, mark, body] of text.matchAll(FENCE)) {
@@ -27,7 +27,7 @@ export function extractExamples(page: string, text: string): Example[] {
   return examples
 }
 
-/** The first expected line that is not printed after those before it. */
+/** Returns the first expected line that was not printed in order. */
 export function firstMissing(expected: readonly string[], printed: readonly string[]): string | undefined {
   let from = 0
   for (const line of expected) {
@@ -40,12 +40,12 @@ export function firstMissing(expected: readonly string[], printed: readonly stri
 
 const PORT = /(?<=\b127\.0\.0\.1:)[1-9]\d*\b/g
 
-/** The ports of loopback that an example names, each once. */
+/** Returns the distinct loopback ports in an example. */
 export function portsOf(code: string): string[] {
   return [...new Set(code.match(PORT))]
 }
 
-/** The same example on other ports: a reader has those of the page free, a machine that runs many tests may not. */
+/** Substitutes other ports, because the ones on the page may be in use on a test machine. */
 export function onPorts(code: string, ports: readonly number[]): string {
   const named = portsOf(code)
   return code.replace(PORT, (port) => String(ports[named.indexOf(port)]))

@@ -15,21 +15,21 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { freePorts } from '../support/free-ports.ts'
-import { HEARSAY } from '../support/project.ts'
+import { HEARSAY, HEARSAY_LAB } from '../support/project.ts'
 import { extractExamples, firstMissing, onPorts, portsOf } from './extract.ts'
 
 const run = promisify(execFile)
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
-/** Inside the project, so that "hearsay" is the package itself. */
+/** Inside the repository, so that `hearsay` resolves to the workspace package. */
 const WORK = join(ROOT, '.build', 'docs')
 const PAGES = ['README.md', ...markdownBelow('docs')]
 const examples = PAGES.flatMap((page) => extractExamples(page, readFileSync(join(ROOT, page), 'utf8')))
 
 let compiled: Promise<void> | undefined
 
-describe('an example of the docs', () => {
+describe('documentation examples', () => {
   for (const [i, example] of examples.entries()) {
-    it(`runs and prints what the page says: ${example.page}, line ${example.line}`, { timeout: 30_000 }, async () => {
+    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 30_000 }, async () => {
       const { stdout, stderr } = await (example.language === 'sh'
         ? runShell(await onFreePorts(example.code))
         : runProgram(i))
@@ -38,14 +38,14 @@ describe('an example of the docs', () => {
     })
   }
 
-  it('is there', () => {
+  it('include one in the README', () => {
     expect(examples.map((example) => example.page)).toContain('README.md')
   })
 })
 
-describe('a link in the docs', () => {
+describe('documentation links', () => {
   for (const page of PAGES.concat('CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md')) {
-    it(`leads somewhere: ${page}`, () => {
+    it(`resolve in ${page}`, () => {
       const text = readFileSync(join(ROOT, page), 'utf8')
       const targets = [...text.matchAll(/\]\((?!https?:|#)([^)#\s]+)/g)].map((match) => match[1] as string)
       expect(targets.filter((target) => !existsSync(join(ROOT, dirname(page), target)))).toEqual([])
@@ -54,14 +54,14 @@ describe('a link in the docs', () => {
 })
 
 describe('extracting examples', () => {
-  it('takes marked blocks only, with the output that follows', () => {
+  it('extracts only marked blocks, with the output that follows them', () => {
     const text = 'a\n```ts\nno\n```\n```ts run\nyes\n```\nb\n```text output\n1\n2\n```\n```text\n3\n```\n'
     expect(extractExamples('p.md', text)).toEqual([
       { page: 'p.md', line: 5, language: 'ts', code: 'yes\n', output: ['1', '2'] },
     ])
   })
 
-  it('finds the ports of loopback that an example names, to run it on others', () => {
+  it('finds and substitutes the loopback ports of an example', () => {
     const code =
       'a --bind 127.0.0.1:17946 --http 127.0.0.1:18500 &\nb --join 127.0.0.1:17946 --bind 127.0.0.1:0 10.0.0.1:5'
     expect(portsOf(code)).toEqual(['17946', '18500'])
@@ -70,7 +70,7 @@ describe('extracting examples', () => {
     )
   })
 
-  it('wants the lines in order', () => {
+  it('requires the output lines in order', () => {
     expect(firstMissing(['a', 'c'], ['a', 'b', 'c'])).toBeUndefined()
     expect(firstMissing(['c', 'a'], ['a', 'b', 'c'])).toBe('a')
   })
@@ -85,14 +85,15 @@ async function runProgram(i: number): Promise<{ stdout: string; stderr: string }
   return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: 25_000 })
 }
 
-/** Runs commands with `hearsay` at hand, as after an installation; what the commands told people is left out. */
+/** Runs shell commands with `hearsay` and `hearsay-lab` on the PATH. Ignores stderr, which is meant for people. */
 async function runShell(code: string): Promise<{ stdout: string; stderr: string }> {
   const bin = mkdtempSync(join(tmpdir(), 'hearsay-bin-'))
   try {
     symlinkSync(HEARSAY, join(bin, 'hearsay'))
+    symlinkSync(HEARSAY_LAB, join(bin, 'hearsay-lab'))
     const env = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
     const { stdout } = await run('bash', ['-euc', `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${code}`], {
-      cwd: bin, // what an example writes goes with it
+      cwd: bin, // so that files the example writes are removed
       env,
       timeout: 25_000,
     })
@@ -102,7 +103,7 @@ async function runShell(code: string): Promise<{ stdout: string; stderr: string 
   }
 }
 
-/** Type-checks the examples against the package as it is published, and makes them JavaScript. */
+/** Type-checks and compiles the examples against the built package. */
 async function compileExamples(): Promise<void> {
   rmSync(WORK, { recursive: true, force: true })
   mkdirSync(WORK, { recursive: true })
@@ -114,6 +115,7 @@ async function compileExamples(): Promise<void> {
     declaration: false,
     isolatedDeclarations: false,
     rootDir: '.',
+    paths: {}, // resolve hearsay through its package exports, not to the sources
     outDir: 'out',
   }
   const config = { extends: '../../tsconfig.json', compilerOptions, include: ['*.ts'], exclude: [] }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
-import { flagOf, SETTINGS, variableOf } from '../../packages/agent/src/config/settings.ts'
+import { flagName, SETTINGS, variableName } from '../../packages/agent/src/config/settings.ts'
 import { ACCRUAL_DEFAULTS } from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
 import { REPAIR_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/index.ts'
@@ -12,55 +12,56 @@ import { storeOptions } from '../../packages/hearsay/src/protocols/state/index.t
 const page = readFileSync(fileURLToPath(new URL('../../docs/reference/settings.md', import.meta.url)), 'utf8')
 const rows = page.split('\n').filter((line) => line.startsWith('| `'))
 
-/** The cells of a setting's row, from the defaults on. */
-function defaultsOf(setting: string, columns: number): string[] | undefined {
-  const cells = rows.map((row) => row.split('|').map((cell) => cell.trim()))
+/** Returns the default-value cells of a setting's table row. */
+function defaultsOf(group: string, setting: string, columns: number): string[] | undefined {
+  const section = page.split('\n## ').find((text) => text.startsWith(`\`${group}\``)) ?? ''
+  const cells = section.split('\n').map((row) => row.split('|').map((cell) => cell.trim()))
   return cells.find((row) => row[1] === `\`${setting}\``)?.slice(3, 3 + columns)
 }
 
 const show = (value: unknown): string => (typeof value === 'boolean' ? (value ? 'on' : 'off') : String(value))
 
-describe('the page of settings', () => {
+describe('the settings reference', () => {
   for (const [setting, lan] of Object.entries(PROFILES.lan)) {
-    it(`has the true defaults of swim.${setting}`, () => {
+    it(`has the correct defaults for swim.${setting}`, () => {
       const others = [PROFILES.wan, PROFILES.local].map(
         (profile) => Object.entries(profile).find(([key]) => key === setting)?.[1],
       )
-      expect(defaultsOf(setting, 3)).toEqual([lan, ...others].map(show))
+      expect(defaultsOf('swim', setting, 3)).toEqual([lan, ...others].map(show))
     })
   }
 
   for (const [setting, value] of Object.entries(SERF_DEFAULTS)) {
-    it(`has the true default of serf.${setting}`, () => {
-      expect(defaultsOf(setting, 1)).toEqual([show(value)])
+    it(`has the correct default for serf.${setting}`, () => {
+      expect(defaultsOf('serf', setting, 1)).toEqual([show(value)])
     })
   }
 
   for (const [setting, value] of Object.entries(ACCRUAL_DEFAULTS)) {
-    it(`has the true default of accrual.${setting}`, () => {
-      expect(defaultsOf(setting, 1)).toEqual([show(value)])
+    it(`has the correct default for accrual.${setting}`, () => {
+      expect(defaultsOf('accrual', setting, 1)).toEqual([show(value)])
     })
   }
 
   for (const [setting, value] of Object.entries(REPAIR_DEFAULTS)) {
-    it(`has the true default of broadcasts.${setting}`, () => {
-      expect(defaultsOf(setting, 1)).toEqual([show(value)])
+    it(`has the correct default for broadcasts.${setting}`, () => {
+      expect(defaultsOf('broadcasts', setting, 1)).toEqual([show(value)])
     })
   }
 
   for (const [setting, value] of Object.entries(PARTITION_DEFAULTS)) {
-    it(`has the true default of partition.${setting}`, () => {
-      expect(defaultsOf(setting, 1)).toEqual([show(value)])
+    it(`has the correct default for partition.${setting}`, () => {
+      expect(defaultsOf('partition', setting, 1)).toEqual([show(value)])
     })
   }
 
   for (const [setting, value] of Object.entries(storeOptions({}))) {
-    it(`has the true default of store.${setting}`, () => {
-      expect(defaultsOf(setting, 1)).toEqual([show(value)])
+    it(`has the correct default for store.${setting}`, () => {
+      expect(defaultsOf('store', setting, 1)).toEqual([show(value)])
     })
   }
 
-  it('has no setting that is not there', () => {
+  it('lists no setting that does not exist', () => {
     const groups = [
       PROFILES.lan,
       SERF_DEFAULTS,
@@ -74,13 +75,13 @@ describe('the page of settings', () => {
   })
 })
 
-describe('the page of commands', () => {
+describe('the CLI reference', () => {
   const commands = readFileSync(fileURLToPath(new URL('../../docs/reference/cli.md', import.meta.url)), 'utf8')
   for (const setting of SETTINGS) {
-    it(`has flag, variable and key of ${setting.key}`, () => {
+    it(`lists the flag, environment variable and key of ${setting.key}`, () => {
       const row = commands.split('\n').find((line) => line.includes(`| \`${setting.key}\` |`))
-      expect(row).toContain(`| \`--${flagOf(setting)} `)
-      expect(row).toContain(`| \`${variableOf(setting)}\` |`)
+      expect(row).toContain(`| \`--${flagName(setting)} `)
+      expect(row).toContain(`| \`${variableName(setting)}\` |`)
     })
   }
 })

@@ -1,15 +1,15 @@
-import { below, type Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, type Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { DiskEvent, DiskWrite } from './trace.ts'
 
-/** What a disk writes whole or not at all. */
+/** The disk's atomic write unit in bytes. */
 const SECTOR = 512
 
-/** A disk that may lose its power at any time: of what was not flushed it has then any part, whatever came first. */
+/** A disk model for power loss, in which any subset of the unflushed sectors may survive. */
 export class CrashDisk {
   #flushed: Buffer = Buffer.alloc(0)
   #unflushed: DiskWrite[] = []
 
-  /** Writes that a power loss would endanger. */
+  /** The number of unflushed writes. */
   get unflushed(): number {
     return this.#unflushed.length
   }
@@ -25,16 +25,16 @@ export class CrashDisk {
   }
 
   /**
-   * What is there after a power loss: each sector as it was flushed, or as one of the later writes has it. Between
-   * sectors that were written there may be some that were not, which hold zeros.
+   * Returns a possible disk image after a power loss. Each sector holds its flushed contents or those of a later write.
+   * Sectors that were never written hold zeros.
    */
   image(rng: Rng): Buffer {
-    const random = (bound: number): number => below(() => rng.next(), bound)
-    const luck = random(5) // of four: from none of what was not flushed to all
+    const random = (bound: number): number => randomInt(() => rng.next(), bound)
+    const survivalQuarters = random(5) // the survival probability of an unflushed sector, in quarters
     let image: Buffer = Buffer.from(this.#flushed)
     for (const write of this.#unflushed) {
       for (let start = write.offset; start < endOf(write); start = (Math.floor(start / SECTOR) + 1) * SECTOR) {
-        if (random(4) >= luck) continue
+        if (random(4) >= survivalQuarters) continue
         const end = Math.min(endOf(write), (Math.floor(start / SECTOR) + 1) * SECTOR)
         image = grown(image, end)
         write.bytes.copy(image, start, start - write.offset, end - write.offset)

@@ -2,30 +2,30 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { CrashDisk } from './crash-disk.ts'
-import { judgeStore } from './judge-store.ts'
-import { Judge } from './storm.ts'
+import { checkStorage } from './check-storage.ts'
+import { StorageChecker } from './workload.ts'
 import { eventsIn } from './trace.ts'
 
-/** Where the trace of a storm is, and where its storages may be built anew. */
+/** The strace log of a workload, and a folder in which to rebuild disk images. */
 export interface ImagesPlan {
   readonly log: string
   readonly folder: string
 }
 
-/** What came of it. */
+/** The outcome of checking all disk images. */
 export interface ImagesResult {
   readonly images: number
-  /** Flushes that had ended: after each there is an image, too. */
+  /** The number of completed flushes, each of which also yields an image. */
   readonly flushes: number
   readonly acknowledged: number
-  /** What was wrong, image by image. */
+  /** One message per invalid image. */
   readonly failures: readonly string[]
 }
 
-/** Lets the power go after everything that was written or flushed, and looks at what is there then. */
+/** Simulates a power loss after every write and flush, and checks the resulting image. */
 async function tryImages({ log, folder }: ImagesPlan): Promise<ImagesResult> {
   const disk = new CrashDisk()
-  const judge = new Judge()
+  const checker = new StorageChecker()
   const rng = new Rng(1)
   const failures: string[] = []
   let [images, flushes, acknowledged, isNamed] = [0, 0, 0, false]
@@ -34,14 +34,14 @@ async function tryImages({ log, folder }: ImagesPlan): Promise<ImagesResult> {
     if (event.type === 'acknowledged') acknowledged = event.batch
     if (event.type === 'named') {
       isNamed = true
-      if (disk.unflushed > 0) failures.push('the file had its name before it was flushed')
+      if (disk.unflushed > 0) failures.push('the file was linked before it was flushed')
     }
     if (!isNamed || (event.type !== 'written' && event.type !== 'flushed')) continue
     if (event.type === 'flushed') flushes++
     images++
     writeFileSync(join(folder, 'records.mdb'), disk.image(rng))
-    const wrong = await judgeStore(judge, folder, acknowledged)
-    if (wrong !== undefined) failures.push(`image ${images}, after ${flushes} flushes: ${wrong}`)
+    const problem = await checkStorage(checker, folder, acknowledged)
+    if (problem !== undefined) failures.push(`image ${images}, after ${flushes} flushes: ${problem}`)
   }
   return { images, flushes, acknowledged, failures }
 }

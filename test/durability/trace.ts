@@ -1,18 +1,18 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 
-/** What happened to the file of a storage, or was said of it, in the order in which it happened. */
+/** An event in the history of a storage file. */
 export type DiskEvent =
-  /** Bytes that may be on the disk from now on. */
+  /** Bytes were written and may be on the disk from now on. */
   | { readonly type: 'written'; readonly write: DiskWrite }
-  /** These are on the disk, whatever happens. */
+  /** These writes are durable. */
   | { readonly type: 'flushed'; readonly writes: readonly DiskWrite[] }
-  /** The file has got the name by which it is found. */
+  /** The file was linked under its final name. */
   | { readonly type: 'named' }
-  /** Somebody was told that a batch is durable. */
+  /** The process reported a batch as durable. */
   | { readonly type: 'acknowledged'; readonly batch: number }
 
-/** Bytes that were written to a file at once. */
+/** One write to the file. */
 export interface DiskWrite {
   readonly offset: number
   readonly bytes: Buffer
@@ -21,22 +21,22 @@ export interface DiskWrite {
 /** The system calls that a {@link TraceReader} understands. */
 export const TRACED = 'openat,close,lseek,?link,?linkat,write,writev,pwrite64,pwritev,fsync,fdatasync,ftruncate,msync'
 
-/** An open descriptor of the file. */
+/** An open file descriptor of the storage file. */
 interface Opened {
   /** Whether each write is flushed before it returns. */
   readonly isSynced: boolean
   position: number
 }
 
-/** A system call that has begun. */
+/** A system call that has started. */
 interface Call {
   readonly name: string
   readonly text: string
-  /** What its end will make durable. */
+  /** The writes that the call performs or flushes. */
   readonly writes: readonly DiskWrite[]
 }
 
-/** Reads what strace has written about a process that keeps its records in a file of LMDB. */
+/** Parses the strace log of a process that writes an LMDB file. */
 export async function* eventsIn(log: string): AsyncGenerator<DiskEvent> {
   const reader = new TraceReader()
   for await (const line of createInterface({ input: createReadStream(log, 'latin1') })) yield* reader.read(line)
@@ -45,14 +45,14 @@ export async function* eventsIn(log: string): AsyncGenerator<DiskEvent> {
 class TraceReader {
   readonly #files = new Map<number, Opened>()
   readonly #begun = new Map<string, Call>()
-  /** Whose call has ended, and which nothing has flushed. */
+  /** Completed writes that have not been flushed. */
   #unflushed: DiskWrite[] = [];
 
-  /** A call is on one line, or begins on one and ends on a later one, with those of other threads in between. */
+  /** Parses one line. A call may be split across two lines, with calls of other threads in between. */
   *read(line: string): Generator<DiskEvent> {
     const [, thread = '', resumed, name = '', rest = ''] =
       /^(\d+) +(<\.\.\. )?(\w+)(?: resumed>|\()(.*)$/.exec(line) ?? []
-    if (name === '') return // a thread or the process has ended
+    if (name === '') return // a thread or the process has exited
     const isWhole = !rest.endsWith('<unfinished ...>')
     const call = resumed === undefined ? yield* this.#begin(name, rest) : (this.#begun.get(thread) as Call)
     if (isWhole) yield* this.#end({ ...call, text: resumed === undefined ? call.text : call.text + rest })
@@ -64,7 +64,7 @@ class TraceReader {
     const file = this.#files.get(descriptor)
     if (descriptor === 1 && name === 'write') yield* acknowledgedIn(dataIn(text).toString())
     if (file === undefined) return { name, text, writes: [] }
-    if (name === 'ftruncate' || name === 'msync') throw new Error(`${name} is not understood: ${text}`)
+    if (name === 'ftruncate' || name === 'msync') throw new Error(`unsupported system call ${name}: ${text}`)
     if (name.endsWith('sync')) return { name, text, writes: this.#unflushed }
     if (!name.includes('write')) return { name, text, writes: [] }
     const bytes = dataIn(text)
@@ -85,7 +85,7 @@ class TraceReader {
     else if (name.startsWith('link') && result === 0) yield { type: 'named' }
     if (writes.length === 0) return
     if (name.includes('write') && result !== writes[0]?.bytes.length)
-      throw new Error(`not all was written: ${text.slice(-100)}`)
+      throw new Error(`short write: ${text.slice(-100)}`)
     if (name.endsWith('sync') || file?.isSynced === true) {
       this.#unflushed = this.#unflushed.filter((write) => !writes.includes(write))
       yield { type: 'flushed', writes }
@@ -99,18 +99,18 @@ class TraceReader {
   }
 }
 
-function* acknowledgedIn(said: string): Generator<DiskEvent> {
-  const batch = Number.parseInt(said, 10)
+function* acknowledgedIn(output: string): Generator<DiskEvent> {
+  const batch = Number.parseInt(output, 10)
   if (batch > 0) yield { type: 'acknowledged', batch }
 }
 
-/** All strings of a call, which strace gives as "\x01\x02". */
+/** Returns the concatenated string arguments of a call, which strace prints as "\x01\x02". */
 function dataIn(text: string): Buffer {
   const strings = text.match(/"(?:\\x[0-9a-f]{2})*"/g) ?? []
   return Buffer.from(strings.join('').replaceAll(/[^0-9a-f]/g, ''), 'hex')
 }
 
-/** The last number among the arguments. */
+/** Returns the last numeric argument of a call. */
 function offsetIn(text: string): number {
   return Number(/, (\d+)(?:\)| <unfinished)/.exec(text.slice(-200))?.[1])
 }

@@ -23,8 +23,8 @@ async function start(name: string, args: readonly string[], seed?: string): Prom
   return agent.start(seed)
 }
 
-describe('the process of an agent', () => {
-  it('is not ready from the moment it is told to end, says why, and ends well', async () => {
+describe('the agent process', () => {
+  it('becomes unready on SIGTERM, reports the reason, and exits with 0', async () => {
     const a = await start('a', [])
     const b = await start('b', ['--serf', 'leavePropagateMs=2000'], a.address)
     const health = `http://127.0.0.1:${b.options.httpPort}/v1/hearsay/health/ready`
@@ -32,16 +32,16 @@ describe('the process of an agent', () => {
     b.process.signal('SIGTERM')
     let last: unknown
     await waitUntil('b is not ready', async () => {
-      const answer = await fetch(health)
-      last = await answer.json()
-      return answer.status === 503
+      const response = await fetch(health)
+      last = await response.json()
+      return response.status === 503
     })
     expect(last).toEqual({ schema: 1, ready: false, reason: 'the agent is leaving the cluster' })
     await b.process.exited
     expect(b.process.child.exitCode).toBe(0)
   })
 
-  it('reads its configuration again at SIGHUP, or by command, and keeps the old one if the new one is wrong', async () => {
+  it('reloads its configuration on SIGHUP or by command, and keeps the old one if the new one is invalid', async () => {
     const file = join(folder, 'agent.yaml')
     writeFileSync(file, 'tags: { role: web }')
     const agent = await start('c', ['--config', file])
@@ -55,14 +55,14 @@ describe('the process of an agent', () => {
       stdout: 'profile\tneeds a restart\n',
     })
     writeFileSync(file, 'tags: { role: cache }\nprofil: wan')
-    const refused = await runProgram(process.execPath, [HEARSAY, ...reload])
-    expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('agent.yaml:2: unknown key "profil"')])
+    const rejected = await runProgram(process.execPath, [HEARSAY, ...reload])
+    expect([rejected.code, rejected.stderr]).toEqual([2, expect.stringContaining('agent.yaml:2: unknown key "profil"')])
     expect(await tags()).toEqual({ role: 'db' })
   })
 
-  it('tells systemd when it is ready and when it ends', async () => {
+  it('notifies systemd when it is ready and when it is stopping', async () => {
     const socket = join(folder, 'notify')
-    // Node cannot open such a socket; Debian always has Perl.
+    // Node.js cannot open a Unix datagram socket. Debian always includes Perl.
     const script = `use Socket; socket(my $s, PF_UNIX, SOCK_DGRAM, 0); bind($s, sockaddr_un('${socket}')) or die;
       $| = 1; print "listens\\n"; while (defined recv($s, my $m, 4096, 0)) { print "$m\\n"; }`
     const lines: string[] = []
@@ -75,7 +75,7 @@ describe('the process of an agent', () => {
       await waitUntil('it is ready', () => lines.includes('READY=1'), { seen: () => agent.output })
       expect(lines).toContain(`STATUS=d on 127.0.0.1:${port}`)
       agent.signal('SIGTERM')
-      await waitUntil('it ends', () => lines.includes('STOPPING=1'), { seen: () => agent.output })
+      await waitUntil('it is stopping', () => lines.includes('STOPPING=1'), { seen: () => agent.output })
     } finally {
       await Promise.all([agent.kill(), manager.kill()])
     }

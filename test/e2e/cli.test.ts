@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { EventLine, InfoAnswer, MembersAnswer } from '../../packages/agent/src/index.ts'
+import type { EventLine, InfoResponse, MembersResponse } from '../../packages/agent/src/index.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { HEARSAY } from '../support/project.ts'
-import { type ProgramEnd, type ProgramOptions, runProgram } from '../support/run-program.ts'
+import { type ProgramResult, type ProgramOptions, runProgram } from '../support/run-program.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-cli-'))
@@ -15,12 +15,12 @@ let a: HearsayAgent
 let b: HearsayAgent
 let deadPort = 0
 
-function hearsay(args: string, options: ProgramOptions = {}): Promise<ProgramEnd> {
-  return runProgram(process.execPath, [HEARSAY, ...args.split(' ')], { limitMs: 30_000, ...options })
+function hearsay(args: string, options: ProgramOptions = {}): Promise<ProgramResult> {
+  return runProgram(process.execPath, [HEARSAY, ...args.split(' ')], { timeoutMs: 30_000, ...options })
 }
 
-/** Asks agent a. */
-function ask(args: string, options: ProgramOptions = {}): Promise<ProgramEnd> {
+/** Runs a command against agent a. */
+function ask(args: string, options: ProgramOptions = {}): Promise<ProgramResult> {
   return hearsay(args, { ...options, env: { HEARSAY_HTTP_ADDR: `127.0.0.1:${a.options.httpPort}` } })
 }
 
@@ -38,7 +38,7 @@ afterAll(async () => {
 })
 
 describe('hearsay members', () => {
-  it('prints tabs without a header where there is no terminal', async () => {
+  it('prints tab-separated rows without a header when there is no terminal', async () => {
     const { code, stdout, stderr } = await ask('members')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toBe(`a\t${a.address}\talive\trole=web\nb\t${b.address}\talive\trole=db\n`)
@@ -47,22 +47,22 @@ describe('hearsay members', () => {
   it('filters by status and tag, and prints JSON', async () => {
     expect((await ask('members --tag role=db')).stdout).toBe(`b\t${b.address}\talive\trole=db\n`)
     expect((await ask('members --status failed')).stdout).toBe('')
-    const { schema, members } = JSON.parse((await ask('members --json')).stdout) as MembersAnswer
+    const { schema, members } = JSON.parse((await ask('members --json')).stdout) as MembersResponse
     expect([schema, members.map((member) => member.name)]).toEqual([1, ['a', 'b']])
   })
 })
 
 describe('hearsay event and monitor', () => {
-  it('fire and show a user event', async () => {
+  it('send and print a user event', async () => {
     const monitor = new TestProcess(process.execPath, [
       ...[HEARSAY, 'monitor', '--json', '--seconds', '15', '--type', 'event'],
       ...['--http', `127.0.0.1:${b.options.httpPort}`],
     ])
     try {
-      // the monitor says nothing when it is ready: fire until it has heard one
-      await waitUntil('the monitor hears an event', async () => {
-        const fired = await ask('event deploy -', { input: 'v1' })
-        expect(fired.code).toBe(0)
+      // The monitor does not signal readiness, so send events until it receives one.
+      await waitUntil('the monitor receives an event', async () => {
+        const sent = await ask('event deploy -', { input: 'v1' })
+        expect(sent.code).toBe(0)
         return monitor.output.includes('deploy')
       })
       const [first] = monitor.output.trim().split('\n')
@@ -75,21 +75,21 @@ describe('hearsay event and monitor', () => {
     }
   })
 
-  it('refuse an event that is too long, with the limit', async () => {
+  it('reject an oversized event, and state the limit', async () => {
     const { code, stderr } = await ask('event big -', { input: 'x'.repeat(600) })
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/takes 603 bytes, the limit is 512/)])
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/is 603 bytes, the limit is 512/)])
   })
 })
 
 describe('hearsay publish, subscribe and trace', () => {
-  it('bring a message to the other agent, and say how it came there', async () => {
+  it('deliver a message to the other agent, and trace its path', async () => {
     const subscriber = new TestProcess(process.execPath, [
       ...[HEARSAY, 'subscribe', 'orders', '--count', '1'],
       ...['--http', `127.0.0.1:${b.options.httpPort}`],
     ])
     try {
-      // the subscriber says nothing when it is ready: publish until it has heard one
-      await waitUntil('the subscriber hears a message', async () => {
+      // The subscriber does not signal readiness, so publish until it receives a message.
+      await waitUntil('the subscriber receives a message', async () => {
         expect((await ask('publish orders -', { input: 'order 1' })).code).toBe(0)
         return subscriber.output.includes('order 1')
       })
@@ -104,33 +104,33 @@ describe('hearsay publish, subscribe and trace', () => {
     }
   })
 
-  it('end by whether all members have answered', async () => {
+  it('exit with 4 if a member does not respond to the trace', async () => {
     const [port, httpPort] = (await freePorts(2)) as [number, number]
-    const frozen = await new HearsayAgent({ name: 'frozen', port, httpPort }).start(a.address)
+    const paused = await new HearsayAgent({ name: 'paused', port, httpPort }).start(a.address)
     try {
-      await waitUntil('all are neighbours', async () => (await a.stats()).broadcasts?.neighbours === 2)
+      await waitUntil('all are neighbors', async () => (await a.stats()).broadcasts?.neighbors === 2)
       const [id = ''] = (await ask('publish orders x')).stdout.split('\t')
-      frozen.process.signal('SIGSTOP')
+      paused.process.signal('SIGSTOP')
       const { code, stdout } = await ask(`trace ${id} --seconds 1`)
-      expect([code, stdout]).toEqual([4, expect.stringMatching(/^frozen\tsilent/m)])
-      expect((await ask('trace 0123456789ab-1 --seconds 1')).code).toBe(3)
+      expect([code, stdout]).toEqual([4, expect.stringMatching(/^paused\tsilent/m)])
+      expect((await ask('trace 0123456789ab-1 --seconds 1000ms')).code).toBe(3)
     } finally {
-      frozen.process.signal('SIGCONT')
-      await frozen.kill()
+      paused.process.signal('SIGCONT')
+      await paused.kill()
     }
   })
 })
 
 describe('hearsay info and join', () => {
-  it('tell what the agent is', async () => {
-    // a machine that is busy makes it doubt itself for a while
-    await waitUntil('it is well', async () => /^health\t0 \(well\)$/m.test((await ask('status')).stdout))
-    const info = async (): Promise<InfoAnswer> => JSON.parse((await ask('info --json')).stdout) as InfoAnswer
-    await waitUntil('the dead of other tests are found', async () => (await info()).stats.liveMembers === 2)
+  it('describe the agent', async () => {
+    // On a busy machine the health score can be raised for a while.
+    await waitUntil('it is healthy', async () => /^health\t0 \(healthy\)$/m.test((await ask('status')).stdout))
+    const info = async (): Promise<InfoResponse> => JSON.parse((await ask('info --json')).stdout) as InfoResponse
+    await waitUntil('the agents killed by other tests are detected', async () => (await info()).stats.liveMembers === 2)
     expect(await info()).toMatchObject({ schema: 1, name: 'a' })
   })
 
-  it('answer with the exit code of what became of a join', async () => {
+  it('exit with a code that reflects the outcome of a join', async () => {
     expect((await ask(`join ${b.address}`)).code).toBe(0)
     const partly = await ask(`join ${b.address} 127.0.0.1:${deadPort}`)
     expect([partly.code, partly.stdout]).toEqual([4, expect.stringMatching(/joined\n.*ECONNREFUSED/)])
@@ -140,7 +140,7 @@ describe('hearsay info and join', () => {
 })
 
 describe('hearsay agent and leave', () => {
-  it('leave on purpose: by command and by SIGTERM', async () => {
+  it('leave gracefully, by command and on SIGTERM', async () => {
     for (const [name, end] of [
       ['by-command', async (agent: HearsayAgent) => expect((await leave(agent)).code).toBe(0)],
       ['by-signal', async (agent: HearsayAgent) => agent.process.signal('SIGTERM')],
@@ -155,7 +155,7 @@ describe('hearsay agent and leave', () => {
     }
   })
 
-  it('do not wait any longer at a second signal, whichever it is', async () => {
+  it('exit immediately on a second signal of any kind', async () => {
     const [port, httpPort] = (await freePorts(2)) as [number, number]
     const agent = await new HearsayAgent({ name: 'impatient', port, httpPort }).start(a.address)
     await waitUntil('a sees it', async () => (await a.statuses())['impatient'] === 'alive')
@@ -166,7 +166,7 @@ describe('hearsay agent and leave', () => {
     expect(agent.process.child.exitCode).toBe(130)
   })
 
-  it('take settings from flags, environment and file, in this order', async () => {
+  it('prefer flags to the environment, and the environment to the file', async () => {
     const [port, httpPort] = (await freePorts(2)) as [number, number]
     const config = join(folder, 'agent.yaml')
     writeFileSync(config, `name: from-file\nbind: 127.0.0.1:${port}\nprofile: wan\ntags: {role: file}\n`)
@@ -176,8 +176,8 @@ describe('hearsay agent and leave', () => {
       { HEARSAY_NAME: 'from-environment', HEARSAY_HTTP: '127.0.0.1:1' },
     )
     try {
-      const read = async (): Promise<ProgramEnd> => hearsay(`info --json --http 127.0.0.1:${httpPort}`)
-      await waitUntil('it answers', async () => (await read()).code === 0, { seen: () => agent.output })
+      const read = async (): Promise<ProgramResult> => hearsay(`info --json --http 127.0.0.1:${httpPort}`)
+      await waitUntil('it responds', async () => (await read()).code === 0, { seen: () => agent.output })
       const expected = { name: 'from-environment', profile: 'wan', tags: { role: 'file' } }
       expect(JSON.parse((await read()).stdout)).toMatchObject(expected)
     } finally {
@@ -186,34 +186,34 @@ describe('hearsay agent and leave', () => {
   })
 })
 
-function leave(agent: HearsayAgent): Promise<ProgramEnd> {
+function leave(agent: HearsayAgent): Promise<ProgramResult> {
   return hearsay(`leave --http 127.0.0.1:${agent.options.httpPort}`)
 }
 
-describe('a mistake', () => {
+describe('an invalid command line', () => {
   const cases: [args: () => string, code: number, says: RegExp][] = [
     [() => 'membres', 2, /unknown command 'membres'[^]*Did you mean members\?/],
     [() => 'members --stats', 2, /unknown option '--stats'[^]*Did you mean --status\?/],
     [() => 'members --status dead', 2, /Allowed choices are alive, suspect, leaving, left, failed/],
-    [() => `members --http 127.0.0.1:${deadPort}`, 5, /no agent answers on .*start one with "hearsay agent"/],
-    [() => `members --http ${a.address}`, 5, /no agent answers|is not a hearsay agent/],
-    [() => `agent --bind ${a.address} --http 127.0.0.1:0`, 1, /is in use: stop what listens there/],
+    [() => `members --http 127.0.0.1:${deadPort}`, 5, /cannot reach an agent on .*start one with "hearsay agent"/],
+    [() => `members --http ${a.address}`, 5, /cannot reach an agent|is not a hearsay agent/],
+    [() => `agent --bind ${a.address} --http 127.0.0.1:0`, 1, /is in use: stop the process that listens there/],
     [() => `agent --bind 127.0.0.1:0 --http 127.0.0.1:${a.options.httpPort}`, 1, /http .* is in use/],
-    [() => 'agent --bind 0.0.0.0:0', 6, /would let anyone who reaches it join/],
+    [() => 'agent --bind 0.0.0.0:0', 6, /lets anyone who can reach it join/],
     [() => 'agent --bind nowhere:1', 2, /not a numeric IP address/],
     [() => 'agent --key abc', 2, /16, 24 or 32/],
     [() => 'agent --config /nowhere.yaml', 2, /nowhere\.yaml: cannot be read/],
     [() => 'agent --swim probeTimeoutMs=5000', 2, /probeTimeoutMs is 5000, but must be at most probeIntervalMs/],
     [() => 'up --nodes 0', 2, /whole number from 1 to 50/],
   ]
-  for (const [args, code, says] of cases) {
-    it(`is told with exit code ${code}: ${says.source}`, async () => {
+  for (const [args, code, pattern] of cases) {
+    it(`exits with ${code}: ${pattern.source}`, async () => {
       const end = await hearsay(args())
-      expect([end.code, end.stdout, end.stderr]).toEqual([code, '', expect.stringMatching(says)])
+      expect([end.code, end.stdout, end.stderr]).toEqual([code, '', expect.stringMatching(pattern)])
     })
   }
 
-  it('is not to ask for help', async () => {
+  it('is not the same as --help, which exits with 0', async () => {
     const { code, stdout } = await hearsay('agent --help')
     expect(code).toBe(0)
     expect(stdout).toMatch(/^Examples:\n {2}hearsay agent --name/)
@@ -221,7 +221,7 @@ describe('a mistake', () => {
 })
 
 describe('hearsay up', () => {
-  it('takes its agents with it when it is killed, even one that is stopped', async () => {
+  it('leaves no agents behind when it is killed, not even a paused one', async () => {
     const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--nodes', '3', '--json', '--no-drill'])
     const pids = (): number[] =>
       [...up.output.matchAll(/"agent-started".*?"pid":(\d+)/g)].map((match) => Number(match[1]))
@@ -231,7 +231,7 @@ describe('hearsay up', () => {
     } finally {
       await up.kill()
     }
-    await waitUntil('no agent is left', () => !pids().some(isRunning), { limitMs: 10_000 })
+    await waitUntil('no agent is left', () => !pids().some(isRunning), { timeoutMs: 10_000 })
   })
 })
 

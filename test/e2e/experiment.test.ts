@@ -3,38 +3,38 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { TestProcess } from '../support/child-process.ts'
-import { HEARSAY } from '../support/project.ts'
-import { type ProgramEnd, runProgram } from '../support/run-program.ts'
+import { HEARSAY_LAB } from '../support/project.ts'
+import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-experiment-'))
 const SMALL = '--scale 0.02 --seed 1'
 
-function hearsay(args: string): Promise<ProgramEnd> {
-  return runProgram(process.execPath, [HEARSAY, ...args.split(' ')], { limitMs: 60_000 })
+function hearsay(args: string): Promise<ProgramResult> {
+  return runProgram(process.execPath, [HEARSAY_LAB, ...args.split(' ')], { timeoutMs: 60_000 })
 }
 
 afterAll(() => {
   rmSync(folder, { recursive: true })
 })
 
-describe('hearsay experiment', () => {
-  it('lists what there is, for programs too', async () => {
+describe('hearsay-lab experiment', () => {
+  it('lists the experiments as text and as JSON', async () => {
     const { code, stdout } = await hearsay('experiment list')
-    expect([code, stdout]).toEqual([0, expect.stringMatching(/^pull-survival\t4\tPull leaves/m)])
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^pull-survival\t4\tPull squares/m)])
     const { experiments } = JSON.parse((await hearsay('experiment list --json')).stdout) as {
       experiments: { id: string }[]
     }
     expect(experiments.map(({ id }) => id)).toContain('pull-survival')
   })
 
-  it('runs one and answers the same for the same seed, with a report that holds the figures', async () => {
+  it('gives the same results for the same seed, and writes a report', async () => {
     const ends: { results: { claims: { measured: { value: number } }[] }[]; report: string }[] = []
     for (const name of ['a', 'b']) {
       const { stdout, stderr } = await hearsay(
         `experiment run pull-survival ${SMALL} --json --report ${join(folder, name)}`,
       )
-      expect(stderr).toContain('bands are made for scale 1')
+      expect(stderr).toContain('the accepted ranges assume scale 1')
       ends.push(JSON.parse(stdout) as (typeof ends)[number])
     }
     const claims = ends.map(({ results }) => results[0]?.claims)
@@ -43,18 +43,18 @@ describe('hearsay experiment', () => {
     expect(readFileSync(ends[0]?.report ?? '', 'utf8')).toContain('pull-squares')
   })
 
-  it('ends with exit code 1 when a claim fails, here for want of runs', async () => {
+  it('exits with code 1 when a claim fails because the scale is too small', async () => {
     const { code, stdout, stderr } = await hearsay('experiment run pull-survival --scale 0.01 --seed 1')
     expect([code, stdout]).toEqual([1, expect.stringMatching(/^pull-survival\tpull-squares\tfails\t/m)])
-    expect(stderr).toContain('not every claim holds')
+    expect(stderr).toContain('at least one claim or experiment failed')
   })
 
-  it('ends at once when it is interrupted, and says so', async () => {
+  it('stops immediately when interrupted, and reports it', async () => {
     const reports = join(folder, 'interrupted')
     const args = ['experiment', 'run', 'pull-survival', '--runs', '1000', '--report', reports]
-    const run = new TestProcess(process.execPath, [HEARSAY, ...args])
+    const run = new TestProcess(process.execPath, [HEARSAY_LAB, ...args])
     try {
-      await waitUntil('it runs', () => existsSync(reports), { seen: () => run.output })
+      await waitUntil('the run has started', () => existsSync(reports), { seen: () => run.output })
       run.signal('SIGINT')
       await run.closed
       expect([run.child.exitCode, run.output]).toEqual([
@@ -67,15 +67,15 @@ describe('hearsay experiment', () => {
     }
   })
 
-  it('shows how far it is on a terminal, and when interrupted prints what is finished', async () => {
-    const inner = `stty cols 100; echo "pid $$"; exec ${process.execPath} ${HEARSAY} experiment run`
+  it('shows progress on a terminal, and prints the finished results when interrupted', async () => {
+    const inner = `stty cols 100; echo "pid $$"; exec ${process.execPath} ${HEARSAY_LAB} experiment run`
     const run = new TestProcess('script', [
       '-qec',
       `${inner} infect-and-die pull-survival --scale 0.3 --runs 5`,
       '/dev/null',
     ])
     try {
-      await waitUntil('the second one runs', () => run.output.includes('[2/2] pull-survival'), {
+      await waitUntil('the second experiment has started', () => run.output.includes('[2/2] pull-survival'), {
         seen: () => run.output,
       })
       process.kill(Number(/pid (\d+)/.exec(run.output)?.[1]), 'SIGINT')
@@ -89,24 +89,24 @@ describe('hearsay experiment', () => {
     }
   })
 
-  const mistakes: [args: string, says: RegExp][] = [
-    ['experiment run pull-survial', /no experiment "pull-survial"; did you mean "pull-survival"\?/],
-    ['experiment run', /say which experiments, or --all/],
+  const usageErrors: [args: string, says: RegExp][] = [
+    ['experiment run pull-survial', /unknown experiment "pull-survial"; did you mean "pull-survival"\?/],
+    ['experiment run', /specify experiment ids or --all/],
     ['experiment run --all --scale 2', /above 0 and at most 1/],
     ['experiment run --all --seed -1', /whole number from 0/],
     ['experiment lst', /Did you mean list\?/],
-    [`experiment run pull-survival ${SMALL} --report ${HEARSAY}/x`, /--report .*no such folder/],
+    [`experiment run pull-survival ${SMALL} --report ${HEARSAY_LAB}/x`, /--report .*cannot create the directory/],
   ]
-  for (const [args, says] of mistakes) {
-    it(`tells a mistake with exit code 2: ${says.source}`, async () => {
+  for (const [args, message] of usageErrors) {
+    it(`exits with code 2 on a usage error: ${message.source}`, async () => {
       const end = await hearsay(args)
-      expect([end.code, end.stdout, end.stderr]).toEqual([2, '', expect.stringMatching(says)])
+      expect([end.code, end.stdout, end.stderr]).toEqual([2, '', expect.stringMatching(message)])
     })
   }
 })
 
-describe('hearsay claims', () => {
-  it('prints the ledger, one section of it or all', async () => {
+describe('hearsay-lab claims', () => {
+  it('prints one section of the ledger, or all of it', async () => {
     const { code, stdout } = await hearsay('claims --section A2')
     expect(code).toBe(0)
     expect(stdout).toMatch(/^A2-310\t310\twrong\tsimulation\t/m)
@@ -114,7 +114,7 @@ describe('hearsay claims', () => {
     expect((await hearsay('claims')).stdout).toMatch(/^A1-60a\t60\twrong\t/m)
   })
 
-  it('computes anew what can be computed', async () => {
+  it('recomputes the claims that have a check', async () => {
     const { code, stdout } = await hearsay('claims --section A9 --check --json')
     const { schema, entries } = JSON.parse(stdout) as {
       schema: number

@@ -1,11 +1,11 @@
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
-import { HEARSAY } from '../support/project.ts'
+import { HEARSAY_LAB } from '../support/project.ts'
 
-/** The first seconds, in which all join, take the most. */
+/** Memory usage peaks in the first seconds, while all nodes join. */
 function runInSmallHeap(nodes: number): SpawnSyncReturns<string> {
   const input = JSON.stringify({ nodes, durationMs: 2000, properties: [] })
-  const args = ['--max-old-space-size=120', HEARSAY, 'sim', 'run', '-']
+  const args = ['--max-old-space-size=120', HEARSAY_LAB, 'sim', 'run', '-']
   return spawnSync(process.execPath, ['--max-semi-space-size=16', ...args], {
     input,
     encoding: 'utf8',
@@ -13,8 +13,8 @@ function runInSmallHeap(nodes: number): SpawnSyncReturns<string> {
   })
 }
 
-describe('hearsay sim run', () => {
-  it('refuses more nodes than its memory can take, and runs as many as it says would fit', () => {
+describe('hearsay-lab sim run', () => {
+  it('rejects more nodes than fit in memory, and can run as many as it says would fit', () => {
     const refused = runInSmallHeap(1000)
     const fitting = Number(/(\d+) nodes would fit/.exec(refused.stderr)?.[1])
     expect(refused.status).toBe(2)

@@ -6,7 +6,7 @@ import { gossipSubCases } from '../vectors/check-gossipsub-vectors.ts'
 import { fromHex, loadOutcomeCases, loadVectors } from '../vectors/vector-files.ts'
 import { ownDatagrams } from './own-datagrams.ts'
 
-/** What came over one channel, to be mutated: all that was recorded, and what only nodes of hearsay send. */
+/** Returns the seed inputs for one channel: all recorded traffic, plus hearsay-only messages. */
 export function corpus(channel: 'udp' | 'tcp', change: (hex: string) => string = (hex) => hex): Uint8Array[] {
   const layer = channel === 'udp' ? 'packet' : 'stream'
   const recorded = loadVectors().filter((vector) => vector.channel === channel)
@@ -15,7 +15,7 @@ export function corpus(channel: 'udp' | 'tcp', change: (hex: string) => string =
   return [...[...recorded, ...cases].map(({ hex }) => fromHex(change(hex))), ...ours].filter(({ length }) => length > 0)
 }
 
-/** States of Alertmanagers, with fields of later versions and a key that nobody knows. */
+/** Returns Alertmanager states that include unknown fields and an unknown key. */
 export function partCorpus(): Uint8Array[] {
   const silences = [1, 2, 3].map((id) => ({ id: `${id}`, updatedAt: id, comment: 'x'.repeat(40 * id) }))
   const data = silenceData(...silences)
@@ -27,7 +27,7 @@ export function partCorpus(): Uint8Array[] {
   )
 }
 
-/** Messages of GossipSub, each bare and as a frame of a stream. */
+/** Returns GossipSub RPCs, each both unframed and framed. */
 export function rpcCorpus(): Uint8Array[] {
   const bare = gossipSubCases().flatMap((one) => {
     if (one.kind === 'rpc') return [fromHex(one.encodedHex)]

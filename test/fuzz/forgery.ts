@@ -3,15 +3,18 @@ import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../
 import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import type { SwimMessage } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 
-/** Members that a flood may forge. Without a key anyone can: what is tried here is bad bytes, not good lies. */
+/**
+ * The maximum number of members that a flood may forge. Without encryption any sender can forge members; this test is
+ * about malformed input, not valid forgeries.
+ */
 const MAX_MEMBERS = 100
 
-/** What a node will make of an input. */
-export type Verdict = 'accepted' | 'refused' | 'not to be sent'
+/** How the target will treat an input, or `'unsafe'` if it must not be sent. */
+export type Verdict = 'accepted' | 'rejected' | 'unsafe'
 
 /**
- * Reads an input as the target will. What would make the target talk to others than 127.9.x.x, where nobody is, is not
- * to be sent, and neither is a forged member too many.
+ * Decodes an input as the target will. An input is unsafe if it would make the target contact an address outside the
+ * unused range 127.9.x.x, or if it would forge too many members.
  */
 export class ForgeryJudge {
   readonly #book = new AddressBook()
@@ -32,9 +35,9 @@ export class ForgeryJudge {
   judgePacket(bytes: Uint8Array): Verdict {
     return this.#judge(() => {
       const message = this.#packets.decode(bytes)
-      const isFine = this.#mayBeSent(message)
-      if (!isFine) return 'not to be sent'
-      return this.#packets.partError === undefined ? 'accepted' : 'refused'
+      const isFine = this.#isSafe(message)
+      if (!isFine) return 'unsafe'
+      return this.#packets.partError === undefined ? 'accepted' : 'rejected'
     })
   }
 
@@ -43,7 +46,7 @@ export class ForgeryJudge {
       const reader = this.#streams.reader('acceptor')
       const message = reader.push(bytes)
       if (message === undefined) reader.end()
-      return message === undefined || this.#mayBeSent(message) ? 'accepted' : 'not to be sent'
+      return message === undefined || this.#isSafe(message) ? 'accepted' : 'unsafe'
     })
   }
 
@@ -51,12 +54,12 @@ export class ForgeryJudge {
     try {
       return read()
     } catch (error) {
-      if (error instanceof WireError) return 'refused'
+      if (error instanceof WireError) return 'rejected'
       throw error
     }
   }
 
-  #mayBeSent(message: Message): boolean {
+  #isSafe(message: Message): boolean {
     const parts = message.tag === PACKET ? (message as Packet).parts : [message]
     return parts.every((part) => this.#isHarmless(part as SwimMessage))
   }
@@ -65,20 +68,20 @@ export class ForgeryJudge {
     switch (part.tag) {
       case SWIM_TAGS.ping:
       case SWIM_TAGS.streamPing:
-        return part.source === undefined || this.#isNobody(part.source)
+        return part.source === undefined || this.#isUnusedAddress(part.source)
       case SWIM_TAGS.indirectPing:
-        return this.#isNobody(part.target) && (part.source === undefined || this.#isNobody(part.source))
+        return this.#isUnusedAddress(part.target) && (part.source === undefined || this.#isUnusedAddress(part.source))
       case SWIM_TAGS.alive:
-        return this.#isNobody(part.peer) && this.#admits(part.node)
+        return this.#isUnusedAddress(part.peer) && this.#admits(part.node)
       case SWIM_TAGS.pushPull:
       case SWIM_TAGS.pushPullReply:
-        return part.members.every(({ peer, node }) => this.#isNobody(peer) && this.#admits(node))
+        return part.members.every(({ peer, node }) => this.#isUnusedAddress(peer) && this.#admits(node))
       default:
         return true
     }
   }
 
-  #isNobody(peer: PeerId): boolean {
+  #isUnusedAddress(peer: PeerId): boolean {
     const { ip } = this.#book.addressOf(peer)
     return ip.length === 4 && ip[0] === 127 && ip[1] === 9
   }

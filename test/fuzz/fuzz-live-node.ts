@@ -1,53 +1,53 @@
 import { Rng } from '../../packages/hearsay/src/base/rng.ts'
-import type { Sealer } from '../../packages/hearsay/src/codec/index.ts'
+import type { WireCipher } from '../../packages/hearsay/src/codec/index.ts'
 import { Keyring } from '../../packages/hearsay/src/node/keyring.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { corpus } from './corpus.ts'
 import { ForgeryJudge } from './forgery.ts'
 import { heapInUse } from '../support/heap.ts'
-import { KILLERS, killerBoxes } from './killers.ts'
+import { CRASH_INPUTS, encryptedCrashInputs } from './crash-inputs.ts'
 import { LiveCluster } from './live-cluster.ts'
 import { LiveFlood } from './live-flood.ts'
-import { mended, mutant } from './mutate.ts'
+import { withFixedChecksum, mutant } from './mutate.ts'
 
-/** How much to send. */
+/** The amount of traffic to send. */
 export interface LiveFuzzPlan {
-  /** Datagrams that must be received, over all targets. */
+  /** The number of datagrams that must be received, summed over all targets. */
   readonly packets: number
   readonly streams: number
   readonly seed: number
 }
 
-/** What became of one target. */
+/** The result for one target node. */
 export interface LiveTargetResult {
   readonly name: string
   readonly sent: number
-  /** Datagrams that the target got from the flood. */
+  /** The number of flood datagrams that the target received. */
   readonly received: number
   readonly streams: number
-  /** Inputs not sent: they forge a member too many, or an address where somebody may be. */
+  /** The number of inputs not sent because they forge too many members or name an address that may be in use. */
   readonly withheld: number
-  /** Inputs that the codec refuses when asked beforehand. */
-  readonly refused: number
-  /** What the target says that it dropped. */
+  /** The number of inputs that the codec rejected in a dry run. */
+  readonly rejected: number
+  /** The target's own count of dropped input, by reason. */
   readonly dropped: Readonly<Record<string, number>>
-  readonly killers: number
+  readonly crashInputs: number
   readonly forgedMembers: number
   readonly falseDeaths: readonly string[]
-  /** Until the healthy nodes saw each other alive, ms; undefined if not within the limit. */
-  readonly wholeAfterMs: number | undefined
-  /** Whether an event that the target sends afterwards reaches its peers. */
-  readonly isHeard: boolean
-  /** Warnings of one reason and peer beyond one a minute. */
+  /** The time until all healthy nodes saw each other as alive, in milliseconds, or `undefined` on timeout. */
+  readonly convergedAfterMs: number | undefined
+  /** Whether an event that the target sends after the flood reaches its peers. */
+  readonly isEventDelivered: boolean
+  /** Warnings logged more than once a minute for the same code and peer. */
   readonly repeatedWarnings: readonly string[]
   readonly warnings: number
 }
 
-/** What became of all. */
+/** The result for all targets. */
 export interface LiveFuzzResult {
   readonly targets: readonly LiveTargetResult[]
   readonly errors: readonly string[]
-  /** Bytes in use after a tenth of the flood, and at its end. */
+  /** Memory in use after a tenth of the flood and at its end, in bytes. */
   readonly heapBefore: number
   readonly heapAfter: number
 }
@@ -58,21 +58,21 @@ const LABEL = 'prod'
 const BATCH = 32
 /** memberlist's label header. */
 const HEADER = Uint8Array.of(0xf4, LABEL.length, ...Buffer.from(LABEL))
-const WHOLE_LIMIT_MS = 30_000
+const CONVERGENCE_TIMEOUT_MS = 30_000
 
-interface Kind {
+interface TargetKind {
   readonly name: string
-  readonly sealer?: Sealer
+  readonly cipher?: WireCipher
   readonly label?: string
 }
 
-const KINDS: readonly Kind[] = [
+const KINDS: readonly TargetKind[] = [
   { name: 'plain' },
-  { name: 'encrypted', sealer: KEYRING },
-  { name: 'labelled', label: LABEL },
+  { name: 'encrypted', cipher: KEYRING },
+  { name: 'labeled', label: LABEL },
 ]
 
-/** Floods living nodes with mutated recordings over real sockets; they must go on as if nothing had been. */
+/** Floods running nodes with mutated recordings over real sockets. The nodes must keep working normally. */
 export async function fuzzLiveNodes(plan: LiveFuzzPlan, progress: (text: string) => void): Promise<LiveFuzzResult> {
   const errors: string[] = []
   const onError = (error: unknown): void => void errors.push(String(error))
@@ -85,10 +85,10 @@ export async function fuzzLiveNodes(plan: LiveFuzzPlan, progress: (text: string)
     const heapBefore = heapInUse()
     for (const target of targets) {
       progress(`flooding the ${target.kind.name} node`)
-      await target.feedKillers()
+      await target.sendCrashInputs()
       await target.flood(share)
     }
-    progress('are they well?')
+    progress('checking that the nodes are healthy')
     const results: LiveTargetResult[] = []
     for (const target of targets) results.push(await target.finish())
     return { targets: results, errors, heapBefore, heapAfter: heapInUse() }
@@ -99,7 +99,7 @@ export async function fuzzLiveNodes(plan: LiveFuzzPlan, progress: (text: string)
 }
 
 class LiveTarget {
-  readonly kind: Kind
+  readonly kind: TargetKind
   readonly #cluster: LiveCluster
   readonly #flood: LiveFlood
   readonly #rng: Rng
@@ -109,25 +109,31 @@ class LiveTarget {
   readonly #streams = harmless('tcp')
   readonly #count: { received: number }
   #sent = 0
-  #dialled = 0
+  #dialed = 0
   #withheld = 0
-  #refused = 0
-  #killers = 0
+  #rejected = 0
+  #crashInputs = 0
 
-  private constructor(kind: Kind, seed: number, cluster: LiveCluster, flood: LiveFlood, count: { received: number }) {
+  private constructor(
+    kind: TargetKind,
+    seed: number,
+    cluster: LiveCluster,
+    flood: LiveFlood,
+    count: { received: number },
+  ) {
     this.kind = kind
     this.#cluster = cluster
     this.#flood = flood
     this.#count = count
     this.#rng = new Rng(seed)
-    this.#judge = new ForgeryJudge({ label: kind.label, sealer: kind.sealer })
+    this.#judge = new ForgeryJudge({ label: kind.label, cipher: kind.cipher })
   }
 
-  static async open(kind: Kind, { seed }: LiveFuzzPlan): Promise<LiveTarget> {
-    const { name, label, sealer } = kind
+  static async open(kind: TargetKind, { seed }: LiveFuzzPlan): Promise<LiveTarget> {
+    const { name, label, cipher } = kind
     const flood = await LiveFlood.open()
     const [count, { address }] = [{ received: 0 }, flood]
-    const options = { ...(label === undefined ? {} : { label }), ...(sealer === undefined ? {} : { key: SECRET }) }
+    const options = { ...(label === undefined ? {} : { label }), ...(cipher === undefined ? {} : { key: SECRET }) }
     const cluster = await LiveCluster.open(name, options, (from) => {
       if (from === address) count.received++
     })
@@ -135,53 +141,55 @@ class LiveTarget {
     return new LiveTarget(kind, seed, cluster, flood, count)
   }
 
-  /** Until the target has had so many in all. */
+  /** Floods the target until its totals reach these counts. */
   async flood({ packets, streams }: { packets: number; streams: number }): Promise<void> {
-    const most = this.#sent + 2 * packets + BATCH
-    while (this.#count.received < packets && this.#sent < most) {
+    const maxSent = this.#sent + 2 * packets + BATCH
+    while (this.#count.received < packets && this.#sent < maxSent) {
       const batch = this.#batch(BATCH, this.#packets, (bytes) => this.#judge.judgePacket(bytes))
       this.#sent += batch.length
       await this.#flood.send(batch, () => this.#count.received)
     }
-    while (this.#dialled < streams) {
+    while (this.#dialed < streams) {
       const batch = this.#batch(BATCH, this.#streams, (bytes) => this.#judge.judgeStream(bytes))
-      this.#dialled += batch.length
+      this.#dialed += batch.length
       await this.#flood.dial(batch)
     }
   }
 
-  async feedKillers(): Promise<void> {
-    const { sealer, label } = this.kind
-    const boxes = sealer === undefined ? [] : killerBoxes(sealer, SECRET, Buffer.from(label ?? ''))
-    const datagrams = KILLERS.filter(({ channel }) => channel === 'udp').map(({ plain }) => this.#wrap(plain))
-    const streams = KILLERS.filter(({ channel }) => channel === 'tcp').map(({ plain }) => this.#wrap(plain))
-    const packets = [...datagrams, ...boxes]
-    this.#refused += packets.filter((bytes) => this.#judge.judgePacket(bytes) === 'refused').length
-    this.#refused += streams.filter((bytes) => this.#judge.judgeStream(bytes) === 'refused').length
+  async sendCrashInputs(): Promise<void> {
+    const { cipher, label } = this.kind
+    const encrypted = cipher === undefined ? [] : encryptedCrashInputs(cipher, SECRET, Buffer.from(label ?? ''))
+    const datagrams = CRASH_INPUTS.filter(({ channel }) => channel === 'udp').map(({ plain }) => this.#wrap(plain))
+    const streams = CRASH_INPUTS.filter(({ channel }) => channel === 'tcp').map(({ plain }) => this.#wrap(plain))
+    const packets = [...datagrams, ...encrypted]
+    this.#rejected += packets.filter((bytes) => this.#judge.judgePacket(bytes) === 'rejected').length
+    this.#rejected += streams.filter((bytes) => this.#judge.judgeStream(bytes) === 'rejected').length
     await this.#flood.send(packets, () => this.#count.received)
     await this.#flood.dial(streams)
     this.#sent += packets.length
-    this.#dialled += streams.length
-    this.#killers += packets.length + streams.length
+    this.#dialed += streams.length
+    this.#crashInputs += packets.length + streams.length
   }
 
   async finish(): Promise<LiveTargetResult> {
-    const isWhole = (): boolean => this.#cluster.isWhole()
-    const wholeAfterMs = await waitUntil('whole', isWhole, { limitMs: WHOLE_LIMIT_MS }).catch(() => undefined)
+    const isConverged = (): boolean => this.#cluster.isConverged()
+    const convergedAfterMs = await waitUntil('whole', isConverged, { timeoutMs: CONVERGENCE_TIMEOUT_MS }).catch(
+      () => undefined,
+    )
     const { warnings, falseDeaths, dropped } = this.#cluster
     return {
       name: this.kind.name,
       sent: this.#sent,
       received: this.#count.received,
-      streams: this.#dialled,
+      streams: this.#dialed,
       withheld: this.#withheld,
-      refused: this.#refused,
+      rejected: this.#rejected,
       dropped,
-      killers: this.#killers,
+      crashInputs: this.#crashInputs,
       forgedMembers: this.#judge.forgedMembers,
       falseDeaths,
-      wholeAfterMs,
-      isHeard: await this.#isHeard(),
+      convergedAfterMs,
+      isEventDelivered: await this.#isEventDelivered(),
       repeatedWarnings: this.#repeated(),
       warnings: warnings.length,
     }
@@ -197,32 +205,35 @@ class LiveTarget {
     while (batch.length < size) {
       const bytes = this.#mutant(inputs)
       const verdict = judge(bytes)
-      if (verdict === 'not to be sent') this.#withheld++
+      if (verdict === 'unsafe') this.#withheld++
       else batch.push(bytes)
-      if (verdict === 'refused') this.#refused++
+      if (verdict === 'rejected') this.#rejected++
     }
     return batch
   }
 
-  /** Half of the mutants are wrapped as the target expects it, else nothing would come to the inner decoders. */
+  /** Wraps half of the mutants with the target's label or encryption, so that they reach the inner decoders. */
   #mutant(inputs: readonly Uint8Array[]): Uint8Array {
-    const bytes = mended(mutant(inputs, this.#rng))
+    const bytes = withFixedChecksum(mutant(inputs, this.#rng))
     return (this.#rng.next() & 1) === 0 ? bytes : this.#wrap(bytes)
   }
 
   #wrap(plain: Uint8Array): Uint8Array {
-    if (this.kind.sealer !== undefined) return this.kind.sealer.seal(plain, new Uint8Array(0))
+    if (this.kind.cipher !== undefined) return this.kind.cipher.encrypt(plain, new Uint8Array(0))
     return this.kind.label === undefined ? plain : Uint8Array.from(Buffer.concat([HEADER, plain]))
   }
 
-  /** Gossip goes to a few members by chance, and most members are forged by now: one event alone may miss everybody. */
-  async #isHeard(): Promise<boolean> {
+  /**
+   * Sends the event repeatedly. Gossip targets are random and most members are now forged, so one event may miss every
+   * real peer.
+   */
+  async #isEventDelivered(): Promise<boolean> {
     const { target, peers } = this.#cluster
-    const heard = new Set<string>()
-    for (const peer of peers) peer.on('event', (event) => event.name === 'still-here' && heard.add(peer.name))
+    const receivers = new Set<string>()
+    for (const peer of peers) peer.on('event', (event) => event.name === 'still-here' && receivers.add(peer.name))
     const again = setInterval(() => target.sendEvent('still-here', String(performance.now())), 200)
     try {
-      await waitUntil('heard', () => heard.size === peers.length, { limitMs: WHOLE_LIMIT_MS })
+      await waitUntil('heard', () => receivers.size === peers.length, { timeoutMs: CONVERGENCE_TIMEOUT_MS })
       return true
     } catch {
       return false
@@ -242,7 +253,7 @@ class LiveTarget {
   }
 }
 
-/** Nobody is at the addresses that they name: their 127.0.0.1 is moved. */
+/** Returns the corpus with its loopback addresses rewritten to the unused 127.9.9.9. */
 function harmless(channel: 'udp' | 'tcp'): Uint8Array[] {
   return corpus(channel, (hex) => hex.replaceAll(/7f0000../g, '7f090909'))
 }

@@ -1,5 +1,5 @@
-import { answerApart } from '../support/run-apart.ts'
+import { respondToParent } from '../support/run-in-child.ts'
 import { runFuzz } from './run-fuzz.ts'
 
-/** The fuzzer in a process of its own: an error that nobody catches ends it, and the collector can be run. */
-await answerApart(runFuzz)
+/** Runs the fuzzer in its own process, so that an uncaught error is fatal and garbage collection can be forced. */
+await respondToParent(runFuzz)

@@ -10,12 +10,12 @@ const SETTINGS: NodeOptions = {
   accrual: {},
 }
 
-/** A node that is going to be flooded, and its healthy peers. */
+/** A flood target and its healthy peers. */
 export class LiveCluster {
   readonly name: string
   readonly target: HearsayNode
   readonly peers: readonly HearsayNode[]
-  /** "by → of" for each healthy node that was declared dead. */
+  /** An "observer → member" entry for each time a healthy node was declared dead. */
   readonly falseDeaths: string[] = []
   readonly warnings: NodeWarning[] = []
 
@@ -32,7 +32,10 @@ export class LiveCluster {
     this.target.on('warning', (warning) => this.warnings.push(warning))
   }
 
-  /** Starts the nodes and waits until they see each other. @param onPacket told the sender of each packet to the target */
+  /**
+   * Starts the nodes and waits until they see each other.
+   * @param onPacket - Called with the sender of each packet that the target receives.
+   */
   static async open(name: string, options: NodeOptions, onPacket: (from: string) => void): Promise<LiveCluster> {
     const target = await openNode({ ...SETTINGS, ...options, name: `healthy-${name}-0` }, (address, direction) => {
       if (direction === 'in') onPacket(address)
@@ -44,7 +47,7 @@ export class LiveCluster {
       ),
     )
     const cluster = new LiveCluster(name, [target, ...peers])
-    await waitUntil(`cluster ${name} is one`, () => cluster.isWhole())
+    await waitUntil(`cluster ${name} has converged`, () => cluster.isConverged())
     return cluster
   }
 
@@ -56,8 +59,8 @@ export class LiveCluster {
     return this.target.member(this.target.name)?.port ?? 0
   }
 
-  /** Whether every healthy node sees every healthy node alive. */
-  isWhole(): boolean {
+  /** Returns whether every healthy node sees every healthy node as alive. */
+  isConverged(): boolean {
     return this.nodes.every((node) => this.nodes.every((other) => node.member(other.name)?.status === 'alive'))
   }
 

@@ -2,15 +2,15 @@ import { createSocket, type Socket } from 'node:dgram'
 import { connect } from 'node:net'
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
 
-/** The most that one datagram carries. */
-const MOST = 65_507
+/** The maximum payload of a UDP datagram. */
+const MAX_DATAGRAM_BYTES = 65_507
 const STREAMS_AT_ONCE = 16
-/** The system may lose a datagram; nobody waits for it for longer, ms. */
-const PATIENCE_MS = 250
+/** How long to wait for a datagram that the operating system may have dropped, in milliseconds. */
+const RECEIVE_TIMEOUT_MS = 250
 
-/** Sends to one port, over real sockets, no faster than the other side reads. */
+/** Sends traffic to one port over real sockets, no faster than the target reads it. */
 export class LiveFlood {
-  /** Of the target. */
+  /** The target's port. */
   port = 0
   readonly #socket: Socket
 
@@ -21,24 +21,27 @@ export class LiveFlood {
   static async open(): Promise<LiveFlood> {
     const socket = createSocket('udp4')
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve))
-    socket.on('message', () => {}) // answers to what was forged
+    socket.on('message', () => {}) // discard responses to forged messages
     return new LiveFlood(socket)
   }
 
-  /** Where it sends from, "host:port". */
+  /** The source address, as `host:port`. */
   get address(): string {
     return `127.0.0.1:${this.#socket.address().port}`
   }
 
-  /** Sends datagrams and waits until as many have been received. @param received how many the other side has had */
+  /**
+   * Sends datagrams and waits until the target has received them.
+   * @param received - Returns the number of datagrams that the target has received.
+   */
   async send(packets: readonly Uint8Array[], received: () => number): Promise<void> {
     const wanted = received() + packets.length
     await Promise.all(packets.map((bytes) => this.#sendOne(bytes)))
-    const until = performance.now() + PATIENCE_MS
+    const until = performance.now() + RECEIVE_TIMEOUT_MS
     while (received() < wanted && performance.now() < until) await turn()
   }
 
-  /** Writes each on a connection of its own, and reads what is answered until the end. */
+  /** Writes each input on its own connection and reads until the connection closes. */
   async dial(streams: readonly Uint8Array[]): Promise<void> {
     for (let at = 0; at < streams.length; at += STREAMS_AT_ONCE) {
       await Promise.all(streams.slice(at, at + STREAMS_AT_ONCE).map((bytes) => this.#dialOne(bytes)))
@@ -52,7 +55,7 @@ export class LiveFlood {
 
   #sendOne(bytes: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#socket.send(bytes.subarray(0, MOST), this.port, '127.0.0.1', (error) =>
+      this.#socket.send(bytes.subarray(0, MAX_DATAGRAM_BYTES), this.port, '127.0.0.1', (error) =>
         error === null ? resolve() : reject(error),
       )
     })
@@ -62,7 +65,7 @@ export class LiveFlood {
     return new Promise((resolve) => {
       const socket = connect(this.port, '127.0.0.1', () => socket.end(bytes))
       socket.on('data', () => {})
-      socket.on('error', () => {}) // refused input may be answered with a reset
+      socket.on('error', () => {}) // the target may reset the connection on invalid input
       socket.on('close', () => resolve())
       socket.setTimeout(10_000, () => socket.destroy())
     })

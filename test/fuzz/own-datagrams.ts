@@ -3,12 +3,12 @@ import { PacketCodec } from '../../packages/hearsay/src/codec/index.ts'
 import { type Message, packet } from '../../packages/hearsay/src/core/index.ts'
 import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import type { Nack } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { optionsWith, ownDatagrams as ownMessages } from '../support/arbitrary-messages.ts'
+import { optionsWith, nativeDatagrams as ownMessages } from '../support/arbitrary-messages.ts'
 
-/** Enough to meet every kind several times. */
+/** Enough to include every message type several times. */
 const COUNT = 300
 
-/** Datagrams that no recording has, since only nodes of hearsay send them: by themselves and among others. */
+/** Returns hearsay-only datagrams, which no recording contains, both alone and in a compound. */
 export function ownDatagrams(): Uint8Array[] {
   const codec = new PacketCodec(optionsWith())
   const messages: Message[] = fc.sample(ownMessages, { numRuns: COUNT, seed: 1 })

@@ -2,21 +2,21 @@ import { type FuzzOptions, type FuzzResult, fuzzDecoders } from './fuzz-decoders
 import { fuzzLiveNodes, type LiveFuzzPlan, type LiveFuzzResult } from './fuzz-live-node.ts'
 import { canCollect } from '../support/heap.ts'
 
-/** How much of everything. */
+/** The amount of input for each phase. */
 export interface FuzzPlan {
   readonly decoders: Omit<FuzzOptions, 'onProgress'>
   readonly live: LiveFuzzPlan
 }
 
-/** What came of everything. */
+/** The results of both phases. */
 export interface FuzzOutcome {
   readonly decoders: FuzzResult
   readonly live: LiveFuzzResult
-  /** Whether the figures of memory mean something. */
+  /** Whether garbage collection could be forced, which makes the memory figures meaningful. */
   readonly isCollected: boolean
 }
 
-/** Bad bytes into the decoders, then into living nodes. */
+/** Fuzzes the decoders and then running nodes. */
 export async function runFuzz(plan: FuzzPlan, progress: (text: string) => void): Promise<FuzzOutcome> {
   const every = 500_000
   const onProgress = (done: number, total: number): void => {

@@ -7,7 +7,7 @@ import { HearsayParty } from './hearsay-party.ts'
 
 const LIMIT_MS = 60_000
 
-/** Two real Alertmanagers and a hearsay agent that speaks bare memberlist. */
+/** Two real Alertmanagers and a hearsay agent that speaks plain memberlist. */
 export class AlertmanagerCluster {
   readonly first: Alertmanager
   readonly second: Alertmanager
@@ -21,34 +21,34 @@ export class AlertmanagerCluster {
     this.#report = report
   }
 
-  /** Claims the ports; nothing runs yet. */
+  /** Reserves the ports without starting any process. */
   static async create(program: string, report: Report): Promise<AlertmanagerCluster> {
     const [a, b, c, d, port, httpPort] = (await freePorts(6)) as [number, number, number, number, number, number]
     const first = new Alertmanager({ program, port: a, webPort: b })
     const second = new Alertmanager({ program, port: c, webPort: d, peer: first.address })
-    const args = ['--dialect', 'memberlist', '--accrual', 'threshold=8'] // Alertmanager minds no greater version
+    const args = ['--dialect', 'memberlist', '--accrual', 'threshold=8'] // Alertmanager tolerates a higher version
     return new AlertmanagerCluster(first, second, new HearsayParty({ name: 'hearsay', port, httpPort, args }), report)
   }
 
-  /** The two Alertmanagers first, so that hearsay comes into a cluster that works. */
+  /** Starts the Alertmanagers first, so that hearsay joins a working cluster. */
   async start(): Promise<void> {
     await this.first.start()
     await this.second.start()
     await this.hearsay.start(this.first.address)
-    await this.#untilWhole('hearsay joined')
+    await this.#untilConverged('hearsay joined')
   }
 
-  /** Hearsay dies, and comes back. */
+  /** Kills and restarts the hearsay agent. */
   async crash(): Promise<void> {
     await this.hearsay.kill()
     await this.#untilPeers('hearsay killed', [this.first.address, this.second.address])
     const noticed = [...this.first.suspected, ...this.second.suspected]
-    this.#report.expect(noticed.includes('hearsay'), 'no Alertmanager said that it suspected the dead')
+    this.#report.expect(noticed.includes('hearsay'), 'no Alertmanager logged a suspicion of the killed agent')
     await this.hearsay.start(this.second.address)
-    await this.#untilWhole('hearsay back after its death')
+    await this.#untilConverged('hearsay restarted after a crash')
   }
 
-  /** Hearsay leaves, which needs no suspicion, and comes back. */
+  /** Makes the hearsay agent leave, which must raise no suspicion, and restarts it. */
   async leave(): Promise<void> {
     const before = this.#suspicions()
     const leaving = this.hearsay.leave()
@@ -57,10 +57,10 @@ export class AlertmanagerCluster {
     await this.hearsay.ended()
     this.#report.expect(this.#suspicions() === before, 'an Alertmanager suspected a member that left')
     await this.hearsay.start(this.first.address)
-    await this.#untilWhole('hearsay back after its leave')
+    await this.#untilConverged('hearsay restarted after leaving')
   }
 
-  /** Silences cross both ways while hearsay, which does not know them, is among the members. */
+  /** Checks that silences replicate in both directions while hearsay, which ignores them, is a member. */
   async silences(): Promise<void> {
     for (const [from, to] of [
       [this.first, this.second],
@@ -68,27 +68,28 @@ export class AlertmanagerCluster {
     ] as const) {
       const id = await from.silence('job')
       const ms = await waitUntil('the silence is known to both', async () => (await to.silences()).includes(id), {
-        limitMs: LIMIT_MS,
+        timeoutMs: LIMIT_MS,
       })
       this.#report.figure('a silence reaches the other Alertmanager', ms, 'ms')
     }
   }
 
-  /** Nothing happens, and nobody suspects anybody. */
+  /** Checks that no member is suspected during an idle period. */
   async quiet(ms: number, signal: AbortSignal): Promise<void> {
     const before = this.#suspicions()
     const since = performance.now()
     await sleep(ms, undefined, { signal })
     await waitUntil('both have pinged hearsay', async () => (await this.#pings()).every((pings) => pings > 0))
-    this.#report.figure('answers of hearsay to pings of the Alertmanagers', (await this.#pings()).join(' and '))
+    this.#report.figure('hearsay acks to Alertmanager pings', (await this.#pings()).join(' and '))
     const suspicions = this.#suspicions() - before + this.hearsay.journal.accused('suspected', since).length
     this.#report.figure('quiet', ms / 1000, 's')
-    this.#report.expect(suspicions === 0, `${suspicions} suspicions in the quiet`)
+    this.#report.expect(suspicions === 0, `${suspicions} suspicions while idle`)
   }
 
   /**
-   * All three are there, and nobody met what it could not read.
-   * @param tolerated what an Alertmanager may complain of
+   * Checks that all three members are present and that none logged an error or dropped input.
+   *
+   * @param tolerated - Matches the Alertmanager log lines to ignore.
    */
   async expectHealthy(during: string, tolerated?: RegExp): Promise<void> {
     const members = await Promise.all([this.first, this.second].map((am) => am.metric('alertmanager_cluster_members')))
@@ -106,20 +107,20 @@ export class AlertmanagerCluster {
     await Promise.all([this.first, this.second, this.hearsay].map((party) => party.kill().catch(() => {})))
   }
 
-  async #untilWhole(what: string): Promise<void> {
+  async #untilConverged(what: string): Promise<void> {
     const all = [this.first.address, this.second.address, this.hearsay.address]
     await this.#untilPeers(what, all)
     const sees = async (): Promise<string[]> =>
       (await this.hearsay.agent.members()).filter(({ status }) => status === 'alive').map(({ address }) => address)
-    const isWhole = async (): Promise<boolean> => (await sees()).sort().join() === all.sort().join()
-    await waitUntil(`${what}: it sees all`, isWhole, { limitMs: LIMIT_MS, seen: sees })
+    const isConverged = async (): Promise<boolean> => (await sees()).sort().join() === all.sort().join()
+    await waitUntil(`${what}: it sees all`, isConverged, { timeoutMs: LIMIT_MS, seen: sees })
   }
 
-  async #untilPeers(what: string, wanted: readonly string[]): Promise<void> {
-    const sorted = wanted.toSorted().join()
+  async #untilPeers(what: string, expected: readonly string[]): Promise<void> {
+    const sorted = expected.toSorted().join()
     const see = (): Promise<string[][]> => Promise.all([this.first.peers(), this.second.peers()])
-    const isSo = async (): Promise<boolean> => (await see()).every((peers) => peers.join() === sorted)
-    const ms = await waitUntil(what, isSo, { limitMs: LIMIT_MS, seen: see })
+    const matches = async (): Promise<boolean> => (await see()).every((peers) => peers.join() === sorted)
+    const ms = await waitUntil(what, matches, { timeoutMs: LIMIT_MS, seen: see })
     this.#report.figure(`${what}, both Alertmanagers know`, ms, 'ms')
   }
 

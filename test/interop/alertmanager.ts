@@ -7,24 +7,24 @@ import { suspectedIn } from './memberlist-log.ts'
 
 const COMPLAINT = /\[(?:WARN|ERR)\]|level=(?:warn|error)/
 
-/** How to run an Alertmanager. */
+/** Options for running an Alertmanager. */
 export interface AlertmanagerOptions {
   readonly program: string
   readonly port: number
   readonly webPort: number
-  /** The cluster address of another one. */
+  /** The cluster address of a peer. */
   readonly peer?: string
-  /** Where it tells of alerts; default nowhere. */
+  /** The URL that receives notifications. Default: none. */
   readonly webhook?: string
-  /** More of its flags. */
+  /** Additional command-line flags. */
   readonly flags?: readonly string[]
 }
 
-/** A real Alertmanager on loopback, asked over HTTP. */
+/** A real Alertmanager on loopback, controlled over HTTP. */
 export class Alertmanager {
-  /** Warnings and errors of its log. */
+  /** The warnings and errors in its log. */
   readonly complaints: string[] = []
-  /** Members that it suspected, or found failed after a suspicion. */
+  /** The members that it suspected or marked failed after a suspicion. */
   readonly suspected: string[] = []
   readonly #options: AlertmanagerOptions
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-alertmanager-'))
@@ -34,7 +34,7 @@ export class Alertmanager {
     this.#options = options
   }
 
-  /** Where it speaks to its cluster. */
+  /** Its cluster address. */
   get address(): string {
     return `127.0.0.1:${this.#options.port}`
   }
@@ -42,13 +42,13 @@ export class Alertmanager {
   async start(): Promise<this> {
     const { program, webPort, peer, webhook, flags = [] } = this.#options
     const config = join(this.#folder, 'config.yml')
-    writeFileSync(config, configOf(webhook))
+    writeFileSync(config, createConfig(webhook))
     const args = [
       `--config.file=${config}`,
       `--storage.path=${join(this.#folder, 'data')}`,
       `--web.listen-address=127.0.0.1:${webPort}`,
       `--cluster.listen-address=${this.address}`,
-      '--log.level=debug', // memberlist’s warnings are told at this level
+      '--log.level=debug', // memberlist's warnings are logged at this level
       ...(peer === undefined ? [] : [`--cluster.peer=${peer}`]),
       ...flags,
     ]
@@ -58,20 +58,20 @@ export class Alertmanager {
         () => true,
         () => false,
       )
-    await waitUntil('the Alertmanager answers', isUp, { seen: () => this.#process?.output.slice(-500) })
+    await waitUntil('the Alertmanager responds', isUp, { seen: () => this.#process?.output.slice(-500) })
     return this
   }
 
-  /** The addresses of the members that it takes for alive, itself included. */
+  /** Returns the addresses of the members it considers alive, including its own. */
   async peers(): Promise<string[]> {
     const status = (await this.#get('api/v2/status')) as { cluster: { peers: readonly { address: string }[] } }
     return status.cluster.peers.map((peer) => peer.address).sort()
   }
 
-  /** Creates a silence and answers its id. */
+  /** Creates a silence and returns its id. */
   async silence(label: string): Promise<string> {
     const now = Date.now()
-    const answer = await fetch(this.#url('api/v2/silences'), {
+    const response = await fetch(this.#url('api/v2/silences'), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({
@@ -82,29 +82,29 @@ export class Alertmanager {
         comment: 'a check',
       }),
     })
-    if (!answer.ok) throw new Error(`silence: ${answer.status} ${await answer.text()}`)
-    return ((await answer.json()) as { silenceID: string }).silenceID
+    if (!response.ok) throw new Error(`silence: ${response.status} ${await response.text()}`)
+    return ((await response.json()) as { silenceID: string }).silenceID
   }
 
-  /** The ids of all silences it knows. */
+  /** Returns the ids of all its silences. */
   async silences(): Promise<string[]> {
     return (await this.silenceDetails()).map(({ id }) => id)
   }
 
-  /** All silences as its API has them. */
+  /** Returns all silences as reported by its API. */
   async silenceDetails(): Promise<readonly { readonly id: string }[]> {
     return (await this.#get('api/v2/silences')) as { id: string }[]
   }
 
-  /** Tells it of an alert, as Prometheus does. */
+  /** Sends it an alert, as Prometheus would. */
   async alert(name: string): Promise<void> {
     const body = JSON.stringify([{ labels: { alertname: name } }])
     const headers = { 'content-type': 'application/json' }
-    const answer = await fetch(this.#url('api/v2/alerts'), { method: 'POST', headers, body })
-    if (!answer.ok) throw new Error(`alert: ${answer.status} ${await answer.text()}`)
+    const response = await fetch(this.#url('api/v2/alerts'), { method: 'POST', headers, body })
+    if (!response.ok) throw new Error(`alert: ${response.status} ${await response.text()}`)
   }
 
-  /** Ends it as an operator does. @returns what it has put on its disk, by key, as members send it to one another */
+  /** Stops it with SIGTERM. Returns its silence and notification log snapshots, by their gossip state keys. */
   async stop(): Promise<{ readonly sil: Buffer; readonly nfl: Buffer }> {
     this.#process?.signal('SIGTERM')
     await this.#process?.exited
@@ -112,7 +112,7 @@ export class Alertmanager {
     return { sil: sil as Buffer, nfl: nfl as Buffer }
   }
 
-  /** One line of its metrics, by name and labels as they stand there; 0 if it is not there. */
+  /** Returns the value of a metric series, given exactly as it is exposed, or 0 if it is absent. */
   async metric(series: string): Promise<number> {
     const text = await (await fetch(this.#url('metrics'))).text()
     const line = text.split('\n').find((candidate) => candidate.startsWith(`${series} `))
@@ -131,9 +131,9 @@ export class Alertmanager {
   }
 
   async #get(path: string): Promise<unknown> {
-    const answer = await fetch(this.#url(path))
-    if (!answer.ok) throw new Error(`${path}: ${answer.status}`)
-    return answer.json()
+    const response = await fetch(this.#url(path))
+    if (!response.ok) throw new Error(`${path}: ${response.status}`)
+    return response.json()
   }
 
   #url(path: string): string {
@@ -141,8 +141,8 @@ export class Alertmanager {
   }
 }
 
-function configOf(webhook: string | undefined): string {
+function createConfig(webhook: string | undefined): string {
   const configs = webhook === undefined ? [] : [{ url: webhook }]
   const route = { receiver: 'r', group_by: ['alertname'], group_wait: '0s' }
-  return JSON.stringify({ route, receivers: [{ name: 'r', webhook_configs: configs }] }) // which is YAML too
+  return JSON.stringify({ route, receivers: [{ name: 'r', webhook_configs: configs }] }) // JSON is valid YAML
 }

@@ -8,21 +8,22 @@ import { runProgram } from '../support/run-program.ts'
 import { SerfAgent } from '../support/serf-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** Whose agent answers the command line. */
+/** The kind of agent that serves Serf's CLI. */
 export type CliSideKind = 'serf' | 'hearsay'
 
-/** What clients of the agent must know. */
+/** The RPC auth key. */
 const AUTH_KEY = 'secret'
 
-/** How a command ended; ports have the same numbers on every side. */
-export interface CliEnd {
+/** The result of a command, with ports replaced by placeholders that are the same for both kinds. */
+export interface CliResult {
   readonly code: number
   readonly output: string
 }
 
 /**
- * Serf's command line, an agent `alpha` that answers it, Serf's or hearsay's, and two agents of Serf in its cluster:
- * `delta`, which answers the query `uptime`, and `gamma`. The same for both kinds, but for the ports.
+ * A cluster for running Serf's CLI against the agent `alpha`, which is either Serf or hearsay. The other members are
+ * Serf agents: `delta`, which responds to the query `uptime`, and `gamma`. Apart from ports, the setup is the same for
+ * both kinds.
  */
 export class CliSide {
   readonly kind: CliSideKind
@@ -48,13 +49,13 @@ export class CliSide {
     })
   }
 
-  /** @param key of the cluster, base64 */
+  /** @param key - The cluster's encryption key, in base64. */
   static async start(kind: CliSideKind, program: string, key?: string): Promise<CliSide> {
     const side = new CliSide(kind, program, await freePorts(7), key)
     try {
       const first = await side.#alpha.start()
       await Promise.all(side.#others.map((other) => other.start(first.address)))
-      await side.#untilAllKnowAll()
+      await side.#untilConverged()
     } catch (error) {
       await side.stop()
       throw error
@@ -62,25 +63,25 @@ export class CliSide {
     return side
   }
 
-  /** Runs a command of Serf's command line against `alpha`. `@delta` in an argument is where that agent is. */
-  async run(args: readonly string[], authKey: string = AUTH_KEY): Promise<CliEnd> {
+  /** Runs a Serf CLI command against `alpha`. `@delta` in an argument is replaced by that agent's address. */
+  async run(args: readonly string[], authKey: string = AUTH_KEY): Promise<CliResult> {
     const [command = '', ...rest] = args.map((arg) => arg.replace('@delta', this.#others[0]?.address ?? ''))
     const { code, stdout, stderr } = await runProgram(this.#program, [command, ...this.#access(authKey), ...rest])
-    return { code, output: this.#numbered(`${stdout}${stderr}`) }
+    return { code, output: this.#maskPorts(`${stdout}${stderr}`) }
   }
 
-  /** Follows `alpha` until the function is called that comes back; that gives what was printed. */
+  /** Starts `serf monitor` against `alpha`. Returns functions that read its output and stop it. */
   monitor(): { readonly output: () => string; readonly stop: () => Promise<void> } {
     const monitor = new TestProcess(this.#program, ['monitor', ...this.#access(AUTH_KEY), '-log-level=debug'])
-    return { output: () => this.#numbered(monitor.output), stop: () => monitor.kill() }
+    return { output: () => this.#maskPorts(monitor.output), stop: () => monitor.kill() }
   }
 
-  /** Ends `gamma` without a word. */
+  /** Kills `gamma` without a leave. */
   async killGamma(): Promise<void> {
     await this.#others[1]?.kill()
   }
 
-  /** Resolves when `alpha` is gone. */
+  /** Resolves when `alpha` has exited. */
   get ended(): Promise<void> {
     return this.#alpha.process.exited
   }
@@ -90,14 +91,17 @@ export class CliSide {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  async #untilAllKnowAll(): Promise<void> {
-    const isWhole = async (): Promise<boolean> => {
+  async #untilConverged(): Promise<void> {
+    const isConverged = async (): Promise<boolean> => {
       const all = await Promise.all(this.#others.map((other) => other.statuses()))
       const { output } = await this.run(['members', '-status=alive'])
       const known = output.split('\n').filter((line) => line.includes('alive')).length
       return known === 3 && all.every((statuses) => Object.values(statuses).join() === 'alive,alive,alive')
     }
-    await waitUntil(`all of ${this.kind}'s side know all`, isWhole, { limitMs: 90_000, everyMs: 200 })
+    await waitUntil(`all members of the ${this.kind} cluster see each other`, isConverged, {
+      timeoutMs: 90_000,
+      everyMs: 200,
+    })
   }
 
   #access(authKey: string): string[] {
@@ -117,9 +121,9 @@ export class CliSide {
     return [...rpc, '--tag', 'role=web', ...(key === undefined ? [] : ['--key', key])]
   }
 
-  /** Ports have five digits, and so do the numbers that stand for them: columns stay where they are. */
-  #numbered(text: string): string {
-    return this.#ports.reduce((told, port, i) => told.replaceAll(String(port), String(i + 1).repeat(5)), text)
+  /** Replaces ports with placeholders of the same width (five digits), so that columns stay aligned. */
+  #maskPorts(text: string): string {
+    return this.#ports.reduce((result, port, i) => result.replaceAll(String(port), String(i + 1).repeat(5)), text)
   }
 }
 

@@ -1,15 +1,15 @@
-/** A command of Serf's command line, and how far its output is the same whoever's agent answers. */
+/** A Serf CLI command, and the part of its output that must be the same for both kinds of agent. */
 export interface CliStep {
   readonly args: readonly string[]
-  /** Another key than the agent's; empty for none. */
+  /** Overrides the auth key. An empty string sends none. */
   readonly authKey?: string
-  /** What of the output must be the same. Default: all of it, in any order of lines. */
+  /** Extracts the part of the output to compare. Default: all lines, in any order. */
   readonly view?: (output: string) => string
-  /** Why that is not all. */
+  /** Why the full output differs. */
   readonly differs?: string
 }
 
-/** Lines in any order: members and answers have none. */
+/** Sorts the lines of the output, because members and responses have no fixed order. */
 export function sortedLines(output: string): string {
   return output
     .split('\n')
@@ -19,16 +19,16 @@ export function sortedLines(output: string): string {
     .trim()
 }
 
-/** What stands before the reason of a failure, which each agent words for itself. */
+/** Returns the text before the reason for a failure, which each agent words differently. */
 const failure = (output: string): string => output.trim().split(':')[0] as string
-const REASON = 'the reason of a failure is in the agent’s own words'
+const REASON = 'each agent words the reason for a failure differently'
 
-/** Members or answers in JSON, which stand in any order. */
+/** Normalizes JSON output, whose members and responses have no fixed order. */
 function sortedJson(output: string): string {
   return output.startsWith('{') ? JSON.stringify(inOrder(JSON.parse(output))) : output
 }
 
-/** The same value with all lists and keys in one order. */
+/** Sorts all arrays and keys of a value recursively. */
 function inOrder(value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => JSON.stringify(inOrder(item))).toSorted()
   if (typeof value !== 'object' || value === null) return value
@@ -37,24 +37,26 @@ function inOrder(value: unknown): unknown {
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
 }
 
-/** Facts that both agents have, and have to agree on. */
-const TRUTHS = ['members', 'failed', 'left', 'encrypted']
-/** Go's, and nothing like them here. */
+/** The `serf info` fields on which both agents must agree. */
+const SHARED_FIELDS = ['members', 'failed', 'left', 'encrypted']
+/** Fields that only exist in Go. */
 const GO_ONLY = ['runtime.goroutines']
 
-function commonFacts(output: string): string {
+function commonInfo(output: string): string {
   if (!output.startsWith('{')) return output
   const groups = JSON.parse(output) as Record<string, Record<string, string>>
-  const names = Object.entries(groups).flatMap(([group, facts]) => Object.keys(facts).map((name) => `${group}.${name}`))
-  const truths = Object.entries(groups['serf'] ?? {}).filter(([name]) => TRUTHS.includes(name))
+  const names = Object.entries(groups).flatMap(([group, fields]) =>
+    Object.keys(fields).map((name) => `${group}.${name}`),
+  )
+  const shared = Object.entries(groups['serf'] ?? {}).filter(([name]) => SHARED_FIELDS.includes(name))
   const { version: _version, goroutines: _goroutines, ...machine } = groups['runtime'] ?? {}
   const { agent, tags } = groups
   return JSON.stringify(
-    inOrder([names.filter((name) => !GO_ONLY.includes(name)), Object.fromEntries(truths), machine, agent, tags]),
+    inOrder([names.filter((name) => !GO_ONLY.includes(name)), Object.fromEntries(shared), machine, agent, tags]),
   )
 }
 
-/** While three members are there. */
+/** The steps to run while all three members are alive. */
 export const STEPS: readonly CliStep[] = [
   { args: ['members'] },
   { args: ['members', '-detailed'] },
@@ -66,14 +68,14 @@ export const STEPS: readonly CliStep[] = [
   {
     args: ['members', '-name=('],
     view: failure,
-    differs: 'Serf’s agent closes the connection at a wrong expression; hearsay’s says what is wrong with it',
+    differs: 'Serf closes the connection on an invalid expression; hearsay returns an error message',
   },
   { args: ['members'], authKey: 'guess' },
   { args: ['members'], authKey: '' },
   {
     args: ['info', '-format=json'],
-    view: commonFacts,
-    differs: 'hearsay has no goroutines; the version is Node’s; clocks, queues and health are each agent’s own',
+    view: commonInfo,
+    differs: 'hearsay has no goroutines and reports the Node.js version; clocks, queues and health differ per agent',
   },
   { args: ['event', 'deploy', 'rev 7'] },
   { args: ['event', '-coalesce=false', 'deploy'] },
@@ -87,7 +89,7 @@ export const STEPS: readonly CliStep[] = [
   {
     args: ['reachability', '-verbose'],
     view: (output) => sortedLines(output.replaceAll(/[\d.]+ sec/g, 'N sec')),
-    differs: 'a query of hearsay’s is over as soon as all have answered',
+    differs: 'a hearsay query finishes as soon as all members have responded',
   },
   { args: ['tags', '-set', 'ver=v2', '-set', 'zone=1', '-delete', 'nosuch'] },
   { args: ['tags', '-delete', 'zone'] },
@@ -95,9 +97,9 @@ export const STEPS: readonly CliStep[] = [
   {
     args: ['rtt', 'alpha', 'delta'],
     view: (output) => output.replace(/[\d.]+ ms/, 'N ms'),
-    differs: 'each agent measures for itself',
+    differs: 'each agent makes its own measurements',
   },
-  { args: ['rtt', 'nobody'] },
+  { args: ['rtt', 'nosuch'] },
   { args: ['join', '@delta'] },
   { args: ['join', '-replay', '@delta', '127.0.0.1:1'] },
   { args: ['join', '127.0.0.1:1'], view: (output) => output.split('\n')[0] as string, differs: REASON },
@@ -105,17 +107,17 @@ export const STEPS: readonly CliStep[] = [
   { args: ['keys', `-install=${Buffer.alloc(32).toString('base64')}`] },
 ]
 
-/** When `gamma` has been killed. */
+/** The steps to run after `gamma` has been killed. */
 export const FAILED_STEPS: readonly CliStep[] = [
   { args: ['members', '-status=failed'] },
-  { args: ['force-leave', 'nobody'] },
+  { args: ['force-leave', 'nosuch'] },
   { args: ['force-leave', 'gamma'] },
   { args: ['members', '-status=left'] },
   { args: ['force-leave', '-prune', 'gamma'] },
   { args: ['members'] },
 ]
 
-/** In a cluster whose key is the first, and then the second. */
+/** Returns the steps that rotate the cluster key from `first` to `second`. */
 export function keySteps(first: string, second: string): readonly CliStep[] {
   return [
     { args: ['keys', '-list'] },
@@ -127,7 +129,7 @@ export function keySteps(first: string, second: string): readonly CliStep[] {
     {
       args: ['keys', `-remove=${second}`],
       view: (output) => output.split('\n')[0] as string,
-      differs: 'hearsay does not ask members to remove the key that they use',
+      differs: 'hearsay does not ask members to remove their primary key',
     },
     { args: ['keys', '-install=x'], view: (output) => output.split('\n')[0] as string, differs: REASON },
   ]

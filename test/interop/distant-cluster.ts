@@ -4,17 +4,17 @@ import { freePorts } from '../support/free-ports.ts'
 import { runProgram } from '../support/run-program.ts'
 import { SerfAgent } from '../support/serf-agent.ts'
 
-/** Where members are on a line, in ms of one way. Kinds take turns, so that neither has a corner of its own. */
-const PLACES = [0, 15, 30, 45, 60, 75]
+/** Member positions on a line, in milliseconds of one-way latency. The kinds alternate, so that neither is grouped. */
+const POSITIONS = [0, 15, 30, 45, 60, 75]
 
-/** Two members, and how long a round trip between them takes in truth, ms. */
+/** Two members and their true round-trip time, in milliseconds. */
 export interface DistantPair {
   readonly a: string
   readonly b: string
   readonly rttMs: number
 }
 
-/** Three Serf agents and three hearsay nodes with known round trips between them. */
+/** Three Serf agents and three hearsay nodes with known round-trip times. */
 export class DistantCluster {
   readonly serfs: SerfAgent[] = []
   readonly nodes: HearsayNode[] = []
@@ -27,10 +27,10 @@ export class DistantCluster {
   }
 
   static async start(program: string): Promise<DistantCluster> {
-    const hosts = await DistantHosts.open(PLACES.length, (from, to) => rttBetween(from, to) / 2)
+    const hosts = await DistantHosts.open(POSITIONS.length, (from, to) => rttBetween(from, to) / 2)
     const cluster = new DistantCluster(program, hosts)
     try {
-      for (const [host] of PLACES.entries()) await cluster.#add(host)
+      for (const [host] of POSITIONS.entries()) await cluster.#add(host)
     } catch (error) {
       await cluster.stop()
       throw error
@@ -39,17 +39,17 @@ export class DistantCluster {
   }
 
   get pairs(): readonly DistantPair[] {
-    return PLACES.flatMap((_, i) =>
-      PLACES.slice(i + 1).map((__, k) => ({ a: nameOf(i), b: nameOf(i + 1 + k), rttMs: rttBetween(i, i + 1 + k) })),
+    return POSITIONS.flatMap((_, i) =>
+      POSITIONS.slice(i + 1).map((__, k) => ({ a: nameOf(i), b: nameOf(i + 1 + k), rttMs: rttBetween(i, i + 1 + k) })),
     )
   }
 
-  /** What a busy machine adds to a round trip: two datagrams are each handed on once and read once. */
+  /** The delay that a busy machine adds to a round trip: two datagrams, each forwarded once and read once. */
   get lagMs(): number {
     return 4 * this.#hosts.lagMs
   }
 
-  /** What `serf rtt` says of two members, ms; undefined if the first agent does not know one of them. */
+  /** Returns the result of `serf rtt` in milliseconds, or `undefined` if the first agent does not know both members. */
   async serfRtt(a: string, b: string): Promise<number | undefined> {
     const rpc = `-rpc-addr=127.0.0.1:${this.serfs[0]?.options.rpcPort}`
     const { stdout } = await runProgram(this.#program, ['rtt', rpc, a, b])
@@ -75,7 +75,7 @@ export class DistantCluster {
 }
 
 function rttBetween(a: number, b: number): number {
-  return 2 * Math.abs((PLACES[a] as number) - (PLACES[b] as number))
+  return 2 * Math.abs((POSITIONS[a] as number) - (POSITIONS[b] as number))
 }
 
 function isSerf(host: number): boolean {

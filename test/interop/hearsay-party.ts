@@ -1,9 +1,9 @@
-import type { EventLine } from '../../packages/agent/src/http/shapes.ts'
+import type { EventLine } from '../../packages/agent/src/http/responses.ts'
 import { HearsayAgent, type HearsayAgentOptions } from '../support/hearsay-agent.ts'
-import { Journal, type Saying } from './journal.ts'
+import { Journal, type NewEntry } from './journal.ts'
 import type { Party, View } from './party.ts'
 
-/** A hearsay agent in a scenario: its event stream becomes a journal. */
+/** A hearsay agent in a scenario. Its event stream is recorded in a journal. */
 export class HearsayParty implements Party {
   readonly kind = 'hearsay'
   readonly journal: Journal = new Journal()
@@ -62,12 +62,12 @@ export class HearsayParty implements Party {
   }
 
   #onLine(line: EventLine): void {
-    const saying = sayingOf(line)
-    if (saying !== undefined) this.journal.add(saying)
+    const entry = toJournalEntry(line)
+    if (entry !== undefined) this.journal.add(entry)
   }
 }
 
-function sayingOf(line: EventLine): Saying | undefined {
+function toJournalEntry(line: EventLine): NewEntry | undefined {
   switch (line.type) {
     case 'event':
       return { what: 'event', name: line.event.name, payload: line.event.payload }

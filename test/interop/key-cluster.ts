@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
-import { type ProgramEnd, runProgram } from '../support/run-program.ts'
+import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import { SerfAgent } from '../support/serf-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** A new key, base64. */
+/** Returns a new key, in base64. */
 export function newKey(): string {
   return randomBytes(32).toString('base64')
 }
 
-/** Serf agents and hearsay nodes that are encrypted by one key, each with a keyring file. */
+/** Serf agents and hearsay nodes that share an encryption key, each with its own keyring file. */
 export class KeyCluster {
   readonly key: string = newKey()
   readonly serfs: SerfAgent[] = []
@@ -25,13 +25,13 @@ export class KeyCluster {
     this.#program = program
   }
 
-  /** Starts so many of each, and waits until each knows all. */
+  /** Starts the given numbers of agents and nodes, and waits until membership has converged. */
   static async start(program: string, serfs: number, nodes: number): Promise<KeyCluster> {
     const cluster = new KeyCluster(program)
     try {
       await cluster.#startSerfs(serfs)
       for (let i = 1; i <= nodes; i++) await cluster.startNode(`hearsay-${i}`)
-      await waitUntil('all know all alive', () => cluster.isWhole(), { limitMs: 90_000 })
+      await waitUntil('all members see each other alive', () => cluster.isConverged(), { timeoutMs: 90_000 })
     } catch (error) {
       await cluster.stop()
       throw error
@@ -43,7 +43,7 @@ export class KeyCluster {
     return this.serfs.length + this.nodes.length
   }
 
-  /** Starts a node, or another life of one: it has the keys that the last one has left. */
+  /** Starts or restarts a node. A restarted node uses the keyring file of its previous instance. */
   async startNode(name: string): Promise<HearsayNode> {
     const before = this.nodes.findIndex((node) => node.name === name)
     const seeds = [...this.nodes, ...this.serfs].filter((member) => member.name !== name)
@@ -51,7 +51,7 @@ export class KeyCluster {
     const keyring = join(this.#folder, name)
     const node = await createNode({
       name,
-      bind: this.nodes[before]?.address ?? '127.0.0.1:0', // Serf lets nobody have the name of the dead elsewhere
+      bind: this.nodes[before]?.address ?? '127.0.0.1:0', // Serf rejects a dead member's name at another address
       join: seeds.map(({ address }) => address),
       keyring,
       ...key,
@@ -61,13 +61,13 @@ export class KeyCluster {
     return node
   }
 
-  /** Serf's own command, asked of one of its agents. */
-  serfKeys(agent: number, flag: string): Promise<ProgramEnd> {
+  /** Runs `serf keys` against one of the Serf agents. */
+  serfKeys(agent: number, flag: string): Promise<ProgramResult> {
     return runProgram(this.#program, ['keys', flag, `-rpc-addr=127.0.0.1:${this.serfs[agent]?.options.rpcPort}`])
   }
 
-  /** Whether each member sees all alive. */
-  async isWhole(): Promise<boolean> {
+  /** Returns whether every member sees all members alive. */
+  async isConverged(): Promise<boolean> {
     const ofSerfs = await Promise.all(this.serfs.map(async (serf) => Object.values(await serf.statuses())))
     const ofNodes = this.nodes.map((node) => node.members().map(({ status }) => status as string))
     const isAll = (statuses: readonly string[]): boolean =>

@@ -4,68 +4,68 @@ import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** How an agent is treated. */
+/** The parameters of a repeated-kill run. */
 export interface KillPlan {
-  /** For how long it is killed and started again, ms. */
+  /** How long to keep killing and restarting the agent, in milliseconds. */
   readonly ms: number
   readonly snapshot: string
   readonly progress: (text: string) => void
   readonly signal: AbortSignal
 }
 
-/** What the others made of it. */
+/** The result of a repeated-kill run. */
 export interface KilledAgain {
-  readonly lives: number
-  /** From the last start until all saw all alive, ms. */
-  readonly wholeAfterMs: number
-  /** Names that somebody knows after the agent was killed and pruned, but for the two others. */
+  readonly instances: number
+  /** The time from the last start until all members saw each other alive, in milliseconds. */
+  readonly convergedAfterMs: number
+  /** Unexpected members that remain after the agent was killed and pruned. */
   readonly zombies: readonly string[]
 }
 
 const NAME = 'killed'
-/** The longest life, ms. The shortest ends while the agent joins. */
-const MAX_LIFE_MS = 1500
+/** The maximum uptime of an instance, in milliseconds. The shortest ones are killed while joining. */
+const MAX_UPTIME_MS = 1500
 const LIMIT_MS = 60_000
 
-/** Kills an agent and starts it again at once, over and over; in the end it is killed for good, and pruned. */
+/** Kills and immediately restarts an agent repeatedly, then kills it permanently and prunes it. */
 export async function killAgain({ ms, snapshot, progress, signal }: KillPlan): Promise<KilledAgain> {
   const a = await createNode({ name: 'a', bind: '127.0.0.1:0' })
   const others = [a, await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })]
   const [port = 0, httpPort = 0] = await freePorts(2)
   const agent = new HearsayAgent({ name: NAME, port, httpPort, args: ['--snapshot', snapshot] })
   try {
-    let lives = 1
+    let instances = 1
     await agent.start(a.address)
-    for (const until = performance.now() + ms; performance.now() < until; lives++) {
-      progress(`life ${lives}`)
-      await sleep(Math.random() * MAX_LIFE_MS, undefined, { signal })
+    for (const until = performance.now() + ms; performance.now() < until; instances++) {
+      progress(`instance ${instances}`)
+      await sleep(Math.random() * MAX_UPTIME_MS, undefined, { signal })
       await agent.kill()
       await agent.start()
     }
-    const wholeAfterMs = await waitUntil('all see all alive', () => isWhole(others, agent), {
-      limitMs: LIMIT_MS,
+    const convergedAfterMs = await waitUntil('all members see each other alive', () => isConverged(others, agent), {
+      timeoutMs: LIMIT_MS,
       seen: () => others.map(statusesOf),
     })
-    progress('killed for good')
-    return { lives, wholeAfterMs, zombies: await prune(others, agent) }
+    progress('killed permanently')
+    return { instances, convergedAfterMs, zombies: await prune(others, agent) }
   } finally {
     await Promise.all([agent.kill(), ...others.map((node) => node.close())])
   }
 }
 
-async function isWhole(others: readonly HearsayNode[], agent: HearsayAgent): Promise<boolean> {
+async function isConverged(others: readonly HearsayNode[], agent: HearsayAgent): Promise<boolean> {
   const views = [...others.map(statusesOf), await agent.statuses()]
   return views.every((view) => JSON.stringify(view) === '{"a":"alive","b":"alive","killed":"alive"}')
 }
 
-/** @returns who is there that should not be, after the others have exchanged all that they know */
+/** Kills and prunes the agent. Returns the unexpected members that remain after a full state sync. */
 async function prune(others: readonly HearsayNode[], agent: HearsayAgent): Promise<string[]> {
   const [a, b] = others as [HearsayNode, HearsayNode]
   await agent.kill()
   const isFailed = (): boolean => others.every((node) => node.member(NAME)?.status === 'failed')
-  await waitUntil('it is found failed', isFailed, { limitMs: LIMIT_MS, seen: () => others.map(statusesOf) })
+  await waitUntil('the agent is marked failed', isFailed, { timeoutMs: LIMIT_MS, seen: () => others.map(statusesOf) })
   await a.remove(NAME, { prune: true })
-  await waitUntil('both forget it', () => others.every((node) => node.member(NAME) === undefined))
+  await waitUntil('both nodes have removed the agent', () => others.every((node) => node.member(NAME) === undefined))
   await b.join(a.address)
   return others.flatMap((node) => Object.keys(statusesOf(node))).filter((name) => name !== 'a' && name !== 'b')
 }

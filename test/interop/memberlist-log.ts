@@ -1,9 +1,9 @@
 const SUSPECTED = /memberlist: (?:Suspect (\S+) has failed|Marking (\S+) as failed)/
 
-/** A line about an exchange of states that fell due with a member just killed. */
-export const REFUSED_BY_THE_DEAD: RegExp = /memberlist: Push\/Pull with \S+ failed: dial tcp .* connection refused/
+/** Matches the log line of a push/pull with a member that has just been killed. */
+export const PUSH_PULL_REFUSED: RegExp = /memberlist: Push\/Pull with \S+ failed: dial tcp .* connection refused/
 
-/** The member that a line of memberlist's log suspects, or finds failed after a suspicion. */
+/** Returns the member that a memberlist log line suspects or marks failed after a suspicion. */
 export function suspectedIn(line: string): string | undefined {
   const suspected = SUSPECTED.exec(line)
   return suspected?.[1] ?? suspected?.[2]

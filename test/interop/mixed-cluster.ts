@@ -4,17 +4,17 @@ import { HearsayParty } from './hearsay-party.ts'
 import type { Party, View } from './party.ts'
 import { SerfParty } from './serf-party.ts'
 
-/** How the two kinds talk; both must be told. */
+/** A wire configuration, with the flags that select it for each kind of agent. */
 export interface Mode {
   readonly name: 'plain' | 'compressed' | 'encrypted'
   readonly serfArgs: readonly string[]
   readonly hearsayArgs: readonly string[]
 }
 
-/** 32 bytes, as `serf keygen` would make them. */
+/** A 32-byte key, as `serf keygen` would create. */
 const KEY = 'aGVhcnNheS1oZWFyc2F5LWhlYXJzYXktaGVhcnNheSE='
 
-/** Every way in which they can talk. */
+/** All wire configurations. */
 export const MODES: readonly Mode[] = [
   { name: 'plain', serfArgs: ['-disable-compression'], hearsayArgs: ['--compress', 'no'] },
   { name: 'compressed', serfArgs: [], hearsayArgs: [] },
@@ -22,9 +22,8 @@ export const MODES: readonly Mode[] = [
 ]
 
 /**
- * Gossip sends news a few times to random members. With six members each of them misses about one news in three
- * hundred, and gets it with an exchange of states, which each member begins every 30 s; a Serf agent waits 30 to 60 s
- * before its first.
+ * Gossip sends each update a few times to random members. With six members, each misses about one update in 300 and
+ * gets it through push/pull, which every member starts every 30 s. A Serf agent waits 30 to 60 s before its first.
  */
 export const GOSSIP_LIMIT_MS = 90_000
 
@@ -41,7 +40,7 @@ export class MixedCluster {
     this.hearsays = hearsays
   }
 
-  /** Claims the ports; nothing runs yet. */
+  /** Reserves the ports without starting any process. */
   static async create(program: string, mode: Mode): Promise<MixedCluster> {
     const ports = await freePorts(2 * SIDE * PORTS_EACH)
     const pair = (): [number, number] => [ports.pop() as number, ports.pop() as number]
@@ -60,46 +59,51 @@ export class MixedCluster {
     return [...this.serfs, ...this.hearsays]
   }
 
-  /** Everybody but these. */
+  /** Returns all agents except the given ones. */
   others(...gone: readonly Party[]): Party[] {
     return this.parties.filter((party) => !gone.includes(party))
   }
 
-  /** Starts all six; each kind joins through its own and through the other. */
+  /** Starts all six agents. Each kind joins through both its own kind and the other. */
   async start(): Promise<void> {
     const [serfs, hearsays] = [this.serfs, this.hearsays]
     const order = [serfs[0], hearsays[0], serfs[1], hearsays[1], serfs[2], hearsays[2]] as Party[]
     const through = [undefined, 0, 1, 2, 1, 0]
     for (const [i, party] of order.entries()) {
-      const door = through[i]
-      await party.start(door === undefined ? undefined : (order[door] as Party).address)
+      const seed = through[i]
+      await party.start(seed === undefined ? undefined : (order[seed] as Party).address)
     }
   }
 
-  /** Waits until each of the observers sees each of the subjects so. @returns milliseconds */
+  /** Waits until every observer's view of every subject matches. Returns the elapsed milliseconds. */
   untilSeen(
     what: string,
     observers: readonly Party[],
     subjects: readonly Party[],
-    isSo: (view: View | undefined, subject: Party) => boolean,
+    matches: (view: View | undefined, subject: Party) => boolean,
   ): Promise<number> {
-    let wanting: string[] = []
+    let mismatches: string[] = []
     const check = async (): Promise<boolean> => {
       const views = await Promise.all(observers.map((observer) => observer.views()))
-      wanting = observers.flatMap((observer, i) =>
+      mismatches = observers.flatMap((observer, i) =>
         subjects
           .map((subject) => ({ subject, view: views[i]?.get(subject.name) }))
-          .filter(({ subject, view }) => !isSo(view, subject))
+          .filter(({ subject, view }) => !matches(view, subject))
           .map(({ subject, view }) => `${observer.name} sees ${subject.name} as ${JSON.stringify(view)}`),
       )
-      return wanting.length === 0
+      return mismatches.length === 0
     }
-    return waitUntil(what, check, { limitMs: GOSSIP_LIMIT_MS, everyMs: 50, seen: () => wanting })
+    return waitUntil(what, check, { timeoutMs: GOSSIP_LIMIT_MS, everyMs: 50, seen: () => mismatches })
   }
 
-  /** Waits until all see all alive. @returns milliseconds */
-  untilWhole(): Promise<number> {
-    return this.untilSeen('all see all alive', this.parties, this.parties, (view) => view?.status === 'alive')
+  /** Waits until all members see each other alive. Returns the elapsed milliseconds. */
+  untilConverged(): Promise<number> {
+    return this.untilSeen(
+      'all members see each other alive',
+      this.parties,
+      this.parties,
+      (view) => view?.status === 'alive',
+    )
   }
 
   async stop(): Promise<void> {

@@ -1,30 +1,30 @@
 import type { Journal } from './journal.ts'
 
-/** How one agent sees a member. */
+/** One agent's view of a member. */
 export interface View {
   readonly status: string
   readonly tags: Readonly<Record<string, string>>
 }
 
-/** An agent of either kind, for scenarios that treat them alike. */
+/** A Serf or hearsay agent, for scenarios that treat both alike. */
 export interface Party {
   readonly kind: 'serf' | 'hearsay'
   readonly name: string
   readonly address: string
   readonly journal: Journal
-  /** Starts it, or starts it again, and follows its events. */
+  /** Starts or restarts the agent and records its events. */
   start(join?: string): Promise<void>
-  /** Ends it without a word. */
+  /** Kills the agent without a leave. */
   kill(): Promise<void>
-  /** Asks it to leave. */
+  /** Asks the agent to leave. */
   leave(): Promise<void>
-  /** Resolves when its process is gone. */
+  /** Resolves when its process has exited. */
   ended(): Promise<void>
   signal(signal: NodeJS.Signals): void
-  /** The members it knows, itself included. */
+  /** Returns the members it knows, including itself. */
   views(): Promise<ReadonlyMap<string, View>>
   setTags(tags: Readonly<Record<string, string>>): Promise<void>
   fire(event: string, payload: Uint8Array): Promise<void>
-  /** What it threw away as undecodable, by reason; Serf says that in its log only. */
+  /** Returns the counts of undecodable input, by reason. Serf only reports these in its log. */
   dropped(): Promise<Readonly<Record<string, number>>>
 }

@@ -3,11 +3,11 @@ import { freePorts } from '../support/free-ports.ts'
 import { SerfAgent } from '../support/serf-agent.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** How long a member may take to answer: a Serf agent starts a shell for it. */
+/** How long a member may take to respond. A Serf agent starts a shell for each query. */
 export const ANSWER_MS = 5000
 const SIDE = 3
 
-/** Three Serf agents and three hearsay nodes, which all answer the query `who` with their name. */
+/** Three Serf agents and three hearsay nodes that all respond to the query `who` with their name. */
 export class QueryCluster {
   readonly serfs: readonly SerfAgent[]
   readonly nodes: HearsayNode[] = []
@@ -18,7 +18,7 @@ export class QueryCluster {
     this.serfs = serfs
   }
 
-  /** Starts all six, and waits until each knows all. */
+  /** Starts all six members and waits until membership has converged. */
   static async start(program: string): Promise<QueryCluster> {
     const ports = await freePorts(2 * SIDE)
     const serfs = Array.from({ length: SIDE }, (_, i) => {
@@ -40,7 +40,7 @@ export class QueryCluster {
     return [...this.serfs, ...this.nodes].map(({ name }) => name).toSorted()
   }
 
-  /** Starts another Serf agent of the name of one that is there. */
+  /** Starts a Serf agent with the name of an existing one. */
   async startTwin(): Promise<SerfAgent> {
     const [port = 0, rpcPort = 0] = await freePorts(2)
     const twin = new SerfAgent({ program: this.#program, name: 'serf-1', port, rpcPort })
@@ -60,10 +60,10 @@ export class QueryCluster {
       node.on('query', (query) => (query.name === 'who' ? query.respond(name) : undefined))
       this.nodes.push(node)
     }
-    await waitUntil('all know all alive', () => this.#isWhole(), { limitMs: 90_000 })
+    await waitUntil('all members see each other alive', () => this.#isConverged(), { timeoutMs: 90_000 })
   }
 
-  async #isWhole(): Promise<boolean> {
+  async #isConverged(): Promise<boolean> {
     const ofSerfs = await Promise.all(this.serfs.map(async (serf) => Object.values(await serf.statuses())))
     const ofNodes = this.nodes.map((node) => node.members().map(({ status }) => status as string))
     return [...ofSerfs, ...ofNodes].every(

@@ -5,42 +5,42 @@ import { GOSSIP_LIMIT_MS } from './mixed-cluster.ts'
 import type { Party } from './party.ts'
 import { SerfParty } from './serf-party.ts'
 
-/** Between two events, ms. All that may be under way at once fits into the 512 that Serf remembers. */
+/** The interval between events, in milliseconds. Keeps the events in flight within Serf's buffer of 512. */
 const EVENT_MS = 250
 const NOTHING = new Uint8Array(0)
 
-/** A place in the cluster: whoever runs there has its name and its port. */
-interface Place {
+/** A slot in the cluster. Every agent that runs in it has the same name and port. */
+interface Slot {
   readonly name: string
   readonly port: number
   readonly controlPort: number
   party: Party
 }
 
-/** An event, and who was there to hear it. */
+/** An event and the agents that should receive it. */
 interface Sent {
   readonly name: string
   readonly to: readonly Party[]
 }
 
-/** An agent has said that a member failed. */
+/** An agent's report that a member has failed. */
 interface Accusation {
   readonly by: Party
   readonly member: string
 }
 
-/** A cluster of agents that are replaced by those of the other program, one after the other, while events go on. */
+/** A cluster whose agents are replaced one by one with the other implementation while events are being sent. */
 export class ReplacedAgents {
   readonly #program: string
-  readonly #places: Place[] = []
-  /** Everybody who ever was there. */
+  readonly #slots: Slot[] = []
+  /** All agents that have ever run. */
   readonly #parties: Party[] = []
   readonly #sent: Sent[] = []
   readonly #accused: Accusation[] = []
   #missedLeaves = 0
-  /** Until when the journals have been searched for accusations. */
-  #judgedAt = performance.now()
-  /** Whoever is about to leave is told nothing more. */
+  /** The time up to which the journals have been searched for failure reports. */
+  #checkedAt = performance.now()
+  /** The agent that is about to leave. It is not expected to receive further events. */
   #isLeaving: Party | undefined
   #stream: NodeJS.Timeout | undefined
   #fault: unknown
@@ -49,19 +49,19 @@ export class ReplacedAgents {
     this.#program = program
   }
 
-  /** Starts so many Serf agents. From then on somebody sends an event all the time. */
+  /** Starts `count` Serf agents and then sends events continuously. */
   static async start(program: string, count: number): Promise<ReplacedAgents> {
     const cluster = new ReplacedAgents(program)
     try {
       const ports = await freePorts(2 * count)
       for (let i = 0; i < count; i++) {
         const [port, controlPort] = [ports[2 * i] as number, ports[2 * i + 1] as number]
-        const place = { name: `agent-${i + 1}`, port, controlPort }
-        const party = cluster.#partyOf('serf', place)
-        cluster.#places.push({ ...place, party })
-        await party.start(cluster.#places[0]?.party === party ? undefined : cluster.#places[0]?.party.address)
+        const slot = { name: `agent-${i + 1}`, port, controlPort }
+        const party = cluster.#createParty('serf', slot)
+        cluster.#slots.push({ ...slot, party })
+        await party.start(cluster.#slots[0]?.party === party ? undefined : cluster.#slots[0]?.party.address)
       }
-      await cluster.#untilWhole()
+      await cluster.#untilConverged()
     } catch (error) {
       await cluster.stop()
       throw error
@@ -75,22 +75,22 @@ export class ReplacedAgents {
   }
 
   /**
-   * How often a Serf agent took the leave of another for a failure. Serf leaves its intent to gossip, which now and then
-   * misses a member or comes after the news that the leaver is gone: that happens among Serf agents alone, too.
+   * How often a Serf agent treated another's leave as a failure. Serf gossips the leave intent, which occasionally
+   * misses a member or arrives after the member is gone. This also happens in a pure Serf cluster.
    */
   get missedLeaves(): number {
     return this.#missedLeaves
   }
 
-  /** Who was ever seen failed, by whom, but for {@link missedLeaves}. */
+  /** Describes all failure reports, except for {@link missedLeaves}. */
   get accused(): string[] {
     return [...this.#accused, ...this.#newAccusations()].map(
       ({ member, by }) => `${member}, by ${by.name} (${by.kind})`,
     )
   }
 
-  /** Events that somebody who was there has not heard, or more than once. */
-  get misheard(): string[] {
+  /** Describes the events that an agent missed or received more than once. */
+  get misdelivered(): string[] {
     return this.#sent.flatMap(({ name, to }) =>
       to
         .map((party) => ({ party, times: party.journal.payloads(name).length }))
@@ -99,31 +99,31 @@ export class ReplacedAgents {
     )
   }
 
-  /** The agent of a place leaves, and one of that kind starts there. @returns how long until all saw all alive, ms */
+  /** Replaces the agent in a slot after a graceful leave. Returns the milliseconds until membership has converged. */
   async replace(index: number, kind: Party['kind']): Promise<number> {
-    const place = this.#places[index] as Place
-    const before = place.party
+    const slot = this.#slots[index] as Slot
+    const before = slot.party
     this.#isLeaving = before
-    await this.#untilHeard(before)
+    await this.#untilDelivered(before)
     const began = performance.now()
-    this.#judge()
+    this.#classifyReports()
     await before.leave()
     await before.ended()
-    this.#judge(before)
-    const door = this.#places[(index + 1) % this.#places.length]?.party.address
-    const party = this.#partyOf(kind, place)
-    await party.start(door)
-    place.party = party
+    this.#classifyReports(before)
+    const seed = this.#slots[(index + 1) % this.#slots.length]?.party.address
+    const party = this.#createParty(kind, slot)
+    await party.start(seed)
+    slot.party = party
     this.#isLeaving = undefined
-    await this.#untilWhole()
+    await this.#untilConverged()
     return performance.now() - began
   }
 
-  /** No more events; waits until those that were sent are heard. */
+  /** Stops sending events and waits until those already sent have been delivered. */
   async end(): Promise<void> {
     clearInterval(this.#stream)
     if (this.#fault !== undefined) throw this.#fault
-    for (const { party } of this.#places) await this.#untilHeard(party)
+    for (const { party } of this.#slots) await this.#untilDelivered(party)
   }
 
   async stop(): Promise<void> {
@@ -131,7 +131,7 @@ export class ReplacedAgents {
     await Promise.all(this.#parties.map((party) => party.kill().catch(() => {})))
   }
 
-  #partyOf(kind: Party['kind'], { name, port, controlPort }: Omit<Place, 'party'>): Party {
+  #createParty(kind: Party['kind'], { name, port, controlPort }: Omit<Slot, 'party'>): Party {
     const party =
       kind === 'serf'
         ? new SerfParty({ program: this.#program, name, port, rpcPort: controlPort })
@@ -141,40 +141,42 @@ export class ReplacedAgents {
   }
 
   #newAccusations(): Accusation[] {
-    return this.#parties.flatMap((by) => by.journal.accused('failed', this.#judgedAt).map((member) => ({ by, member })))
+    return this.#parties.flatMap((by) =>
+      by.journal.accused('failed', this.#checkedAt).map((member) => ({ by, member })),
+    )
   }
 
-  /** Sorts what has been said since the last time. @param leaver who has left meanwhile */
-  #judge(leaver?: Party): void {
+  /** Classifies the failure reports since the last call. `leaver` is the agent that has left meanwhile. */
+  #classifyReports(leaver?: Party): void {
     for (const { by, member } of this.#newAccusations()) {
       if (leaver?.kind === 'serf' && by.kind === 'serf' && member === leaver.name) this.#missedLeaves++
       else this.#accused.push({ by, member })
     }
-    this.#judgedAt = performance.now()
+    this.#checkedAt = performance.now()
   }
 
   async #sendNext(): Promise<void> {
-    const to = this.#places.map(({ party }) => party).filter((party) => party !== this.#isLeaving)
+    const to = this.#slots.map(({ party }) => party).filter((party) => party !== this.#isLeaving)
     const name = `event-${this.#sent.length}`
     const from = to[this.#sent.length % to.length] as Party
     this.#sent.push({ name, to })
     await from.fire(name, NOTHING).catch((error: unknown) => (this.#fault ??= error))
   }
 
-  #untilHeard(party: Party): Promise<number> {
+  #untilDelivered(party: Party): Promise<number> {
     const missing = (): string[] =>
       this.#sent
         .filter(({ name, to }) => to.includes(party) && party.journal.deliveredAt(name) === undefined)
         .map(({ name }) => name)
-    const what = `${party.name} has heard all that was sent to it`
-    return waitUntil(what, () => missing().length === 0, { limitMs: GOSSIP_LIMIT_MS, seen: missing })
+    const what = `${party.name} has received all events sent to it`
+    return waitUntil(what, () => missing().length === 0, { timeoutMs: GOSSIP_LIMIT_MS, seen: missing })
   }
 
-  async #untilWhole(): Promise<void> {
-    const isWhole = async (): Promise<boolean> => {
-      const views = await Promise.all(this.#places.map(({ party }) => party.views()))
-      return views.every((view) => this.#places.every(({ name }) => view.get(name)?.status === 'alive'))
+  async #untilConverged(): Promise<void> {
+    const isConverged = async (): Promise<boolean> => {
+      const views = await Promise.all(this.#slots.map(({ party }) => party.views()))
+      return views.every((view) => this.#slots.every(({ name }) => view.get(name)?.status === 'alive'))
     }
-    await waitUntil('all see all alive', isWhole, { limitMs: GOSSIP_LIMIT_MS, everyMs: 100 })
+    await waitUntil('all members see each other alive', isConverged, { timeoutMs: GOSSIP_LIMIT_MS, everyMs: 100 })
   }
 }

@@ -1,12 +1,12 @@
-import type { Saying } from './journal.ts'
+import type { NewEntry } from './journal.ts'
 import { suspectedIn } from './memberlist-log.ts'
 
 const FAILED = /serf: EventMemberFailed: (\S+)/
 const LEFT = /serf: EventMemberLeave(?: \(forced\))?: (\S+)/
 const COMPLAINT = /\[(?:WARN|ERR)\] (.*)/
 
-/** What a line of Serf's log (level debug) says about members or about what it could not read. */
-export function readSerfLine(line: string): Saying | undefined {
+/** Parses a line of Serf's debug log for a membership change, a warning or an error. */
+export function readSerfLine(line: string): NewEntry | undefined {
   const failed = FAILED.exec(line)
   if (failed !== null) return { what: 'failed', member: failed[1] as string }
   const left = LEFT.exec(line)

@@ -5,8 +5,8 @@ import type { Party, View } from './party.ts'
 import { readSerfLine } from './serf-log.ts'
 
 /**
- * A Serf agent in a scenario: its log and its user events become a journal. Failures are read from the log, which has
- * each at once; the stream of events has them seconds later, or not at all if the member is back by then.
+ * A Serf agent in a scenario. Its log and user events are recorded in a journal. Failures are read from the log, which
+ * has them immediately. The event stream reports them seconds later, or not at all if the member is back by then.
  */
 export class SerfParty implements Party {
   readonly kind = 'serf'
@@ -65,8 +65,8 @@ export class SerfParty implements Party {
   }
 
   #onLine(line: string): void {
-    const saying = readSerfLine(line)
-    if (saying !== undefined) this.journal.add(saying)
+    const entry = readSerfLine(line)
+    if (entry !== undefined) this.journal.add(entry)
   }
 
   #onEvent({ Name = '', Payload }: SerfIpcRecord): void {

@@ -4,7 +4,7 @@ import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
 import { Alertmanager } from './alertmanager.ts'
 
-/** Two real Alertmanagers that speak TLS to one another, and a hearsay agent that comes to them. */
+/** Two real Alertmanagers that gossip over TLS, and a hearsay agent that joins them. */
 export class TlsCluster {
   readonly alertmanagers: readonly [Alertmanager, Alertmanager]
   readonly hearsay: HearsayAgent
@@ -34,7 +34,7 @@ export class TlsCluster {
     }
   }
 
-  /** The addresses that everybody should know. */
+  /** The addresses that every member should know. */
   get addresses(): string {
     return [...this.alertmanagers, this.hearsay]
       .map(({ address }) => address)
@@ -55,6 +55,6 @@ async function tlsFlags(name: string, authority: CertificateAuthority): Promise<
     tls_client_config: { ...own, ca_file: ca },
   }
   const file = authority.path(`${name}.yml`)
-  writeFileSync(file, JSON.stringify(config)) // which is YAML too
+  writeFileSync(file, JSON.stringify(config)) // JSON is valid YAML
   return [`--cluster.tls-config=${file}`]
 }

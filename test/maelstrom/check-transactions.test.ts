@@ -5,8 +5,8 @@ function ok(...operations: Operation[]): Transaction {
   return { operations, outcome: 'ok' }
 }
 
-describe('the checker of transactions', () => {
-  it('has nothing to say of transactions one after the other', () => {
+describe('findAnomalies', () => {
+  it('accepts a serial history', () => {
     const history = [
       ok(['w', 1, 1], ['w', 2, 1]),
       ok(['r', 1, 1], ['w', 1, 2]),
@@ -15,7 +15,7 @@ describe('the checker of transactions', () => {
     expect(findAnomalies(history)).toEqual([])
   })
 
-  it('allows lost updates and a write whose outcome is not known', () => {
+  it('allows lost updates and writes with an unknown outcome', () => {
     const history: Transaction[] = [
       ok(['w', 1, 1]),
       ok(['r', 1, 1], ['w', 1, 2]),
@@ -27,21 +27,17 @@ describe('the checker of transactions', () => {
   })
 
   it.each([
-    ['a value that nobody wrote', [ok(['r', 1, 7])], 'nobody wrote'],
-    [
-      'the write of a transaction that failed',
-      [{ operations: [['w', 1, 1]], outcome: 'fail' }, ok(['r', 1, 1])],
-      'G1a',
-    ],
-    ['a value that was replaced in its own transaction', [ok(['w', 1, 1], ['w', 1, 2]), ok(['r', 1, 1])], 'G1b'],
-    ['its own write missed', [ok(['w', 1, 1], ['r', 1, null])], 'internal'],
-    ['two transactions that read of one another', [ok(['w', 1, 1], ['r', 2, 1]), ok(['w', 2, 1], ['r', 1, 1])], 'G1c'],
+    ['a value that was never written', [ok(['r', 1, 7])], 'never written'],
+    ['a read from an aborted transaction', [{ operations: [['w', 1, 1]], outcome: 'fail' }, ok(['r', 1, 1])], 'G1a'],
+    ['a read of an intermediate value', [ok(['w', 1, 1], ['w', 1, 2]), ok(['r', 1, 1])], 'G1b'],
+    ['a transaction that misses its own write', [ok(['w', 1, 1], ['r', 1, null])], 'internal'],
+    ['two transactions that read from each other', [ok(['w', 1, 1], ['r', 2, 1]), ok(['w', 2, 1], ['r', 1, 1])], 'G1c'],
     [
       'writes in different orders',
       [ok(['w', 1, 1], ['r', 2, 2], ['w', 2, 1]), ok(['r', 1, 1], ['w', 1, 2], ['w', 2, 2])],
       'G0',
     ],
-  ] as [string, Transaction[], string][])('finds %s', (_name, history, said) => {
-    expect(findAnomalies(history).join('; ')).toContain(said)
+  ] as [string, Transaction[], string][])('finds %s', (_name, history, message) => {
+    expect(findAnomalies(history).join('; ')).toContain(message)
   })
 })

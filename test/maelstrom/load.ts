@@ -1,48 +1,51 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { below, type Rng, shuffle, unit } from '../../packages/hearsay/src/base/rng.ts'
-import type { PlayedNetwork } from './played-network.ts'
+import { randomInt, type Rng, shuffle, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
+import type { EmulatedNetwork } from './emulated-network.ts'
 
-/** What clients do, and how long. */
+/** The client load of a test. */
 export interface Load {
-  /** Operations a second. */
+  /** Operations per second. */
   readonly rate: number
   readonly seconds: number
-  /** How often a random half is cut off, for as long again, ms; 0: never. */
-  readonly cutEveryMs: number
+  /**
+   * The interval in milliseconds at which the network alternates between a random partition and healing. 0 disables
+   * partitions.
+   */
+  readonly partitionEveryMs: number
 }
 
-/** Does an operation at a node; resolves when it has been answered, however. */
+/** Performs one operation on a node. Resolves when it completes, whatever the outcome. */
 export type Operation = (node: number) => Promise<void>
 
-/** Lets operations happen at random moments, 0 to 2/rate apart, at random nodes. @returns how many */
+/** Runs operations on random nodes at random intervals of 0 to 2/rate seconds. Returns the number of operations. */
 export async function applyLoad(
-  network: PlayedNetwork,
+  network: EmulatedNetwork,
   load: Load,
   random: Rng,
   operation: Operation,
 ): Promise<number> {
   const draw = (): number => random.next()
-  const stopCuts = startCuts(network, load.cutEveryMs, draw)
+  const stopPartitions = startPartitions(network, load.partitionEveryMs, draw)
   const running: Promise<void>[] = []
-  const began = performance.now()
-  const step = (): number => (2000 * unit(draw)) / load.rate
+  const startedAt = performance.now()
+  const step = (): number => (2000 * randomFloat(draw)) / load.rate
   for (let at = step(); at < 1000 * load.seconds; at += step()) {
-    const early = at - (performance.now() - began)
+    const early = at - (performance.now() - startedAt)
     if (early > 0) await sleep(early)
-    running.push(operation(below(draw, network.nodes.length)))
+    running.push(operation(randomInt(draw, network.nodes.length)))
   }
   await Promise.all(running)
-  stopCuts()
+  stopPartitions()
   return running.length
 }
 
-/** Cuts off a random half, heals, and so on. @returns what ends it, healed */
-function startCuts(network: PlayedNetwork, everyMs: number, draw: () => number): () => void {
+/** Alternately partitions off a random half and heals. Returns a function that stops and heals. */
+function startPartitions(network: EmulatedNetwork, everyMs: number, draw: () => number): () => void {
   if (everyMs === 0) return () => {}
-  let isCut = false
+  let isPartitioned = false
   const timer = setInterval(() => {
-    isCut = !isCut
-    if (isCut) network.cut(randomHalf(network.nodes.length, draw))
+    isPartitioned = !isPartitioned
+    if (isPartitioned) network.partition(randomHalf(network.nodes.length, draw))
     else network.heal()
   }, everyMs)
   return () => {

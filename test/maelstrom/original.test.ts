@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { runOriginal } from './original.ts'
 
-/** Runs a stand-in for the original, a shell script. */
+/** Runs a shell script in place of Maelstrom. */
 async function runStandIn(script: string): Promise<string | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-stand-in-'))
   try {
@@ -17,13 +17,13 @@ async function runStandIn(script: string): Promise<string | undefined> {
   }
 }
 
-describe('Maelstrom itself', () => {
-  it('is given the workload, a program that is our command, and the rest', async () => {
-    const said = await runStandIn('echo "$1 $2 $3 $4 $6 $7"; grep -o "maelstrom echo" "$5"; test -x "$5"; exit 3')
-    expect(said).toBe('echo, exit code 3: test -w echo --bin --node-count 1\nmaelstrom echo\n')
+describe('runOriginal', () => {
+  it('passes the workload, a script that runs hearsay-lab, and the extra arguments', async () => {
+    const message = await runStandIn('echo "$1 $2 $3 $4 $6 $7"; grep -o "maelstrom echo" "$5"; test -x "$5"; exit 3')
+    expect(message).toBe('echo, exit code 3: test -w echo --bin --node-count 1\nmaelstrom echo\n')
   })
 
-  it('is believed when it finds nothing wrong', async () => {
+  it('succeeds if Maelstrom exits with code 0', async () => {
     expect(await runStandIn('exit 0')).toBeUndefined()
   })
 })

@@ -2,10 +2,10 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type WorkloadName } from '../../packages/lab/src/maelstrom/index.ts'
-import { HEARSAY } from '../support/project.ts'
+import { HEARSAY_LAB } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 
-/** Tests of the original that must end well: workload, and what its command line says besides. */
+/** The tests that must pass under the real Maelstrom: the workload and extra arguments. */
 export const ORIGINAL_TESTS: readonly (readonly [WorkloadName, readonly string[]])[] = [
   ['echo', ['--node-count', '1', '--time-limit', '10']],
   ['unique-ids', ['--node-count', '3', '--rate', '1000', '--availability', 'total', '--nemesis', 'partition']],
@@ -23,12 +23,12 @@ export const ORIGINAL_TESTS: readonly (readonly [WorkloadName, readonly string[]
   ],
 ]
 
-/** Where Maelstrom's own program is, if HEARSAY_MAELSTROM says so. */
+/** Returns the path of the Maelstrom executable from `HEARSAY_MAELSTROM`, if set. */
 export function originalProgram(): string | undefined {
   return process.env['HEARSAY_MAELSTROM'] || undefined
 }
 
-/** Runs one test under Maelstrom itself. @returns what was wrong; undefined if it found everything in order */
+/** Runs one test under the real Maelstrom. Returns a description of the failure, or `undefined` if it passed. */
 export async function runOriginal(
   program: string,
   workload: WorkloadName,
@@ -38,9 +38,9 @@ export async function runOriginal(
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-maelstrom-'))
   try {
     const script = join(folder, 'node.sh')
-    writeFileSync(script, `#!/bin/sh\nexec "${process.execPath}" "${HEARSAY}" maelstrom ${workload} "$@"\n`)
+    writeFileSync(script, `#!/bin/sh\nexec "${process.execPath}" "${HEARSAY_LAB}" maelstrom ${workload} "$@"\n`)
     chmodSync(script, 0o755)
-    const options = { cwd: folder, limitMs: ORIGINAL_LIMIT_MS, signal }
+    const options = { cwd: folder, timeoutMs: ORIGINAL_LIMIT_MS, signal }
     const { code, stdout, stderr } = await runProgram(
       program,
       ['test', '-w', workload, '--bin', script, ...args],

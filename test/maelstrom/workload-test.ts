@@ -1,29 +1,29 @@
 import type { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { Body, Json } from '../../packages/lab/src/maelstrom/index.ts'
-import { CallError, type PlayedNetwork } from './played-network.ts'
+import { CallError, type EmulatedNetwork } from './emulated-network.ts'
 
-/** What clients see of a network. */
-export type Network = Pick<PlayedNetwork, 'call'> & { readonly nodes: readonly { readonly name: string }[] }
+/** The part of the network that clients use. */
+export type Network = Pick<EmulatedNetwork, 'call'> & { readonly nodes: readonly { readonly name: string }[] }
 
-/** What clients do with one workload, and how it is judged. */
+/** The client behavior and checker for one workload. */
 export interface WorkloadTest {
-  /** Before the first operation. */
+  /** Runs before the first operation. */
   readonly setUp?: (network: Network) => Promise<void>
-  /** One operation of a client. Resolves however it ends; remembers what must be so afterwards. */
+  /** Performs one client operation and records it for the checker. Resolves whatever the outcome. */
   readonly operate: (network: Network, node: number, random: Rng) => Promise<void>
-  /** What a node has in the end; equal texts mean equal knowledge. Left out where nodes share nothing. */
-  readonly lookAt?: (network: Network, node: number) => Promise<string>
-  /** What is wrong, after the last look at every node. */
+  /** Reads a node's final state as a canonical string. Absent if the workload has no shared state. */
+  readonly readState?: (network: Network, node: number) => Promise<string>
+  /** Returns the violations found. Call it after the final read of every node. */
   readonly verdict: () => string[]
 }
 
-/** How an operation ended. */
-export type Ending =
+/** The outcome of an operation. */
+export type CallOutcome =
   | { readonly kind: 'ok'; readonly body: Body }
   | { readonly kind: 'fail' | 'info'; readonly error: string }
 
-/** Asks a node, and never throws for its answer. */
-export async function ask(network: Network, node: number, request: Body): Promise<Ending> {
+/** Sends a request, and returns an error reply as an outcome instead of throwing. */
+export async function ask(network: Network, node: number, request: Body): Promise<CallOutcome> {
   try {
     return { kind: 'ok', body: await network.call(node, request) }
   } catch (error) {
@@ -32,7 +32,7 @@ export async function ask(network: Network, node: number, request: Body): Promis
   }
 }
 
-/** A field of an answer; undefined if it was none. */
-export function fieldOf(ending: Ending, field: string): Json | undefined {
-  return ending.kind === 'ok' ? ending.body[field] : undefined
+/** Returns a field of the reply, or `undefined` if the operation failed. */
+export function fieldOf(outcome: CallOutcome, field: string): Json | undefined {
+  return outcome.kind === 'ok' ? outcome.body[field] : undefined
 }

@@ -1,11 +1,11 @@
-import { below } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import { StableLatency } from '../../packages/lab/src/experiments/maelstrom/stable-latency.ts'
 import type { WorkloadName } from '../../packages/lab/src/maelstrom/index.ts'
 import { findAnomalies, type Operation, type Transaction } from './check-transactions.ts'
-import { START_LIMIT_MS } from './played-network.ts'
+import { START_LIMIT_MS } from './emulated-network.ts'
 import { ask, fieldOf, type WorkloadTest } from './workload-test.ts'
 
-/** The test of each workload but `broadcast`, new for each run. */
+/** Factories for the test of each workload but `broadcast`. */
 export const WORKLOAD_TESTS: Readonly<Record<Exclude<WorkloadName, 'broadcast'>, () => WorkloadTest>> = {
   echo: echoTest,
   'unique-ids': uniqueIdsTest,
@@ -15,37 +15,37 @@ export const WORKLOAD_TESTS: Readonly<Record<Exclude<WorkloadName, 'broadcast'>,
   'txn-rw-register': transactionTest,
 }
 
-/** What was sent comes back, or it is said why not. */
+/** Checks that every reply echoes its request. */
 function echoTest(): WorkloadTest {
-  const wrong: string[] = []
+  const problems: string[] = []
   return {
     async operate(network, node, random) {
       const echo = { number: random.next(), list: [null, 'ü'] }
-      const ending = await ask(network, node, { type: 'echo', echo })
-      const answer = JSON.stringify(fieldOf(ending, 'echo'))
-      if (answer !== JSON.stringify(echo)) wrong.push(`echo of ${JSON.stringify(echo)}: ${JSON.stringify(ending)}`)
+      const outcome = await ask(network, node, { type: 'echo', echo })
+      const answer = JSON.stringify(fieldOf(outcome, 'echo'))
+      if (answer !== JSON.stringify(echo)) problems.push(`echo of ${JSON.stringify(echo)}: ${JSON.stringify(outcome)}`)
     },
-    verdict: () => wrong,
+    verdict: () => problems,
   }
 }
 
-/** No id comes twice; cuts are no excuse for none. */
+/** Checks that every request gets a unique id, even during partitions. */
 function uniqueIdsTest(): WorkloadTest {
   const ids = new Set<string>()
-  const wrong: string[] = []
+  const problems: string[] = []
   return {
     async operate(network, node) {
-      const ending = await ask(network, node, { type: 'generate' })
-      const id = JSON.stringify(fieldOf(ending, 'id'))
-      if (ending.kind !== 'ok' || id === undefined) wrong.push(`no id: ${JSON.stringify(ending)}`)
-      else if (ids.has(id)) wrong.push(`the id ${id} was given twice`)
+      const outcome = await ask(network, node, { type: 'generate' })
+      const id = JSON.stringify(fieldOf(outcome, 'id'))
+      if (outcome.kind !== 'ok' || id === undefined) problems.push(`no id: ${JSON.stringify(outcome)}`)
+      else if (ids.has(id)) problems.push(`the id ${id} was generated twice`)
       else ids.add(id)
     },
-    verdict: () => wrong,
+    verdict: () => problems,
   }
 }
 
-/** All acknowledged values are at all nodes, and nothing else is. */
+/** Creates a test that checks that every node has all acknowledged values, and no value that was never broadcast. */
 export function broadcastTest(): { readonly test: WorkloadTest; readonly stable: StableLatency } {
   const stable = new StableLatency()
   const finals = new Map<number, ReadonlySet<number>>()
@@ -57,10 +57,10 @@ export function broadcastTest(): { readonly test: WorkloadTest; readonly stable:
       await Promise.all(names.map((_, node) => network.call(node, { type: 'topology', topology }, START_LIMIT_MS)))
     },
     async operate(network, node, random) {
-      if (below(() => random.next(), 2) === 0) {
-        const began = performance.now()
+      if (randomInt(() => random.next(), 2) === 0) {
+        const startedAt = performance.now()
         const messages = fieldOf(await ask(network, node, { type: 'read' }), 'messages') as number[] | undefined
-        if (messages !== undefined) stable.read(new Set(messages), began, performance.now())
+        if (messages !== undefined) stable.read(new Set(messages), startedAt, performance.now())
         return
       }
       const message = tried.size
@@ -69,27 +69,27 @@ export function broadcastTest(): { readonly test: WorkloadTest; readonly stable:
       const { kind } = await ask(network, node, { type: 'broadcast', message })
       if (kind === 'ok') stable.acknowledge(message, performance.now())
     },
-    async lookAt(network, node) {
-      const began = performance.now()
+    async readState(network, node) {
+      const startedAt = performance.now()
       const { messages } = (await network.call(node, { type: 'read' })) as { messages?: readonly number[] }
       const values = new Set(messages)
-      stable.read(values, began, performance.now())
+      stable.read(values, startedAt, performance.now())
       finals.set(node, values)
       return String([...values].sort((a, b) => a - b))
     },
     verdict() {
       const lost = stable.lost([...finals.values()])
-      const strange = [...finals.values()].flatMap((values) => [...values].filter((value) => !tried.has(value)))
+      const unexpected = [...finals.values()].flatMap((values) => [...values].filter((value) => !tried.has(value)))
       return [
         ...(lost.length > 0 ? [`${lost.length} acknowledged values are not at every node, such as ${lost[0]}`] : []),
-        ...(strange.length > 0 ? [`${strange[0]} was never broadcast`] : []),
+        ...(unexpected.length > 0 ? [`${unexpected[0]} was never broadcast`] : []),
       ]
     },
   }
   return { test, stable }
 }
 
-/** All acknowledged elements are in every last read, and nothing that nobody added. */
+/** Checks that every final read has all acknowledged elements, and none that was never added. */
 function gSetTest(): WorkloadTest {
   const acknowledged = new Set<number>()
   const finals: (readonly number[])[] = []
@@ -99,7 +99,7 @@ function gSetTest(): WorkloadTest {
       const element = tried++
       if ((await ask(network, node, { type: 'add', element })).kind === 'ok') acknowledged.add(element)
     },
-    async lookAt(network, node) {
+    async readState(network, node) {
       const { value } = (await network.call(node, { type: 'read' })) as { value?: readonly number[] }
       finals[node] = value ?? []
       return String([...finals[node]].sort((a, b) => a - b))
@@ -107,30 +107,30 @@ function gSetTest(): WorkloadTest {
     verdict() {
       return finals.flatMap((values, node) => {
         const lost = [...acknowledged].filter((element) => !values.includes(element))
-        const strange = values.filter((element) => !(element < tried))
-        return [...lost.map((element) => `n${node} lacks ${element}`), ...strange.map((e) => `n${node} has ${e}`)]
+        const unexpected = values.filter((element) => !(element < tried))
+        return [...lost.map((element) => `n${node} lacks ${element}`), ...unexpected.map((e) => `n${node} has ${e}`)]
       })
     },
   }
 }
 
-/** Every last read is the sum of what was acknowledged, with or without what may have happened. */
+/** Checks that every final read is the sum of the acknowledged deltas, allowing for those with an unknown outcome. */
 function counterTest(deltaOf: (draw: number) => number): WorkloadTest {
-  let [sum, least, most] = [0, 0, 0]
+  let [sum, min, max] = [0, 0, 0]
   const finals: number[] = []
   return {
     async operate(network, node, random) {
       const delta = deltaOf(random.next())
       const { kind } = await ask(network, node, { type: 'add', delta })
       if (kind === 'ok') sum += delta
-      else if (kind === 'info') [least, most] = [least + Math.min(0, delta), most + Math.max(0, delta)]
+      else if (kind === 'info') [min, max] = [min + Math.min(0, delta), max + Math.max(0, delta)]
     },
-    async lookAt(network, node) {
+    async readState(network, node) {
       finals[node] = (await network.call(node, { type: 'read' }))['value'] as number
       return String(finals[node])
     },
     verdict() {
-      const isRight = (value: number): boolean => value >= sum + least && value <= sum + most
+      const isRight = (value: number): boolean => value >= sum + min && value <= sum + max
       return finals.flatMap((value, node) => (isRight(value) ? [] : [`n${node} has ${value}, not ${sum}`]))
     },
   }
@@ -138,7 +138,7 @@ function counterTest(deltaOf: (draw: number) => number): WorkloadTest {
 
 const REGISTERS = 5
 
-/** No phenomenon that read committed forbids, and in the end the same registers everywhere. */
+/** Checks read committed, and that all nodes end with the same register values. */
 function transactionTest(): WorkloadTest {
   const history: Transaction[] = []
   const finals: string[] = []
@@ -149,11 +149,11 @@ function transactionTest(): WorkloadTest {
         const key = random.next() % REGISTERS
         return random.next() % 2 === 0 ? ['r', key, null] : ['w', key, ++lastValue]
       })
-      const ending = await ask(network, node, { type: 'txn', txn: operations })
-      const done = fieldOf(ending, 'txn') as readonly Operation[] | undefined
-      history.push({ operations: done ?? operations, outcome: ending.kind })
+      const outcome = await ask(network, node, { type: 'txn', txn: operations })
+      const done = fieldOf(outcome, 'txn') as readonly Operation[] | undefined
+      history.push({ operations: done ?? operations, outcome: outcome.kind })
     },
-    async lookAt(network, node) {
+    async readState(network, node) {
       const txn = Array.from({ length: REGISTERS }, (_, key): Operation => ['r', key, null])
       const { txn: done } = await network.call(node, { type: 'txn', txn })
       history.push({ operations: done as unknown as readonly Operation[], outcome: 'ok' })

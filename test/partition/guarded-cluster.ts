@@ -1,6 +1,6 @@
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
-import type { Event } from '../../packages/hearsay/src/core/event.ts'
-import { everybodyElse } from '../../packages/lab/src/experiments/cluster/everybody-else.ts'
+import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
+import { uniformPeerSampler } from '../../packages/lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import {
   type DataState,
   type PartitionGuardEvent,
@@ -9,7 +9,7 @@ import {
 } from '../../packages/hearsay/src/protocols/guard/index.ts'
 import { type NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 
-/** A cluster of guards. */
+/** Options for {@link GuardedCluster}. */
 export interface GuardedOptions {
   readonly seed: number
   readonly nodes: number
@@ -18,37 +18,37 @@ export interface GuardedOptions {
   readonly data?: (node: number) => DataState
 }
 
-/** Partition guards in virtual time, with nothing below them. */
+/** A simulated cluster that runs only partition guards. */
 export class GuardedCluster {
   readonly sim: Simulation
   readonly guards: PartitionGuard[] = []
-  /** What each node has told, oldest first. */
-  readonly told: PartitionGuardEvent[][] = []
+  /** The events of each node, oldest first. */
+  readonly events: PartitionGuardEvent[][] = []
   readonly #options: GuardedOptions
 
   constructor(options: GuardedOptions) {
     this.#options = options
     const { seed, nodes, network } = options
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 50 }, ...network } })
-    this.sim.onEvent(({ index }, event: Event) => (this.told[index] ??= []).push(event as PartitionGuardEvent))
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.sim.onEvent(({ index }, event: LayerEvent) => (this.events[index] ??= []).push(event as PartitionGuardEvent))
+    for (let i = 0; i < nodes; i++) this.sim.addNode(this.createLayer)
   }
 
-  /** Starts a node, for the first time or again. */
-  readonly make = (env: Env): PartitionGuard => {
+  /** Creates a node's guard, on first start or restart. */
+  readonly createLayer = (env: Env): PartitionGuard => {
     const { nodes, settings, data } = this.#options
     const options = { expected: nodes, policy: 'read-only-minority' as const, ...settings }
-    const guard = new PartitionGuard(env, everybodyElse(this.sim, env), options, data && (() => data(env.self)))
+    const guard = new PartitionGuard(env, uniformPeerSampler(this.sim, env), options, data && (() => data(env.self)))
     this.guards[env.self] = guard
     return guard
   }
 
-  /** Nodes that run. */
+  /** The running nodes. */
   get live(): number[] {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
-  /** Of some nodes those that may write. */
+  /** Returns those of the given nodes that may write. */
   writers(nodes: readonly number[] = this.live): number[] {
     return nodes.filter((node) => this.guards[node]?.mayWrite)
   }

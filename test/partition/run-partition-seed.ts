@@ -1,43 +1,43 @@
-import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { Undo } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { GuardedCluster } from './guarded-cluster.ts'
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface PartitionOutcome extends RunOutcome {
-  /** Seconds in which a majority was split from others. */
+  /** The seconds during which a majority was partitioned from other nodes. */
   readonly splitS: number
-  /** Seconds in which no side had a majority. */
+  /** The seconds during which no side had a majority. */
   readonly leaderlessS: number
-  /** From the end of the faults until all might write again, s. */
-  readonly wholeAfterS: number
+  /** The seconds from the end of the faults until all nodes could write again. */
+  readonly healedAfterS: number
 }
 
 const FORM_LIMIT_MS = 120_000
 const HEAL_LIMIT_MS = 180_000
-/** Until everybody has noticed a split: no sign for 12 s, and a period or two until that counts. */
-const NOTICED_AFTER_MS = 14_500
+/** The time to detect a partition: 12 seconds of silence plus up to two periods. */
+const DETECTED_AFTER_MS = 14_500
 const STEP_MS = 1000
 
-/** A cluster that is cut into parts again and again while nodes start anew: there are never two majorities. */
+/** Partitions a cluster repeatedly while nodes crash and restart. There must never be two majorities. */
 export function runPartitionSeed(seed: number): PartitionOutcome {
   const rng = new Rng(deriveSeed(seed, 0x9a47))
   const random = (): number => rng.next()
-  const nodes = 3 + below(random, 8)
-  const cluster = new GuardedCluster({ seed, nodes, network: { loss: below(random, 3) / 20 } })
+  const nodes = 3 + randomInt(random, 8)
+  const cluster = new GuardedCluster({ seed, nodes, network: { loss: randomInt(random, 3) / 20 } })
   const hasFormed = cluster.sim.runUntil(() => cluster.writers().length === nodes, FORM_LIMIT_MS, STEP_MS)
-  const parts = new ChangingParts(cluster, random)
-  const cuts = 3 + below(random, 6)
-  // every second cut ends about when a new configuration is voted on
-  for (let i = 0; i < cuts; i++) parts.cutFor(STEP_MS * (16 + below(random, i % 2 === 0 ? 10 : 40)))
+  const parts = new PartitionSchedule(cluster, random)
+  const partitions = 3 + randomInt(random, 6)
+  // Every second partition ends at about the time a new configuration is being voted on.
+  for (let i = 0; i < partitions; i++) parts.partitionFor(STEP_MS * (16 + randomInt(random, i % 2 === 0 ? 10 : 40)))
   parts.end()
   const healedAt = cluster.sim.now
-  const isWhole = cluster.sim.runUntil(() => isAgreed(cluster), HEAL_LIMIT_MS, STEP_MS)
-  const notWhole = isWhole ? undefined : `only nodes ${cluster.writers().join()} write in peace`
+  const isHealed = cluster.sim.runUntil(() => isAgreed(cluster), HEAL_LIMIT_MS, STEP_MS)
+  const notHealed = isHealed ? undefined : `only nodes ${cluster.writers().join()} accept writes after healing`
   return {
-    ...{ nodes, faults: cuts + parts.restarts, splitS: parts.splitS, leaderlessS: parts.leaderlessS },
-    ...{ wholeAfterS: (cluster.sim.now - healedAt) / 1000, traceHash: cluster.sim.traceHash },
-    failure: hasFormed ? (parts.violation ?? notWhole) : 'the cluster has not formed',
+    ...{ nodes, faults: partitions + parts.restarts, splitS: parts.splitS, leaderlessS: parts.leaderlessS },
+    ...{ healedAfterS: (cluster.sim.now - healedAt) / 1000, traceHash: cluster.sim.traceHash },
+    failure: hasFormed ? (parts.violation ?? notHealed) : 'the cluster has not formed',
   }
 }
 
@@ -49,8 +49,8 @@ function isAgreed(cluster: GuardedCluster): boolean {
   })
 }
 
-/** Cuts the nodes into parts that change, and watches who may write. */
-class ChangingParts {
+/** Applies a series of random partitions and checks which nodes may write. */
+class PartitionSchedule {
   splitS = 0
   leaderlessS = 0
   restarts = 0
@@ -58,7 +58,7 @@ class ChangingParts {
   readonly #cluster: GuardedCluster
   readonly #random: () => number
   #undo: Undo = () => {}
-  /** By node, the part that it is in. */
+  /** The side of each node. */
   #parts: number[] = []
 
   constructor(cluster: GuardedCluster, random: () => number) {
@@ -66,27 +66,27 @@ class ChangingParts {
     this.#random = random
   }
 
-  /** Another cut, for a while; the old one is over at the same moment. */
-  cutFor(ms: number): void {
+  /** Replaces the current partition with a new one and runs for `ms`. */
+  partitionFor(ms: number): void {
     const { sim } = this.#cluster
     this.#heal()
-    this.#startAgain(() => below(this.#random, 2) === 0)
-    this.#parts = sim.nodes.map(() => below(this.#random, 3) >> 1) // a third apart, as a rule
-    const apart = (part: number): number[] =>
+    this.#restartCrashed(() => randomInt(this.#random, 2) === 0)
+    this.#parts = sim.nodes.map(() => randomInt(this.#random, 3) >> 1) // about a third of the nodes are split off
+    const side = (part: number): number[] =>
       sim.nodes.flatMap(({ index }) => (this.#parts[index] === part ? index : []))
-    this.#undo = sim.network.partition(apart(0), apart(1))
-    const crashAt = STEP_MS * below(this.#random, (2 * ms) / STEP_MS) // every second time
-    for (let passed = 0; passed < ms; passed += STEP_MS) {
-      if (passed === crashAt) this.#crash()
+    this.#undo = sim.network.partition(side(0), side(1))
+    const crashAt = STEP_MS * randomInt(this.#random, (2 * ms) / STEP_MS) // within the partition half of the time
+    for (let elapsed = 0; elapsed < ms; elapsed += STEP_MS) {
+      if (elapsed === crashAt) this.#crash()
       sim.run(STEP_MS)
-      if (passed >= NOTICED_AFTER_MS) this.#watch()
+      if (elapsed >= DETECTED_AFTER_MS) this.#watch()
     }
   }
 
-  /** Ends it all: everybody runs, and reaches everybody. */
+  /** Heals the network and restarts all crashed nodes. */
   end(): void {
     this.#heal()
-    this.#startAgain(() => true)
+    this.#restartCrashed(() => true)
   }
 
   #heal(): void {
@@ -96,14 +96,14 @@ class ChangingParts {
 
   #crash(): void {
     const { nodes } = this.#cluster.sim
-    for (let i = 0; i <= below(this.#random, 3); i++) nodes[below(this.#random, nodes.length)]?.crash()
+    for (let i = 0; i <= randomInt(this.#random, 3); i++) nodes[randomInt(this.#random, nodes.length)]?.crash()
   }
 
-  /** Processes that have crashed start anew, without a memory. */
-  #startAgain(isDrawn: () => boolean): void {
+  /** Restarts the selected crashed nodes, without state. */
+  #restartCrashed(isSelected: () => boolean): void {
     for (const node of this.#cluster.sim.nodes) {
-      if (node.state === 'up' || !isDrawn()) continue
-      node.restart(this.#cluster.make)
+      if (node.state === 'up' || !isSelected()) continue
+      node.restart(this.#cluster.createLayer)
       this.restarts++
     }
   }

@@ -9,40 +9,40 @@ import { freePorts } from '../support/free-ports.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import type { MemberLine, MemberPlan } from './member.ts'
 
-/** How large a payload goes to how many. */
+/** The parameters of a large payload run. */
 export interface PayloadPlan {
   readonly bytes: number
-  /** Processes that fetch it; one more shares it. */
+  /** The number of processes that fetch the payload. One more shares it. */
   readonly receivers: number
   readonly limitMs: number
 }
 
-/** What one process came to. */
+/** The result of one fetching process. */
 export interface MemberResult {
   readonly name: string
-  /** Whether its file is the payload, byte for byte. */
+  /** Whether its file matches the payload byte for byte. */
   readonly isSame: boolean
   readonly fetched: number
   readonly seconds: number
-  /** Resident memory at its highest, above that at rest, bytes. */
+  /** Peak resident memory above the idle level, in bytes. */
   readonly memory: number
 }
 
-/** What came of it. */
+/** The result of a large payload run. */
 export interface PayloadResult {
   readonly receivers: readonly MemberResult[]
-  /** The same memory of the process that shared it. */
+  /** Peak resident memory of the sharing process above its idle level, in bytes. */
   readonly sharerMemory: number
-  /** Members that lived and were found dead by somebody. */
+  /** How often a live member was declared failed. */
   readonly falseDeaths: number
-  /** How long small broadcasts took meanwhile, at the process where they took longest, ms. */
-  readonly news: { readonly heard: number; readonly medianMs: number; readonly slowestMs: number }
-  /** Bytes that were at the killed process when it was killed, and those that it fetched in its next life. */
+  /** The latency of small broadcasts during the transfer at the slowest process, in milliseconds. */
+  readonly latency: { readonly received: number; readonly medianMs: number; readonly slowestMs: number }
+  /** The bytes that the killed process had when it was killed, and those it fetched after its restart. */
   readonly killed: { readonly had: number; readonly fetched: number }
   readonly seconds: number
 }
 
-/** Processes on loopback that fetch a file from one another; one of them is killed at half, and started again. */
+/** Runs processes on loopback that fetch a file from each other. One is killed halfway and restarted. */
 export async function runLargePayload(
   plan: PayloadPlan,
   script: string,
@@ -50,23 +50,23 @@ export async function runLargePayload(
   signal: AbortSignal,
 ): Promise<PayloadResult> {
   const folder = await mkdtemp(join(tmpdir(), 'hearsay-large-'))
-  const town = new PayloadTown(plan, script, folder, progress, signal)
+  const cluster = new PayloadCluster(plan, script, folder, progress, signal)
   try {
-    return await town.run()
+    return await cluster.run()
   } finally {
-    await town.close()
+    await cluster.close()
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-/** A process, and what it has said. */
+/** A process and its latest output line of each type. */
 interface Member {
   readonly plan: MemberPlan
   readonly process: TestProcess
-  readonly said: { -readonly [T in MemberLine['type']]?: Extract<MemberLine, { readonly type: T }> }
+  readonly reports: { -readonly [T in MemberLine['type']]?: Extract<MemberLine, { readonly type: T }> }
 }
 
-class PayloadTown {
+class PayloadCluster {
   readonly #plan: PayloadPlan
   readonly #script: string
   readonly #folder: string
@@ -95,26 +95,28 @@ class PayloadTown {
     const hash = await writeRandom(source, bytes)
     const started = await this.#startAll(source, receivers + 1)
     const [sharer, victim] = this.#members as [Member, Member]
-    await this.#until('the first one is killed at half', () => victim.said.half !== undefined)
+    await this.#until('the first receiver is killed halfway', () => victim.reports.half !== undefined)
     await victim.process.exited
-    const reborn = this.#start({ ...victim.plan, id: sharer.said.shared?.id as string, endsAtHalf: false })
-    this.#members[1] = reborn
-    const isDone = ({ said }: Member): boolean => said.done !== undefined && said.memory !== undefined
-    await this.#until('all have it', () => this.#members.slice(1).every(isDone))
+    const restarted = this.#start({ ...victim.plan, id: sharer.reports.shared?.id as string, killsAtHalf: false })
+    this.#members[1] = restarted
+    const isDone = ({ reports }: Member): boolean => reports.done !== undefined && reports.memory !== undefined
+    await this.#until('all receivers have the payload', () => this.#members.slice(1).every(isDone))
     const seconds = (performance.now() - started) / 1000
     this.#progress('comparing')
     const results: MemberResult[] = []
     for (const member of this.#members.slice(1)) results.push(await this.#result(member, hash))
-    const killed = { had: victim.said.half?.bytes ?? 0, fetched: reborn.said.done?.fetched ?? 0 }
-    const falseDeaths = this.#members.flatMap(({ said }) => said.failed?.names ?? []).filter((name) => name !== 'n1')
-    const news = this.#members
-      .flatMap(({ said }) => said.news ?? [])
-      .reduce((worst, one) => (one.medianMs > worst.medianMs ? one : worst))
+    const killed = { had: victim.reports.half?.bytes ?? 0, fetched: restarted.reports.done?.fetched ?? 0 }
+    const falseDeaths = this.#members
+      .flatMap(({ reports }) => reports.failed?.names ?? [])
+      .filter((name) => name !== 'n1')
+    const latency = this.#members
+      .flatMap(({ reports }) => reports.latency ?? [])
+      .reduce((worst, candidate) => (candidate.medianMs > worst.medianMs ? candidate : worst))
     return {
       receivers: results,
-      sharerMemory: memoryOf(sharer),
+      sharerMemory: peakMemory(sharer),
       falseDeaths: falseDeaths.length,
-      news,
+      latency,
       killed,
       seconds,
     }
@@ -124,54 +126,58 @@ class PayloadTown {
     await Promise.all(this.#members.map(({ process }) => process.kill()))
   }
 
-  /** @returns when the payload was shared */
+  /** Starts all processes and returns the time at which the payload was shared. */
   async #startAll(source: string, count: number): Promise<number> {
     this.#progress(`starting ${count} processes`)
     const addresses = (await freePorts(count)).map((port) => `127.0.0.1:${port}`)
     for (const [i, address] of addresses.entries()) {
       const joining = i === 0 ? { source } : { join: addresses[0] as string, target: join(this.#folder, `copy${i}`) }
-      this.#members.push(this.#start({ name: `n${i}`, address, members: count, endsAtHalf: i === 1, ...joining }))
+      this.#members.push(this.#start({ name: `n${i}`, address, members: count, killsAtHalf: i === 1, ...joining }))
     }
-    await this.#until('the payload is shared', () => this.#members[0]?.said.shared !== undefined)
+    await this.#until('the payload is shared', () => this.#members[0]?.reports.shared !== undefined)
     return performance.now()
   }
 
   #start(plan: MemberPlan): Member {
-    const said: Member['said'] = {}
-    const hear = (text: string): void => {
+    const reports: Member['reports'] = {}
+    const onLine = (text: string): void => {
       if (!text.startsWith('{')) return
       const line = JSON.parse(text) as MemberLine
-      Object.assign(said, { [line.type]: line })
+      Object.assign(reports, { [line.type]: line })
     }
-    return { plan, said, process: new TestProcess(process.execPath, [this.#script, JSON.stringify(plan)], {}, hear) }
+    return {
+      plan,
+      reports,
+      process: new TestProcess(process.execPath, [this.#script, JSON.stringify(plan)], {}, onLine),
+    }
   }
 
-  async #until(what: string, isSo: () => boolean): Promise<void> {
+  async #until(what: string, condition: () => boolean): Promise<void> {
     this.#progress(`until ${what}`)
-    const look = (): boolean => {
+    const check = (): boolean => {
       this.#signal.throwIfAborted()
-      return isSo()
+      return condition()
     }
     const seen = (): unknown =>
-      this.#members.map(({ plan, said, process }) => [plan.name, said, process.output.slice(-300)])
-    await waitUntil(what, look, { limitMs: this.#plan.limitMs, seen })
+      this.#members.map(({ plan, reports, process }) => [plan.name, reports, process.output.slice(-300)])
+    await waitUntil(what, check, { timeoutMs: this.#plan.limitMs, seen })
   }
 
   async #result(member: Member, hash: string): Promise<MemberResult> {
-    const { plan, said } = member
-    const { fetched = 0, seconds = 0 } = said.done ?? {}
-    const isSame = (await hashOf(plan.target as string)) === hash
-    return { name: plan.name, isSame, fetched, seconds, memory: memoryOf(member) }
+    const { plan, reports } = member
+    const { fetched = 0, seconds = 0 } = reports.done ?? {}
+    const isSame = (await hashFile(plan.target as string)) === hash
+    return { name: plan.name, isSame, fetched, seconds, memory: peakMemory(member) }
   }
 }
 
-function memoryOf({ said }: Member): number {
-  return said.memory === undefined ? Number.NaN : said.memory.peak - said.memory.idle
+function peakMemory({ reports }: Member): number {
+  return reports.memory === undefined ? Number.NaN : reports.memory.peak - reports.memory.idle
 }
 
 const PIECE = 1 << 20
 
-/** @returns the SHA-256 of what it has written */
+/** Writes random bytes to a file and returns their SHA-256. */
 async function writeRandom(path: string, bytes: number): Promise<string> {
   const hash = createHash('sha256')
   const file = await open(path, 'w')
@@ -185,7 +191,7 @@ async function writeRandom(path: string, bytes: number): Promise<string> {
   return hash.digest('hex')
 }
 
-async function hashOf(path: string): Promise<string> {
+async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
   await pipeline(createReadStream(path, { highWaterMark: PIECE }), hash)
   return hash.digest('hex')

@@ -3,32 +3,33 @@ import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 import type { PayloadProgress } from '../../packages/hearsay/src/node/payloads/payload-api.ts'
 import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
+import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
-/** What a process does that takes part in a large payload. */
+/** The role of one process in a large payload run. */
 export interface MemberPlan {
   readonly name: string
   readonly address: string
   readonly join?: string
-  /** How many there are. */
+  /** The cluster size. */
   readonly members: number
-  /** The file that it shares, whose id it broadcasts. */
+  /** The file to share. Its id is broadcast. */
   readonly source?: string
-  /** Where it puts what it is told of. */
+  /** The path to fetch the payload to. */
   readonly target?: string
-  /** The payload, if it was told of it in an earlier life. */
+  /** The payload id, if the process has been restarted and missed the broadcast. */
   readonly id?: string
-  /** Whether it ends by SIGKILL when half of the payload is here. */
-  readonly endsAtHalf?: boolean
+  /** Whether the process kills itself with SIGKILL once it has half of the payload. */
+  readonly killsAtHalf?: boolean
 }
 
-/** A line that such a process writes. Times in ms, memory in bytes. */
+/** A line of output from a member process. Times are in milliseconds and memory in bytes. */
 export type MemberLine =
-  /** Resident memory before anything was sent, and the most since. */
+  /** Resident memory before the transfer, and the peak since. */
   | { readonly type: 'memory'; readonly idle: number; readonly peak: number }
-  /** Small broadcasts that came meanwhile, and how long they took. */
-  | { readonly type: 'news'; readonly heard: number; readonly medianMs: number; readonly slowestMs: number }
-  /** Members that it has found dead. */
+  /** The number and latency of the small broadcasts received. */
+  | { readonly type: 'latency'; readonly received: number; readonly medianMs: number; readonly slowestMs: number }
+  /** The members that it has declared failed. */
   | { readonly type: 'failed'; readonly names: readonly string[] }
   | { readonly type: 'shared'; readonly id: string }
   | { readonly type: 'half'; readonly bytes: number }
@@ -36,49 +37,53 @@ export type MemberLine =
 
 const SAMPLE_MS = 50
 const REST_MS = 2000
-const NEWS_MS = 200
+const BROADCAST_INTERVAL_MS = 200
 
-/** Takes part until the process is ended. */
+/** Runs a member until the process is killed. */
 export async function runMember(plan: MemberPlan): Promise<void> {
   const { name, address, join, members } = plan
   const node = await createNode({ name, bind: address, ...(join !== undefined && { join }) })
-  const told = listen(node)
-  await waitUntil('all are there', () => node.members().filter(({ status }) => status === 'alive').length === members)
+  const announcedId = listen(node)
+  await waitUntil(
+    'all members are alive',
+    () => node.members().filter(({ status }) => status === 'alive').length === members,
+  )
   await sleep(REST_MS)
   watchMemory()
   if (plan.source !== undefined) await share(node, plan.source)
-  if (plan.target !== undefined) await fetch(node, plan.id ?? (await told), plan.target, plan.endsAtHalf === true)
+  if (plan.target !== undefined)
+    await fetch(node, plan.id ?? (await announcedId), plan.target, plan.killsAtHalf === true)
 }
 
-/** Shares the payload, and goes on to broadcast what time it is. */
+/** Shares the payload, then broadcasts the current time periodically. */
 async function share(node: HearsayNode, source: string): Promise<void> {
   const { id } = await node.share(source)
-  tell({ type: 'shared', id })
+  report({ type: 'shared', id })
   await node.broadcast(id)
-  setInterval(() => void node.broadcast(String(Date.now())), NEWS_MS)
+  setInterval(() => void node.broadcast(String(Date.now())), BROADCAST_INTERVAL_MS)
 }
 
-async function fetch(node: HearsayNode, id: string, target: string, endsAtHalf: boolean): Promise<void> {
+async function fetch(node: HearsayNode, id: string, target: string, killsAtHalf: boolean): Promise<void> {
   const started = performance.now()
   let fetched = 0
   const onProgress = (progress: PayloadProgress): void => {
     fetched = progress.fetched
-    if (endsAtHalf && progress.bytes * 2 >= progress.size) endNow(progress.bytes)
+    if (killsAtHalf && progress.bytes * 2 >= progress.size) killSelf(progress.bytes)
   }
   await node.fetch(id, target, { onProgress })
-  tell({ type: 'done', fetched, seconds: (performance.now() - started) / 1000 })
+  report({ type: 'done', fetched, seconds: (performance.now() - started) / 1000 })
 }
 
-/** A pipe is written at once, so that the line leaves before the end. */
-function endNow(bytes: number): void {
-  tell({ type: 'half', bytes })
+/** Writes to a pipe are synchronous, so the line is sent before the process dies. */
+function killSelf(bytes: number): void {
+  report({ type: 'half', bytes })
   process.kill(process.pid, 'SIGKILL')
 }
 
-/** @returns the id of the payload, when it is told */
+/** Reports failures and broadcast latency. Resolves with the payload id once it is broadcast. */
 function listen(node: HearsayNode): Promise<string> {
   const failed: string[] = []
-  node.on('fail', ({ name }) => tell({ type: 'failed', names: (failed.push(name), failed) }))
+  node.on('fail', ({ name }) => report({ type: 'failed', names: (failed.push(name), failed) }))
   const delays: number[] = []
   return new Promise((resolve) => {
     node.on('broadcast', ({ payload, at }: TopicMessage) => {
@@ -87,9 +92,8 @@ function listen(node: HearsayNode): Promise<string> {
       else delays.push(at - Number(text))
     })
     setInterval(() => {
-      const sorted = delays.toSorted((a, b) => a - b)
-      const [medianMs = 0, slowestMs = 0] = [sorted[sorted.length >> 1], sorted.at(-1)]
-      tell({ type: 'news', heard: delays.length, medianMs, slowestMs })
+      const [medianMs, slowestMs] = [quantile(delays, 0.5, 'upper') || 0, quantile(delays, 1) || 0]
+      report({ type: 'latency', received: delays.length, medianMs, slowestMs })
     }, 1000)
   })
 }
@@ -100,9 +104,9 @@ function watchMemory(): void {
   setInterval(() => {
     peak = Math.max(peak, process.memoryUsage.rss())
   }, SAMPLE_MS)
-  setInterval(() => tell({ type: 'memory', idle, peak }), 1000)
+  setInterval(() => report({ type: 'memory', idle, peak }), 1000)
 }
 
-function tell(line: MemberLine): void {
+function report(line: MemberLine): void {
   process.stdout.write(`${JSON.stringify(line)}\n`)
 }

@@ -1,9 +1,15 @@
-import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
-import type { Event } from '../../packages/hearsay/src/core/event.ts'
+import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
 import type { DeliveredEvent, Dissemination } from '../../packages/hearsay/src/core/ports.ts'
-import { ANNOUNCE_TAGS, BATCH_TAGS, HYPARVIEW_TAGS, RELAY_TAGS, STEM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import {
+  ANNOUNCE_TAGS,
+  BATCH_TAGS,
+  HYPARVIEW_TAGS,
+  RELAY_TAGS,
+  STEM_TAGS,
+} from '../../packages/hearsay/src/core/tags.ts'
 import {
   type AnnounceOptions,
   AnnounceRelay,
@@ -12,7 +18,7 @@ import {
   StemRelay,
 } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 import { relayBytes } from '../../packages/lab/src/experiments/bitcoin/relay-bytes.ts'
-import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import { HyParView } from '../../packages/hearsay/src/protocols/sampling/index.ts'
 import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { type Links, reachedByFlood } from '../../packages/lab/src/experiments/overlay/graph.ts'
@@ -20,36 +26,39 @@ import type { RunOutcome } from '../support/seed.ts'
 import { sha256 } from '../support/sha256.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
-import { LiarEnv, type Manner } from './liar-env.ts'
+import { LiarEnv, type RelayBehavior } from './liar-env.ts'
 
-/** What is counted over all nodes of a run. */
+/** Totals over all nodes of a run. */
 interface RelayCounts {
-  /** Messages and batches that some honest live node had. */
+  /** Messages and batches that at least one honest live node delivered. */
   carried: number
-  /** Of these, those that were not at every live node exactly once. */
+  /** Of those, the ones not delivered exactly once at every live node. */
   incomplete: number
-  /** Requests that were not answered in time. */
+  /** Requests that timed out. */
   timeouts: number
-  /** Bodies and batches that were not what they should have been, or nobody had asked for. */
+  /** Bodies and batches that were invalid or unsolicited. */
   rejected: number
-  /** Short ids that fitted two items. */
+  /** Short ids that matched two items. */
   collisions: number
-  /** Batches that short ids made something else of. */
+  /** Batches that were reconstructed incorrectly. */
   fallbacks: number
 }
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface RelayOutcome extends RunOutcome, RelayCounts {
-  /** Whether those who do not answer lay between others: then nothing is demanded. */
-  readonly isCutOff: boolean
+  /** Whether faulty nodes partitioned the honest ones, in which case delivery is not checked. */
+  readonly isPartitioned: boolean
 }
 
-/** For everybody's turn in catching up, and the longest embargo. */
-const MEND_MS = 180_000
+/** Long enough for a catch-up with every neighbor and for the longest embargo. */
+const RECOVERY_MS = 180_000
 const BROADCAST_EVERY_MS = 4000
 const LAST_BROADCASTS = 6
 
-/** One random cluster that relays messages and batches through random faults; in peace all that is carried reaches all. */
+/**
+ * Runs a random cluster that relays messages and batches through random faults. Afterwards, every message that an
+ * honest node has must reach all nodes.
+ */
 export function runRelaySeed(seed: number): RelayOutcome {
   const { nodes, durationMs, schedule } = planOf(seed)
   const cluster = new RelayCluster(seed, nodes)
@@ -61,16 +70,16 @@ export function runRelaySeed(seed: number): RelayOutcome {
   heal(cluster.sim)
   for (let i = 0; i < LAST_BROADCASTS; i++) {
     cluster.broadcast()
-    cluster.sim.run(MEND_MS / LAST_BROADCASTS)
+    cluster.sim.run(RECOVERY_MS / LAST_BROADCASTS)
   }
-  cluster.sim.run(MEND_MS)
-  const isCutOff = cluster.isCutOff()
-  const [first] = isCutOff ? [] : cluster.incomplete()
+  cluster.sim.run(RECOVERY_MS)
+  const isPartitioned = cluster.isPartitioned()
+  const [first] = isPartitioned ? [] : cluster.incomplete()
   return {
     nodes,
     faults: schedule.length,
     ...cluster.counts(),
-    isCutOff,
+    isPartitioned,
     traceHash: cluster.sim.traceHash,
     failure: first,
   }
@@ -80,19 +89,19 @@ interface Relays {
   readonly overlay: HyParView
   readonly announce: AnnounceRelay
   readonly batches: BatchRelay
-  /** What messages begin at: `announce`, or the stem around it. */
+  /** The layer that messages are broadcast on: `announce`, or the stem relay around it. */
   readonly top: Dissemination
 }
 
-/** Whole nodes, with an overlay and relays on top. */
+/** Full nodes with an overlay and relays. */
 class RelayCluster {
   readonly sim: Simulation
-  readonly #make = nodeMaker()
+  readonly #make = fullNodeFactory()
   readonly #seed: number
-  readonly #manners: readonly Manner[]
+  readonly #behaviors: readonly RelayBehavior[]
   readonly #relays: Relays[] = []
-  /** Of this process of a node, by message: how often it was given it. */
-  readonly #given: Map<number, number>[] = []
+  /** Delivery counts since each node's last start, by node and message id. */
+  readonly #deliveries: Map<number, number>[] = []
   #payloads: Uint8Array[] = []
 
   constructor(seed: number, nodes: number) {
@@ -104,31 +113,31 @@ class RelayCluster {
     }
     const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
     this.sim = new Simulation({ seed, network: { latency, jitterMs: 2 }, sizeOf: size, packetBudget })
-    this.#manners = mannersOf(seed, nodes)
+    this.#behaviors = assignBehaviors(seed, nodes)
     this.sim.onEvent(({ index }, event) => this.#onEvent(index, event))
     for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
   }
 
   /**
-   * Half of the seeds have short ids so short that they collide, a third stems, a third batches that are pushed whole; in a
-   * quarter neighbours reconcile instead of telling each other everything, and in another one only some nodes do.
+   * Creates a node. Half of the seeds use short ids that collide, a third use stems, and a third push full batches. In
+   * a quarter all nodes use reconciliation, and in another quarter half of them do.
    */
   readonly make = (env: Env): SimStack => {
     const stack = this.#make(env) as SimStack
     const { self } = env
     const hash = sha256
-    this.#given[self] = new Map()
+    this.#deliveries[self] = new Map()
     const overlay = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, {}, stack.swim))
     let announce: AnnounceRelay | undefined
     const spread = (own: Env): AnnounceRelay =>
-      (announce = new AnnounceRelay(this.#lie(own), overlay, { hash }, this.#announceOptions(self)))
+      (announce = new AnnounceRelay(this.#wrapEnv(own), overlay, { hash }, this.#announceOptions(self)))
     const top = stack.add(MESSAGE_TAGS, (own) =>
-      this.#seed % 3 === 0 ? new StemRelay(this.#lie(own), overlay, hash, spread, STEM) : spread(own),
+      this.#seed % 3 === 0 ? new StemRelay(this.#wrapEnv(own), overlay, hash, spread, STEM) : spread(own),
     )
     const batches = stack.add(BATCH_TAGS, (own) => {
       const push = this.#seed % 3 === 1 ? 'root' : 'compact'
       const options = { ...BATCH, shortIdBytes: this.#seed % 2 === 0 ? 1 : 6 }
-      return new BatchRelay(this.#lie(own), overlay, { hash, push }, options)
+      return new BatchRelay(this.#wrapEnv(own), overlay, { hash, push }, options)
     })
     this.#relays[self] = { overlay, announce: announce as AnnounceRelay, batches, top }
     return stack
@@ -139,7 +148,7 @@ class RelayCluster {
     return reconciles ? { ...ANNOUNCE, reconcileMs: 400 } : ANNOUNCE
   }
 
-  /** Lets a random live node send a message, and now and then a batch of what is known and something new. */
+  /** Broadcasts messages from a random live node, and sometimes a batch of known items plus a new one. */
   broadcast(): void {
     const { live } = this
     const from = live[this.#below(live.length)]
@@ -152,28 +161,32 @@ class RelayCluster {
     }
     this.#payloads = this.#payloads.slice(-12)
     if (this.#below(2) === 0) return
-    const news = Uint8Array.from({ length: 30 }, () => this.#below(256))
+    const newItem = Uint8Array.from({ length: 30 }, () => this.#below(256))
     const header = Uint8Array.from({ length: 8 }, () => this.#below(256))
-    batches.broadcast(header, [news, ...this.#payloads.slice(0, this.#below(12))])
+    batches.broadcast(header, [newItem, ...this.#payloads.slice(0, this.#below(12))])
   }
 
-  /** Whether nodes that do not answer as they should lie between those that do. */
-  isCutOff(): boolean {
+  /** Returns whether faulty nodes partition the honest ones. */
+  isPartitioned(): boolean {
     const honest = this.live.filter((node) => this.#isHonest(node))
-    const links: Links = new Map(honest.map((node) => [node, (this.#relays[node] as Relays).overlay.neighbours]))
+    const links: Links = new Map(honest.map((node) => [node, (this.#relays[node] as Relays).overlay.neighbors]))
     const isReached = (node: number): boolean =>
-      honest.some((other) => (this.#relays[other] as Relays).overlay.neighbours.includes(node as PeerId))
+      honest.some((other) => (this.#relays[other] as Relays).overlay.neighbors.includes(node as PeerId))
     return reachedByFlood(links) < honest.length || !this.live.every((node) => this.#isHonest(node) || isReached(node))
   }
 
-  /** What was not given exactly once to all who live, in words. A liar has not got what it made of a message itself. */
+  /**
+   * Describes each message that was not delivered exactly once at every live node. A liar may lack its own forgeries.
+   */
   incomplete(): string[] {
     return this.#carried().flatMap((id) => {
-      const wrong = this.live.find((node) => {
-        const times = this.#given[node]?.get(id) ?? 0
-        return times !== 1 && !(times === 0 && this.#manners[node] === 'liar')
+      const offender = this.live.find((node) => {
+        const times = this.#deliveries[node]?.get(id) ?? 0
+        return times !== 1 && !(times === 0 && this.#behaviors[node] === 'liar')
       })
-      return wrong === undefined ? [] : [`node ${wrong} was given ${id} ${this.#given[wrong]?.get(id) ?? 0} times`]
+      return offender === undefined
+        ? []
+        : [`node ${offender} delivered ${id} ${this.#deliveries[offender]?.get(id) ?? 0} times`]
     })
   }
 
@@ -194,46 +207,46 @@ class RelayCluster {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
-  /** What a node that answers as it should has. */
+  /** Returns the ids that at least one honest node has delivered. */
   #carried(): number[] {
     const honest = this.live.filter((node) => this.#isHonest(node))
-    return [...new Set(honest.flatMap((node) => [...(this.#given[node]?.keys() ?? [])]))]
+    return [...new Set(honest.flatMap((node) => [...(this.#deliveries[node]?.keys() ?? [])]))]
   }
 
   #isHonest(node: number): boolean {
-    return this.#manners[node] === 'honest'
+    return this.#behaviors[node] === 'honest'
   }
 
-  #lie(env: Env): Env {
-    const manner = this.#manners[env.self] as Manner
-    return manner === 'honest' ? env : new LiarEnv(env, manner)
+  #wrapEnv(env: Env): Env {
+    const behavior = this.#behaviors[env.self] as RelayBehavior
+    return behavior === 'honest' ? env : new LiarEnv(env, behavior)
   }
 
   #below(bound: number): number {
-    return below(() => this.sim.workload.next(), bound)
+    return randomInt(() => this.sim.workload.next(), bound)
   }
 
-  #onEvent(node: number, event: Event): void {
+  #onEvent(node: number, event: LayerEvent): void {
     const { type, id } = event as DeliveredEvent | BatchEvent
     if (type !== 'delivered' && type !== 'batch') return
-    const given = this.#given[node] as Map<number, number>
-    given.set(id, (given.get(id) ?? 0) + 1)
+    const counts = this.#deliveries[node] as Map<number, number>
+    counts.set(id, (counts.get(id) ?? 0) + 1)
   }
 }
 
-/** An eighth of the nodes does not answer as it should, so that few are surrounded by such. */
-function mannersOf(seed: number, nodes: number): Manner[] {
+/** Makes an eighth of the nodes faulty, few enough that they rarely surround an honest node. */
+function assignBehaviors(seed: number, nodes: number): RelayBehavior[] {
   const rng = new Rng(deriveSeed(seed, 0x11a2))
-  const manners = new Array<Manner>(nodes).fill('honest')
+  const behaviors = new Array<RelayBehavior>(nodes).fill('honest')
   for (let i = Math.floor(nodes / 8); i > 0; i--) {
-    manners[below(() => rng.next(), nodes)] = i % 2 === 0 ? 'mute' : 'liar'
+    behaviors[randomInt(() => rng.next(), nodes)] = i % 2 === 0 ? 'mute' : 'liar'
   }
-  return manners
+  return behaviors
 }
 
 const HOUR_MS = 3_600_000
-const ANNOUNCE = { trickleMs: 200, requestTimeoutMs: 500, catchUpMs: 5000, rememberMs: HOUR_MS } as const
-const BATCH = { requestTimeoutMs: 500, catchUpMs: 5000, maxKept: 100 } as const
+const ANNOUNCE = { trickleMs: 200, requestTimeoutMs: 500, catchUpMs: 5000, seenTtlMs: HOUR_MS } as const
+const BATCH = { requestTimeoutMs: 500, catchUpMs: 5000, maxRetained: 100 } as const
 const STEM = { epochMs: 20_000, embargoMinMs: 2000, embargoMeanMs: 4000 } as const
 
 const MESSAGE_TAGS = { ...ANNOUNCE_TAGS, ...STEM_TAGS }

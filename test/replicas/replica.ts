@@ -3,81 +3,81 @@ import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
 import type { ReplicatedStore } from '../../packages/hearsay/src/node/stores/replicated-store.ts'
 import type { StoreInfo } from '../../packages/hearsay/src/node/stores/store-api.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { keyOf, valueOf, type Written } from './written.ts'
+import { keyOf, valueOf, type WriteRange } from './written.ts'
 
-/** What a process does that has a copy of the store. */
+/** The parameters of one replica process. */
 export interface ReplicaPlan {
   readonly name: string
-  /** Rises with each start. */
-  readonly life: number
+  /** Increases with each restart. */
+  readonly instance: number
   readonly address: string
   readonly join: readonly string[]
-  /** How many must have what others had, itself included, before it writes. */
+  /** The number of nodes, including this one, that must have caught up before it starts writing. */
   readonly writers: number
-  /** Where its copy is. */
+  /** The store's data folder. */
   readonly folder: string
-  /** Of all together: those who write share them. */
+  /** The cluster-wide rate, divided among the writers. */
   readonly writesPerSecond: number
 }
 
-/** A line that such a process writes. */
+/** A JSON line that a replica process prints. */
 export type ReplicaLine =
-  /** It heeds signals; before that they would end it. */
+  /** The process has installed its signal handler. */
   | { readonly type: 'up' }
-  /** It has what others had when it came. */
+  /** The store has caught up. */
   | { readonly type: 'ready'; readonly ms: number; readonly fetched: StoreInfo['fetched'] }
-  /** So much is durable here and on another node. */
-  | ({ readonly type: 'acknowledged' } & Written)
-  /** It writes no more, and nothing of what it wrote is open. */
+  /** These writes are durable on this node and one other. */
+  | ({ readonly type: 'acknowledged' } & WriteRange)
+  /** The process has stopped writing, and all of its writes are acknowledged. */
   | { readonly type: 'ended' }
   | { readonly type: 'state'; readonly digest: string }
 
 const TICK_MS = 50
 const STATE_MS = 100
-/** Batches that wait for the disk at a time. */
+/** Maximum number of unacknowledged batches. */
 const MAX_OPEN = 20
-/** Tag of a node that does not write yet. */
+/** The tag of a node that is still catching up. */
 const FETCHING = 'fetching'
 
-/** Writes until SIGUSR2. At SIGTERM it writes down all that it has, beside its folder, and ends. */
+/** Writes until SIGUSR2. On SIGTERM, dumps the store to a text file next to its folder and exits. */
 export async function runReplica(plan: ReplicaPlan): Promise<void> {
   const started = performance.now()
   const stop = new AbortController()
   process.once('SIGUSR2', () => stop.abort())
-  tell({ type: 'up' })
+  report({ type: 'up' })
   const node = await createNode({ name: plan.name, bind: plan.address, join: plan.join, tags: { [FETCHING]: 'yes' } })
   const store = await node.store('orders', { durable: plan.folder })
   process.once(
     'SIGTERM',
     () =>
-      void writeDown(store, plan.folder)
+      void dumpStore(store, plan.folder)
         .then(() => node.close())
         .then(() => process.exit()),
   )
   await store.ready()
   const [info] = node.stores() as [StoreInfo]
-  tell({ type: 'ready', ms: performance.now() - started, fetched: info.fetched })
-  setInterval(() => tell({ type: 'state', digest: store.digest }), STATE_MS)
+  report({ type: 'ready', ms: performance.now() - started, fetched: info.fetched })
+  setInterval(() => report({ type: 'state', digest: store.digest }), STATE_MS)
   node.setTags({})
   const writers = (): number =>
     node.members().filter(({ status, tags }) => status === 'alive' && tags[FETCHING] === undefined).length
-  await waitUntil('enough can write', () => stop.signal.aborted || writers() >= plan.writers)
+  await waitUntil('enough writers are ready', () => stop.signal.aborted || writers() >= plan.writers)
   await write(store, plan, writers, stop.signal)
-  tell({ type: 'ended' })
+  report({ type: 'ended' })
 }
 
-/** What is due is written at once: so writes share a flush, and those that wait do not keep others waiting. */
+/** Writes everything that is due as one batch without awaiting earlier batches, so that writes share flushes. */
 async function write(
   store: ReplicatedStore,
   plan: ReplicaPlan,
   writers: () => number,
   stop: AbortSignal,
 ): Promise<void> {
-  const writer = `${plan.name}.${plan.life}`
+  const writer = `${plan.name}.${plan.instance}`
   const open = new Set<Promise<void>>()
   let [due, next, last] = [0, 0, performance.now()]
   await waitUntil(
-    'it is to stop',
+    'the stop signal',
     () => {
       const now = performance.now()
       due += ((now - last) * plan.writesPerSecond) / 1000 / writers()
@@ -89,23 +89,23 @@ async function write(
       next = to
       return false
     },
-    { limitMs: Number.POSITIVE_INFINITY, everyMs: TICK_MS },
+    { timeoutMs: Number.POSITIVE_INFINITY, everyMs: TICK_MS },
   )
   await Promise.all(open)
 }
 
-async function writeBatch(store: ReplicatedStore, writer: string, { from, to }: Written): Promise<void> {
+async function writeBatch(store: ReplicatedStore, writer: string, { from, to }: WriteRange): Promise<void> {
   const numbers = Array.from({ length: to - from }, (_, i) => from + i)
   const writes = numbers.map((number) => ({ key: keyOf(writer, number), value: valueOf(number) }))
-  await store.batch(writes, { copies: 2 }) // one disk may be lost
-  tell({ type: 'acknowledged', from, to })
+  await store.batch(writes, { replicas: 2 }) // one disk may be lost
+  report({ type: 'acknowledged', from, to })
 }
 
-async function writeDown(store: ReplicatedStore, folder: string): Promise<void> {
+async function dumpStore(store: ReplicatedStore, folder: string): Promise<void> {
   const lines = [...store.entries()].map(([key, { text }]) => `${key} ${text}\n`)
   await writeFile(`${folder}.txt`, lines.join(''))
 }
 
-function tell(line: ReplicaLine): void {
+function report(line: ReplicaLine): void {
   process.stdout.write(`${JSON.stringify(line)}\n`)
 }

@@ -8,37 +8,37 @@ import { waitUntil } from '../support/wait-until.ts'
 import type { ReplicaLine, ReplicaPlan } from './replica.ts'
 import { keyOf, numberIn } from './written.ts'
 
-/** How many copies there are, and what happens to them. */
+/** The parameters of a multi-process replication test. */
 export interface ReplicasPlan {
   readonly nodes: number
-  /** Of them all together. */
+  /** The cluster-wide write rate. */
   readonly writesPerSecond: number
   readonly writingMs: number
-  /** Killed at one moment; the first of them loses its folder. */
+  /** The number of processes killed at once. The first also loses its folder. */
   readonly killed: number
-  /** How long they stay away. */
+  /** How long the killed processes stay down. */
   readonly awayMs: number
   readonly limitMs: number
 }
 
-/** How a process that was killed got back what it lacked. */
+/** The catch-up statistics of a restarted process. */
 export type Recovery = Extract<ReplicaLine, { readonly type: 'ready' }> & { readonly wasWiped: boolean }
 
-/** What came of it. */
+/** The outcome of the test. */
 export interface ReplicasResult {
   readonly acknowledged: number
   readonly writesPerSecond: number
   readonly recoveries: readonly Recovery[]
-  /** From the last restart, and from the last write, until all had the same, ms. */
+  /** The time to convergence from the restart and from the last write, in milliseconds. */
   readonly sameAfterMs: { readonly restart: number; readonly write: number }
-  /** Nodes whose copy is the first one's, byte for byte. */
+  /** The number of nodes whose dump is byte-identical to the first node's. */
   readonly same: number
   readonly records: number
-  /** Acknowledged writes that are nowhere. */
+  /** Acknowledged writes that are missing. */
   readonly lost: readonly string[]
 }
 
-/** Processes with a copy each that write all at once; some are killed, one of which loses its disk, and come back. */
+/** Runs one writing process per replica, kills some, wipes one disk, restarts them, and checks convergence. */
 export async function runReplicas(
   plan: ReplicasPlan,
   script: string,
@@ -46,41 +46,41 @@ export async function runReplicas(
   signal: AbortSignal,
 ): Promise<ReplicasResult> {
   const folder = await mkdtemp(join(tmpdir(), 'hearsay-replicas-'))
-  const town = new ReplicaTown(plan, { script, folder, progress, signal })
+  const cluster = new ReplicaCluster(plan, { script, folder, progress, signal })
   try {
-    return await town.run()
+    return await cluster.run()
   } finally {
-    await town.close()
+    await cluster.close()
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-/** What a run is given. */
-interface Place {
+/** The environment of a run. */
+interface RunContext {
   readonly script: string
   readonly folder: string
   readonly progress: (text: string) => void
   readonly signal: AbortSignal
 }
 
-/** A life of a node, and the last of each kind that it has said. */
+/** One instance of a node and the last line of each type that it printed. */
 interface Replica {
   readonly plan: ReplicaPlan
   readonly process: TestProcess
-  readonly said: { -readonly [T in ReplicaLine['type']]?: Extract<ReplicaLine, { readonly type: T }> }
+  readonly lastLines: { -readonly [T in ReplicaLine['type']]?: Extract<ReplicaLine, { readonly type: T }> }
 }
 
-class ReplicaTown {
+class ReplicaCluster {
   readonly #plan: ReplicasPlan
-  readonly #place: Place
+  readonly #context: RunContext
   readonly #replicas: Replica[] = []
-  /** By key the last write that was acknowledged. */
+  /** The last acknowledged write of each key. */
   readonly #last = new Map<string, number>()
   #acknowledged = 0
 
-  constructor(plan: ReplicasPlan, place: Place) {
+  constructor(plan: ReplicasPlan, context: RunContext) {
     this.#plan = plan
-    this.#place = place
+    this.#context = context
   }
 
   async run(): Promise<ReplicasResult> {
@@ -89,11 +89,11 @@ class ReplicaTown {
     const [began, before] = [performance.now(), this.#acknowledged]
     await this.#sleep('writing', writingMs * (0.2 + 0.2 * Math.random()))
     const victims = await this.#kill(killed)
-    await this.#sleep(`${killed} are killed, and one disk is gone`, awayMs)
+    await this.#sleep(`${killed} processes down, one disk wiped,`, awayMs)
     for (const victim of victims)
-      this.#replicas[this.#replicas.indexOf(victim)] = this.#start({ ...victim.plan, life: 2, writers: 1 })
+      this.#replicas[this.#replicas.indexOf(victim)] = this.#start({ ...victim.plan, instance: 2, writers: 1 })
     const restarted = performance.now()
-    await this.#sleep('writing on', Math.max(0, writingMs - (performance.now() - began)))
+    await this.#sleep('writing again', Math.max(0, writingMs - (performance.now() - began)))
     const [wrote, after] = [performance.now(), this.#acknowledged]
     await this.#stopWriting()
     const same = await this.#untilSame()
@@ -117,24 +117,26 @@ class ReplicaTown {
     for (const [i, address] of addresses.entries()) {
       const others = addresses.filter((other) => other !== address)
       const name = `n${i}`
-      const rest = { writers: nodes, folder: join(this.#place.folder, name), writesPerSecond }
-      this.#replicas.push(this.#start({ name, life: 1, address, join: others, ...rest }))
+      const rest = { writers: nodes, folder: join(this.#context.folder, name), writesPerSecond }
+      this.#replicas.push(this.#start({ name, instance: 1, address, join: others, ...rest }))
     }
-    await this.#until('all write', () => this.#replicas.every(({ said }) => said.acknowledged !== undefined))
+    await this.#until('all nodes are writing', () =>
+      this.#replicas.every(({ lastLines }) => lastLines.acknowledged !== undefined),
+    )
   }
 
   #start(plan: ReplicaPlan): Replica {
-    const said: Replica['said'] = {}
-    const hear = (text: string): void => {
+    const lastLines: Replica['lastLines'] = {}
+    const onLine = (text: string): void => {
       if (!text.startsWith('{')) return
       const line = JSON.parse(text) as ReplicaLine
-      Object.assign(said, { [line.type]: line })
-      if (line.type === 'acknowledged') this.#note(`${plan.name}.${plan.life}`, line.from, line.to)
+      Object.assign(lastLines, { [line.type]: line })
+      if (line.type === 'acknowledged') this.#note(`${plan.name}.${plan.instance}`, line.from, line.to)
     }
     return {
       plan,
-      said,
-      process: new TestProcess(process.execPath, [this.#place.script, JSON.stringify(plan)], {}, hear),
+      lastLines,
+      process: new TestProcess(process.execPath, [this.#context.script, JSON.stringify(plan)], {}, onLine),
     }
   }
 
@@ -146,7 +148,7 @@ class ReplicaTown {
     }
   }
 
-  /** @returns those that were killed; the disk of the first one is gone */
+  /** Kills `count` processes, deletes the first one's folder, and returns them. */
   async #kill(count: number): Promise<Replica[]> {
     const first = Math.floor(Math.random() * this.#replicas.length)
     const victims = Array.from(
@@ -154,35 +156,39 @@ class ReplicaTown {
       (_, i) => this.#replicas[(first + i) % this.#replicas.length] as Replica,
     )
     for (const { process } of victims) void process.kill()
-    await Promise.all(victims.map(({ process }) => process.closed)) // with all that they have said
+    await Promise.all(victims.map(({ process }) => process.closed)) // waits for their remaining output
     await rm(victims[0]?.plan.folder as string, { recursive: true })
     return victims
   }
 
   async #stopWriting(): Promise<void> {
-    await this.#until('all heed signals', () => this.#replicas.every(({ said }) => said.up !== undefined))
+    await this.#until('all signal handlers are installed', () =>
+      this.#replicas.every(({ lastLines }) => lastLines.up !== undefined),
+    )
     for (const { process } of this.#replicas) process.signal('SIGUSR2')
-    await this.#until('nobody writes', () => this.#replicas.every(({ said }) => said.ended !== undefined))
-    for (const { said } of this.#replicas) delete said.state // it may be of before
+    await this.#until('all writers have stopped', () =>
+      this.#replicas.every(({ lastLines }) => lastLines.ended !== undefined),
+    )
+    for (const { lastLines } of this.#replicas) delete lastLines.state // it may predate the last write
   }
 
-  /** @returns when it was seen */
+  /** Waits until all digests are equal and returns the time. */
   async #untilSame(): Promise<number> {
     const isSame = (): boolean => {
-      const digests = this.#replicas.map(({ said }) => said.state?.digest)
+      const digests = this.#replicas.map(({ lastLines }) => lastLines.state?.digest)
       return digests[0] !== undefined && digests.every((digest) => digest === digests[0])
     }
-    await this.#until('all have the same', isSame)
+    await this.#until('all digests are equal', isSame)
     return performance.now()
   }
 
   #recoveryOf(name: string, wasWiped: boolean): Recovery {
-    const ready = this.#replicas.find(({ plan }) => plan.name === name)?.said.ready
+    const ready = this.#replicas.find(({ plan }) => plan.name === name)?.lastLines.ready
     return { ...(ready as NonNullable<typeof ready>), wasWiped }
   }
 
   async #compare(): Promise<Pick<ReplicasResult, 'same' | 'records' | 'lost'>> {
-    this.#place.progress('comparing byte by byte')
+    this.#context.progress('comparing byte by byte')
     for (const { process } of this.#replicas) process.signal('SIGTERM')
     await Promise.all(this.#replicas.map(({ process }) => process.exited))
     const copies = await Promise.all(this.#replicas.map(({ plan }) => readFile(`${plan.folder}.txt`)))
@@ -197,24 +203,24 @@ class ReplicaTown {
     const lost = [...this.#last].filter(isLost).map(([key, number]) => `${key}, write ${number}`)
     return {
       same: copies.filter((copy) => copy.equals(first)).length,
-      records: found.size - 1, // after the last line there is nothing
+      records: found.size - 1, // excludes the empty string after the last newline
       lost,
     }
   }
 
-  async #sleep(what: string, ms: number): Promise<void> {
-    this.#place.progress(`${what} for ${Math.round(ms)} ms`)
-    await sleep(ms, undefined, { signal: this.#place.signal })
+  async #sleep(label: string, ms: number): Promise<void> {
+    this.#context.progress(`${label} for ${Math.round(ms)} ms`)
+    await sleep(ms, undefined, { signal: this.#context.signal })
   }
 
-  async #until(what: string, isSo: () => boolean): Promise<void> {
-    this.#place.progress(`until ${what}`)
-    const look = (): boolean => {
-      this.#place.signal.throwIfAborted()
-      return isSo()
+  async #until(label: string, condition: () => boolean): Promise<void> {
+    this.#context.progress(`until ${label}`)
+    const check = (): boolean => {
+      this.#context.signal.throwIfAborted()
+      return condition()
     }
     const seen = (): unknown =>
-      this.#replicas.map(({ plan, said, process }) => [plan.name, said, process.output.slice(-300)])
-    await waitUntil(what, look, { limitMs: this.#plan.limitMs, seen })
+      this.#replicas.map(({ plan, lastLines, process }) => [plan.name, lastLines, process.output.slice(-300)])
+    await waitUntil(label, check, { timeoutMs: this.#plan.limitMs, seen })
   }
 }

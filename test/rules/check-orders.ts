@@ -2,11 +2,11 @@ import {
   afterOnce,
   afterRepeats,
   agree,
-  BELIEFS,
-  type Belief,
-  beliefOf,
+  CLAIMS,
+  type MemberClaim,
+  storedClaim,
   describe,
-  hear,
+  deliver,
   isGone,
   isPossible,
   machineWith,
@@ -15,50 +15,52 @@ import {
   strongest,
 } from './override-rules.ts'
 
-/** What a series of trials came to. */
+/** The result of a series of checks. */
 export interface RuleOutcome {
-  /** Pairs, or orders, that were tried. */
+  /** The number of pairs or orders checked. */
   readonly tried: number
-  /** One line per deviation, the first few; empty if the rules hold. */
+  /** The first few violations, one line each. Empty if all checks passed. */
   readonly failures: readonly string[]
 }
 
 const MAX_FAILURES = 20
 
-/** Every stored belief and every message: the message wins exactly if SWIM's table says so. */
+/** Checks every pair of stored state and message against SWIM's override table. */
 export function checkEveryPair(): RuleOutcome {
   const outcome = new Outcome()
-  for (const stored of BELIEFS) {
-    for (const message of BELIEFS) {
+  for (const stored of CLAIMS) {
+    for (const message of CLAIMS) {
       const machine = machineWith(stored)
-      hear(machine, message)
+      deliver(machine, message)
       const expected = overrides(message, stored) ? message : stored
-      const got = beliefOf(machine)
-      const isRight = got.kind === expected.kind && got.incarnation === expected.incarnation
-      outcome.add(isRight, () => `${describe(message)} after ${describe(stored)} gives ${describe(got)}`)
+      const actual = storedClaim(machine)
+      const isRight = actual.kind === expected.kind && actual.incarnation === expected.incarnation
+      outcome.add(isRight, () => `${describe(message)} after ${describe(stored)} gives ${describe(actual)}`)
     }
   }
   return outcome
 }
 
-/** Up to `most` messages without a death, in every order, each heard once: the strongest is believed. */
-export function checkOrdersOfTheLiving(most: number): RuleOutcome {
-  const living = BELIEFS.filter((belief) => !isGone(belief))
-  return tryOrders(subsets(living, most), afterOnce)
+/**
+ * Checks that up to `maxMessages` alive and suspect messages, delivered once in any order, yield the strongest state.
+ */
+export function checkOrdersWithoutDeaths(maxMessages: number): RuleOutcome {
+  const living = CLAIMS.filter((claim) => !isGone(claim))
+  return tryOrders(subsets(living, maxMessages), afterOnce)
 }
 
-/** Up to `most` messages that can happen, in every order, heard again and again: the strongest is believed. */
-export function checkOrdersWithDeaths(most: number): RuleOutcome {
-  return tryOrders(subsets(BELIEFS, most).filter(isPossible), (order) => afterRepeats([order]))
+/** Checks that up to `maxMessages` possible messages, repeated in any order, yield the strongest state. */
+export function checkOrdersWithDeaths(maxMessages: number): RuleOutcome {
+  return tryOrders(subsets(CLAIMS, maxMessages).filter(isPossible), (order) => afterRepeats([order]))
 }
 
-function tryOrders(sets: readonly Belief[][], end: (order: readonly Belief[]) => Belief): RuleOutcome {
+function tryOrders(sets: readonly MemberClaim[][], end: (order: readonly MemberClaim[]) => MemberClaim): RuleOutcome {
   const outcome = new Outcome()
   for (const set of sets) {
     const expected = strongest([START, ...set])
     for (const order of permutations(set)) {
-      const got = end(order)
-      outcome.add(agree(got, expected), () => `${order.map(describe).join(', ')} gives ${describe(got)}`)
+      const actual = end(order)
+      outcome.add(agree(actual, expected), () => `${order.map(describe).join(', ')} gives ${describe(actual)}`)
     }
   }
   return outcome
@@ -81,8 +83,9 @@ function* permutations<T>(items: readonly T[]): Generator<T[]> {
   }
 }
 
-function subsets<T>(items: readonly T[], most: number): T[][] {
+function subsets<T>(items: readonly T[], maxMessages: number): T[][] {
   let sets: T[][] = [[]]
-  for (const item of items) sets = [...sets, ...sets.filter((set) => set.length < most).map((set) => [...set, item])]
+  for (const item of items)
+    sets = [...sets, ...sets.filter((set) => set.length < maxMessages).map((set) => [...set, item])]
   return sets
 }

@@ -2,47 +2,50 @@ import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import { BARE_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 
-/** What a member can be believed to be; `left` is a death that the member announced itself. */
+/** The states of a member. `left` is a dead message from the member itself. */
 export const KINDS = ['alive', 'suspect', 'dead', 'left'] as const
 
-/** What is believed of one member, and equally a message that says so. */
-export interface Belief {
+/** A member's state and incarnation, either as stored or as sent in a message. */
+export interface MemberClaim {
   readonly kind: (typeof KINDS)[number]
   readonly incarnation: number
 }
 
 const INCARNATIONS = [0, 1, 2, 3]
-/** Times that a message comes again: transmit limits and push/pull see to it. */
+/** The number of times that messages are repeated, standing in for retransmission and push-pull. */
 const ROUNDS = 8
 
-/** Every belief of incarnations 0 to 3. */
-export const BELIEFS: readonly Belief[] = KINDS.flatMap((kind) =>
+/** Every state for incarnations 0 to 3. */
+export const CLAIMS: readonly MemberClaim[] = KINDS.flatMap((kind) =>
   INCARNATIONS.map((incarnation) => ({ kind, incarnation })),
 )
 
-/** What everybody begins with. */
-export const START: Belief = { kind: 'alive', incarnation: 0 }
+/** The initial state of a member. */
+export const START: MemberClaim = { kind: 'alive', incarnation: 0 }
 
-/** SWIM section 4.2, with memberlist's one addition: a greater incarnation brings back the dead. */
-export function overrides(message: Belief, stored: Belief): boolean {
+/**
+ * Returns whether a message overrides the stored state: SWIM section 4.2, plus memberlist's rule that a higher
+ * incarnation revives a dead member.
+ */
+export function overrides(message: MemberClaim, stored: MemberClaim): boolean {
   const { kind, incarnation } = message
   if (kind === 'alive') return incarnation > stored.incarnation
   return !isGone(stored) && incarnation >= stored.incarnation
 }
 
-/** A node that believes `stored` of member "a". */
-export function machineWith(stored: Belief): SwimMachine {
+/** Creates a node that has the given state for member "a". */
+export function machineWith(stored: MemberClaim): SwimMachine {
   const machine = new SwimMachine()
   const { table, random, env } = machine.context
   const row = table.add('a', machine.peer('127.0.0.2', 7946), random)
   table.setIncarnation(row, stored.incarnation)
   table.setState(row, 'alive', env.now())
-  if (stored.kind !== 'alive') hear(machine, stored)
+  if (stored.kind !== 'alive') deliver(machine, stored)
   return machine
 }
 
-/** The node hears a message about member "a". */
-export function hear(machine: SwimMachine, { kind, incarnation }: Belief): void {
+/** Delivers a message about member "a". */
+export function deliver(machine: SwimMachine, { kind, incarnation }: MemberClaim): void {
   const { rules } = machine
   const about = { node: 'a', incarnation }
   if (kind === 'alive') {
@@ -52,53 +55,53 @@ export function hear(machine: SwimMachine, { kind, incarnation }: Belief): void 
   else rules.onDead({ ...about, tag: SWIM_TAGS.dead, from: kind === 'left' ? 'a' : 'x' })
 }
 
-/** What the node believes of member "a". */
-export function beliefOf(machine: SwimMachine): Belief {
+/** Returns the node's state for member "a". */
+export function storedClaim(machine: SwimMachine): MemberClaim {
   const { table } = machine.context
   const row = table.find('a')
   return { kind: table.state(row), incarnation: table.incarnation(row) }
 }
 
-/** What is left of the beliefs when all are heard: alive, then suspect, then gone, within one incarnation. */
-export function strongest(beliefs: readonly Belief[]): Belief {
-  const rank = (b: Belief): number => b.incarnation * 3 + (isGone(b) ? 2 : KINDS.indexOf(b.kind))
-  return beliefs.reduce((best, b) => (rank(b) > rank(best) ? b : best))
+/** Returns the winning state: the highest incarnation, then gone over suspect over alive. */
+export function strongest(claims: readonly MemberClaim[]): MemberClaim {
+  const rank = (b: MemberClaim): number => b.incarnation * 3 + (isGone(b) ? 2 : KINDS.indexOf(b.kind))
+  return claims.reduce((best, b) => (rank(b) > rank(best) ? b : best))
 }
 
-/** Dead or left: of the two, who comes first stays, so an order of arrival shows in the word and in nothing else. */
-export function isGone({ kind }: Belief): boolean {
+/** Returns whether the state is dead or left. Between those two, the first to arrive wins. */
+export function isGone({ kind }: MemberClaim): boolean {
   return kind === 'dead' || kind === 'left'
 }
 
-/** Nobody can be accused of an incarnation that he has not announced. */
-export function isPossible(messages: readonly Belief[]): boolean {
+/** Returns whether every accusation refers to an incarnation that the member has announced. */
+export function isPossible(messages: readonly MemberClaim[]): boolean {
   const announced = new Set(messages.filter((m) => m.kind === 'alive').map((m) => m.incarnation))
   return messages.every((m) => m.kind === 'alive' || m.incarnation === 0 || announced.has(m.incarnation))
 }
 
-/** What is believed when the messages have come again and again, each time in the next of the orders. */
-export function afterRepeats(orders: readonly (readonly Belief[])[]): Belief {
+/** Returns the state after delivering the messages repeatedly, cycling through the given orders. */
+export function afterRepeats(orders: readonly (readonly MemberClaim[])[]): MemberClaim {
   const machine = machineWith(START)
   for (let round = 0; round < ROUNDS; round++) {
-    for (const message of orders[round % orders.length] as readonly Belief[]) hear(machine, message)
+    for (const message of orders[round % orders.length] as readonly MemberClaim[]) deliver(machine, message)
   }
-  return beliefOf(machine)
+  return storedClaim(machine)
 }
 
-/** What is believed when each message has come once. */
-export function afterOnce(order: readonly Belief[]): Belief {
+/** Returns the state after delivering each message once. */
+export function afterOnce(order: readonly MemberClaim[]): MemberClaim {
   const machine = machineWith(START)
-  for (const message of order) hear(machine, message)
-  return beliefOf(machine)
+  for (const message of order) deliver(machine, message)
+  return storedClaim(machine)
 }
 
-/** A belief in a few letters. */
-export function describe({ kind, incarnation }: Belief): string {
+/** Formats a state for a failure message. */
+export function describe({ kind, incarnation }: MemberClaim): string {
   return `${kind} ${incarnation}`
 }
 
-/** Whether two beliefs are the same but for the word for a death. */
-export function agree(a: Belief, b: Belief): boolean {
+/** Returns whether two states are equal, treating dead and left as the same. */
+export function agree(a: MemberClaim, b: MemberClaim): boolean {
   return a.incarnation === b.incarnation && (a.kind === b.kind || (isGone(a) && isGone(b)))
 }
 

@@ -1,26 +1,31 @@
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
-import { below } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import type { DeliveredEvent } from '../../packages/hearsay/src/core/ports.ts'
 import { RUMOR_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { Rumor, type RumorMessage, rumorOptions, type RumorOptions } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import {
+  Rumor,
+  type RumorMessage,
+  rumorOptions,
+  type RumorOptions,
+} from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import { rumorSize } from '../../packages/lab/src/experiments/rumor/rumor-size.ts'
 import { UniformSampler } from '../../packages/hearsay/src/protocols/sampling/index.ts'
 import { Simulation, type SimNode } from '../../packages/hearsay/src/sim/index.ts'
 
-/** Payloads: most fit into a packet, some do not. */
+/** Payload sizes. All but the last fit in a packet. */
 const SIZES = [20, 200, 900, 3000]
 
-/** Whole nodes with rumours on top, and what every node was given. */
+/** Full nodes with rumor mongering, and their deliveries. */
 export class RumorSwarm {
   readonly sim: Simulation
   readonly #layers: Rumor[] = []
   readonly #options: RumorOptions
-  readonly #make = nodeMaker()
-  /** By message: how often each life of a node was given it. */
-  readonly #given = new Map<number, Map<string, number>>()
-  /** A life that was given a message twice, or one that held more than it may. */
+  readonly #make = fullNodeFactory()
+  /** Delivery counts, by message id and node instance. */
+  readonly #deliveries = new Map<number, Map<string, number>>()
+  /** The first duplicate delivery or exceeded limit. */
   violation: string | undefined
 
   constructor(seed: number, nodes: number, loss: number, options: Partial<RumorOptions>) {
@@ -43,38 +48,38 @@ export class RumorSwarm {
     return stack
   }
 
-  /** A message of a random node that is up. @returns its number; undefined if nobody is */
+  /** Broadcasts from a random live node. Returns the message id, or `undefined` if no node is up. */
   broadcast(): number | undefined {
     const random = (): number => this.sim.workload.next()
     const live = this.#live
-    const node = live[below(random, live.length)]
+    const node = live[randomInt(random, live.length)]
     if (node === undefined) return undefined
-    return this.#layers[node.index]?.broadcast(new Uint8Array(SIZES[below(random, SIZES.length)] as number))
+    return this.#layers[node.index]?.broadcast(new Uint8Array(SIZES[randomInt(random, SIZES.length)] as number))
   }
 
-  /** Whether every node that is up was given a message, in its present life. */
+  /** Returns whether the current instance of every live node has delivered a message. */
   isComplete(id: number): boolean {
-    return this.#live.every((node) => this.#given.get(id)?.has(lifeOf(node)) === true)
+    return this.#live.every((node) => this.#deliveries.get(id)?.has(instanceKey(node)) === true)
   }
 
-  /** The share of the nodes that are up and were not given it. */
+  /** Returns the fraction of live nodes that have not delivered a message. */
   missing(id: number): number {
     const live = this.#live
-    return live.filter((node) => this.#given.get(id)?.has(lifeOf(node)) !== true).length / live.length
+    return live.filter((node) => this.#deliveries.get(id)?.has(instanceKey(node)) !== true).length / live.length
   }
 
-  /** Whether a node that is up still tells it, and will for so many cycles, if its rule lets it. */
-  isCarried(id: number, cycles: number): boolean {
+  /** Returns whether a live node is still spreading a rumor and has at least `cycles` left before the age limit. */
+  isActive(id: number, cycles: number): boolean {
     return this.#live.some(({ index }) => (this.#layers[index]?.cyclesLeft(id) ?? 0) >= cycles)
   }
 
-  /** Looks at what every node holds. */
-  look(): void {
-    const { maxCarried, maxRemembered, maxKeptBytes } = this.#options
+  /** Checks every node's resource limits. */
+  checkLimits(): void {
+    const { maxActive, maxSeenIds, maxRetainedBytes } = this.#options
     for (const { index } of this.#live) {
-      const { carried, held } = this.#layers[index] as Rumor
-      if (carried <= maxCarried && held.numbers <= maxRemembered && held.bytes <= maxKeptBytes) continue
-      this.violation ??= `node ${index} carries ${carried} rumours and holds ${JSON.stringify(held)}`
+      const { active, usage } = this.#layers[index] as Rumor
+      if (active <= maxActive && usage.ids <= maxSeenIds && usage.bytes <= maxRetainedBytes) continue
+      this.violation ??= `node ${index} has ${active} active rumors and uses ${JSON.stringify(usage)}`
     }
   }
 
@@ -83,15 +88,15 @@ export class RumorSwarm {
   }
 
   #onDelivered(node: SimNode, id: number): void {
-    const given = this.#given.get(id) ?? new Map<string, number>()
-    this.#given.set(id, given)
-    const life = lifeOf(node)
-    const times = (given.get(life) ?? 0) + 1
-    given.set(life, times)
-    if (times > 1) this.violation ??= `node ${life} was given message ${id} twice`
+    const counts = this.#deliveries.get(id) ?? new Map<string, number>()
+    this.#deliveries.set(id, counts)
+    const instance = instanceKey(node)
+    const times = (counts.get(instance) ?? 0) + 1
+    counts.set(instance, times)
+    if (times > 1) this.violation ??= `node ${instance} delivered message ${id} twice`
   }
 }
 
-function lifeOf({ index, processes }: SimNode): string {
+function instanceKey({ index, processes }: SimNode): string {
   return `${index}/${processes}`
 }

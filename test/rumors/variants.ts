@@ -1,12 +1,12 @@
 import type { RumorOptions } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 
-/** A way of spreading rumours, and what it promises in a cluster that is whole. */
+/** A rumor mongering configuration and its guarantees in a healthy cluster. */
 export interface Variant {
   readonly name: string
   readonly options: Partial<RumorOptions>
-  /** Whether a rumour that begins in peace reaches everybody. */
+  /** Whether a rumor started without faults reaches every node. */
   readonly isComplete: boolean
-  /** Whether a rumour that somebody still carries after the faults reaches everybody. */
+  /** Whether a rumor that is still being spread when the faults end reaches every node. */
   readonly isLasting: boolean
 }
 
@@ -19,10 +19,10 @@ function variant(
   return { name: `${mode}, ${stop}`, options: { mode, stop, ...more }, isComplete: mode !== 'push', isLasting }
 }
 
-/** 60 s of memory of who has no other end; enough of it is left for what is young. */
+/** A 60-second age limit for `no-end`, so that recent rumors outlast the faults. */
 const LONG = { cutOff: 300 }
 
-/** Every mode and every rule, payloads at once and on request. */
+/** Covers every mode and stopping rule, with payloads sent at once and on request. */
 export const VARIANTS: readonly Variant[] = [
   variant('push-pull', 'feedback-counter', {}),
   variant('pull', 'no-end', LONG),
@@ -37,5 +37,5 @@ export const VARIANTS: readonly Variant[] = [
   variant('push-pull', 'median-counter', {}),
   variant('push', 'blind-counter', { k: 6 }),
   variant('push-pull', 'no-end', LONG),
-  variant('push', 'infect-and-die', { fanout: 4, fanoutLaw: 'poisson' }),
+  variant('push', 'infect-and-die', { fanout: 4, fanoutDistribution: 'poisson' }),
 ]

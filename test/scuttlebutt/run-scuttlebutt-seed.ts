@@ -1,9 +1,9 @@
-import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import { SCUTTLEBUTT_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { nodeMaker, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
-import { disagreementOf } from '../../packages/lab/src/experiments/scuttlebutt/agreement.ts'
+import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { findDisagreement } from '../../packages/lab/src/experiments/scuttlebutt/agreement.ts'
 import { scuttlebuttSize } from '../../packages/lab/src/experiments/scuttlebutt/size-of.ts'
 import { UniformSampler } from '../../packages/hearsay/src/protocols/sampling/index.ts'
 import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
@@ -12,21 +12,21 @@ import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface ScuttlebuttOutcome extends RunOutcome {
-  /** Updates that applications asked for. */
+  /** The number of updates that the workload attempted. */
   readonly updates: number
-  /** Times that not everything fitted into an exchange. */
-  readonly cuts: number
-  /** From the end of the faults until all live nodes held the same, s; infinite if that never was. */
+  /** The number of truncated exchanges. */
+  readonly truncations: number
+  /** Seconds from the end of the faults until all live nodes converged, or Infinity if they never did. */
   readonly agreedAfterS: number
 }
 
-/** How long live nodes may take to hold the same maps once the faults are over, their membership included. */
+/** The time limit for convergence after the faults, including membership recovery. */
 const HEAL_LIMIT_MS = 900_000
-const LOOK_MS = 1000
+const POLL_MS = 1000
 
-/** One random cluster in which applications write, random faults, then peace: all live nodes must come to hold the same. */
+/** Runs a write workload on a random cluster under random faults, then checks that all live nodes converge. */
 export function runScuttlebuttSeed(seed: number): ScuttlebuttOutcome {
   const plan = planOf(seed)
   const cluster = new WritingCluster(seed, plan)
@@ -35,21 +35,21 @@ export function runScuttlebuttSeed(seed: number): ScuttlebuttOutcome {
   cluster.isWriting = false
   endFaults(cluster.sim)
   const healedAt = cluster.sim.now
-  const hasAgreed = cluster.sim.runUntil(() => cluster.wrong() === undefined, HEAL_LIMIT_MS, LOOK_MS)
+  const hasAgreed = cluster.sim.runUntil(() => cluster.problem() === undefined, HEAL_LIMIT_MS, POLL_MS)
   const agreedAfterS = hasAgreed ? (cluster.sim.now - healedAt) / 1000 : Number.POSITIVE_INFINITY
-  const wrong = hasAgreed ? undefined : cluster.wrong()
+  const problem = hasAgreed ? undefined : cluster.problem()
   return {
     nodes: plan.nodes,
     faults: plan.schedule.length,
     updates: cluster.updates,
-    cuts: cluster.cuts,
+    truncations: cluster.truncations,
     agreedAfterS,
     traceHash: cluster.sim.traceHash,
-    failure: wrong,
+    failure: problem,
   }
 }
 
-/** Whole nodes with Scuttlebutt on top, and applications that write now and then. */
+/** Full nodes running Scuttlebutt, each with a random write workload. */
 class WritingCluster {
   readonly sim: Simulation
   isWriting = true
@@ -58,7 +58,7 @@ class WritingCluster {
   readonly #starts: number[] = []
   readonly #settings: Partial<ScuttlebuttOptions>
   readonly #countsStarts: boolean
-  readonly #makeNode = nodeMaker()
+  readonly #makeNode = fullNodeFactory()
 
   constructor(seed: number, { nodes, loss }: Plan) {
     const { sizeOf, packetBudget } = simWire(nodes)
@@ -91,24 +91,24 @@ class WritingCluster {
     return stack
   }
 
-  get cuts(): number {
-    return this.#layers.reduce((sum, { counters }) => sum + counters.cuts, 0)
+  get truncations(): number {
+    return this.#layers.reduce((sum, { counters }) => sum + counters.truncations, 0)
   }
 
-  /** What is wrong with what live nodes hold, if anything. */
-  wrong(): string | undefined {
+  /** Describes why the live nodes have not converged, or returns undefined if they have. */
+  problem(): string | undefined {
     const live = this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
     const waiting = live.find((node) => (this.#layers[node] as Scuttlebutt).waiting > 0)
-    if (waiting !== undefined) return `node ${waiting} has updates that wait`
-    return disagreementOf(live.map((node) => this.#layers[node] as Scuttlebutt))
+    if (waiting !== undefined) return `node ${waiting} still has queued updates`
+    return findDisagreement(live.map((node) => this.#layers[node] as Scuttlebutt))
   }
 
   #writeLater(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + unit(random) * MAX_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + randomFloat(random) * MAX_BETWEEN_MS, () => {
       if (!this.isWriting) return
-      const key = `key-${below(random, KEYS)}`
-      const value = new Uint8Array(below(random, MAX_VALUE_BYTES)).fill(random() & 255)
+      const key = `key-${randomInt(random, KEYS)}`
+      const value = new Uint8Array(randomInt(random, MAX_VALUE_BYTES)).fill(random() & 255)
       if (this.sim.nodes[node]?.state === 'up') this.#write(node, key, value)
       this.#writeLater(node)
     })

@@ -1,14 +1,14 @@
 import type { Operation, ReadOperation } from './history.ts'
 
-/** A history's causal order: what a client did before, and the write that a read has read, come earlier. */
+/** The causal order of a history: the transitive closure of session order and the reads-from relation. */
 export class CausalOrder {
   readonly history: readonly Operation[]
-  /** Numbers of the writes of each key. */
+  /** The indexes of the writes to each key. */
   readonly writes: Map<string, number[]> = new Map()
-  /** Numbers of operations in an order that respects the causal one; those on a cycle, and after one, are missing. */
+  /** Operation indexes in topological order. Operations on or after a cycle are omitted. */
   readonly sorted: readonly number[]
   readonly #sources = new Map<string, number>()
-  /** For each operation one bit for each that comes before it, and its own. */
+  /** For each operation, a bit set of itself and all operations that precede it. */
   readonly #pasts: readonly Uint32Array[]
 
   constructor(history: readonly Operation[]) {
@@ -19,19 +19,19 @@ export class CausalOrder {
     for (const i of this.sorted) this.#fill(i)
   }
 
-  /** The operation that wrote a value of a key, if any did. */
+  /** Returns the index of the operation that wrote a value to a key, if any. */
   sourceOf(key: string, value: string): number | undefined {
     return this.#sources.get(`${key}=${value}`)
   }
 
-  /** What an operation directly follows from. */
+  /** Returns the direct predecessors of an operation. */
   causesOf(i: number): number[] {
     const operation = this.history[i] as Operation
     const before = operation.previous === undefined ? [] : [operation.previous]
     return operation.kind === 'read' ? [...before, ...this.readBy(operation)] : before
   }
 
-  /** The writes that a read has read. */
+  /** Returns the writes whose values a read returned. */
   readBy({ key, values }: ReadOperation): number[] {
     return values.flatMap((value) => this.sourceOf(key, value) ?? [])
   }
@@ -40,7 +40,7 @@ export class CausalOrder {
     return a !== b && ((this.#pasts[b]?.[a >>> 5] ?? 0) & (1 << (a & 31))) !== 0
   }
 
-  /** The writes of a key that an operation follows from. */
+  /** Returns the writes to a key that causally precede an operation. */
   writesBefore(i: number, key: string): number[] {
     return (this.writes.get(key) ?? []).filter((write) => this.isBefore(write, i))
   }
@@ -63,7 +63,7 @@ export class CausalOrder {
   }
 }
 
-/** Numbers so that each comes after its causes (Kahn 1962). Those on a cycle, and after one, are left out. */
+/** Sorts indexes topologically (Kahn 1962). Indexes on or after a cycle are omitted. */
 export function sortedBy(causes: readonly (readonly number[])[]): number[] {
   const effects = causes.map((): number[] => [])
   for (const [i, list] of causes.entries()) for (const cause of list) effects[cause]?.push(i)
@@ -72,40 +72,40 @@ export function sortedBy(causes: readonly (readonly number[])[]): number[] {
   for (const i of sorted) {
     for (const effect of effects[i] ?? []) {
       open[effect] = (open[effect] as number) - 1
-      if (open[effect] === 0) sorted.push(effect) // and so is looked at in its turn
+      if (open[effect] === 0) sorted.push(effect) // visited by a later iteration of this loop
     }
   }
   return sorted
 }
 
-/** Numbers in a circle, each a cause of the next one, and the last of the first; none if there is no cycle. */
+/** Returns a shortest cycle, in which each index precedes the next, or an empty list if there is none. */
 export function shortestCycle(causes: readonly (readonly number[])[]): readonly number[] {
   const left = [...causes]
   let shortest: readonly number[] | undefined
   for (let start = firstUnsorted(left); start !== undefined; start = firstUnsorted(left)) {
     const cycle = cycleThrough(left, start)
     if (cycle !== undefined && cycle.length < (shortest?.length ?? Number.POSITIVE_INFINITY)) shortest = cycle
-    left[start] = [] // so that no cycle leads through it any more
+    left[start] = [] // excludes this index from further cycles
   }
   return shortest ?? []
 }
 
-/** The first number on a cycle, or after one. */
+/** Returns the first index on or after a cycle. */
 function firstUnsorted(causes: readonly (readonly number[])[]): number | undefined {
   const sorted = new Set(sortedBy(causes))
   return [...causes.keys()].find((i) => !sorted.has(i))
 }
 
-/** One of the shortest, if there is any. */
+/** Returns a shortest cycle through `start`, if there is one. */
 function cycleThrough(causes: readonly (readonly number[])[], start: number): number[] | undefined {
-  /** By what was found: what it is a cause of. */
+  /** The successor through which each visited index was reached. */
   const effects = new Map<number, number>()
   const open = [start]
   for (const effect of open) {
     for (const cause of causes[effect] ?? []) {
       if (effects.has(cause)) continue
       effects.set(cause, effect)
-      open.push(cause) // and so is looked at in its turn
+      open.push(cause) // visited by a later iteration of this loop
     }
     if (effects.has(start)) return circleOf(effects, start)
   }

@@ -1,60 +1,60 @@
-import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
-import type { Session, Store, StoreWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { randomInt, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
+import type { CausalSession, StoreReplica, StoreWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { Operation } from './history.ts'
 import type { StoreCluster } from './store-cluster.ts'
 
-/** How clients behave: as they should, or so that a checker must find something. */
-export type Conduct =
-  | 'careful'
-  /** They read what is stored, whether its causes are there or not. */
-  | 'unveiled'
-  /** They leave their tokens behind when they change nodes. */
-  | 'forgetful'
+/** How the clients behave. The faulty modes verify that the checker detects violations. */
+export type ClientBehavior =
+  | 'correct'
+  /** Reads the store directly, bypassing the session. */
+  | 'bypasses-session'
+  /** Drops the session token when moving to another node. */
+  | 'drops-token'
 
-/** Keys that clients write; every third one keeps all values. */
+/** The number of keys. Every third key keeps all concurrent values. */
 const KEYS = 12
 const MAX_BETWEEN_MS = 80
-/** One step in so many is a move to another node. */
+/** A client moves to another node in one of this many steps. */
 const ONE_MOVE_IN = 40
-/** After this a client takes what it waits for to be lost, and begins anew. */
-const PATIENCE_MS = 15_000
+/** After waiting this long to catch up, a client assumes that its dependencies are lost and starts a new session. */
+const CATCH_UP_TIMEOUT_MS = 15_000
 
 interface Client {
-  store: Store | undefined
-  session: Session | undefined
-  /** What it has seen, but for a write that is not acknowledged. */
+  store: StoreReplica | undefined
+  session: CausalSession | undefined
+  /** The session token, excluding any unacknowledged write. */
   token: Uint8Array | undefined
-  /** The last thing that it did. */
+  /** The index of the client's last operation. */
   previous: number | undefined
   isWriting: boolean
   waitsSince: number | undefined
 }
 
-/** Clients that read and write through sessions, at nodes that come and go, and remember it all. */
+/** Clients that read and write through sessions while nodes crash and restart, and record their history. */
 export class Clients {
   readonly history: Operation[] = []
-  isOver = false
+  isStopped = false
   moves = 0
-  /** Times that a node had not yet heard of what a client had seen elsewhere. */
+  /** The number of times a client had to wait for a node to catch up. */
   waits = 0
-  /** Clients that began anew since something that they had seen was lost. */
-  disappointed = 0
-  /** Reads that would have shown something else without a session. */
-  veiled = 0
+  /** The number of sessions abandoned because a dependency was lost. */
+  abandoned = 0
+  /** The number of reads that would have returned something else without a session. */
+  hiddenReads = 0
   readonly #cluster: StoreCluster
-  readonly #conduct: Conduct
+  readonly #behavior: ClientBehavior
   readonly #random: () => number
   readonly #clients: Client[]
 
-  constructor(cluster: StoreCluster, count: number, conduct: Conduct) {
+  constructor(cluster: StoreCluster, count: number, behavior: ClientBehavior) {
     this.#cluster = cluster
-    this.#conduct = conduct
+    this.#behavior = behavior
     this.#random = () => cluster.sim.workload.next()
     this.#clients = Array.from({ length: count }, newClient)
-    this.#goOn()
+    this.#scheduleNext()
   }
 
-  /** How many keys a session on some node sees otherwise than they are stored. */
+  /** The number of keys, summed over live nodes, for which a session's view differs from the stored value. */
   get hidden(): number {
     const keys = Array.from({ length: KEYS }, (_, i) => nameOf(i))
     return this.#cluster.live.reduce((sum, store) => {
@@ -63,12 +63,12 @@ export class Clients {
     }, 0)
   }
 
-  #goOn(): void {
+  #scheduleNext(): void {
     const { sim } = this.#cluster
-    sim.at(sim.now + unit(this.#random) * MAX_BETWEEN_MS, () => {
-      if (this.isOver) return
-      this.#step(this.#clients[below(this.#random, this.#clients.length)] as Client)
-      this.#goOn()
+    sim.at(sim.now + randomFloat(this.#random) * MAX_BETWEEN_MS, () => {
+      if (this.isStopped) return
+      this.#step(this.#clients[randomInt(this.#random, this.#clients.length)] as Client)
+      this.#scheduleNext()
     })
   }
 
@@ -76,50 +76,54 @@ export class Clients {
     const { live } = this.#cluster
     if (live.length === 0) return
     const isThere = client.store !== undefined && live.includes(client.store)
-    if (!isThere || below(this.#random, ONE_MOVE_IN) === 0) this.#move(client, live[below(this.#random, live.length)])
+    if (!isThere || randomInt(this.#random, ONE_MOVE_IN) === 0)
+      this.#move(client, live[randomInt(this.#random, live.length)])
     const { store, session } = client
     if (store === undefined || session === undefined || client.isWriting || !this.#isReady(client, session)) return
-    if (below(this.#random, 5) < 3) this.#read(client, store, session)
+    if (randomInt(this.#random, 5) < 3) this.#read(client, store, session)
     else this.#write(client, session)
   }
 
-  /** A write that was not acknowledged may be lost or not: the client goes on as if it had not made it. */
-  #move(client: Client, store: Store | undefined): void {
+  /**
+   * Moves a client to another node. An unacknowledged write may be lost, so the client continues without depending on
+   * it.
+   */
+  #move(client: Client, store: StoreReplica | undefined): void {
     if (client.store !== undefined) this.moves++
     client.store = store
-    client.session = store?.session(this.#conduct === 'forgetful' ? undefined : client.token)
+    client.session = store?.session(this.#behavior === 'drops-token' ? undefined : client.token)
     client.isWriting = false
     client.waitsSince = undefined
   }
 
-  #isReady(client: Client, session: Session): boolean {
+  #isReady(client: Client, session: CausalSession): boolean {
     if (session.isCaughtUp) return true
     const { now } = this.#cluster.sim
     if (client.waitsSince === undefined) this.waits++
     client.waitsSince ??= now
-    if (now - client.waitsSince < PATIENCE_MS) return false
-    this.disappointed++
+    if (now - client.waitsSince < CATCH_UP_TIMEOUT_MS) return false
+    this.abandoned++
     Object.assign(client, newClient())
     return false
   }
 
-  #read(client: Client, store: Store, session: Session): void {
-    const key = nameOf(below(this.#random, KEYS))
+  #read(client: Client, store: StoreReplica, session: CausalSession): void {
+    const key = nameOf(randomInt(this.#random, KEYS))
     const [shown, stored] = [textsOf(session, key), textsOf(store, key)]
-    if (shown.join() !== stored.join()) this.veiled++
-    const values = this.#conduct === 'unveiled' ? stored : shown
+    if (shown.join() !== stored.join()) this.hiddenReads++
+    const values = this.#behavior === 'bypasses-session' ? stored : shown
     client.previous = this.history.push({ kind: 'read', previous: client.previous, key, values }) - 1
     client.token = session.token
   }
 
-  /** One write, or two together. */
-  #write(client: Client, session: Session): void {
-    const first = below(this.#random, KEYS)
-    const keys = below(this.#random, 5) === 0 ? [first, (first + 1) % KEYS] : [first]
+  /** Writes one key, or two in a batch. */
+  #write(client: Client, session: CausalSession): void {
+    const first = randomInt(this.#random, KEYS)
+    const keys = randomInt(this.#random, 5) === 0 ? [first, (first + 1) % KEYS] : [first]
     let { previous } = client
     const writes = keys.map((number): StoreWrite => {
       const key = nameOf(number)
-      const value = below(this.#random, 8) === 0 ? undefined : `${this.history.length}`
+      const value = randomInt(this.#random, 8) === 0 ? undefined : `${this.history.length}`
       previous = this.history.push({ kind: 'write', previous, key, value }) - 1
       return { key, value: value === undefined ? undefined : Buffer.from(value) }
     })
@@ -148,6 +152,6 @@ function nameOf(number: number): string {
   return `${number % 3 === 0 ? 'all' : 'last'}/${number}`
 }
 
-function textsOf(from: Pick<Store, 'get'>, key: string): string[] {
+function textsOf(from: Pick<StoreReplica, 'get'>, key: string): string[] {
   return from.get(key)?.values.map((value) => Buffer.from(value).toString()) ?? []
 }

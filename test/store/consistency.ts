@@ -1,10 +1,16 @@
 import { CausalOrder, shortestCycle, sortedBy } from './causal-order.ts'
 import { type Operation, type ReadOperation, textOf } from './history.ts'
 
-/** The bad patterns of Bouajjani, Enea, Guerraoui, Hamza, "On verifying causal consistency", POPL 2017, by their names there. */
+/**
+ * The bad patterns of Bouajjani, Enea, Guerraoui, Hamza, "On verifying causal consistency", POPL 2017, named as in the
+ * paper.
+ */
 export type BadPattern = 'CyclicCO' | 'ThinAirRead' | 'WriteCOInitRead' | 'WriteCORead' | 'CyclicCF'
 
-/** What a client may rely on (Terry et al., "Session guarantees for weakly consistent replicated data", PDIS 1994), or all of it. */
+/**
+ * A session guarantee (Terry et al., "Session guarantees for weakly consistent replicated data", PDIS 1994), or full
+ * causal consistency.
+ */
 export type Guarantee =
   | 'read your writes'
   | 'monotonic reads'
@@ -12,20 +18,22 @@ export type Guarantee =
   | 'writes follow reads'
   | 'causal consistency'
 
-/** Why a history is not causally consistent. */
+/** A violation of causal consistency. */
 export interface Violation {
   readonly pattern: BadPattern
   readonly breaks: Guarantee
-  /** For people. */
+  /** A human-readable description. */
   readonly text: string
 }
 
 /**
- * Decides whether a history is causally consistent, and converges: with each value written once, it is if and only if it
- * has none of the bad patterns of the paper. Two things go beyond it. A read of nothing may have read any
- * deletion, so it is bad only if none will do. Several values may be read at once; they tell nothing of an order of writes,
- * nor does one that may stand beside a deletion.
- * @param keepsAll whether writes of a key that did not know of each other stand side by side, so that none wins
+ * Checks a history for causal convergence. If each value is written once, the history passes exactly when it has none
+ * of the paper's bad patterns.
+ *
+ * There are two extensions. An empty read may have observed any deletion, so it is a violation only if no deletion
+ * explains it. A read of several values, or of one value that may be concurrent with a deletion, implies no order among
+ * writes.
+ * @param keepsAll - Returns whether a key keeps all concurrent values, so that none of them wins.
  */
 export function violationsIn(history: readonly Operation[], keepsAll: (key: string) => boolean): Violation[] {
   const order = new CausalOrder(history)
@@ -47,9 +55,13 @@ export function violationsIn(history: readonly Operation[], keepsAll: (key: stri
 function badRead(order: CausalOrder, read: ReadOperation, i: number): Violation | undefined {
   const invented = read.values.find((value) => order.sourceOf(read.key, value) === undefined)
   if (invented !== undefined)
-    return { pattern: 'ThinAirRead', breaks: 'causal consistency', text: `${textOf(read)}: nobody wrote ${invented}` }
+    return {
+      pattern: 'ThinAirRead',
+      breaks: 'causal consistency',
+      text: `${textOf(read)}: no client wrote ${invented}`,
+    }
   const known = order.writesBefore(i, read.key)
-  if (read.values.length === 0) return badNothing(order, read, i, known)
+  if (read.values.length === 0) return badEmptyRead(order, read, i, known)
   for (const source of order.readBy(read)) {
     const later = known.find((write) => order.isBefore(source, write))
     if (later !== undefined) return stale('WriteCORead', order, i, later)
@@ -57,15 +69,17 @@ function badRead(order: CausalOrder, read: ReadOperation, i: number): Violation 
   return undefined
 }
 
-/** Nothing was read: before the first write, or after a deletion that nothing known has replaced. */
-function badNothing(order: CausalOrder, { key }: ReadOperation, i: number, known: number[]): Violation | undefined {
+/**
+ * Checks an empty read. It is valid before the first write, or after a deletion that no observed write has replaced.
+ */
+function badEmptyRead(order: CausalOrder, { key }: ReadOperation, i: number, known: number[]): Violation | undefined {
   const values = known.filter((write) => !isDeletion(order, write))
   const later = values.at(-1)
   if (later === undefined) return undefined
   return mayHaveReadDeletion(order, i, key) ? undefined : stale('WriteCOInitRead', order, i, later)
 }
 
-/** Whether there is one that does not follow from the read, and that nothing known has replaced. */
+/** Returns whether some deletion neither follows the read nor was replaced by a write that the read observed. */
 function mayHaveReadDeletion(order: CausalOrder, i: number, key: string): boolean {
   const known = order.writesBefore(i, key)
   const mayBeRead = (write: number): boolean =>
@@ -78,14 +92,14 @@ function isDeletion({ history }: CausalOrder, i: number): boolean {
   return operation?.kind === 'write' && operation.value === undefined
 }
 
-/** @param later a write that the reader knew of, and that had replaced what was read */
+/** @param later - A write that the reader had observed and that replaced the value read. */
 function stale(pattern: BadPattern, order: CausalOrder, i: number, later: number): Violation {
   const { history } = order
   const text = `${textOf(history[i])} after ${textOf(history[later])}`
   return { pattern, breaks: brokenBy(order, i, later), text }
 }
 
-/** Which guarantee would have been enough to prevent it, the simplest first. */
+/** Returns the weakest guarantee that would have prevented the violation. */
 function brokenBy(order: CausalOrder, i: number, later: number): Guarantee {
   const own = [...clientsPast(order, i)]
   if (own.includes(later)) return 'read your writes'
@@ -101,14 +115,14 @@ function seenBy(order: CausalOrder, i: number): number[] {
   return operation?.kind === 'read' ? order.readBy(operation) : []
 }
 
-/** What the client had done before an operation. */
+/** Yields the client's earlier operations. */
 function* clientsPast({ history }: CausalOrder, i: number): Generator<number> {
   for (let at = history[i]?.previous; at !== undefined; at = history[at]?.previous) yield at
 }
 
 /**
- * For each write those that it has won over: it was read by who knew of both. Where all are kept, what is missing may have
- * been replaced by a deletion that stands, unseen, beside what was read. Then that has won over nothing.
+ * Returns, for each write, the writes that it beat: a reader observed both and read this one. If a key keeps all
+ * values, the missing write may instead have been replaced by a concurrent deletion, so no order is inferred.
  */
 function conflictsIn(order: CausalOrder, keepsAll: (key: string) => boolean): number[][] {
   const lost = order.history.map(() => new Set<number>())
@@ -123,7 +137,7 @@ function conflictsIn(order: CausalOrder, keepsAll: (key: string) => boolean): nu
   return lost.map((set) => [...set])
 }
 
-/** For each write all others that come before it: a cycle then needs no steps in between. */
+/** Returns all writes that precede each write, so that reported cycles contain only writes. */
 function betweenWrites(order: CausalOrder, conflicts: readonly number[][]): number[][] {
   const writes = [...order.writes.values()].flat()
   return conflicts.map((lost, i) =>
@@ -131,7 +145,7 @@ function betweenWrites(order: CausalOrder, conflicts: readonly number[][]): numb
   )
 }
 
-/** @param causes what each operation comes after, with a cycle */
+/** @param causes - The predecessors of each operation. The graph must contain a cycle. */
 function cyclic(pattern: BadPattern, history: readonly Operation[], causes: readonly (readonly number[])[]): Violation {
   const cycle = shortestCycle(causes).map((i) => textOf(history[i]))
   return { pattern, breaks: 'causal consistency', text: [...cycle, cycle[0]].join(' before ') }

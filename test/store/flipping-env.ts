@@ -1,17 +1,17 @@
-import { below } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import type { Channel, Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
-/** One record in so many is sent with a wrong bit. */
+/** One in this many records is sent with a flipped bit. */
 const ONE_IN = 100
 
-/** A way out on which bits of records are flipped where no other checksum sees it: in a bad memory, for example. */
+/** Flips bits in outgoing records before any transport checksum is computed, as faulty memory would. */
 export class FlippingEnv extends WrappedEnv {
   readonly #random: () => number
   flipped = 0
 
-  /** @param random decides which bits */
+  /** @param random - Selects the bits to flip. */
   constructor(outer: Env, random: () => number) {
     super(outer)
     this.#random = random
@@ -25,14 +25,14 @@ export class FlippingEnv extends WrappedEnv {
   #damaged(message: Message, records: readonly Uint8Array[]): Message {
     return {
       ...message,
-      records: records.map((record) => (below(this.#random, ONE_IN) === 0 ? this.#flip(record) : record)),
+      records: records.map((record) => (randomInt(this.#random, ONE_IN) === 0 ? this.#flip(record) : record)),
     } as Message
   }
 
   #flip(record: Uint8Array): Uint8Array {
     this.flipped++
     const copy = record.slice()
-    const bit = below(this.#random, 8 * copy.length)
+    const bit = randomInt(this.#random, 8 * copy.length)
     copy[bit >> 3] = (copy[bit >> 3] as number) ^ (1 << (bit & 7))
     return copy
   }

@@ -1,27 +1,27 @@
-import { compareStamps, type Stamp } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { compareTimestamps, type HybridTimestamp } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { StoreRecord } from '../../packages/hearsay/src/protocols/state/store/record.ts'
 import type { Version } from '../../packages/hearsay/src/protocols/state/store/version.ts'
 
-/** What has become of a write. */
-export interface Fate {
-  /** It was acknowledged, and is not lost with a disk. */
+/** The durability status of a write. */
+export interface WriteStatus {
+  /** Whether the write was acknowledged and its node's disk has not been wiped since. */
   isDurable: boolean
 }
 
-/** One write, as the node has made it. */
+/** One write, as made by its node. */
 export interface LedgerEntry {
   readonly key: string
   readonly node: number
-  readonly stamp: Stamp
+  readonly stamp: HybridTimestamp
   /** Undefined for a deletion. */
   readonly value: string | undefined
   readonly expires: boolean
-  /** Where all concurrent values are kept: the writes that it took the place of. Otherwise all earlier ones. */
-  readonly replaced: readonly Stamp[] | 'earlier'
-  readonly fate: Fate
+  /** The writes that it replaced if the key keeps concurrent values. Otherwise it replaces all earlier writes. */
+  readonly replaced: readonly HybridTimestamp[] | 'earlier'
+  readonly status: WriteStatus
 }
 
-/** All that was ever written, and what must be left of it. */
+/** Records every write, and checks the final records against them. */
 export class Ledger {
   readonly #entries = new Map<string, LedgerEntry[]>()
 
@@ -31,43 +31,43 @@ export class Ledger {
     else known.push(entry)
   }
 
-  /** Writes that were acknowledged, and are not lost with a disk. */
+  /** The number of acknowledged writes whose disks were not wiped. */
   get durable(): number {
-    return [...this.#entries.values()].flat().filter(({ fate }) => fate.isDurable).length
+    return [...this.#entries.values()].flat().filter(({ status }) => status.isDurable).length
   }
 
-  /** The disk of a node is gone: what was acknowledged there may have been nowhere else. */
+  /** Marks a node's writes as no longer durable, because its disk may have held the only copy. */
   onWiped(node: number): void {
-    for (const entry of [...this.#entries.values()].flat()) if (entry.node === node) entry.fate.isDurable = false
+    for (const entry of [...this.#entries.values()].flat()) if (entry.node === node) entry.status.isDurable = false
   }
 
-  /** What is wrong with what all nodes have in the end, dormant records included. */
-  wrongIn(recordsOf: (key: string) => readonly StoreRecord[]): string | undefined {
+  /** Checks the final records of all nodes, including dormant ones. Returns a description of the first problem. */
+  findProblem(recordsOf: (key: string) => readonly StoreRecord[]): string | undefined {
     for (const [key, entries] of this.#entries) {
-      const wrong = wrongWith(entries, recordsOf(key))
-      if (wrong !== undefined) return `${key}: ${wrong}`
+      const problem = findKeyProblem(entries, recordsOf(key))
+      if (problem !== undefined) return `${key}: ${problem}`
     }
     return undefined
   }
 }
 
-function wrongWith(entries: readonly LedgerEntry[], records: readonly StoreRecord[]): string | undefined {
+function findKeyProblem(entries: readonly LedgerEntry[], records: readonly StoreRecord[]): string | undefined {
   const versions = records.flatMap((record) => record.versions)
-  /** Writes that are there, or were replaced by such. */
+  /** The writes that are stored, or were replaced by a write in this list. */
   const known: LedgerEntry[] = []
-  for (const entry of entries.toSorted((a, b) => compareStamps(b.stamp, a.stamp))) {
+  for (const entry of entries.toSorted((a, b) => compareTimestamps(b.stamp, a.stamp))) {
     const left = versions.filter(({ stamp }) => isSame(stamp, entry.stamp))
     const isReplaced = known.some((later) => replaces(later, entry))
     if (left.length > 0 || isReplaced) known.push(entry)
-    else if (entry.fate.isDurable) return `${nameOf(entry)} is lost`
-    if (isReplaced && left.some(({ value }) => value !== undefined)) return `${nameOf(entry)} is back`
+    else if (entry.status.isDurable) return `${nameOf(entry)} is lost`
+    if (isReplaced && left.some(({ value }) => value !== undefined)) return `${nameOf(entry)} was resurrected`
   }
   const invented = versions.find((version) => !known.some((entry) => isVersionOf(version, entry)))
-  return invented && `nobody has written ${textOf(invented)}`
+  return invented && `no node wrote ${textOf(invented)}`
 }
 
 function replaces(later: LedgerEntry, { stamp }: LedgerEntry): boolean {
-  if (later.replaced === 'earlier') return compareStamps(later.stamp, stamp) > 0
+  if (later.replaced === 'earlier') return compareTimestamps(later.stamp, stamp) > 0
   return later.replaced.some((one) => isSame(one, stamp))
 }
 
@@ -84,6 +84,6 @@ function nameOf({ value, node }: LedgerEntry): string {
   return `${value ?? 'a deletion'} of node ${node}`
 }
 
-function isSame(a: Stamp, b: Stamp): boolean {
-  return compareStamps(a, b) === 0
+function isSame(a: HybridTimestamp, b: HybridTimestamp): boolean {
+  return compareTimestamps(a, b) === 0
 }

@@ -2,7 +2,7 @@ import type { Channel, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
-/** A way out on which messages say which store they are of, as the codec wants it. */
+/** Adds the store header that the codec requires to outgoing messages. */
 export class NumberedEnv extends WrappedEnv {
   override sizeOf(message: Message): number {
     return super.sizeOf(numbered(message))
@@ -14,5 +14,5 @@ export class NumberedEnv extends WrappedEnv {
 }
 
 function numbered(message: Message): Message {
-  return { ...message, store: 1, isBehind: false } as Message
+  return { ...message, store: 1, isCatchingUp: false } as Message
 }

@@ -1,39 +1,46 @@
-import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import { STORE_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { applySchedule, type FaultSchedule, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
-import type { Store } from '../../packages/hearsay/src/protocols/state/index.ts'
-import { unseal } from '../../packages/hearsay/src/protocols/state/store/record.ts'
+import {
+  applySchedule,
+  type FaultSchedule,
+  RANDOM_FAULTS,
+  randomSchedule,
+} from '../../packages/hearsay/src/sim/index.ts'
+import type { StoreReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { decodeRecord } from '../../packages/hearsay/src/protocols/state/store/record.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { FlippingEnv } from './flipping-env.ts'
 import { StoreCluster } from './store-cluster.ts'
 import { Writers } from './writers.ts'
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface StoreOutcome extends RunOutcome {
   readonly writes: number
-  /** Writes that were acknowledged by a node that never lost its disk afterwards. */
+  /** Writes acknowledged by a node whose disk was never wiped afterward. */
   readonly durable: number
-  /** Disks that were lost with a crash. */
+  /** The number of disks wiped in crashes. */
   readonly wiped: number
-  /** Records that were sent with a wrong bit. */
+  /** The number of records sent with a flipped bit. */
   readonly flipped: number
-  /** From the end of the faults until all had the same, s. */
+  /** Seconds from the end of the faults until all replicas converged. */
   readonly equalAfterS: number
 }
 
 const HEAL_LIMIT_MS = 120_000
-const LOOK_MS = 250
-/** Until the last value has expired, and what its end has caused is over. */
+const POLL_MS = 250
+/** Time for the last value to expire and the resulting traffic to stop. */
 const CALM_MS = 20_000
 const QUIET_MS = 10_000
-/** Until all nodes have heeded that a value is over. */
+/** Time for all nodes to process an expiry. */
 const EXPIRY_MS = 2000
-/** Short, so that deletions are dormant when those who were cut off come back. */
-const SETTINGS = { certificateMs: 5000, dormantMs: 3_600_000 }
+/** Short, so that tombstones are dormant by the time partitioned nodes return. */
+const SETTINGS = { tombstoneMs: 5000, dormantMs: 3_600_000 }
 
-/** One random cluster that writes, random faults, then peace: all must have the same, and nothing lost or back again. */
+/**
+ * Runs writes on a random cluster under random faults, then checks convergence and that nothing is lost or resurrected.
+ */
 export function runStoreSeed(seed: number): StoreOutcome {
   const run = new StoreRun(seed)
   const failure = run.failure()
@@ -58,11 +65,11 @@ class StoreRun {
   constructor(seed: number) {
     const rng = new Rng(deriveSeed(seed, 0xd15c))
     this.#random = () => rng.next()
-    const nodes = 3 + below(this.#random, 10)
-    this.#durationMs = 20_000 + below(this.#random, 40_000)
+    const nodes = 3 + randomInt(this.#random, 10)
+    this.#durationMs = 20_000 + randomInt(this.#random, 40_000)
     const schedule = this.#schedule(rng, nodes)
     this.faults = schedule.length
-    const network = { loss: below(this.#random, 4) / 100, duplication: 0.02 }
+    const network = { loss: randomInt(this.#random, 4) / 100, duplication: 0.02 }
     const conflicts = { 'all/': 'all' } as const
     const wire = seed % 2 === 0
     this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts, wire, wrap: this.#wrap })
@@ -74,22 +81,22 @@ class StoreRun {
     return this.#envs.reduce((sum, env) => sum + env.flipped, 0)
   }
 
-  /** Lets everything happen. @returns what is wrong in the end */
+  /** Runs the simulation and returns a description of the failure, if any. */
   failure(): string | undefined {
     const { sim } = this.cluster
     sim.run(this.#durationMs)
-    this.#makePeace()
+    this.#stopFaults()
     const healedAt = sim.now
-    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_LIMIT_MS, LOOK_MS)) return 'not all have the same in the end'
+    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_LIMIT_MS, POLL_MS)) return 'the replicas did not converge'
     this.equalAfterS = (sim.now - healedAt) / 1000
     sim.run(CALM_MS)
     const before = this.#recordsSent()
     sim.run(QUIET_MS)
     const more = this.#recordsSent() - before
-    if (more > 0) return `${more} messages with records though all have the same`
-    // A value that a clock ahead of the others has written may end just now, which each finds out for itself.
-    const isEqual = sim.runUntil(() => this.cluster.isEqual, EXPIRY_MS, LOOK_MS)
-    return isEqual ? this.#wrongRecord() : 'not all have the same any more'
+    if (more > 0) return `${more} record messages were sent after convergence`
+    // A value written under a fast clock may expire just now, which each node detects separately.
+    const isEqual = sim.runUntil(() => this.cluster.isEqual, EXPIRY_MS, POLL_MS)
+    return isEqual ? this.#checkRecords() : 'the replicas diverged again'
   }
 
   readonly #wrap = (env: Env): Env => {
@@ -98,9 +105,9 @@ class StoreRun {
     return wrapped
   }
 
-  /** Every third process finds another disk. */
-  readonly #restart = (env: Env): Store => {
-    if (below(this.#random, 3) === 0) {
+  /** Wipes the disk on one restart in three. */
+  readonly #restart = (env: Env): StoreReplica => {
+    if (randomInt(this.#random, 3) === 0) {
       this.wiped++
       this.cluster.disks[env.self]?.wipe()
       this.writers.ledger.onWiped(env.self)
@@ -109,15 +116,15 @@ class StoreRun {
   }
 
   #schedule(rng: Rng, nodes: number): FaultSchedule {
-    const [intensity, restarts] = [5 + below(this.#random, 15), below(this.#random, 2) === 0]
+    const [intensity, restarts] = [5 + randomInt(this.#random, 15), randomInt(this.#random, 2) === 0]
     const wanted = { nodes, durationMs: this.#durationMs, intensity, restarts, repeated: 0.2 }
     return randomSchedule(rng, { ...wanted, kinds: RANDOM_FAULTS })
   }
 
-  /** All run again, and know the time. */
-  #makePeace(): void {
+  /** Stops the faults, restarts crashed nodes and resets the clocks. */
+  #stopFaults(): void {
     const { sim, skewMs } = this.cluster
-    this.writers.isOver = true
+    this.writers.isStopped = true
     endFaults(sim)
     for (const node of sim.nodes) {
       skewMs[node.index] = 0
@@ -125,18 +132,18 @@ class StoreRun {
     }
   }
 
-  #wrongRecord(): string | undefined {
-    return this.writers.ledger.wrongIn((key) =>
+  #checkRecords(): string | undefined {
+    return this.writers.ledger.findProblem((key) =>
       this.cluster.disks.flatMap((disk) => {
         const bytes = disk.get(key)
-        return bytes === undefined ? [] : unseal(bytes)
+        return bytes === undefined ? [] : decodeRecord(bytes)
       }),
     )
   }
 
-  /** Messages beyond comparisons. */
+  /** Returns the number of push, fetch and batch messages sent. */
   #recordsSent(): number {
     const { byTag } = this.cluster.sim.counters
-    return [STORE_TAGS.news, STORE_TAGS.want, STORE_TAGS.portion].reduce((sum, tag) => sum + (byTag[tag] ?? 0), 0)
+    return [STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch].reduce((sum, tag) => sum + (byTag[tag] ?? 0), 0)
   }
 }

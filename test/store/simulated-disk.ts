@@ -1,15 +1,19 @@
 import type { SimNode, Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { MemoryStorage, type RecordStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
+import {
+  MemoryStorage,
+  type RecordStorage,
+  type StorageWrite,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 
-/** What one flush takes. */
+/** The duration of one flush. */
 const FLUSH_MS = 5
 
-/** A disk that loses what it has not flushed when the process ends, and keeps the rest until somebody wipes it. */
+/** A disk that loses unflushed writes in a crash and keeps the rest until it is wiped. */
 export class SimulatedDisk implements RecordStorage {
   readonly #sim: Simulation
   readonly #node: () => SimNode | undefined
   #flushed = new MemoryStorage()
-  /** What the process sees. */
+  /** The contents as seen by the running process, including unflushed writes. */
   #seen = new MemoryStorage()
   #pending: { readonly batch: readonly StorageWrite[]; readonly onDurable: () => void }[] = []
   #opened = 0
@@ -33,7 +37,7 @@ export class SimulatedDisk implements RecordStorage {
     if (this.#pending.length === 1) this.#flushLater(this.#opened)
   }
 
-  /** A new process opens it. */
+  /** Opens the disk for a new process, discarding unflushed writes. */
   reopen(): this {
     this.#opened++
     this.#pending = []
@@ -42,7 +46,7 @@ export class SimulatedDisk implements RecordStorage {
     return this
   }
 
-  /** Another disk is put in. */
+  /** Erases the disk. */
   wipe(): void {
     this.#flushed = new MemoryStorage()
   }
@@ -51,7 +55,7 @@ export class SimulatedDisk implements RecordStorage {
     this.#sim.at(this.#sim.now + FLUSH_MS, () => {
       const state = this.#node()?.state
       if (opened !== this.#opened || state === 'crashed') return
-      if (state === 'paused') return this.#flushLater(opened) // nobody is there to hear of it
+      if (state === 'paused') return this.#flushLater(opened) // a paused process cannot run the callbacks
       for (const { batch, onDurable } of this.#pending.splice(0)) this.#flushed.write(batch, onDurable)
     })
   }

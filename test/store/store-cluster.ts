@@ -1,39 +1,44 @@
 import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
-import { drawn } from '../../packages/hearsay/src/base/rng.ts'
+import { sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { PeerSampler } from '../../packages/hearsay/src/core/ports.ts'
 import { type NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { type ConflictPolicy, Store, type StoreEvent, type StoreOptions } from '../../packages/hearsay/src/protocols/state/index.ts'
+import {
+  type ConflictPolicy,
+  StoreReplica,
+  type StoreEvent,
+  type StoreOptions,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 import { SHARED_KEY } from '../support/item-sets.ts'
 import { NumberedEnv } from './numbered-env.ts'
 import { SimulatedDisk } from './simulated-disk.ts'
 
-/** A cluster with a store. */
+/** Options for a {@link StoreCluster}. */
 export interface StoreClusterOptions {
   readonly seed: number
   readonly nodes: number
   readonly network?: NetworkOptions
   readonly settings?: Partial<StoreOptions>
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
-  /** Whether messages become bytes on their way. */
+  /** Whether messages are encoded with the real codec. */
   readonly wire?: boolean
-  /** What stands between a node and the network. */
+  /** Wraps each node's environment, for example to inject faults. */
   readonly wrap?: (env: Env) => Env
 }
 
-/** When the simulation begins, ms since 1970. */
+/** The wall-clock time at the start of the simulation, in milliseconds since the Unix epoch. */
 const EPOCH_MS = 1_700_000_000_000
 
-/** Stores in virtual time, with nothing below them but disks. Nobody is told who is dead. */
+/** Store replicas on simulated disks in virtual time, without membership or failure detection. */
 export class StoreCluster {
   readonly sim: Simulation
-  readonly stores: Store[] = []
+  readonly stores: StoreReplica[] = []
   readonly disks: SimulatedDisk[] = []
-  /** How far each node's wall clock is off, ms. */
+  /** Each node's clock skew in milliseconds. */
   readonly skewMs: number[] = []
-  /** What all nodes have told, oldest first. */
-  readonly told: (StoreEvent & { readonly node: number })[] = []
+  /** The events of all nodes, oldest first. */
+  readonly events: (StoreEvent & { readonly node: number })[] = []
   readonly #options: StoreClusterOptions
 
   constructor(options: StoreClusterOptions) {
@@ -41,50 +46,50 @@ export class StoreCluster {
     const { seed, nodes, network, wire = false } = options
     const latency = { kind: 'uniform', minMs: 1, maxMs: 50 } as const
     this.sim = new Simulation({ seed, network: { latency, ...network }, sizeOf: bytesOf, ...(wire && simWire(nodes)) })
-    this.sim.onEvent(({ index }, event) => this.told.push({ ...(event as StoreEvent), node: index }))
+    this.sim.onEvent(({ index }, event) => this.events.push({ ...(event as StoreEvent), node: index }))
     for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
   }
 
-  /** Starts a node, for the first time or again. */
-  readonly make = (env: Env): Store => {
+  /** Starts or restarts a node. */
+  readonly make = (env: Env): StoreReplica => {
     const { settings, conflicts = {}, wire = false, wrap = (own: Env) => own } = this.#options
     const disk = (this.disks[env.self] ??= new SimulatedDisk(this.sim, env.self)).reopen()
     const wallMs = (): number => EPOCH_MS + this.sim.now + (this.skewMs[env.self] ?? 0)
     const setup = { storage: disk, secret: SHARED_KEY, wallMs, conflicts }
-    const store = new Store(wrap(wire ? new NumberedEnv(env) : env), this.#othersOf(env), setup, settings)
+    const store = new StoreReplica(wrap(wire ? new NumberedEnv(env) : env), this.#othersOf(env), setup, settings)
     this.stores[env.self] = store
     return store
   }
 
-  /** The stores of nodes that run. */
-  get live(): Store[] {
+  /** The replicas of the running nodes. */
+  get live(): StoreReplica[] {
     return this.stores.filter((_, i) => this.sim.nodes[i]?.state === 'up')
   }
 
-  /** Whether all that run have the same records. */
+  /** Whether all running nodes have the same records. */
   get isEqual(): boolean {
     return new Set(this.live.map(({ digest }) => digest)).size === 1
   }
 
-  /** The dead are among them: nobody has told. */
+  /** Samples from all other nodes, including dead ones. */
   #othersOf(env: Env): PeerSampler {
     const others = (): PeerId[] => this.sim.nodes.map(({ peer }) => peer).filter((peer) => peer !== env.self)
     return {
-      get neighbours() {
+      get neighbors() {
         return others()
       },
-      sample: (count) => drawn(others(), count, () => env.random()),
+      sample: (count) => sampleItems(others(), count, () => env.random()),
     }
   }
 
-  /** Cuts a node off from all others. @returns a function that ends it */
-  cutOff(node: number): () => void {
+  /** Partitions a node from all others. Returns a function that heals the partition. */
+  isolate(node: number): () => void {
     const others = this.sim.nodes.map(({ peer }) => peer).filter((peer) => peer !== node)
     return this.sim.network.partition([node], others)
   }
 }
 
-/** Bytes of a message, roughly as a codec would have it. */
+/** Approximates the encoded size of a message. */
 function bytesOf(message: Message): number {
   let size = 16
   for (const field of Object.values(message)) {

@@ -6,15 +6,15 @@ import type { QueryFilter } from '../../packages/hearsay/src/protocols/membershi
 import { MEMBER_STATES, type MemberRecord } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { nativeMessages } from './arbitrary-native.ts'
 
-/** What every arbitrary message refers to: forty peers, half of them over IPv6. */
+/** The address book of all generated messages: 40 peers, half of them IPv6. */
 export const ARBITRARY_BOOK: AddressBook = new AddressBook()
 
-/** Options for a codec that knows these peers. */
+/** Returns codec options that use this address book. */
 export function optionsWith(more: Partial<WireOptions> = {}): WireOptions {
   return { book: ARBITRARY_BOOK, bindPort: () => 7946, ...more }
 }
 
-/** The peers of the book. */
+/** The peers in the address book. */
 export const ARBITRARY_PEERS: readonly PeerId[] = Array.from({ length: 40 }, (_, i) => {
   const ip = i % 2 === 0 ? Uint8Array.of(10, 0, 0, i) : Uint8Array.of(0xfd, ...new Array<number>(14).fill(0), i)
   const peer = ARBITRARY_BOOK.intern(ip, 1 + i * 1600)
@@ -37,7 +37,7 @@ function message<T extends object>(tag: number, fields: { [K in keyof T]: fc.Arb
   return fc.record({ ...fields, tag: fc.constant(tag) })
 }
 
-/** SWIM's messages of datagrams. */
+/** Generates SWIM datagram messages. */
 export const swimDatagrams: fc.Arbitrary<Message> = fc.oneof(
   message(SWIM_TAGS.ping, ping),
   message(SWIM_TAGS.indirectPing, { ...ping, target: peer, nack: fc.boolean() }),
@@ -53,7 +53,7 @@ const filter: fc.Arbitrary<QueryFilter> = fc.oneof(
   fc.record({ kind: fc.constant('tag' as const), tag: name, expression: name }),
 )
 
-/** An answer to a query. */
+/** Generates query responses. */
 export const queryResponses: fc.Arbitrary<Message> = message(SERF_TAGS.queryResponse, {
   ltime,
   id: u32,
@@ -62,7 +62,7 @@ export const queryResponses: fc.Arbitrary<Message> = message(SERF_TAGS.queryResp
   payload: bytes,
 })
 
-/** Serf's messages, as the node that makes them has them: without the bytes of the wire. */
+/** Generates Serf messages as their sender creates them, without cached wire bytes. */
 export const serfDatagrams: fc.Arbitrary<Message> = fc.oneof(
   message(SERF_TAGS.joinIntent, { ltime, node: name }),
   message(SERF_TAGS.leaveIntent, { ltime, node: name, prune: fc.boolean() }),
@@ -82,13 +82,13 @@ export const serfDatagrams: fc.Arbitrary<Message> = fc.oneof(
   queryResponses,
 )
 
-/** What only nodes of hearsay send. */
-export const ownDatagrams: fc.Arbitrary<Message> = fc.oneof(
-  message(HEARTBEAT_TAGS.heartbeat, { life: u32, sequence: u32 }),
+/** Generates hearsay-native messages. */
+export const nativeDatagrams: fc.Arbitrary<Message> = fc.oneof(
+  message(HEARTBEAT_TAGS.heartbeat, { instanceId: u32, sequence: u32 }),
   nativeMessages(peer),
 )
 
-/** Bytes of an application that is not Serf. */
+/** Generates user data from an application other than Serf. */
 export const foreignDatagrams: fc.Arbitrary<Message> = message(SWIM_TAGS.userData, {
   payload: bytes.map((payload) => Uint8Array.of(200, ...payload)),
 })
@@ -104,7 +104,7 @@ const member: fc.Arbitrary<MemberRecord> = fc.record({
 
 const slot = fc.record({ ltime, events: fc.array(fc.record({ name, payload: bytes }), { maxLength: 4 }) })
 
-/** Serf's part of a push/pull. */
+/** Generates Serf's push-pull state. */
 export const serfStates: fc.Arbitrary<Message> = message(SERF_TAGS.state, {
   ltime,
   statusLtimes: fc.dictionary(name, ltime).map((times) => new Map(Object.entries(times))),
@@ -121,15 +121,15 @@ const table = {
   state: fc.option(fc.oneof(serfStates, foreignStates), { nil: undefined }),
 }
 
-/** What a dialler writes on a stream. */
+/** Generates stream requests. */
 export const streamRequests: fc.Arbitrary<Message> = fc.oneof(
   message(SWIM_TAGS.pushPull, table),
   message(SWIM_TAGS.streamPing, ping),
   foreignDatagrams,
 )
 
-/** What an acceptor answers. */
-export const streamAnswers: fc.Arbitrary<Message> = fc.oneof(
+/** Generates stream responses. */
+export const streamResponses: fc.Arbitrary<Message> = fc.oneof(
   message(SWIM_TAGS.pushPullReply, table),
   message(SWIM_TAGS.streamAck, { sequence: u32 }),
   message(SWIM_TAGS.refusal, { reason: name }),

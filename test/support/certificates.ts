@@ -6,7 +6,7 @@ import { runProgram } from './run-program.ts'
 
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
 
-/** An authority in a folder of its own, and the certificates that it has issued: by openssl, on loopback. */
+/** A temporary certificate authority that issues certificates for loopback with openssl. */
 export class CertificateAuthority implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'hearsay-certificates-'))
   readonly #openssl: string
@@ -23,7 +23,7 @@ export class CertificateAuthority implements Disposable {
     return authority
   }
 
-  /** A certificate and its key. @param days for which it is valid; one of a negative number has ended */
+  /** Issues a certificate and key that are valid for `days`. A negative value produces an expired certificate. */
   async issue(name: string, days = 10): Promise<TlsFiles> {
     const [cert, key, request] = [`${name}.pem`, `${name}.key`, `${name}.csr`]
     await this.#run('req', '-new', ...NEW_KEY, '-keyout', key, '-out', request, '-subj', `/CN=${name}`)
@@ -42,11 +42,11 @@ export class CertificateAuthority implements Disposable {
 
   async #run(...args: readonly string[]): Promise<void> {
     const { code, stderr } = await runProgram(this.#openssl, args, { cwd: this.folder })
-    if (code !== 0) throw new Error(`openssl ${args[0]} ended with ${code}: ${stderr}`)
+    if (code !== 0) throw new Error(`openssl ${args[0]} exited with ${code}: ${stderr}`)
   }
 }
 
-/** Puts other certificates in the place of those that a node uses, as a renewal does: each file in one step. */
+/** Replaces a node's certificate and key as a renewal does, each with an atomic rename. */
 export function replaceFiles(files: TlsFiles, by: TlsFiles): void {
   for (const name of ['cert', 'key'] as const) {
     copyFileSync(by[name], `${files[name]}.new`)

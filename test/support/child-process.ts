@@ -2,17 +2,17 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { tracked } from './tracked-child.ts'
 
-/** A program that a test runs; it never outlives the test's process. */
+/** A child process that never outlives the test process. */
 export class TestProcess {
   readonly child: ChildProcess
-  /** Resolves when it is gone; the last of its output may still be on its way. */
+  /** Resolves when the process exits. Its output may not have been read completely. */
   readonly exited: Promise<void>
-  /** Resolves when it is gone, and all that it and its children wrote has been read. */
+  /** Resolves when the process has exited and all output, including its children's, has been read. */
   readonly closed: Promise<void>
-  /** The last of what it wrote, for messages about failures. */
+  /** The tail of its output, for failure messages. */
   output = ''
 
-  /** @param onLine hears every line that it writes, on either stream */
+  /** @param onLine - Receives every line of stdout and stderr. */
   constructor(
     command: string,
     args: readonly string[],
@@ -40,7 +40,7 @@ export class TestProcess {
     return this.child.pid ?? 0
   }
 
-  /** Ends it without a word and waits until it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void> {
     this.child.kill('SIGKILL')
     return this.exited

@@ -1,12 +1,13 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect, createServer, type Server } from 'node:net'
+import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { freePorts } from './free-ports.ts'
 
 const HOST = '127.0.0.1'
-const REMEMBERED = 1000
+const MAX_SAMPLES = 1000
 
-/** One address that a program binds to, and one at which others reach it. */
+/** A host's bind port and advertised port, with the proxy's sockets. */
 interface Host {
   readonly port: number
   readonly publicPort: number
@@ -15,14 +16,14 @@ interface Host {
 }
 
 /**
- * Programs on loopback that are far from one another: each binds to one address and advertises another, where its datagrams
- * are taken and handed on when they are due. They seem to come from the address that their sender advertises. Streams are
- * not delayed.
+ * A loopback proxy that simulates distance between programs. Each program binds to one address and advertises another,
+ * where the proxy delays and forwards its datagrams. They appear to come from the sender's advertised address. Streams
+ * are not delayed.
  */
 export class DistantHosts {
   readonly #hosts: Host[] = []
   readonly #oneWayMs: (from: number, to: number) => number
-  /** By how much the last datagrams were late, ms. */
+  /** How late the recent datagrams were forwarded, in milliseconds. */
   readonly #delays: number[] = []
   #isClosed = false
 
@@ -30,7 +31,7 @@ export class DistantHosts {
     this.#oneWayMs = oneWayMs
   }
 
-  /** @param oneWayMs how long a datagram takes from one host to another; they are counted from 0 on */
+  /** @param oneWayMs - Returns the one-way latency between two hosts, which are numbered from 0. */
   static async open(count: number, oneWayMs: (from: number, to: number) => number): Promise<DistantHosts> {
     const hosts = new DistantHosts(oneWayMs)
     const ports = await freePorts(2 * count)
@@ -38,22 +39,22 @@ export class DistantHosts {
     return hosts
   }
 
-  /** To which port of 127.0.0.1 the program of a host is to bind. */
+  /** Returns the port of 127.0.0.1 that a host's program must bind to. */
   portOf(host: number): number {
     return (this.#hosts[host] as Host).port
   }
 
-  /** What it is to advertise. */
+  /** Returns the address that a host's program must advertise. */
   addressOf(host: number): string {
     return `${HOST}:${(this.#hosts[host] as Host).publicPort}`
   }
 
-  /** By how much this machine usually wakes a program too late, ms: what it adds to each step of a datagram's way. */
+  /** The median timer lateness of this machine in milliseconds, which adds to each hop. */
   get lagMs(): number {
-    return this.#delays.toSorted((a, b) => a - b)[this.#delays.length >> 1] ?? 0
+    return quantile(this.#delays, 0.5, 'upper') || 0
   }
 
-  /** Takes nothing more, and drops what is under way. */
+  /** Closes the proxy and drops pending datagrams. */
   close(): void {
     this.#isClosed = true
     for (const { socket, server } of this.#hosts) {
@@ -70,23 +71,23 @@ export class DistantHosts {
       client.on('error', () => inner.destroy())
       inner.on('error', () => client.destroy())
     })
-    socket.on('message', (bytes, { port: sender }) => this.#pass(sender, index, bytes))
+    socket.on('message', (bytes, { port: sender }) => this.#forward(sender, index, bytes))
     socket.bind(publicPort, HOST)
     server.listen(publicPort, HOST)
     await Promise.all([once(socket, 'listening'), once(server, 'listening')])
     this.#hosts.push({ port, publicPort, socket, server })
   }
 
-  #pass(sender: number, to: number, bytes: Uint8Array): void {
+  #forward(sender: number, to: number, bytes: Uint8Array): void {
     const from = this.#hosts.findIndex(({ port }) => port === sender)
     const host = this.#hosts[from]
-    if (host === undefined) return // nobody of ours
+    if (host === undefined) return // not one of the hosts
     const dueAt = performance.now() + this.#oneWayMs(from, to)
     const deliver = (): void => {
       if (this.#isClosed) return
       host.socket.send(bytes, this.portOf(to), HOST)
       this.#delays.push(performance.now() - dueAt)
-      if (this.#delays.length > REMEMBERED) this.#delays.shift()
+      if (this.#delays.length > MAX_SAMPLES) this.#delays.shift()
     }
     setTimeout(deliver, this.#oneWayMs(from, to))
   }

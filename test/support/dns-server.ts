@@ -2,15 +2,15 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { type Answer, decode, encode } from 'dns-packet'
 
-/** A DNS server on loopback that knows what a test tells it; of all else it says that it is not there. */
+/** A loopback DNS server that serves the records a test sets and returns NXDOMAIN for all other names. */
 export class DnsServer implements AsyncDisposable {
-  /** Answers by name. */
+  /** The answer records, by name. */
   readonly records: Map<string, readonly Answer[]> = new Map()
   readonly #socket: Socket
 
   private constructor(socket: Socket) {
     this.#socket = socket
-    socket.on('message', (message, { address, port }) => socket.send(this.#answer(message), port, address))
+    socket.on('message', (message, { address, port }) => socket.send(this.#respond(message), port, address))
   }
 
   static async start(): Promise<DnsServer> {
@@ -20,7 +20,7 @@ export class DnsServer implements AsyncDisposable {
     return new DnsServer(socket)
   }
 
-  /** As `setServers` takes it. */
+  /** The address in the format of `dns.setServers()`. */
   get address(): string {
     return `127.0.0.1:${this.#socket.address().port}`
   }
@@ -30,7 +30,7 @@ export class DnsServer implements AsyncDisposable {
     await once(this.#socket, 'close')
   }
 
-  #answer(message: Buffer): Buffer {
+  #respond(message: Buffer): Buffer {
     const { id = 0, questions = [] } = decode(message)
     const answers = this.records.get(questions[0]?.name ?? '')
     const isMissing = answers === undefined

@@ -1,10 +1,10 @@
 import type { Change, Row, Table } from '../../examples/keep-two-tables-equal/table.ts'
-import { below, drawn, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, sampleItems, Rng } from '../../packages/hearsay/src/base/rng.ts'
 
-/** Ways in which a row comes to differ. */
+/** The number of ways in which a row can diverge. */
 export const DRIFTS = 7
 
-/** Two tables of random rows whose owners write without asking each other. */
+/** Two tables of random rows that are modified independently. */
 export class DriftingTables {
   readonly #tables: readonly [here: Table, there: Table]
   readonly #rng = new Rng(1)
@@ -15,15 +15,18 @@ export class DriftingTables {
     this.#tables = [here, there]
   }
 
-  /** The same rows in both. */
+  /** Inserts the same rows into both tables. */
   async fill(count: number): Promise<void> {
     const changes = Array.from({ length: count }, () => ({ before: undefined, after: this.#newRow() }))
     for (const table of this.#tables) await table.write(changes)
   }
 
-  /** So many rows each are changed here, there, on both sides, deleted here, there, and new here, there. */
+  /**
+   * Applies each kind of drift to `count` rows: updated on either side or both, deleted on either side, and inserted on
+   * either side.
+   */
   async drift(count: number): Promise<void> {
-    const rows = drawn(await this.#tables[0].all(), 5 * count, this.#random)
+    const rows = sampleItems(await this.#tables[0].all(), 5 * count, this.#random)
     const part = (i: number): Row[] => rows.slice(i * count, (i + 1) * count)
     const changed = (row: Row): Change => ({ before: row, after: this.#changed(row) })
     const deleted = (row: Row): Change => ({ before: row, after: undefined })
@@ -34,7 +37,7 @@ export class DriftingTables {
     await there.write([...part(1).map(changed), ...both.map(changed), ...part(4).map(deleted), ...part(1).map(added)])
   }
 
-  /** All rows of both, ordered by id. */
+  /** Returns the rows of both tables, sorted by id. */
   async all(): Promise<[here: Row[], there: Row[]]> {
     const [here, there] = await Promise.all(this.#tables.map((table) => table.all()))
     return [sorted(here ?? []), sorted(there ?? [])]
@@ -42,10 +45,15 @@ export class DriftingTables {
 
   #newRow(): Row {
     const id = `product-${++this.#made}`
-    return { id, name: `${id}, as it was first`, price: below(this.#random, 100_000), updated_at: 1_800_000_000_000 }
+    return {
+      id,
+      name: `${id}, as it was first`,
+      price: randomInt(this.#random, 100_000),
+      updated_at: 1_800_000_000_000,
+    }
   }
 
-  /** Each change of all is later than the one before. */
+  /** Every update gets a later timestamp than the previous one. */
   #changed(row: Row): Row {
     const number = ++this.#made
     return { ...row, name: `${row.id}, change ${number}`, updated_at: row.updated_at + number }

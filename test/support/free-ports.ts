@@ -3,23 +3,23 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { atEnd } from './at-end.ts'
+import { onExit } from './on-exit.ts'
 
-/** Below the range from which the system takes ports for outgoing connections (32768 on Linux). */
+/** Below the ephemeral port range, which starts at 32768 on Linux. */
 const FIRST = 20_000
 const LAST = 32_000
 const CLAIMS = join(tmpdir(), 'hearsay-ports')
 const mine = new Set<number>()
-atEnd(() => mine.forEach(release))
+onExit(() => mine.forEach(release))
 
-/** One port of 127.0.0.1, free for UDP and TCP. */
+/** Reserves a port of 127.0.0.1 that is free for UDP and TCP. */
 export async function freePort(): Promise<number> {
   return (await freePorts(1))[0] as number
 }
 
 /**
- * Neighbouring ports of 127.0.0.1, each free for UDP and TCP, kept for this process until it ends: tests that run at
- * the same time never get the same one.
+ * Reserves consecutive ports of 127.0.0.1 that are free for UDP and TCP. They stay reserved until this process exits,
+ * so parallel tests never get the same port.
  */
 export function freePorts(count: number): Promise<number[]> {
   const found = searched.then(() => findPorts(count))
@@ -27,7 +27,7 @@ export function freePorts(count: number): Promise<number[]> {
   return found
 }
 
-/** Two searches of one process at a time would take the ports from under each other, up to the last one. */
+/** Serializes searches, because concurrent ones would keep claiming each other's ports. */
 let searched: Promise<unknown> = Promise.resolve()
 
 async function findPorts(count: number): Promise<number[]> {
@@ -39,10 +39,10 @@ async function findPorts(count: number): Promise<number[]> {
     tried += taken - start + 1
     start = taken + 1 + count > LAST ? FIRST : taken + 1
   }
-  throw new Error(`there are no ${count} neighbouring free ports between ${FIRST} and ${LAST}`)
+  throw new Error(`found no ${count} consecutive free ports between ${FIRST} and ${LAST}`)
 }
 
-/** Claims the block; answers the first port that could not be had, and then keeps none. */
+/** Claims a block of ports. If one is unavailable, releases the others and returns that port. */
 async function firstTaken(block: readonly number[]): Promise<number | undefined> {
   const claimed: number[] = []
   for (const port of block) {
@@ -71,7 +71,7 @@ function create(port: number): boolean {
   }
 }
 
-/** Removes the claim of a process that is gone. */
+/** Removes a claim whose process has exited, and returns whether it did. */
 function isAbandoned(port: number): boolean {
   try {
     const pid = Number(readFileSync(claimFile(port), 'utf8'))

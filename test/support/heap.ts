@@ -1,11 +1,11 @@
-/** Bytes that the program holds, whatever holds them. Means something only if the collector can be run (`--expose-gc`). */
+/** Returns the heap and external memory in use, in bytes. Only meaningful with `--expose-gc`. */
 export function heapInUse(): number {
   for (let i = 0; i < 2; i++) globalThis.gc?.()
-  const { heapUsed, external } = process.memoryUsage() // array buffers are part of what is external
+  const { heapUsed, external } = process.memoryUsage() // external includes array buffers
   return heapUsed + external
 }
 
-/** Whether the collector can be run. */
+/** Returns whether the garbage collector is exposed. */
 export function canCollect(): boolean {
   return globalThis.gc !== undefined
 }

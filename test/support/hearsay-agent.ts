@@ -1,21 +1,21 @@
-import type { EventLine } from '../../packages/agent/src/http/shapes.ts'
+import type { EventLine } from '../../packages/agent/src/http/responses.ts'
 import { jsonLines } from '../../packages/agent/src/cli/json-lines.ts'
 import type { Member, NodeStats } from '../../packages/hearsay/src/node/api.ts'
 import { TestProcess } from './child-process.ts'
 import { HEARSAY } from './project.ts'
 import { waitUntil } from './wait-until.ts'
 
-/** How to run a hearsay agent. */
+/** Options for {@link HearsayAgent}. */
 export interface HearsayAgentOptions {
   readonly name: string
   readonly port: number
   readonly httpPort: number
   readonly args?: readonly string[]
-  /** Hears every line of its log. */
+  /** Receives every log line. */
   readonly onLine?: (line: string) => void
 }
 
-/** A real hearsay agent on loopback, asked over HTTP. */
+/** A hearsay agent process on loopback, controlled over HTTP. */
 export class HearsayAgent {
   readonly options: HearsayAgentOptions
   #process: TestProcess | undefined
@@ -32,13 +32,13 @@ export class HearsayAgent {
     return `127.0.0.1:${this.options.port}`
   }
 
-  /** Its present process, or the last one. @throws Error if it was never started */
+  /** The current or most recent process. Throws if the agent was never started. */
   get process(): TestProcess {
     if (this.#process === undefined) throw new Error(`hearsay agent ${this.name} was not started`)
     return this.#process
   }
 
-  /** Starts it, or starts it again, and waits until it answers. */
+  /** Starts or restarts the agent and waits until it responds. */
   async start(join?: string): Promise<this> {
     const { name, port, httpPort, args = [], onLine } = this.options
     const joining = join === undefined ? [] : ['--join', join]
@@ -49,8 +49,8 @@ export class HearsayAgent {
         () => true,
         () => false,
       )
-    await waitUntil(`hearsay agent ${name} answers`, isUp, {
-      limitMs: 90_000,
+    await waitUntil(`hearsay agent ${name} responds`, isUp, {
+      timeoutMs: 90_000,
       seen: () => this.process.output.slice(-500),
     })
     return this
@@ -60,7 +60,7 @@ export class HearsayAgent {
     return ((await this.get('members')) as { members: readonly Member[] }).members
   }
 
-  /** Name → status. */
+  /** Returns the member statuses by name. */
   async statuses(): Promise<Record<string, string>> {
     return Object.fromEntries((await this.members()).map((member) => [member.name, member.status]))
   }
@@ -70,8 +70,8 @@ export class HearsayAgent {
   }
 
   async event(name: string, payload: string | Uint8Array): Promise<void> {
-    const said = typeof payload === 'string' ? { payload } : { payloadBase64: Buffer.from(payload).toString('base64') }
-    await this.#send('POST', 'event', { name, ...said })
+    const body = typeof payload === 'string' ? { payload } : { payloadBase64: Buffer.from(payload).toString('base64') }
+    await this.#send('POST', 'event', { name, ...body })
   }
 
   async join(address: string): Promise<void> {
@@ -86,22 +86,22 @@ export class HearsayAgent {
     await this.#send('POST', 'leave', {}).catch(() => {})
   }
 
-  /** Follows the agent's events until the returned function is called, or the agent ends. Misses none from now on. */
+  /** Streams all future events until the returned function is called or the agent exits. */
   async follow(onEvent: (event: EventLine) => void): Promise<() => void> {
     const abort = new AbortController()
-    const answer = await fetch(this.#url('events'), { signal: abort.signal })
-    if (answer.body === null) throw new Error(`events: ${answer.status} without a body`)
-    void tellLines(jsonLines(answer.body), onEvent)
+    const response = await fetch(this.#url('events'), { signal: abort.signal })
+    if (response.body === null) throw new Error(`events: ${response.status} without a body`)
+    void forwardLines(jsonLines(response.body), onEvent)
     return () => abort.abort()
   }
 
   async get(path: string): Promise<unknown> {
-    const answer = await fetch(this.#url(path))
-    if (!answer.ok) throw new Error(`${path}: ${answer.status}`)
-    return answer.json()
+    const response = await fetch(this.#url(path))
+    if (!response.ok) throw new Error(`${path}: ${response.status}`)
+    return response.json()
   }
 
-  /** Ends it without a word, if it was started. */
+  /** Kills the agent with SIGKILL, if it was started. */
   async kill(): Promise<void> {
     await this.#process?.kill()
   }
@@ -112,13 +112,13 @@ export class HearsayAgent {
 
   async #send(method: string, path: string, body: unknown): Promise<void> {
     const headers = { 'content-type': 'application/json' }
-    const answer = await fetch(this.#url(path), { method, headers, body: JSON.stringify(body) })
-    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
+    const response = await fetch(this.#url(path), { method, headers, body: JSON.stringify(body) })
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
   }
 }
 
-/** Tells every line until the stream ends, in whatever way. What `onEvent` throws is nobody's to catch. */
-async function tellLines(lines: AsyncIterator<unknown>, onEvent: (event: EventLine) => void): Promise<void> {
+/** Forwards every line until the stream ends or fails. An exception from `onEvent` becomes an unhandled rejection. */
+async function forwardLines(lines: AsyncIterator<unknown>, onEvent: (event: EventLine) => void): Promise<void> {
   for (;;) {
     const next = await lines.next().catch(() => undefined)
     if (next === undefined || next.done === true) return

@@ -4,15 +4,15 @@ import { freePort } from './free-ports.ts'
 import { findPeer, missingPeer } from './peers.ts'
 import { waitUntil } from './wait-until.ts'
 
-/** What makes them listen on loopback alone and write nothing to disk. */
+/** Arguments that restrict each server to loopback and disable persistence. */
 const ARGUMENTS: Readonly<Record<'redis-server' | 'nats-server', readonly string[]>> = {
   'redis-server': ['--bind', '127.0.0.1', '--save', '', '--appendonly', 'no'],
   'nats-server': ['--addr', '127.0.0.1'],
 }
 
-/** A server of our own that hearsay is tested against or beside. */
+/** A Redis or NATS server process for integration tests and comparisons. */
 export class PeerServer implements AsyncDisposable {
-  /** "127.0.0.1:port" */
+  /** The address, as `127.0.0.1:port`. */
   readonly address: string
   readonly #process: TestProcess
 
@@ -21,17 +21,14 @@ export class PeerServer implements AsyncDisposable {
     this.#process = new TestProcess(program, ['--port', String(port), ...args])
   }
 
-  /**
-   * Starts one on a free port and waits until it answers.
-   * @throws Error if the program is not installed
-   */
+  /** Starts a server on a free port and waits until it accepts connections. Throws if the program is not installed. */
   static async start(name: keyof typeof ARGUMENTS): Promise<PeerServer> {
     const program = findPeer(name)
     if (program === undefined) throw new Error(missingPeer(name))
     const port = await freePort()
     const server = new PeerServer(program, ARGUMENTS[name], port)
     const seen = (): string => server.#process.output.slice(-500)
-    await waitUntil(`${name} answers`, () => isOpen(port), { seen })
+    await waitUntil(`${name} accepts connections`, () => isOpen(port), { seen })
     return server
   }
 
@@ -39,7 +36,7 @@ export class PeerServer implements AsyncDisposable {
     return this.#process.pid
   }
 
-  /** Ends it without a word. */
+  /** Kills the server with SIGKILL. */
   kill(): Promise<void> {
     return this.#process.kill()
   }

@@ -1,37 +1,124 @@
-import { accessSync, constants, existsSync, readdirSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, delimiter, dirname, join } from 'node:path'
+import { inProject } from './project.ts'
+import { runProgram } from './run-program.ts'
 
-/** A program from Debian that hearsay is tested against, by the name of its package. */
-export type PeerProgram =
-  | 'serf'
-  | 'prometheus-alertmanager'
-  | 'redis-server'
-  | 'nats-server'
-  | 'postgresql'
-  | 'strace'
-  | 'openssl'
-  | 'prometheus'
+const PEERS = [
+  'serf',
+  'prometheus-alertmanager',
+  'redis-server',
+  'nats-server',
+  'postgresql',
+  'strace',
+  'openssl',
+  'prometheus',
+  'iproute2',
+] as const
 
-/** Here Debian has PostgreSQL's programs, in a folder for each version. */
-const POSTGRESQL = '/usr/lib/postgresql'
+/** A program that the interoperability tests need, by the name of its Debian package. */
+export type PeerProgram = (typeof PEERS)[number]
 
-/** The path of a peer program, or undefined if it is not installed. */
+/** The git-ignored folder that programs are fetched into. */
+const HOME = inProject('.peers')
+
+/** The unpacked Debian packages. */
+export const PEER_ROOT: string = join(HOME, 'root')
+
+/** Wrapper scripts that run the unpacked programs with their unpacked libraries. */
+const WRAPPERS = join(HOME, 'bin')
+
+const DOWNLOAD_TIMEOUT_MS = 300_000
+
+/** Returns the path of a peer program, either fetched or installed on the system, or undefined if there is none. */
 export function findPeer(name: PeerProgram): string | undefined {
-  if (name === 'postgresql')
-    return postgresqlFolders()
-      .map((folder) => join(folder, 'postgres'))
-      .find(isExecutable)
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/usr/bin']
-  return folders.map((folder) => join(folder, name)).find(isExecutable)
+  if (name === 'postgresql') {
+    const versions = [PEER_ROOT, '/'].flatMap((root) => listFolder(join(root, 'usr/lib/postgresql')))
+    return versions.map((folder) => join(folder, 'bin/postgres')).find(isExecutable)
+  }
+  const folders = [WRAPPERS, ...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/usr/bin']
+  return folders.map((folder) => join(folder, name === 'iproute2' ? 'ip' : name)).find(isExecutable)
 }
 
-/** Why a test cannot run without the program: the text of a skip. */
+/** Returns the reason to give when a test is skipped for lack of a program. */
 export function missingPeer(name: PeerProgram): string {
-  return `${name} is not installed (apt-get install ${name})`
+  return `${name} is not installed, and could not be fetched from Debian`
 }
 
-function postgresqlFolders(): string[] {
-  return existsSync(POSTGRESQL) ? readdirSync(POSTGRESQL).map((version) => join(POSTGRESQL, version, 'bin')) : []
+/**
+ * Downloads the missing peer programs with `apt-get` and unpacks them into `.peers`. Needs no root, and installs nothing
+ * on the system. A failure is logged; the tests that need the program are then skipped.
+ */
+export function installPeers(log: (text: string) => void): void {
+  process.env['PATH'] += delimiter + WRAPPERS // for the tests that run `ip` by name
+  const missing = PEERS.filter((peer) => findPeer(peer) === undefined)
+  if (missing.length === 0) return
+  log(`fetching ${missing.join(', ')} into .peers…`)
+  try {
+    for (const file of downloadPackages(missing)) execFileSync('dpkg-deb', ['--extract', file, PEER_ROOT])
+    writeWrappers()
+  } catch (error) {
+    log(`could not fetch them (${String(error)}); put them on the PATH to run their tests`)
+  } finally {
+    rmSync(join(HOME, 'apt'), { recursive: true, force: true })
+  }
+}
+
+/** Returns the library folders below a root of unpacked packages, as a value for `LD_LIBRARY_PATH`. */
+export function libraryPath(root: string): string {
+  const folders = ['lib', 'usr/lib'].map((folder) => join(root, folder))
+  return [...folders, ...folders.flatMap(listFolder).filter((folder) => folder.includes('-linux-'))].join(delimiter)
+}
+
+/**
+ * Fetches a major version of Node into `.peers`, unless it is there already.
+ * @returns The path of the binary.
+ * @throws Error if the download fails.
+ */
+export async function installNode(major: number, signal: AbortSignal): Promise<string> {
+  const name = `node-${process.platform}-${process.arch}`
+  const folder = join(HOME, `node-${major}`)
+  const binary = join(folder, 'node_modules', name, 'bin/node')
+  if (isExecutable(binary)) return binary
+  mkdirSync(folder, { recursive: true })
+  const args = ['install', '--prefix', folder, `${name}@${major}`]
+  const { code, stderr } = await runProgram('npm', args, { cwd: folder, timeoutMs: DOWNLOAD_TIMEOUT_MS, signal })
+  if (code !== 0) throw new Error(`could not fetch Node ${major}: ${stderr.slice(-1000)}`)
+  return binary
+}
+
+/** Downloads the packages and those of their dependencies that the system lacks, using a private package index. */
+function downloadPackages(names: readonly string[]): string[] {
+  const [lists, archives] = [join(HOME, 'apt/lists'), join(HOME, 'apt/archives')]
+  for (const folder of [join(lists, 'partial'), join(archives, 'partial'), PEER_ROOT])
+    mkdirSync(folder, { recursive: true })
+  // The system's apt.conf.d stays in effect, for its proxy settings.
+  const settings = [
+    `Dir::State::Lists=${lists}`,
+    `Dir::Cache=${dirname(archives)}`,
+    'Debug::NoLocking=1',
+    'Acquire::Retries=2',
+  ]
+  const apt = (...args: string[]): void => {
+    const options = ['-qq', ...settings.flatMap((setting) => ['-o', setting])]
+    execFileSync('apt-get', [...options, ...args], { stdio: 'pipe', timeout: DOWNLOAD_TIMEOUT_MS })
+  }
+  apt('update')
+  apt('install', '--download-only', '--no-install-recommends', ...names)
+  return listFolder(archives).filter((file) => file.endsWith('.deb'))
+}
+
+function writeWrappers(): void {
+  mkdirSync(WRAPPERS, { recursive: true })
+  const programs = ['bin', 'usr/bin', 'usr/sbin'].flatMap((folder) => listFolder(join(PEER_ROOT, folder)))
+  for (const program of programs.filter(isExecutable)) {
+    const script = `#!/bin/sh\nLD_LIBRARY_PATH='${libraryPath(PEER_ROOT)}' exec '${program}' "$@"\n`
+    writeFileSync(join(WRAPPERS, basename(program)), script, { mode: 0o755 })
+  }
+}
+
+function listFolder(folder: string): string[] {
+  return existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []
 }
 
 function isExecutable(path: string): boolean {

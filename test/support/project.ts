@@ -1,14 +1,22 @@
 import { fileURLToPath } from 'node:url'
 
-/** The project's folder, whether this file was compiled to .build or not. */
+/** The repository root, whether this file runs from its source or from `.build`. */
 export const PROJECT: string = fileURLToPath(
   new URL(import.meta.url.includes('/.build/') ? '../../../' : '../../', import.meta.url),
 )
 
-/** A path inside the project. */
+/** Resolves a path relative to the repository root. */
 export function inProject(path: string): string {
   return `${PROJECT}${path}`
 }
 
-/** The command `hearsay`, as it is published. */
-export const HEARSAY: string = inProject('dist/cli/main.js')
+/** The built `hearsay` binary. */
+export const HEARSAY: string = inProject('packages/agent/dist/main.js')
+
+/** The built `hearsay-lab` binary. */
+export const HEARSAY_LAB: string = inProject('packages/lab/dist/main.js')
+
+/** Returns the path of a compiled script, such as `test/fuzz/fuzz-process.js`. The npm scripts build these first. */
+export function builtScript(path: string): string {
+  return inProject(`.build/${path}`)
+}

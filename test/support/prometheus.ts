@@ -5,18 +5,18 @@ import { TestProcess } from './child-process.ts'
 import { freePort } from './free-ports.ts'
 import { waitUntil } from './wait-until.ts'
 
-/** An alert that is pending or fires. */
+/** A pending or firing alert. */
 export interface Alert {
   readonly state: 'pending' | 'firing'
   readonly labels: Readonly<Record<string, string>>
 }
 
-/** Debian has it in the same package, beside the server. */
+/** Returns the path of promtool, which Debian installs next to the server. */
 export function promtoolOf(prometheus: string): string {
   return join(dirname(prometheus), 'promtool')
 }
 
-/** A real Prometheus on loopback that scrapes every 3 s and judges every second. */
+/** A Prometheus process on loopback that scrapes every 3 seconds and evaluates rules every second. */
 export class Prometheus implements AsyncDisposable {
   readonly #url: string
   readonly #folder: string
@@ -33,9 +33,10 @@ export class Prometheus implements AsyncDisposable {
   }
 
   /**
-   * Starts one and waits until it answers.
-   * @param targets "host:port" of whom it scrapes, as the job `hearsay`
-   * @param rules text of a file of rules
+   * Starts Prometheus and waits until it responds.
+   *
+   * @param targets - The `host:port` addresses to scrape as the job `hearsay`.
+   * @param rules - The contents of a rules file.
    */
   static async start(program: string, targets: readonly string[], rules: string): Promise<Prometheus> {
     const folder = mkdtempSync(join(tmpdir(), 'hearsay-prometheus-'))
@@ -44,12 +45,12 @@ export class Prometheus implements AsyncDisposable {
       rule_files: [join(folder, 'rules.yaml')],
       scrape_configs: [{ job_name: 'hearsay', static_configs: [{ targets }] }],
     }
-    writeFileSync(join(folder, 'prometheus.yaml'), JSON.stringify(config)) // which is YAML too
+    writeFileSync(join(folder, 'prometheus.yaml'), JSON.stringify(config)) // JSON is valid YAML
     writeFileSync(join(folder, 'rules.yaml'), rules)
     const server = new Prometheus(program, await freePort(), folder)
     const seen = (): string => server.#process.output.slice(-1000)
     await waitUntil(
-      'Prometheus answers',
+      'Prometheus responds',
       () =>
         server.query('1').then(
           () => true,
@@ -60,13 +61,13 @@ export class Prometheus implements AsyncDisposable {
     return server
   }
 
-  /** The values of an expression now. */
+  /** Returns the current values of an expression. */
   async query(expression: string): Promise<readonly number[]> {
-    const answer = (await this.#get(`query?query=${encodeURIComponent(expression)}`)) as {
+    const response = (await this.#get(`query?query=${encodeURIComponent(expression)}`)) as {
       readonly resultType: string
       readonly result: readonly { readonly value: readonly [number, string] }[]
     }
-    return answer.resultType === 'vector' ? answer.result.map(({ value }) => Number(value[1])) : []
+    return response.resultType === 'vector' ? response.result.map(({ value }) => Number(value[1])) : []
   }
 
   async alerts(): Promise<readonly Alert[]> {
@@ -79,9 +80,9 @@ export class Prometheus implements AsyncDisposable {
   }
 
   async #get(path: string): Promise<unknown> {
-    const answer = await fetch(`${this.#url}/${path}`)
-    const { status, data, error } = (await answer.json()) as { status: string; data: unknown; error?: string }
-    if (status !== 'success') throw new Error(`Prometheus refused ${path}: ${error}`)
+    const response = await fetch(`${this.#url}/${path}`)
+    const { status, data, error } = (await response.json()) as { status: string; data: unknown; error?: string }
+    if (status !== 'success') throw new Error(`Prometheus rejected ${path}: ${error}`)
     return data
   }
 }

@@ -2,40 +2,43 @@ import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { TopicMessageEvent } from '../../packages/hearsay/src/core/ports.ts'
 import { RecordingEnv, type RecordingOptions } from '../../packages/hearsay/src/core/recording-env.ts'
 import { PUBSUB_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { GossipSub, type GossipSubConfig } from '../../packages/hearsay/src/protocols/dissemination/pubsub/gossip-sub.ts'
-import { authored } from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
-import type { Control, Rpc, TopicMessage } from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
+import {
+  GossipSub,
+  type GossipSubConfig,
+} from '../../packages/hearsay/src/protocols/dissemination/pubsub/gossip-sub.ts'
+import { unsignedPolicy } from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
+import type { Control, Rpc, PubSubMessage } from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
 
-/** A node 0 of GossipSub among neighbours 1, 2, 3…, with what it sends and tells as lists. */
+/** GossipSub node 0 with neighbors 1, 2, 3, …. Records the messages that it sends and the events that it emits. */
 export class PubSubNode {
   readonly env: RecordingEnv
   readonly layer: GossipSub
 
-  constructor(neighbours: number, config: GossipSubConfig = {}, recording: RecordingOptions = {}) {
+  constructor(neighbors: number, config: GossipSubConfig = {}, recording: RecordingOptions = {}) {
     this.env = new RecordingEnv(recording)
-    const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
-    const policy = authored(Uint8Array.of(0))
-    this.layer = new GossipSub(this.env, { neighbours: peers, sample: () => [] }, { policy, ...config })
+    const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
+    const policy = unsignedPolicy(Uint8Array.of(0))
+    this.layer = new GossipSub(this.env, { neighbors: peers, sample: () => [] }, { policy, ...config })
     this.layer.start()
   }
 
-  /** Peers say what they want. */
-  wantedBy(topic: string, ...peers: readonly number[]): void {
-    for (const peer of peers) this.hear(peer, { subscriptions: [{ isOn: true, topic }] })
+  /** Delivers a subscription to the topic from each peer. */
+  subscribePeers(topic: string, ...peers: readonly number[]): void {
+    for (const peer of peers) this.receive(peer, { subscriptions: [{ isOn: true, topic }] })
   }
 
-  hear(from: number, rpc: Omit<Rpc, 'tag'>): void {
+  receive(from: number, rpc: Omit<Rpc, 'tag'>): void {
     this.layer.onMessage(from as PeerId, { tag: PUBSUB_TAGS.rpc, ...rpc })
   }
 
   control(from: number, control: Control): void {
-    this.hear(from, { control })
+    this.receive(from, { control })
   }
 
-  /** Subscribes, and lets these peers into the mesh. */
+  /** Subscribes to the topic and grafts the peers into its mesh. */
   meshWith(topic: string, ...peers: readonly number[]): void {
     this.layer.subscribe(topic)
-    this.wantedBy(topic, ...peers)
+    this.subscribePeers(topic, ...peers)
     for (const peer of peers) this.control(peer, { graft: [{ topic }] })
     this.sent()
   }
@@ -44,7 +47,7 @@ export class PubSubNode {
     this.env.advance(this.layer, ms)
   }
 
-  /** What was sent since it was asked last. */
+  /** Returns the RPCs sent since the last call. */
   sent(): (readonly [number, Omit<Rpc, 'tag'>])[] {
     return this.env.takeSent().map(({ to, message }) => {
       const { tag: _, ...rest } = message as Rpc
@@ -52,12 +55,12 @@ export class PubSubNode {
     })
   }
 
-  /** To whom messages have gone since it was asked last. */
+  /** Returns the recipients of the messages published since the last call. */
   publishedTo(): number[] {
     return this.sent().flatMap(([to, { publish }]) => (publish ?? []).map(() => to))
   }
 
-  /** One sort of control since it was asked last, with the peer. */
+  /** Returns the control messages of one kind sent since the last call, with their recipients. */
   controls<K extends keyof Control>(kind: K): (readonly [number, NonNullable<Control[K]>])[] {
     return this.sent().flatMap(([to, { control }]) => {
       const found = control?.[kind]
@@ -65,25 +68,25 @@ export class PubSubNode {
     })
   }
 
-  /** The messages that were told, by their first byte. */
-  told(): (number | undefined)[] {
+  /** Returns the first byte of each message delivered since the last call. */
+  delivered(): (number | undefined)[] {
     return this.env.takeEvents().map((event) => (event as TopicMessageEvent).data[0])
   }
 }
 
-/** A message of an author, by his number and what is in it. */
+/** Creates a message from a publisher with a sequence number. */
 export function messageOf(
-  author: number,
+  publisher: number,
   number: number,
   topic = 't',
   data: Uint8Array = Uint8Array.of(number),
-): TopicMessage {
+): PubSubMessage {
   const seqno = new Uint8Array(8)
   seqno[7] = number
-  return { topic, data, from: Uint8Array.of(author), seqno }
+  return { topic, data, from: Uint8Array.of(publisher), seqno }
 }
 
-/** The id of {@link messageOf}, by the policy `authored`. */
-export function idOf(author: number, number: number): string {
-  return String.fromCharCode(author, 0, 0, 0, 0, 0, 0, 0, number)
+/** Returns the id of a message from {@link messageOf}: its publisher followed by its sequence number. */
+export function idOf(publisher: number, number: number): string {
+  return String.fromCharCode(publisher, 0, 0, 0, 0, 0, 0, 0, number)
 }

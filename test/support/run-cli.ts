@@ -2,35 +2,49 @@ import { Readable } from 'node:stream'
 import { stripVTControlCharacters } from 'node:util'
 import { vi } from 'vitest'
 import { main } from '../../packages/agent/src/cli/program.ts'
-import type { ProgramEnd } from './run-program.ts'
+import type { ProgramResult } from './run-program.ts'
 
-/** What a command line finds when it is run. */
-export interface CliSurroundings {
-  /** Whether standard output is a terminal; default no. */
+/** The environment of an in-process CLI run. */
+export interface CliEnvironment {
+  /** Whether stdout is a terminal. Default: `false`. */
   readonly isTerminal?: boolean
-  /** What standard input holds. */
+  /** The contents of stdin. */
   readonly input?: readonly Uint8Array[]
-  /** Told of standard output as it is written. */
+  /** Receives stdout as it is written. */
   readonly onOutput?: (text: string) => void
 }
 
 /**
- * Runs a command line within this process. It must be one that ends by itself, and only one may run at a time: it writes
- * to this process's own streams, which are caught meanwhile. Colours, which depend on where a test runs, are taken away.
+ * Runs the `hearsay` CLI in this process and captures its output without colors. The command must exit on its own. Only
+ * one can run at a time, because it uses this process's standard streams.
  */
-export async function runCli(args: readonly string[], surroundings: CliSurroundings = {}): Promise<ProgramEnd> {
-  const { isTerminal = false, input = [], onOutput } = surroundings
+export function runCli(args: readonly string[], environment: CliEnvironment = {}): Promise<ProgramResult> {
+  return runInProcess(main, args, environment)
+}
+
+/** Like {@link runCli}, for `hearsay-lab`. */
+export async function runLab(args: readonly string[], environment: CliEnvironment = {}): Promise<ProgramResult> {
+  const lab = await import('../../packages/lab/src/cli/program.ts')
+  return await runInProcess(lab.main, args, environment)
+}
+
+async function runInProcess(
+  run: typeof main,
+  args: readonly string[],
+  environment: CliEnvironment,
+): Promise<ProgramResult> {
+  const { isTerminal = false, input = [], onOutput } = environment
   const before = { exitCode: process.exitCode, isTTY: process.stdout.isTTY }
-  const stdout = caught(process.stdout, onOutput)
-  const stderr = caught(process.stderr)
+  const stdout = capture(process.stdout, onOutput)
+  const stderr = capture(process.stderr)
   const stdin = vi
     .spyOn(process, 'stdin', 'get')
     .mockReturnValue(Readable.from(input) as unknown as typeof process.stdin)
   process.stdout.isTTY = isTerminal
   process.exitCode = undefined
   try {
-    await main(args)
-    return { code: endCode(), stdout: stdout.text(), stderr: stderr.text() }
+    await run(args)
+    return { code: exitCode(), stdout: stdout.text(), stderr: stderr.text() }
   } finally {
     process.exitCode = before.exitCode
     process.stdout.isTTY = before.isTTY
@@ -39,11 +53,11 @@ export async function runCli(args: readonly string[], surroundings: CliSurroundi
   }
 }
 
-function endCode(): number {
+function exitCode(): number {
   return Number(process.exitCode ?? 0)
 }
 
-function caught(
+function capture(
   stream: NodeJS.WriteStream,
   onText: (text: string) => void = () => {},
 ): { text: () => string; restore: () => void } {

@@ -1,36 +1,36 @@
 import { spawn } from 'node:child_process'
 import { tracked } from './tracked-child.ts'
 
-/** How a program ended. */
-export interface ProgramEnd {
-  /** Exit code; -1 if a signal ended it. */
+/** The exit code and output of a program. */
+export interface ProgramResult {
+  /** The exit code, or -1 if the program was killed by a signal. */
   readonly code: number
   readonly stdout: string
   readonly stderr: string
 }
 
-/** What a program is run with. */
+/** Options for {@link runProgram}. */
 export interface ProgramOptions {
   readonly cwd?: string
   readonly env?: Readonly<Record<string, string | undefined>>
-  /** Written to its standard input. */
+  /** The contents of stdin. */
   readonly input?: string
-  readonly limitMs?: number
+  readonly timeoutMs?: number
   readonly signal?: AbortSignal
 }
 
-/** Runs a program to its end. Rejects if it cannot be started or the signal ends it, never for how it ended. */
+/** Runs a program to completion. Rejects only if it cannot be started or is aborted, not on a nonzero exit code. */
 export function runProgram(
   program: string,
   args: readonly string[],
   options: ProgramOptions = {},
-): Promise<ProgramEnd> {
-  const { cwd, env, input, limitMs = 60_000, signal } = options
+): Promise<ProgramResult> {
+  const { cwd, env, input, timeoutMs = 60_000, signal } = options
   return new Promise((resolve, reject) => {
     const child = tracked(
       spawn(program, args, {
         env: { ...process.env, ...env },
-        timeout: limitMs,
+        timeout: timeoutMs,
         ...(cwd === undefined ? {} : { cwd }),
         ...(signal === undefined ? {} : { signal }),
       }),
@@ -41,7 +41,7 @@ export function runProgram(
     child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text))
     child.once('error', reject)
     child.once('close', (code) => resolve({ code: code ?? -1, stdout, stderr }))
-    child.stdin.on('error', () => {}) // it may end before it has read everything
+    child.stdin.on('error', () => {}) // it may exit before reading all input
     child.stdin.end(input ?? '')
   })
 }

@@ -1,16 +1,16 @@
-/** How the simulated run of a seed ended, whatever it tried. */
+/** The outcome of one seeded simulation run. */
 export interface RunOutcome {
   readonly nodes: number
   readonly faults: number
   readonly traceHash: string
-  /** What was wrong; undefined if nothing was. */
+  /** A description of the failure, or undefined if the run passed. */
   readonly failure: string | undefined
 }
 
-/** The seed of the one run that is to be shown again, out of HEARSAY_SEED. @throws Error if it is no seed */
+/** Returns the seed to replay from `HEARSAY_SEED`, if set. Throws if it is not a valid seed. */
 export function replayedSeed(): number | undefined {
   const text = process.env['HEARSAY_SEED']
   if (text === undefined) return undefined
-  if (!/^\d{1,15}$/.test(text)) throw new Error(`HEARSAY_SEED is "${text}", but must be a whole number from 0`)
+  if (!/^\d{1,15}$/.test(text)) throw new Error(`HEARSAY_SEED is "${text}", but must be a non-negative integer`)
   return Number(text)
 }

@@ -2,18 +2,18 @@ import { TestProcess } from './child-process.ts'
 import { SerfIpc } from './serf-ipc.ts'
 import { waitUntil } from './wait-until.ts'
 
-/** How to run a Serf agent. */
+/** Options for {@link SerfAgent}. */
 export interface SerfAgentOptions {
   readonly program: string
   readonly name: string
   readonly port: number
   readonly rpcPort: number
   readonly args?: readonly string[]
-  /** Hears every line of its log. */
+  /** Receives every log line. */
   readonly onLine?: (line: string) => void
 }
 
-/** A real Serf agent on loopback, and a connection to ask it. */
+/** A Serf agent process on loopback, with an RPC connection. */
 export class SerfAgent {
   readonly options: SerfAgentOptions
   #process: TestProcess | undefined
@@ -31,36 +31,36 @@ export class SerfAgent {
     return `127.0.0.1:${this.options.port}`
   }
 
-  /** Its present process, or the last one. @throws Error if it was never started */
+  /** The current or most recent process. Throws if the agent was never started. */
   get process(): TestProcess {
     if (this.#process === undefined) throw new Error(`serf agent ${this.name} was not started`)
     return this.#process
   }
 
-  /** The connection to it. @throws Error if it has never answered */
+  /** The RPC connection. Throws if it was never established. */
   get ipc(): SerfIpc {
-    if (this.#ipc === undefined) throw new Error(`serf agent ${this.name} has never answered`)
+    if (this.#ipc === undefined) throw new Error(`serf agent ${this.name} was never connected`)
     return this.#ipc
   }
 
-  /** Starts it, or starts it again, and waits until it answers. */
+  /** Starts or restarts the agent and waits until it responds. */
   async start(join?: string): Promise<this> {
     const { program, name, port, rpcPort, args = [], onLine } = this.options
     const joining = join === undefined ? [] : [`-join=${join}`]
     const fixed = ['agent', `-node=${name}`, `-bind=127.0.0.1:${port}`, `-rpc-addr=127.0.0.1:${rpcPort}`]
     this.#process = new TestProcess(program, [...fixed, '-log-level=info', ...args, ...joining], {}, onLine)
-    await waitUntil(`serf agent ${name} answers`, () => this.#connect(), {
+    await waitUntil(`serf agent ${name} responds`, () => this.#connect(), {
       seen: () => this.process.output.slice(-500),
     })
     return this
   }
 
-  /** Name → status. */
+  /** Returns the member statuses by name. */
   async statuses(): Promise<Record<string, string>> {
     return Object.fromEntries((await this.ipc.members()).map((member) => [member.Name, member.Status]))
   }
 
-  /** Ends it without a word, if it was started. */
+  /** Kills the agent with SIGKILL, if it was started. */
   async kill(): Promise<void> {
     this.#ipc?.close()
     await this.#process?.kill()

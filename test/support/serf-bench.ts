@@ -14,7 +14,7 @@ import { Serf } from '../../packages/hearsay/src/protocols/membership/serf/serf.
 
 export const NOTHING: Uint8Array = new Uint8Array(0)
 
-/** A node "self" with all that its tests look at. */
+/** A node named "self" and the parts of it that tests inspect. */
 export interface Node {
   readonly env: RecordingEnv
   readonly stack: Stack
@@ -22,7 +22,7 @@ export interface Node {
   readonly serf: Serf
 }
 
-/** One that has started, and knows nobody. */
+/** Creates a started node with no other members. */
 export function node(options: Partial<SerfOptions> = {}, seed = 1): Node {
   const env = new RecordingEnv({ seed })
   const stack = new Stack(env)
@@ -32,39 +32,39 @@ export function node(options: Partial<SerfOptions> = {}, seed = 1): Node {
   return { env, stack, swim, serf }
 }
 
-/** A member says that it is there. */
+/** Delivers an alive message for a member. */
 export function alive({ stack }: Node, name: string, peer: number, incarnation = 1): void {
   const body = { incarnation, node: name, peer: peer as PeerId, meta: NOTHING, versions: SERF_VERSIONS }
   stack.onMessage(peer as PeerId, { tag: SWIM_TAGS.alive, ...body })
 }
 
-/** Somebody says that a member is dead; if it is the member itself, it leaves. */
+/** Delivers a dead message. If `from` is the member itself, this is a graceful leave. */
 export function dead({ stack }: Node, name: string, from: string, incarnation = 1): void {
   stack.onMessage(1 as PeerId, { tag: SWIM_TAGS.dead, incarnation, node: name, from } as Message)
 }
 
-/** Word comes that a member is going to leave. */
+/** Delivers a leave intent. */
 export function leaveIntent({ stack }: Node, name: string, ltime: number, prune = false): void {
   stack.onMessage(1 as PeerId, { tag: SERF_TAGS.leaveIntent, ltime, node: name, prune } as Message)
 }
 
-/** Word comes that a member has joined. */
+/** Delivers a join intent. */
 export function joinIntent({ stack }: Node, name: string, ltime: number): void {
   stack.onMessage(1 as PeerId, { tag: SERF_TAGS.joinIntent, ltime, node: name } as Message)
 }
 
-/** A user event comes. */
+/** Delivers a user event. */
 export function userEvent({ stack }: Node, ltime: number, name: string, payload = ''): void {
   const body = { ltime, name, payload: encodeUtf8(payload), coalesce: false }
   stack.onMessage(1 as PeerId, { tag: SERF_TAGS.userEvent, ...body })
 }
 
-/** Names of the events that the application got since it was last asked. */
+/** Returns the names of the user events delivered since the last call. */
 export function delivered({ env }: Node): string[] {
   return env.takeEvents().flatMap((e) => (e.type === 'user-event' ? [(e as SerfUserEvent).name] : []))
 }
 
-/** Kinds of the messages that were sent since it was last asked. */
+/** Returns the tags of the messages sent since the last call. */
 export function sentTags({ env }: Node): number[] {
   return env
     .takeSent()
@@ -72,12 +72,12 @@ export function sentTags({ env }: Node): number[] {
     .map((message) => message.tag)
 }
 
-/** The messages of a packet. */
+/** Returns the parts of a packet, or the message itself. */
 export function partsOf(message: Message): readonly Message[] {
   return message.tag === PACKET ? (message as Packet).parts : [message]
 }
 
-/** Lets time pass in which every probe is answered. */
+/** Advances time and acks every ping. */
 export function probeAll({ env, stack }: Node, ms: number): void {
   for (let passed = 0; passed < ms; passed += 50) {
     env.advance(stack, 50)

@@ -4,7 +4,7 @@ import { encode } from '@msgpack/msgpack'
 import { expect, it } from 'vitest'
 import { SerfIpc } from './serf-ipc.ts'
 
-it('a connection that the agent has closed refuses every later call', async () => {
+it('rejects every call after the agent has closed the connection', async () => {
   const server = createServer((socket) => {
     socket.once('data', () => socket.end(encode({ Seq: 1, Error: '' })))
   })

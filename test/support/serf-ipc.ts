@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
 import { decodeMultiStream, encode } from '@msgpack/msgpack'
 
-/** A member as Serf's agent tells it. */
+/** A member as reported by the Serf agent. */
 export interface SerfIpcMember {
   readonly Name: string
   readonly Addr: Uint8Array
@@ -10,7 +10,7 @@ export interface SerfIpcMember {
   readonly Tags: Readonly<Record<string, string>>
 }
 
-/** A record of an event stream, or an answer to a query. */
+/** A record of an event stream or a query. */
 export interface SerfIpcRecord {
   readonly Event?: string
   readonly Type?: string
@@ -21,11 +21,11 @@ export interface SerfIpcRecord {
   readonly Members?: readonly SerfIpcMember[]
 }
 
-/** Who answered a query of a Serf agent until its time was over. */
+/** The acks and responses that a query received before its deadline. */
 export interface SerfIpcAnswers {
-  /** Names, sorted. */
+  /** The sorted member names. */
   readonly acks: readonly string[]
-  /** Text by name. */
+  /** The response text by member name. */
   readonly responses: ReadonlyMap<string, string>
 }
 
@@ -42,12 +42,12 @@ interface Pending {
 
 const CLOSED = 'the connection to the agent is closed'
 
-/** A client of a Serf agent's IPC port, for tests: enough to ask, fire and listen. */
+/** A minimal client for the Serf agent's RPC port. */
 export class SerfIpc {
   readonly #socket: Socket
   readonly #pending = new Map<number, Pending>()
   readonly #streams = new Map<number, (record: SerfIpcRecord) => void>()
-  /** Resolves when nothing more can come. */
+  /** Resolves when the connection has closed. */
   readonly #closed: Promise<void>
   #seq = 0
   #isClosed = false
@@ -58,7 +58,7 @@ export class SerfIpc {
     this.#closed = this.#read()
   }
 
-  /** Connects once. @throws Error if nobody listens */
+  /** Connects without retrying. Rejects if the connection fails. */
   static async open(port: number): Promise<SerfIpc> {
     const socket = connect(port, '127.0.0.1')
     await new Promise<void>((resolve, reject) => {
@@ -87,12 +87,12 @@ export class SerfIpc {
     await this.call('tags', { Tags: tags, DeleteTags: [] }, false)
   }
 
-  /** Leaves; the agent ends afterwards, perhaps before it has answered. */
+  /** Makes the agent leave. It may exit before it responds. */
   async leave(): Promise<void> {
     await this.call('leave', undefined, false).catch(() => {})
   }
 
-  /** Asks every member, or those whose tags match. */
+  /** Queries all members, or those whose tags match. */
   async query(
     name: string,
     payload: Uint8Array,
@@ -104,7 +104,7 @@ export class SerfIpc {
     const responses = new Map<string, string>()
     const done = new Promise<void>((resolve) => {
       this.#streams.set(this.#seq + 1, ({ Type, From = '', Payload }) => {
-        // Serf's agent may close a query before it tells its end, and gives answers of nobody in between.
+        // The Serf agent may send empty records between closing a query and reporting that it is done.
         if (From === '' && Type !== 'done') return
         if (Type === 'ack') acks.push(From)
         else if (Type === 'response') responses.set(From, Buffer.from(Payload ?? []).toString())
@@ -117,23 +117,23 @@ export class SerfIpc {
     return { acks: acks.sort(), responses }
   }
 
-  /** Declares a failed member left. */
+  /** Marks a failed member as left. */
   async forceLeave(node: string): Promise<void> {
     await this.call('force-leave', { Node: node, Prune: false }, false)
   }
 
-  /** The keys of all members that answer. */
+  /** Lists the keys of all responding members. */
   async listKeys(): Promise<{ readonly NumNodes: number; readonly NumResp: number; readonly NumErr: number }> {
     return (await this.call('list-keys', undefined, true)) as { NumNodes: number; NumResp: number; NumErr: number }
   }
 
-  /** Listens to events of a type ("user", "*"…). */
+  /** Subscribes to events of a type, such as `user` or `*`. */
   async stream(type: string, onRecord: (record: SerfIpcRecord) => void): Promise<void> {
     this.#streams.set(this.#seq + 1, onRecord)
     await this.call('stream', { Type: type }, false)
   }
 
-  /** Reads the log from a level on; each line comes as a record. */
+  /** Streams log lines at or above a level, one record per line. */
   async monitor(level: string, onRecord: (record: SerfIpcRecord) => void): Promise<void> {
     this.#streams.set(this.#seq + 1, onRecord)
     await this.call('monitor', { LogLevel: level }, false)
@@ -171,9 +171,9 @@ export class SerfIpc {
         else pending.reject(new Error(header.Error))
       }
     } catch {
-      // the agent is gone
+      // the agent has exited
     }
-    this.#isClosed = true // nobody would answer a later call
+    this.#isClosed = true // later calls would never get a response
     for (const pending of this.#pending.values()) pending.reject(new Error(CLOSED))
   }
 }

@@ -1,49 +1,53 @@
-import { ProtobufWriter } from '../../packages/hearsay/src/codec/protobuf/protobuf-writer.ts'
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { writeMessageField, writeTextField, writeVarintField } from '../../packages/hearsay/src/codec/protobuf.ts'
 
-/** What a test says of a silence; the rest does not matter to it. */
+/** The fields of a silence that tests vary. */
 export interface TestSilence {
   readonly id: string
-  /** Seconds since 1970. */
+  /** Seconds since the Unix epoch. */
   readonly updatedAt: number
-  /** Beyond the millisecond; default 0. */
+  /** The nanosecond part of `updatedAt`. Default: 0. */
   readonly nanos?: number
-  /** Seconds since 1970; default long after. */
+  /** Seconds since the Unix epoch. Default: the far future. */
   readonly expiresAt?: number
   readonly comment?: string
 }
 
-/** A silence as Alertmanager gossips it, behind its length, with fields 15 and 16 of some later version. */
+/**
+ * Encodes length-prefixed silences as Alertmanager gossips them, with the unknown fields 15 and 16 to mimic a later
+ * version.
+ */
 export function silenceData(...silences: readonly TestSilence[]): Uint8Array {
-  const row = new ProtobufWriter()
+  const row = new BinaryWriter()
   for (const silence of silences) row.bytes(silenceBytes(silence))
   return row.finish()
 }
 
 function silenceBytes({ id, updatedAt, nanos, expiresAt = FAR, comment }: TestSilence): Uint8Array {
-  const writer = new ProtobufWriter()
+  const writer = new BinaryWriter()
   const moment = (field: number, seconds: number, more?: number): void =>
-    writer.messageField(field, () => {
-      writer.varintField(1, seconds)
-      writer.varintField(2, more)
+    writeMessageField(writer, field, () => {
+      writeVarintField(writer, 1, seconds)
+      writeVarintField(writer, 2, more)
     })
-  writer.messageField(1, () => {
-    writer.textField(1, id)
-    writer.messageField(2, () => {
-      writer.varintField(1, 3)
-      writer.textField(2, 'job')
-      writer.textField(3, 'web.*')
+  writeMessageField(writer, 1, () => {
+    writeTextField(writer, 1, id)
+    writeMessageField(writer, 2, () => {
+      writeVarintField(writer, 1, 3)
+      writeTextField(writer, 2, 'job')
+      writeTextField(writer, 3, 'web.*')
     })
     moment(3, updatedAt)
     moment(4, FAR)
     moment(5, updatedAt, nanos)
-    writer.textField(8, 'ada')
-    writer.textField(9, comment)
-    writer.textField(15, 'of a later version')
+    writeTextField(writer, 8, 'ada')
+    writeTextField(writer, 9, comment)
+    writeTextField(writer, 15, 'of a later version')
   })
   moment(2, expiresAt)
-  writer.varintField(16, 7)
+  writeVarintField(writer, 16, 7)
   return writer.finish()
 }
 
-/** In the year 2100. */
+/** A time in the year 2100. */
 const FAR = 4_102_444_800

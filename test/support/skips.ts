@@ -1,13 +1,13 @@
 import type { TestContext } from 'vitest'
 import { findPeer, missingPeer, type PeerProgram } from './peers.ts'
 
-/** What a skip is called where it is a failure; undefined where tests may be skipped. */
+/** Returns the failure message for a skip under `CI=true`, or undefined where skipping is allowed. */
 export function forbiddenSkip(reason: string): string | undefined {
   return process.env['CI'] === 'true' ? `${reason} (with CI=true nothing may be skipped)` : undefined
 }
 
-/** The path of a program that a test needs. Without it the test ends here: skipped, or failed if that is forbidden. */
-export function neededPeer(name: PeerProgram, context: TestContext): string {
+/** Returns the path of a peer program. If it is missing, skips the test, or fails it under `CI=true`. */
+export function requirePeer(name: PeerProgram, context: TestContext): string {
   const path = findPeer(name)
   if (path !== undefined) return path
   const failure = forbiddenSkip(missingPeer(name))

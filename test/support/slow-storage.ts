@@ -1,6 +1,6 @@
 import { MemoryStorage, type StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 
-/** A storage whose writes are durable when the test says so. */
+/** A storage backend whose writes become durable only on `flush()`. */
 export class SlowStorage extends MemoryStorage {
   readonly #unflushed: (() => void)[] = []
   isClosed = false
@@ -13,7 +13,7 @@ export class SlowStorage extends MemoryStorage {
     for (const onDurable of this.#unflushed.splice(0)) onDurable()
   }
 
-  /** Flushes, as a disk does when it is let go of. */
+  /** Flushes on close, as a disk backend does. */
   async close(): Promise<void> {
     this.flush()
     this.isClosed = true

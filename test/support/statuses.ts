@@ -1,6 +1,6 @@
 import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 
-/** How a node sees its cluster: status by name. */
+/** Returns a node's view of the member statuses, by name. */
 export function statuses(node: HearsayNode): Record<string, string> {
   return Object.fromEntries(node.members().map((member) => [member.name, member.status]))
 }

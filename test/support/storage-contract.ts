@@ -1,22 +1,23 @@
 import { describe, expect, it } from 'vitest'
-import { below, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/protocols/state/index.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 
-/** In the order of `<`, in which bytes of UTF-8 are not: the face is two halves from U+D800 on. */
+/** Sorted by `<`, which differs from UTF-8 byte order: the emoji is a surrogate pair starting at U+D83D. */
 const KEYS = ['', 'a', 'a/1', 'a/2', 'a0', 'b', 'é'.repeat(256), '世', '😀', '\uffee']
 
 /**
- * What every storage of records must do, see the contract in `src/state/store/storage.ts`.
- * @param withStorage gives the test an empty storage
+ * Defines the tests for the `RecordStorage` contract.
+ *
+ * @param withStorage - Runs a test with an empty storage.
  */
 export function describeStorage(
   name: string,
   withStorage: (test: (storage: RecordStorage) => Promise<void>) => Promise<void>,
 ): void {
-  describe(`${name}, as every storage,`, () => {
-    it('shows what was written at once, durable or not', () =>
+  describe(`${name} (storage contract)`, () => {
+    it('makes writes visible before they are durable', () =>
       withStorage(async (storage) => {
         const isDurable = written(storage, [
           ['a', bytes('1')],
@@ -29,7 +30,7 @@ export function describeStorage(
         expect([storage.get('a'), textOf(storage.get('b')), [...storage.keys('')]]).toEqual([undefined, '2', ['b']])
       }))
 
-    it('has its keys in the order of <', () =>
+    it('lists keys in UTF-16 order', () =>
       withStorage(async (storage) => {
         expect(KEYS.toSorted()).toEqual(KEYS)
         await written(
@@ -42,7 +43,7 @@ export function describeStorage(
         expect(KEYS.map((key) => textOf(storage.get(key)))).toEqual(KEYS)
       }))
 
-    it('acknowledges each write once, in their order', () =>
+    it('acknowledges each write once, in order', () =>
       withStorage(async (storage) => {
         const acknowledged: number[] = []
         const numbers = Array.from({ length: 100 }, (_, i) => i)
@@ -54,7 +55,7 @@ export function describeStorage(
         expect(acknowledged).toEqual(numbers)
       }))
 
-    it('keeps what it was given, and gives what stays, whatever becomes of the rest', () =>
+    it('copies written buffers and returns values that later writes do not change', () =>
       withStorage(async (storage) => {
         for (const length of [6, 100_000, 1 << 20]) {
           const packet = Buffer.alloc(length + 10, 'record')
@@ -68,10 +69,10 @@ export function describeStorage(
         }
       }))
 
-    it('is like a map, whatever is written', () =>
+    it('behaves like a Map under random writes', () =>
       withStorage(async (storage) => {
         const rng = new Rng(1)
-        const random = (bound: number): number => below(() => rng.next(), bound)
+        const random = (bound: number): number => randomInt(() => rng.next(), bound)
         const map = new Map<string, string>()
         for (let round = 0; round < 300; round++) {
           const batch = Array.from(
@@ -95,7 +96,7 @@ export function describeStorage(
   })
 }
 
-/** Resolves when a batch is acknowledged. */
+/** Writes a batch and resolves when it is acknowledged. */
 export function written(storage: RecordStorage, batch: readonly StorageWrite[]): Promise<void> {
   return new Promise((resolve) => storage.write(batch, resolve))
 }

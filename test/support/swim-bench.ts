@@ -1,7 +1,7 @@
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { UndeliverableEvent } from '../../packages/hearsay/src/core/event.ts'
 import { PACKET, type Message, type Packet } from '../../packages/hearsay/src/core/message.ts'
-import { RecordingEnv, type Sent } from '../../packages/hearsay/src/core/recording-env.ts'
+import { RecordingEnv, type SentMessage } from '../../packages/hearsay/src/core/recording-env.ts'
 import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import type { Ping } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { type SwimOptions, swimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
@@ -10,7 +10,7 @@ import { SERF_VERSIONS } from '../../packages/hearsay/src/protocols/membership/s
 
 export const NOTHING: Uint8Array = new Uint8Array(0)
 
-/** A node "self" that knows of members a, b, c… at peers 1, 2, 3…, with its first news already told. */
+/** Creates a node named "self" with members a, b, c, … at peers 1, 2, 3, … and an empty gossip queue. */
 export function cluster(members: number, overrides: Partial<SwimOptions> = {}): { swim: Swim; env: RecordingEnv } {
   const env = new RecordingEnv()
   const options = { pushPullIntervalMs: 0, ...overrides }
@@ -23,12 +23,12 @@ export function cluster(members: number, overrides: Partial<SwimOptions> = {}): 
   return { swim, env }
 }
 
-/** What the member at a peer is called. */
+/** Returns the name of the member at a peer. */
 export function name(peer: number): string {
   return String.fromCharCode(96 + peer)
 }
 
-/** A member says that it is there. */
+/** Delivers an alive message for a member. */
 export function alive(swim: Swim, peer: number, incarnation: number): void {
   const from = peer as PeerId
   const node = name(peer)
@@ -36,8 +36,8 @@ export function alive(swim: Swim, peer: number, incarnation: number): void {
   swim.onMessage(from, { tag: SWIM_TAGS.alive, ...body })
 }
 
-/** What was sent, message by message. */
-export function parts(sent: readonly Sent[]): { to: PeerId; message: Message; channel: string }[] {
+/** Flattens sent packets into individual messages. */
+export function parts(sent: readonly SentMessage[]): { to: PeerId; message: Message; channel: string }[] {
   return sent.flatMap(({ to, message, channel }) =>
     message.tag === PACKET
       ? (message as Packet).parts.map((part) => ({ to, message: part, channel }))
@@ -45,17 +45,17 @@ export function parts(sent: readonly Sent[]): { to: PeerId; message: Message; ch
   )
 }
 
-/** Messages of one kind. */
-export function ofTag<M extends Message>(sent: readonly Sent[], tag: M['tag']): { to: PeerId; message: M }[] {
+/** Returns the sent messages with a given tag. */
+export function ofTag<M extends Message>(sent: readonly SentMessage[], tag: M['tag']): { to: PeerId; message: M }[] {
   return parts(sent).flatMap(({ to, message }) => (message.tag === tag ? [{ to, message: message as M }] : []))
 }
 
-/** What the runtime tells when a host answers that nobody listens. */
+/** Returns the event that the runtime emits for a refused connection. */
 export function refusalOf(to: PeerId, message: Message = { tag: 0 }): UndeliverableEvent {
   return { type: 'undeliverable', to, message, reason: 'connection refused', refused: true }
 }
 
-/** Lets time pass until the next ping leaves. */
+/** Advances time until the next ping is sent, and returns it. */
 export function nextPing(swim: Swim, env: RecordingEnv): { to: PeerId; message: Ping } {
   for (let ms = 0; ms < 20_000; ms += 10) {
     env.advance(swim, 10)

@@ -4,25 +4,25 @@ import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import { RecordingEnv } from '../../packages/hearsay/src/core/recording-env.ts'
 import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import { SwimContext } from '../../packages/hearsay/src/protocols/membership/swim/context.ts'
-import { Hearing } from '../../packages/hearsay/src/protocols/membership/swim/hearing.ts'
+import { SuspectNotifier } from '../../packages/hearsay/src/protocols/membership/swim/suspect-notifier.ts'
 import { MemberTable } from '../../packages/hearsay/src/protocols/membership/swim/member-table.ts'
 import type { MemberRecord } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { swimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
-import { Planes } from '../../packages/hearsay/src/protocols/membership/swim/planes.ts'
+import { TransportHealth } from '../../packages/hearsay/src/protocols/membership/swim/transport-health.ts'
 import { PushPullExchange } from '../../packages/hearsay/src/protocols/membership/swim/push-pull.ts'
-import { Rules } from '../../packages/hearsay/src/protocols/membership/swim/rules.ts'
+import { StateRules } from '../../packages/hearsay/src/protocols/membership/swim/rules.ts'
 import { BARE_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 
 const IDLE = { start: () => {}, onMessage: () => {}, onTimer: () => {}, onEvent: () => {} }
 
-/** The rules of one node called "self", with a list in place of gossip. */
+/** The SWIM state transitions of a node named "self", with gossip captured in an array. */
 export class SwimMachine {
   readonly env: RecordingEnv
   readonly book: AddressBook = new AddressBook()
   readonly context: SwimContext
-  readonly rules: Rules
-  /** What the rules would gossip, oldest first. */
-  readonly news: Message[] = []
+  readonly rules: StateRules
+  /** The messages that would have been gossiped, oldest first. */
+  readonly updates: Message[] = []
   readonly #exchange: PushPullExchange
 
   constructor(deadNodeReclaimMs = 0) {
@@ -33,13 +33,13 @@ export class SwimMachine {
       node: 'self',
       versions: BARE_VERSIONS,
       table: new MemberTable(),
-      planes: new Planes(() => {}),
+      transports: new TransportHealth(() => {}),
     })
-    const hearing = new Hearing(this.context, () => {})
-    this.rules = new Rules(this.context, { broadcast: (message) => this.news.push(message) }, hearing, () => {})
+    const hearing = new SuspectNotifier(this.context, () => {})
+    this.rules = new StateRules(this.context, { broadcast: (message) => this.updates.push(message) }, hearing, () => {})
     this.#exchange = new PushPullExchange(this.context, this.rules)
     this.rules.announceSelf(new Uint8Array(0))
-    this.news.length = 0
+    this.updates.length = 0
   }
 
   get health(): number {
@@ -50,12 +50,12 @@ export class SwimMachine {
     return this.book.internText(host, port) as PeerId
   }
 
-  /** Lets time pass without firing anything. */
+  /** Advances time without running timer handlers. */
   advance(ms: number): void {
     this.env.advance(IDLE, ms)
   }
 
-  /** Merges somebody's member table. */
+  /** Merges a remote member list. */
   merge(members: readonly MemberRecord[]): void {
     const reply = { tag: SWIM_TAGS.pushPullReply, join: false, members, state: undefined } as const
     this.#exchange.onReply(this.peer('127.0.0.9', 9), reply)

@@ -11,7 +11,7 @@ function endless(): ChildProcess {
 afterEach(() => vi.restoreAllMocks())
 
 describe('a tracked child', () => {
-  it('ends with the process that a SIGTERM ends', async () => {
+  it('is killed when its parent receives SIGTERM', async () => {
     const child = endless()
     const kill = vi.spyOn(process, 'kill').mockReturnValue(true)
     process.emit('SIGTERM', 'SIGTERM')
@@ -19,7 +19,7 @@ describe('a tracked child', () => {
     expect(kill.mock.calls).toEqual([[process.pid, 'SIGTERM']])
   })
 
-  it('is nobody if it could not be started', async () => {
+  it('is not tracked if it failed to start', async () => {
     const child = tracked(spawn(inProject('no-such-program')))
     const kill = vi.spyOn(child, 'kill')
     await once(child, 'error')

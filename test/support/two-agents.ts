@@ -1,27 +1,27 @@
 import { afterAll, beforeAll } from 'vitest'
 import { runCli } from './run-cli.ts'
-import type { ProgramEnd } from './run-program.ts'
+import type { ProgramResult } from './run-program.ts'
 import { waitUntil } from './wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../../packages/agent/src/index.ts'
 
-/** Nobody listens there. */
+/** An address that refuses connections. */
 export const NOWHERE = '127.0.0.1:1'
-const begun: Agent[] = []
-/** A web server's agent, which expects a cluster of three. */
+const started: Agent[] = []
+/** An agent with the role `web` that expects a cluster of three. */
 export let a: Agent
-/** A database's, whose name would break a row. */
+/** An agent with the role `db`, whose name contains a tab to test table output. */
 export let b: Agent
 
-/** One more agent, which ends with the tests. */
+/** Starts another agent, which is closed after the tests. */
 export async function start(name: string, options: AgentOptions = {}): Promise<Agent> {
   const serf = { leavePropagateMs: 20 }
-  const swim = { probeIntervalMs: 60_000 } // who ends without a word stays a member, however slow the test
+  const swim = { probeIntervalMs: 60_000 } // rare probes keep a killed agent listed as alive, however slow the test is
   const agent = await createAgent({ name, bind: '127.0.0.1:0', http: '127.0.0.1:0', serf, swim, ...options })
-  begun.push(agent)
+  started.push(agent)
   return agent
 }
 
-/** Whoever imports this has both agents while his tests run. */
+/** Importing this module starts both agents for the test file. */
 beforeAll(async () => {
   a = await start('a', { tags: { zone: 'x', role: 'web' }, partition: { expected: 3 } })
   b = await start('tab\tname', { tags: { role: 'db' } })
@@ -30,10 +30,10 @@ beforeAll(async () => {
 })
 
 afterAll(async () => {
-  await Promise.all(begun.map((agent) => agent.close()))
+  await Promise.all(started.map((agent) => agent.close()))
 })
 
-/** Asks agent a. */
-export function ask(...args: string[]): Promise<ProgramEnd> {
+/** Runs a CLI command against agent `a`. */
+export function ask(...args: string[]): Promise<ProgramResult> {
   return runCli([...args, '--http', a.httpAddress ?? ''])
 }

@@ -1,17 +1,19 @@
 import { spawnSync } from 'node:child_process'
 
-/** The addresses of the hosts; they are nobody else's, since no namespace is connected to the machine's network. */
+/** The hosts' subnet. It cannot conflict, because no namespace is connected to the machine's network. */
 const SUBNET = '10.99.0.'
 
 /**
- * Hosts with a network each (a namespace of Linux), at two switches with one cable between them. Whoever pulls that cuts the
- * network in two, for every protocol. Takes root.
+ * Hosts in Linux network namespaces, attached to two bridges that are joined by one link. Taking that link down
+ * partitions the network for all protocols. Requires root.
  */
 export class TwoSwitches {
   readonly #prefix = `hearsay-${process.pid}`
   readonly #hosts: readonly number[]
 
-  /** @param left hosts at the first switch; @param right those at the second one. @throws Error if it is not allowed */
+  /**
+   * Creates `left` hosts on the first switch and `right` hosts on the second. Throws without the necessary privileges.
+   */
   constructor(left: number, right: number) {
     this.#hosts = Array.from({ length: left + right }, (_, i) => i)
     try {
@@ -22,22 +24,22 @@ export class TwoSwitches {
     }
   }
 
-  /** Where a host is reached, from 0 on. */
+  /** Returns the IP address of a host. Hosts are numbered from 0. */
   addressOf(host: number): string {
     return `${SUBNET}${host + 1}`
   }
 
-  /** What to put before a command that is to run on a host. */
+  /** Returns the command prefix that runs a command on a host. */
   wrapperOf(host: number): readonly string[] {
     return ['ip', 'netns', 'exec', this.#nameOf(host)]
   }
 
-  /** Pulls the cable between the switches, or puts it back. */
+  /** Brings the link between the switches up or down. */
   setConnected(isConnected: boolean): void {
     ip('-n', this.#middle, 'link', 'set', 'cable0', isConnected ? 'up' : 'down')
   }
 
-  /** Removes everything; whoever still runs there hears nobody. */
+  /** Deletes all namespaces. Processes that still run in them lose connectivity. */
   close(): void {
     for (const name of [this.#middle, ...this.#hosts.map((host) => this.#nameOf(host))])
       spawnSync('ip', ['netns', 'delete', name])

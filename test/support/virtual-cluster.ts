@@ -1,7 +1,7 @@
 import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
-/** Nodes n0, n1… of one cluster whose overlay is whole. */
+/** Creates a cluster of nodes n0, n1, … and waits until its overlay is connected. */
 export async function clusterOf(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {
   const nodes: HearsayNode[] = []
   for (let i = 0; i < size; i++) {

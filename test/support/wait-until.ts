@@ -1,21 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /**
- * Asks again and again until the answer is yes.
- * @returns milliseconds it took
- * @throws Error naming what was awaited, with the last thing seen
+ * Polls until the predicate is true.
+ *
+ * @returns The elapsed milliseconds.
+ * @throws {Error} On timeout, with the description and the last value of `seen`.
  */
 export async function waitUntil(
-  what: string,
-  isSo: () => boolean | Promise<boolean>,
-  { limitMs = 30_000, everyMs = 20, seen }: { limitMs?: number; everyMs?: number; seen?: () => unknown } = {},
+  description: string,
+  predicate: () => boolean | Promise<boolean>,
+  { timeoutMs = 30_000, everyMs = 20, seen }: { timeoutMs?: number; everyMs?: number; seen?: () => unknown } = {},
 ): Promise<number> {
   const started = performance.now()
   for (;;) {
-    if (await isSo()) return performance.now() - started
-    if (performance.now() - started > limitMs) {
+    if (await predicate()) return performance.now() - started
+    if (performance.now() - started > timeoutMs) {
       const last = seen === undefined ? '' : `; last seen: ${JSON.stringify(await seen())}`
-      throw new Error(`not within ${limitMs} ms: ${what}${last}`)
+      throw new Error(`timed out after ${timeoutMs} ms waiting until: ${description}${last}`)
     }
     await sleep(everyMs)
   }

@@ -1,10 +1,10 @@
-import { deriveSeed, Rng, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { deriveSeed, Rng, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import type { Env, TimerId } from '../../packages/hearsay/src/core/env.ts'
 import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 
 /**
- * The environment of a process whose timers come late, as those of a busy one do: each by up to `maxMs`. What else is
- * random there stays as it is without.
+ * An environment whose timers fire up to `maxMs` late, as in a busy process. It uses a separate random stream, so other
+ * random choices are unaffected.
  */
 export class LateTimers extends WrappedEnv {
   readonly #maxMs: number
@@ -17,6 +17,6 @@ export class LateTimers extends WrappedEnv {
   }
 
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
-    return super.setTimer(delayMs + this.#maxMs * unit(() => this.#rng.next()), kind, key)
+    return super.setTimer(delayMs + this.#maxMs * randomFloat(() => this.#rng.next()), kind, key)
   }
 }

@@ -6,7 +6,7 @@ const MEMBERS = 40
 const VICTIMS = 30
 const SEEDS = [1, 2, 3, 4, 5, 6]
 
-/** How often a survivor told of a survivor's death while three quarters of a cluster were gone at once. */
+/** Counts the survivors declared dead by other survivors after three quarters of the cluster crash at once. */
 function falseDeaths(seed: number, swim: Partial<SwimOptions>): number {
   const cluster = new SwimCluster({ seed, size: MEMBERS, swim, network: { loss: 0.2 } })
   cluster.sim.run(5000)
@@ -19,12 +19,12 @@ function falseDeaths(seed: number, swim: Partial<SwimOptions>): number {
   return deaths
 }
 
-describe('when three quarters of a cluster die at once and a fifth of all packets is lost', () => {
-  it('no survivor is declared dead, since suspects are heard first', () => {
+describe('when three quarters of a cluster crash at 20% packet loss', () => {
+  it('no survivor is declared dead, because suspects are notified directly', () => {
     for (const seed of SEEDS) expect(`seed ${seed}: ${falseDeaths(seed, {})}`).toBe(`seed ${seed}: 0`)
   })
 
-  it('gossip alone does not save all of them', () => {
+  it('some survivors are declared dead with gossip alone', () => {
     const deaths = SEEDS.map((seed) => falseDeaths(seed, { fairHearing: false }))
     expect(deaths.reduce((sum, one) => sum + one)).toBeGreaterThan(0)
   })

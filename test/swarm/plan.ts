@@ -1,50 +1,50 @@
-import { below, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import {
-  drawKnobs,
+  sampleTunables,
   type Fault,
   type FaultSchedule,
-  type Knobs,
+  type Tunables,
   RANDOM_FAULTS,
   randomSchedule,
 } from '../../packages/hearsay/src/sim/index.ts'
-import { KNOBS } from './knobs.ts'
+import { TUNABLES } from './tunables.ts'
 
-/** Every choice of a run. Plain data. */
+/** All parameters of a run, as plain data. */
 export interface Plan {
   readonly nodes: number
   readonly durationMs: number
   readonly loss: number
-  /** Whether each message is really encoded and decoded. */
+  /** Whether messages go through the real codec. */
   readonly wire: boolean
-  /** Settings that are extreme in this run. */
-  readonly knobs: Knobs
-  /** Whether nodes send heartbeats beside probes, and suspect each other for silence. */
+  /** The settings that have extreme values in this run. */
+  readonly tunables: Tunables
+  /** Whether nodes use heartbeat detection in addition to probes. */
   readonly heartbeats: boolean
-  /** Times count from the beginning of the run. */
+  /** The faults, with times relative to the start of the run. */
   readonly schedule: FaultSchedule
 }
 
-/** How long a cluster has to form before its faults begin. */
+/** The time for the cluster to form before faults begin, in milliseconds. */
 export const SETTLE_MS = 15_000
 
-/** Every choice of a run, from its seed alone. */
+/** Derives a run's plan from its seed. */
 export function planOf(seed: number): Plan {
   const rng = new Rng(deriveSeed(seed, 0x5eed))
   const random = (): number => rng.next()
-  const nodes = 3 + below(random, 38)
-  const durationMs = 30_000 + below(random, 90_000)
-  const intensity = 2 + below(random, 10)
-  const restarts = below(random, 2) === 0
+  const nodes = 3 + randomInt(random, 38)
+  const durationMs = 30_000 + randomInt(random, 90_000)
+  const intensity = 2 + randomInt(random, 10)
+  const restarts = randomInt(random, 2) === 0
   const kinds = RANDOM_FAULTS
-  const wanted = { nodes, durationMs, intensity, restarts, kinds, waiting: 0.2, repeated: 0.2 }
+  const wanted = { nodes, durationMs, intensity, restarts, kinds, triggered: 0.2, repeated: 0.2 }
   const schedule = randomSchedule(rng, wanted)
-  const loss = below(random, 4) / 100
-  const knobs = seed % 2 === 0 ? drawKnobs(seed, KNOBS) : {} // the other half is what ships, as it ships
+  const loss = randomInt(random, 4) / 100
+  const tunables = seed % 2 === 0 ? sampleTunables(seed, TUNABLES) : {} // odd seeds test the default settings
   const [wire, heartbeats] = [seed % 5 === 0, seed % 3 === 0]
-  return { nodes, durationMs, loss, wire, heartbeats, knobs, schedule: schedule.map(afterSettling) }
+  return { nodes, durationMs, loss, wire, heartbeats, tunables, schedule: schedule.map(afterSettling) }
 }
 
-/** The same fault in a cluster that has formed. */
+/** Delays a fault until the cluster has formed. */
 export function afterSettling(fault: Fault): Fault {
   const at = fault.at + SETTLE_MS
   const { when } = fault

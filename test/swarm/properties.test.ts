@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { Talkers } from './properties.ts'
+import { UndrainedQueues } from './properties.ts'
 
-/** Nodes as far as talkers look at them. */
+/** Creates a fake simulation with the given queue lengths. */
 function nodesOf(...queued: readonly number[]): { sim: Simulation; queued: number[]; down: Set<number> } {
   const now = [...queued]
   const down = new Set<number>()
@@ -22,24 +22,24 @@ function nodesOf(...queued: readonly number[]): { sim: Simulation; queued: numbe
   return { sim: { nodes } as unknown as Simulation, queued: now, down }
 }
 
-describe('a node that talks in peace', () => {
-  it('is named as long as it was never seen silent', () => {
+describe('UndrainedQueues', () => {
+  it('names a node until its queue has been seen empty', () => {
     const { sim, queued } = nodesOf(0, 3, 1)
-    const talkers = new Talkers(sim)
-    expect(talkers.look()).toBe('n1 has had broadcasts to send ever since, 3 now, in peace')
+    const queues = new UndrainedQueues(sim)
+    expect(queues.poll()).toBe('n1 has not drained its broadcast queue since the faults ended (3 queued)')
     queued[1] = 0
-    expect(talkers.look()).toMatch(/^n2 /)
-    queued[1] = 5 // news again, which is nobody's fault
-    expect(talkers.look()).toMatch(/^n2 /)
+    expect(queues.poll()).toMatch(/^n2 /)
+    queued[1] = 5 // new broadcasts after draining are allowed
+    expect(queues.poll()).toMatch(/^n2 /)
     queued[2] = 0
-    expect(talkers.look()).toBeUndefined()
+    expect(queues.poll()).toBeUndefined()
   })
 
-  it('is nobody who is down, or alone', () => {
+  it('ignores nodes that are down or alone', () => {
     const { sim, down } = nodesOf(2, 2)
-    const talkers = new Talkers(sim)
-    expect(talkers.look()).toMatch(/^n0 /)
+    const queues = new UndrainedQueues(sim)
+    expect(queues.poll()).toMatch(/^n0 /)
     down.add(0)
-    expect(talkers.look()).toBeUndefined()
+    expect(queues.poll()).toBeUndefined()
   })
 })

@@ -2,12 +2,12 @@ import type { MemberGoneEvent, MemberView } from '../../packages/hearsay/src/cor
 import type { Invariant, Simulation, SimNode } from '../../packages/hearsay/src/sim/index.ts'
 import { nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
-/** After the faults everybody sees exactly the live nodes alive. */
+/** After the faults, every node lists exactly the live nodes as alive. */
 export const AGREEMENT = { name: 'live nodes agree', kind: 'eventually' } as const
-/** In peace nobody has anything left to say. */
-export const SILENCE = { name: 'queues drain', kind: 'eventually' } as const
+/** Without faults, every broadcast queue drains. */
+export const QUEUES_DRAIN = { name: 'queues drain', kind: 'eventually' } as const
 
-/** @returns what two nodes see differently from what is, if anything */
+/** Describes a difference between a node's member list and the actual live nodes, if there is one. */
 export function disagreement(sim: Simulation): string | undefined {
   const up = sim.nodes.filter((node) => node.state === 'up')
   const living = new Set(up.map((node) => nodeName(node.index)))
@@ -23,28 +23,28 @@ export function disagreement(sim: Simulation): string | undefined {
 }
 
 /**
- * Who has had something to say ever since. Where packets get lost, and settings are extreme, a probe makes news every
- * other moment, so hardly ever does nobody have any; but everybody comes to an end with it again and again.
+ * Tracks the nodes whose broadcast queue has never been seen empty. With packet loss and extreme settings, probes keep
+ * causing updates, so all queues are rarely empty at once, but each must drain from time to time.
  */
-export class Talkers {
+export class UndrainedQueues {
   readonly #sim: Simulation
-  readonly #never: Set<SimNode>
+  readonly #undrained: Set<SimNode>
 
   constructor(sim: Simulation) {
     this.#sim = sim
-    this.#never = new Set(sim.nodes)
+    this.#undrained = new Set(sim.nodes)
   }
 
-  /** Looks who has nothing to say now. @returns who was never seen silent while it was up, if anybody */
-  look(): string | undefined {
+  /** Polls the queues. Describes a running node whose queue has not drained yet, if there is one. */
+  poll(): string | undefined {
     const up = this.#sim.nodes.filter((node) => node.state === 'up')
-    for (const node of this.#never) {
-      const isSilent = node.state !== 'up' || up.length === 1 || queuedAt(node) === 0
-      if (isSilent) this.#never.delete(node)
+    for (const node of this.#undrained) {
+      const isDrained = node.state !== 'up' || up.length === 1 || queuedAt(node) === 0
+      if (isDrained) this.#undrained.delete(node)
     }
-    const [first] = this.#never
+    const [first] = this.#undrained
     if (first === undefined) return undefined
-    return `${nodeName(first.index)} has had broadcasts to send ever since, ${queuedAt(first)} now, in peace`
+    return `${nodeName(first.index)} has not drained its broadcast queue since the faults ended (${queuedAt(first)} queued)`
   }
 }
 
@@ -53,8 +53,8 @@ function queuedAt(node: SimNode): number {
 }
 
 /**
- * While a member is live in somebody's table, its incarnation there only grows; and so does everybody's own. A member
- * that is gone may be forgotten and begin anew.
+ * An invariant: a member's incarnation never decreases in a table while the member is live there. A dead member may be
+ * removed and start over.
  */
 export function incarnationsNeverFall(sim: Simulation): Invariant<Simulation> {
   const known = new Map<string, number>()

@@ -1,45 +1,51 @@
-import { applySchedule, fingerprintOf, InvariantError, type Knobs, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import {
+  applySchedule,
+  fingerprintOf,
+  InvariantError,
+  type Tunables,
+  Simulation,
+} from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal, HEAL_LIMIT_MS } from './heal.ts'
-import { knobsText, networkKnobs, simKnobs, swimKnobs, withKnobs } from './knobs.ts'
+import { formatTunables, networkTunables, simTunables, swimTunables, withTunables } from './tunables.ts'
 import { type Plan, planOf, SETTLE_MS } from './plan.ts'
-import { AGREEMENT, disagreement, incarnationsNeverFall, SILENCE, Talkers } from './properties.ts'
+import { AGREEMENT, disagreement, incarnationsNeverFall, QUEUES_DRAIN, UndrainedQueues } from './properties.ts'
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
-import { nodeMaker } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { fullNodeFactory } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface SeedOutcome extends RunOutcome {
   readonly seed: number
-  readonly knobs: Knobs
-  /** Virtual ms from the end of the faults until everybody agreed. */
+  readonly tunables: Tunables
+  /** The virtual milliseconds from the end of the faults until all nodes agreed. */
   readonly healedAfterMs: number
   readonly events: number
-  /** Of the property that did not hold; undefined if all did. */
+  /** The fingerprint of the violated property, or `undefined` if all passed. */
   readonly fingerprint: string | undefined
 }
 
-/** What may be done to a run on purpose. */
+/** Overrides for a run. */
 export interface SeedOptions {
-  /** Switches refutation off: a bug that the demands below must find. */
+  /** Disables refutation, a deliberate bug that the properties must catch. */
   readonly plantBug?: boolean
-  /** Instead of what the seed says. */
+  /** Replaces the plan derived from the seed. */
   readonly plan?: Plan
-  /** How long the cluster may take to agree after the faults, virtual ms. */
+  /** The time allowed for convergence after the faults, in virtual milliseconds. */
   readonly healLimitMs?: number
-  /** Sees the simulation at its end, with every entry of its trace. */
+  /** Called with the simulation at the end of the run. Enables full tracing. */
   readonly inspect?: (sim: Simulation, plan: Plan) => void
 }
 
 const DRAIN_LIMIT_MS = 15_000
 
-/** One random cluster, random faults, then peace; afterwards everybody must agree on who lives. */
+/** Runs a random cluster under random faults. Afterwards all nodes must agree on the live members. */
 export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
   const plan = options.plan ?? planOf(seed)
   const sim = simOf(seed, plan, options)
   const progress = { healedAfterMs: 0 }
   let violation: Violation | undefined
   try {
-    violation = live(sim, plan, options.healLimitMs ?? HEAL_LIMIT_MS, progress)
+    violation = simulate(sim, plan, options.healLimitMs ?? HEAL_LIMIT_MS, progress)
   } catch (error) {
     if (!(error instanceof InvariantError)) throw error
     violation = { fingerprint: error.fingerprint, detail: error.message }
@@ -49,18 +55,18 @@ export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
     seed,
     nodes: plan.nodes,
     faults: plan.schedule.length,
-    knobs: plan.knobs,
+    tunables: plan.tunables,
     traceHash: sim.traceHash,
     healedAfterMs: progress.healedAfterMs,
     events: sim.counters.events,
     fingerprint: violation?.fingerprint,
-    failure: violation && `${violation.detail}${knobsLine(plan)}`,
+    failure: violation && `${violation.detail}${tunablesLine(plan)}`,
   }
 }
 
-function knobsLine({ knobs }: Plan): string {
-  const text = knobsText(knobs)
-  return text === '' ? '' : `\nknobs: ${text}`
+function tunablesLine({ tunables }: Plan): string {
+  const text = formatTunables(tunables)
+  return text === '' ? '' : `\ntunables: ${text}`
 }
 
 interface Violation {
@@ -70,50 +76,56 @@ interface Violation {
 
 function simOf(seed: number, plan: Plan, { plantBug, inspect }: SeedOptions): Simulation {
   const { wire, sizeOf, packetBudget } = simWire(plan.nodes)
-  const { knobs, loss } = plan
+  const { tunables, loss } = plan
   const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
-  const network = { latency, jitterMs: 2, loss, ...networkKnobs(knobs) }
+  const network = { latency, jitterMs: 2, loss, ...networkTunables(tunables) }
   const trace = inspect === undefined ? 'hash' : 'full'
-  const overBytes = plan.wire ? { wire } : {}
-  const sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...overBytes, ...simKnobs(knobs) })
-  const swim = { ...swimKnobs(knobs), refute: plantBug !== true }
-  const make = withKnobs(nodeMaker(swim, plan.heartbeats ? {} : undefined), knobs, seed)
-  for (let i = 0; i < plan.nodes; i++) sim.addNode(make)
+  const wireOption = plan.wire ? { wire } : {}
+  const sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...wireOption, ...simTunables(tunables) })
+  const swim = { ...swimTunables(tunables), refute: plantBug !== true }
+  const createLayer = withTunables(fullNodeFactory(swim, plan.heartbeats ? {} : undefined), tunables, seed)
+  for (let i = 0; i < plan.nodes; i++) sim.addNode(createLayer)
   sim.addInvariant(incarnationsNeverFall(sim))
-  applySchedule(sim, plan.schedule, { restart: make })
+  applySchedule(sim, plan.schedule, { restart: createLayer })
   return sim
 }
 
-/** The life of a cluster: it forms, suffers, heals. @throws InvariantError */
-function live(
+/**
+ * Runs the cluster through formation, faults and healing.
+ * @throws {InvariantError} If an invariant is violated.
+ */
+function simulate(
   sim: Simulation,
   plan: Plan,
   healLimitMs: number,
   progress: { healedAfterMs: number },
 ): Violation | undefined {
   sim.run(SETTLE_MS + plan.durationMs)
-  const peace = sim.now
+  const faultsEndedAt = sim.now
   heal(sim, healLimitMs)
-  progress.healedAfterMs = sim.now - peace
+  progress.healedAfterMs = sim.now - faultsEndedAt
   const agreed = violationOf(AGREEMENT, disagreement(sim))
   if (agreed !== undefined) return agreed
   sim.run(30_000)
-  return remain(sim)
+  return checkSettles(sim)
 }
 
-/** Peace goes on. Packets still get lost, so a probe may just have made news: what counts is that it does not stay. */
-function remain(sim: Simulation): Violation | undefined {
-  const talkers = new Talkers(sim)
-  let [differs, talks] = [disagreement(sim), talkers.look()]
+/** Checks that the cluster settles. Packet loss continues, so transient updates are allowed as long as they clear. */
+function checkSettles(sim: Simulation): Violation | undefined {
+  const queues = new UndrainedQueues(sim)
+  let [differs, undrained] = [disagreement(sim), queues.poll()]
   const isSettled = (): boolean => {
     if (differs !== undefined) differs = disagreement(sim)
-    talks = talkers.look()
-    return differs === undefined && talks === undefined
+    undrained = queues.poll()
+    return differs === undefined && undrained === undefined
   }
   sim.runUntil(isSettled, DRAIN_LIMIT_MS, 100)
-  return violationOf(AGREEMENT, differs) ?? violationOf(SILENCE, talks)
+  return violationOf(AGREEMENT, differs) ?? violationOf(QUEUES_DRAIN, undrained)
 }
 
-function violationOf(property: typeof AGREEMENT | typeof SILENCE, detail: string | undefined): Violation | undefined {
+function violationOf(
+  property: typeof AGREEMENT | typeof QUEUES_DRAIN,
+  detail: string | undefined,
+): Violation | undefined {
   return detail === undefined ? undefined : { fingerprint: fingerprintOf(property), detail }
 }

@@ -11,13 +11,13 @@ import {
   Simulation,
 } from '../../packages/hearsay/src/sim/index.ts'
 import { simWire } from '../../packages/hearsay/src/codec/index.ts'
-import { nodeMaker } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { fullNodeFactory } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 
-/** A run whose every event must follow from its seed. */
+/** A run that must be fully determined by its seed. */
 export interface Scenario {
   readonly name: string
   readonly options: Partial<SimOptions>
-  readonly isOverBytes: boolean
+  readonly usesCodec: boolean
   readonly schedule: FaultSchedule
 }
 
@@ -25,12 +25,12 @@ const NODES = 6
 const RUN_MS = 20_000
 const FAULTS_MS = 15_000
 
-/** Ten runs that have little in common: models of the network, faults of every kind, with and without bytes. */
+/** Ten diverse scenarios that cover the network models and fault kinds, with and without the real codec. */
 export const SCENARIOS: readonly Scenario[] = [
   scenario('calm', {}),
-  scenario('calm, over bytes', {}, { isOverBytes: true }),
+  scenario('calm, over bytes', {}, { usesCodec: true }),
   scenario('loss', { loss: 0.2, duplication: 0.1, jitterMs: 20 }),
-  scenario('bursts, over bytes', { loss: { kind: 'bursts', goodMs: 2000, badMs: 300 } }, { isOverBytes: true }),
+  scenario('bursts, over bytes', { loss: { kind: 'bursts', goodMs: 2000, badMs: 300 } }, { usesCodec: true }),
   scenario('long tails, reordering', {
     latency: { kind: 'log-normal', medianMs: 5, sigma: 1 },
     reordering: { probability: 0.1, maxMs: 100 },
@@ -46,7 +46,7 @@ export const SCENARIOS: readonly Scenario[] = [
     { loss: 0.05 },
     {
       ...faults(3, 'partition', 'flapping', 'ring', 'cut'),
-      isOverBytes: true,
+      usesCodec: true,
     },
   ),
   scenario(
@@ -62,31 +62,31 @@ export const SCENARIOS: readonly Scenario[] = [
     { loss: 0.05, jitterMs: 5 },
     {
       schedule: [...churn(), ...faults(5, ...RANDOM_FAULTS).schedule],
-      isOverBytes: true,
+      usesCodec: true,
     },
   ),
 ]
 
-/** Runs a scenario. @returns the hash of its trace, and its counters as text */
-export function runScenario({ options, isOverBytes, schedule }: Scenario, seed: number): string {
+/** Runs a scenario and returns its trace hash and counters as text. */
+export function runScenario({ options, usesCodec, schedule }: Scenario, seed: number): string {
   const { wire, sizeOf, packetBudget } = simWire(NODES)
-  const sim = new Simulation({ seed, sizeOf, packetBudget, ...(isOverBytes ? { wire } : {}), ...options })
-  const make = nodeMaker()
-  for (let i = 0; i < NODES; i++) sim.addNode(make)
-  applySchedule(sim, schedule, { restart: make })
+  const sim = new Simulation({ seed, sizeOf, packetBudget, ...(usesCodec ? { wire } : {}), ...options })
+  const createLayer = fullNodeFactory()
+  for (let i = 0; i < NODES; i++) sim.addNode(createLayer)
+  applySchedule(sim, schedule, { restart: createLayer })
   sim.run(RUN_MS)
   const { events, datagramsDelivered, streamsAnswered, bytes } = sim.counters
   return `${sim.traceHash} ${events} ${datagramsDelivered} ${streamsAnswered} ${bytes}`
 }
 
-/** The outcome of every scenario, in order. */
+/** Runs all scenarios and returns their outcomes in order. */
 export function runScenarios(seed: number): string[] {
   return SCENARIOS.map((one) => runScenario(one, seed))
 }
 
 function scenario(name: string, network: NetworkOptions, more: Partial<Scenario> = {}): Scenario {
-  const { options = {}, isOverBytes = false, schedule = [] } = more
-  return { name, options: { network, ...options }, isOverBytes, schedule }
+  const { options = {}, usesCodec = false, schedule = [] } = more
+  return { name, options: { network, ...options }, usesCodec, schedule }
 }
 
 function zones(): NonNullable<NetworkOptions['latency']> {

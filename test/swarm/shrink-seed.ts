@@ -1,39 +1,39 @@
 import {
-  type Capsule,
-  checkKnobs,
+  type ReplayFile,
+  checkTunables,
   type Json,
-  makeCapsule,
-  readCapsule,
+  createReplayFile,
+  parseReplayFile,
   shrink,
-  type Shrunk,
-  writeCapsule,
+  type ShrinkResult,
+  stringifyReplayFile,
 } from '../../packages/hearsay/src/sim/index.ts'
 import { HEAL_LIMIT_MS } from './heal.ts'
-import { KNOBS } from './knobs.ts'
+import { TUNABLES } from './tunables.ts'
 import { type Plan, planOf } from './plan.ts'
 import { runSeed, type SeedOptions, type SeedOutcome } from './run-seed.ts'
 
-/** A failing seed, made small. */
+/** A minimized failing run. */
 export interface ShrunkSeed {
-  readonly shrunk: Shrunk
-  readonly capsule: Capsule
-  /** What shows the small run again. */
+  readonly shrunk: ShrinkResult
+  readonly replayFile: ReplayFile
+  /** The command that replays the minimized run. */
   readonly command: string
 }
 
-/** What {@link shrinkSeed} needs besides the seed. */
+/** Options for {@link shrinkSeed}. */
 export interface ShrinkSeedOptions extends SeedOptions {
   readonly fingerprint: string
-  /** The version of the code, for the capsule. */
+  /** The commit to record in the replay file. */
   readonly commit: string
   readonly maxRuns?: number
 }
 
 const MIN_NODES = 3
-/** More than any seed has; every node knows every other. */
+/** The limit for replay files, well above what any seed generates. Memory grows quadratically with the node count. */
 const MAX_NODES = 1000
 
-/** Makes the run of a failing seed small: fewer faults, fewer nodes, fewer knobs, shorter faults. */
+/** Minimizes a failing run: fewer and shorter faults, fewer nodes and fewer overridden settings. */
 export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed {
   const { fingerprint, commit, maxRuns = 300, ...own } = options
   const plan = own.plan ?? planOf(seed)
@@ -43,57 +43,60 @@ export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed
     minNodes: MIN_NODES,
     run: (candidate) => runSeed(seed, { ...own, plan: { ...plan, ...candidate } }),
   })
-  const { schedule, nodes, knobs = {}, traceHash } = shrunk
-  const capsule = makeCapsule({
+  const { schedule, nodes, tunables = {}, traceHash } = shrunk
+  const replayFile = createReplayFile({
     commit,
     seed,
-    options: capsuleOptions({ ...plan, nodes, knobs }, own),
+    options: replayOptions({ ...plan, nodes, tunables }, own),
     schedule,
     fingerprint,
     traceHash,
   })
-  return { shrunk, capsule, command: `HEARSAY_CAPSULE='${writeCapsule(capsule)}' npm run verify -- swarm` }
+  return { shrunk, replayFile, command: `HEARSAY_CAPSULE='${stringifyReplayFile(replayFile)}' npm run verify -- swarm` }
 }
 
-function capsuleOptions(plan: Plan, own: SeedOptions): { readonly [key: string]: Json } {
-  const { nodes, durationMs, loss, wire, heartbeats, knobs } = plan
+function replayOptions(plan: Plan, own: SeedOptions): { readonly [key: string]: Json } {
+  const { nodes, durationMs, loss, wire, heartbeats, tunables } = plan
   const { plantBug = false, healLimitMs = HEAL_LIMIT_MS } = own
-  return { nodes, durationMs, loss, wire, heartbeats, knobs, plantBug, healLimitMs }
+  return { nodes, durationMs, loss, wire, heartbeats, tunables, plantBug, healLimitMs }
 }
 
-/** Runs what a capsule says. @throws RangeError that names the field, if the capsule is none of a swarm */
-export function replayCapsule(
+/**
+ * Replays a run from a replay file.
+ * @throws {RangeError} Naming the field, if the file is not a valid swarm replay.
+ */
+export function replaySwarmRun(
   text: string,
   inspect?: SeedOptions['inspect'],
-): { readonly capsule: Capsule; readonly outcome: SeedOutcome } {
-  const capsule = readCapsule(text)
-  const number = (field: string): number => typed(capsule, field, 'number')
-  const flag = (field: string): boolean => typed(capsule, field, 'boolean')
+): { readonly replayFile: ReplayFile; readonly outcome: SeedOutcome } {
+  const replayFile = parseReplayFile(text)
+  const number = (field: string): number => typed(replayFile, field, 'number')
+  const flag = (field: string): boolean => typed(replayFile, field, 'boolean')
   const plan: Plan = {
     nodes: nodesOf(number('nodes')),
     durationMs: number('durationMs'),
     loss: number('loss'),
     wire: flag('wire'),
     heartbeats: flag('heartbeats'),
-    knobs: checkKnobs(capsule.options['knobs'], KNOBS, 'options.knobs'),
-    schedule: capsule.schedule,
+    tunables: checkTunables(replayFile.options['tunables'], TUNABLES, 'options.tunables'),
+    schedule: replayFile.schedule,
   }
   const options = { plan, plantBug: flag('plantBug'), healLimitMs: number('healLimitMs') }
   const watched = inspect === undefined ? options : { ...options, inspect }
-  return { capsule, outcome: runSeed(capsule.seed, watched) }
+  return { replayFile, outcome: runSeed(replayFile.seed, watched) }
 }
 
 function nodesOf(nodes: number): number {
   if (Number.isInteger(nodes) && nodes >= 1 && nodes <= MAX_NODES) return nodes
-  throw new RangeError(`options.nodes: ${nodes} is not a whole number from 1 to ${MAX_NODES}`)
+  throw new RangeError(`options.nodes: ${nodes} is not an integer from 1 to ${MAX_NODES}`)
 }
 
 function typed<T extends 'number' | 'boolean'>(
-  capsule: Capsule,
+  replayFile: ReplayFile,
   field: string,
   type: T,
 ): T extends 'number' ? number : boolean {
-  const value = capsule.options[field]
+  const value = replayFile.options[field]
   if (typeof value !== type) throw new RangeError(`options.${field}: ${JSON.stringify(value)} is not a ${type}`)
   return value as T extends 'number' ? number : boolean
 }

@@ -2,30 +2,30 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { TestProcess } from '../support/child-process.ts'
-import { HEARSAY } from '../support/project.ts'
-import { type ProgramEnd, runProgram } from '../support/run-program.ts'
+import { HEARSAY_LAB } from '../support/project.ts'
+import { type ProgramResult, runProgram } from '../support/run-program.ts'
 
 const LIMIT_MS = 600_000
 
-/** One sweep in a folder of its own, run by the published command in several ways. */
+/** A sweep in a temporary directory, run through the built CLI. */
 export class SweepFolder implements Disposable {
   readonly points: number
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-sweep-'))
   readonly #signal: AbortSignal
 
-  /** @param text the sweep file's */
+  /** @param text - The contents of the sweep file. */
   constructor(text: string, points: number, signal: AbortSignal) {
     this.points = points
     this.#signal = signal
     writeFileSync(this.#sweep, text)
   }
 
-  /** Runs the sweep to its end. */
-  run(out: string, ...args: string[]): Promise<ProgramEnd> {
-    return runProgram(process.execPath, this.#command(out, args), { limitMs: LIMIT_MS, signal: this.#signal })
+  /** Runs the sweep to completion. */
+  run(out: string, ...args: string[]): Promise<ProgramResult> {
+    return runProgram(process.execPath, this.#command(out, args), { timeoutMs: LIMIT_MS, signal: this.#signal })
   }
 
-  /** Starts the sweep, for one who wants to end it. */
+  /** Starts the sweep as a process that the caller can interrupt. */
   start(out: string, ...args: string[]): TestProcess {
     return new TestProcess(process.execPath, this.#command(out, args))
   }
@@ -51,6 +51,6 @@ export class SweepFolder implements Disposable {
   }
 
   #command(out: string, args: readonly string[]): string[] {
-    return [HEARSAY, 'sweep', 'run', this.#sweep, '--out', this.path(out), '--json', ...args]
+    return [HEARSAY_LAB, 'sweep', 'run', this.#sweep, '--out', this.path(out), '--json', ...args]
   }
 }

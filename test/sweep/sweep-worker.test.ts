@@ -5,15 +5,15 @@ class Worker {
   done = 0
   begin: (points: number) => void = () => {}
 
-  onBegun(listener: (points: number) => void): void {
+  onJobStarted(listener: (points: number) => void): void {
     this.begin = listener
   }
 }
 
 const forever = new Promise<never>(() => {})
 
-describe('the first worker in a job', () => {
-  it('is one with several points, once all together have measured enough', async () => {
+describe('firstInJob', () => {
+  it('returns a worker with a multi-point job once enough points are measured', async () => {
     const workers = [new Worker(), new Worker()] as const
     const [a, b] = workers
     const first = firstInJob(workers, 3, forever)
@@ -26,14 +26,14 @@ describe('the first worker in a job', () => {
     expect(await first).toBe(b)
   })
 
-  it('may be in a job of a single point, if that is said', async () => {
+  it('accepts a single-point job if the minimum is 1', async () => {
     const worker = new Worker()
     const first = firstInJob([worker], 0, forever, 1)
     worker.begin(1)
     expect(await first).toBe(worker)
   })
 
-  it('is nobody when the sweep is over, or has failed', async () => {
+  it('returns undefined if the sweep finishes or fails', async () => {
     expect(await firstInJob([new Worker()], 0, Promise.resolve())).toBeUndefined()
     expect(await firstInJob([new Worker()], 0, Promise.reject(new Error('failed')))).toBeUndefined()
   })

@@ -1,5 +1,5 @@
 import { TestProcess } from '../support/child-process.ts'
-import { HEARSAY } from '../support/project.ts'
+import { HEARSAY_LAB } from '../support/project.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 interface Step {
@@ -7,16 +7,16 @@ interface Step {
   readonly points: number
 }
 
-/** A process that does the jobs of a queue, on one thread. */
+/** A single-threaded `sweep worker` process. */
 export class SweepWorker {
   readonly process: TestProcess
-  /** Points that it has measured. */
+  /** The number of points that it has measured. */
   done = 0
   #isReady = false
-  #onBegun: (points: number) => void = () => {}
+  #onJobStarted: (points: number) => void = () => {}
 
   constructor(url: string) {
-    const args = [HEARSAY, 'sweep', 'worker', '--queue', url, '--workers', '1', '--json']
+    const args = [HEARSAY_LAB, 'sweep', 'worker', '--queue', url, '--workers', '1', '--json']
     this.process = new TestProcess(process.execPath, args, {}, (line) => this.#onLine(line))
   }
 
@@ -25,9 +25,9 @@ export class SweepWorker {
     return this
   }
 
-  /** Calls back with the points of each job that it begins. */
-  onBegun(listener: (points: number) => void): void {
-    this.#onBegun = listener
+  /** Sets the listener that receives the size of each job as it starts. */
+  onJobStarted(listener: (points: number) => void): void {
+    this.#onJobStarted = listener
   }
 
   #onLine(line: string): void {
@@ -35,30 +35,30 @@ export class SweepWorker {
     const step = JSON.parse(line) as Step
     if (step.type === 'ready') this.#isReady = true
     if (step.type === 'done') this.done += step.points
-    if (step.type === 'begun') this.#onBegun(step.points)
+    if (step.type === 'started') this.#onJobStarted(step.points)
   }
 }
 
 /**
- * The first worker that is in the middle of a job once all together have measured so many points.
- * @param over settles when the sweep has ended, after which no job comes any more
- * @param least points that the job must have: one of few is over soon, but on a slow machine there are no others
- * @returns undefined if nobody was
+ * Resolves with the first worker that starts a job after all workers together have measured `points` points.
+ *
+ * @param finished - Settles when the sweep ends, in which case the result is `undefined`.
+ * @param minPoints - The minimum job size. Small jobs finish too quickly, but a slow machine gets no larger ones.
  */
-export function firstInJob<W extends Pick<SweepWorker, 'done' | 'onBegun'>>(
+export function firstInJob<W extends Pick<SweepWorker, 'done' | 'onJobStarted'>>(
   workers: readonly W[],
   points: number,
-  over: Promise<unknown>,
-  least = 2,
+  finished: Promise<unknown>,
+  minPoints = 2,
 ): Promise<W | undefined> {
   const measured = (): number => workers.reduce((sum, { done }) => sum + done, 0)
   return new Promise((resolve) => {
     for (const worker of workers) {
-      worker.onBegun((inJob) => {
-        if (inJob >= least && measured() >= points) resolve(worker)
+      worker.onJobStarted((inJob) => {
+        if (inJob >= minPoints && measured() >= points) resolve(worker)
       })
     }
     const end = (): void => resolve(undefined)
-    over.then(end, end)
+    finished.then(end, end)
   })
 }

@@ -2,17 +2,17 @@ import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 
-/** A complaint of the compiler. */
-export interface Complaint {
+/** A compiler error. */
+export interface CompilerError {
   readonly line: number
   readonly text: string
 }
 
-/** Compiles programs against the sources, in a folder of their own that is removed afterwards. */
+/** Type-checks programs against the sources in a temporary directory, and returns the errors of each. */
 export async function compile(
   root: string,
   programs: Readonly<Record<string, string>>,
-): Promise<Map<string, Complaint[]>> {
+): Promise<Map<string, CompilerError[]>> {
   const parent = join(root, 'node_modules', '.cache')
   mkdirSync(parent, { recursive: true })
   const folder = mkdtempSync(join(parent, 'hearsay-types-'))
@@ -20,7 +20,7 @@ export async function compile(
     for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, `${name}.ts`), text)
     writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(settings(root, folder)))
     const output = await runCompiler(root, folder)
-    return new Map(Object.keys(programs).map((name) => [name, complaintsOf(output, `${name}.ts`)]))
+    return new Map(Object.keys(programs).map((name) => [name, errorsIn(output, `${name}.ts`)]))
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
@@ -36,7 +36,10 @@ function settings(root: string, folder: string): object {
       noUnusedParameters: false,
       types: ['node'],
       typeRoots: [`${base}/node_modules/@types`],
-      paths: { hearsay: [`${base}/src/index.ts`], 'hearsay/testing': [`${base}/src/testing/index.ts`] },
+      paths: {
+        hearsay: [`${base}/packages/hearsay/src/index.ts`],
+        'hearsay/testing': [`${base}/packages/hearsay/src/testing/index.ts`],
+      },
     },
     include: ['*.ts'],
   }
@@ -55,7 +58,7 @@ function runCompiler(root: string, folder: string): Promise<string> {
   })
 }
 
-function complaintsOf(output: string, file: string): Complaint[] {
+function errorsIn(output: string, file: string): CompilerError[] {
   const pattern = /^(?:.*\/)?([\w-]+\.ts)\((\d+),\d+\): error (.*)$/gm
   return [...output.matchAll(pattern)]
     .filter(([, name]) => name === file)

@@ -3,7 +3,7 @@ import {
   BoundedCounter,
   type Coordinate,
   createNode,
-  type CutLink,
+  type BrokenLink,
   type Gauge,
   HearsayError,
   type HearsayErrorCode,
@@ -22,7 +22,7 @@ import {
   type OpenStoreOptions,
   OrMap,
   PnCounter,
-  type Replicated,
+  type ReplicatedValue,
   type ReplicatedStore,
   type SendResult,
   type SharedPayload,
@@ -32,13 +32,13 @@ import {
   type StoreInfo,
   type StoreSession,
   type UserEventDelivery,
-  type Verdict,
+  type EscrowResult,
 } from '../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
-// This file is compiled, not run: it holds as long as it compiles.
+// This file is only compiled. It passes if it has no type errors.
 
-/** True exactly if two types are the same, so that a wider or narrower one is noticed too. */
+/** True only if the two types are identical, so both widening and narrowing are detected. */
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 function same<A, B>(_proof: Same<A, B>): void {}
 
@@ -65,14 +65,14 @@ same<ReturnType<VirtualNetwork['createNode']>, Promise<HearsayNode>>(true)
 same<
   HearsayErrorCode,
   | 'ERR_ABORTED'
-  | 'ERR_ANSWERED'
+  | 'ERR_ALREADY_RESPONDED'
   | 'ERR_BAD_ADDRESS'
   | 'ERR_BAD_CERTIFICATE'
   | 'ERR_BAD_KEY'
   | 'ERR_BAD_OPTION'
   | 'ERR_BUSY'
   | 'ERR_CLOSED'
-  | 'ERR_DAMAGED'
+  | 'ERR_CORRUPT'
   | 'ERR_DISCOVERY'
   | 'ERR_DISK_FULL'
   | 'ERR_EVENT_TOO_LARGE'
@@ -80,6 +80,7 @@ same<
   | 'ERR_INSECURE_BIND'
   | 'ERR_KEY_IN_USE'
   | 'ERR_MEMBER_ALIVE'
+  | 'ERR_MISSING_DEPENDENCY'
   | 'ERR_NOT_CAUGHT_UP'
   | 'ERR_NO_ADVERTISE'
   | 'ERR_NO_SUCH_FILE'
@@ -88,14 +89,15 @@ same<
   | 'ERR_READ_ONLY_PARTITION'
   | 'ERR_STORE_FULL'
   | 'ERR_TAGS_TOO_LARGE'
+  | 'ERR_TIMEOUT'
   | 'ERR_TOO_LARGE'
-  | 'ERR_TOO_LATE'
-  | 'ERR_TOO_MANY_CAUSES'
+  | 'ERR_DEADLINE_EXCEEDED'
+  | 'ERR_TOO_MANY_DEPENDENCIES'
   | 'ERR_UNAVAILABLE'
   | 'ERR_UNSUPPORTED'
 >(true)
 
-/** Every member of a node, with the type that a user sees. */
+/** The public types of a node's members. */
 export function methods(node: HearsayNode): void {
   const disposable: AsyncDisposable = node
   same<HearsayNode['ready'], Promise<void>>(true)
@@ -112,17 +114,17 @@ export function methods(node: HearsayNode): void {
   same<ReturnType<HearsayNode['aggregates']>, ReadonlyMap<string, Aggregate>>(true)
   same<HearsayNode['partition'], Partition | undefined>(true)
   same<Partition['view'], PartitionView>(true)
-  same<PartitionView['standing'], 'forming' | 'majority' | 'minority'>(true)
+  same<PartitionView['quorumStatus'], 'forming' | 'majority' | 'minority'>(true)
   same<PartitionView['missing'], readonly string[]>(true)
   same<Member['tags'], Readonly<Record<string, string>>>(true)
   void disposable
 }
 
-/** A replicated value has the type of its class. */
+/** A CRDT handle has the type of its class. */
 export async function values(node: HearsayNode): Promise<void> {
   using stock = node.crdt('stock', BoundedCounter)
-  same<typeof stock, Replicated<BoundedCounter>>(true)
-  same<typeof stock.value.take, (amount?: number) => Verdict>(true)
+  same<typeof stock, ReplicatedValue<BoundedCounter>>(true)
+  same<typeof stock.value.take, (amount?: number) => EscrowResult>(true)
   stock.on('change', (counter) => same<typeof counter, BoundedCounter>(true))
   for await (const counter of stock.changes()) same<typeof counter, BoundedCounter>(true)
   same<number, ReturnType<typeof likes>>(true)
@@ -131,7 +133,7 @@ export async function values(node: HearsayNode): Promise<void> {
   }
 }
 
-/** A store takes text or bytes, and shows both. */
+/** A store accepts and returns both text and bytes. */
 export async function stores(node: HearsayNode): Promise<void> {
   const options: OpenStoreOptions = { policy: 'read-only-minority', conflicts: { 'carts/': 'all' }, periodMs: 500 }
   await using store = await node.store('inventory', options)
@@ -148,7 +150,7 @@ export async function stores(node: HearsayNode): Promise<void> {
   same<typeof session.token, string>(true)
 }
 
-/** What listeners are given. */
+/** The argument types of listeners. */
 export function listeners(node: HearsayNode): void {
   node.on('join', (...args) => same<typeof args, [member: Member]>(true))
   node.on('suspect', (...args) => same<typeof args, [member: Member, from: string]>(true))
@@ -156,12 +158,12 @@ export function listeners(node: HearsayNode): void {
   node.on('event', ({ payload }) => same<typeof payload, Uint8Array>(true))
   node.on('conflict', (_member, claimant) => same<typeof claimant, string>(true))
   node.on('partition', (view) => same<typeof view, PartitionView>(true))
-  node.on('linkCut', (...args) => same<typeof args, [link: CutLink, isCut: boolean]>(true))
+  node.on('linkBroken', (...args) => same<typeof args, [link: BrokenLink, isBroken: boolean]>(true))
   node.on('health', (score) => same<typeof score, number>(true))
   node.once('warning', (warning) => same<typeof warning, NodeWarning>(true))
 }
 
-/** The type of an event says what else it has. */
+/** Events form a discriminated union. */
 export async function iteration(node: HearsayNode): Promise<void> {
   for await (const event of node.events({ types: ['join'] })) {
     same<typeof event, NodeEvent>(true)
@@ -171,7 +173,7 @@ export async function iteration(node: HearsayNode): Promise<void> {
   }
 }
 
-/** A gauge takes a number or a function, tells results, and may be disposed of. */
+/** A gauge accepts a number or a function, yields aggregates and is disposable. */
 export async function gauges(gauge: Gauge): Promise<void> {
   same<Parameters<Gauge['set']>, [value: number | (() => number | undefined)]>(true)
   same<Gauge['latest'], Aggregate | undefined>(true)
@@ -180,8 +182,8 @@ export async function gauges(gauge: Gauge): Promise<void> {
   void disposable
 }
 
-/** A node is disposed of at the end of its block; an error has a code. */
-export async function life(): Promise<HearsayErrorCode | undefined> {
+/** A node is async-disposable, and errors have a typed code. */
+export async function lifecycle(): Promise<HearsayErrorCode | undefined> {
   try {
     const node = await createNode({ name: 'a', join: ['127.0.0.1:7946'], tags: { role: 'web' } })
     await node[Symbol.asyncDispose]()

@@ -1,52 +1,52 @@
-import { below, deriveSeed, Rng, shuffle, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, deriveSeed, Rng, shuffle, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import {
   applySchedule,
   type Fault,
   type FaultSchedule,
-  type MakeLayer,
+  type LayerFactory,
   RANDOM_FAULTS,
   randomSchedule,
   type Simulation,
 } from '../../packages/hearsay/src/sim/index.ts'
 import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/escrow.ts'
-import type { Tally } from '../../packages/hearsay/src/protocols/state/crdt/tally.ts'
+import type { CounterTable } from '../../packages/hearsay/src/protocols/state/crdt/counter-table.ts'
 import type { Crdt } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { afterSettling, SETTLE_MS } from '../swarm/plan.ts'
-import { valuesNetwork, valuesNodeMaker } from './values-node.ts'
+import { valuesNetwork, valuesNodeFactory } from './values-node.ts'
 
-/** How one sale ended. */
+/** The outcome of one sale. */
 export interface SaleOutcome extends RunOutcome {
   readonly wanted: number
   readonly sold: number
-  /** What nobody could sell though customers went on asking everywhere. */
+  /** Units that no node could sell despite continued demand. */
   readonly unsold: number
 }
 
-/** How large a sale is. */
+/** The size of a sale. */
 export interface SaleSize {
   readonly nodes: number
   readonly customers: number
 }
 
-/** What a sale can be made of. */
-export type SaleType = Crdt<Tally, Escrow>
+/** A CRDT type that can hold the stock. */
+export type SaleType = Crdt<CounterTable, Escrow>
 
 const SALE_MS = 40_000
-/** Nodes that bring the stock. */
+/** The number of nodes that add the initial stock. */
 const SUPPLIERS = 4
-/** Between two crowds of customers at one node, on average. */
-const CROWD_MS = 500
-/** After the faults all who are left sell the rest; it is over when nobody has sold anything for so long. */
+/** The mean interval between bursts of customers at one node. */
+const BURST_INTERVAL_MS = 500
+/** After the faults, the sale finishes once nothing has been sold for this long. */
 const LULL_MS = 10_000
 const LIMIT_MS = 600_000
 
-/** Nodes that sell a stock to so many customers, cut in three for a while, under random faults of every kind. */
+/** Sells a stock under random faults and a three-way partition, and checks that it cannot be oversold. */
 export function runSaleSeed(seed: number, type: SaleType, { nodes, customers }: SaleSize = sizeOf(seed)): SaleOutcome {
   const rng = new Rng(deriveSeed(seed, 0x5a1e))
   const schedule = faultsOf(rng, nodes)
-  const sale = new Sale(seed, type, { nodes, customers }, below(() => rng.next(), 4) / 100)
+  const sale = new Sale(seed, type, { nodes, customers }, randomInt(() => rng.next(), 4) / 100)
   const { sim } = sale
   applySchedule(sim, schedule, { restart: sale.make })
   sim.run(SETTLE_MS + SALE_MS)
@@ -62,45 +62,45 @@ function sizeOf(seed: number): SaleSize {
   return { nodes: 8 + (seed % 9), customers: 10_000 }
 }
 
-/** Two partitions that overlap make three parts; one of those who brought the stock crashes for good. */
+/** Adds two overlapping partitions, which make three sides, and a permanent crash of one supplier. */
 function faultsOf(rng: Rng, nodes: number): FaultSchedule {
   const random = (): number => rng.next()
-  const restarts = below(random, 2) === 0
+  const restarts = randomInt(random, 2) === 0
   const wanted = { nodes, durationMs: SALE_MS, intensity: 8, restarts, kinds: RANDOM_FAULTS }
-  const faults = randomSchedule(rng, { ...wanted, waiting: 0.2, repeated: 0.2 })
+  const faults = randomSchedule(rng, { ...wanted, triggered: 0.2, repeated: 0.2 })
   const all = Array.from({ length: nodes }, (_, node) => node)
   shuffle(all, random)
   const third = Math.round(nodes / 3)
   const [a, b, c] = [all.slice(0, third), all.slice(third, 2 * third), all.slice(2 * third)]
-  const span = { at: below(random, SALE_MS / 2), durationMs: SALE_MS / 2 }
+  const span = { at: randomInt(random, SALE_MS / 2), durationMs: SALE_MS / 2 }
   const others: Fault[] = [
-    { kind: 'crash', at: below(random, SALE_MS / 2), nodes: [0] },
+    { kind: 'crash', at: randomInt(random, SALE_MS / 2), nodes: [0] },
     { kind: 'partition', ...span, groups: [a, [...b, ...c]] },
     { kind: 'partition', ...span, groups: [b, c] },
   ]
   return [...faults, ...others].map(afterSettling)
 }
 
-/** Nodes, customers, and a count of what was promised to them. */
+/** The nodes and customers of a sale, and the number of units sold. */
 class Sale {
   readonly sim: Simulation
-  readonly make: MakeLayer
+  readonly make: LayerFactory
   readonly added: number
   wanted = 0
   sold = 0
   soldAt = SETTLE_MS
-  readonly #crowd: number
+  readonly #burstSize: number
   readonly #stocks: Escrow[] = []
-  readonly #ever: Escrow[] = []
+  readonly #allStocks: Escrow[] = []
 
-  /** There is less than is wanted: four for five customers. */
+  /** Stocks four units for every five customers. */
   constructor(seed: number, type: SaleType, { nodes, customers }: SaleSize, loss: number) {
     this.sim = valuesNetwork(seed, { nodes, loss, wire: seed % 5 === 0 })
-    this.#crowd = Math.ceil((customers * CROWD_MS) / (SALE_MS * nodes))
-    this.make = valuesNodeMaker(this.sim, ({ self }, values) => {
+    this.#burstSize = Math.ceil((customers * BURST_INTERVAL_MS) / (SALE_MS * nodes))
+    this.make = valuesNodeFactory(this.sim, ({ self }, values) => {
       const { value } = values.open('stock', type)
       this.#stocks[self] = value
-      this.#ever.push(value)
+      this.#allStocks.push(value)
     })
     for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
     const share = Math.floor((customers * 0.8) / SUPPLIERS)
@@ -111,15 +111,16 @@ class Sale {
     for (let i = 0; i < nodes; i++) this.#sellLater(i, SETTLE_MS)
   }
 
-  /** What could still be sold if nobody who is gone were dead, but all were only cut off. */
+  /** The units that could still be sold if every stopped replica were merely partitioned. */
   get sellable(): number {
-    return this.#ever.reduce((sum, { available }) => sum + available, 0)
+    return this.#allStocks.reduce((sum, { available }) => sum + available, 0)
   }
 
   #sellLater(node: number, from: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(from + 2 * CROWD_MS * unit(random), () => {
-      if (this.sim.nodes[node]?.state === 'up') this.#sell(this.#stocks[node] as Escrow, below(random, 2 * this.#crowd))
+    this.sim.at(from + 2 * BURST_INTERVAL_MS * randomFloat(random), () => {
+      if (this.sim.nodes[node]?.state === 'up')
+        this.#sell(this.#stocks[node] as Escrow, randomInt(random, 2 * this.#burstSize))
       this.#sellLater(node, this.sim.now)
     })
   }

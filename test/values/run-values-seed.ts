@@ -1,30 +1,32 @@
-import { below, unit } from '../../packages/hearsay/src/base/rng.ts'
+import { randomInt, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import { VALUES_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { applySchedule, type MakeLayer, type Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { BoundedCounter, LwwMap, OrSet, type Replica } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { applySchedule, type LayerFactory, type Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { BoundedCounter, LwwMap, OrSet, type CrdtReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
-import { valuesNetwork, valuesNodeMaker } from './values-node.ts'
+import { valuesNetwork, valuesNodeFactory } from './values-node.ts'
 
-/** How one seed ended. */
+/** The outcome of one seed. */
 export interface ValuesOutcome extends RunOutcome {
-  /** Changes that applications made. */
+  /** The number of operations in the workload. */
   readonly changes: number
-  /** What was sold of the stock, and how often nothing was left to sell where somebody wanted to. */
+  /** The units sold, and the number of sales rejected for lack of local rights. */
   readonly sold: number
-  readonly refused: number
-  /** From the end of the faults until all live nodes held the same, s; infinite if that never was. */
+  readonly rejected: number
+  /** Seconds from the end of the faults until all live nodes converged, or Infinity if they never did. */
   readonly agreedAfterS: number
 }
 
-/** How long live nodes may take to hold the same once the faults are over, their membership included. */
+/** The time limit for convergence after the faults, including membership recovery. */
 const HEAL_LIMIT_MS = 900_000
-const LOOK_MS = 1000
-/** Then nothing but digests may be sent. */
-const REST_MS = 100_000
+const POLL_MS = 1000
+/** The idle period after convergence, in which only digests may be sent. */
+const IDLE_MS = 100_000
 
-/** One random cluster that sells a stock, random faults, then peace: all replicas become equal, nothing is oversold. */
+/**
+ * Runs a CRDT workload on a random cluster under random faults, then checks convergence and that nothing was oversold.
+ */
 export function runValuesSeed(seed: number): ValuesOutcome {
   const plan = planOf(seed)
   const shop = new Shop(seed, plan)
@@ -34,44 +36,44 @@ export function runValuesSeed(seed: number): ValuesOutcome {
   shop.isOpen = false
   endFaults(sim)
   const healedAt = sim.now
-  const hasAgreed = sim.runUntil(() => shop.hasAgreed(), HEAL_LIMIT_MS, LOOK_MS)
+  const hasAgreed = sim.runUntil(() => shop.hasAgreed(), HEAL_LIMIT_MS, POLL_MS)
   const agreedAfterS = hasAgreed ? (sim.now - healedAt) / 1000 : Number.POSITIVE_INFINITY
-  const { changes, sold, refused } = shop
-  const wrong = shop.wrong() ?? (hasAgreed ? shop.wrongAtRest() : 'the replicas are not equal')
+  const { changes, sold, rejected } = shop
+  const problem = shop.problem() ?? (hasAgreed ? shop.idleProblem() : 'the replicas are not equal')
   return {
-    ...{ nodes: plan.nodes, faults: plan.schedule.length, changes, sold, refused, agreedAfterS },
-    ...{ traceHash: sim.traceHash, failure: wrong },
+    ...{ nodes: plan.nodes, faults: plan.schedule.length, changes, sold, rejected, agreedAfterS },
+    ...{ traceHash: sim.traceHash, failure: problem },
   }
 }
 
-/** A replica, whatever its state. */
-type Copy<Api> = Pick<Replica<never, Api>, 'replica' | 'value' | 'encode'>
+/** A replica with any state type. */
+type AnyReplica<Api> = Pick<CrdtReplica<never, Api>, 'replica' | 'value' | 'encode'>
 
-/** What every node has open. */
+/** The CRDTs that every node has open. */
 interface Replicas {
-  readonly stock: Copy<BoundedCounter>
-  readonly buyers: Copy<OrSet>
-  readonly prices: Copy<LwwMap>
+  readonly stock: AnyReplica<BoundedCounter>
+  readonly buyers: AnyReplica<OrSet>
+  readonly prices: AnyReplica<LwwMap>
 }
 
-function replicasOf({ stock, buyers, prices }: Replicas): readonly Pick<Copy<unknown>, 'encode'>[] {
+function replicasOf({ stock, buyers, prices }: Replicas): readonly Pick<AnyReplica<unknown>, 'encode'>[] {
   return [stock, buyers, prices]
 }
 
-/** Whole nodes that sell from one stock. */
+/** Full nodes that sell from one shared stock. */
 class Shop {
   readonly sim: Simulation
-  readonly make: MakeLayer
+  readonly make: LayerFactory
   isOpen = true
   changes = 0
   sold = 0
-  refused = 0
+  rejected = 0
   #added = 0
   readonly #replicas: Replicas[] = []
 
   constructor(seed: number, plan: Plan) {
     this.sim = valuesNetwork(seed, plan)
-    this.make = valuesNodeMaker(this.sim, ({ self }, values) => {
+    this.make = valuesNodeFactory(this.sim, ({ self }, values) => {
       this.#replicas[self] = {
         stock: values.open('stock', BoundedCounter),
         buyers: values.open('buyers', OrSet),
@@ -82,12 +84,12 @@ class Shop {
     for (let i = 0; i < plan.nodes; i++) this.#actLater(i)
   }
 
-  /** What must never be. */
-  wrong(): string | undefined {
+  /** Describes the safety violation if the stock was oversold. */
+  problem(): string | undefined {
     return this.sold > this.#added ? `${this.sold} of ${this.#added} were sold` : undefined
   }
 
-  /** Whether all live nodes hold the same, byte for byte. */
+  /** Returns whether all live nodes have byte-identical states. */
   hasAgreed(): boolean {
     const [first, ...others] = this.#live
     if (first === undefined) return true
@@ -97,15 +99,17 @@ class Shop {
     )
   }
 
-  /** All have agreed, so there is nothing to say but that. */
-  wrongAtRest(): string | undefined {
-    this.sim.run(10 * LOOK_MS) // exchanges that have begun
-    const before = this.#letters
-    this.sim.run(REST_MS)
-    return this.#letters === before ? undefined : `${this.#letters - before} letters were sent at rest`
+  /** Describes the problem if converged nodes send anything but digests. */
+  idleProblem(): string | undefined {
+    this.sim.run(10 * POLL_MS) // lets running exchanges finish
+    const before = this.#syncMessages
+    this.sim.run(IDLE_MS)
+    return this.#syncMessages === before
+      ? undefined
+      : `${this.#syncMessages - before} sync messages were sent while idle`
   }
 
-  get #letters(): number {
+  get #syncMessages(): number {
     return this.sim.counters.byTag[VALUES_TAGS.part] as number
   }
 
@@ -115,7 +119,7 @@ class Shop {
 
   #actLater(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + unit(random) * MAX_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + randomFloat(random) * MAX_BETWEEN_MS, () => {
       if (!this.isOpen) return
       if (this.sim.nodes[node]?.state === 'up') this.#act(this.#replicas[node] as Replicas, random)
       this.#actLater(node)
@@ -123,21 +127,21 @@ class Shop {
   }
 
   #act({ stock, buyers, prices }: Replicas, random: () => number): void {
-    const amount = 1 + below(random, 20)
-    const what = below(random, 10)
+    const amount = 1 + randomInt(random, 20)
+    const operation = randomInt(random, 10)
     this.changes++
-    if (what === 0) {
+    if (operation === 0) {
       stock.value.add(3 * amount)
       this.#added += 3 * amount
-    } else if (what < 3) {
+    } else if (operation < 3) {
       const others = this.#live.map((replicas) => replicas.stock.replica)
-      stock.value.transfer(others[below(random, others.length)] as string, amount)
-    } else if (what < 7) {
+      stock.value.transfer(others[randomInt(random, others.length)] as string, amount)
+    } else if (operation < 7) {
       if (stock.value.take(amount).granted) this.sold += amount
-      else this.refused++
-    } else if (what === 7) buyers.value.add(below(random, 50))
-    else if (what === 8) buyers.value.delete(below(random, 50))
-    else prices.value.set(`item ${below(random, 20)}`, amount)
+      else this.rejected++
+    } else if (operation === 7) buyers.value.add(randomInt(random, 50))
+    else if (operation === 8) buyers.value.delete(randomInt(random, 50))
+    else prices.value.set(`item ${randomInt(random, 20)}`, amount)
   }
 }
 

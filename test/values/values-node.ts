@@ -2,13 +2,13 @@ import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import { HYPARVIEW_TAGS, PLUMTREE_TAGS, RENDEZVOUS_TAGS, VALUES_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import { Plumtree } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import { nodeMaker, nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { fullNodeFactory, nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import { HyParView, Participants, Rendezvous } from '../../packages/hearsay/src/protocols/sampling/index.ts'
 import { Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { HybridClock, Values } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { HybridClock, CrdtReplicator } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { Plan } from '../swarm/plan.ts'
 
-/** A network that loses, doubles and reorders, without nodes yet. */
+/** Creates an empty simulation whose network loses, duplicates and reorders messages. */
 export function valuesNetwork(seed: number, { nodes, loss, wire }: Pick<Plan, 'nodes' | 'loss' | 'wire'>): Simulation {
   const { sizeOf, packetBudget, ...overBytes } = simWire(nodes)
   const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
@@ -16,20 +16,23 @@ export function valuesNetwork(seed: number, { nodes, loss, wire }: Pick<Plan, 'n
   return new Simulation({ seed, network, sizeOf, packetBudget, ...(wire ? overBytes : {}) })
 }
 
-/** Makes whole nodes up to replicated values. `onValues` is given the values of each node that starts. */
-export function valuesNodeMaker(sim: Simulation, onValues: (env: Env, values: Values) => void): (env: Env) => SimStack {
-  const makeNode = nodeMaker()
+/** Returns a factory of full nodes with a CRDT replicator. `onValues` is called each time a node starts. */
+export function valuesNodeFactory(
+  sim: Simulation,
+  onValues: (env: Env, values: CrdtReplicator) => void,
+): (env: Env) => SimStack {
+  const makeNode = fullNodeFactory()
   return (env) => {
     const stack = makeNode(env) as SimStack
     const members = stack.add({}, (own) => new Participants(own))
     const overlay = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, {}, members))
     const broadcasts = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay, { announces: 'few' }))
-    const meetings = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, nodeName(env.self), members))
+    const rendezvous = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, nodeName(env.self), members))
     const clock = new HybridClock(() => sim.now, { node: env.random() })
-    const ports = { broadcasts, meetings, members }
+    const ports = { broadcasts, rendezvous, members }
     onValues(
       env,
-      stack.add(VALUES_TAGS, (own) => new Values(own, nodeName(env.self), clock, ports)),
+      stack.add(VALUES_TAGS, (own) => new CrdtReplicator(own, nodeName(env.self), clock, ports)),
     )
     return stack
   }

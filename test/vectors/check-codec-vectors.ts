@@ -4,25 +4,25 @@ import { StructCheck } from './check-structs.ts'
 import { count } from './count.ts'
 import { loadVectors } from './vector-files.ts'
 
-/** What the check of all vectors found. */
+/** The result of checking the codec against all vectors. */
 export interface VectorResult {
-  /** Files that hold bytes of the wire, accept-reject.json included. */
+  /** The number of files with wire bytes, including accept-reject.json. */
   readonly files: number
   readonly vectors: number
-  /** Structs and layers that decode to what the files say. */
+  /** The number of structs and layers that decode to the recorded values. */
   readonly structsDecoded: number
-  /** Those of them that encode to the same bytes again. */
+  /** The number of those that re-encode to the same bytes. */
   readonly structsReencoded: number
-  /** Whole datagrams and streams that decode. */
+  /** The number of complete datagrams and streams that decode. */
   readonly decoded: number
-  /** Those of them that encode to the same bytes again. */
+  /** The number of those that re-encode to the same bytes. */
   readonly reencoded: number
-  /** Why something that was decoded was not encoded to the same bytes, and how often. */
+  /** The reasons that decoded input did not re-encode to the same bytes, with counts. */
   readonly skipped: readonly Reason[]
-  /** Why something was refused, as it must be, and how often. */
-  readonly refused: readonly Reason[]
+  /** The reasons for expected rejections, with counts. */
+  readonly rejected: readonly Reason[]
   readonly outcomes: OutcomeResult
-  /** What is wrong; empty if all is well. */
+  /** Empty if the check passes. */
   readonly failures: readonly string[]
 }
 
@@ -31,7 +31,9 @@ interface Reason {
   readonly count: number
 }
 
-/** Checks the codec against everything that the real programs were recorded to send, and what they accept. */
+/**
+ * Checks the codec against all traffic recorded from the reference programs, and against the input that they accept.
+ */
 export function checkCodecVectors(): VectorResult {
   const vectors = loadVectors()
   const structs = new StructCheck()
@@ -43,7 +45,7 @@ export function checkCodecVectors(): VectorResult {
   }
   const outcomes = checkOutcomes()
   const skipped = new Map(structs.skipped)
-  for (const [reason, more] of messages.skipped) count(skipped, reason, more)
+  for (const [reason, times] of messages.skipped) count(skipped, reason, times)
   return {
     files: new Set(vectors.map(({ file }) => file)).size + 1,
     vectors: vectors.length,
@@ -52,7 +54,7 @@ export function checkCodecVectors(): VectorResult {
     decoded: messages.decoded,
     reencoded: messages.reencoded,
     skipped: reasonsOf(skipped),
-    refused: reasonsOf(messages.refused),
+    rejected: reasonsOf(messages.rejected),
     outcomes,
     failures: [...structs.failures, ...messages.failures, ...outcomes.failures],
   }

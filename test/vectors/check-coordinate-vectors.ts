@@ -5,58 +5,58 @@ import { Vivaldi } from '../../packages/hearsay/src/protocols/membership/coordin
 import { readVectors } from './read-vectors.ts'
 import { bytesOf, toHex, type Tree } from './vector-files.ts'
 
-/** What came of comparing with Serf's own coordinates. */
+/** The result of comparing with Serf's coordinates. */
 export interface CoordinateOutcome {
   readonly checked: number
-  /** The greatest difference of any number that the update rule has given, in seconds. */
-  readonly worst: number
+  /** The largest deviation of any value produced by the update rule, in seconds. */
+  readonly maxError: number
   readonly failures: readonly string[]
 }
 
-/** Serf multiplies and adds in another order; what that changes is far below a nanosecond. */
+/** Serf multiplies and adds in a different order, which changes results by far less than a nanosecond. */
 const TOLERANCE = 1e-12
 
-/** Every step of the update rule: where the node is then, and how far from whom it has measured. */
+/** Checks the coordinate and the distance to the measured peer after every recorded update. */
 export function checkCoordinates(): CoordinateOutcome {
   const { start, steps } = readVectors<CoordinateVectors>('memberlist/vivaldi.json')
   const vivaldi = new Vivaldi(() => 0, toCoordinate(start))
   const filter = new LatencyFilter()
   const failures: string[] = []
-  let worst = 0
+  let maxError = 0
   for (const [i, step] of steps.entries()) {
     const other = toCoordinate(step.other)
     vivaldi.update(other, filter.filter(step.node, step.rttNs / 1e9))
-    const off = farthest(vivaldi.coordinate, toCoordinate(step.after))
-    worst = Math.max(worst, off)
-    if (!(off <= TOLERANCE)) failures.push(`step ${i}: off by ${off}`)
+    const deviation = maxDeviation(vivaldi.coordinate, toCoordinate(step.after))
+    maxError = Math.max(maxError, deviation)
+    if (!(deviation <= TOLERANCE)) failures.push(`step ${i}: off by ${deviation}`)
     const nanoseconds = Math.round(distance(vivaldi.coordinate, other) * 1e9)
     if (nanoseconds !== step.distanceToOtherNs) {
-      failures.push(`step ${i}: ${nanoseconds} ns to the other one, not ${step.distanceToOtherNs}`)
+      failures.push(`step ${i}: the distance is ${nanoseconds} ns, expected ${step.distanceToOtherNs}`)
     }
   }
-  return { checked: 2 * steps.length, worst, failures }
+  return { checked: 2 * steps.length, maxError, failures }
 }
 
-/** The coordinates that Serf agents were recorded to send in acks. */
-export function checkCoordinateBytes(): Omit<CoordinateOutcome, 'worst'> {
+/** Checks that the coordinates in recorded Serf acks decode correctly and re-encode to the same bytes. */
+export function checkCoordinateBytes(): Omit<CoordinateOutcome, 'maxError'> {
   const acks = readVectors<Tree[]>('memberlist/captured-serf-plain.json').flatMap(acksIn)
   const failures = acks.flatMap(({ body, serfCoordinate }) => {
     const payload = bytesOf(body.Payload)
     const coordinate = decodeCoordinate(payload)
-    const isSame = farthest(coordinate, toCoordinate(serfCoordinate)) === 0
-    return isSame && toHex(encodeCoordinate(coordinate)) === toHex(payload) ? [] : [`${toHex(payload)} is another one`]
+    const isSame = maxDeviation(coordinate, toCoordinate(serfCoordinate)) === 0
+    return isSame && toHex(encodeCoordinate(coordinate)) === toHex(payload) ? [] : [`${toHex(payload)} does not match`]
   })
   return { checked: acks.length, failures }
 }
 
-/** Acks with a coordinate, however deep in a packet. */
+/** Returns the acks that carry a coordinate, at any depth in a packet. */
 function acksIn(tree: unknown): CoordinateAck[] {
   if (typeof tree !== 'object' || tree === null) return []
   if ('serfCoordinate' in tree) return [tree as CoordinateAck]
   return Object.values(tree).flatMap(acksIn)
 }
 
-function farthest(a: Coordinate, b: Coordinate): number {
+function maxDeviation(a: Coordinate, b: Coordinate): number {
   const [ours, theirs] = [a, b].map(({ vec, ...rest }) => [...vec, rest.height, rest.adjustment, rest.error])
   return Math.max(...(ours ?? []).map((value, i) => Math.abs(value - (theirs?.[i] ?? Number.NaN))))
 }

@@ -1,4 +1,9 @@
-import { type Causality, HybridClock, type Stamp, VersionVector } from '../../packages/hearsay/src/protocols/state/index.ts'
+import {
+  type Causality,
+  HybridClock,
+  type HybridTimestamp,
+  VersionVector,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 import { count } from './count.ts'
 import { type Compare, type Counts, TRACES } from './crdt-traces.ts'
 import { compareHistory, compareSettled, compareSync } from './dvvset-cases.ts'
@@ -26,7 +31,7 @@ interface ClockCase {
   }[]
 }
 
-/** What checks the cases of each kind, which have fields of their own. */
+/** The checker for each kind of case. */
 const KINDS: Readonly<Record<string, (vector: never, compare: Compare) => void>> = {
   ...TRACES,
   dvvset: compareHistory,
@@ -37,13 +42,13 @@ const KINDS: Readonly<Record<string, (vector: never, compare: Compare) => void>>
   hlc: compareClock,
 }
 
-/** What became of the file: how many cases of each kind were compared, and what was wrong. */
+/** The number of cases compared for each kind, and any failures. */
 export interface CrdtOutcome {
   readonly cases: ReadonlyMap<string, number>
   readonly failures: readonly string[]
 }
 
-/** Holds clocks and replicated types against every case of the file. */
+/** Checks the clocks and CRDTs against every case in the file. */
 export function checkCrdtVectors(): CrdtOutcome {
   const { cases } = readVectors<{ cases: readonly { kind: string; name: string }[] }>('crdt/crdt.json')
   const counts = new Map(Object.keys(KINDS).map((kind) => [kind, 0]))
@@ -66,15 +71,15 @@ function compareVectors({ a, b, relationOfAtoB, merged, aDominatesB }: VectorCas
   const [first, second, both] = [new VersionVector(a), new VersionVector(b), new VersionVector(a)]
   both.merge(second)
   compare('merged', entriesOf(both), merged)
-  compare('how the first stands to the second', first.compare(second), relationOfAtoB)
-  compare('whether the first has more', first.covers(second) && !second.covers(first), aDominatesB)
+  compare('causal order', first.compare(second), relationOfAtoB)
+  compare('whether the first dominates', first.covers(second) && !second.covers(first), aDominatesB)
 }
 
 function entriesOf(vector: VersionVector): Counts {
   return vector.replicas().map((replica) => [replica, vector.get(replica)])
 }
 
-/** A message that comes is an event of its own before its stamp is heard, and one after. */
+/** Receiving a message ticks the clock twice: once before its timestamp is observed and once after. */
 function compareClock({ steps }: ClockCase, compare: Compare): void {
   let wallMs = 0
   const clock = new HybridClock(() => wallMs, { node: 0 })
@@ -88,6 +93,6 @@ function compareClock({ steps }: ClockCase, compare: Compare): void {
   }
 }
 
-function readingOf({ wallMs, logical }: Stamp): Reading {
+function readingOf({ wallMs, logical }: HybridTimestamp): Reading {
   return { wall: wallMs, logical }
 }

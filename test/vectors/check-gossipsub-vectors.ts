@@ -1,10 +1,19 @@
+import { isUint8Array } from 'node:util/types'
 import { decodePublicKey, keyInPeerId, peerIdOf } from '../../packages/hearsay/src/codec/libp2p/peer-identity.ts'
 import { decodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-reader.ts'
 import { encodeMessage, encodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-writer.ts'
-import { signed, signedBytes, signedFlaw } from '../../packages/hearsay/src/codec/libp2p/signed-messages.ts'
+import { signed, signedBytes, validateSigned } from '../../packages/hearsay/src/codec/libp2p/signed-messages.ts'
 import { PUBSUB_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { anonymous, type MessagePolicy } from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
-import type { Control, IdList, Rpc, TopicMessage } from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
+import {
+  anonymous,
+  type MessagePolicy,
+} from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
+import type {
+  Control,
+  IdList,
+  Rpc,
+  PubSubMessage,
+} from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
 import { ed25519Signer, verifySignature } from '../support/libp2p-signer.ts'
 import { readVectors } from './read-vectors.ts'
 
@@ -88,30 +97,30 @@ interface DecodeCase {
 
 type GossipSubCase = (KeyCase | RpcCase | MessageCase | ValidateCase | DecodeCase) & { readonly name: string }
 
-/** What became of the file: failures by name, and how many cases of each kind were compared. */
+/** The number of cases compared for each kind, and any failures. */
 export interface GossipSubOutcome {
   readonly compared: ReadonlyMap<string, number>
   readonly failures: readonly string[]
 }
 
-/** Every case as recorded. */
+/** Returns all recorded cases. */
 export function gossipSubCases(): readonly GossipSubCase[] {
   return readVectors<{ readonly cases: readonly GossipSubCase[] }>('gossipsub/gossipsub-rpc.json').cases
 }
 
-/** Holds our codec and policies against every case of the file. */
+/** Checks the codec and signing policies against every case in the file. */
 export function checkGossipSubVectors(): GossipSubOutcome {
   const compared = new Map<string, number>()
   const failures: string[] = []
   for (const vector of gossipSubCases()) {
-    const wrong = difference(vector)
+    const mismatch = difference(vector)
     compared.set(vector.kind, (compared.get(vector.kind) ?? 0) + 1)
-    if (wrong !== undefined) failures.push(`${vector.name}: ${wrong}`)
+    if (mismatch !== undefined) failures.push(`${vector.name}: ${mismatch}`)
   }
   return { compared, failures }
 }
 
-/** What differs, in words. */
+/** Describes the mismatch in a case, if any. */
 function difference(vector: GossipSubCase): string | undefined {
   switch (vector.kind) {
     case 'key':
@@ -126,7 +135,7 @@ function difference(vector: GossipSubCase): string | undefined {
     case 'decode':
       return decodeDifference(vector)
     default:
-      return `nothing is known of the kind ${(vector as { kind: string }).kind}`
+      return `unknown case kind ${(vector as { kind: string }).kind}`
   }
 }
 
@@ -138,49 +147,56 @@ function keyDifference(vector: KeyCase): string | undefined {
     ours.push(hexOf(ed25519Signer(bytes(vector.privateKeyRawHex).subarray(0, 32)).publicKey))
     theirs.push(vector.publicKeyProtobufHex)
   }
-  return unlike(ours, theirs)
+  return describeMismatch(ours, theirs)
 }
 
 function rpcDifference({ decoded, encodedHex }: RpcCase): string | undefined {
   const rpc = rpcOf(decoded)
-  return unlike(decodeRpc(bytes(encodedHex)), rpc) ?? unlike(hexOf(encodeRpc(rpc)), encodedHex)
+  return describeMismatch(decodeRpc(bytes(encodedHex)), rpc) ?? describeMismatch(hexOf(encodeRpc(rpc)), encodedHex)
 }
 
 function messageDifference(vector: MessageCase): string | undefined {
   const message = messageOf(vector.fields)
-  const [whole] = decodeRpc(bytes(vector.rpcProtobufHex)).publish ?? []
-  if (whole === undefined) return 'no message was decoded'
+  const [decodedMessage] = decodeRpc(bytes(vector.rpcProtobufHex)).publish ?? []
+  if (decodedMessage === undefined) return 'no message was decoded'
   return (
-    unlike(hexOf(encodeRpc({ tag: PUBSUB_TAGS.rpc, publish: [whole] })), vector.rpcProtobufHex) ??
-    unlike(hexOf(encodeMessage(whole)), vector.messageProtobufHex) ??
+    describeMismatch(hexOf(encodeRpc({ tag: PUBSUB_TAGS.rpc, publish: [decodedMessage] })), vector.rpcProtobufHex) ??
+    describeMismatch(hexOf(encodeMessage(decodedMessage)), vector.messageProtobufHex) ??
     (vector.kind === 'signed-message'
-      ? signedDifference(vector, message, whole)
-      : unlike([hexOfText(anonymous.idOf(whole)), anonymous.flawOf(whole)], [vector.msgIdJsDefaultHex, undefined]))
+      ? signedDifference(vector, message, decodedMessage)
+      : describeMismatch(
+          [hexOfText(anonymous.messageId(decodedMessage)), anonymous.validate(decodedMessage)],
+          [vector.msgIdJsDefaultHex, undefined],
+        ))
   )
 }
 
-function signedDifference(vector: MessageCase, message: TopicMessage, whole: TopicMessage): string | undefined {
-  const idBy = (ids: 'js' | 'specification'): string => hexOfText(policy(ids).idOf(whole))
+function signedDifference(
+  vector: MessageCase,
+  message: PubSubMessage,
+  decodedMessage: PubSubMessage,
+): string | undefined {
+  const idBy = (ids: 'js' | 'specification'): string => hexOfText(policy(ids).messageId(decodedMessage))
   return (
-    unlike(hexOf(signedBytes(message)), vector.signedBytesHex) ??
-    unlike(hexOf(whole.signature ?? bytes('')), vector.signatureHex) ??
-    unlike(idBy('js'), vector.msgIdJsDefaultHex) ??
-    unlike(idBy('specification'), vector.msgIdSpecFromSeqnoHex) ??
-    unlike(policy('js').flawOf(whole), undefined)
+    describeMismatch(hexOf(signedBytes(message)), vector.signedBytesHex) ??
+    describeMismatch(hexOf(decodedMessage.signature ?? bytes('')), vector.signatureHex) ??
+    describeMismatch(idBy('js'), vector.msgIdJsDefaultHex) ??
+    describeMismatch(idBy('specification'), vector.msgIdSpecFromSeqnoHex) ??
+    describeMismatch(policy('js').validate(decodedMessage), undefined)
   )
 }
 
 function verdictDifference(vector: ValidateCase): string | undefined {
   const [message = {}] = decodeRpc(bytes(inRpc(vector.messageProtobufHex))).publish ?? []
-  const flaw =
-    vector.policy === 'StrictSign' ? signedFlaw(message, { verify: verifySignature }) : anonymous.flawOf(message)
-  return unlike([flaw === undefined, flaw], [vector.valid, vector.error])
+  const error =
+    vector.policy === 'StrictSign' ? validateSigned(message, { verify: verifySignature }) : anonymous.validate(message)
+  return describeMismatch([error === undefined, error], [vector.valid, vector.error])
 }
 
 function decodeDifference({ inputHex, ok, decoded, note }: DecodeCase): string | undefined {
   const rpc = attempt(() => decodeRpc(bytes(inputHex)))
-  if (note !== undefined && ok) return undefined // where the reference departs from protobuf: see README.md
-  return unlike(rpc, ok && decoded !== undefined ? rpcOf(decoded) : undefined)
+  if (note !== undefined && ok) return undefined // the reference deviates from protobuf here: see README.md
+  return describeMismatch(rpc, ok && decoded !== undefined ? rpcOf(decoded) : undefined)
 }
 
 function attempt<T>(work: () => T): T | undefined {
@@ -191,12 +207,12 @@ function attempt<T>(work: () => T): T | undefined {
   }
 }
 
-/** Any key does: only what others have signed is looked at. */
+/** Any key works, because the policy is only used to verify recorded signatures. */
 function policy(ids: 'js' | 'specification'): MessagePolicy {
   return signed(ed25519Signer(new Uint8Array(32)), ids)
 }
 
-/** A message alone as the only one of an RPC. */
+/** Wraps one message in an RPC. */
 function inRpc(messageHex: string): string {
   const length = messageHex.length / 2
   const prefix = length < 0x80 ? [length] : [(length & 0x7f) | 0x80, length >> 7]
@@ -206,19 +222,28 @@ function inRpc(messageHex: string): string {
 function rpcOf({ subscriptions, messages, control }: RpcFields): Rpc {
   return {
     tag: PUBSUB_TAGS.rpc,
-    ...some('subscriptions', subscriptions.map(({ subscribe, topic }) => defined({ isOn: subscribe, topic }))),
-    ...some('publish', messages.map(messageOf)),
+    ...unlessEmpty(
+      'subscriptions',
+      subscriptions.map(({ subscribe, topic }) => defined({ isOn: subscribe, topic })),
+    ),
+    ...unlessEmpty('publish', messages.map(messageOf)),
     ...(control !== undefined && { control: controlOf(control) }),
   } as Rpc
 }
 
 function controlOf({ ihave, iwant, graft, prune, idontwant }: NonNullable<RpcFields['control']>): Control {
   return {
-    ...some('ihave', ihave.map(({ topicID, messageIDs }) => defined({ topic: topicID, ids: messageIDs.map(textOf) }))),
-    ...some('iwant', iwant.map(idsOf)),
-    ...some('graft', graft.map(({ topicID }) => defined({ topic: topicID }))),
-    ...some('prune', prune.map(pruneOf)),
-    ...some('dontWant', idontwant.map(idsOf)),
+    ...unlessEmpty(
+      'ihave',
+      ihave.map(({ topicID, messageIDs }) => defined({ topic: topicID, ids: messageIDs.map(textOf) })),
+    ),
+    ...unlessEmpty('iwant', iwant.map(idsOf)),
+    ...unlessEmpty(
+      'graft',
+      graft.map(({ topicID }) => defined({ topic: topicID })),
+    ),
+    ...unlessEmpty('prune', prune.map(pruneOf)),
+    ...unlessEmpty('dontWant', idontwant.map(idsOf)),
   }
 }
 
@@ -234,13 +259,13 @@ function idsOf({ messageIDs }: IdFields): IdList {
   return { ids: messageIDs.map(textOf) }
 }
 
-function messageOf(fields: MessageFields): TopicMessage {
+function messageOf(fields: MessageFields): PubSubMessage {
   const { topic, ...binary } = fields
   const parts = Object.entries(binary).map(([name, { hex }]) => [name, bytes(hex)] as const)
   return { ...(topic !== undefined && { topic }), ...Object.fromEntries(parts) }
 }
 
-function some(name: string, list: readonly object[]): object {
+function unlessEmpty(name: string, list: readonly object[]): object {
   return list.length > 0 ? { [name]: list } : {}
 }
 
@@ -248,21 +273,21 @@ function defined(fields: Record<string, unknown>): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined))
 }
 
-function unlike(ours: unknown, theirs: unknown): string | undefined {
-  const [a, b] = [shown(ours), shown(theirs)]
+function describeMismatch(ours: unknown, theirs: unknown): string | undefined {
+  const [a, b] = [canonicalJson(ours), canonicalJson(theirs)]
   return a === b ? undefined : `${a}, not ${b}`
 }
 
-/** Equal for equal values, whatever the order of their fields. */
-function shown(value: unknown): string {
+/** Serializes a value with sorted keys, so that field order does not affect comparison. */
+function canonicalJson(value: unknown): string {
   return JSON.stringify(value, (_key, part: unknown) => {
-    if (part instanceof Uint8Array) return hexOf(part)
+    if (isUint8Array(part)) return hexOf(part)
     if (typeof part !== 'object' || part === null || Array.isArray(part)) return part
     return Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
   })
 }
 
-/** A plain array and no Buffer, whose JSON is another. */
+/** Returns a plain Uint8Array, because a Buffer serializes to JSON differently. */
 function bytes(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex, 'hex'))
 }

@@ -1,7 +1,7 @@
-import { answerBytes } from '../../packages/agent/src/rpc/answer-bytes.ts'
+import { encodeResponse } from '../../packages/agent/src/rpc/encode-response.ts'
 import {
-  ANSWER_HEADER,
-  ANSWER_RECORD,
+  RESPONSE_HEADER,
+  RESPONSE_RECORD,
   LOG_RECORD,
   MEMBER_RECORD,
   QUERY_RECORD,
@@ -9,8 +9,8 @@ import {
 } from '../../packages/agent/src/rpc/bodies.ts'
 import { COMMANDS } from '../../packages/agent/src/rpc/commands.ts'
 import { RequestReader, type RpcRequest } from '../../packages/agent/src/rpc/request-reader.ts'
-import type { Kind } from '../../packages/hearsay/src/codec/msgpack/kinds.ts'
-import { Reader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
+import type { GoCodec } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
+import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 import { readVectors } from './read-vectors.ts'
 import { difference, fromHex, toHex, type Tree } from './vector-files.ts'
 
@@ -21,46 +21,49 @@ interface Session {
   readonly decoded: { readonly request: readonly Tree[]; readonly response: readonly Tree[] }
 }
 
-/** What became of the recorded sessions. */
+/** The result of checking the recorded sessions. */
 export interface IpcOutcome {
   readonly sessions: number
   readonly requests: number
-  /** Answers and records. */
-  readonly answers: number
+  /** The number of responses and stream records. */
+  readonly responses: number
   readonly failures: readonly string[]
 }
 
-/** What the clients sent in each session. */
+/** Returns the bytes that the client sent in each session. */
 export function ipcRequests(): Uint8Array[] {
   return sessions().map(({ hex }) => fromHex(hex))
 }
 
-/** Reads what Serf's clients were recorded to send, and writes what its agent has answered. */
+/** Decodes the recorded requests of Serf clients, and re-encodes the recorded responses of the Serf agent. */
 export function checkIpcVectors(): IpcOutcome {
   const all = sessions()
   const outcomes = all.map((session) => {
     const requests = readRequests(fromHex(session.hex))
-    const wrong = difference(requests.flatMap(objectsOf), session.decoded.request, 'requests')
-    const answers = writeAnswers(session, requests)
-    const wrongBytes = answers.join('') === session.responseHex ? undefined : `${answers.join('')} is not what was sent`
-    const failures = [wrong, wrongBytes].flatMap((failure) => (failure === undefined ? [] : `${session.name}: ${failure}`))
-    return { requests: requests.length, answers: answers.length, failures }
+    const requestMismatch = difference(requests.flatMap(objectsOf), session.decoded.request, 'requests')
+    const responses = reencodeResponses(session, requests)
+    const responseMismatch =
+      responses.join('') === session.responseHex ? undefined : `${responses.join('')} differs from the recording`
+    const failures = [requestMismatch, responseMismatch].flatMap((failure) =>
+      failure === undefined ? [] : `${session.name}: ${failure}`,
+    )
+    return { requests: requests.length, answers: responses.length, failures }
   })
   return {
     sessions: all.length,
     requests: outcomes.reduce((sum, { requests }) => sum + requests, 0),
-    answers: outcomes.reduce((sum, { answers }) => sum + answers, 0),
+    responses: outcomes.reduce((sum, { answers: responses }) => sum + responses, 0),
     failures: outcomes.flatMap(({ failures }) => failures),
   }
 }
 
-/** Bytes are called "$bin" here, as in msgpack's new specification, and "$bytes" in all other files. */
+/** This file marks bytes with "$bin", after the new msgpack specification, while all other files use "$bytes". */
 function sessions(): readonly Session[] {
   const text = JSON.stringify(readVectors<readonly Session[]>('serf-ipc/ipc.json'))
   return JSON.parse(text.replaceAll('"$bin"', '"$bytes"')) as readonly Session[]
 }
 
-/** As a server reads them that gets two bytes at a time. */
+/** Decodes requests as a server would when receiving two bytes at a time. */
 function readRequests(bytes: Uint8Array): RpcRequest[] {
   const reader = new RequestReader(COMMANDS)
   const requests: RpcRequest[] = []
@@ -71,30 +74,30 @@ function readRequests(bytes: Uint8Array): RpcRequest[] {
   return requests
 }
 
-/** A request as the objects that it came in. */
+/** Converts a request back to the msgpack objects that carried it. */
 function objectsOf({ name, seq, command, body }: RpcRequest): object[] {
   const header = { Command: name, Seq: seq }
   return command?.request === undefined ? [header] : [header, body]
 }
 
-/** Each answer and record, read and written again, in hexadecimal. */
-function writeAnswers({ responseHex, decoded }: Session, requests: readonly RpcRequest[]): string[] {
-  const reader = new Reader().reset(fromHex(responseHex))
+/** Decodes and re-encodes each response and record, and returns them in hexadecimal. */
+function reencodeResponses({ responseHex, decoded }: Session, requests: readonly RpcRequest[]): string[] {
+  const reader = new MsgpackReader().reset(fromHex(responseHex))
   const unanswered = new Map(requests.map(({ seq, command }) => [seq, command]))
   const written: string[] = []
   for (let object = 0; reader.remaining > 0; object++) {
-    const { Seq, Error: error } = ANSWER_HEADER.read(reader)
+    const { Seq, Error: error } = RESPONSE_HEADER.read(reader)
     const kind = unanswered.has(Seq) ? unanswered.get(Seq)?.body : recordKind(decoded.response[object + 1] ?? {})
     unanswered.delete(Seq)
-    written.push(toHex(answerBytes(Seq, error, kind, kind?.read(reader))))
+    written.push(toHex(encodeResponse(Seq, error, kind, kind?.read(reader))))
     if (kind !== undefined) object++
   }
   return written
 }
 
-function recordKind(record: Tree): Kind<object> {
+function recordKind(record: Tree): GoCodec<object> {
   if ('Log' in record) return LOG_RECORD
-  if ('Type' in record) return ANSWER_RECORD
+  if ('Type' in record) return RESPONSE_RECORD
   if ('Members' in record) return MEMBER_RECORD
   return record['Event'] === 'query' ? QUERY_RECORD : USER_RECORD
 }

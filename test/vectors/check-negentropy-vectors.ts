@@ -1,4 +1,10 @@
-import { DecodeError, ItemSet, RangeAnswerer, RangeAsker, ReconcileError } from '../../packages/hearsay/src/protocols/state/index.ts'
+import {
+  DecodeError,
+  ItemSet,
+  RangeResponder,
+  RangeInitiator,
+  ReconcileError,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 import { fingerprint } from '../../packages/hearsay/src/protocols/state/reconcile/ranges/fingerprint.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
@@ -6,8 +12,8 @@ import { fromHex, toHex } from './vector-files.ts'
 
 type ListedItem = readonly [time: number, id: string]
 
-/** A set as it is, or the rule that makes it. */
-interface SetOf {
+/** A set, given as a list of items or as a rule that generates them. */
+interface SetSpec {
   readonly items?: readonly ListedItem[]
   readonly rule?: {
     readonly prefix: string
@@ -22,8 +28,8 @@ interface SessionCase {
   readonly kind: 'session'
   readonly frameSizeLimitInitiator: number
   readonly frameSizeLimitResponder: number
-  readonly initiatorSet: SetOf
-  readonly responderSet: SetOf
+  readonly initiatorSet: SetSpec
+  readonly responderSet: SetSpec
   readonly messages: readonly string[]
   readonly have: readonly string[]
   readonly need: readonly string[]
@@ -39,7 +45,7 @@ interface FingerprintCase {
 interface RawCase {
   readonly kind: 'raw'
   readonly role: 'initiator' | 'responder'
-  readonly ownSet: SetOf
+  readonly ownSet: SetSpec
   readonly input: string
   readonly reply?: string
   readonly error?: true
@@ -47,14 +53,14 @@ interface RawCase {
 
 type NegentropyCase = (SessionCase | FingerprintCase | RawCase) & { readonly name: string }
 
-/** What became of the file: how many cases of each kind, how many messages, and what was wrong. */
+/** The number of cases of each kind, the number of messages, and any failures. */
 export interface NegentropyOutcome {
   readonly cases: ReadonlyMap<string, number>
   readonly messages: number
   readonly failures: readonly string[]
 }
 
-/** Holds every message, fingerprint and refusal against what Negentropy's reference gives. */
+/** Checks every message, fingerprint and rejection against Negentropy's reference implementation. */
 export function checkNegentropyVectors(): NegentropyOutcome {
   const { cases } = readVectors<{ readonly cases: readonly NegentropyCase[] }>('negentropy/negentropy.json')
   const counts = new Map<string, number>()
@@ -71,64 +77,71 @@ export function checkNegentropyVectors(): NegentropyOutcome {
 function differences(vector: NegentropyCase): string[] {
   switch (vector.kind) {
     case 'session':
-      return ofSession(vector)
+      return checkSession(vector)
     case 'fingerprint':
-      return ofFingerprint(vector)
+      return checkFingerprint(vector)
     case 'raw':
-      return ofRaw(vector)
+      return checkRaw(vector)
     default:
-      return ['of a kind that is not known here']
+      return ['unknown case kind']
   }
 }
 
-function ofSession(vector: SessionCase): string[] {
-  const asker = new RangeAsker(setOf(vector.initiatorSet), vector.frameSizeLimitInitiator)
-  const answerer = new RangeAnswerer(setOf(vector.responderSet), vector.frameSizeLimitResponder)
+function checkSession(vector: SessionCase): string[] {
+  const initiator = new RangeInitiator(setOf(vector.initiatorSet), vector.frameSizeLimitInitiator)
+  const responder = new RangeResponder(setOf(vector.responderSet), vector.frameSizeLimitResponder)
   const sent: string[] = []
-  for (let message: Uint8Array | undefined = asker.first(); message !== undefined; ) {
-    const reply = answerer.answer(message)
+  for (let message: Uint8Array | undefined = initiator.first(); message !== undefined; ) {
+    const reply = responder.respond(message)
     sent.push(toHex(message), toHex(reply))
     if (sent.length > vector.messages.length) break
-    message = asker.next(reply)
+    message = initiator.next(reply)
   }
-  const { have, need } = asker.difference
-  const wrong = sent.findIndex((message, i) => message !== vector.messages[i])
+  const { have, need } = initiator.difference
+  const firstMismatch = sent.findIndex((message, i) => message !== vector.messages[i])
   return [
-    ...(wrong === -1 ? [] : [`message ${wrong} is ${sent[wrong]?.slice(0, 200)}, not ${vector.messages[wrong]?.slice(0, 200)}`]),
-    ...unlike('the number of messages', String(sent.length), String(vector.messages.length)),
-    ...unlike('what only the initiator has', have.map(toHex).sort().join(), vector.have.join()),
-    ...unlike('what only the responder has', need.map(toHex).sort().join(), vector.need.join()),
+    ...(firstMismatch === -1
+      ? []
+      : [
+          `message ${firstMismatch} is ${sent[firstMismatch]?.slice(0, 200)}, not ${vector.messages[firstMismatch]?.slice(0, 200)}`,
+        ]),
+    ...mismatches('the number of messages', String(sent.length), String(vector.messages.length)),
+    ...mismatches('the initiator-only set', have.map(toHex).sort().join(), vector.have.join()),
+    ...mismatches('the responder-only set', need.map(toHex).sort().join(), vector.need.join()),
   ]
 }
 
-function ofFingerprint({ ids, count, fingerprint: expected }: FingerprintCase): string[] {
+function checkFingerprint({ ids, count, fingerprint: expected }: FingerprintCase): string[] {
   const set = new ItemSet()
   const list = ids ?? Array.from({ length: count }, (_, i) => idOf(`ng-fp:${i}`))
   for (const id of list) set.add({ time: 0, id: fromHex(id) })
-  return unlike('it', toHex(fingerprint(set, 0, set.size)), expected)
+  return mismatches('the fingerprint', toHex(fingerprint(set, 0, set.size)), expected)
 }
 
-function ofRaw({ role, ownSet, input, reply, error }: RawCase): string[] {
+function checkRaw({ role, ownSet, input, reply, error }: RawCase): string[] {
   const set = setOf(ownSet)
   try {
-    const ours = role === 'initiator' ? new RangeAsker(set).next(fromHex(input)) : new RangeAnswerer(set).answer(fromHex(input))
-    return error ? ['bytes were read that must be refused'] : unlike('the reply', toHex(ours ?? new Uint8Array(0)), reply)
+    const ours =
+      role === 'initiator'
+        ? new RangeInitiator(set).next(fromHex(input))
+        : new RangeResponder(set).respond(fromHex(input))
+    return error ? ['invalid input was accepted'] : mismatches('the reply', toHex(ours ?? new Uint8Array(0)), reply)
   } catch (thrown) {
     if (error && (thrown instanceof DecodeError || thrown instanceof ReconcileError)) return []
     throw thrown
   }
 }
 
-function setOf(from: SetOf): ItemSet {
+function setOf(from: SetSpec): ItemSet {
   const set = new ItemSet()
   const items = from.items ?? itemsOfRule(from)
   for (const [time, id] of items) set.add({ time, id: fromHex(id) })
-  if (set.size !== items.length) throw new Error('an item of the case was taken for another')
+  if (set.size !== items.length) throw new Error('two items of the case were treated as duplicates')
   return set
 }
 
-/** @throws Error unless they are the items that the case was made with */
-function itemsOfRule({ rule, count, itemsSha256 }: SetOf): ListedItem[] {
+/** @throws Error if the generated items do not match the recorded count and hash */
+function itemsOfRule({ rule, count, itemsSha256 }: SetSpec): ListedItem[] {
   if (rule === undefined) throw new Error('a set has neither items nor a rule')
   const { prefix, ts, ranges } = rule
   const items = ranges.flatMap(([from, to]) =>
@@ -147,6 +160,6 @@ function idOf(text: string): string {
   return toHex(sha256(Buffer.from(text)))
 }
 
-function unlike(what: string, ours: string, theirs: string | undefined): string[] {
+function mismatches(what: string, ours: string, theirs: string | undefined): string[] {
   return ours === theirs ? [] : [`${what} is ${ours.slice(0, 200)}, not ${theirs?.slice(0, 200)}`]
 }

@@ -1,39 +1,45 @@
 import { AddressBook } from '../../packages/hearsay/src/core/index.ts'
-import { PacketCodec, StreamCodec, WireError, type WireErrorCode, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
+import {
+  PacketCodec,
+  StreamCodec,
+  WireError,
+  type WireErrorCode,
+  type WireOptions,
+} from '../../packages/hearsay/src/codec/index.ts'
 import * as swim from '../../packages/hearsay/src/codec/memberlist/bodies.ts'
 import { mapOf } from '../../packages/hearsay/src/codec/msgpack/containers.ts'
-import { type Kind, text } from '../../packages/hearsay/src/codec/msgpack/kinds.ts'
-import { Reader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
+import { type GoCodec, text } from '../../packages/hearsay/src/codec/msgpack/go-codecs.ts'
+import { MsgpackReader } from '../../packages/hearsay/src/codec/msgpack/reader.ts'
 import * as serf from '../../packages/hearsay/src/codec/serf/bodies.ts'
 import { difference, fromHex, loadOutcomeCases, type OutcomeCase } from './vector-files.ts'
-import { vectorSealer } from './vector-sealer.ts'
+import { vectorCipher } from './vector-cipher.ts'
 
-/** How the codec took the cases of accept-reject.json. */
+/** The codec's results for the cases in accept-reject.json. */
 export interface OutcomeResult {
   readonly cases: number
-  /** Cases with the outcome of today's memberlist. */
-  readonly asNew: number
-  /** Cases that the codec accepts and a layer above refuses, or the other way round: not the codec's to decide. */
+  /** The number of cases with the same outcome as current memberlist. */
+  readonly matching: number
+  /** The number of cases that the codec accepts and a higher layer drops. */
   readonly decidedAbove: number
-  /** Cases with a safer outcome, and why. */
+  /** The cases where the codec is stricter than memberlist, with the reason. */
   readonly safer: readonly { readonly id: string; readonly reason: string }[]
   readonly failures: readonly string[]
 }
 
-/** Where the codec refuses what memberlist takes. */
+/** Inputs that memberlist accepts and the codec rejects. */
 const SAFER: Readonly<Record<string, string>> = {
-  'userEvent/uint64-u64max': 'a Lamport time above 2^53 - 1 would poison every clock that witnessed it',
-  'alive-badaddr': 'nobody can send to an address of 3 bytes; memberlist stores it and passes it on',
+  'userEvent/uint64-u64max': 'a Lamport time above 2^53 - 1 would corrupt every clock that witnessed it',
+  'alive-badaddr': 'a 3-byte address is unreachable, but memberlist stores and forwards it',
 }
 
-/** Cases in which the bytes are sound and a layer above the codec drops the message. */
+/** Cases where the bytes are valid and a layer above the codec drops the message. */
 const DECIDED_ABOVE: Readonly<Record<string, string>> = {
   'packet/ping-wrong-node': 'the name is checked by the membership layer',
   'packet/ack-unsolicited': 'the sequence number is checked by the membership layer',
-  'packet/compound-0': 'a compound of nothing is an empty packet: nothing happens',
+  'packet/compound-0': 'a compound with no parts is an empty packet and has no effect',
 }
 
-/** What a refusal must say for the runtime to answer as memberlist does. */
+/** The error codes that the runtime needs in order to respond as memberlist does. */
 const CODES: Readonly<Record<string, WireErrorCode>> = {
   'packet/crc-bad': 'ERR_CHECKSUM',
   'packet/enc-aad': 'ERR_WRONG_KEY',
@@ -61,50 +67,50 @@ const TARGETS: Readonly<Record<string, unknown>> = {
   tags: mapOf(text),
 }
 
-/** Feeds every case to the codec and compares with what today's memberlist does. */
+/** Feeds every case to the codec and compares the outcome with current memberlist. */
 export function checkOutcomes(): OutcomeResult {
   const failures: string[] = []
   const safer: { id: string; reason: string }[] = []
-  let asNew = 0
+  let matching = 0
   let decidedAbove = 0
-  for (const one of loadOutcomeCases()) {
-    const id = `${one.layer}/${one.id}`
-    const wrong = tryCase(one, id)
-    const reason = SAFER[one.id]
-    if (wrong === undefined) asNew++
-    else if (DECIDED_ABOVE[id] !== undefined && wrong === ACCEPTED) decidedAbove++
-    else if (reason !== undefined && wrong.startsWith(REFUSED)) safer.push({ id: one.id, reason })
-    else failures.push(`accept-reject.json ${id}: ${wrong}`)
+  for (const testCase of loadOutcomeCases()) {
+    const id = `${testCase.layer}/${testCase.id}`
+    const mismatch = tryCase(testCase, id)
+    const reason = SAFER[testCase.id]
+    if (mismatch === undefined) matching++
+    else if (DECIDED_ABOVE[id] !== undefined && mismatch === ACCEPTED) decidedAbove++
+    else if (reason !== undefined && mismatch.startsWith(REJECTED)) safer.push({ id: testCase.id, reason })
+    else failures.push(`accept-reject.json ${id}: ${mismatch}`)
   }
   const cases = loadOutcomeCases().length
-  return { cases, asNew, decidedAbove, safer, failures }
+  return { cases, matching, decidedAbove, safer, failures }
 }
 
 const ACCEPTED = 'accepted'
-const REFUSED = 'refused'
+const REJECTED = 'rejected'
 
-/** @returns what differs from today's memberlist */
-function tryCase(one: OutcomeCase, id: string): string | undefined {
-  const expected = isAccepted(one)
+/** Describes how the outcome differs from current memberlist, if at all. */
+function tryCase(testCase: OutcomeCase, id: string): string | undefined {
+  const expected = isAccepted(testCase)
   try {
-    const wrong = feed(one)
-    return expected ? wrong : (wrong ?? ACCEPTED)
+    const mismatch = feed(testCase)
+    return expected ? mismatch : (mismatch ?? ACCEPTED)
   } catch (error) {
     if (!(error instanceof WireError)) return `threw ${String(error)}`
-    if (expected) return `${REFUSED}: ${error.message}`
+    if (expected) return `${REJECTED}: ${error.message}`
     const code = CODES[id]
     return code === undefined || code === error.code ? undefined : `${error.code} instead of ${code}`
   }
 }
 
-function feed(one: OutcomeCase): string | undefined {
-  const bytes = fromHex(one.hex)
-  if (one.layer === 'codec') {
-    const value = (TARGETS[one.target as string] as Kind<unknown>).read(new Reader().reset(bytes))
-    return one.new.accept === true ? difference(value, one.new.decoded) : undefined
+function feed(testCase: OutcomeCase): string | undefined {
+  const bytes = fromHex(testCase.hex)
+  if (testCase.layer === 'codec') {
+    const value = (TARGETS[testCase.target as string] as GoCodec<unknown>).read(new MsgpackReader().reset(bytes))
+    return testCase.new.accept === true ? difference(value, testCase.new.decoded) : undefined
   }
-  const options = optionsOf(one)
-  if (one.layer === 'packet') new PacketCodec(options).decode(bytes)
+  const options = optionsOf(testCase)
+  if (testCase.layer === 'packet') new PacketCodec(options).decode(bytes)
   else {
     const reader = new StreamCodec(options).reader('acceptor')
     if (reader.push(bytes) === undefined) reader.end()
@@ -112,20 +118,20 @@ function feed(one: OutcomeCase): string | undefined {
   return undefined
 }
 
-/** Streams are judged by the reply: an error, or none to anything but a user message, is a refusal. */
-function isAccepted(one: OutcomeCase): boolean {
-  const { accept, accepted, reply, error, delegate } = one.new
-  if (one.layer !== 'stream') return (accept ?? accepted) === true
+/** A stream counts as rejected if the reply is an error, or if anything other than a user message gets no reply. */
+function isAccepted(testCase: OutcomeCase): boolean {
+  const { accept, accepted, reply, error, delegate } = testCase.new
+  if (testCase.layer !== 'stream') return (accept ?? accepted) === true
   return error === undefined && (reply !== 'closed without a reply' || delegate !== undefined)
 }
 
-function optionsOf(one: OutcomeCase): WireOptions {
+function optionsOf(testCase: OutcomeCase): WireOptions {
   return {
     book: new AddressBook(),
     bindPort: () => 7946,
-    label: one.receiverLabel,
-    sealer: one.receiverKey === undefined ? undefined : vectorSealer([one.receiverKey]),
-    verifyIncoming: !one.id.endsWith('noverify'),
+    label: testCase.receiverLabel,
+    cipher: testCase.receiverKey === undefined ? undefined : vectorCipher([testCase.receiverKey]),
+    verifyIncoming: !testCase.id.endsWith('noverify'),
     dialect: 'memberlist',
   }
 }

@@ -92,27 +92,27 @@ interface GridCase {
 
 type PhiCase = PointCase | MonotoneCase | LessCase | HistoryCase | ScenarioCase | CassandraCase | GridCase
 
-/** What became of a file of vectors: failures by name, and how many comparisons were made for each kind. */
+/** The number of comparisons for each kind of case, and any failures. */
 export interface PhiOutcome {
   readonly compared: ReadonlyMap<string, number>
   readonly failures: readonly string[]
 }
 
-/** Compares numbers of one case, and remembers what was wrong. */
+/** Compares the numbers of one case and collects failures. */
 class Comparer {
   compared = 0
   readonly failures: string[] = []
 
-  isTrue(what: string, holds: boolean): void {
+  isTrue(what: string, passes: boolean): void {
     this.compared++
-    if (!holds) this.failures.push(what)
+    if (!passes) this.failures.push(what)
   }
 
   within(what: string, ours: number, theirs: number, tolerance: number): void {
     this.isTrue(`${what}: ${ours}, not ${theirs} ± ${tolerance}`, Math.abs(ours - theirs) <= tolerance)
   }
 
-  /** Beyond 323 a double that holds the probability itself has run out; 1 - 1/(1 + e) holds no more than 1e-16. */
+  /** Above φ = 323 the probability underflows a double, and 1 - 1/(1 + e) is only accurate to 1e-16. */
   phi(what: string, ours: number, theirs: number | 'Infinity', relative: number): void {
     if (theirs === 'Infinity') this.isTrue(`${what}: ${ours}, not beyond 323`, ours >= 323)
     else this.within(what, ours, theirs, 1e-15 + relative * Math.abs(theirs))
@@ -122,9 +122,11 @@ class Comparer {
 const LOGISTIC_ERROR = 1e-9
 const EXACT_ERROR = 1e-6
 
-/** Holds our detectors against every case of the file. */
+/** Checks the failure detectors against every case in the file. */
 export function checkPhiVectors(): PhiOutcome {
-  const { cases } = readVectors<{ readonly cases: readonly (PhiCase & { readonly name: string })[] }>('detection/phi.json')
+  const { cases } = readVectors<{ readonly cases: readonly (PhiCase & { readonly name: string })[] }>(
+    'detection/phi.json',
+  )
   const compared = new Map<string, number>()
   const failures: string[] = []
   for (const vector of cases) {
@@ -238,7 +240,7 @@ function compareGrid(vector: GridCase, comparer: Comparer): void {
   }
 }
 
-/** By a detector that has only ever heard its own first interval. */
+/** Computes φ with a detector whose only sample is its initial interval. */
 function exponential({ timeDiff, mean }: Silence): number {
   const detector = new CassandraPhiAccrual({ firstIntervalMs: mean })
   detector.heartbeat(0)

@@ -1,7 +1,10 @@
 import { CodedSymbols } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/coded-symbols.ts'
 import { DifferenceDecoder } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/difference-decoder.ts'
 import { IndexSequence } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/index-sequence.ts'
-import { type HashedSymbol, SymbolHasher } from '../../packages/hearsay/src/protocols/state/reconcile/rateless/symbol.ts'
+import {
+  type HashedSymbol,
+  SymbolHasher,
+} from '../../packages/hearsay/src/protocols/state/reconcile/rateless/symbol.ts'
 import { wordsToBytes } from '../../packages/hearsay/src/protocols/state/reconcile/words.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
@@ -44,7 +47,7 @@ interface OverheadCase {
 
 type RibltCase = (MappingCase | EncodeCase | ReconcileCase | OverheadCase) & { readonly name: string }
 
-/** What became of the file: how many cases of each kind, our mean overhead for each difference, and what was wrong. */
+/** The number of cases of each kind, our mean overhead for each difference size, and any failures. */
 export interface RibltOutcome {
   readonly cases: ReadonlyMap<string, number>
   readonly overheads: ReadonlyMap<number, number>
@@ -52,8 +55,9 @@ export interface RibltOutcome {
 }
 
 /**
- * Holds rateless IBLTs against every case of the file: numbers exactly, overheads within four standard errors.
- * @param effort symbols that are decoded to measure one overhead: more runs for the small differences
+ * Checks the rateless IBLT against every case in the file. Values must match exactly, and overheads within four
+ * standard errors.
+ * @param effort - The number of symbols decoded to measure one overhead, so that small differences get more runs.
  */
 export function checkRibltVectors(effort: number): RibltOutcome {
   const { cases } = readVectors<{ readonly cases: readonly RibltCase[] }>('riblt/riblt.json')
@@ -70,55 +74,65 @@ export function checkRibltVectors(effort: number): RibltOutcome {
 function differences(vector: RibltCase, effort: number, overheads: Map<number, number>): string[] {
   switch (vector.kind) {
     case 'mapping':
-      return ofMapping(vector)
+      return checkMapping(vector)
     case 'encode':
-      return ofEncoding(vector)
+      return checkEncoding(vector)
     case 'reconcile':
-      return ofReconciliation(vector)
+      return checkReconciliation(vector)
     case 'overhead':
-      return ofOverhead(vector, effort, overheads)
+      return checkOverhead(vector, effort, overheads)
     default:
-      return ['of a kind that is not known here']
+      return ['unknown case kind']
   }
 }
 
-function ofMapping({ hash, indices }: MappingCase): string[] {
+function checkMapping({ hash, indices }: MappingCase): string[] {
   const sequence = new IndexSequence(Number.parseInt(hash.slice(8), 16), Number.parseInt(hash.slice(0, 8), 16))
   const ours = indices.map(() => {
     const { index } = sequence
     sequence.advance()
     return String(index)
   })
-  return unlike('the places', ours.join(), indices.join())
+  return mismatches('the index sequence', ours.join(), indices.join())
 }
 
-function ofEncoding({ sipKey, symbolBytes, symbols, coded }: EncodeCase): string[] {
+function checkEncoding({ sipKey, symbolBytes, symbols, coded }: EncodeCase): string[] {
   const hasher = hasherOf(sipKey, symbolBytes)
   const ours = new CodedSymbols(hasher.width, coded.length)
   for (const symbol of symbols) ours.scatter(hasher.ofBytes(fromHex(symbol)), 1)
   return coded.flatMap(([sum, hash, count], i) => [
-    ...unlike(`sum ${i}`, toHex(wordsToBytes(ours.sum(i))), sum),
-    ...unlike(`hash ${i}`, hexWord(ours.hashHigh(i)) + hexWord(ours.hashLow(i)), hash),
-    ...unlike(`count ${i}`, String(ours.count(i)), String(count)),
+    ...mismatches(`sum ${i}`, toHex(wordsToBytes(ours.sum(i))), sum),
+    ...mismatches(`hash ${i}`, hexWord(ours.hashHigh(i)) + hexWord(ours.hashLow(i)), hash),
+    ...mismatches(`count ${i}`, String(ours.count(i)), String(count)),
   ])
 }
 
-function ofReconciliation(vector: ReconcileCase): string[] {
+function checkReconciliation(vector: ReconcileCase): string[] {
   const { sipKey, symbolBytes, prefix, common, onlyEncoder, onlyDecoder } = vector
   const hasher = hasherOf(sipKey, symbolBytes)
   const symbolsOf = (name: string, count: number): HashedSymbol[] =>
-    Array.from({ length: count }, (_, i) => hasher.ofBytes(sha256(Buffer.from(`${prefix}-${name}:${i}`)).subarray(0, symbolBytes)))
+    Array.from({ length: count }, (_, i) =>
+      hasher.ofBytes(sha256(Buffer.from(`${prefix}-${name}:${i}`)).subarray(0, symbolBytes)),
+    )
   const shared = symbolsOf('common', common)
-  const decoder = decode(hasher, [...shared, ...symbolsOf('a', onlyEncoder)], [...shared, ...symbolsOf('b', onlyDecoder)])
+  const decoder = decode(
+    hasher,
+    [...shared, ...symbolsOf('a', onlyEncoder)],
+    [...shared, ...symbolsOf('b', onlyDecoder)],
+  )
   return [
-    ...unlike('the number of coded symbols', String(decoder.symbols.length), String(vector.codedSymbolsUntilDecoded)),
-    ...unlike('what only the encoder has', decoder.of(1).map(toHex).sort().join(), vector.remoteSorted.join()),
-    ...unlike('what only the decoder has', decoder.of(-1).map(toHex).sort().join(), vector.localSorted.join()),
+    ...mismatches(
+      'the number of coded symbols',
+      String(decoder.symbols.length),
+      String(vector.codedSymbolsUntilDecoded),
+    ),
+    ...mismatches('the encoder-only set', decoder.of(1).map(toHex).sort().join(), vector.remoteSorted.join()),
+    ...mismatches('the decoder-only set', decoder.of(-1).map(toHex).sort().join(), vector.localSorted.join()),
   ]
 }
 
-/** The reference had 200 runs with other symbols: means may differ by the errors of both. */
-function ofOverhead(vector: OverheadCase, effort: number, overheads: Map<number, number>): string[] {
+/** The reference used 200 runs with different symbols, so the tolerance combines both standard errors. */
+function checkOverhead(vector: OverheadCase, effort: number, overheads: Map<number, number>): string[] {
   const { d, meanOverhead, stderrOverhead, stdevCodedSymbols } = vector
   const runs = Math.max(1, Math.min(200, Math.floor(effort / d)))
   let total = 0
@@ -141,8 +155,12 @@ function symbolsNeeded(difference: number, run: number): number {
   return decode(hasher, ...sides).symbols.length
 }
 
-/** Takes one coded symbol after the other until all is known. */
-function decode(hasher: SymbolHasher, theirs: readonly HashedSymbol[], ours: readonly HashedSymbol[]): DifferenceDecoder {
+/** Adds coded symbols one at a time until the difference is fully decoded. */
+function decode(
+  hasher: SymbolHasher,
+  theirs: readonly HashedSymbol[],
+  ours: readonly HashedSymbol[],
+): DifferenceDecoder {
   const symbols = new CodedSymbols(hasher.width)
   const decoder = new DifferenceDecoder(hasher, symbols)
   const all = new CodedSymbols(hasher.width, 2 * (theirs.length + ours.length) + 100)
@@ -169,6 +187,6 @@ function hexWord(word: number): string {
   return word.toString(16).padStart(8, '0')
 }
 
-function unlike(what: string, ours: string, theirs: string): string[] {
+function mismatches(what: string, ours: string, theirs: string): string[] {
   return ours === theirs ? [] : [`${what} is ${ours.slice(0, 200)}, not ${theirs.slice(0, 200)}`]
 }

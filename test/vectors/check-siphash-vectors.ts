@@ -1,5 +1,11 @@
 import { SipHash } from '../../packages/hearsay/src/base/siphash.ts'
-import { decodeCompactBlock, decodeIndexes, encodeCompactBlock, encodeIndexes, WireError } from '../../packages/hearsay/src/codec/index.ts'
+import {
+  decodeCompactBlock,
+  decodeIndexes,
+  encodeCompactBlock,
+  encodeIndexes,
+  WireError,
+} from '../../packages/hearsay/src/codec/index.ts'
 import { ShortIds } from '../../packages/hearsay/src/protocols/dissemination/relay/batch/short-ids.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
@@ -36,13 +42,13 @@ interface IndexesCase {
 
 type SipHashCase = (HashCase | BlockCase | IndexesCase) & { readonly name: string }
 
-/** What became of the file: how many cases of each kind, and what was wrong. */
+/** The number of cases of each kind, and any failures. */
 export interface SipHashOutcome {
   readonly cases: ReadonlyMap<string, number>
   readonly failures: readonly string[]
 }
 
-/** Holds SipHash, short ids and BIP152's bytes against every case of the file. */
+/** Checks SipHash, short ids and the BIP152 encoding against every case in the file. */
 export function checkSipHashVectors(): SipHashOutcome {
   const { cases } = readVectors<{ readonly cases: readonly SipHashCase[] }>('dissemination/siphash.json')
   const counts = new Map<string, number>()
@@ -58,34 +64,37 @@ function differences(vector: SipHashCase): string[] {
   switch (vector.kind) {
     case 'siphash-2-4-64':
     case 'siphash-2-4-128':
-      return ofHash(vector)
+      return checkHash(vector)
     case 'bip152':
-      return ofBlock(vector)
+      return checkBlock(vector)
     case 'bip152-diff-indexes':
-      return ofIndexes(vector)
+      return checkIndexes(vector)
     default:
-      return ['of a kind that is not known here']
+      return ['unknown case kind']
   }
 }
 
-function unlike(what: string, ours: string, theirs: string | undefined): string[] {
+function mismatches(what: string, ours: string, theirs: string | undefined): string[] {
   return ours === theirs ? [] : [`${what} is ${ours}, not ${theirs}`]
 }
 
-function ofHash({ kind, keyHex, inputHex, outputBytesHex, outputUint64 }: HashCase): string[] {
+function checkHash({ kind, keyHex, inputHex, outputBytesHex, outputUint64 }: HashCase): string[] {
   const sip = new SipHash(fromHex(keyHex))
   const input = fromHex(inputHex)
-  if (kind === 'siphash-2-4-128') return unlike('the output', hexOfWords(sip.hash128(input)), outputBytesHex)
+  if (kind === 'siphash-2-4-128') return mismatches('the output', hexOfWords(sip.hash128(input)), outputBytesHex)
   const [low, high] = sip.hash64(input)
   const number = String((BigInt(high) << 32n) | BigInt(low))
-  return [...unlike('the output', hexOfWords([low, high]), outputBytesHex), ...unlike('as a number it', number, outputUint64)]
+  return [
+    ...mismatches('the output', hexOfWords([low, high]), outputBytesHex),
+    ...mismatches('the numeric output', number, outputUint64),
+  ]
 }
 
 function hexOfWords(words: readonly number[]): string {
   return toHex(new Uint8Array(Uint32Array.from(words).buffer))
 }
 
-function ofBlock(vector: BlockCase): string[] {
+function checkBlock(vector: BlockCase): string[] {
   const header = fromHex(vector.headerHex)
   const nonce = BigInt(vector.nonceUint64)
   const seeds: string[] = []
@@ -98,32 +107,36 @@ function ofBlock(vector: BlockCase): string[] {
   const wire = shortIds.write(ids)
   const key = new DataView(Uint8Array.from(fromHex(seeds[1] as string)).buffer)
   return [
-    ...unlike('what is hashed', seeds[0] as string, vector.headerHex + vector.nonceLEHex),
-    ...unlike('its hash', seeds[1] as string, vector.sha256HeaderNonce),
-    ...unlike('k0', String(key.getBigUint64(0, true)), vector.k0),
-    ...unlike('k1', String(key.getBigUint64(8, true)), vector.k1),
-    ...unlike('the list of short ids', toHex(wire), vector.shortIdsWireHex.join('')),
-    ...unlike('what is read of them', shortIds.read(wire).join(), ids.join()),
-    ...(vector.cmpctblockPayloadHex === undefined ? [] : ofPayload(vector, vector.cmpctblockPayloadHex, wire)),
+    ...mismatches('the hash input', seeds[0] as string, vector.headerHex + vector.nonceLEHex),
+    ...mismatches('the hash', seeds[1] as string, vector.sha256HeaderNonce),
+    ...mismatches('k0', String(key.getBigUint64(0, true)), vector.k0),
+    ...mismatches('k1', String(key.getBigUint64(8, true)), vector.k1),
+    ...mismatches('the list of short ids', toHex(wire), vector.shortIdsWireHex.join('')),
+    ...mismatches('the list of decoded short ids', shortIds.read(wire).join(), ids.join()),
+    ...(vector.cmpctblockPayloadHex === undefined ? [] : checkPayload(vector, vector.cmpctblockPayloadHex, wire)),
   ]
 }
 
-/** The published block has two transactions: the first is sent whole, the second by its short id. */
-function ofPayload({ headerHex, rawBlockHex = '', nonceUint64 }: BlockCase, payloadHex: string, shortIds: Uint8Array): string[] {
+/** The published block has two transactions: the first is prefilled and the second is sent as a short id. */
+function checkPayload(
+  { headerHex, rawBlockHex = '', nonceUint64 }: BlockCase,
+  payloadHex: string,
+  shortIds: Uint8Array,
+): string[] {
   const form = decodeCompactBlock(fromHex(payloadHex), (rest) => rest.length)
   const [first] = form.prefilled
   const firstHex = first === undefined ? 'nothing' : toHex(first.item)
   return [
-    ...unlike('the header', toHex(form.header), headerHex),
-    ...unlike('the nonce', String(form.nonce), nonceUint64),
-    ...unlike('the short id of the payload', toHex(form.shortIds), toHex(shortIds)),
-    ...unlike('the place of the whole transaction', String(first?.index), '0'),
-    ...unlike('the place in the block', String(rawBlockHex.indexOf(firstHex)), String(headerHex.length + 2)),
-    ...unlike('the payload', toHex(encodeCompactBlock(form)), payloadHex),
+    ...mismatches('the header', toHex(form.header), headerHex),
+    ...mismatches('the nonce', String(form.nonce), nonceUint64),
+    ...mismatches('the short id of the payload', toHex(form.shortIds), toHex(shortIds)),
+    ...mismatches('the index of the prefilled transaction', String(first?.index), '0'),
+    ...mismatches('the offset in the block', String(rawBlockHex.indexOf(firstHex)), String(headerHex.length + 2)),
+    ...mismatches('the payload', toHex(encodeCompactBlock(form)), payloadHex),
   ]
 }
 
-function ofIndexes({ encodedHex, indexes, error }: IndexesCase): string[] {
+function checkIndexes({ encodedHex, indexes, error }: IndexesCase): string[] {
   let read: readonly number[]
   try {
     read = decodeIndexes(fromHex(encodedHex))
@@ -131,6 +144,9 @@ function ofIndexes({ encodedHex, indexes, error }: IndexesCase): string[] {
     if (error !== undefined && thrown instanceof WireError) return []
     throw thrown
   }
-  if (indexes === undefined) return ['bytes were read that must be refused']
-  return [...unlike('the list', read.join(), indexes.join()), ...unlike('it', toHex(encodeIndexes(indexes)), encodedHex)]
+  if (indexes === undefined) return ['invalid input was accepted']
+  return [
+    ...mismatches('the list', read.join(), indexes.join()),
+    ...mismatches('the encoding', toHex(encodeIndexes(indexes)), encodedHex),
+  ]
 }

@@ -10,28 +10,35 @@ import {
   retransmitLimit,
   suspicionTimeoutMs,
 } from '../../packages/hearsay/src/protocols/membership/swim/formulas.ts'
-import type { Alive, Dead, MemberRecord, Suspect } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import type {
+  Alive,
+  Dead,
+  MemberRecord,
+  Suspect,
+} from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { MEMBER_STATES } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 import { readVectors } from './read-vectors.ts'
 
-/** What a set of vectors came to. */
+/** The result of checking one set of vectors. */
 export interface VectorOutcome {
   readonly checked: number
-  /** One line per deviation; empty when all agree. */
+  /** One line per mismatch. Empty if the check passes. */
   readonly failures: string[]
 }
 
-/** memberlist's formulas: retransmit limit, suspicion times, push/pull scale, health. */
+/** Checks memberlist's formulas: retransmit limit, suspicion timeouts, push/pull scaling and health. */
 export function checkFormulas(): VectorOutcome {
   const vectors = readVectors<FormulaVectors>('memberlist/formulas.json')
   const tally = new Tally()
-  for (const v of vectors.retransmitLimit) tally.equal(`retransmitLimit(${v.mult}, ${v.n})`, retransmitLimit(v.mult, v.n), v.limit)
+  for (const v of vectors.retransmitLimit)
+    tally.equal(`retransmitLimit(${v.mult}, ${v.n})`, retransmitLimit(v.mult, v.n), v.limit)
   for (const v of vectors.suspicionTimeout) {
     tally.equal(`suspicionTimeout(${v.mult}, ${v.n})`, suspicionTimeoutMs(v.mult, v.n, v.intervalMs), v.timeoutMs)
   }
-  for (const v of vectors.pushPullScale) tally.equal(`pushPull(${v.n})`, pushPullIntervalMs(v.intervalMs, v.n), v.scaledMs)
+  for (const v of vectors.pushPullScale)
+    tally.equal(`pushPull(${v.n})`, pushPullIntervalMs(v.intervalMs, v.n), v.scaledMs)
   for (const v of vectors.remainingSuspicionTime) {
     const remaining = dynamicSuspicionMs(v.confirmations, v.k, v.minMs, v.maxMs) - v.elapsedMs
     tally.equal(`remaining(${v.confirmations} of ${v.k}, ${v.elapsedMs})`, remaining, v.remainingMs)
@@ -45,7 +52,7 @@ export function checkFormulas(): VectorOutcome {
   return tally.outcome
 }
 
-/** The transmit-limited queue's order, limits and pruning. */
+/** Checks the transmit-limited queue's order, limits and pruning. */
 export function checkQueue(): VectorOutcome {
   const tally = new Tally()
   for (const vector of readVectors<QueueVector[]>('memberlist/queue.json')) {
@@ -57,10 +64,10 @@ export function checkQueue(): VectorOutcome {
       if (step.op === 'get') {
         const taken: Message[] = []
         queue.take(step.limit ?? 0, step.overhead ?? 0, limit, taken, 255)
-        tally.equal(where, taken.map((message) => (message as Labelled).id).join(), (step.returns ?? []).join())
+        tally.equal(where, taken.map((message) => (message as LabeledMessage).id).join(), (step.returns ?? []).join())
       } else if (step.op === 'prune') queue.prune(step.keep ?? 0)
       else {
-        const message: Labelled = { tag: SWIM_TAGS.userData, id: step.id ?? '' }
+        const message: LabeledMessage = { tag: SWIM_TAGS.userData, id: step.id ?? '' }
         queue.add(message, step.len ?? 0, step.name, () => finished.push(message.id))
       }
       tally.equal(`${where} queued`, queue.size, step.queued)
@@ -70,7 +77,7 @@ export function checkQueue(): VectorOutcome {
   return tally.outcome
 }
 
-/** The state machine: member table, broadcasts, events and health after each message. */
+/** Checks the member table, broadcasts, events and health after each message. */
 export function checkStateTransitions(): VectorOutcome {
   const tally = new Tally()
   for (const vector of readVectors<StateVector[]>('memberlist/state-transitions.json')) {
@@ -80,7 +87,7 @@ export function checkStateTransitions(): VectorOutcome {
       machine.apply(step)
       const where = `${vector.name}: ${step.step}`
       tally.equal(`${where}: table`, machine.rows(), canonical(step.after))
-      tally.equal(`${where}: broadcasts`, machine.takeNews(), step.broadcasts.map(canonical).sort().join())
+      tally.equal(`${where}: broadcasts`, machine.takeUpdates(), step.broadcasts.map(canonical).sort().join())
       tally.equal(`${where}: events`, machine.takeEvents(), [...step.events].sort().join())
       tally.equal(`${where}: health`, machine.health, step.healthScore)
     }
@@ -88,7 +95,7 @@ export function checkStateTransitions(): VectorOutcome {
   return tally.outcome
 }
 
-/** Which member tables may merge. */
+/** Checks which protocol versions allow member tables to merge. */
 export function checkVersionRules(): VectorOutcome {
   const tally = new Tally()
   const self = { node: 'self', state: 'alive', versions: BARE_VERSIONS } as const
@@ -123,7 +130,7 @@ class Tally {
   }
 }
 
-/** The rules of one node, in the words of the vectors. */
+/** Adapts one node's SWIM rules to the format of the vectors. */
 class VectorMachine extends SwimMachine {
   apply(step: StateStep): void {
     if (step.input === 'merge') {
@@ -156,10 +163,10 @@ class VectorMachine extends SwimMachine {
     return canonical(rows)
   }
 
-  takeNews(): string {
-    return this.news
+  takeUpdates(): string {
+    return this.updates
       .splice(0)
-      .map((message) => canonical(describeNews(message as Alive | Suspect | Dead)))
+      .map((message) => canonical(describeUpdate(message as Alive | Suspect | Dead)))
       .sort()
       .join()
   }
@@ -185,7 +192,7 @@ class VectorMachine extends SwimMachine {
   }
 }
 
-function describeNews(message: Alive | Suspect | Dead): Record<string, unknown> {
+function describeUpdate(message: Alive | Suspect | Dead): Record<string, unknown> {
   const { incarnation: inc, node } = message
   if (message.tag === SWIM_TAGS.alive) {
     return { inc, meta: decodeUtf8(message.meta), node, type: 'alive', vsn: message.versions }
@@ -193,7 +200,7 @@ function describeNews(message: Alive | Suspect | Dead): Record<string, unknown> 
   return { from: message.from, inc, node, type: message.tag === SWIM_TAGS.dead ? 'dead' : 'suspect' }
 }
 
-/** memberlist's delegate knows these four facts; hearsay tells more. */
+/** memberlist's delegates report only these four events, so hearsay's others are ignored. */
 function describeEvent(event: MembershipEvent): string {
   const names: Readonly<Record<string, string>> = {
     'member-joined': 'join',
@@ -205,7 +212,7 @@ function describeEvent(event: MembershipEvent): string {
   return name === undefined ? '' : `${name}:${(event as { readonly member: MemberView }).member.node}`
 }
 
-/** JSON with sorted keys, so that equal things compare equal. */
+/** Serializes to JSON with sorted keys, so that equal values give equal strings. */
 function canonical(value: unknown): string {
   return JSON.stringify(value, (_key, inner: unknown) =>
     inner !== null && typeof inner === 'object' && !Array.isArray(inner)
@@ -214,7 +221,7 @@ function canonical(value: unknown): string {
   )
 }
 
-interface Labelled extends Message {
+interface LabeledMessage extends Message {
   readonly id: string
 }
 

@@ -1,4 +1,4 @@
-/** Counts one more of a kind. */
-export function count(counts: Map<string, number>, kind: string, more = 1): void {
-  counts.set(kind, (counts.get(kind) ?? 0) + more)
+/** Adds to the count for a kind. */
+export function count(counts: Map<string, number>, kind: string, amount = 1): void {
+  counts.set(kind, (counts.get(kind) ?? 0) + amount)
 }

@@ -7,15 +7,15 @@ import {
   LwwRegister,
   OrSet,
   PnCounter,
-  Replica,
-  type State,
+  CrdtReplica,
+  type CrdtState,
 } from '../../packages/hearsay/src/protocols/state/index.ts'
 import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
 
-/** Notes what differs from what a case says. */
+/** Records a failure if our value differs from the recorded one. */
 export type Compare = (what: string, ours: unknown, theirs: unknown) => void
 
-/** How many events of each replica. */
+/** The number of events from each replica. */
 export type Counts = readonly (readonly [replica: string, count: number])[]
 
 interface Step {
@@ -29,7 +29,7 @@ interface Step {
   readonly value: unknown
 }
 
-/** What three replicas of riak_dt did, and what they held after each step. */
+/** The operations on three riak_dt replicas, and their values after each step. */
 export interface Trace {
   readonly steps: readonly Step[]
   readonly finalMergedValue: unknown
@@ -38,46 +38,52 @@ export interface Trace {
 
 type Checker = (trace: Trace, compare: Compare) => void
 
-/** Plays each kind of trace on the type of ours that has the same semantics. */
+/** Replays each kind of trace on the hearsay CRDT with the same semantics. */
 export const TRACES: Readonly<Record<string, Checker>> = {
-  'riak_dt-gcounter': played(GCounter, ({ value }, { arg }) => value.add(Number(arg)), valueOf),
-  'riak_dt-pncounter': played(PnCounter, addSigned, valueOf),
-  'riak_dt-gset': played(OrSet, ({ value }, { arg }) => value.add(String(arg)), elementsOf),
-  'riak_dt-orswot': played(OrSet, addOrRemove, elementsOf),
-  'riak_dt-lwwreg': played(LwwRegister, assign, ({ value }) => value ?? ''),
-  'riak_dt-od_flag': played(Flag, ({ value }, { op }) => (op === 'enable' ? value.enable() : value.disable()), valueOf),
+  'riak_dt-gcounter': replayer(GCounter, ({ value }, { arg }) => value.add(Number(arg)), valueOf),
+  'riak_dt-pncounter': replayer(PnCounter, addSigned, valueOf),
+  'riak_dt-gset': replayer(OrSet, ({ value }, { arg }) => value.add(String(arg)), elementsOf),
+  'riak_dt-orswot': replayer(OrSet, addOrRemove, elementsOf),
+  'riak_dt-lwwreg': replayer(LwwRegister, assign, ({ value }) => value ?? ''),
+  'riak_dt-od_flag': replayer(
+    Flag,
+    ({ value }, { op }) => (op === 'enable' ? value.enable() : value.disable()),
+    valueOf,
+  ),
 }
 
-/** A copy of its own for each name. */
-export function copiesOf<S extends State<S>, Api>(type: Crdt<S, Api>): (name?: string) => Replica<S, Api> {
-  const copies = new Map<string, Replica<S, Api>>()
-  return (name = 'nobody') => {
-    const copy = copies.get(name) ?? new Replica(type, { replica: name, clock: clockAt(0) })
-    copies.set(name, copy)
-    return copy
+/** Returns a function that gets or creates the replica with a given name. */
+export function replicaFactory<S extends CrdtState<S>, Api>(
+  type: Crdt<S, Api>,
+): (name?: string) => CrdtReplica<S, Api> {
+  const replicas = new Map<string, CrdtReplica<S, Api>>()
+  return (name = 'unnamed') => {
+    const replica = replicas.get(name) ?? new CrdtReplica(type, { replica: name, clock: clockAt(0) })
+    replicas.set(name, replica)
+    return replica
   }
 }
 
-/** The latest event of each replica. */
+/** Returns the latest event number of each replica. */
 export function countsOf(context: CausalContext): Counts {
   return context.replicas().map((replica) => [replica, context.latest(replica)])
 }
 
-function played<S extends State<S>, Api>(
+function replayer<S extends CrdtState<S>, Api>(
   type: Crdt<S, Api>,
-  act: (copy: Replica<S, Api>, step: Step, compare: Compare) => void,
+  act: (replica: CrdtReplica<S, Api>, step: Step, compare: Compare) => void,
   read: (value: Api) => unknown,
 ): Checker {
   return ({ steps, finalMergedValue, finalClock }, compare) => {
-    const copy = copiesOf(type)
+    const replica = replicaFactory(type)
     for (const [i, step] of steps.entries()) {
-      const changed = copy(step.into ?? step.replica)
-      if (step.op === 'merge') changed.receive(copy(step.from).encode())
+      const changed = replica(step.into ?? step.replica)
+      if (step.op === 'merge') changed.receive(replica(step.from).encode())
       else act(changed, step, compare)
       compare(`step ${i}`, read(changed.value), step.value)
     }
-    const all = copy('all')
-    for (const name of ['r2', 'r3', 'r1']) all.receive(copy(name).encode())
+    const all = replica('all')
+    for (const name of ['r2', 'r3', 'r1']) all.receive(replica(name).encode())
     compare('all merged', read(all.value), finalMergedValue)
     if (all.state instanceof DotStore && finalClock !== undefined) {
       compare('the merged clock', countsOf(all.state.context), finalClock)
@@ -102,11 +108,14 @@ function addOrRemove({ value }: { readonly value: OrSet }, { op, arg, error }: S
   else compare(`whether ${arg} was there`, value.delete(String(arg)), error === undefined)
 }
 
-/** Riak lets the application say when it writes. Here somebody writes whose clock says so. */
-function assign(copy: { receive(bytes: Uint8Array): boolean }, { arg, timestamp = 0 }: Step): void {
-  const writer = new Replica(LwwRegister, { replica: 'writer', clock: clockAt(timestamp) })
+/**
+ * Riak takes the write timestamp from the application. This emulates it with a writer whose clock is fixed at that
+ * time.
+ */
+function assign(replica: { receive(bytes: Uint8Array): boolean }, { arg, timestamp = 0 }: Step): void {
+  const writer = new CrdtReplica(LwwRegister, { replica: 'writer', clock: clockAt(timestamp) })
   writer.value.set(String(arg))
-  copy.receive(writer.encode())
+  replica.receive(writer.encode())
 }
 
 function clockAt(wallMs: number): HybridClock {

@@ -1,11 +1,16 @@
-import { CausalContext, HybridClock, MvRegister, type PlainValue } from '../../packages/hearsay/src/protocols/state/index.ts'
+import {
+  CausalContext,
+  HybridClock,
+  MvRegister,
+  type PlainValue,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
 import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
-import { type Compare, copiesOf, type Counts, countsOf } from './crdt-traces.ts'
+import { type Compare, replicaFactory, type Counts, countsOf } from './crdt-traces.ts'
 
-/** A dotted version vector set: how many events of each replica, and the values of the latest, the newest first. */
+/** A dotted version vector set: each replica's event count and its latest values, newest first. */
 interface DvvSet {
   readonly entries: readonly (readonly [replica: string, count: number, values: readonly PlainValue[]])[]
-  /** Written by nobody who counts. Here that is a replica without a name. */
+  /** Values without a dot. They are modeled here as writes by a replica with an empty name. */
   readonly anonymous: readonly PlainValue[]
 }
 
@@ -26,9 +31,12 @@ interface History {
   readonly finalValuesSorted?: readonly string[]
 }
 
-/** Servers with a register each, and clients that write to one what they have read at another. */
+/**
+ * Replays a history in which each server has a register, and clients write to one server with the context read from
+ * another.
+ */
 export function compareHistory({ steps, finalSync, finalValuesSorted }: History, compare: Compare): void {
-  const server = copiesOf(MvRegister)
+  const server = replicaFactory(MvRegister)
   const all = new DotStore()
   for (const [i, step] of steps.entries()) {
     const { state, value: register } = server(step.server ?? step.id)
@@ -47,8 +55,11 @@ export function compareHistory({ steps, finalSync, finalValuesSorted }: History,
   compare('all values', registerIn(all).values.sort(), finalValuesSorted)
 }
 
-/** Merges two sets, either into the other. */
-export function compareSync({ inputs, expected }: { inputs: readonly [DvvSet, DvvSet]; expected: DvvSet }, compare: Compare): void {
+/** Merges two sets in both directions. */
+export function compareSync(
+  { inputs, expected }: { inputs: readonly [DvvSet, DvvSet]; expected: DvvSet },
+  compare: Compare,
+): void {
   for (const [first, second] of [inputs, [...inputs].reverse() as unknown as typeof inputs]) {
     const store = storeOf(first)
     store.merge(storeOf(second))
@@ -56,11 +67,14 @@ export function compareSync({ inputs, expected }: { inputs: readonly [DvvSet, Dv
   }
 }
 
-/** Keeps the last of the values. */
-export function compareSettled({ input, expected, last }: { input: DvvSet; expected: DvvSet; last: PlainValue }, compare: Compare): void {
+/** Resolves concurrent values by keeping the last. */
+export function compareSettled(
+  { input, expected, last }: { input: DvvSet; expected: DvvSet; last: PlainValue },
+  compare: Compare,
+): void {
   const store = storeOf(input)
   const register = registerIn(store)
-  register.settle()
+  register.resolve()
   compare('settled', dvvSetOf(store), expected)
   compare('the value', register.values, [last])
 }
@@ -80,7 +94,7 @@ function storeOf({ entries, anonymous }: DvvSet): DotStore {
   const store = new DotStore()
   for (const [replica, count, values] of [...entries, ['', anonymous.length, anonymous] as const]) {
     if (count > values.length) store.context.add(replica, 1, count - values.length)
-    for (const value of [...values].reverse()) store.merge(store.putting(replica, [], value, new CausalContext()))
+    for (const value of [...values].reverse()) store.merge(store.putDelta(replica, [], value, new CausalContext()))
   }
   return store
 }

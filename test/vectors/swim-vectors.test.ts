@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { checkFormulas, checkQueue, checkStateTransitions, checkVersionRules } from './check-swim-vectors.ts'
 
-describe('SWIM against what memberlist was seen to do', () => {
+describe('SWIM compared with recorded memberlist behavior', () => {
   for (const [what, check] of Object.entries({
-    'computes limits, time-outs and health as it does': checkFormulas,
-    'sends and drops broadcasts in its order': checkQueue,
-    'believes, gossips and tells the same after every message': checkStateTransitions,
-    'merges with the versions that it merges with': checkVersionRules,
+    'computes the same limits, timeouts and health scores': checkFormulas,
+    'sends and drops broadcasts in the same order': checkQueue,
+    'has the same table, broadcasts and events after every message': checkStateTransitions,
+    'accepts the same protocol versions': checkVersionRules,
   })) {
     it(what, () => {
       const { checked, failures } = check()

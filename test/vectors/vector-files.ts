@@ -1,9 +1,10 @@
 import { readdirSync } from 'node:fs'
+import { isUint8Array } from 'node:util/types'
 import { encodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
 import { inProject } from '../support/project.ts'
 import { readVectors } from './read-vectors.ts'
 
-/** One recorded example; README.md says what the fields mean. */
+/** One recorded example. See memberlist/README.md for the meaning of the fields. */
 export interface Vector {
   readonly name: string
   readonly file: string
@@ -15,12 +16,12 @@ export interface Vector {
   readonly decoded: Tree
 }
 
-/** A decoded value as the files have it. */
+/** A decoded value as recorded in the files. */
 export interface Tree {
   readonly [key: string]: unknown
 }
 
-/** What a case of accept-reject.json did to one implementation. */
+/** How one implementation handled a case in accept-reject.json. */
 export interface Outcome {
   readonly accept?: boolean
   readonly accepted?: boolean
@@ -41,50 +42,55 @@ export interface OutcomeCase {
   readonly new: Outcome
 }
 
-/** The files of memberlist's vectors. */
+/** Returns the names of the memberlist vector files. */
 export function vectorFileNames(): string[] {
   return readdirSync(inProject('test/vectors/memberlist')).filter((file) => file.endsWith('.json'))
 }
 
-/** Every recorded example that holds bytes of the wire. */
+/** Returns every recorded example that contains wire bytes. */
 export function loadVectors(): Vector[] {
   return vectorFileNames()
     .sort()
     .flatMap((file) => {
       const content = readVectors<unknown>(`memberlist/${file}`)
-      return Array.isArray(content) ? (content as Vector[]).filter(({ hex }) => hex).map((vector) => ({ ...vector, file })) : []
+      return Array.isArray(content)
+        ? (content as Vector[]).filter(({ hex }) => hex).map((vector) => ({ ...vector, file }))
+        : []
     })
 }
 
-/** The cases of accept-reject.json. */
+/** Returns the cases in accept-reject.json. */
 export function loadOutcomeCases(): readonly OutcomeCase[] {
   return readVectors<{ cases: OutcomeCase[] }>('memberlist/accept-reject.json').cases
 }
 
-/** Bytes of their hexadecimal form. */
+/** Decodes hexadecimal. */
 export function fromHex(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex, 'hex'))
 }
 
-/** The hexadecimal form of bytes. */
+/** Encodes bytes as hexadecimal. */
 export function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex')
 }
 
-/** The bytes of `{"$bytes": hex}`; of null, none. */
+/** Returns the bytes of `{"$bytes": hex}`, or an empty array for null. */
 export function bytesOf(value: unknown): Uint8Array {
   return value === null ? new Uint8Array(0) : fromHex((value as { $bytes: string }).$bytes)
 }
 
-/** What differs between a value of ours and one of the files; undefined if nothing. nil and empty are the same. */
+/**
+ * Describes how our value differs from a recorded one, or returns `undefined` if they match. nil and empty are equal.
+ */
 export function difference(ours: unknown, theirs: unknown, path = ''): string | undefined {
   if (theirs === null) return isEmpty(ours) ? undefined : `${path} is ${String(ours)}, not nil`
-  if (ours instanceof Uint8Array) return bytesDifference(ours, theirs, path)
+  if (isUint8Array(ours)) return bytesDifference(ours, theirs, path)
   if (Array.isArray(theirs)) return listDifference(ours, theirs, path)
   if (typeof theirs !== 'object') return scalarDifference(ours, theirs, path)
   const special = theirs as Tree
   if ('$int' in special) return String(ours) === special['$int'] ? undefined : `${path} is ${String(ours)}`
-  if ('$badutf8' in special) return toHex(encodeUtf8(String(ours))) === special['$badutf8'] ? undefined : `${path} is ${String(ours)}`
+  if ('$badutf8' in special)
+    return toHex(encodeUtf8(String(ours))) === special['$badutf8'] ? undefined : `${path} is ${String(ours)}`
   return recordDifference(ours, special, path)
 }
 
@@ -95,7 +101,9 @@ function isEmpty(value: unknown): boolean {
 }
 
 function bytesDifference(ours: Uint8Array, theirs: unknown, path: string): string | undefined {
-  const hex = Array.isArray(theirs) ? toHex(Uint8Array.from(theirs as number[])) : (theirs as { $bytes?: string }).$bytes
+  const hex = Array.isArray(theirs)
+    ? toHex(Uint8Array.from(theirs as number[]))
+    : (theirs as { $bytes?: string }).$bytes
   return hex === toHex(ours) ? undefined : `${path} is ${toHex(ours)}, not ${hex}`
 }
 

@@ -1,27 +1,27 @@
-/** `small` is for every test run, `full` is what `npm run verify` does. */
+/** The test suites run the `small` size; `npm run verify` and `npm run nightly` run the `full` size. */
 export type CheckSize = 'small' | 'full'
 
-/** Where a check puts what it finds. */
+/** Collects the results of a check. */
 export interface Report {
-  /** A number that was measured. */
+  /** Records a measurement. */
   figure(name: string, value: number | string, unit?: string): void
-  /** A remark for the reader. */
+  /** Records a remark for the reader. */
   note(text: string): void
-  /** What must hold; the check goes on, so that one run shows all that is wrong. */
+  /** Records a failure unless `condition` is true. Does not throw, so that one run shows every failure. */
   expect(condition: boolean, message: string): void
-  /** What is being done right now. */
+  /** Reports the current step. */
   progress(text: string): void
-  /** The check cannot be done here (a peer program is missing). With CI=true this is a failure. */
+  /** Marks the check as skipped, for example because a peer program is missing. With `CI=true` a skip is a failure. */
   skip(reason: string): void
 }
 
-/** A promise of the project that a program can check. */
+/** An acceptance check: one guarantee of the project, verified by a program. See README.md in this folder. */
 export interface Check {
-  /** Kebab-case: `npm run verify -- NAME`. */
+  /** The name of the check's file, without the extension, as in `npm run verify -- NAME`. */
   readonly name: string
-  /** What must show, in one line. */
+  /** What the check verifies, in one line. */
   readonly title: string
-  /** Most milliseconds of the small form; default 60,000. */
-  readonly smallLimitMs?: number
+  /** The timeout of the small size, in milliseconds. Default: 120,000. */
+  readonly smallTimeoutMs?: number
   run(size: CheckSize, report: Report, signal: AbortSignal): Promise<void>
 }

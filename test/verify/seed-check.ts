@@ -1,38 +1,38 @@
 import { replayedSeed, type RunOutcome } from '../support/seed.ts'
 import type { Check, CheckSize, Report } from './check.ts'
 
-/** A promise that holds whatever a seed makes of a cluster and its faults. */
-export interface SeedPromise<Outcome extends RunOutcome> extends Omit<Check, 'run'> {
-  /** How many seeds, from 1 on. */
+/** A property that must hold for every seed, where the seed determines the cluster and its faults. */
+export interface SeedProperty<Outcome extends RunOutcome> extends Omit<Check, 'run'> {
+  /** The number of seeds to run, starting at 1. */
   readonly seeds: Readonly<Record<CheckSize, number>>
-  /** One run. The same seed is the same run. */
+  /** Runs one seed. Must be deterministic. */
   readonly runSeed: (seed: number) => Outcome
-  /** Tells what other such checks do not tell. */
-  readonly tell: (report: Report, outcomes: readonly Outcome[]) => void
+  /** Reports the figures that are specific to this check. */
+  readonly summarize: (report: Report, outcomes: readonly Outcome[]) => void
 }
 
-/** The check of such a promise: seed after seed, or the one of HEARSAY_SEED alone, which is then shown again. */
-export function seedCheck<Outcome extends RunOutcome>(promise: SeedPromise<Outcome>): Check {
-  const { name, title, smallLimitMs = 120_000, runSeed } = promise
+/** Creates a check that runs a range of seeds, or only `HEARSAY_SEED` if that variable is set. */
+export function seedCheck<Outcome extends RunOutcome>(property: SeedProperty<Outcome>): Check {
+  const { name, title, smallTimeoutMs = 120_000, runSeed } = property
   return {
     name,
     title,
-    smallLimitMs,
+    smallTimeoutMs,
     async run(size, report, signal) {
       const only = replayedSeed()
-      const seeds = only === undefined ? Array.from({ length: promise.seeds[size] }, (_, i) => i + 1) : [only]
-      const outcomes = await runAll(promise, seeds, report, signal)
-      tellAll(report, outcomes)
-      promise.tell(report, outcomes)
+      const seeds = only === undefined ? Array.from({ length: property.seeds[size] }, (_, i) => i + 1) : [only]
+      const outcomes = await runAll(property, seeds, report, signal)
+      reportCommon(report, outcomes)
+      property.summarize(report, outcomes)
       report.figure('failed seeds', outcomes.filter(({ failure }) => failure !== undefined).length)
       const again = runSeed(seeds[0] as number)
-      report.expect(again.traceHash === outcomes[0]?.traceHash, 'the same seed gave another trace')
+      report.expect(again.traceHash === outcomes[0]?.traceHash, 'the same seed produced a different trace')
     },
   }
 }
 
 async function runAll<Outcome extends RunOutcome>(
-  { name, runSeed }: SeedPromise<Outcome>,
+  { name, runSeed }: SeedProperty<Outcome>,
   seeds: readonly number[],
   report: Report,
   signal: AbortSignal,
@@ -50,15 +50,15 @@ async function runAll<Outcome extends RunOutcome>(
   return outcomes
 }
 
-function tellAll(report: Report, outcomes: readonly RunOutcome[]): void {
+function reportCommon(report: Report, outcomes: readonly RunOutcome[]): void {
   const nodes = outcomes.map((outcome) => outcome.nodes)
   report.figure('seeds', outcomes.length)
   report.figure('nodes', `${Math.min(...nodes)} to ${Math.max(...nodes)}`)
-  tellTried(report, outcomes, { faults: 'faults in all' })
+  reportTotals(report, outcomes, { faults: 'faults' })
 }
 
-/** Tells of each count its sum over all runs. Several runs that never had any would not have tried what is promised. */
-export function tellTried<Count extends string>(
+/** Reports the sum of each counter over all runs, and fails if a sum is zero, because that case was never exercised. */
+export function reportTotals<Count extends string>(
   report: Report,
   outcomes: readonly Readonly<Record<NoInfer<Count>, number>>[],
   names: Readonly<Record<Count, string>>,
@@ -66,11 +66,11 @@ export function tellTried<Count extends string>(
   for (const [count, name] of Object.entries(names) as [Count, string][]) {
     const all = sum(outcomes, count)
     report.figure(name, all)
-    if (outcomes.length > 1) report.expect(all > 0, `there were no ${name}: was anything tried?`)
+    if (outcomes.length > 1) report.expect(all > 0, `no run had any ${name}, so this case was not tested`)
   }
 }
 
-/** The sum of a count over all runs. */
+/** Returns the sum of a counter over all runs. */
 export function sum<Count extends string>(
   outcomes: readonly Readonly<Record<NoInfer<Count>, number>>[],
   count: Count,

@@ -1,69 +1,73 @@
-import { existsSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import { ensurePeers } from '../peers.mjs'
-import { runTests } from './run-tests.mjs'
-import { ensureBuilt } from './compile.mjs'
-import { alone } from './lock.mjs'
+import { log } from './log.mjs'
 import { ensurePackages } from './packages.mjs'
-import { at, filesBelow, ROOT } from './root.mjs'
-import { say } from './say.mjs'
+import { at, ROOT } from './root.mjs'
+import { runTests } from './run-tests.mjs'
 
 process.chdir(ROOT)
 
-/** What each npm script does. */
+/** The npm scripts, by name. */
 export const commands = {
   async start(args) {
-    await prepare('dist')
-    await hand('dist/cli/main.js', ['up', ...args])
+    await prepare('packages')
+    await exec('packages/agent/dist/main.js', ['up', ...args])
   },
   async test(args) {
-    await prepare('dist')
+    await prepare('packages', 'scripts')
+    process.exitCode = await runTests('vitest.config.ts', args)
+  },
+  async 'test:interop'(args) {
+    await prepare('packages', 'scripts')
     await ensurePeers()
-    process.exitCode = await runTests(args)
+    process.exitCode = await runTests('vitest.interop.config.ts', args)
   },
   async verify(args) {
-    await prepare('dist')
-    await prepare('tools')
-    await ensurePeers()
-    await hand('.build/tools/verify.js', args)
+    await prepare('packages', 'scripts')
+    await exec('.build/tools/verify.js', args)
+  },
+  async nightly(args) {
+    await prepare('packages', 'scripts')
+    await exec('.build/tools/verify.js', ['--nightly', ...args])
   },
   async bench([name, ...args]) {
-    await prepare('dist')
-    await prepare('tools')
-    const script = `.build/bench/${name}.js`
-    if (name !== undefined && existsSync(at(script))) return hand(script, args)
-    const programs = filesBelow('bench').filter((file) => file.endsWith('.ts'))
-    const names = programs.map((file) => file.slice('bench/'.length, -'.ts'.length))
-    process.stderr.write(`usage: npm run bench -- NAME, where NAME is one of: ${names.join(', ')}\n`)
-    process.exitCode = 2
+    const names = readdirSync(at('bench')).flatMap((file) => (file.endsWith('.ts') ? file.slice(0, -3) : []))
+    if (!names.includes(name)) {
+      process.stderr.write(`usage: npm run bench -- NAME, where NAME is one of: ${names.join(', ')}\n`)
+      process.exitCode = 2
+      return
+    }
+    await prepare('packages', 'scripts')
+    await exec(`.build/bench/${name}.js`, args)
   },
-  async tidy(args) {
-    await prepare('dist')
-    await prepare('tools')
-    await hand('.build/tools/tidy.js', args)
+  async lint(args) {
+    await prepare('packages', 'scripts')
+    await exec('.build/tools/lint.js', args)
   },
   async build() {
-    if (!(await prepare('dist'))) process.exitCode = 1
+    await prepare('packages')
   },
 }
 
-/** Packages and one build. Type errors are told, and fail the tests' type check; here what was emitted is run. */
-async function prepare(target) {
+/** Installs the dependencies and builds the targets, or exits with an error message. */
+async function prepare(...targets) {
   try {
-    return await alone(async () => {
-      await ensurePackages()
-      const clean = await ensureBuilt(target)
-      if (!clean) say('there are type errors, above; going on with what was emitted')
-      return clean
-    })
+    await ensurePackages()
+    const { ensureBuilt } = await import('./build.mjs') // imports packages that may only just have been installed
+    for (const target of targets) await ensureBuilt(target)
   } catch (error) {
-    say(error.message)
+    log(error.message)
     process.exit(1)
   }
 }
 
-/** Goes on as another program, in this process: signals, standard streams and the exit code are then its own. */
-async function hand(script, args) {
+async function ensurePeers() {
+  const { installPeers } = await import(pathToFileURL(at('.build/test/support/peers.js')).href)
+  installPeers(log)
+}
+
+/** Runs a script in this process, so that it receives the signals, owns the standard streams and sets the exit code. */
+async function exec(script, args) {
   process.argv = [process.execPath, at(script), ...args]
   await import(pathToFileURL(at(script)).href)
 }

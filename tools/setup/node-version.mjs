@@ -1,12 +1,12 @@
-// No syntax newer than ES2015 modules here: an old Node must get as far as the message.
-const LEAST = [20, 19]
+// This file uses only ES2015 syntax, so that an old Node can parse it and print the message.
+const MIN_VERSION = [20, 19]
 
-/** Ends the process with a clear message when Node is too old. */
+/** Exits with a clear message if Node is too old. */
 export function checkNode() {
   const [major, minor] = process.versions.node.split('.').map(Number)
-  if (major > LEAST[0] || (major === LEAST[0] && minor >= LEAST[1])) return
+  if (major > MIN_VERSION[0] || (major === MIN_VERSION[0] && minor >= MIN_VERSION[1])) return
   process.stderr.write(
-    `hearsay needs Node ${LEAST.join('.')} or newer; this is ${process.version} (${process.execPath})\n`,
+    `hearsay needs Node ${MIN_VERSION.join('.')} or newer; this is ${process.version} (${process.execPath})\n`,
   )
   process.exit(1)
 }

@@ -1,22 +1,22 @@
 import { runChild } from './child.mjs'
-import { at, hashOf, readIfThere, replaceFile } from './root.mjs'
-import { say } from './say.mjs'
+import { at, hashFiles, readIfExists, replaceFile } from './root.mjs'
+import { log } from './log.mjs'
 
 const STAMP = 'node_modules/.hearsay-stamp'
 
-/** Makes node_modules what package-lock.json says. */
+/** Runs `npm ci` unless node_modules already matches package-lock.json. */
 export async function ensurePackages() {
-  const wanted = hashOf(['package-lock.json'])
-  if (readIfThere(at(STAMP)) === wanted) return
+  const wanted = hashFiles(['package-lock.json'])
+  if (readIfExists(at(STAMP)) === wanted) return
   if (!isInstalled()) {
-    say('installing packages (npm ci)…')
+    log('installing packages (npm ci)…')
     const code = await runChild('npm', ['ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=warn'])
     if (code !== 0) throw new Error(`npm ci failed with exit code ${code}`)
   }
   replaceFile(at(STAMP), wanted)
 }
 
-/** Whether what npm recorded in node_modules has the versions of the lockfile. */
+/** Checks npm's record of node_modules against the lockfile. */
 function isInstalled() {
   const installed = packagesOf('node_modules/.package-lock.json')
   const locked = packagesOf('package-lock.json')
@@ -28,6 +28,6 @@ function isInstalled() {
 }
 
 function packagesOf(file) {
-  const text = readIfThere(at(file))
+  const text = readIfExists(at(file))
   return text === undefined ? undefined : JSON.parse(text).packages
 }

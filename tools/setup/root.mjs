@@ -3,16 +3,16 @@ import { readdirSync, readFileSync, renameSync, statSync, writeFileSync } from '
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-/** The project's folder. */
+/** The repository root. */
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
 
-/** A path inside the project. */
+/** Resolves a path relative to the repository root. */
 export function at(...parts) {
   return join(ROOT, ...parts)
 }
 
-/** The text of a file, or undefined if it is not there. */
-export function readIfThere(path) {
+/** Returns the text of a file, or undefined if it does not exist. */
+export function readIfExists(path) {
   try {
     return readFileSync(path, 'utf8')
   } catch {
@@ -20,15 +20,15 @@ export function readIfThere(path) {
   }
 }
 
-/** Writes a new file in place of an old one. In a node_modules that is linked from another clone, the other keeps its own. */
+/** Replaces a file by renaming, so that a node_modules hard-linked from another clone is not modified there. */
 export function replaceFile(path, text) {
   const fresh = `${path}.${process.pid}`
   writeFileSync(fresh, text)
   renameSync(fresh, path)
 }
 
-/** Files below a folder, relative to the project, sorted; none if the folder is not there. */
-export function filesBelow(folder) {
+/** Lists the files below a folder, sorted and relative to the repository root. A missing folder has none. */
+export function listFiles(folder) {
   const found = []
   const pending = [at(folder)]
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
@@ -42,8 +42,8 @@ export function filesBelow(folder) {
   return found.sort()
 }
 
-/** A hash of the names and contents of files. */
-export function hashOf(files) {
+/** Hashes the names and contents of files. */
+export function hashFiles(files) {
   const hash = createHash('sha256')
   for (const file of files)
     hash

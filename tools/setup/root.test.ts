@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 
-/** Plain JavaScript without types: set-up works before anything is installed. */
+/** The set-up scripts are untyped JavaScript, because they run before anything is installed. */
 interface Root {
   replaceFile: (path: string, text: string) => void
 }
@@ -11,8 +11,8 @@ interface Root {
 const path: string = './root.mjs'
 const { replaceFile } = (await import(path)) as Root
 
-describe('a file that is replaced', () => {
-  it('keeps what it had under the other names that it has', () => {
+describe('replaceFile', () => {
+  it('leaves other hard links to the file unchanged', () => {
     const folder = mkdtempSync(join(tmpdir(), 'hearsay-root-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const [here, elsewhere] = [join(folder, 'here'), join(folder, 'elsewhere')]

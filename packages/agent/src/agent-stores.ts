@@ -1,90 +1,86 @@
 import { join, resolve } from 'node:path'
-import { toHex } from '../../hearsay/src/base/hex.ts'
-import { sha256 } from '../../hearsay/src/base/sha256.ts'
-import { encodeUtf8 } from '../../hearsay/src/base/utf8.ts'
-import { HearsayError } from '../../hearsay/src/node/errors.ts'
-import type { HearsayNode } from '../../hearsay/src/node/hearsay-node.ts'
-import { fileError } from '../../hearsay/src/node/payloads/file-error.ts'
-import { makeFolder } from '../../hearsay/src/node/stores/lmdb-file.ts'
-import type { ReplicatedStore } from '../../hearsay/src/node/stores/replicated-store.ts'
-import type { OpenStoreOptions } from '../../hearsay/src/node/stores/store-api.ts'
+import { HearsayError, type HearsayNode, type OpenStoreOptions, type ReplicatedStore } from 'hearsay'
+import { createFolder, fileError } from 'hearsay/internal'
+import { encodeUtf8, sha256, toHex } from 'hearsay/internal/base'
 
-/** How an agent opens a store. Whether it outlives the process follows from the agent's data directory. */
+/** Options for a store that the agent opens. The store is persistent if the agent has a `dataDir`. */
 export type AgentStoreOptions = Omit<OpenStoreOptions, 'durable' | 'signal'>
 
-/** Whoever asks for a store opens it: by mistake, or to fill the memory. Our choice. */
+/** Any request can open a store, so this limit keeps typos or abuse from exhausting memory. */
 const MAX_STORES = 64
-/** How long the first answers of a store wait until others have been heard, ms. They may be away. */
-const HEARING_MS = 5000
-/** What a store is called of which nobody says the name. */
-const USUAL = 'default'
+/** How long requests to a newly opened store wait for its first sync, in milliseconds. Its peers may be down. */
+const FIRST_SYNC_TIMEOUT_MS = 5000
+const DEFAULT_STORE = 'default'
 
-/** A store, and when it has heard others for the first time. */
-interface Opened {
+/** An open store, and a promise that resolves after its first sync or after the timeout. */
+interface OpenedStore {
   readonly store: ReplicatedStore
-  readonly heard: Promise<void>
+  readonly synced: Promise<void>
 }
 
-/** The stores of an agent: those that it begins with, and those that are asked for later. */
+/** The stores of an agent: those in its configuration, and those opened on demand. */
 export class AgentStores {
   readonly #node: HearsayNode
   readonly #dataDir: string | undefined
   readonly #settings: ReadonlyMap<string, AgentStoreOptions>
-  readonly #opened = new Map<string, Promise<Opened>>()
+  readonly #opened = new Map<string, Promise<OpenedStore>>()
 
-  /** @param dataDir where they are kept; undefined for memory */
+  /** @param dataDir - The directory for persistent stores, or undefined to keep them in memory. */
   constructor(node: HearsayNode, dataDir: string | undefined, stores: Readonly<Record<string, AgentStoreOptions>>) {
     this.#node = node
     this.#dataDir = dataDir
     this.#settings = new Map(Object.entries(stores))
   }
 
-  /** The only one that is open, else "default". */
-  get usual(): string {
+  /** The store used by requests that name none: the only open store if there is exactly one, otherwise "default". */
+  get defaultName(): string {
     const [only, ...others] = this.#opened.keys()
-    return only === undefined || others.length > 0 ? USUAL : only
+    return only === undefined || others.length > 0 ? DEFAULT_STORE : only
   }
 
-  /** Opens those that have settings. @throws HearsayError as `node.store` */
-  async begin(): Promise<void> {
+  /** Opens the configured stores. @throws {HearsayError} The errors of `node.store()`. */
+  async openConfigured(): Promise<void> {
     await Promise.all([...this.#settings.keys()].map((name) => this.#open(name)))
   }
 
-  /** A store that has heard others if that was possible. If it is not open it is opened. @throws HearsayError */
-  async get(name: string = this.usual): Promise<ReplicatedStore> {
-    const known = this.#opened.get(name)
-    const isClosed = (await known)?.store.isClosed === true
-    if (isClosed && this.#opened.get(name) === known) this.#opened.delete(name)
-    const { store, heard } = await (this.#opened.get(name) ?? this.#open(name))
-    await heard
+  /** Returns a store, opening it if necessary, after waiting briefly for its first sync. @throws {HearsayError} */
+  async get(name: string = this.defaultName): Promise<ReplicatedStore> {
+    const existing = this.#opened.get(name)
+    const isClosed = (await existing)?.store.isClosed === true
+    if (isClosed && this.#opened.get(name) === existing) this.#opened.delete(name)
+    const { store, synced } = await (this.#opened.get(name) ?? this.#open(name))
+    await synced
     return store
   }
 
-  #open(name: string): Promise<Opened> {
+  #open(name: string): Promise<OpenedStore> {
     if (this.#opened.size >= MAX_STORES)
-      throw new HearsayError('ERR_STORE_FULL', `${MAX_STORES} stores are open: there is no room for "${name}"`)
-    const durable = this.#dataDir === undefined ? {} : { durable: join(this.#dataDir, folderOf(name)) }
+      throw new HearsayError(
+        'ERR_STORE_FULL',
+        `cannot open store "${name}": the limit of ${MAX_STORES} open stores has been reached`,
+      )
+    const durable = this.#dataDir === undefined ? {} : { durable: join(this.#dataDir, directoryName(name)) }
     const opening = this.#node
       .store(name, { ...this.#settings.get(name), ...durable })
-      .then((store) => ({ store, heard: hearOthers(store) }))
+      .then((store) => ({ store, synced: waitForFirstSync(store) }))
     this.#opened.set(name, opening)
     opening.catch(() => this.#opened.delete(name))
     return opening
   }
 }
 
-async function hearOthers(store: ReplicatedStore): Promise<void> {
-  await store.ready({ signal: AbortSignal.timeout(HEARING_MS) }).catch(() => {}) // then it answers with what it has
+async function waitForFirstSync(store: ReplicatedStore): Promise<void> {
+  await store.ready({ signal: AbortSignal.timeout(FIRST_SYNC_TIMEOUT_MS) }).catch(() => {}) // on timeout, serve the local data
 }
 
-/** Makes the data directory if it is not there, but not its parent. @throws HearsayError */
-export async function makeDataDir(path: string): Promise<void> {
-  await makeFolder(resolve(path)).catch((error: unknown) => {
+/** Creates the data directory if it is missing. Its parent must exist. @throws {HearsayError} */
+export async function createDataDir(path: string): Promise<void> {
+  await createFolder(resolve(path)).catch((error: unknown) => {
     throw fileError(error, path)
   })
 }
 
-/** Names that any file system takes, and tells apart, stay as they are. */
-function folderOf(store: string): string {
+/** Returns a store's directory name: the store name if it is safe on every file system, otherwise its hash. */
+function directoryName(store: string): string {
   return /^[a-z0-9_-][a-z0-9._-]{0,99}$/.test(store) ? store : `~${toHex(sha256(encodeUtf8(store)))}`
 }

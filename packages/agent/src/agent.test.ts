@@ -21,23 +21,22 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((agent) => agent.close()))
 })
 
-/** Whether something answers there. */
-function answers(http: string | undefined): Promise<boolean> {
+function isListening(http: string | undefined): Promise<boolean> {
   return fetch(`http://${http}/v1/hearsay/health/live`).then(
     () => true,
     () => false,
   )
 }
 
-/** A logger that keeps what it is told, as "level message". */
-function diary(): { lines: string[]; logger: Logger } {
+/** Creates a logger that records each entry as "level message". */
+function recordingLogger(): { lines: string[]; logger: Logger } {
   const lines: string[] = []
   const at = (level: string) => (_fields: object, message: string) => void lines.push(`${level} ${message}`)
   return { lines, logger: { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') } }
 }
 
-describe('an agent', () => {
-  it('tells what it is, with the defaults that it runs by', async () => {
+describe('Agent', () => {
+  it('reports its configuration, including defaults', async () => {
     const agent = await start({ tags: { role: 'web' } })
     const { uptimeMs, ...info } = agent.info()
     expect(info).toMatchObject({
@@ -65,40 +64,40 @@ describe('an agent', () => {
     })
   })
 
-  it('leaves, so that nobody takes it for failed, and is gone', async () => {
+  it('leaves gracefully, so that peers do not mark it as failed, and stops its server', async () => {
     const [a, b] = [await start(), await start({ name: 'b' })]
     await b.node.join(a.node.address)
     const { httpAddress } = b
     await Promise.all([b.leave(), b.leave()])
-    await b.ended
+    await b.closed
     await waitUntil('a sees b left', () => a.node.member('b')?.status === 'left')
-    expect(await answers(httpAddress)).toBe(false)
-    expect(await answers(a.httpAddress)).toBe(true)
+    expect(await isListening(httpAddress)).toBe(false)
+    expect(await isListening(a.httpAddress)).toBe(true)
   })
 
-  it('ends with the block that it was made for', async () => {
+  it('stops at the end of an "await using" block', async () => {
     let ended: Promise<void> | undefined
     {
       await using agent = await start()
-      ended = agent.ended
+      ended = agent.closed
     }
     await ended
     expect(running[0]?.node.isClosed).toBe(true)
   })
 
-  it('ends with its node, whoever ends that', async () => {
+  it('stops when its node is closed, leaves or is aborted', async () => {
     const abort = new AbortController()
     const agents = await Promise.all([start(), start({ name: 'b' }), start({ name: 'c', signal: abort.signal })])
     const [a, b] = agents
-    const places = agents.map(({ httpAddress }) => httpAddress)
+    const addresses = agents.map(({ httpAddress }) => httpAddress)
     await Promise.all([a.node.close(), b.node.leave()])
     abort.abort()
-    await Promise.all(agents.map((agent) => agent.ended))
-    for (const place of places) expect(await answers(place)).toBe(false)
+    await Promise.all(agents.map((agent) => agent.closed))
+    for (const address of addresses) expect(await isListening(address)).toBe(false)
   })
 
-  it('logs every change of the cluster in a line', async () => {
-    const { lines, logger } = diary()
+  it('logs one line per membership change, without event payloads', async () => {
+    const { lines, logger } = recordingLogger()
     const a = await start({ logger })
     const b = await start({ name: 'b' })
     await b.node.join(a.node.address)
@@ -112,7 +111,7 @@ describe('an agent', () => {
 })
 
 describe('an agent with a data directory', () => {
-  it('finds its cluster again without a seed', async () => {
+  it('rejoins its cluster without a seed', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'hearsay-agent-'))
     try {
       const a = await start()
@@ -121,7 +120,7 @@ describe('an agent with a data directory', () => {
       await before.close()
       const after = await start({ name: 'b', dataDir })
       await waitUntil('b sees a again', () => after.node.member('a')?.status === 'alive')
-      await after.close() // until then it may just be written anew, beside the old one
+      await after.close() // before closing, a temporary snapshot file may exist
       expect(readdirSync(dataDir)).toEqual(['.snapshot'])
     } finally {
       await Promise.all(running.splice(0).map((agent) => agent.close()))
@@ -131,7 +130,7 @@ describe('an agent with a data directory', () => {
 })
 
 describe('the stores of an agent', () => {
-  it('are there again after a restart if it has a data directory, those too that were only asked for', async () => {
+  it('survive a restart if there is a data directory, including stores opened on demand', async () => {
     const parent = mkdtempSync(join(tmpdir(), 'hearsay-agent-'))
     const options = { dataDir: join(parent, 'data'), stores: { inventory: {} } }
     try {
@@ -149,7 +148,7 @@ describe('the stores of an agent', () => {
     }
   })
 
-  it('are opened anew if a program has closed them, and are not more than 64', async () => {
+  it('are reopened after being closed, and limited to 64', async () => {
     const agent = await start()
     const store = await agent.store('0')
     expect(await agent.store('0')).toBe(store)
@@ -160,8 +159,8 @@ describe('the stores of an agent', () => {
   })
 })
 
-describe('an agent that cannot begin', () => {
-  it('gives back the port of its node', async () => {
+describe('an agent that fails to start', () => {
+  it('releases the gossip port', async () => {
     const taken = await start()
     const port = await freePort()
     const options = { name: 'b', bind: `127.0.0.1:${port}` }
@@ -170,20 +169,20 @@ describe('an agent that cannot begin', () => {
     expect((await start(options)).node.address).toBe(options.bind)
   })
 
-  it('says which store cannot be opened', async () => {
+  it('reports why a store cannot be opened', async () => {
     const stores = { carts: { policy: 'read-only-minority' as const } }
-    await expect(start({ stores })).rejects.toThrow('give the node the option partition')
+    await expect(start({ stores })).rejects.toThrow('set the node option "partition"')
     await expect(start({ dataDir: '/no/such/parent' })).rejects.toMatchObject({ code: 'ERR_NO_SUCH_FILE' })
   })
 
-  it('is refused by a signal that came before or meanwhile, and leaves nothing behind', async () => {
+  it('rejects if the signal aborts before or during startup', async () => {
     const options = { name: 'b', bind: '127.0.0.1:0', http: '127.0.0.1:0' }
     await expect(createAgent({ ...options, signal: AbortSignal.abort() })).rejects.toMatchObject({
       code: 'ERR_ABORTED',
     })
     const abort = new AbortController()
-    const beginning = createAgent({ ...options, signal: abort.signal })
+    const starting = createAgent({ ...options, signal: abort.signal })
     abort.abort()
-    await expect(beginning).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    await expect(starting).rejects.toMatchObject({ code: 'ERR_ABORTED' })
   })
 })

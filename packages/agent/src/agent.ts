@@ -1,53 +1,60 @@
 import { join } from 'node:path'
-import type { Member, MemberStatus, NodeWarning } from '../../hearsay/src/node/api.ts'
-import { createNode } from '../../hearsay/src/node/create-node.ts'
-import { HearsayError } from '../../hearsay/src/node/errors.ts'
-import type { HearsayNode } from '../../hearsay/src/node/hearsay-node.ts'
-import type { ReplicatedStore } from '../../hearsay/src/node/stores/replicated-store.ts'
+import {
+  createNode,
+  HearsayError,
+  type HearsayNode,
+  type Member,
+  type MemberStatus,
+  type NodeWarning,
+  type ReplicatedStore,
+} from 'hearsay'
 import { AgentServers } from './agent-servers.ts'
-import { AgentStores, makeDataDir } from './agent-stores.ts'
-import { plainSettings } from './diagnosis/process-report.ts'
+import { AgentStores, createDataDir } from './agent-stores.ts'
+import { redactedSettings } from './diagnosis/process-report.ts'
 import { checkHandler } from './handlers/handler-options.ts'
-import { Handlers } from './handlers/handlers.ts'
+import { EventHandlers } from './handlers/handlers.ts'
 import type { HandlerAgent } from './handlers/program-environment.ts'
-import { type InfoAnswer, type PartitionAnswer, SCHEMA } from './http/shapes.ts'
-import type { StatusAnswer } from './http/status-shape.ts'
-import { toStoreAnswer } from './http/store-shapes.ts'
+import { type InfoResponse, type PartitionInfo, SCHEMA } from './http/responses.ts'
+import type { StatusResponse } from './http/status-response.ts'
+import { toStoreLine } from './http/store-responses.ts'
 import { logEvents } from './log/log-events.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { AgentMetrics } from './metrics/agent-metrics.ts'
 import type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
-import { type AgentOptions, nodeOptionsOf, type Reloaded } from './options.ts'
+import { type AgentOptions, toNodeOptions, type ReloadResult } from './options.ts'
 import { Readiness } from './readiness.ts'
 import { RecentWarnings } from './recent-warnings.ts'
 import { VERSION } from './version.ts'
 
-export type { AgentOptions, Reloaded }
+export type { AgentOptions, ReloadResult }
 
-/** A node with its interfaces for operators and other programs. */
+/**
+ * A node together with its HTTP API, Serf RPC server, metrics and event handlers. Create one with {@link createAgent}.
+ */
 export class Agent implements AsyncDisposable {
+  /** The underlying node, for using the library API in the same process. */
   readonly node: HearsayNode
-  /** Resolves when the agent has ended, whoever ended it. */
-  readonly ended: Promise<void>
+  /** Resolves when the agent has stopped, for any reason. */
+  readonly closed: Promise<void>
   readonly #options: AgentOptions
   readonly #servers: AgentServers
   readonly #readiness: Readiness
   readonly #metrics: AgentMetrics
   readonly #stores: AgentStores
   readonly #warnings: RecentWarnings
-  readonly #handlers: Handlers
+  readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
   readonly #stopLog = new AbortController()
-  #markEnded: () => void = () => {}
+  #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
   #leaving: Promise<void> | undefined
 
-  /** @internal use createAgent */
+  /** @internal Use `createAgent()`. */
   constructor(options: AgentOptions, node: HearsayNode, log: RecentLog) {
     this.#options = options
     this.node = node
-    this.ended = new Promise((resolve) => {
-      this.#markEnded = resolve
+    this.closed = new Promise((resolve) => {
+      this.#resolveClosed = resolve
     })
     this.#stores = new AgentStores(node, options.dataDir, options.stores ?? {})
     this.#warnings = new RecentWarnings(node)
@@ -63,38 +70,43 @@ export class Agent implements AsyncDisposable {
       log,
       info: () => this.info(),
       status: () => this.status(),
-      settings: () => plainSettings(options),
+      settings: () => redactedSettings(options),
       reload: () => this.reload(),
-      leave: () => this.#leaveThenEnd(),
+      leave: () => this.#leaveThenClose(),
     })
     if (options.logger !== undefined || this.#servers.rpc !== undefined) logEvents(node, log, this.#stopLog.signal)
-    void this.#endWithNode()
+    void this.#closeWithNode()
   }
 
   /** @internal */
-  async begin(): Promise<void> {
-    this.#handlers.begin()
-    await this.#stores.begin()
+  async start(): Promise<void> {
+    this.#handlers.start()
+    await this.#stores.openConfigured()
     await this.#servers.listen()
   }
 
-  /** Where the agent answers over HTTP, "host:port"; undefined if it does not. */
+  /** The `host:port` of the HTTP API, or undefined if it is disabled. */
   get httpAddress(): string | undefined {
     return this.#servers.address
   }
 
-  /** Where it answers those who only watch it, "host:port"; undefined if that is not a place of its own. */
+  /** The `host:port` of the separate health and metrics endpoint, or undefined if the `monitor` option is not set. */
   get monitorAddress(): string | undefined {
     return this.#servers.monitorAddress
   }
 
-  /** Where the agent answers Serf's clients, "host:port"; undefined if it does not. */
+  /** The `host:port` of the Serf RPC server, or undefined if it is disabled. */
   get rpcAddress(): string | undefined {
     return this.#servers.rpc?.address
   }
 
-  /** What the agent is, and how it does. */
-  info(): InfoAnswer {
+  /**
+   * Returns the agent's configuration and counters, like `GET /v1/hearsay/info`.
+   *
+   * @example
+   * console.log(agent.info().stats.bytesSent)
+   */
+  info(): InfoResponse {
     const { profile = 'lan', dialect = 'serf', label } = this.#options
     return {
       schema: SCHEMA,
@@ -118,8 +130,13 @@ export class Agent implements AsyncDisposable {
     }
   }
 
-  /** How the cluster and its stores stand, as far as this node knows. */
-  status(): StatusAnswer {
+  /**
+   * Returns this node's view of the cluster and its stores, like `GET /v1/hearsay/status`.
+   *
+   * @example
+   * const failed = agent.status().members.failed ?? []
+   */
+  status(): StatusResponse {
     const { name, address, health, keys } = this.node
     return {
       schema: SCHEMA,
@@ -130,68 +147,94 @@ export class Agent implements AsyncDisposable {
       members: namesByStatus(this.node.members()),
       partition: this.#partition(),
       keys: { ring: keys.ring, retiring: keys.retiring ?? null },
-      stores: this.node.stores().map(toStoreAnswer),
+      stores: this.node.stores().map(toStoreLine),
       warnings: this.#warnings.all,
     }
   }
 
   /**
-   * The store that the agent serves under a name; it is opened if it is not open. A program that uses `node.store` instead
-   * has it for itself.
-   * @throws HearsayError as `node.store`
+   * Returns the store that the agent serves under `name`, opening it if necessary.
+   *
+   * Use this instead of `node.store()` to share the store with HTTP clients. A store opened with `node.store()` is not
+   * available to them.
+   *
+   * @throws {HearsayError} The errors of `node.store()`.
+   * @example
+   * const inventory = await agent.store('inventory')
+   * await inventory.set('apples', '12')
    */
   store(name: string): Promise<ReplicatedStore> {
     return this.#stores.get(name)
   }
 
   /**
-   * Reads the configuration anew and applies what can change now, or nothing of it.
-   * @throws HearsayError ERR_UNSUPPORTED without the option `reload`; what that throws
+   * Reloads the configuration by calling the `reload` option.
+   *
+   * @returns The settings that were applied, and those that need a restart.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if the `reload` option is not set. Errors from `reload` are passed on.
+   * @example
+   * const { applied, needRestart } = await agent.reload()
    */
-  async reload(): Promise<Reloaded> {
+  async reload(): Promise<ReloadResult> {
     if (this.#options.reload !== undefined) return this.#options.reload(this.node)
-    throw new HearsayError('ERR_UNSUPPORTED', 'a program made this agent: there is no configuration to read again')
+    throw new HearsayError(
+      'ERR_UNSUPPORTED',
+      'this agent has no configuration to reload: it was created without the "reload" option',
+    )
   }
 
   /**
-   * Shows gauges and counters through OpenTelemetry too: those of `GET /metrics`, without times.
-   * @param meter of `@opentelemetry/api`
-   * @returns a function that ends it
+   * Exports the gauges and counters of `GET /metrics` through OpenTelemetry. Histograms are not exported.
+   *
+   * @param meter - A meter from `@opentelemetry/api`.
+   * @returns A function that stops the export.
+   * @example
+   * const stop = agent.observe(metrics.getMeter('hearsay'))
    */
   observe(meter: OpenTelemetryMeter): () => void {
     return this.#metrics.observe(meter)
   }
 
-  /** Leaves the cluster on purpose, then ends. */
+  /**
+   * Leaves the cluster gracefully, then stops the agent.
+   *
+   * @example
+   * process.once('SIGTERM', () => void agent.leave())
+   */
   leave(): Promise<void> {
     return this.#leave().then(() => this.close())
   }
 
-  /** Ends at once, without a word to the cluster. */
+  /**
+   * Stops the agent immediately. The other members are not notified, and will detect a failure.
+   *
+   * @example
+   * await agent.close()
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
   }
 
-  /** Leaves and ends. */
+  /** Calls {@link leave} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.leave()
   }
 
-  #createHandlers(): Handlers {
+  #createHandlers(): EventHandlers {
     const { handlers = [], logger } = this.#options
     const agent = (): HandlerAgent => {
       return { name: this.node.name, tags: this.node.tags, httpAddress: this.httpAddress }
     }
     const warn = (warning: NodeWarning): void => this.#warnings.add(warning)
-    return new Handlers(this.node, handlers.map(checkHandler), { agent, logger, warn })
+    return new EventHandlers(this.node, handlers.map(checkHandler), { agent, logger, warn })
   }
 
   #uptimeMs(): number {
     return Math.round(performance.now() - this.#startedAt)
   }
 
-  #partition(): PartitionAnswer | null {
+  #partition(): PartitionInfo | null {
     const { partition } = this.node
     return partition === undefined ? null : { ...partition.view, mayWrite: partition.mayWrite }
   }
@@ -202,59 +245,65 @@ export class Agent implements AsyncDisposable {
     return this.#leaving
   }
 
-  /** For a request: its answer must be out before the server closes. */
-  async #leaveThenEnd(): Promise<void> {
+  /** Handles a leave request. Closing is delayed so that the response can be sent first. */
+  async #leaveThenClose(): Promise<void> {
     await this.#leave()
-    setTimeout(() => void this.close(), ANSWER_MS)
+    setTimeout(() => void this.close(), RESPONSE_GRACE_MS)
   }
 
-  /** Somebody may close the node itself, or abort it. When the agent leaves, its end comes once the answer is out. */
-  async #endWithNode(): Promise<void> {
-    await this.node.events({ types: [] }).next() // a stream of nothing, which ends with the node
+  /** Closes the agent when its node is closed directly or aborted. During a leave, the caller closes the agent. */
+  async #closeWithNode(): Promise<void> {
+    await this.node.events({ types: [] }).next() // yields no events, and ends when the node closes
     if (this.#leaving === undefined) await this.close()
   }
 
   async #close(): Promise<void> {
     await Promise.all([this.#servers.close(), this.node.close(), this.#handlers.close()])
     this.#stopLog.abort()
-    this.#markEnded()
+    this.#resolveClosed()
   }
 }
 
-function namesByStatus(members: readonly Member[]): StatusAnswer['members'] {
+function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
   const names: Partial<Record<MemberStatus, string[]>> = {}
   for (const { name, status } of members) (names[status] ??= []).push(name)
   return names
 }
 
-/** No store's folder begins with a dot. */
-const SNAPSHOT = '.snapshot'
+/** Cannot collide with a store, because store directories never start with a dot. */
+const SNAPSHOT_FILE = '.snapshot'
 
-/** How long an answer may take to go out, ms. */
-const ANSWER_MS = 50
+/** Time allowed for sending the response to a leave request, in milliseconds. */
+const RESPONSE_GRACE_MS = 50
 
 /**
- * Starts an agent. Resolves once it has bound its ports.
- * @throws what createNode throws; what `node.store` throws; HearsayError ERR_BAD_OPTION for a handler; HearsayError ERR_BAD_ADDRESS, ERR_INSECURE_BIND or ERR_PORT_IN_USE for HTTP and RPC, and
- *   ERR_ABORTED if the signal came before it was done
+ * Starts an agent, and resolves once it has bound its ports.
+ *
+ * @throws {HearsayError} The errors of `createNode()` and `node.store()`; `ERR_BAD_OPTION` for an invalid handler;
+ *   `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP or RPC address; `ERR_ABORTED` if `signal`
+ *   aborts during startup.
+ * @example
+ * const agent = await createAgent({ name: 'web-1', bind: '127.0.0.1:7946', http: '127.0.0.1:8500' })
+ * console.log(agent.node.members())
+ * await agent.leave()
  */
 export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [], logger } = options
   handlers.forEach(checkHandler)
-  if (dataDir !== undefined) await makeDataDir(dataDir)
-  const snapshot = dataDir === undefined ? {} : { snapshot: join(dataDir, SNAPSHOT) }
+  if (dataDir !== undefined) await createDataDir(dataDir)
+  const snapshot = dataDir === undefined ? {} : { snapshot: join(dataDir, SNAPSHOT_FILE) }
   const log = new RecentLog(logger)
-  const node = await createNode({ ...snapshot, ...nodeOptionsOf(options), logger: log })
+  const node = await createNode({ ...snapshot, ...toNodeOptions(options), logger: log })
   const agent = new Agent(options, node, log)
   try {
-    await agent.begin()
+    await agent.start()
   } catch (error) {
     await agent.close()
     throw error
   }
   if (options.signal?.aborted === true) {
     await agent.close()
-    throw new HearsayError('ERR_ABORTED', 'the agent was aborted while it began')
+    throw new HearsayError('ERR_ABORTED', 'the agent was aborted during startup')
   }
   return agent
 }

@@ -1,61 +1,61 @@
-/** The agent: a node with interfaces for operators and other programs. */
-export { Agent, type AgentOptions, createAgent, type Reloaded } from './agent.ts'
+/** The hearsay agent: a node with an HTTP API, Serf RPC, metrics and event handlers. */
+export { Agent, type AgentOptions, createAgent, type ReloadResult } from './agent.ts'
 export type { AgentStoreOptions } from './agent-stores.ts'
 export { agentOptions, logOptions } from './config/agent-options.ts'
 export { checkConfig, type CheckedConfig } from './config/check-config.ts'
 export { ConfigError } from './config/config-error.ts'
 export { LiveConfig } from './config/live-config.ts'
 export { type ConfigSources, loadConfig, type LoadedConfig } from './config/load-config.ts'
-export { flagOf, type Setting, type SettingKind, SETTINGS, variableOf } from './config/settings.ts'
-export type { AlertsAnswer, SilencesAnswer } from './http/alertmanager-routes.ts'
+export { flagName, type Setting, type SettingKind, SETTINGS, variableName } from './config/settings.ts'
+export type { AlertsResponse, SilencesResponse } from './http/alertmanager-routes.ts'
 export type { HandlerOptions } from './handlers/handler-options.ts'
 export type { HandlerStats } from './handlers/handler-stats.ts'
 export type {
-  AggregateAnswer,
+  AggregateInfo,
   ArrivalLine,
-  CoordinatesAnswer,
-  ErrorAnswer,
-  EventAnswer,
+  CoordinatesResponse,
+  ErrorResponse,
+  EventResponse,
   EventLine,
-  EventLinePayload,
-  InfoAnswer,
-  JoinAnswer,
-  LeaveAnswer,
-  MembersAnswer,
-  PublishAnswer,
-  QueryAnswerLine,
-  RemoveAnswer,
-  RpcAnswer,
-  RttAnswer,
-  StatsAnswer,
-  TagsAnswer,
+  UserEventLine,
+  InfoResponse,
+  JoinResponse,
+  LeaveResponse,
+  MembersResponse,
+  PublishResponse,
+  QueryResponseLine,
+  RemoveResponse,
+  RpcInfo,
+  RttResponse,
+  StatsResponse,
+  TagsResponse,
   TopicLine,
-  TraceAnswer,
-} from './http/shapes.ts'
-export type { KeysAnswer, RotationLine } from './http/key-shapes.ts'
-export type { LogLevelAnswer, ReloadAnswer } from './http/control-routes.ts'
-export type { StatusAnswer } from './http/status-shape.ts'
+  TraceResponse,
+} from './http/responses.ts'
+export type { KeysResponse, RotationLine } from './http/key-responses.ts'
+export type { LogLevelResponse, ReloadResponse } from './http/control-routes.ts'
+export type { StatusResponse } from './http/status-response.ts'
 export type {
-  DebugAnswer,
-  DoctorAnswer,
-  ProbesAnswer,
-  ViewAnswer,
-  ViewsAnswer,
-  WhyAnswer,
-} from './http/diagnosis-shapes.ts'
-export type { Disagreement, SharedBelief } from './diagnosis/compare-views.ts'
-export type { Diagnosed, Verdict } from './diagnosis/doctor.ts'
+  DebugResponse,
+  DoctorResponse,
+  ProbesResponse,
+  ViewResponse,
+  ViewsResponse,
+  WhyResponse,
+} from './http/diagnosis-responses.ts'
+export type { Disagreement, ViewVariant } from './diagnosis/compare-views.ts'
+export type { CheckResult, Verdict } from './diagnosis/doctor.ts'
 export type { Opinion } from './diagnosis/why.ts'
 export type {
   ChangeLine,
-  DifferenceAnswer,
+  DifferenceResponse,
   KeyDifferenceLine,
-  StoredEntryLine,
-  StoredLine,
+  EntryResponse,
+  EntryLine,
   StoreLine,
-  StoresAnswer,
-  WrittenAnswer,
-} from './http/store-shapes.ts'
+  StoresResponse,
+  WriteResponse,
+} from './http/store-responses.ts'
 export { VERSION } from './version.ts'
 export { type LogOptions, openLog } from './log/agent-log.ts'
 export { type AdjustableLogger, LOG_LEVELS, type LogLevel } from './log/log-level.ts'

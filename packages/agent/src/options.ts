@@ -1,47 +1,53 @@
-import type { NodeOptions } from '../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode, NodeOptions } from 'hearsay'
 import type { AgentStoreOptions } from './agent-stores.ts'
 import type { HandlerOptions } from './handlers/handler-options.ts'
 import type { CompatibleMetrics } from './metrics/agent-metrics.ts'
 
-/** What reading the configuration anew has changed, by the keys of settings. */
-export interface Reloaded {
-  /** These hold now. */
+/** The result of reloading the configuration: the keys of the settings that changed. */
+export interface ReloadResult {
+  /** Settings that are now in effect. */
   readonly applied: readonly string[]
-  /** These hold after a restart. */
+  /** Settings that take effect after a restart. */
   readonly needRestart: readonly string[]
 }
 
-/** How to make an agent: a node's options, and where it answers. */
+/** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
 export interface AgentOptions extends NodeOptions {
-  /** "host:port" for HTTP, port 0 takes a free one; false for none. Default "127.0.0.1:8500". */
+  /**
+   * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
+   */
   readonly http?: string | false
   /**
-   * "host:port" where health and metrics alone are answered, to whoever can reach it: for probes and Prometheus on other
-   * machines. Default: nowhere but at `http`.
+   * The `host:port` of a separate, unauthenticated endpoint that serves only health checks and metrics, for probes and
+   * Prometheus on other machines. Default: none; they are served at `http` only.
    */
   readonly monitor?: string
-  /** "host:port" for Serf's command line and whatever else speaks its RPC; Serf's port is 7373. Default false: none. */
+  /**
+   * The `host:port` of the Serf RPC server, used by the `serf` CLI. Serf's port is 7373. Default: `false` (disabled).
+   */
   readonly rpc?: string | false
-  /** What clients of `rpc` must know, as with Serf's `rpc_auth`. It goes over the connection as it is. Default: nothing. */
+  /**
+   * The key that RPC clients must present, like Serf's `rpc_auth`. It is sent in plain text. Default: no
+   * authentication.
+   */
   readonly rpcAuthKey?: string
-  /** Names that metrics have beside hearsay's own. */
+  /** Additional metric naming schemes to export alongside hearsay's own. */
   readonly metricsCompat?: readonly CompatibleMetrics[]
   /**
-   * A folder in which every store outlives the process; it is made if its parent is there. Default: stores are in memory.
-   * It has the `snapshot` too, unless that is given.
+   * The directory in which stores are persisted. It is created if its parent exists. It also holds the membership
+   * snapshot, unless `snapshot` is set. Default: stores are kept in memory.
    */
   readonly dataDir?: string
-  /** Stores to begin with, by name. Others are opened when somebody asks for them. */
+  /** Stores to open at startup, by name. Other stores are opened on first use. */
   readonly stores?: Readonly<Record<string, AgentStoreOptions>>
-  /** Programs to run when something happens. */
+  /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[]
-  /** What `agent.reload()` does. Default: it is refused. */
-  readonly reload?: (node: HearsayNode) => Promise<Reloaded>
+  /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
+  readonly reload?: (node: HearsayNode) => Promise<ReloadResult>
 }
 
-/** Those that are for the node. */
-export function nodeOptionsOf(options: AgentOptions): NodeOptions {
+/** Returns the options without the agent-specific ones. */
+export function toNodeOptions(options: AgentOptions): NodeOptions {
   const {
     http: _http,
     monitor: _monitor,

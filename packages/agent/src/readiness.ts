@@ -1,6 +1,6 @@
-import type { HearsayNode } from '../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode } from 'hearsay'
 
-/** Whether an agent is to be sent work. */
+/** Tracks whether the agent is ready to receive traffic. */
 export class Readiness {
   readonly #node: HearsayNode
   #hasJoined = false
@@ -11,14 +11,14 @@ export class Readiness {
     void node.ready.then(() => (this.#hasJoined = true))
   }
 
-  /** Why it is not ready; undefined if it is. */
-  get obstacle(): string | undefined {
-    if (this.#node.isClosed) return 'the agent has ended'
+  /** The reason the agent is not ready, or undefined if it is ready. */
+  get notReadyReason(): string | undefined {
+    if (this.#node.isClosed) return 'the agent has stopped'
     if (this.#isLeaving) return 'the agent is leaving the cluster'
-    return this.#hasJoined ? undefined : 'no member that it is to join has answered yet'
+    return this.#hasJoined ? undefined : 'no seed has responded yet'
   }
 
-  /** It begins to leave, and is not ready any more. */
+  /** Marks the agent as not ready because it is leaving. */
   leave(): void {
     this.#isLeaving = true
   }

@@ -1,36 +1,35 @@
-import type { NodeWarning } from '../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../hearsay/src/node/hearsay-node.ts'
-import { WarningGate } from '../../hearsay/src/node/warning-gate.ts'
+import type { HearsayNode, NodeWarning } from 'hearsay'
+import { WarningRateLimiter } from 'hearsay/internal'
 
-/** A warning, and when it came, ms since 1970. */
+/** A warning with its time, in milliseconds since the Unix epoch. */
 export interface RecentWarning extends NodeWarning {
   readonly at: number
 }
 
-const MOST = 20
-const RECENT_MS = 600_000
+const MAX_WARNINGS = 20
+const MAX_AGE_MS = 600_000
 
-/** What a node and its agent have warned of in the last ten minutes: the last 20. */
+/** The last 20 warnings of the node and the agent from the past ten minutes. */
 export class RecentWarnings {
-  readonly #gate = new WarningGate(Date.now)
+  readonly #rateLimiter = new WarningRateLimiter(Date.now)
   #warnings: readonly RecentWarning[] = []
 
   constructor(node: HearsayNode) {
     node.on('warning', (warning) => this.#add(warning))
   }
 
-  /** One of the agent's own; the same counts once a minute, as the node's do. */
+  /** Adds a warning from the agent. Like node warnings, identical ones are recorded at most once a minute. */
   add(warning: NodeWarning): void {
-    if (this.#gate.passes({ ...warning, peer: warning.message })) this.#add(warning)
+    if (this.#rateLimiter.allows({ ...warning, peer: warning.message })) this.#add(warning)
   }
 
-  /** The latest comes last. */
+  /** The warnings, oldest first. */
   get all(): readonly RecentWarning[] {
-    const since = Date.now() - RECENT_MS
+    const since = Date.now() - MAX_AGE_MS
     return this.#warnings.filter(({ at }) => at >= since)
   }
 
   #add(warning: NodeWarning): void {
-    this.#warnings = [...this.#warnings, { at: Date.now(), ...warning }].slice(-MOST)
+    this.#warnings = [...this.#warnings, { at: Date.now(), ...warning }].slice(-MAX_WARNINGS)
   }
 }

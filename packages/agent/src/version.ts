@@ -1,4 +1,2 @@
-import { packageVersion } from '../../hearsay/src/node/version.ts'
-
-/** hearsay's version, from its package. */
-export const VERSION: string = packageVersion()
+/** The version of this package. Declared here so that `hearsay --version` does not load the library. */
+export const VERSION = '0.1.0'

@@ -1,9 +1,9 @@
-/** hearsay: the gossip layer for TypeScript, on Node.js. */
+/** Cluster membership, failure detection, pub/sub and replicated state for Node.js, without a broker. */
 export { OptionError } from './base/option-error.ts'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './protocols/membership/swim/options.ts'
 export { SERF_DEFAULTS, type SerfOptions } from './protocols/membership/serf/options.ts'
 export type { Coordinate } from './protocols/membership/coordinates/coordinate.ts'
-export type { Plane, PlaneState, PlaneStates } from './core/ports.ts'
+export type { TransportKind, TransportState, TransportStates } from './core/ports.ts'
 export type { Alertmanager } from './node/alertmanager/alertmanager.ts'
 export type { AlertNotification, Silence, StateData } from './node/alertmanager/alertmanager-api.ts'
 export type { MatcherOperator, SilenceMatcher } from './codec/index.ts'
@@ -48,7 +48,7 @@ export type { JoinOptions } from './node/joiner.ts'
 export type { FetchOptions, PayloadProgress, PayloadStats, ShareOptions } from './node/payloads/payload-api.ts'
 export type { SharedPayload } from './node/payloads/shared-payload.ts'
 export type {
-  CutLink,
+  BrokenLink,
   HealingProgress,
   HealingReport,
   PartitionSettings,
@@ -60,10 +60,10 @@ export type { Topic } from './node/topic.ts'
 export type {
   BroadcastStats,
   Delivery,
-  Published,
+  PublishResult,
   PublishOptions,
   ReadyOptions,
-  SlowPolicy,
+  OverflowPolicy,
   TopicEvents,
   TopicGap,
   TopicMessage,
@@ -84,16 +84,16 @@ export type {
   StoreInfo,
 } from './node/stores/store-api.ts'
 export type { StoreSession } from './node/stores/store-session.ts'
-export type { CrdtOptions, Replicated, ReplicatedEvents } from './node/values/replicated.ts'
+export type { CrdtOptions, ReplicatedValue, ReplicatedValueEvents } from './node/values/replicated-value.ts'
 export {
   BoundedCounter,
-  type Cell,
+  type ReplicaContext,
   type Crdt,
   DdSketch,
   Flag,
-  type Frequent,
+  type FrequentItem,
   GCounter,
-  type Holder,
+  type RightsHolder,
   HyperLogLog,
   LwwMap,
   LwwRegister,
@@ -103,12 +103,12 @@ export {
   type PlainValue,
   PlainValueError,
   PnCounter,
-  type Refusal,
-  type State,
-  type StateClass,
+  type EscrowRejection,
+  type CrdtState,
+  type CrdtStateClass,
   Stock,
   TopK,
-  type Verdict,
+  type EscrowResult,
 } from './protocols/state/index.ts'
 export { type OrderName, REPAIR_DEFAULTS, type RepairOptions } from './protocols/dissemination/index.ts'
 export type {
@@ -119,7 +119,7 @@ export type {
   LastWrite,
   MergeValues,
   RecordStorage,
-  Stamp,
+  HybridTimestamp,
   StorageWrite,
   StoreOptions,
 } from './protocols/state/index.ts'

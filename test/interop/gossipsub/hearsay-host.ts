@@ -2,8 +2,8 @@ import type { Connection, Libp2p, PeerId as TheirPeerId, Stream } from '@libp2p/
 import { frameRpc, RpcFrameReader } from '../../../packages/hearsay/src/codec/libp2p/rpc-frames.ts'
 import { signed } from '../../../packages/hearsay/src/codec/libp2p/signed-messages.ts'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
-import type { Event } from '../../../packages/hearsay/src/core/event.ts'
-import type { NeighbourEvent, TopicMessageEvent } from '../../../packages/hearsay/src/core/ports.ts'
+import type { LayerEvent } from '../../../packages/hearsay/src/core/event.ts'
+import type { NeighborEvent, TopicMessageEvent } from '../../../packages/hearsay/src/core/ports.ts'
 import { GossipSub, type Rpc } from '../../../packages/hearsay/src/protocols/dissemination/index.ts'
 import { ed25519Signer } from '../../support/libp2p-signer.ts'
 import { startHost } from './libp2p-host.ts'
@@ -11,51 +11,54 @@ import { LiveEnv } from './live-env.ts'
 
 const PROTOCOL = '/meshsub/1.2.0'
 
-/** A peer that is connected: a stream each way, as libp2p's GossipSub has it. */
-interface Line {
+/** A connected peer. libp2p's GossipSub uses one stream in each direction. */
+interface PeerStream {
   readonly peer: PeerId
   readonly out: Stream
 }
 
-/** hearsay's GossipSub behind libp2p's transports: its messages are read and written by our codec. */
+/** hearsay's GossipSub and codec, running on libp2p's transports. */
 export class HearsayHost {
   readonly host: Libp2p
   readonly layer: GossipSub
-  /** What could not be read, or went wrong with a stream. */
+  /** Decoding and stream errors. */
   readonly errors: string[] = []
   readonly #env: LiveEnv
-  readonly #lines = new Map<PeerId, Line>()
+  readonly #streams = new Map<PeerId, PeerStream>()
   readonly #numbers = new Map<string, PeerId>()
 
   private constructor(host: Libp2p, seed: Uint8Array, onMessage: (event: TopicMessageEvent) => void) {
     this.host = host
     this.#env = new LiveEnv(
       1,
-      (to, message) => this.#lines.get(to)?.out.send(frameRpc(message as Rpc)),
-      (event: Event) => {
+      (to, message) => this.#streams.get(to)?.out.send(frameRpc(message as Rpc)),
+      (event: LayerEvent) => {
         if (event.type === 'topic-message') onMessage(event as TopicMessageEvent)
       },
     )
-    const sampler = { neighbours: [], sample: () => [] }
+    const sampler = { neighbors: [], sample: () => [] }
     this.layer = new GossipSub(this.#env, sampler, { policy: signed(ed25519Signer(seed), 'js') })
     this.#env.layer = this.layer
   }
 
-  /** @param seed of the node's Ed25519 key, 32 bytes */
+  /** @param seed - The 32-byte seed of the node's Ed25519 key. */
   static async start(seed: Uint8Array, onMessage: (event: TopicMessageEvent) => void): Promise<HearsayHost> {
-    const made = new HearsayHost(await startHost(seed), seed, onMessage)
-    await made.host.handle(PROTOCOL, (stream, connection) => made.#read(stream, connection))
-    await made.host.register(PROTOCOL, {
-      onConnect: (peer, connection) => void made.#open(peer, connection),
-      onDisconnect: (peer) => made.#close(peer),
+    const node = new HearsayHost(await startHost(seed), seed, onMessage)
+    await node.host.handle(PROTOCOL, (stream, connection) => node.#read(stream, connection))
+    await node.host.register(PROTOCOL, {
+      onConnect: (peer, connection) => void node.#open(peer, connection),
+      onDisconnect: (peer) => node.#close(peer),
     })
-    made.layer.start()
-    return made
+    node.layer.start()
+    return node
   }
 
-  /** What to look at when something does not come. */
+  /** Diagnostics for a timeout. */
   get state(): object {
-    const streams = Array.from(this.#lines.values(), ({ out }) => `${out.status}, ${out.writeBufferLength} bytes wait`)
+    const streams = Array.from(
+      this.#streams.values(),
+      ({ out }) => `${out.status}, ${out.writeBufferLength} bytes wait`,
+    )
     const { counters, sizes } = this.layer
     return { mesh: this.layer.meshOf('hearsay-interop'), streams, errors: this.errors, counters, sizes }
   }
@@ -68,10 +71,10 @@ export class HearsayHost {
   async #open(peer: TheirPeerId, connection: Connection): Promise<void> {
     try {
       const number = this.#numberOf(peer)
-      if (this.#lines.has(number)) return
+      if (this.#streams.has(number)) return
       const out = await connection.newStream(PROTOCOL)
-      this.#lines.set(number, { peer: number, out })
-      this.#tellNeighbour(number, true)
+      this.#streams.set(number, { peer: number, out })
+      this.#emitNeighbor(number, true)
     } catch (error) {
       this.errors.push(`no stream to ${peer.toString()}: ${String(error)}`)
     }
@@ -79,7 +82,7 @@ export class HearsayHost {
 
   #close(peer: TheirPeerId): void {
     const number = this.#numberOf(peer)
-    if (this.#lines.delete(number)) this.#tellNeighbour(number, false)
+    if (this.#streams.delete(number)) this.#emitNeighbor(number, false)
   }
 
   async #read(stream: Stream, connection: Connection): Promise<void> {
@@ -96,8 +99,8 @@ export class HearsayHost {
     }
   }
 
-  #tellNeighbour(peer: PeerId, isUp: boolean): void {
-    const event: NeighbourEvent = { type: 'neighbour', peer, isUp }
+  #emitNeighbor(peer: PeerId, isUp: boolean): void {
+    const event: NeighborEvent = { type: 'neighbor', peer, isUp }
     this.layer.onEvent(event)
   }
 

@@ -2,23 +2,23 @@ import type { GossipSub as TheirGossipSub } from '@libp2p/gossipsub'
 import type { Libp2p } from 'libp2p'
 import { providePromiseMethods } from './promise-methods.ts'
 
-/** libp2p's own node, with its own GossipSub. */
+/** A libp2p node with libp2p's own GossipSub. */
 export type GossipHost = Libp2p<{ pubsub: TheirGossipSub }>
 
-/** A node of libp2p on this machine: TCP, Noise, Yamux. @param seed of its Ed25519 key, 32 bytes */
+/** Starts a local libp2p node with TCP, Noise and Yamux, from the 32-byte seed of its Ed25519 key. */
 export async function startHost(seed: Uint8Array): Promise<Libp2p> {
   return (await hostParts()).start(seed, {})
 }
 
-/** The same with libp2p's GossipSub as it comes, signatures included. */
+/** Like {@link startHost}, with libp2p's GossipSub in its default configuration, including signatures. */
 export async function startGossipHost(seed: Uint8Array): Promise<GossipHost> {
   const { start } = await hostParts()
   const { gossipsub } = await import('@libp2p/gossipsub')
   return (await start(seed, { pubsub: gossipsub() })) as GossipHost
 }
 
-/** … nor not to connect. */
-const PATIENCE = {
+/** Long timeouts, so that connecting succeeds on a busy machine. */
+const TIMEOUTS = {
   dialTimeout: 60_000,
   addressDialTimeout: 60_000,
   inboundUpgradeTimeout: 60_000,
@@ -26,7 +26,7 @@ const PATIENCE = {
   inboundStreamProtocolNegotiationTimeout: 60_000,
 }
 
-/** libp2p needs what Node 22 has; it is imported once that is there. */
+/** Imports libp2p after polyfilling the Node.js 22 methods that it needs. */
 async function hostParts(): Promise<{ start: (seed: Uint8Array, services: object) => Promise<Libp2p> }> {
   providePromiseMethods()
   const [{ createLibp2p }, { tcp }, { noise }, { yamux }, { identify }, { generateKeyPairFromSeed }] =
@@ -45,8 +45,8 @@ async function hostParts(): Promise<{ start: (seed: Uint8Array, services: object
       transports: [tcp()],
       connectionEncrypters: [noise()],
       streamMuxers: [yamux()],
-      connectionMonitor: { enabled: false }, // on a busy machine a late answer is no reason to hang up…
-      connectionManager: PATIENCE,
+      connectionMonitor: { enabled: false }, // a busy machine must not cause disconnects
+      connectionManager: TIMEOUTS,
       services: { identify: identify(), ...services },
     })
   return { start }

@@ -1,24 +1,24 @@
 import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
 import type { Channel, Env, PeerId, TimerId } from '../../../packages/hearsay/src/core/env.ts'
-import type { Event } from '../../../packages/hearsay/src/core/event.ts'
+import type { LayerEvent } from '../../../packages/hearsay/src/core/event.ts'
 import type { Layer } from '../../../packages/hearsay/src/core/layer.ts'
 import type { Message } from '../../../packages/hearsay/src/core/message.ts'
 
-/** A layer's world in real time, over whatever carries its messages. */
+/** A real-time environment for a layer, over any transport. */
 export class LiveEnv implements Env {
   readonly self: PeerId = 0 as PeerId
   readonly packetBudget: number = Number.MAX_SAFE_INTEGER
   layer: Layer | undefined
   readonly #rng: Rng
-  readonly #carry: (to: PeerId, message: Message) => void
-  readonly #tell: (event: Event) => void
+  readonly #send: (to: PeerId, message: Message) => void
+  readonly #emit: (event: LayerEvent) => void
   readonly #timers = new Map<TimerId, NodeJS.Timeout>()
   #lastTimer = 0
 
-  constructor(seed: number, carry: (to: PeerId, message: Message) => void, tell: (event: Event) => void) {
+  constructor(seed: number, send: (to: PeerId, message: Message) => void, emit: (event: LayerEvent) => void) {
     this.#rng = new Rng(seed)
-    this.#carry = carry
-    this.#tell = tell
+    this.#send = send
+    this.#emit = emit
   }
 
   now(): number {
@@ -29,13 +29,13 @@ export class LiveEnv implements Env {
     return this.#rng.next()
   }
 
-  /** Nothing is too large for a stream. */
+  /** Returns 0, because streams have no size limit. */
   sizeOf(): number {
     return 0
   }
 
   send(to: PeerId, message: Message, _channel: Channel): void {
-    this.#carry(to, message)
+    this.#send(to, message)
   }
 
   setTimer(delayMs: number, kind: number, key: number): TimerId {
@@ -53,8 +53,8 @@ export class LiveEnv implements Env {
     this.#timers.delete(timer)
   }
 
-  emit(event: Event): void {
-    this.#tell(event)
+  emit(event: LayerEvent): void {
+    this.#emit(event)
   }
 
   stop(): void {

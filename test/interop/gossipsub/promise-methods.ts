@@ -5,19 +5,19 @@ interface Resolvers<T> {
 }
 
 function withResolvers<T>(): Resolvers<T> {
-  const made = {} as Resolvers<T>
-  made.promise = new Promise<T>((resolve, reject) => {
-    made.resolve = resolve
-    made.reject = reject
+  const resolvers = {} as Resolvers<T>
+  resolvers.promise = new Promise<T>((resolve, reject) => {
+    resolvers.resolve = resolve
+    resolvers.reject = reject
   })
-  return made
+  return resolvers
 }
 
-function attempt<T, A extends unknown[]>(work: (...given: A) => T | PromiseLike<T>, ...given: A): Promise<Awaited<T>> {
-  return new Promise<Awaited<T>>((resolve) => resolve(work(...given) as Awaited<T>))
+function attempt<T, A extends unknown[]>(work: (...args: A) => T | PromiseLike<T>, ...args: A): Promise<Awaited<T>> {
+  return new Promise<Awaited<T>>((resolve) => resolve(work(...args) as Awaited<T>))
 }
 
-/** Adds methods of Node 22 that libp2p 3 calls, where they are missing. */
+/** Polyfills the Node.js 22 promise methods that libp2p 3 uses. */
 export function providePromiseMethods(): void {
   for (const [name, value] of Object.entries({ withResolvers, try: attempt })) {
     if (!(name in Promise)) Object.defineProperty(Promise, name, { value, configurable: true, writable: true })

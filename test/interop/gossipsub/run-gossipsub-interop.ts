@@ -2,28 +2,30 @@ import { waitUntil } from '../../support/wait-until.ts'
 import { HearsayHost } from './hearsay-host.ts'
 import { type GossipHost, startGossipHost } from './libp2p-host.ts'
 
-/** What came of it. */
+/** The result of a GossipSub interop run. */
 export interface GossipSubInterop {
-  /** Messages told at one node, of those of the others, and how many of these came more than once. */
+  /** Per node: the messages expected from the others, those delivered, and those delivered more than once. */
   readonly nodes: readonly {
     readonly name: string
-    readonly wanted: number
-    readonly told: number
-    readonly twice: number
+    readonly expected: number
+    readonly received: number
+    readonly duplicates: number
   }[]
-  /** Messages a second, each at two nodes. */
+  /** Messages per second, each delivered at two nodes. */
   readonly perSecond: number
   readonly errors: readonly string[]
-  /** Copies that came to hearsay for each message told there. */
+  /** Copies received by hearsay per delivered message. */
   readonly copies: number
 }
 
 const TOPIC = 'hearsay-interop'
-/** Messages that are under way at the same time. */
+/** The number of messages in flight. */
 const WINDOW = 50
 const NAMES = ['hearsay', 'libp2p 1', 'libp2p 2'] as const
 
-/** A node of hearsay and two of libp2p, all connected: hearsay sends `each` messages, and the other two together as many. */
+/**
+ * Runs one hearsay and two libp2p nodes, fully connected. hearsay sends `each` messages, as do the other two together.
+ */
 export async function runGossipSubInterop(
   each: number,
   signal: AbortSignal,
@@ -49,16 +51,16 @@ export async function runGossipSubInterop(
 class Trio {
   readonly #hearsay: HearsayHost
   readonly #others: readonly GossipHost[]
-  /** By node, what it was told, by the message's text, and how often. */
-  readonly #told: readonly Map<string, number>[]
+  /** Delivery counts, by node and message text. */
+  readonly #received: readonly Map<string, number>[]
 
-  private constructor(hearsay: HearsayHost, others: readonly GossipHost[], told: readonly Map<string, number>[]) {
+  private constructor(hearsay: HearsayHost, others: readonly GossipHost[], received: readonly Map<string, number>[]) {
     this.#hearsay = hearsay
     this.#others = others
-    this.#told = told
+    this.#received = received
     for (const [i, { services }] of others.entries()) {
       services.pubsub.addEventListener('message', ({ detail }) => {
-        if (detail.topic === TOPIC) count(told[i + 1], detail.data)
+        if (detail.topic === TOPIC) count(received[i + 1], detail.data)
       })
       services.pubsub.subscribe(TOPIC)
     }
@@ -66,13 +68,13 @@ class Trio {
   }
 
   static async start(): Promise<Trio> {
-    const told = NAMES.map(() => new Map<string, number>())
-    const hearsay = await HearsayHost.start(seedOf(1), ({ data }) => count(told[0], data))
+    const received = NAMES.map(() => new Map<string, number>())
+    const hearsay = await HearsayHost.start(seedOf(1), ({ data }) => count(received[0], data))
     const others = [await startGossipHost(seedOf(2)), await startGossipHost(seedOf(3))]
-    return new Trio(hearsay, others, told)
+    return new Trio(hearsay, others, received)
   }
 
-  /** Connects all, and waits until each knows that the others want the topic. */
+  /** Connects all nodes and waits until their meshes have formed. */
   async form(signal: AbortSignal): Promise<void> {
     const [first, second] = this.#others as [GossipHost, GossipHost]
     await first.dial(this.#hearsay.host.getMultiaddrs())
@@ -81,7 +83,7 @@ class Trio {
     const isFormed = (): boolean =>
       this.#hearsay.layer.meshOf(TOPIC).length === 2 &&
       this.#others.every(({ services }) => meshOf(services.pubsub).length === 2)
-    await waitUntil('everybody is in the mesh of both others', isFormed, { limitMs: FORM_MS })
+    await waitUntil('every node is in the mesh of both others', isFormed, { timeoutMs: FORM_MS })
     signal.throwIfAborted()
   }
 
@@ -92,13 +94,13 @@ class Trio {
     }
   }
 
-  /** Waits until everybody has what the others have sent. */
+  /** Waits until every node has received the others' messages. */
   async settled(each: number, signal: AbortSignal): Promise<void> {
-    const wanted = wantedBy(each)
-    const isSettled = (): boolean => this.#told.every((told, i) => told.size >= (wanted[i] as number))
-    const seen = (): object => ({ told: this.#told.map(({ size }) => size), ...this.#hearsay.state })
-    await waitUntil(`all are told of ${wanted.join(', ')} messages`, isSettled, {
-      limitMs: SETTLE_MS,
+    const expected = expectedCounts(each)
+    const isSettled = (): boolean => this.#received.every((received, i) => received.size >= (expected[i] as number))
+    const seen = (): object => ({ received: this.#received.map(({ size }) => size), ...this.#hearsay.state })
+    await waitUntil(`the nodes have received ${expected.join(', ')} messages`, isSettled, {
+      timeoutMs: SETTLE_MS,
       everyMs: 2,
       seen,
     })
@@ -106,11 +108,11 @@ class Trio {
   }
 
   result(each: number): Omit<GossipSubInterop, 'perSecond'> {
-    const wanted = wantedBy(each)
+    const expected = expectedCounts(each)
     const nodes = NAMES.map((name, i) => {
-      const told = this.#told[i] as Map<string, number>
-      const twice = [...told.values()].filter((times) => times > 1).length
-      return { name, wanted: wanted[i] as number, told: told.size, twice }
+      const received = this.#received[i] as Map<string, number>
+      const duplicates = [...received.values()].filter((times) => times > 1).length
+      return { name, expected: expected[i] as number, received: received.size, duplicates }
     })
     const { messagesReceived, delivered } = this.#hearsay.layer.counters
     return { nodes, errors: this.#hearsay.errors, copies: messagesReceived / delivered }
@@ -122,25 +124,25 @@ class Trio {
   }
 }
 
-/** Their interface leaves it out, their class has it. */
+/** Calls a method that libp2p's class has but its interface omits. */
 function meshOf(pubsub: GossipHost['services']['pubsub']): readonly string[] {
   return (pubsub as unknown as { getMeshPeers(topic: string): string[] }).getMeshPeers(TOPIC)
 }
 
-/** hearsay gets what the other two send, each of these what hearsay and the other one send. */
-function wantedBy(each: number): readonly number[] {
+/** Returns the number of messages that each node should receive from the other two. */
+function expectedCounts(each: number): readonly number[] {
   return [each, each + Math.floor(each / 2), each + Math.ceil(each / 2)]
 }
 
-function count(told: Map<string, number> | undefined, data: Uint8Array): void {
+function count(received: Map<string, number> | undefined, data: Uint8Array): void {
   const text = Buffer.from(data).toString()
-  told?.set(text, (told.get(text) ?? 0) + 1)
+  received?.set(text, (received.get(text) ?? 0) + 1)
 }
 
 function seedOf(number: number): Uint8Array {
   return new Uint8Array(32).fill(number)
 }
 
-/** Generous: a machine that is busy with other things is no failure. */
+/** Generous, so that a busy machine does not cause a failure. */
 const FORM_MS = 60_000
 const SETTLE_MS = 60_000

@@ -8,7 +8,7 @@ import { SerfAgent } from '../../support/serf-agent.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Report } from '../../verify/check.ts'
 
-/** Notes all that it is told in a file, whose name says that it is whole, and answers. */
+/** Writes its environment and input to a file, renames the file when it is complete, and responds. */
 const SCRIPT = `out=$(mktemp "$1/run.XXXXXX")
 { env | grep '^SERF_' | sort; echo; cat; } > "$out"
 mv "$out" "$out.whole"
@@ -16,16 +16,16 @@ echo "$SERF_SELF_ROLE"
 `
 
 const GUEST = 'guest 1'
-/** A member's life, and what it says. After each, the handlers of both agents have been told of it. */
-const ACTS: readonly { readonly told: string; act(guest: HearsayNode, host: string): unknown }[] = [
-  { told: 'member-join', act: (guest, host) => guest.join(host) },
-  { told: 'member-update', act: (guest) => guest.setTags({ role: 'db\t1', zone: 'ä' }) },
-  { told: 'user', act: (guest) => guest.sendEvent('deploy now', 'version 42\nof "x"') },
-  { told: 'query', act: (guest) => guest.query('load', 'since 5', { timeoutMs: 10_000 }) },
-  { told: 'member-leave', act: (guest) => guest.leave() },
+/** The actions of a guest member, each with the event that both agents' handlers must receive. */
+const ACTIONS: readonly { readonly event: string; act(guest: HearsayNode, host: string): unknown }[] = [
+  { event: 'member-join', act: (guest, host) => guest.join(host) },
+  { event: 'member-update', act: (guest) => guest.setTags({ role: 'db\t1', zone: 'ä' }) },
+  { event: 'user', act: (guest) => guest.sendEvent('deploy now', 'version 42\nof "x"') },
+  { event: 'query', act: (guest) => guest.query('load', 'since 5', { timeoutMs: 10_000 }) },
+  { event: 'member-leave', act: (guest) => guest.leave() },
 ]
 
-/** The same script as the handler of a Serf agent and of a hearsay agent is told the same. */
+/** Checks that a handler script gets the same input from a Serf agent and a hearsay agent. */
 export async function compareHandlers(program: string, report: Report): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-compare-handlers-'))
   writeFileSync(join(folder, 'note.sh'), SCRIPT)
@@ -41,10 +41,10 @@ export async function compareHandlers(program: string, report: Report): Promise<
   try {
     await serf.start()
     await hearsay.start(serf.address)
-    for (const scene of ACTS) {
-      report.progress(scene.told)
-      await scene.act(guest, serf.address)
-      await compare(scene.told, folder, report)
+    for (const action of ACTIONS) {
+      report.progress(action.event)
+      await action.act(guest, serf.address)
+      await compare(action.event, folder, report)
     }
   } finally {
     await Promise.all([guest.close(), serf.kill(), hearsay.kill()])
@@ -53,21 +53,25 @@ export async function compareHandlers(program: string, report: Report): Promise<
 }
 
 async function compare(event: string, folder: string, report: Report): Promise<void> {
-  const notes = (): (string | undefined)[] => ['serf', 'hearsay'].map((name) => noteOf(join(folder, name), event))
-  await waitUntil(`both are told of ${event}`, () => !notes().includes(undefined), { limitMs: 60_000, seen: notes })
+  const notes = (): (string | undefined)[] =>
+    ['serf', 'hearsay'].map((name) => readHandlerInput(join(folder, name), event))
+  await waitUntil(`both handlers have received ${event}`, () => !notes().includes(undefined), {
+    timeoutMs: 60_000,
+    seen: notes,
+  })
   const [ofSerf, ofHearsay] = notes()
   report.figure(event, ofSerf === ofHearsay ? 'the same' : 'different')
   report.expect(
     ofSerf === ofHearsay,
-    `${event}: Serf tells ${JSON.stringify(ofSerf)}, hearsay ${JSON.stringify(ofHearsay)}`,
+    `${event}: Serf passed ${JSON.stringify(ofSerf)}, hearsay ${JSON.stringify(ofHearsay)}`,
   )
 }
 
 /**
- * What a handler was told of the guest, or by it: without the agent's own name, and with tags in order. Either agent may
- * tell of the two agents in the same run, if they have just joined.
+ * Returns the handler input for the guest's event, with sorted tags and without the agent's own name. Lines about the
+ * two agents are removed, because their joins may be coalesced into the same run.
  */
-function noteOf(folder: string, event: string): string | undefined {
+function readHandlerInput(folder: string, event: string): string | undefined {
   const notes = readdirSync(folder).filter((name) => name.endsWith('.whole'))
   const texts = notes.map((name) => readFileSync(join(folder, name), 'utf8'))
   const found = texts.find((text) => {

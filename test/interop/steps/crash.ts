@@ -1,16 +1,16 @@
 import { waitUntil } from '../../support/wait-until.ts'
-import { REFUSED_BY_THE_DEAD } from '../memberlist-log.ts'
+import { PUSH_PULL_REFUSED } from '../memberlist-log.ts'
 import type { Party } from '../party.ts'
 import type { SerfParty } from '../serf-party.ts'
 import type { Stage, Step } from './step.ts'
 
-/** One of each kind is killed: all survivors find it failed, and find it again when it comes back. */
+/** Kills one agent of each kind. All survivors must mark them failed, and see them alive after a restart. */
 export const crashStep: Step = {
   name: 'crashes',
   tolerated: [
-    { pattern: /^memberlist: Refuting a (?:suspect|dead) message/, why: 'it comes back, and is still held for dead' },
-    { pattern: /^memberlist: Failed fallback ping: /, why: 'nobody answers for the dead' },
-    { pattern: REFUSED_BY_THE_DEAD, why: 'the dead refuse' },
+    { pattern: /^memberlist: Refuting a (?:suspect|dead) message/, why: 'a restarted agent is still considered dead' },
+    { pattern: /^memberlist: Failed fallback ping: /, why: 'a killed agent does not respond' },
+    { pattern: PUSH_PULL_REFUSED, why: 'a killed agent refuses connections' },
   ],
   async run(stage) {
     const { serfs, hearsays } = stage.cluster
@@ -28,42 +28,61 @@ async function crash(stage: Stage, victims: readonly Party[]): Promise<void> {
   await Promise.all(victims.map((victim) => victim.kill()))
   const kinds = (['serf', 'hearsay'] as const).map(async (kind) => {
     const observers = survivors.filter((party) => party.kind === kind)
-    const ms = await cluster.untilSeen('the dead are failed', observers, victims, (view) => view?.status === 'failed')
+    const ms = await cluster.untilSeen(
+      'the killed agents are marked failed',
+      observers,
+      victims,
+      (view) => view?.status === 'failed',
+    )
     stage.figure(`${victims.map((victim) => victim.kind).join(' and ')} killed, ${kind} agents know`, ms, 'ms')
   })
   await Promise.all(kinds)
   for (const survivor of survivors) {
-    const told = (): boolean => isToldOf(survivor, victims, since)
-    await waitUntil(`${survivor.name} says that the dead failed`, told) // so the leaves can trust that nobody said so
-    const wrong = survivor.journal.accused('failed', since).filter((name) => survivors.some((p) => p.name === name))
-    stage.expect(wrong.length === 0, `${survivor.name} took living members for failed: ${wrong.join(', ')}`)
+    const hasReported = (): boolean => reportedFailed(survivor, victims, since)
+    await waitUntil(`${survivor.name} reports the killed agents as failed`, hasReported) // so that late reports do not affect the leave step
+    const falsePositives = survivor.journal
+      .accused('failed', since)
+      .filter((name) => survivors.some((p) => p.name === name))
+    stage.expect(
+      falsePositives.length === 0,
+      `${survivor.name} marked live members as failed: ${falsePositives.join(', ')}`,
+    )
   }
-  await back(stage, victims)
+  await restart(stage, victims)
 }
 
-function isToldOf({ journal }: Party, victims: readonly Party[], since: number): boolean {
+function reportedFailed({ journal }: Party, victims: readonly Party[], since: number): boolean {
   const failed = journal.accused('failed', since)
   return victims.every((victim) => failed.includes(victim.name))
 }
 
-/** An operator declares a dead hearsay agent left; it may come back all the same. */
+/** Force-leaves a killed hearsay agent, which must still be able to rejoin. */
 async function forceLeave(stage: Stage, victim: Party): Promise<void> {
   const { cluster } = stage
   const survivors = cluster.others(victim)
   await victim.kill()
-  await cluster.untilSeen('the dead is failed', survivors, [victim], (view) => view?.status === 'failed')
+  await cluster.untilSeen('the killed agent is marked failed', survivors, [victim], (view) => view?.status === 'failed')
   await (cluster.serfs[0] as SerfParty).agent.ipc.forceLeave(victim.name)
-  const ms = await cluster.untilSeen('the dead has left', survivors, [victim], (view) => view?.status === 'left')
+  const ms = await cluster.untilSeen(
+    'the killed agent is marked left',
+    survivors,
+    [victim],
+    (view) => view?.status === 'left',
+  )
   stage.figure('force-leave known to all', ms, 'ms')
-  await back(stage, [victim])
+  await restart(stage, [victim])
 }
 
-/** The dead come back through a survivor of the other kind. */
-async function back(stage: Stage, dead: readonly Party[]): Promise<void> {
+/** Restarts killed agents, each joining through a survivor of the other kind. */
+async function restart(stage: Stage, dead: readonly Party[]): Promise<void> {
   const { cluster } = stage
   for (const party of dead) {
-    const door = cluster.others(...dead).find((other) => other.kind !== party.kind) as Party
-    await party.start(door.address)
+    const seed = cluster.others(...dead).find((other) => other.kind !== party.kind) as Party
+    await party.start(seed.address)
   }
-  stage.figure(`${dead.map((party) => party.kind).join(' and ')} back, all see all`, await cluster.untilWhole(), 'ms')
+  stage.figure(
+    `${dead.map((party) => party.kind).join(' and ')} back, all see all`,
+    await cluster.untilConverged(),
+    'ms',
+  )
 }

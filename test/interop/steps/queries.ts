@@ -3,10 +3,10 @@ import type { Step } from './step.ts'
 
 const TIMEOUT_MS = 1500
 
-/** A query of a Serf agent is acknowledged by agents of both kinds. Gossip may miss one, so it may be asked again. */
+/** Checks that agents of both kinds acknowledge a Serf agent's query. Retries, because gossip may miss a member. */
 export const queriesStep: Step = {
   name: 'queries',
-  tolerated: [{ pattern: /^serf: Keyring is empty/, why: 'keys are asked for, and only the encrypted mode has one' }],
+  tolerated: [{ pattern: /^serf: Keyring is empty/, why: 'keys are listed, and only the encrypted mode has one' }],
   async run({ cluster, figure, expect }) {
     const { ipc } = (cluster.serfs[0] as SerfParty).agent
     const all = cluster.parties.map((party) => party.name).toSorted()
@@ -20,6 +20,6 @@ export const queriesStep: Step = {
     }
     const keys = await ipc.listKeys().catch((error: unknown) => String(error))
     figure('keys -list', typeof keys === 'string' ? keys : `${keys.NumResp} of ${keys.NumNodes} answered`)
-    await cluster.untilWhole()
+    await cluster.untilConverged()
   },
 }

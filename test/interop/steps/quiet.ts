@@ -5,7 +5,7 @@ import type { Step } from './step.ts'
 
 const QUIET_MS = { small: 5000, full: 60_000 }
 
-/** Nothing happens for a while: no Serf agent doubts a hearsay member, and no hearsay member doubts anybody. */
+/** Idles for a while. No Serf agent may suspect a hearsay member, and no hearsay member may suspect any member. */
 export const quietStep: Step = {
   name: 'quiet',
   async run({ cluster, size, signal, figure, expect }) {
@@ -14,22 +14,24 @@ export const quietStep: Step = {
     figure('quiet', (performance.now() - since) / 1000, 's')
     let amongSerf = 0
     for (const { name, kind, journal } of cluster.parties) {
-      const doubted = journal.accused('suspected', since)
-      const wrong = doubted.filter((member) => kind === 'hearsay' || cluster.hearsays.some((h) => h.name === member))
-      amongSerf += doubted.length - wrong.length
-      expect(wrong.length === 0, `${name} suspected ${wrong.join(', ')} in the quiet`)
+      const suspected = journal.accused('suspected', since)
+      const unexpected = suspected.filter(
+        (member) => kind === 'hearsay' || cluster.hearsays.some((h) => h.name === member),
+      )
+      amongSerf += suspected.length - unexpected.length
+      expect(unexpected.length === 0, `${name} suspected ${unexpected.join(', ')} while idle`)
     }
-    figure('suspicions among Serf agents in the quiet', amongSerf)
+    figure('suspicions among Serf agents while idle', amongSerf)
   },
 }
 
-/** Proof that the quiet could have been disturbed: a hearsay agent that stands still is seen to be suspected. */
+/** Shows that the idle check can detect suspicions: a paused hearsay agent must be suspected. */
 export const pausedStep: Step = {
-  name: 'an agent stands still',
+  name: 'paused agent',
   tolerated: [
     {
       pattern: /^memberlist: Failed fallback ping: read tcp .* i\/o timeout/,
-      why: 'its system still accepts connections',
+      why: 'the kernel still accepts connections for a paused process',
     },
   ],
   async run({ cluster, figure, expect }) {
@@ -38,11 +40,11 @@ export const pausedStep: Step = {
     paused.signal('SIGSTOP')
     const isSuspected = (): boolean =>
       cluster.serfs.some((serf) => serf.journal.accused('suspected', since).includes(paused.name))
-    const ms = await waitUntil('a Serf agent suspects the hearsay agent that stands still', isSuspected)
+    const ms = await waitUntil('a Serf agent suspects the paused hearsay agent', isSuspected)
     figure('hearsay stopped, a Serf agent suspects it', ms, 'ms')
     paused.signal('SIGCONT')
-    figure('hearsay goes on, all see all', await cluster.untilWhole(), 'ms')
+    figure('hearsay resumed, membership converged', await cluster.untilConverged(), 'ms')
     const blamed = paused.journal.accused('failed', since)
-    expect(blamed.length === 0, `the agent that stood still blamed others for it: ${blamed.join(', ')}`)
+    expect(blamed.length === 0, `the paused agent marked others as failed: ${blamed.join(', ')}`)
   },
 }

@@ -1,21 +1,21 @@
 import type { CheckSize } from '../../verify/check.ts'
 import type { MixedCluster } from '../mixed-cluster.ts'
 
-/** What a step of the scenario works with. */
+/** The context passed to each step of the scenario. */
 export interface Stage {
   readonly cluster: MixedCluster
   readonly size: CheckSize
   readonly signal: AbortSignal
-  /** A measured number; the mode is put before its name. */
+  /** Records a measurement, prefixed with the mode. */
   readonly figure: (name: string, value: number | string, unit?: string) => void
-  /** What must hold; the mode is put before the message. */
+  /** Asserts a condition. The message is prefixed with the mode. */
   readonly expect: (condition: boolean, message: string) => void
 }
 
-/** One part of the scenario. It finds all six alive, and leaves them so. */
+/** One step of the scenario. All six members are alive before and after it. */
 export interface Step {
   readonly name: string
-  /** What agents may complain of meanwhile, and why; any other warning or error in a log is a failure. */
+  /** The log messages that are expected during the step, with reasons. Any other warning or error fails it. */
   readonly tolerated?: readonly { readonly pattern: RegExp; readonly why: string }[]
   run(stage: Stage): Promise<void>
 }

@@ -1,7 +1,7 @@
 import type { Party } from '../party.ts'
 import type { Stage, Step } from './step.ts'
 
-/** A member's tags change: all members of both kinds see the new ones. */
+/** Changes a member's tags and checks that all members of both kinds see the change. */
 export const tagsStep: Step = {
   name: 'tags',
   async run(stage) {

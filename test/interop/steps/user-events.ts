@@ -2,8 +2,9 @@ import { waitUntil } from '../../support/wait-until.ts'
 import { GOSSIP_LIMIT_MS } from '../mixed-cluster.ts'
 import type { Party } from '../party.ts'
 import type { Stage, Step } from './step.ts'
+import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 
-/** An event that somebody fired. */
+/** An event that was fired. */
 interface Fired {
   readonly name: string
   readonly payload: Uint8Array
@@ -11,7 +12,7 @@ interface Fired {
   readonly at: number
 }
 
-/** Name and payload together; the whole message has about 40 bytes more, and Serf's limit is 512 for both. */
+/** The size of name plus payload. The encoded message adds about 40 bytes, and Serf limits both to 512. */
 const NEARLY_FULL = 470
 
 const PAYLOADS: readonly { readonly kind: string; readonly payload: Uint8Array }[] = [
@@ -21,10 +22,10 @@ const PAYLOADS: readonly { readonly kind: string; readonly payload: Uint8Array }
   { kind: 'large', payload: Uint8Array.from({ length: NEARLY_FULL - 'large-hearsay-1'.length }, (_, i) => i * 7) },
 ]
 
-/** What takes longer did not come by gossip, but with an exchange of states. */
+/** An event that takes longer than this arrived through push/pull rather than gossip. */
 const LATE_MS = 3000
 
-/** Members fire events of all sorts, all at the same time, and all of them arrive everywhere, unchanged. */
+/** Fires various events from several members at once, and checks that all arrive everywhere unchanged. */
 export class UserEvents implements Step {
   readonly name = 'user events'
   #fired: readonly Fired[] = []
@@ -37,12 +38,12 @@ export class UserEvents implements Step {
     for (const { name, journal } of parties) {
       const missing = (): string[] => names.filter((event) => journal.deliveredAt(event) === undefined)
       const hasAll = (): boolean => missing().length === 0
-      await waitUntil(`${name} has every event`, hasAll, { limitMs: GOSSIP_LIMIT_MS, seen: missing })
+      await waitUntil(`${name} has every event`, hasAll, { timeoutMs: GOSSIP_LIMIT_MS, seen: missing })
     }
-    tellLatencies(stage, this.#fired)
+    reportLatencies(stage, this.#fired)
   }
 
-  /** Checks that each member had each event exactly once; the later it is called, the more it shows. */
+  /** Checks that each member received each event exactly once. Call it late to catch more duplicates. */
   expectOnce(stage: Stage): void {
     expectOnce(stage, this.#fired)
   }
@@ -58,7 +59,7 @@ async function fireAll(by: Party): Promise<Fired[]> {
   return fired
 }
 
-function tellLatencies({ cluster, figure }: Stage, fired: readonly Fired[]): void {
+function reportLatencies({ cluster, figure }: Stage, fired: readonly Fired[]): void {
   let late = 0
   for (const from of ['serf', 'hearsay'] as const) {
     for (const to of ['serf', 'hearsay'] as const) {
@@ -68,14 +69,14 @@ function tellLatencies({ cluster, figure }: Stage, fired: readonly Fired[]): voi
         observers,
       )
       late += latencies.filter((ms) => ms > LATE_MS).length
-      figure(`event ${from} to ${to}, median`, latencies[latencies.length >> 1] as number, 'ms')
+      figure(`event ${from} to ${to}, median`, quantile(latencies, 0.5, 'upper'), 'ms')
       figure(`event ${from} to ${to}, worst`, latencies.at(-1) as number, 'ms')
     }
   }
   figure('deliveries that gossip missed', late)
 }
 
-/** From firing to delivery at each observer but the sender, ascending. */
+/** Returns the latencies from firing to delivery at each observer except the sender, in ascending order. */
 function latenciesOf(fired: readonly Fired[], observers: readonly Party[]): number[] {
   const latencies = fired.flatMap(({ name, at, by }) =>
     observers.filter((party) => party !== by).map(({ journal }) => (journal.deliveredAt(name) as number) - at),

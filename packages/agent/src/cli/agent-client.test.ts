@@ -13,22 +13,22 @@ afterEach(() => {
   server = undefined
 })
 
-/** A client of a server that answers like this. */
-async function clientOf(listener: RequestListener, limitMs?: number): Promise<AgentClient> {
+/** Starts a server with this listener, and returns a client for it. */
+async function startClient(listener: RequestListener, limitMs?: number): Promise<AgentClient> {
   const listening = createServer(listener)
   server = listening
   await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve))
   return new AgentClient(`127.0.0.1:${(listening.address() as AddressInfo).port}`, limitMs)
 }
 
-function answering(status: number, body: string): Promise<AgentClient> {
-  return clientOf((_request, answer) => answer.writeHead(status).end(body))
+function respondingWith(status: number, body: string): Promise<AgentClient> {
+  return startClient((_request, response) => response.writeHead(status).end(body))
 }
 
-/** Exit code and words of what it throws. */
-async function fault(act: Promise<unknown>): Promise<[number, string]> {
+/** Returns the exit code and message that a promise rejects with. */
+async function failure(promise: Promise<unknown>): Promise<[number, string]> {
   try {
-    await act
+    await promise
   } catch (error) {
     if (error instanceof CliError) return [error.exitCode, error.message.replace(/127\.0\.0\.1:\d+/, 'HOST')]
     throw error
@@ -42,19 +42,19 @@ async function readAll(client: AgentClient, signal?: AbortSignal): Promise<unkno
   return events
 }
 
-const STRANGER = [5, 'what answers on HOST is not a hearsay agent']
+const NOT_AN_AGENT = [5, 'the server on HOST is not a hearsay agent']
 
-describe('the client of an agent', () => {
-  it('says where it looked when nobody answers, and what to do', async () => {
-    expect(await fault(new AgentClient('127.0.0.1:1').members())).toEqual([
+describe('AgentClient', () => {
+  it('reports the address and a remedy when no agent is listening', async () => {
+    expect(await failure(new AgentClient('127.0.0.1:1').members())).toEqual([
       5,
-      'no agent answers on HOST: start one with "hearsay agent", or say where it is with --http or HEARSAY_HTTP_ADDR',
+      'cannot reach an agent on HOST: start one with "hearsay agent", or set its address with --http or HEARSAY_HTTP_ADDR',
     ])
-    expect((await fault(new AgentClient('no address').info()))[0]).toBe(5)
+    expect((await failure(new AgentClient('no address').info()))[0]).toBe(5)
   })
 
-  it('hands on the words of a refusal, with an exit code for its kind', async () => {
-    const refusals = [
+  it('passes on the message of an error response, and maps its code to an exit code', async () => {
+    const errors = [
       ['ERR_BAD_REQUEST', 2],
       ['ERR_BAD_ADDRESS', 2],
       ['ERR_FOREIGN_HOST', 6],
@@ -62,57 +62,57 @@ describe('the client of an agent', () => {
       ['ERR_EVENT_TOO_LARGE', 1],
       ['ERR_CLOSED', 1],
     ] as const
-    for (const [code, exitCode] of refusals) {
-      const client = await answering(400, JSON.stringify({ schema: 1, error: { code, message: 'no' } }))
-      expect([code, ...(await fault(client.leave()))]).toEqual([code, exitCode, 'no'])
+    for (const [code, exitCode] of errors) {
+      const client = await respondingWith(400, JSON.stringify({ schema: 1, error: { code, message: 'no' } }))
+      expect([code, ...(await failure(client.leave()))]).toEqual([code, exitCode, 'no'])
       server?.close()
     }
   })
 
-  it('lets nothing of a refusal act on the terminal', async () => {
-    const client = await answering(400, JSON.stringify({ error: { code: 'ERR_X', message: 'a\u001b[2Jb' } }))
-    expect(await fault(client.info())).toEqual([1, 'a\\u001b[2Jb'])
+  it('escapes terminal control characters in error messages', async () => {
+    const client = await respondingWith(400, JSON.stringify({ error: { code: 'ERR_X', message: 'a\u001b[2Jb' } }))
+    expect(await failure(client.info())).toEqual([1, 'a\\u001b[2Jb'])
   })
 
-  it('knows a stranger by his answers, good ones and refusals', async () => {
+  it('recognizes a server that is not an agent, in successful and error responses', async () => {
     for (const body of ['', '<html>', 'null', '[]', '7', '{}', '{"members":[]}', '{"error":"busy"}', '{"error":{}}'])
       for (const status of [200, 404, 503]) {
-        const client = await answering(status, body)
-        expect(await fault(client.members())).toEqual(STRANGER)
+        const client = await respondingWith(status, body)
+        expect(await failure(client.members())).toEqual(NOT_AN_AGENT)
         server?.close()
       }
   })
 
-  it('says that the agent is gone when an answer breaks off', async () => {
-    const client = await clientOf((_request, answer) => {
-      answer.writeHead(200, { 'content-length': '100' })
-      answer.write('{"schema":', () => answer.destroy())
+  it('reports a lost connection when a response is truncated', async () => {
+    const client = await startClient((_request, response) => {
+      response.writeHead(200, { 'content-length': '100' })
+      response.write('{"schema":', () => response.destroy())
     })
-    expect(await fault(client.stats())).toEqual([5, 'the agent on HOST is gone'])
-    expect(await fault(readAll(client))).toEqual([5, 'the agent on HOST is gone'])
+    expect(await failure(client.stats())).toEqual([5, 'lost the connection to the agent on HOST'])
+    expect(await failure(readAll(client))).toEqual([5, 'lost the connection to the agent on HOST'])
   })
 
-  it('does not wait for ever for an agent that is stopped, but for events', async () => {
-    const silent = await clientOf(() => {}, 50)
-    expect(await fault(silent.members())).toEqual([124, 'the agent on HOST has not answered within 0.05 s'])
+  it('times out requests, but not event streams', async () => {
+    const silent = await startClient(() => {}, 50)
+    expect(await failure(silent.members())).toEqual([124, 'the agent on HOST did not respond within 0.05 s'])
     server?.closeAllConnections()
     server?.close()
-    const late = await clientOf((_request, answer) => {
-      answer.writeHead(200).flushHeaders()
-      setTimeout(() => answer.end('{"type":"gap","at":1,"missed":2}\n'), 100)
+    const late = await startClient((_request, response) => {
+      response.writeHead(200).flushHeaders()
+      setTimeout(() => response.end('{"type":"gap","at":1,"missed":2}\n'), 100)
     }, 50)
-    expect(await fault(late.stats())).toEqual([124, 'the agent on HOST has not answered within 0.05 s'])
+    expect(await failure(late.stats())).toEqual([124, 'the agent on HOST did not respond within 0.05 s'])
     expect(await readAll(late)).toHaveLength(1)
   })
 
-  it('sends what an agent understands', async () => {
-    const asked: string[] = []
-    const client = await clientOf((request, answer) => {
+  it('sends the requests that the agent expects', async () => {
+    const requests: string[] = []
+    const client = await startClient((request, response) => {
       let body = ''
       request.on('data', (chunk: Buffer) => (body += chunk.toString()))
       request.on('end', () => {
-        asked.push(`${request.method} ${request.url} ${body}`)
-        answer.end('{"schema":1}')
+        requests.push(`${request.method} ${request.url} ${body}`)
+        response.end('{"schema":1}')
       })
     })
     await client.members()
@@ -120,7 +120,7 @@ describe('the client of an agent', () => {
     await client.event('deploy', Uint8Array.of(255, 0), false)
     await readAll(client)
     for await (const event of client.events(['join', 'fail'])) expect(event).toEqual({ schema: 1 })
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       'GET /v1/hearsay/members ',
       'POST /v1/hearsay/join {"addresses":["10.0.0.1"],"replay":true}',
       'POST /v1/hearsay/event {"name":"deploy","payloadBase64":"/wA=","coalesce":false}',
@@ -129,23 +129,23 @@ describe('the client of an agent', () => {
     ])
   })
 
-  it('gives events one by one until the agent ends the stream', async () => {
+  it('yields events until the agent closes the stream', async () => {
     const lines = ['{"type":"gap","at":1,"missed":2}', '{"type":"health","at":2,"score":1}']
-    const client = await answering(200, `${lines.join('\n')}\n`)
+    const client = await respondingWith(200, `${lines.join('\n')}\n`)
     expect(await readAll(client)).toEqual(lines.map((line) => JSON.parse(line) as unknown))
   })
 
-  it('leaves it to the signal when that ends a request', async () => {
-    let begun = 0
-    const client = await clientOf((_request, answer) => {
-      answer.writeHead(200).flushHeaders()
-      begun++
+  it('rejects with the abort reason when the signal aborts', async () => {
+    let started = 0
+    const client = await startClient((_request, response) => {
+      response.writeHead(200).flushHeaders()
+      started++
     })
     const end = new AbortController()
-    const asking = [client.members(end.signal), readAll(client, end.signal)]
-    for (const one of asking) one.catch(() => {}) // it is looked at below
-    await waitUntil('both are being answered', () => begun === 2)
+    const pending = [client.members(end.signal), readAll(client, end.signal)]
+    for (const promise of pending) promise.catch(() => {}) // asserted below
+    await waitUntil('both responses have started', () => started === 2)
     end.abort(new Error('enough'))
-    for (const one of asking) await expect(one).rejects.toThrow('enough')
+    for (const promise of pending) await expect(promise).rejects.toThrow('enough')
   })
 })

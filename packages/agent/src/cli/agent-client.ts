@@ -1,336 +1,354 @@
+import { type IncomingMessage, request } from 'node:http'
+import type { Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import type {
-  AlertsAnswer,
+  AlertsResponse,
   ChangeLine,
-  CoordinatesAnswer,
-  DebugAnswer,
-  DifferenceAnswer,
-  DoctorAnswer,
-  ErrorAnswer,
-  EventAnswer,
+  CoordinatesResponse,
+  DebugResponse,
+  DifferenceResponse,
+  DoctorResponse,
+  ErrorResponse,
+  EventResponse,
   EventLine,
-  InfoAnswer,
-  JoinAnswer,
-  KeysAnswer,
-  LeaveAnswer,
+  InfoResponse,
+  JoinResponse,
+  KeysResponse,
+  LeaveResponse,
   LogLevel,
-  LogLevelAnswer,
-  MembersAnswer,
-  ProbesAnswer,
-  PublishAnswer,
-  RemoveAnswer,
-  QueryAnswerLine,
-  SilencesAnswer,
+  LogLevelResponse,
+  MembersResponse,
+  ProbesResponse,
+  PublishResponse,
+  RemoveResponse,
+  QueryResponseLine,
+  SilencesResponse,
   RotationLine,
-  ReloadAnswer,
-  RttAnswer,
-  StatsAnswer,
-  StatusAnswer,
-  StoredEntryLine,
-  StoredLine,
-  StoresAnswer,
-  TagsAnswer,
+  ReloadResponse,
+  RttResponse,
+  StatsResponse,
+  StatusResponse,
+  EntryResponse,
+  EntryLine,
+  StoresResponse,
+  TagsResponse,
   TopicLine,
-  TraceAnswer,
-  ViewAnswer,
-  ViewsAnswer,
-  WhyAnswer,
-  WrittenAnswer,
+  TraceResponse,
+  ViewResponse,
+  ViewsResponse,
+  WhyResponse,
+  WriteResponse,
 } from '../index.ts'
-import { visible } from '../../../hearsay/src/base/visible-text.ts'
-import type { QueryOptions } from '../../../hearsay/src/node/queries/query-api.ts'
-import type { RemoveOptions } from '../../../hearsay/src/node/remove-member.ts'
-import type { Delivery, OrderName, SlowPolicy } from '../../../hearsay/src/node/topic-api.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { jsonLines } from './json-lines.ts'
 
-/** How to read a topic. */
+/** Parameters of a topic subscription. */
 export interface SubscribeQuery {
   readonly topic: string
   readonly order: OrderName
-  readonly slow: SlowPolicy
+  readonly overflow: OverflowPolicy
 }
 
-/** A key, and in which store; none for the usual one. */
+/** A key in a store. Without `store`, the agent's default store is used. */
 export interface StoredKey {
   readonly store?: string
   readonly key: string
 }
 
-/** Keys that begin with a text. */
+/** A key prefix in a store. */
 export interface StorePrefix {
   readonly store?: string
   readonly prefix: string
 }
 
-/** Tags to set, and keys of those to delete. */
+/** Tags to set, and keys of tags to delete. */
 export interface TagChanges {
   readonly set: Readonly<Record<string, string>>
   readonly delete: readonly string[]
 }
 
+interface RequestOptions {
+  readonly method?: string
+  readonly body?: unknown
+  readonly signal?: AbortSignal | undefined
+}
+
 type Query = Readonly<Record<string, string | undefined>>
 
 /**
- * Asks an agent over HTTP. Every method throws a CliError that says what went wrong and how to end, or, once its signal
- * has come, whatever that makes of the request.
+ * A client for the agent's HTTP API.
+ *
+ * Methods reject with a `CliError` that carries a message and an exit code, or with the abort reason if their signal
+ * aborts. The client uses `node:http`, because loading `fetch` takes longer than most commands.
  */
 export class AgentClient {
   readonly address: string
-  readonly #limitMs: number
+  readonly #timeoutMs: number
 
   /**
-   * @param address "host:port"
-   * @param limitMs how long an answer may take that is not a stream of events, where no signal sets a limit
+   * @param address - The agent's `host:port`.
+   * @param timeoutMs - The timeout for non-streaming requests that are made without a signal.
    */
-  constructor(address: string, limitMs: number = ANSWER_LIMIT_MS) {
+  constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS) {
     this.address = address
-    this.#limitMs = limitMs
+    this.#timeoutMs = timeoutMs
   }
 
-  members(signal?: AbortSignal): Promise<MembersAnswer> {
-    return this.#ask('GET', 'members', undefined, signal)
+  members(signal?: AbortSignal): Promise<MembersResponse> {
+    return this.#request('GET', 'members', undefined, signal)
   }
 
-  info(signal?: AbortSignal): Promise<InfoAnswer> {
-    return this.#ask('GET', 'info', undefined, signal)
+  info(signal?: AbortSignal): Promise<InfoResponse> {
+    return this.#request('GET', 'info', undefined, signal)
   }
 
-  stats(signal?: AbortSignal): Promise<StatsAnswer> {
-    return this.#ask('GET', 'stats', undefined, signal)
+  stats(signal?: AbortSignal): Promise<StatsResponse> {
+    return this.#request('GET', 'stats', undefined, signal)
   }
 
-  join(addresses: readonly string[], replay: boolean): Promise<JoinAnswer> {
-    return this.#ask('POST', 'join', { addresses, replay })
+  join(addresses: readonly string[], replay: boolean): Promise<JoinResponse> {
+    return this.#request('POST', 'join', { addresses, replay })
   }
 
-  event(name: string, payload: Uint8Array, coalesce: boolean): Promise<EventAnswer> {
-    return this.#ask('POST', 'event', { name, payloadBase64: base64(payload), coalesce })
+  event(name: string, payload: Uint8Array, coalesce: boolean): Promise<EventResponse> {
+    return this.#request('POST', 'event', { name, payloadBase64: base64(payload), coalesce })
   }
 
-  publish(topic: string, payload: Uint8Array, delivery: Delivery): Promise<PublishAnswer> {
-    return this.#ask('POST', 'publish', { topic, payloadBase64: base64(payload), delivery })
+  publish(topic: string, payload: Uint8Array, delivery: Delivery): Promise<PublishResponse> {
+    return this.#request('POST', 'publish', { topic, payloadBase64: base64(payload), delivery })
   }
 
-  trace(id: string, timeoutMs: number): Promise<TraceAnswer> {
-    return this.#ask('GET', `trace?id=${encodeURIComponent(id)}&timeoutMs=${timeoutMs}`)
+  trace(id: string, timeoutMs: number): Promise<TraceResponse> {
+    return this.#request('GET', `trace?id=${encodeURIComponent(id)}&timeoutMs=${timeoutMs}`)
   }
 
-  /** @param b the agent itself, if left out */
-  rtt(a: string, b?: string): Promise<RttAnswer> {
-    return this.#ask('GET', withQuery('rtt', { a, b }))
+  /** @param b - Defaults to the agent itself. */
+  rtt(a: string, b?: string): Promise<RttResponse> {
+    return this.#request('GET', withQuery('rtt', { a, b }))
   }
 
-  coordinates(): Promise<CoordinatesAnswer> {
-    return this.#ask('GET', 'coordinates')
+  coordinates(): Promise<CoordinatesResponse> {
+    return this.#request('GET', 'coordinates')
   }
 
-  status(): Promise<StatusAnswer> {
-    return this.#ask('GET', 'status')
+  status(): Promise<StatusResponse> {
+    return this.#request('GET', 'status')
   }
 
-  /** The silences of the Alertmanagers with whom the agent is in a cluster. */
-  silences(): Promise<SilencesAnswer> {
-    return this.#ask('GET', 'alertmanager/silences')
+  /** Returns the silences replicated from the Alertmanagers in the cluster. */
+  silences(): Promise<SilencesResponse> {
+    return this.#request('GET', 'alertmanager/silences')
   }
 
-  /** What they have notified. */
-  alerts(): Promise<AlertsAnswer> {
-    return this.#ask('GET', 'alertmanager/alerts')
+  /** Returns the Alertmanagers' notification log. */
+  alerts(): Promise<AlertsResponse> {
+    return this.#request('GET', 'alertmanager/alerts')
   }
 
-  /** @param reveal whether keys are named by themselves */
-  keys(reveal: boolean): Promise<KeysAnswer> {
-    return this.#ask('GET', `keys?reveal=${reveal}`)
+  /** @param reveal - Whether to return the keys themselves instead of their fingerprints. */
+  keys(reveal: boolean): Promise<KeysResponse> {
+    return this.#request('GET', `keys?reveal=${reveal}`)
   }
 
-  changeKeys(deed: 'install' | 'use' | 'remove', key: string): Promise<KeysAnswer> {
-    return this.#ask('POST', `keys/${deed}`, { key })
+  changeKeys(action: 'install' | 'use' | 'remove', key: string): Promise<KeysResponse> {
+    return this.#request('POST', `keys/${action}`, { key })
   }
 
-  /** A new key for the cluster, step by step. */
+  /** Rotates the cluster key, and yields each step. */
   rotateKeys(): AsyncGenerator<RotationLine> {
-    return this.#lines('keys/rotate', jsonRequest('POST', {}))
+    return this.#stream('keys/rotate', { method: 'POST', body: {} })
   }
 
-  /** Why a member stands as it does. @param all whether every member is asked */
-  why(node: string, all: boolean): Promise<WhyAnswer> {
-    return this.#ask('GET', withQuery('why', { node, all: String(all) }))
+  /** Explains a member's status. @param all - Whether to ask every member for its view. */
+  why(node: string, all: boolean): Promise<WhyResponse> {
+    return this.#request('GET', withQuery('why', { node, all: String(all) }))
   }
 
-  /** In what the views of all members differ. */
-  views(): Promise<ViewsAnswer> {
-    return this.#ask('GET', 'views')
+  /** Compares the membership views of all members. */
+  views(): Promise<ViewsResponse> {
+    return this.#request('GET', 'views')
   }
 
-  /** What one member believes of the others. */
-  view(of: string): Promise<ViewAnswer> {
-    return this.#ask('GET', withQuery('view', { of }))
+  /** Returns one member's membership view. */
+  view(of: string): Promise<ViewResponse> {
+    return this.#request('GET', withQuery('view', { of }))
   }
 
-  doctor(): Promise<DoctorAnswer> {
-    return this.#ask('GET', 'doctor')
+  doctor(): Promise<DoctorResponse> {
+    return this.#request('GET', 'doctor')
   }
 
-  probes(): Promise<ProbesAnswer> {
-    return this.#ask('GET', 'probes')
+  probes(): Promise<ProbesResponse> {
+    return this.#request('GET', 'probes')
   }
 
-  debug(): Promise<DebugAnswer> {
-    return this.#ask('GET', 'debug')
+  debug(): Promise<DebugResponse> {
+    return this.#request('GET', 'debug')
   }
 
-  stores(signal?: AbortSignal): Promise<StoresAnswer> {
-    return this.#ask('GET', 'stores', undefined, signal)
+  stores(signal?: AbortSignal): Promise<StoresResponse> {
+    return this.#request('GET', 'stores', undefined, signal)
   }
 
-  getKey(key: StoredKey): Promise<StoredEntryLine> {
-    return this.#ask('GET', withQuery('store', { ...key }))
+  getKey(key: StoredKey): Promise<EntryResponse> {
+    return this.#request('GET', withQuery('store', { ...key }))
   }
 
-  setKey(key: StoredKey, value: Uint8Array, ttlMs: number | undefined): Promise<WrittenAnswer> {
-    return this.#ask('PUT', 'store', { ...key, payloadBase64: base64(value), ttlMs })
+  setKey(key: StoredKey, value: Uint8Array, ttlMs: number | undefined): Promise<WriteResponse> {
+    return this.#request('PUT', 'store', { ...key, payloadBase64: base64(value), ttlMs })
   }
 
-  deleteKey(key: StoredKey): Promise<WrittenAnswer> {
-    return this.#ask('DELETE', withQuery('store', { ...key }))
+  deleteKey(key: StoredKey): Promise<WriteResponse> {
+    return this.#request('DELETE', withQuery('store', { ...key }))
   }
 
-  /** Compares the agent's copy of a store with that of another member. */
+  /** Compares the agent's replica of a store with another member's. */
   compareStore(
     query: { readonly store?: string; readonly with: string },
     signal?: AbortSignal,
-  ): Promise<DifferenceAnswer> {
-    return this.#ask('POST', 'store/compare', query, signal)
+  ): Promise<DifferenceResponse> {
+    return this.#request('POST', 'store/compare', query, signal)
   }
 
-  /** All keys with a prefix. */
-  storeEntries(query: StorePrefix): AsyncGenerator<StoredLine> {
-    return this.#lines(withQuery('store/entries', { ...query }), {})
+  /** Yields the entries under a prefix. */
+  storeEntries(query: StorePrefix): AsyncGenerator<EntryLine> {
+    return this.#stream(withQuery('store/entries', { ...query }))
   }
 
-  /** Changes of keys with a prefix, until the signal or the agent's end. */
+  /** Yields changes under a prefix until the signal aborts or the agent stops. */
   watchStore(query: StorePrefix & { readonly since?: string }, signal?: AbortSignal): AsyncGenerator<ChangeLine> {
-    return this.#lines(withQuery('store/watch', { ...query }), {}, signal)
+    return this.#stream(withQuery('store/watch', { ...query }), { signal })
   }
 
-  /** @param level to be set; without it the present one is told */
-  logLevel(level?: LogLevel): Promise<LogLevelAnswer> {
-    return level === undefined ? this.#ask('GET', 'log-level') : this.#ask('PUT', 'log-level', { level })
+  /** Returns the log level, after setting it if `level` is given. */
+  logLevel(level?: LogLevel): Promise<LogLevelResponse> {
+    return level === undefined ? this.#request('GET', 'log-level') : this.#request('PUT', 'log-level', { level })
   }
 
-  reloadConfig(): Promise<ReloadAnswer> {
-    return this.#ask('POST', 'config/reload', {})
+  reloadConfig(): Promise<ReloadResponse> {
+    return this.#request('POST', 'config/reload', {})
   }
 
-  tags(): Promise<TagsAnswer> {
-    return this.#ask('GET', 'tags')
+  tags(): Promise<TagsResponse> {
+    return this.#request('GET', 'tags')
   }
 
-  changeTags(changes: TagChanges): Promise<TagsAnswer> {
-    return this.#ask('PATCH', 'tags', changes)
+  changeTags(changes: TagChanges): Promise<TagsResponse> {
+    return this.#request('PATCH', 'tags', changes)
   }
 
-  remove(name: string, options: RemoveOptions): Promise<RemoveAnswer> {
-    return this.#ask('POST', 'remove', { name, ...options })
+  remove(name: string, options: RemoveOptions): Promise<RemoveResponse> {
+    return this.#request('POST', 'remove', { name, ...options })
   }
 
-  leave(): Promise<LeaveAnswer> {
-    return this.#ask('POST', 'leave', {})
+  leave(): Promise<LeaveResponse> {
+    return this.#request('POST', 'leave', {})
   }
 
-  /** What happens from now on, until the signal or the agent's end. */
+  /** Yields node events until the signal aborts or the agent stops. */
   events(types: readonly string[], signal?: AbortSignal): AsyncGenerator<EventLine> {
-    return this.#lines(withQuery('events', types.length === 0 ? {} : { types: types.join(',') }), {}, signal)
+    return this.#stream(withQuery('events', types.length === 0 ? {} : { types: types.join(',') }), { signal })
   }
 
-  /** Messages of a topic from now on, until the signal or the agent's end. */
+  /** Yields a topic's messages until the signal aborts or the agent stops. */
   subscribe(query: SubscribeQuery, signal?: AbortSignal): AsyncGenerator<TopicLine> {
-    return this.#lines(withQuery('subscribe', { ...query }), {}, signal)
+    return this.#stream(withQuery('subscribe', { ...query }), { signal })
   }
 
-  /** Answers to a question as they come, and in the end who has answered. */
-  query(name: string, payload: Uint8Array, options: Omit<QueryOptions, 'signal'>): AsyncGenerator<QueryAnswerLine> {
-    return this.#lines('query', jsonRequest('POST', { name, payloadBase64: base64(payload), ...options }))
+  /** Yields the responses to a query as they arrive, followed by a summary. */
+  query(name: string, payload: Uint8Array, options: Omit<QueryOptions, 'signal'>): AsyncGenerator<QueryResponseLine> {
+    return this.#stream('query', { method: 'POST', body: { name, payloadBase64: base64(payload), ...options } })
   }
 
-  async *#lines<T>(path: string, request: RequestInit, signal?: AbortSignal): AsyncGenerator<T> {
-    const answer = await this.#fetch(path, { ...request, ...(signal === undefined ? {} : { signal }) })
-    if (!answer.ok) throw await this.#refusal(answer)
+  async *#stream<T>(path: string, { method = 'GET', body, signal }: RequestOptions = {}): AsyncGenerator<T> {
+    const response = await this.#send(method, path, body, signal)
     try {
-      for await (const line of jsonLines(answer.body ?? [])) yield line as T
+      for await (const line of jsonLines(response)) yield line as T
     } catch (error) {
-      throw signal?.aborted === true ? error : this.#gone(error)
+      throw signal?.aborted === true ? signal.reason : this.#connectionLost(error)
     }
   }
 
-  /** A caller that gives a signal sets the limit itself. */
-  async #ask<T>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
+  /** Requests one JSON object. A caller that passes a signal is responsible for the timeout. */
+  async #request<T>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
     if (signal !== undefined) return this.#exchange<T>(method, path, body, signal)
-    const limit = AbortSignal.timeout(this.#limitMs)
+    const timeout = AbortSignal.timeout(this.#timeoutMs)
     try {
-      return await this.#exchange<T>(method, path, body, limit)
+      return await this.#exchange<T>(method, path, body, timeout)
     } catch (error) {
-      if (!limit.aborted || error instanceof CliError) throw error
-      const seconds = this.#limitMs / 1000
-      throw new CliError(EXIT.timeout, `the agent on ${this.address} has not answered within ${seconds} s`)
+      if (!timeout.aborted || error instanceof CliError) throw error
+      const seconds = this.#timeoutMs / 1000
+      throw new CliError(EXIT.timeout, `the agent on ${this.address} did not respond within ${seconds} s`)
     }
   }
 
   async #exchange<T>(method: string, path: string, body: unknown, signal: AbortSignal): Promise<T> {
-    const answer = await this.#fetch(path, { signal, ...(body === undefined ? { method } : jsonRequest(method, body)) })
-    if (!answer.ok) throw await this.#refusal(answer)
-    const text = await answer.text().catch((error: unknown) => {
-      throw signal.aborted ? error : this.#gone(error)
+    const response = await this.#send(method, path, body, signal)
+    const text = await readText(response).catch((error: unknown) => {
+      throw signal.aborted ? signal.reason : this.#connectionLost(error)
     })
     const value = parseObject(text)
-    if (typeof value?.['schema'] !== 'number') throw this.#stranger()
+    if (typeof value?.['schema'] !== 'number') throw this.#notAnAgent()
     return value as T
   }
 
-  async #fetch(path: string, init: RequestInit): Promise<Response> {
-    try {
-      return await fetch(`http://${this.address}/v1/hearsay/${path}`, init)
-    } catch (error) {
-      if (init.signal?.aborted === true) throw error
-      const why = `no agent answers on ${this.address}`
-      const advice = 'start one with "hearsay agent", or say where it is with --http or HEARSAY_HTTP_ADDR'
-      throw new CliError(EXIT.unreachable, `${why}: ${advice}`, { cause: error })
-    }
+  /** Sends a request, and resolves with the response once a successful status has arrived. */
+  async #send(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
+    const url = `http://${this.address}/v1/hearsay/${path}`
+    const response = await sendRequest(url, { method, body, signal }).catch((error: unknown) => {
+      if (signal?.aborted === true) throw signal.reason
+      const advice = 'start one with "hearsay agent", or set its address with --http or HEARSAY_HTTP_ADDR'
+      throw new CliError(EXIT.unreachable, `cannot reach an agent on ${this.address}: ${advice}`, { cause: error })
+    })
+    const { statusCode = 0 } = response
+    if (statusCode < 200 || statusCode > 299) throw await this.#toError(response)
+    return response
   }
 
-  async #refusal(answer: Response): Promise<CliError> {
-    const body = parseObject(await answer.text().catch(() => '')) as Partial<ErrorAnswer> | undefined
-    const { code, message }: Partial<ErrorAnswer['error']> = body?.error ?? {}
-    if (typeof code !== 'string' || typeof message !== 'string') return this.#stranger()
-    return new CliError(EXITS[code] ?? EXIT.failed, visible(message))
+  async #toError(response: IncomingMessage): Promise<CliError> {
+    const body = parseObject(await readText(response).catch(() => '')) as Partial<ErrorResponse> | undefined
+    const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
+    if (typeof code !== 'string' || typeof message !== 'string') return this.#notAnAgent()
+    return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
   }
 
-  #stranger(): CliError {
-    return new CliError(EXIT.unreachable, `what answers on ${this.address} is not a hearsay agent`)
+  #notAnAgent(): CliError {
+    return new CliError(EXIT.unreachable, `the server on ${this.address} is not a hearsay agent`)
   }
 
-  #gone(cause: unknown): CliError {
-    return new CliError(EXIT.unreachable, `the agent on ${this.address} is gone`, { cause })
+  #connectionLost(cause: unknown): CliError {
+    return new CliError(EXIT.unreachable, `lost the connection to the agent on ${this.address}`, { cause })
   }
 }
 
-/** More than anything takes that an agent is asked for: a leave at most 15 s, a join as long as a slow seed. */
-const ANSWER_LIMIT_MS = 60_000
+/** Longer than any request should take: a leave takes at most 15 s, and a join as long as its slowest seed. */
+const REQUEST_TIMEOUT_MS = 60_000
 
 function withQuery(path: string, query: Query): string {
-  const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined)
-  return `${path}?${new URLSearchParams(given).toString()}`
+  const defined = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined)
+  return defined.length === 0 ? path : `${path}?${new URLSearchParams(defined).toString()}`
 }
 
-function jsonRequest(method: string, body: unknown): RequestInit {
-  return { method, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
+function sendRequest(url: string, { method, body, signal }: RequestOptions): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    const json = body === undefined ? undefined : JSON.stringify(body)
+    const headers = json === undefined ? {} : { 'content-type': 'application/json' }
+    // One connection per request: an idle pooled one could be closed by the agent just as it is reused.
+    request(url, { method, headers, signal, agent: false }, resolve).on('error', reject).end(json)
+  })
+}
+
+async function readText(response: IncomingMessage): Promise<string> {
+  let text = ''
+  for await (const chunk of response.setEncoding('utf8')) text += chunk as string
+  return text
 }
 
 function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64')
 }
 
-/** The JSON object that a text is, if it is one. */
+/** Parses a JSON object. Returns undefined for any other input. */
 function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(text)
@@ -340,7 +358,7 @@ function parseObject(text: string): Readonly<Record<string, unknown>> | undefine
   }
 }
 
-const EXITS: Readonly<Record<string, number>> = {
+const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_REQUEST: EXIT.usage,
   ERR_BAD_ADDRESS: EXIT.usage,
   ERR_BAD_CONFIG: EXIT.usage,

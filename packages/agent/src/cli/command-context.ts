@@ -3,7 +3,7 @@ import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import { AgentClient } from './agent-client.ts'
 import { Output, outputMode } from './output/output.ts'
 
-/** What most commands need: whom to ask and how to answer. */
+/** The agent client and output writer of a command. */
 export interface CommandContext {
   readonly client: AgentClient
   readonly output: Output
@@ -15,16 +15,19 @@ export interface ClientOptions {
   readonly json?: boolean
 }
 
-/** Adds the options of every command that asks an agent. */
+/** Adds the options shared by all commands that call an agent. */
 export function addClientOptions(command: Command): Command {
   return command
-    .option('--http <HOST:PORT>', `where the agent answers (HEARSAY_HTTP_ADDR, default ${DEFAULT_HTTP_ADDRESS})`)
-    .option('--json', 'one JSON object, for programs')
+    .option(
+      '--http <HOST:PORT>',
+      `address of the agent's HTTP API (HEARSAY_HTTP_ADDR, default ${DEFAULT_HTTP_ADDRESS})`,
+    )
+    .option('--json', 'print JSON')
 }
 
-/** Whom to ask and how to answer, from the options of a command. */
-export function contextOf({ http, json = false }: ClientOptions): CommandContext {
-  const given = [http, process.env['HEARSAY_HTTP_ADDR']].find((text) => text !== undefined && text !== '')
-  const address = (given ?? DEFAULT_HTTP_ADDRESS).replace(/^http:\/\//, '').replace(/\/+$/, '')
+/** Creates the client and output writer from a command's options. */
+export function createContext({ http, json = false }: ClientOptions): CommandContext {
+  const configured = [http, process.env['HEARSAY_HTTP_ADDR']].find((text) => text !== undefined && text !== '')
+  const address = (configured ?? DEFAULT_HTTP_ADDRESS).replace(/^http:\/\//, '').replace(/\/+$/, '')
   return { client: new AgentClient(address), output: new Output(outputMode(json)) }
 }

@@ -1,20 +1,20 @@
-/** How a command ends, for scripts. */
+/** The exit codes of the CLI. */
 export const EXIT = {
   ok: 0,
   failed: 1,
   usage: 2,
   notFound: 3,
-  /** Some did, some did not. */
+  /** The operation succeeded on some members only. */
   partial: 4,
-  /** No agent answered. */
+  /** The agent could not be reached. */
   unreachable: 5,
-  /** Unsafe, or not allowed. */
+  /** The operation is unsafe or not allowed. */
   refused: 6,
   timeout: 124,
   interrupted: 130,
 } as const
 
-/** An end that is not a success: the message goes to standard error. */
+/** An expected failure. The CLI prints its message to standard error and exits with `exitCode`. */
 export class CliError extends Error {
   readonly exitCode: number
 

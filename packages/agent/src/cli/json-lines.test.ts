@@ -7,19 +7,19 @@ async function read(...chunks: Uint8Array[]): Promise<unknown[]> {
   return values
 }
 
-describe('lines of JSON', () => {
+describe('jsonLines', () => {
   const bytes = Buffer.from('{"a":"grüß"}\n\n[1]\n{"torn"')
 
-  it('are read however they are cut, even within a letter', async () => {
+  it('parses input split at any byte, even within a character', async () => {
     for (let at = 0; at <= bytes.length; at++)
       expect(await read(bytes.subarray(0, at), bytes.subarray(at))).toEqual([{ a: 'grüß' }, [1]])
   })
 
-  it('are none where there is nothing', async () => {
+  it('yields nothing for empty input', async () => {
     expect(await read()).toEqual([])
   })
 
-  it('that are no JSON are an error', async () => {
+  it('throws on invalid JSON', async () => {
     await expect(read(Buffer.from('{"a":1}\nnonsense\n'))).rejects.toThrow(SyntaxError)
   })
 })

@@ -1,4 +1,4 @@
-/** Parses a stream of JSON objects, one a line; an unfinished last line is dropped. */
+/** Parses newline-delimited JSON. An incomplete last line is dropped. */
 export async function* jsonLines(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncGenerator {
   const decoder = new TextDecoder()
   let rest = ''

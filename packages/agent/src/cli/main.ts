@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 import { main } from './program.ts'
+import { exitOnClosedOutput } from './run-command-line.ts'
 
-// A reader that has seen enough (`hearsay members | head -1`) is no error.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1))
-
+exitOnClosedOutput()
 await main(process.argv.slice(2))

@@ -1,44 +1,76 @@
 import { InvalidArgumentError } from 'commander'
 
-/** Reads an option's value. @throws InvalidArgumentError unless it is a number above 0 */
+/** Parses a finite number above 0. @throws InvalidArgumentError */
 export function positiveNumber(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && value > 0 && Number.isFinite(value)) return value
   throw new InvalidArgumentError('It must be a number above 0.')
 }
 
-/** A timer of Node holds 2^31 − 1 ms, some 24 days, and fires at once if it is given more. */
-const MAX_SECONDS = 2_147_483
+const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
+const UNIT_NAMES = { ms: 'milliseconds', s: 'seconds' } as const
 
-/** Reads how long something may take, in seconds that a timer can wait. */
-export function timerSeconds(text: string): number {
-  const value = Number(text)
-  if (text.trim() !== '' && value > 0 && value <= MAX_SECONDS) return value
-  throw new InvalidArgumentError(`It must be a number above 0 and at most ${MAX_SECONDS}.`)
+type DurationUnit = keyof typeof UNIT_MS
+
+/** The unit of a duration flag: it applies to a bare number, and to the parsed value. */
+export type FlagUnit = keyof typeof UNIT_NAMES
+
+/** Returns the help text of a duration flag: its description, followed by the accepted formats. */
+export function durationHelp(description: string, unit: FlagUnit = 's'): string {
+  return `${description} (500ms, 2s, 5m, 1h; a bare number is in ${UNIT_NAMES[unit]})`
 }
 
-/** What a timer is given for so many seconds: whole ms, and never none. */
-export function timerMs(seconds: number): number {
-  return Math.ceil(seconds * 1000)
-}
-
-/** Reads an option's value that counts things. */
-export function countUpTo(most: number): (text: string) => number {
+/**
+ * Returns a parser for durations such as `500ms`, `2s`, `5m` and `1h`.
+ *
+ * @param unit - The unit of a bare number, and of the parser's result.
+ */
+export function durationIn(
+  unit: FlagUnit,
+  { allowZero = false }: { readonly allowZero?: boolean } = {},
+): (text: string) => number {
   return (text) => {
-    const value = Number(text)
-    if (Number.isInteger(value) && value >= 1 && value <= most) return value
-    throw new InvalidArgumentError(`It must be a whole number from 1 to ${most}.`)
+    const suffix = /(?:ms|s|m|h)$/.exec(text)?.[0] as DurationUnit | undefined
+    const digits = text.slice(0, text.length - (suffix?.length ?? 0))
+    const amount = digits.trim() === '' ? Number.NaN : Number(digits)
+    const value = suffix === undefined ? amount : (amount * UNIT_MS[suffix]) / UNIT_MS[unit]
+    if (Number.isFinite(value) && (value > 0 || (allowZero && value === 0))) return value
+    throw new InvalidArgumentError(`It must be a duration${allowZero ? '' : ' above 0'}, such as 500ms, 2s, 5m or 1h.`)
   }
 }
 
-/** Reads a seed: a whole number that a double holds exactly. */
+/** Node.js timers are limited to 2^31 − 1 ms (about 24 days), and fire immediately for a longer delay. */
+const MAX_TIMER_SECONDS = 2_147_483
+
+/** Parses a duration that fits in a timer, and returns it in seconds. @throws InvalidArgumentError */
+export function timerSeconds(text: string): number {
+  const seconds = durationIn('s')(text)
+  if (seconds <= MAX_TIMER_SECONDS) return seconds
+  throw new InvalidArgumentError(`It must be at most ${MAX_TIMER_SECONDS}s (about 24 days).`)
+}
+
+/** Converts seconds to a timer delay: whole milliseconds, at least 1. */
+export function timerMs(seconds: number): number {
+  return Math.max(1, Math.round(seconds * 1000))
+}
+
+/** Returns a parser for an integer from 1 to `max`. */
+export function countUpTo(max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text)
+    if (Number.isInteger(value) && value >= 1 && value <= max) return value
+    throw new InvalidArgumentError(`It must be a whole number from 1 to ${max}.`)
+  }
+}
+
+/** Parses a random seed: a non-negative safe integer. @throws InvalidArgumentError */
 export function seedNumber(text: string): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value
   throw new InvalidArgumentError('It must be a whole number from 0 to 9007199254740991.')
 }
 
-/** Reads a share of something of which there must be some. */
+/** Parses a fraction above 0 and at most 1. @throws InvalidArgumentError */
 export function shareAboveZero(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && value > 0 && value <= 1) return value

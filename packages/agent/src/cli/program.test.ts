@@ -1,78 +1,96 @@
 import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../../test/support/run-cli.ts'
+import { ORDERS, OVERFLOW_POLICIES } from '../../../hearsay/src/node/topic-api.ts'
+import { PROFILES } from '../../../hearsay/src/protocols/membership/swim/options.ts'
 import { VERSION } from '../version.ts'
 
+const GROUPS = {
+  'Run agents:': ['up', 'agent', 'config', 'validate', 'log-level'],
+  'Manage the cluster:': ['members', 'join', 'leave', 'remove', 'tags', 'keys'],
+  'Send and receive messages:': ['publish', 'subscribe', 'event', 'query', 'monitor'],
+  'Read and write shared state:': ['store', 'alertmanager'],
+  'Inspect and diagnose:': 'status info doctor why diff-views ping reach rtt trace top debug'.split(' '),
+  'Other commands:': ['completion', 'help'],
+}
+
 const COMMANDS = [
-  'up',
-  'agent',
-  'members',
-  'join',
-  'leave',
-  'event',
-  'monitor',
-  'store',
-  'keys',
-  'status',
-  'info',
-  'sim',
-  'plan',
-  'experiment',
-  'claims',
-  'sweep',
+  ...Object.values(GROUPS).flatMap((names) => names.filter((name) => name !== 'help')),
+  ...['get', 'set', 'del', 'ls', 'watch', 'diff', 'repair'].map((name) => `store ${name}`),
+  ...['list', 'verify', 'rotate', 'add', 'use', 'remove', 'generate'].map((name) => `keys ${name}`),
 ]
 
-describe('the program', () => {
-  it('tells its version and its commands', async () => {
-    expect(await runCli(['--version'])).toEqual({ code: 0, stdout: `${VERSION}\n`, stderr: '' })
+/** Returns a command's help, with each run of whitespace reduced to one space. */
+async function unwrappedHelp(command: string): Promise<string> {
+  return (await runCli([...command.split(' '), '--help'])).stdout.replaceAll(/\s+/g, ' ')
+}
+
+describe('hearsay', () => {
+  it('prints its version, with or without a command', async () => {
+    for (const args of [['--version'], ['members', '--version']])
+      expect(await runCli(args)).toEqual({ code: 0, stdout: `${VERSION}\n`, stderr: '' })
+  })
+
+  it('groups the commands in its help by purpose', async () => {
     const { code, stdout } = await runCli(['--help'])
+    const sections = stdout.split('\n\n').map((section) => {
+      return [section.split('\n')[0], [...section.matchAll(/^ {2}([a-z-]+) /gm)].map((match) => match[1])] as const
+    })
     expect(code).toBe(0)
-    expect([...stdout.matchAll(/^ {2}([a-z]+) [^\n]* {2,}/gm)].map((match) => match[1])).toEqual(
-      expect.arrayContaining(COMMANDS),
+    expect(sections.filter(([heading = '']) => heading in GROUPS)).toEqual(Object.entries(GROUPS))
+  })
+
+  it.each(COMMANDS)('starts the help of "%s" with examples', async (command) => {
+    const { code, stdout } = await runCli([...command.split(' '), '--help'])
+    expect(code).toBe(0)
+    expect(stdout).toMatch(new RegExp(`^Examples:\n(?: {2}.*\n)*? {2}(?:source <\\()?hearsay ${command}`))
+  })
+
+  it.each([
+    ['membres', /unknown command 'membres'[^]*Did you mean members\?/],
+    ['constructor', /unknown command 'constructor'/],
+    ['members --stats', /unknown option '--stats'[^]*Did you mean --status\?/],
+    ['event', /missing required argument 'NAME'/],
+    ['store watch --since x', /It must be a whole number\./],
+    ['up --nodes 51', /It must be a whole number from 1 to 50\./],
+  ])('reports a usage error for "%s"', async (commandLine, message) => {
+    const result = await runCli(commandLine.split(' '))
+    expect(result).toEqual({ code: 2, stdout: '', stderr: expect.stringMatching(message) as string })
+  })
+
+  it.each(['sim run x.yaml', 'plan --nodes 3', 'sweep --help', 'experiment list', 'claims', 'maelstrom echo'])(
+    'points to hearsay-lab for "%s"',
+    async (commandLine) => {
+      const args = commandLine.split(' ')
+      const advice = `install it with "npm install --global hearsay-lab", then run "hearsay-lab ${args[0]}"`
+      const stderr = `hearsay: "${args[0]}" is a command of hearsay-lab: ${advice}\n`
+      expect(await runCli(args)).toEqual({ code: 2, stdout: '', stderr })
+    },
+  )
+
+  it.each([
+    ['up', '--seconds'],
+    ['monitor', '--seconds'],
+    ['subscribe', '--seconds'],
+    ['trace', '--seconds'],
+    ['query', '--timeout'],
+    ['ping', '--timeout'],
+    ['reach', '--timeout'],
+    ['store set', '--ttl'],
+    ['store watch', '--seconds'],
+    ['store repair', '--seconds'],
+  ])('parses "%s %s" as a duration, and documents the units', async (command, flag) => {
+    expect(await unwrappedHelp(command)).toMatch(new RegExp(`${flag} <DURATION> [^<]*\\(500ms, 2s, 5m, 1h; `))
+    const { code, stderr } = await runCli([...command.split(' '), flag, '2d'])
+    expect([code, stderr]).toEqual([2, expect.stringContaining('It must be a duration above 0')])
+  })
+
+  it.each([
+    ['subscribe', ORDERS],
+    ['subscribe', OVERFLOW_POLICIES],
+    ['up', Object.keys(PROFILES)],
+  ])('offers the same choices as the library in "%s": %j', async (command, choices) => {
+    expect(await unwrappedHelp(command)).toContain(
+      `(choices: ${choices.map((choice) => `"${choice}", `).join('')}default`,
     )
-  })
-
-  it('begins the help of every command with examples', async () => {
-    const ofStores = ['get', 'set', 'del', 'ls', 'watch', 'diff', 'repair'].map((name) => `store ${name}`)
-    const ofKeys = ['list', 'verify', 'rotate', 'add', 'use', 'remove', 'generate'].map((name) => `keys ${name}`)
-    const inner = [
-      ...ofStores,
-      ...ofKeys,
-      'sim run',
-      'experiment list',
-      'experiment run',
-      'sweep run',
-      'sweep worker',
-      'sweep tasks',
-    ]
-    for (const command of [...COMMANDS, ...inner]) {
-      const { code, stdout } = await runCli([...command.split(' '), '--help'])
-      const begin = `Examples:\n  hearsay ${command}`
-      expect([code, stdout.slice(0, begin.length)]).toEqual([0, begin])
-    }
-  })
-
-  it('ends with the code of a wrong command line, of sub-commands too, and says what is wrong on standard error', async () => {
-    const cases: [args: string[], says: RegExp][] = [
-      [['membres'], /unknown command 'membres'[^]*Did you mean members\?/],
-      [['members', '--stats'], /unknown option '--stats'[^]*Did you mean --status\?/],
-      [['event'], /missing required argument 'NAME'/],
-      [['store', 'watch', '--since', 'x'], /It must be a whole number\./],
-      [['plan'], /required option '--nodes <N>' not specified/],
-      [['plan', '--nodes', '3', '--seed', '1.5'], /It must be a whole number from 0 to/],
-      [['plan', '--nodes', '3', '--latency', '5'], /It must be a time, such as 500ms, 5s or 2m\./],
-      [['plan', '--nodes', '3', '--bytes', '5G'], /It must be a number of bytes, such as 800, 20k or 1M\./],
-      [['sim', 'run', 'x.yaml', '--seed', ''], /It must be a whole number from 0 to/],
-      [['sim', 'run', '--nonsense'], /unknown option '--nonsense'/],
-      [['sweep', 'run', 'x.yaml', '--shard', '4/3'], /It must be I\/N with I from 1 to N/],
-      [['sweep', 'worker'], /required option '--queue <URL>' not specified/],
-      [['up', '--nodes', '51'], /It must be a whole number from 1 to 50\./],
-      [['experiment', 'run', '--scale', '2'], /It must be a number above 0 and at most 1\./],
-      [['claims', '--section', 'Z9'], /Allowed choices are/],
-    ]
-    for (const [args, says] of cases)
-      expect([args, await runCli(args)]).toEqual([
-        args,
-        { code: 2, stdout: '', stderr: expect.stringMatching(says) as string },
-      ])
   })
 })

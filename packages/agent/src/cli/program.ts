@@ -1,120 +1,107 @@
-import { Command, CommanderError } from 'commander'
+import { Command } from 'commander'
 import { VERSION } from '../version.ts'
-import { agentCommand } from './commands/agent.ts'
-import { alertmanagerCommand } from './commands/alertmanager.ts'
-import { claimsCommand } from '../../../lab/src/cli/commands/claims.ts'
-import { configCommand } from './commands/config.ts'
-import { completionCommand } from './commands/completion.ts'
-import { debugCommand } from './commands/debug.ts'
-import { diffViewsCommand } from './commands/diff-views.ts'
-import { doctorCommand } from './commands/doctor.ts'
-import { eventCommand } from './commands/event.ts'
-import { experimentCommand } from '../../../lab/src/cli/commands/experiment.ts'
-import { infoCommand } from './commands/info.ts'
-import { joinCommand } from './commands/join.ts'
-import { keysCommand } from './commands/keys.ts'
-import { leaveCommand } from './commands/leave.ts'
-import { logLevelCommand } from './commands/log-level.ts'
-import { maelstromCommand } from '../../../lab/src/cli/commands/maelstrom.ts'
-import { membersCommand } from './commands/members.ts'
-import { monitorCommand } from './commands/monitor.ts'
-import { pingCommand } from './commands/ping.ts'
-import { planCommand } from '../../../lab/src/cli/commands/plan.ts'
-import { publishCommand } from './commands/publish.ts'
-import { queryCommand } from './commands/query.ts'
-import { removeCommand } from './commands/remove.ts'
-import { rttCommand } from './commands/rtt.ts'
-import { reachCommand } from './commands/reach.ts'
-import { simCommand } from '../../../lab/src/cli/commands/sim.ts'
-import { statusCommand } from './commands/status.ts'
-import { storeCommand } from './commands/store.ts'
-import { subscribeCommand } from './commands/subscribe.ts'
-import { sweepCommand } from '../../../lab/src/cli/commands/sweep.ts'
-import { tagsCommand } from './commands/tags.ts'
-import { traceCommand } from './commands/trace.ts'
-import { upCommand } from './commands/up.ts'
-import { validateCommand } from './commands/validate.ts'
-import { topCommand } from './commands/top.ts'
-import { whyCommand } from './commands/why.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { examples } from './help.ts'
+import { runCommandLine } from './run-command-line.ts'
 
-/** Runs a command line and sets the process's exit code. */
-export async function main(args: readonly string[]): Promise<void> {
-  try {
-    await program().parseAsync([...args], { from: 'user' })
-  } catch (error) {
-    process.exitCode = tell(error)
-  }
+type CommandLoader = () => Promise<Command>
+
+const OTHER_GROUP = 'Other commands:'
+
+/** The commands, by their heading in `--help`. Each is imported on demand, so that the CLI starts quickly. */
+const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoader>>>> = {
+  'Run agents:': {
+    up: async () => (await import('./commands/up.ts')).upCommand(),
+    agent: async () => (await import('./commands/agent.ts')).agentCommand(),
+    config: async () => (await import('./commands/config.ts')).configCommand(),
+    validate: async () => (await import('./commands/validate.ts')).validateCommand(),
+    'log-level': async () => (await import('./commands/log-level.ts')).logLevelCommand(),
+  },
+  'Manage the cluster:': {
+    members: async () => (await import('./commands/members.ts')).membersCommand(),
+    join: async () => (await import('./commands/join.ts')).joinCommand(),
+    leave: async () => (await import('./commands/leave.ts')).leaveCommand(),
+    remove: async () => (await import('./commands/remove.ts')).removeCommand(),
+    tags: async () => (await import('./commands/tags.ts')).tagsCommand(),
+    keys: async () => (await import('./commands/keys.ts')).keysCommand(),
+  },
+  'Send and receive messages:': {
+    publish: async () => (await import('./commands/publish.ts')).publishCommand(),
+    subscribe: async () => (await import('./commands/subscribe.ts')).subscribeCommand(),
+    event: async () => (await import('./commands/event.ts')).eventCommand(),
+    query: async () => (await import('./commands/query.ts')).queryCommand(),
+    monitor: async () => (await import('./commands/monitor.ts')).monitorCommand(),
+  },
+  'Read and write shared state:': {
+    store: async () => (await import('./commands/store.ts')).storeCommand(),
+    alertmanager: async () => (await import('./commands/alertmanager.ts')).alertmanagerCommand(),
+  },
+  'Inspect and diagnose:': {
+    status: async () => (await import('./commands/status.ts')).statusCommand(),
+    info: async () => (await import('./commands/info.ts')).infoCommand(),
+    doctor: async () => (await import('./commands/doctor.ts')).doctorCommand(),
+    why: async () => (await import('./commands/why.ts')).whyCommand(),
+    'diff-views': async () => (await import('./commands/diff-views.ts')).diffViewsCommand(),
+    ping: async () => (await import('./commands/ping.ts')).pingCommand(),
+    reach: async () => (await import('./commands/reach.ts')).reachCommand(),
+    rtt: async () => (await import('./commands/rtt.ts')).rttCommand(),
+    trace: async () => (await import('./commands/trace.ts')).traceCommand(),
+    top: async () => (await import('./commands/top.ts')).topCommand(),
+    debug: async () => (await import('./commands/debug.ts')).debugCommand(),
+  },
+  [OTHER_GROUP]: {
+    completion: async () => (await import('./commands/completion.ts')).completionCommand(createFullProgram),
+  },
 }
 
-function program(): Command {
-  const root = new Command('hearsay')
-    .description('Many machines that know the same thing, with nobody in charge.')
-    .version(VERSION)
-    .showSuggestionAfterError()
-  const commands = [
-    upCommand(),
-    agentCommand(),
-    membersCommand(),
-    joinCommand(),
-    leaveCommand(),
-    removeCommand(),
-    tagsCommand(),
-    eventCommand(),
-    queryCommand(),
-    pingCommand(),
-    rttCommand(),
-    monitorCommand(),
-    publishCommand(),
-    subscribeCommand(),
-    traceCommand(),
-    storeCommand(),
-    alertmanagerCommand(),
-    keysCommand(),
-    statusCommand(),
-    infoCommand(),
-    logLevelCommand(),
-    configCommand(),
-    validateCommand(),
-    whyCommand(),
-    doctorCommand(),
-    diffViewsCommand(),
-    reachCommand(),
-    topCommand(),
-    debugCommand(),
-    simCommand(),
-    planCommand(),
-    experimentCommand(),
-    claimsCommand(),
-    sweepCommand(),
-    maelstromCommand(),
-    completionCommand(() => root),
-  ]
-  for (const command of commands) root.addCommand(command)
-  throwInsteadOfExit(root)
+const LAB_COMMANDS = ['sim', 'plan', 'sweep', 'experiment', 'claims', 'maelstrom']
+
+/** Runs the `hearsay` CLI and sets `process.exitCode`. */
+export async function main(args: readonly string[]): Promise<void> {
+  await runCommandLine(await createProgram(args), args)
+}
+
+/** Creates a program with only the command that `args` names, or the full program if it names none. */
+async function createProgram(args: readonly string[]): Promise<Command> {
+  const [name = ''] = args
+  if (name === '--version' || name === '-V') return createRoot()
+  if (LAB_COMMANDS.includes(name)) return createRoot().addCommand(labCommandStub(name))
+  const load = Object.values(COMMAND_GROUPS).find((group) => Object.hasOwn(group, name))?.[name]
+  return load === undefined ? createFullProgram() : createRoot().addCommand(await load())
+}
+
+async function createFullProgram(): Promise<Command> {
+  const root = createRoot()
+  for (const [heading, loaders] of Object.entries(COMMAND_GROUPS)) {
+    const commands = await Promise.all(Object.values(loaders).map((load) => load()))
+    for (const command of commands) root.addCommand(command.helpGroup(heading))
+  }
+  root.commandsGroup(OTHER_GROUP).helpCommand('help [command]', 'show the help of a command')
+  root.addHelpText('after', '\nThe simulator and the experiments are in a separate package, hearsay-lab.')
   return examples(root, [
-    'hearsay up                        a cluster on this machine, live',
-    'hearsay agent --name web-1        one member',
-    'hearsay members                   who is there',
-    'hearsay status                    how it stands',
-    'hearsay doctor                    what is wrong',
+    'hearsay up                        start a local cluster with a live view',
+    'hearsay agent --name web-1        run one agent',
+    'hearsay members                   list the members',
+    'hearsay status                    summarize the cluster',
+    'hearsay doctor                    check the cluster for problems',
   ])
 }
 
-/** Commander would end the process, before anything could be said or cleared away. */
-function throwInsteadOfExit(command: Command): void {
-  command.exitOverride()
-  for (const child of command.commands) throwInsteadOfExit(child)
+function createRoot(): Command {
+  return new Command('hearsay')
+    .description('Cluster membership, failure detection, pub/sub and replicated state, without a broker.')
+    .version(VERSION)
+    .showSuggestionAfterError()
 }
 
-/** Says on standard error what went wrong. @returns the exit code */
-function tell(error: unknown): number {
-  if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage // it has spoken itself
-  if (error instanceof CliError) {
-    process.stderr.write(`hearsay: ${error.message}\n`)
-    return error.exitCode
-  }
-  process.stderr.write(`hearsay: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`)
-  return EXIT.failed
+/** Accepts any arguments, including `--help`, and fails with instructions for installing `hearsay-lab`. */
+function labCommandStub(name: string): Command {
+  return new Command(name)
+    .helpOption(false)
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(() => {
+      const advice = `install it with "npm install --global hearsay-lab", then run "hearsay-lab ${name}"`
+      throw new CliError(EXIT.usage, `"${name}" is a command of hearsay-lab: ${advice}`)
+    })
 }

@@ -1,22 +1,22 @@
 import { createReadStream } from 'node:fs'
 import { CliError, EXIT } from './exit-codes.ts'
 
-/** As much as an agent reads of a message, which is more than it sends on: base64 makes 98,304 characters of it. */
+/** The largest payload that fits in a request (98,304 characters in base64). The agent's own limits are lower. */
 const MAX_MESSAGE_BYTES = 73_728
-/** No store takes larger values. */
+/** The largest value that any store can be configured to accept. */
 const MAX_VALUE_BYTES = 0x400000
 
 /**
- * What a command is to send: its argument, or standard input where that is "-".
- * @throws CliError for more than an agent would read; what is within that it refuses with its own limit
+ * Returns a payload: the argument itself, or standard input if it is "-".
+ * @throws {CliError} If the input is too large for a request. The agent checks smaller payloads against its own limit.
  */
 export async function readPayload(argument = ''): Promise<Buffer> {
   return argument === '-' ? readInput(MAX_MESSAGE_BYTES, 'message') : Buffer.from(argument)
 }
 
 /**
- * What a command is to store: its argument, standard input where that is "-", or the file that is named after "@".
- * @throws CliError for more than any store takes, and for a file that cannot be read
+ * Returns a store value: the argument itself, standard input for "-", or a file's contents for "@path".
+ * @throws {CliError} If the value is too large for any store, or the file cannot be read.
  */
 export async function readValue(argument: string): Promise<Buffer> {
   if (argument === '-') return readInput(MAX_VALUE_BYTES, 'value')
@@ -30,17 +30,23 @@ export async function readValue(argument: string): Promise<Buffer> {
   }
 }
 
-function readInput(most: number, what: string): Promise<Buffer> {
-  return readAll(process.stdin, most, 'standard input', what)
+function readInput(maxBytes: number, kind: string): Promise<Buffer> {
+  return readAll(process.stdin, maxBytes, 'standard input', kind)
 }
 
-async function readAll(stream: AsyncIterable<unknown>, most: number, where: string, what: string): Promise<Buffer> {
+async function readAll(
+  stream: AsyncIterable<unknown>,
+  maxBytes: number,
+  source: string,
+  kind: string,
+): Promise<Buffer> {
   const chunks: Buffer[] = []
   let size = 0
   for await (const chunk of stream) {
     chunks.push(chunk as Buffer)
     size += (chunk as Buffer).length
-    if (size > most) throw new CliError(EXIT.failed, `${where} holds more than ${most} bytes: no ${what} is so large`)
+    if (size > maxBytes)
+      throw new CliError(EXIT.failed, `${source} exceeds the maximum ${kind} size of ${maxBytes} bytes`)
   }
   return Buffer.concat(chunks)
 }

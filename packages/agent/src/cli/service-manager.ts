@@ -1,13 +1,14 @@
 import { spawn } from 'node:child_process'
 
 /**
- * Tells systemd how this process stands, if it asks for that: such as "READY=1". Node cannot write to its socket, so the
- * program does that comes with it; the service must have `NotifyAccess=all`.
- * @param onFault told why nobody was told
+ * Sends states such as "READY=1" to systemd, if `NOTIFY_SOCKET` is set.
+ *
+ * Node.js cannot write to that datagram socket, so this runs `systemd-notify`. The unit needs `NotifyAccess=all`.
+ * @param onError - Called with the reason if `systemd-notify` cannot be started.
  */
-export function tellServiceManager(states: readonly string[], onFault: (reason: string) => void): void {
+export function notifyServiceManager(states: readonly string[], onError: (reason: string) => void): void {
   if ((process.env['NOTIFY_SOCKET'] ?? '') === '') return
   const child = spawn('systemd-notify', [...states], { stdio: 'ignore' })
   child.unref()
-  child.once('error', ({ message }) => onFault(message))
+  child.once('error', ({ message }) => onError(message))
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { untilInterrupted } from './until-interrupted.ts'
 
-/** Ends once it is cancelled and told to. */
+/** Rejects with the abort reason when the signal aborts. */
 function cancelled(signal: AbortSignal): Promise<never> {
   return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)))
 }
@@ -12,8 +12,8 @@ function listeners(): number[] {
   return SIGNALS.map((signal) => process.listenerCount(signal))
 }
 
-describe('what can be interrupted', () => {
-  it('is cancelled by every signal that asks a program to end, a closed terminal included', async () => {
+describe('untilInterrupted', () => {
+  it('aborts the task on SIGINT, SIGTERM and SIGHUP', async () => {
     const before = listeners()
     for (const signal of SIGNALS) {
       const running = untilInterrupted(cancelled)
@@ -23,7 +23,7 @@ describe('what can be interrupted', () => {
     expect(listeners()).toEqual(before)
   })
 
-  it('may end in good order, and is not waited for after a second signal', async () => {
+  it('lets the task finish after the first signal, and exits on the second', async () => {
     const exit = vi.spyOn(process, 'exit').mockImplementation(() => undefined as never)
     const result = await untilInterrupted((signal) => {
       process.emit('SIGHUP')

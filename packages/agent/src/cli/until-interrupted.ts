@@ -1,10 +1,10 @@
-import { onEndSignals } from './end-signals.ts'
+import { onTerminationSignals } from './termination-signals.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
-/** Runs something that the first signal cancels; a second one ends the process without asking. */
+/** Runs a task with a signal that aborts on the first termination signal. A second one exits the process. */
 export async function untilInterrupted<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const cancel = new AbortController()
-  const stopListening = onEndSignals(() => {
+  const stopListening = onTerminationSignals(() => {
     if (cancel.signal.aborted) process.exit(EXIT.interrupted)
     cancel.abort(new CliError(EXIT.interrupted, 'interrupted'))
   })

@@ -1,58 +1,62 @@
 import { readFileSync } from 'node:fs'
-import { ACCRUAL_DEFAULTS } from '../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { PARTITION_DEFAULTS } from '../../../hearsay/src/protocols/guard/index.ts'
-import { SERF_DEFAULTS } from '../../../hearsay/src/protocols/membership/serf/options.ts'
-import { PROFILES, type ProfileName } from '../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { NodeOptions } from '../../../hearsay/src/node/api.ts'
-import { DIALECTS, TRANSPORTS } from '../../../hearsay/src/node/node-options.ts'
+import { ACCRUAL_DEFAULTS, type NodeOptions, type ProfileName, PROFILES, SERF_DEFAULTS } from 'hearsay'
+import { DIALECTS, TRANSPORTS } from 'hearsay/internal'
+import { PARTITION_DEFAULTS } from 'hearsay/protocols'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
 import { LOG_LEVELS } from '../log/log-level.ts'
 import { COMPATIBLE_METRICS, type CompatibleMetrics } from '../metrics/agent-metrics.ts'
 import type { AgentOptions } from '../options.ts'
 import { ConfigError } from './config-error.ts'
-import { oneOf, severalOf, valueOf } from './load-config.ts'
+import { oneOf, listOf, settingValue } from './load-config.ts'
 import { readHandlers } from './read-handlers.ts'
-import { readLike } from './read-like.ts'
+import { coerceSettings } from './coerce-settings.ts'
 import { readStores } from './read-stores.ts'
-import type { Layer } from './values.ts'
+import type { SettingsMap } from './values.ts'
 
-/** Settings as an agent takes them. @throws ConfigError naming where the wrong value stands */
-export function agentOptions(settings: Layer): AgentOptions {
+/**
+ * Converts loaded settings to options for `createAgent()`.
+ *
+ * @throws {ConfigError} With the location of the invalid value.
+ * @example
+ * const { settings } = await loadConfig({ flags: {}, environment: process.env, file: 'hearsay.yaml' })
+ * const agent = await createAgent(agentOptions(settings))
+ */
+export function agentOptions(settings: SettingsMap): AgentOptions {
   const keys = readKeys(settings)
   const node: Record<string, unknown> = {
-    name: valueOf(settings, 'name'),
-    bind: valueOf(settings, 'bind'),
-    advertise: valueOf(settings, 'advertise'),
-    join: valueOf(settings, 'join'),
-    tags: valueOf(settings, 'tags'),
+    name: settingValue(settings, 'name'),
+    bind: settingValue(settings, 'bind'),
+    advertise: settingValue(settings, 'advertise'),
+    join: settingValue(settings, 'join'),
+    tags: settingValue(settings, 'tags'),
     key: keys.length > 0 ? keys : undefined,
-    keyring: valueOf(settings, 'keyring'),
-    label: valueOf(settings, 'label'),
+    keyring: settingValue(settings, 'keyring'),
+    label: settingValue(settings, 'label'),
     profile: oneOf(settings, 'profile', Object.keys(PROFILES) as ProfileName[]),
     dialect: oneOf(settings, 'dialect', DIALECTS),
     transport: oneOf(settings, 'transport', TRANSPORTS),
-    tls: readLike(settings.get('tls'), { cert: '', key: '', ca: '' }),
-    swim: readLike(settings.get('swim'), PROFILES.lan),
-    serf: readLike(settings.get('serf'), SERF_DEFAULTS),
-    accrual: readLike(settings.get('accrual'), ACCRUAL_DEFAULTS),
-    broadcasts: valueOf(settings, 'broadcasts'),
-    partition: readLike(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
-    compress: valueOf(settings, 'compress'),
-    insecure: valueOf(settings, 'insecure'),
-    snapshot: offOr(valueOf<string>(settings, 'snapshot')),
-    rejoin: valueOf(settings, 'rejoin'),
+    tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
+    swim: coerceSettings(settings.get('swim'), PROFILES.lan),
+    serf: coerceSettings(settings.get('serf'), SERF_DEFAULTS),
+    accrual: coerceSettings(settings.get('accrual'), ACCRUAL_DEFAULTS),
+    broadcasts: settingValue(settings, 'broadcasts'),
+    partition: coerceSettings(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
+    compress: settingValue(settings, 'compress'),
+    insecure: settingValue(settings, 'insecure'),
+    snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
+    rejoin: settingValue(settings, 'rejoin'),
   }
-  const given = Object.fromEntries(Object.entries(node).filter(([, value]) => value !== undefined)) as NodeOptions
-  const http = offOr(valueOf<string>(settings, 'http'))
-  const rpc = offOr(valueOf<string>(settings, 'rpc'))
+  const configured = Object.fromEntries(Object.entries(node).filter(([, value]) => value !== undefined)) as NodeOptions
+  const http = parseOff(settingValue<string>(settings, 'http'))
+  const rpc = parseOff(settingValue<string>(settings, 'rpc'))
   const rpcAuthKey = readAuthKey(settings)
-  const dataDir = valueOf<string>(settings, 'dataDir')
+  const dataDir = settingValue<string>(settings, 'dataDir')
   const stores = readStores(settings.get('stores'))
-  const monitor = valueOf<string>(settings, 'monitor')
-  const metricsCompat = severalOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS)
+  const monitor = settingValue<string>(settings, 'monitor')
+  const metricsCompat = listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS)
   const handlers = readHandlers(settings.get('handlers'))
   return {
-    ...given,
+    ...configured,
     ...(http === undefined ? {} : { http }),
     ...(rpc === undefined ? {} : { rpc }),
     ...(rpcAuthKey === undefined ? {} : { rpcAuthKey }),
@@ -64,58 +68,65 @@ export function agentOptions(settings: Layer): AgentOptions {
   }
 }
 
-/** What can be turned off is given a place otherwise. */
-function offOr(text: string | undefined): string | false | undefined {
+/** Maps "off" to false. */
+function parseOff(text: string | undefined): string | false | undefined {
   return text === 'off' ? false : text
 }
 
-/** How the agent logs. @throws ConfigError */
-export function logOptions(settings: Layer): LogOptions {
+/**
+ * Converts loaded settings to options for `openLog()`.
+ *
+ * @throws {ConfigError} If `logLevel` or `logFormat` is invalid.
+ * @example
+ * const logger = openLog(logOptions(settings))
+ */
+export function logOptions(settings: SettingsMap): LogOptions {
   return {
     level: oneOf(settings, 'logLevel', LOG_LEVELS) ?? 'info',
     format: oneOf(settings, 'logFormat', LOG_FORMATS) ?? 'text',
   }
 }
 
-function readKeys(settings: Layer): readonly string[] {
+function readKeys(settings: SettingsMap): readonly string[] {
   const file = settings.get('keyFile')
-  const given = settings.get('key')
-  if (file === undefined) return (given?.value ?? []) as readonly string[]
-  if (given !== undefined) throw new ConfigError(file.where, `keys are also given by ${given.where}: use one of them`)
-  return parseKeyFile(file.value as string, file.where)
+  const configured = settings.get('key')
+  if (file === undefined) return (configured?.value ?? []) as readonly string[]
+  if (configured !== undefined)
+    throw new ConfigError(file.origin, `keys are also set by ${configured.origin}: use only one of the two`)
+  return parseKeyFile(file.value as string, file.origin)
 }
 
-/** A file with one word: a key on the command line could be read in the process list. */
-function readAuthKey(settings: Layer): string | undefined {
+/** Reads the RPC key from a file. A key on the command line would be visible in the process list. */
+function readAuthKey(settings: SettingsMap): string | undefined {
   const file = settings.get('rpcAuthFile')
   if (file === undefined) return undefined
-  const key = readText(file.value as string, file.where)
-  if (key === '') throw new ConfigError(file.where, `${file.value as string} holds no key`)
+  const key = readText(file.value as string, file.origin)
+  if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)
   return key
 }
 
-function readText(path: string, where: string): string {
+function readText(path: string, origin: string): string {
   try {
     return readFileSync(path, 'utf8').trim()
   } catch (error) {
-    throw new ConfigError(where, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
+    throw new ConfigError(origin, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
   }
 }
 
-function parseKeyFile(path: string, where: string): readonly string[] {
-  const text = readText(path, where)
-  const keys = text.startsWith('[') ? parseJsonKeys(text, where) : text.split(/\s+/).filter((line) => line !== '')
-  if (keys.length === 0) throw new ConfigError(where, `${path} holds no key`)
+function parseKeyFile(path: string, origin: string): readonly string[] {
+  const text = readText(path, origin)
+  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : text.split(/\s+/).filter((line) => line !== '')
+  if (keys.length === 0) throw new ConfigError(origin, `${path} contains no key`)
   return keys
 }
 
-/** Serf's keyring file. */
-function parseJsonKeys(text: string, where: string): readonly string[] {
+/** Parses Serf's keyring file format. */
+function parseJsonKeys(text: string, origin: string): readonly string[] {
   try {
     const parsed: unknown = JSON.parse(text)
     if (Array.isArray(parsed) && parsed.every((key) => typeof key === 'string')) return parsed
   } catch {
-    // told below: the text may hold keys, so the parser's message, which quotes it, is not shown
+    // Reported below, without the parser's message, which could quote a key.
   }
-  throw new ConfigError(where, 'the key file is not a JSON list of base64 texts')
+  throw new ConfigError(origin, 'the key file is not a JSON array of base64 strings')
 }

@@ -1,42 +1,45 @@
-import { OptionError } from '../../../hearsay/src/base/option-error.ts'
-import { HearsayError } from '../../../hearsay/src/node/errors.ts'
-import { checkOptions } from '../../../hearsay/src/node/node-options.ts'
-import { checkStore } from '../../../hearsay/src/node/stores/check-store.ts'
+import { HearsayError } from 'hearsay'
+import { checkOptions, validateStoreOptions } from 'hearsay/internal'
+import { OptionError } from 'hearsay/internal/base'
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import { checkListenAddress } from '../listen-address.ts'
 import type { LogOptions } from '../log/agent-log.ts'
-import { type AgentOptions, nodeOptionsOf } from '../options.ts'
+import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
 import { ConfigError } from './config-error.ts'
-import type { Layer } from './values.ts'
+import type { SettingsMap } from './values.ts'
 
-/** A configuration with which an agent could begin. */
+/** A validated configuration. */
 export interface CheckedConfig {
   readonly options: AgentOptions
   readonly log: LogOptions
 }
 
 /**
- * Finds out whether an agent could begin with these settings; whether its ports are free is not looked at.
- * @param where what is blamed for a fault that lies in no single place
- * @throws ConfigError
+ * Validates settings as `createAgent()` would, without binding any ports.
+ *
+ * @param origin - The location to report for errors that no single setting causes.
+ * @throws {ConfigError} If an agent could not start with these settings.
+ * @example
+ * const { settings } = await loadConfig({ flags: {}, environment: {}, file: 'hearsay.yaml' })
+ * const { options } = checkConfig(settings, 'hearsay.yaml')
  */
-export function checkConfig(settings: Layer, where: string): CheckedConfig {
+export function checkConfig(settings: SettingsMap, origin: string): CheckedConfig {
   const checked = { options: agentOptions(settings), log: logOptions(settings) }
   try {
     checkAgent(checked.options)
     return checked
   } catch (error) {
-    if (error instanceof HearsayError || error instanceof OptionError) throw new ConfigError(where, error.message)
+    if (error instanceof HearsayError || error instanceof OptionError) throw new ConfigError(origin, error.message)
     throw error
   }
 }
 
 function checkAgent(options: AgentOptions): void {
   const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, insecure = false, stores = {}, partition } = options
-  checkOptions(nodeOptionsOf(options))
+  checkOptions(toNodeOptions(options))
   if (http !== false) checkListenAddress('http', http, insecure)
   if (monitor !== undefined) checkListenAddress('monitor', monitor, true)
   if (rpc !== false) checkListenAddress('rpc', rpc, insecure)
-  for (const [name, store] of Object.entries(stores)) checkStore(name, store, partition)
+  for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

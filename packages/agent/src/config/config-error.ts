@@ -1,12 +1,12 @@
-/** A configuration that cannot be: the message says where it stands, what is wrong and what to write. */
+/** An invalid configuration. The message gives the location, the problem and, where possible, a fix. */
 export class ConfigError extends Error {
   readonly code = 'ERR_BAD_CONFIG'
-  /** Where the wrong value stands: a flag, a variable, or "file:line". */
-  readonly where: string
+  /** The location of the invalid value: a flag, an environment variable, or `file:line`. */
+  readonly origin: string
 
-  constructor(where: string, what: string) {
-    super(`${where}: ${what}`)
+  constructor(origin: string, problem: string) {
+    super(`${origin}: ${problem}`)
     this.name = 'ConfigError'
-    this.where = where
+    this.origin = origin
   }
 }

@@ -13,7 +13,10 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const file = join(folder, 'hearsay.yaml')
 
-/** A configuration that was read, and what became of node and log when it was read again as `text`. */
+/**
+ * Loads a configuration. The returned function reloads it with new contents, and returns the outcome, tags and log
+ * level.
+ */
 async function reloader(before: string): Promise<(text: string) => Promise<unknown>> {
   writeFileSync(file, before)
   const { config } = await LiveConfig.load({ flags: { name: ['a'] }, environment: {}, file })
@@ -28,8 +31,8 @@ async function reloader(before: string): Promise<(text: string) => Promise<unkno
   }
 }
 
-describe('a configuration that is read again', () => {
-  it('changes tags and log level at once, and says what needs a restart until it has had one', async () => {
+describe('reloading a configuration', () => {
+  it('applies tags and log level, and keeps reporting settings that need a restart', async () => {
     const reload = await reloader('tags: { role: web }\nprofile: lan')
     expect(await reload('tags: { role: db }\nlogLevel: debug\nprofile: wan')).toEqual([
       { applied: ['logLevel', 'tags'], needRestart: ['profile'] },
@@ -44,25 +47,25 @@ describe('a configuration that is read again', () => {
     expect(await reload('profile: lan\nlogLevel: debug')).toMatchObject([{ applied: [], needRestart: [] }, {}, 'debug'])
   })
 
-  it('changes nothing if an agent could not begin with it', async () => {
+  it('changes nothing if the new configuration is invalid', async () => {
     const reload = await reloader('tags: { role: web }')
-    for (const [wrong, says] of [
+    for (const [invalid, pattern] of [
       ['profil: lan', /hearsay\.yaml:3: unknown key "profil"/],
       ['swim: { probeTimeoutMs: 5000 }', /^the configuration: swim\.probeTimeoutMs is 5000/],
-      ['http: 0.0.0.0', /would let anyone who reaches it steer/],
-      ['stores: { carts: { policy: read-only-minority } }', /give the node the option partition/],
+      ['http: 0.0.0.0', /would let anyone who can reach it control/],
+      ['stores: { carts: { policy: read-only-minority } }', /set the node option "partition"/],
       [`label: ${'x'.repeat(300)}`, /label/],
     ] as const)
-      expect(await reload(`tags: { role: db }\nlogLevel: debug\n${wrong}`)).toEqual([
-        expect.stringMatching(says),
+      expect(await reload(`tags: { role: db }\nlogLevel: debug\n${invalid}`)).toEqual([
+        expect.stringMatching(pattern),
         'as before',
         'as before',
       ])
   })
 })
 
-describe('a folder of configuration files', () => {
-  it('is read by name: a later file counts before an earlier one, and others are passed over', async () => {
+describe('a configuration directory', () => {
+  it('is read in name order: later files take precedence, and other files are ignored', async () => {
     const parts = join(folder, 'parts')
     mkdirSync(parts)
     const texts = {
@@ -74,6 +77,6 @@ describe('a folder of configuration files', () => {
     for (const [name, text] of Object.entries(texts)) writeFileSync(join(parts, name), text)
     const { settings } = await loadConfig({ flags: {}, environment: {}, file: parts })
     expect(checkConfig(settings, parts).options).toEqual({ name: 'b', profile: 'wan' })
-    expect(settings.get('name')?.where).toBe(`${join(parts, '20-here.json')}:1`)
+    expect(settings.get('name')?.origin).toBe(`${join(parts, '20-here.json')}:1`)
   })
 })

@@ -1,54 +1,63 @@
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode } from 'hearsay'
 import type { AdjustableLogger } from '../log/log-level.ts'
-import type { Reloaded } from '../options.ts'
+import type { ReloadResult } from '../options.ts'
 import { checkConfig } from './check-config.ts'
 import { type ConfigSources, loadConfig, type LoadedConfig } from './load-config.ts'
-import type { Layer } from './values.ts'
+import type { SettingsMap } from './values.ts'
 
-/** Settings that can change while an agent runs. */
-const LIVE: readonly string[] = ['tags', 'logLevel']
+/** The settings that can change without a restart. */
+const RELOADABLE: readonly string[] = ['tags', 'logLevel']
 
-/** The configuration of an agent that runs, which may be read again. */
+/**
+ * The configuration of a running agent, which can be reloaded from its sources.
+ *
+ * @example
+ * const { config, settings } = await LiveConfig.load({ flags: {}, environment: process.env, file: 'hearsay.yaml' })
+ * const logger = openLog(logOptions(settings))
+ * const agent = await createAgent({ ...agentOptions(settings), logger, reload: (node) => config.reload(node, logger) })
+ */
 export class LiveConfig {
   readonly #sources: ConfigSources
-  /** By which the agent runs. */
-  #running: Layer
+  /** The settings in effect. */
+  #running: SettingsMap
 
-  private constructor(sources: ConfigSources, running: Layer) {
+  private constructor(sources: ConfigSources, running: SettingsMap) {
     this.#sources = sources
     this.#running = running
   }
 
-  /** @throws ConfigError */
+  /** Loads the configuration, and remembers its sources for reloading. @throws {ConfigError} As `loadConfig()`. */
   static async load(sources: ConfigSources): Promise<{ config: LiveConfig } & LoadedConfig> {
     const loaded = await loadConfig(sources)
     return { config: new LiveConfig(sources, loaded.settings), ...loaded }
   }
 
   /**
-   * Reads it again and applies what can change now. If an agent could not begin with it, nothing changes.
-   * @throws ConfigError, HearsayError ERR_CLOSED
+   * Reloads the configuration, and applies `tags` and `logLevel`. An invalid configuration changes nothing.
+   *
+   * @throws {ConfigError} If the new configuration is invalid.
+   * @throws {HearsayError} `ERR_CLOSED` if the node is closed.
    */
-  async reload(node: HearsayNode, logger: AdjustableLogger): Promise<Reloaded> {
+  async reload(node: HearsayNode, logger: AdjustableLogger): Promise<ReloadResult> {
     const { settings } = await loadConfig(this.#sources)
     const { options, log } = checkConfig(settings, 'the configuration')
     const changed = changedKeys(this.#running, settings)
-    const applied = changed.filter((key) => LIVE.includes(key))
+    const applied = changed.filter((key) => RELOADABLE.includes(key))
     if (applied.includes('tags')) node.setTags(options.tags ?? {}) // the only step that may fail, so it comes first
     if (applied.includes('logLevel')) logger.level = log.level
     this.#running = withKeys(this.#running, settings, applied)
-    return { applied, needRestart: changed.filter((key) => !LIVE.includes(key)) }
+    return { applied, needRestart: changed.filter((key) => !RELOADABLE.includes(key)) }
   }
 }
 
-function changedKeys(before: Layer, after: Layer): string[] {
-  const textOf = (layer: Layer, key: string): string => JSON.stringify(layer.get(key)?.value) ?? ''
+function changedKeys(before: SettingsMap, after: SettingsMap): string[] {
+  const serialize = (layer: SettingsMap, key: string): string => JSON.stringify(layer.get(key)?.value) ?? ''
   const keys = new Set([...before.keys(), ...after.keys()])
-  return [...keys].filter((key) => textOf(before, key) !== textOf(after, key)).sort()
+  return [...keys].filter((key) => serialize(before, key) !== serialize(after, key)).sort()
 }
 
-/** `before`, with these keys as they are in `after`. */
-function withKeys(before: Layer, after: Layer, keys: readonly string[]): Layer {
+/** Returns `before`, with the given keys taken from `after`. */
+function withKeys(before: SettingsMap, after: SettingsMap, keys: readonly string[]): SettingsMap {
   const kept = [...before].filter(([key]) => !keys.includes(key))
   return new Map([...kept, ...[...after].filter(([key]) => keys.includes(key))])
 }

@@ -1,107 +1,114 @@
-import { nearest } from '../../../hearsay/src/base/nearest.ts'
+import { nearest } from 'hearsay/internal/base'
 import { ConfigError } from './config-error.ts'
-import { CONFIG_VARIABLE, flagOf, type Setting, SETTINGS, variableOf } from './settings.ts'
-import { type Layer, parseValue, type SettingValue, splitList, type Sourced } from './values.ts'
+import { CONFIG_VARIABLE, flagName, type Setting, SETTINGS, variableName } from './settings.ts'
+import { type SettingsMap, parseValue, type SettingValue, splitList, type SourcedValue } from './values.ts'
 
-/** What {@link loadConfig} is given. */
+/** The inputs of {@link loadConfig}. */
 export interface ConfigSources {
-  /** What the command line says, by the setting's key; a repeated flag has several texts. */
+  /** Command-line values by setting key. A repeated flag has several values. */
   readonly flags: Readonly<Record<string, readonly string[]>>
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** A file or folder named on the command line; otherwise HEARSAY_CONFIG may name one. */
+  /** A configuration file or directory. Default: the value of `HEARSAY_CONFIG`, if set. */
   readonly file?: string | undefined
 }
 
-/** Settings from everywhere, and what is odd about them. */
+/** The merged settings, with any warnings. */
 export interface LoadedConfig {
-  readonly settings: Layer
-  /** What may be a mistake: a variable that nobody reads, for example. */
+  readonly settings: SettingsMap
+  /** Possible mistakes, such as an unknown `HEARSAY_*` variable. */
   readonly warnings: readonly string[]
 }
 
 /**
- * Flags over environment over file: of a setting that stands in several places, the first counts whole.
- * @throws ConfigError naming the place and the nearest known key
+ * Loads and merges the agent's settings. Flags override environment variables, which override the file. An overridden
+ * setting is replaced as a whole; lists and maps are not merged.
+ *
+ * @throws {ConfigError} With the location of the error and, for an unknown key, the closest known one.
+ * @example
+ * const { settings, warnings } = await loadConfig({ flags: { name: ['web-1'] }, environment: process.env })
  */
 export async function loadConfig({ flags, environment, file }: ConfigSources): Promise<LoadedConfig> {
   const path = file ?? environment[CONFIG_VARIABLE]
-  const fromFile: Layer = path === undefined || path === '' ? new Map() : await readFile(path)
-  const settings = new Map<string, Sourced>([...fromFile, ...fromEnvironment(environment), ...fromFlags(flags)])
-  return { settings, warnings: doubtfulVariables(environment) }
+  const fromFile: SettingsMap = path === undefined || path === '' ? new Map() : await readFile(path)
+  const settings = new Map<string, SourcedValue>([...fromFile, ...fromEnvironment(environment), ...fromFlags(flags)])
+  return { settings, warnings: unknownVariableWarnings(environment) }
 }
 
-/** The value of a setting, or undefined. */
-export function valueOf<T extends SettingValue>(settings: Layer, key: string): T | undefined {
+/** Returns the value of a setting, or undefined if it is not set. */
+export function settingValue<T extends SettingValue>(settings: SettingsMap, key: string): T | undefined {
   return settings.get(key)?.value as T | undefined
 }
 
-/** The parser is loaded only when there is something to parse. */
-async function readFile(path: string): Promise<Layer> {
+/** Imports the YAML parser only when there is a file to read. */
+async function readFile(path: string): Promise<SettingsMap> {
   const { readConfig } = await import('./config-file.ts')
   return readConfig(path)
 }
 
-function fromFlags(flags: ConfigSources['flags']): [string, Sourced][] {
-  return SETTINGS.flatMap((setting): [string, Sourced][] => {
+function fromFlags(flags: ConfigSources['flags']): [string, SourcedValue][] {
+  return SETTINGS.flatMap((setting): [string, SourcedValue][] => {
     const texts = flags[setting.key]
     if (texts === undefined) return []
-    const where = `--${flagOf(setting)}`
-    return [[setting.key, { value: parseValue(setting, texts, where), where }]]
+    const origin = `--${flagName(setting)}`
+    return [[setting.key, { value: parseValue(setting, texts, origin), origin }]]
   })
 }
 
-function fromEnvironment(environment: ConfigSources['environment']): [string, Sourced][] {
-  return SETTINGS.flatMap((setting): [string, Sourced][] => {
-    const where = variableOf(setting)
-    const text = environment[where]
+function fromEnvironment(environment: ConfigSources['environment']): [string, SourcedValue][] {
+  return SETTINGS.flatMap((setting): [string, SourcedValue][] => {
+    const origin = variableName(setting)
+    const text = environment[origin]
     if (text === undefined || text === '') return []
-    return [[setting.key, { value: parseValue(setting, textsOf(setting, text), where), where }]]
+    return [[setting.key, { value: parseValue(setting, splitVariable(setting, text), origin), origin }]]
   })
 }
 
-function textsOf({ kind }: Setting, text: string): readonly string[] {
-  if (kind === 'entries') return text.split('\n').filter((line) => line.trim() !== '') // commas are part of them
+function splitVariable({ kind }: Setting, text: string): readonly string[] {
+  if (kind === 'entries') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
   return kind === 'text' || kind === 'switch' ? [text] : splitList(text)
 }
 
 /**
- * Variables that look like ours but are not. They are no errors: Kubernetes invents names such as HEARSAY_SERVICE_HOST
- * for whatever service is called hearsay.
+ * Returns warnings for unknown `HEARSAY_*` variables. They are not errors, because Kubernetes injects variables such as
+ * HEARSAY_SERVICE_HOST for a service named hearsay.
  */
-function doubtfulVariables(environment: ConfigSources['environment']): string[] {
-  const known = [...SETTINGS.map(variableOf), CONFIG_VARIABLE, ...OTHER_VARIABLES]
+function unknownVariableWarnings(environment: ConfigSources['environment']): string[] {
+  const known = [...SETTINGS.map(variableName), CONFIG_VARIABLE, ...OTHER_VARIABLES]
   return Object.keys(environment)
     .filter((name) => name.startsWith('HEARSAY_') && !known.includes(name) && !/_(?:SERVICE|PORT)(?:_|$)/.test(name))
-    .map((name) => `the variable ${name} is not one of ours; did you mean ${nearest(name, known) ?? CONFIG_VARIABLE}?`)
+    .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known) ?? CONFIG_VARIABLE}?`)
 }
 
-/** Read elsewhere: by the client, by the project's own checks. */
+/** Variables that are read by the CLI client and by the project's tests. */
 const OTHER_VARIABLES = ['HEARSAY_HTTP_ADDR', 'HEARSAY_SEED', 'HEARSAY_PLANT_BUG', 'HEARSAY_CAPSULE', 'HEARSAY_TRACE']
 
-/** The value of a text setting that must be one of those that are known, or undefined. @throws ConfigError */
-export function oneOf<T extends string>(settings: Layer, key: string, known: readonly T[]): T | undefined {
+/** Returns the value of a setting that must be one of `known`, or undefined if it is not set. @throws {ConfigError} */
+export function oneOf<T extends string>(settings: SettingsMap, key: string, known: readonly T[]): T | undefined {
   const sourced = settings.get(key)
   if (sourced === undefined) return undefined
-  return known.find((candidate) => candidate === sourced.value) ?? refuse(sourced, key, sourced.value as string, known)
+  return (
+    known.find((candidate) => candidate === sourced.value) ?? rejectValue(sourced, key, sourced.value as string, known)
+  )
 }
 
-/** The same for a list. @throws ConfigError */
-export function severalOf<T extends string>(
-  settings: Layer,
+/** Like {@link oneOf}, for a list setting. @throws {ConfigError} */
+export function listOf<T extends string>(
+  settings: SettingsMap,
   key: string,
   known: readonly T[],
 ): readonly T[] | undefined {
   const sourced = settings.get(key)
   const values = sourced?.value as readonly string[] | undefined
   return values?.map(
-    (value) => known.find((candidate) => candidate === value) ?? refuse(sourced as Sourced, key, value, known),
+    (value) =>
+      known.find((candidate) => candidate === value) ?? rejectValue(sourced as SourcedValue, key, value, known),
   )
 }
 
-function refuse({ where }: Sourced, key: string, value: string, known: readonly string[]): never {
+function rejectValue({ origin }: SourcedValue, key: string, value: string, known: readonly string[]): never {
   const guess = nearest(value, known) ?? known[0]
   throw new ConfigError(
-    where,
+    origin,
     `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}; did you mean "${guess}"?`,
   )
 }

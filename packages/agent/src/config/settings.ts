@@ -1,163 +1,181 @@
 import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 
 /**
- * How a setting is written: one text, several, `key=value` pairs, names that have settings of their own in a file, texts
- * that may have settings of their own there instead, or yes and no.
+ * The shape of a setting's value.
+ *
+ * - `text`: a string.
+ * - `list`: a list of strings.
+ * - `map`: `key=value` pairs.
+ * - `sections`: names, each of which may have its own settings in a file.
+ * - `entries`: strings, each of which may be a map of settings in a file.
+ * - `switch`: a boolean.
  */
 export type SettingKind = 'text' | 'list' | 'map' | 'sections' | 'entries' | 'switch'
 
-/** One setting of the agent, whichever way it comes in. */
+/** An agent setting, which can be given as a flag, an environment variable or a key in a file. */
 export interface Setting {
-  /** Its key in a configuration file. */
+  /** The key in a configuration file. */
   readonly key: string
   readonly kind: SettingKind
-  /** What stands for the value in `--help`. */
+  /** The placeholder for the value in `--help`. */
   readonly placeholder: string
   readonly help: string
-  /** Its flag, where that is not the key in kebab-case. */
+  /** The flag name. Default: the key in kebab-case. */
   readonly flag?: string
-  /** Another flag that means the same, for those who know it from elsewhere. */
+  /** An alternative flag name, for compatibility with other tools. */
   readonly alias?: string
 }
 
-/** Every setting of `hearsay agent`: flags, environment, file keys and `--help` all derive from this list. */
+/**
+ * All settings of `hearsay agent`. The flags, environment variables, file keys and `--help` are derived from this list.
+ */
 export const SETTINGS: readonly Setting[] = [
-  { key: 'name', kind: 'text', placeholder: 'NAME', help: 'unique in the cluster (default: the host’s name)' },
-  { key: 'bind', kind: 'text', placeholder: 'HOST:PORT', help: 'gossip over UDP and TCP (default 127.0.0.1:7946)' },
-  { key: 'advertise', kind: 'text', placeholder: 'HOST:PORT', help: 'what others are told, where it is not bind' },
+  { key: 'name', kind: 'text', placeholder: 'NAME', help: 'node name, unique in the cluster (default: the hostname)' },
+  { key: 'bind', kind: 'text', placeholder: 'HOST:PORT', help: 'gossip address, UDP and TCP (default 127.0.0.1:7946)' },
+  { key: 'advertise', kind: 'text', placeholder: 'HOST:PORT', help: 'address announced to other members, if not bind' },
   {
     key: 'http',
     kind: 'text',
     placeholder: 'HOST:PORT',
-    help: `where the agent answers over HTTP, or "off" (default ${DEFAULT_HTTP_ADDRESS})`,
+    help: `address of the HTTP API, or "off" (default ${DEFAULT_HTTP_ADDRESS})`,
   },
   {
     key: 'rpc',
     kind: 'text',
     placeholder: 'HOST:PORT',
-    help: 'where the agent answers Serf’s command line (default "off"; Serf’s place is 127.0.0.1:7373)',
+    help: 'address of the Serf RPC server (default "off"; Serf uses 127.0.0.1:7373)',
   },
   {
     key: 'rpcAuthFile',
     kind: 'text',
     placeholder: 'FILE',
-    help: 'file with the key that clients of --rpc must give (default: none need be)',
+    help: 'file containing the key that RPC clients must present (default: no authentication)',
   },
   {
     key: 'monitor',
     kind: 'text',
     placeholder: 'HOST:PORT',
-    help: 'where health and metrics alone are answered, to whoever can reach it (default: only at http)',
+    help: 'separate, unauthenticated address for health checks and metrics (default: only at http)',
   },
   {
     key: 'metricsCompat',
     kind: 'list',
     placeholder: 'NAMES',
-    help: 'memberlist_client: metrics have the names of Mimir and Loki too',
+    help: 'memberlist_client: also export metrics under the names used by Mimir and Loki',
   },
   {
     key: 'join',
     kind: 'list',
     placeholder: 'HOST:PORT',
-    help: 'a member to join, or srv:NAME, mdns:NAME, file:PATH, exec:COMMAND; may be repeated',
+    help: 'seed address, or srv:NAME, mdns:NAME, file:PATH, exec:COMMAND; repeatable',
   },
-  { key: 'tags', flag: 'tag', kind: 'map', placeholder: 'KEY=VALUE', help: 'a tag of this member; may be repeated' },
+  { key: 'tags', flag: 'tag', kind: 'map', placeholder: 'KEY=VALUE', help: 'a tag of this member; repeatable' },
   {
     key: 'key',
     kind: 'list',
     placeholder: 'BASE64',
-    help: 'secret key, 16, 24 or 32 bytes; of several the first encrypts (others can read it in the process list: prefer --key-file)',
+    help: 'encryption key of 16, 24 or 32 bytes; repeatable, the first encrypts (visible in the process list: prefer --key-file)',
   },
-  { key: 'keyFile', kind: 'text', placeholder: 'FILE', help: 'file with one key a line, or a JSON list as Serf’s' },
+  { key: 'keyFile', kind: 'text', placeholder: 'FILE', help: 'file with one key per line, or a Serf JSON keyring' },
   {
     key: 'keyring',
     kind: 'text',
     placeholder: 'FILE',
-    help: 'where keys are kept when they change, a JSON list as Serf’s; --key begins it',
+    help: 'Serf JSON keyring in which key changes are saved; initialized from --key',
   },
-  { key: 'label', kind: 'text', placeholder: 'LABEL', help: 'packets of other clusters are dropped' },
-  { key: 'profile', kind: 'text', placeholder: 'NAME', help: 'timing: lan, wan or local (default lan)' },
+  { key: 'label', kind: 'text', placeholder: 'LABEL', help: 'cluster label; packets with another label are dropped' },
+  { key: 'profile', kind: 'text', placeholder: 'NAME', help: 'timing profile: lan, wan or local (default lan)' },
   {
     key: 'dialect',
     kind: 'text',
     placeholder: 'NAME',
-    help: 'serf (default), alertmanager, or memberlist for a bare member',
+    help: 'protocol dialect: serf (default), alertmanager, or memberlist for membership only',
   },
   {
     key: 'transport',
     kind: 'text',
     placeholder: 'NAME',
-    help: 'udp+tcp (default), or tcp where there is no UDP (all members must be hearsay’s), or alertmanager-tls',
+    help: 'udp+tcp (default), tcp for networks without UDP (hearsay members only), or alertmanager-tls',
   },
   {
     key: 'tls',
     kind: 'map',
     placeholder: 'KEY=FILE',
-    help: 'mutual TLS for streams: cert, key and ca, each a PEM file; may be repeated',
+    help: 'mutual TLS for TCP connections: cert, key and ca, each a PEM file; repeatable',
   },
-  { key: 'swim', kind: 'map', placeholder: 'KEY=VALUE', help: 'overrides one setting of the profile; may be repeated' },
-  { key: 'serf', kind: 'map', placeholder: 'KEY=VALUE', help: 'overrides one setting of Serf’s; may be repeated' },
+  { key: 'swim', kind: 'map', placeholder: 'KEY=VALUE', help: 'override a SWIM setting of the profile; repeatable' },
+  { key: 'serf', kind: 'map', placeholder: 'KEY=VALUE', help: 'override a Serf setting; repeatable' },
   {
     key: 'accrual',
     kind: 'map',
     placeholder: 'KEY=VALUE',
-    help: 'heartbeats as evidence beside probes, with this setting of theirs; may be repeated',
+    help: 'enable the phi accrual failure detector with this setting; repeatable',
   },
   {
     key: 'broadcasts',
     kind: 'switch',
     placeholder: '',
-    help: 'take part in topics (default yes, where the dialect is serf)',
+    help: 'enable pub/sub topics (default yes with the serf dialect)',
   },
   {
     key: 'partition',
     kind: 'map',
     placeholder: 'KEY=VALUE',
-    help: 'watch for partitions; expected=N says with how many members the cluster begins; may be repeated',
+    help: 'enable partition detection; expected=N is the initial cluster size; repeatable',
   },
   {
     key: 'stores',
     flag: 'store',
     kind: 'sections',
     placeholder: 'NAME',
-    help: 'a replicated store to open; may be repeated, and has settings of its own in a file',
+    help: 'replicated store to open at startup; repeatable; per-store settings go in a file',
   },
-  { key: 'dataDir', kind: 'text', placeholder: 'DIR', help: 'where stores are kept (default: in memory)' },
+  { key: 'dataDir', kind: 'text', placeholder: 'DIR', help: 'directory for persistent stores (default: in memory)' },
   {
     key: 'snapshot',
     kind: 'text',
     placeholder: 'FILE',
-    help: 'keeps who is there and which events were seen, as serf agent does, or "off" (default: in the data directory)',
+    help: 'Serf-compatible snapshot of members and event clocks, or "off" (default: in the data directory)',
   },
-  { key: 'rejoin', kind: 'switch', placeholder: '', help: 'go back to the snapshot’s cluster even after a leave' },
+  { key: 'rejoin', kind: 'switch', placeholder: '', help: 'rejoin the snapshot’s cluster even after a graceful leave' },
   {
     key: 'handlers',
     flag: 'on',
     alias: 'event-handler',
     kind: 'entries',
     placeholder: 'EVENTS=COMMAND',
-    help: 'run a program, without a shell, for member-join, member-failed, user:NAME, query:NAME…; may be repeated',
+    help: 'run a program, without a shell, on member-join, member-failed, user:NAME, query:NAME…; repeatable',
   },
-  { key: 'compress', kind: 'switch', placeholder: '', help: 'compress what is sent (default yes)' },
+  { key: 'compress', kind: 'switch', placeholder: '', help: 'compress outgoing messages (default yes)' },
   {
     key: 'insecure',
     kind: 'switch',
     placeholder: '',
-    help: 'allow to bind gossip beyond loopback without a key, and HTTP beyond loopback',
+    help: 'allow non-loopback addresses for unencrypted gossip, HTTP and RPC',
   },
   { key: 'logLevel', kind: 'text', placeholder: 'LEVEL', help: 'debug, info, warn or error (default info)' },
   { key: 'logFormat', kind: 'text', placeholder: 'FORMAT', help: 'text or json (default text)' },
 ]
 
-/** The flag of a setting, without dashes. */
-export function flagOf({ key, flag }: Setting): string {
+/**
+ * Returns a setting's flag name, without the leading dashes.
+ *
+ * @example
+ * SETTINGS.map(flagName) // ['name', 'bind', 'advertise', …]
+ */
+export function flagName({ key, flag }: Setting): string {
   return flag ?? key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 }
 
-/** The environment variable of a setting. */
-export function variableOf({ key }: Setting): string {
+/**
+ * Returns the name of a setting's environment variable.
+ *
+ * @example
+ * SETTINGS.map(variableName) // ['HEARSAY_NAME', 'HEARSAY_BIND', …]
+ */
+export function variableName({ key }: Setting): string {
   return `HEARSAY_${key.replaceAll(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`
 }
 
-/** The variable that names the configuration file. */
+/** The environment variable that names the configuration file. */
 export const CONFIG_VARIABLE = 'HEARSAY_CONFIG'

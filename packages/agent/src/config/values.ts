@@ -1,44 +1,44 @@
-import { nearest } from '../../../hearsay/src/base/nearest.ts'
+import { nearest } from 'hearsay/internal/base'
 import { ConfigError } from './config-error.ts'
 import type { Setting } from './settings.ts'
 
-/** The value of a setting, in the shape of its kind. */
+/** The value of a setting. Its shape depends on the setting's kind. */
 export type SettingValue =
   | string
   | boolean
   | readonly string[]
   | Readonly<Record<string, string>>
   | Sections
-  | readonly Entry[]
+  | readonly SettingEntry[]
 
-/** Names, each with settings, of which some may be maps. */
+/** The value of a `sections` setting: sections by name. */
 export type Sections = Readonly<Record<string, Section>>
 
-/** The settings of one name. */
+/** The settings of one section. */
 export type Section = Readonly<Record<string, string | Readonly<Record<string, string>>>>
 
-/** A text, or settings in its place, of which some may be lists. */
-export type Entry = string | Readonly<Record<string, string | readonly string[]>>
+/** An item of an `entries` setting: a string, or a map of settings. */
+export type SettingEntry = string | Readonly<Record<string, string | readonly string[]>>
 
-/** A value, and where it stands. */
-export interface Sourced {
+/** A setting's value with its origin: a flag, an environment variable, or `file:line`. */
+export interface SourcedValue {
   readonly value: SettingValue
-  readonly where: string
+  readonly origin: string
 }
 
 /** Settings by key. */
-export type Layer = ReadonlyMap<string, Sourced>
+export type SettingsMap = ReadonlyMap<string, SourcedValue>
 
-/** Parses what a flag or a variable says. @throws ConfigError */
-export function parseValue({ kind }: Setting, texts: readonly string[], where: string): SettingValue {
+/** Parses the values of a flag or an environment variable. @throws {ConfigError} */
+export function parseValue({ kind }: Setting, texts: readonly string[], origin: string): SettingValue {
   if (kind === 'list' || kind === 'entries') return texts
-  if (kind === 'map') return Object.fromEntries(texts.map((text) => parsePair(text, where)))
+  if (kind === 'map') return Object.fromEntries(texts.map((text) => parsePair(text, origin)))
   if (kind === 'sections') return Object.fromEntries(texts.map((name) => [name, {}]))
   const last = texts.at(-1) ?? ''
-  return kind === 'switch' ? parseSwitch(last, where) : last
+  return kind === 'switch' ? parseSwitch(last, origin) : last
 }
 
-/** Splits the list of a variable at its commas. */
+/** Splits a comma-separated list. */
 export function splitList(text: string): string[] {
   return text
     .split(',')
@@ -46,21 +46,21 @@ export function splitList(text: string): string[] {
     .filter((part) => part !== '')
 }
 
-/** "unknown key "bnd"; did you mean "bind"?" */
-export function unknownKey(key: string, known: readonly string[]): string {
+/** Returns the error message for an unknown key, with a suggestion and the valid keys. */
+export function unknownKeyMessage(key: string, known: readonly string[]): string {
   const guess = nearest(key, known)
-  return `unknown key "${key}"${guess === undefined ? '' : `; did you mean "${guess}"?`} There are ${known.join(', ')}`
+  return `unknown key "${key}"${guess === undefined ? '' : `; did you mean "${guess}"?`} Valid keys: ${known.join(', ')}`
 }
 
-function parsePair(text: string, where: string): [string, string] {
+function parsePair(text: string, origin: string): [string, string] {
   const equals = text.indexOf('=')
-  if (equals < 1) throw new ConfigError(where, `"${text}" is not KEY=VALUE`)
+  if (equals < 1) throw new ConfigError(origin, `"${text}" is not KEY=VALUE`)
   return [text.slice(0, equals), text.slice(equals + 1)]
 }
 
-/** Parses yes and no, as flags, variables and files may write them. @throws ConfigError */
-export function parseSwitch(text: string, where: string): boolean {
+/** Parses a boolean: true, yes, on or 1; false, no, off or 0. @throws {ConfigError} */
+export function parseSwitch(text: string, origin: string): boolean {
   if (['true', 'yes', 'on', '1'].includes(text)) return true
   if (['false', 'no', 'off', '0'].includes(text)) return false
-  throw new ConfigError(where, `"${text}" is neither true nor false`)
+  throw new ConfigError(origin, `"${text}" is neither true nor false`)
 }

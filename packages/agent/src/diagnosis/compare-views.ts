@@ -1,68 +1,70 @@
-import type { MemberStatus } from '../../../hearsay/src/node/api.ts'
-import { VIEW, viewRequest } from '../../../hearsay/src/node/diagnosis/answers.ts'
-import { differingGroups, GROUPS, isThere } from '../../../hearsay/src/node/diagnosis/view-digest.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { type Belief, readView, type ViewPart } from './answers.ts'
-import { ANSWER_MS, RELAY, type Survey, surveyMembers } from './survey.ts'
+import type { HearsayNode, MemberStatus } from 'hearsay'
+import { differingGroups, GROUPS, isRunning, VIEW, viewRequest } from 'hearsay/internal'
+import { type ViewEntry, readView, type ViewPage } from './responses.ts'
+import { QUERY_TIMEOUT_MS, RELAY_FACTOR, type Survey, surveyMembers } from './survey.ts'
 
-/** What some members believe of one. */
-export interface SharedBelief {
+/** A status and incarnation that a group of members reports for one member. */
+export interface ViewVariant {
   readonly status: MemberStatus | 'unknown'
   readonly incarnation: number
-  /** Who believes it, by name. */
+  /** The names of the members that report it. */
   readonly by: readonly string[]
 }
 
-/** A member of whom not all believe the same. */
+/** A member on which the views differ. */
 export interface Disagreement {
   readonly member: string
-  /** What most believe comes first. */
-  readonly beliefs: readonly SharedBelief[]
+  /** The differing reports, most common first. */
+  readonly variants: readonly ViewVariant[]
 }
 
-/** In what the views of all members differ that have answered. */
+/** The differences between the views of all responding members. */
 export interface ViewComparison {
   readonly survey: Survey
-  /** Members that are held for dead here: they were not asked, and may see it otherwise. */
+  /** Members that this node has marked as failed. They were not queried, and their views may differ. */
   readonly failed: readonly string[]
   readonly disagreements: readonly Disagreement[]
 }
 
-type View = ReadonlyMap<string, Belief>
+type View = ReadonlyMap<string, ViewEntry>
 
-/** More different views than this are not looked at in detail: those that fewest have are left out. */
+/** The maximum number of distinct views to fetch. The least common ones are skipped. */
 const MAX_VIEWS = 16
-/** Of those who have the same view, so many are tried until one answers. */
-const TRIES = 3
-/** Members of a cluster of 100,000 fill fewer pages. */
+/** How many members with the same view are tried until one responds. */
+const MAX_ATTEMPTS = 3
+/** More pages than a cluster of 100,000 members needs. */
 const MAX_PAGES = 4096
 const EVERY_GROUP: readonly number[] = Array.from({ length: GROUPS }, (_, group) => group)
 
 /**
- * Compares what members believe: first by digests, then, where these differ, by name. What has been settled meanwhile is no
- * disagreement. @throws HearsayError ERR_UNSUPPORTED, ERR_CLOSED
+ * Compares the members' views: first by digest, then entry by entry where the digests differ. Differences that have
+ * been resolved between the two steps are not reported.
+ * @throws {HearsayError} `ERR_UNSUPPORTED`, `ERR_CLOSED`.
  */
 export async function compareViews(node: HearsayNode): Promise<ViewComparison> {
   const survey = await surveyMembers(node)
   const holders = new Map<string, string[]>()
   for (const { name, view } of survey.members) holders.set(view, [...(holders.get(view) ?? []), name])
   const groups = differingGroups([...holders.keys()])
-  const most = [...holders.values()].toSorted((a, b) => b.length - a.length).slice(0, MAX_VIEWS)
-  const views = groups.length === 0 ? [] : await Promise.all(most.map((names) => sharedView(node, names, groups)))
+  const commonest = [...holders.values()].toSorted((a, b) => b.length - a.length).slice(0, MAX_VIEWS)
+  const views =
+    groups.length === 0 ? [] : await Promise.all(commonest.map((names) => fetchSharedView(node, names, groups)))
   const failed = node.members().filter(({ status }) => status === 'failed')
-  return { survey, failed: failed.map(({ name }) => name), disagreements: disagreementsOf(views) }
+  return { survey, failed: failed.map(({ name }) => name), disagreements: findDisagreements(views) }
 }
 
-/** Everything that a member believes of the others; undefined if it does not answer. @throws HearsayError as {@link compareViews} */
-export async function viewOf(
+/**
+ * Fetches a member's view. Returns undefined if it does not respond. @throws {HearsayError} As {@link compareViews}.
+ */
+export async function fetchView(
   node: HearsayNode,
   name: string,
   groups: readonly number[] = EVERY_GROUP,
 ): Promise<View | undefined> {
-  const view = new Map<string, Belief>()
+  const view = new Map<string, ViewEntry>()
   let after = ''
   for (let page = 0; page < MAX_PAGES; page++) {
-    const part = await askForPart(node, name, viewRequest(groups, after))
+    const part = await fetchPage(node, name, viewRequest(groups, after))
     const last = part?.members.at(-1)?.[0]
     if (part === undefined) return undefined
     for (const [member, status, incarnation] of part.members) view.set(member, { status, incarnation })
@@ -72,8 +74,8 @@ export async function viewOf(
   return view
 }
 
-async function askForPart(node: HearsayNode, name: string, request: Uint8Array): Promise<ViewPart | undefined> {
-  const options = { nodes: [name], ack: false, relay: RELAY, timeoutMs: ANSWER_MS }
+async function fetchPage(node: HearsayNode, name: string, request: Uint8Array): Promise<ViewPage | undefined> {
+  const options = { nodes: [name], ack: false, relay: RELAY_FACTOR, timeoutMs: QUERY_TIMEOUT_MS }
   for await (const { payload } of node.diagnosis.ask(VIEW, request, options)) return readView(payload)
   return undefined
 }
@@ -83,40 +85,40 @@ interface SharedView {
   readonly view: View
 }
 
-/** The view of members who all had the same. */
-async function sharedView(
+/** Fetches the view shared by a group of members from the first one that responds. */
+async function fetchSharedView(
   node: HearsayNode,
   by: readonly string[],
   groups: readonly number[],
 ): Promise<SharedView | undefined> {
-  for (const name of by.slice(0, TRIES)) {
-    const view = await viewOf(node, name, groups)
+  for (const name of by.slice(0, MAX_ATTEMPTS)) {
+    const view = await fetchView(node, name, groups)
     if (view !== undefined) return { by, view }
   }
   return undefined
 }
 
-/** Of whom not all views say the same. */
-function disagreementsOf(answers: readonly (SharedView | undefined)[]): Disagreement[] {
-  const views = answers.filter((answer) => answer !== undefined)
+/** Returns the members on which the views differ. */
+function findDisagreements(responses: readonly (SharedView | undefined)[]): Disagreement[] {
+  const views = responses.filter((response) => response !== undefined)
   const names = [...new Set(views.flatMap(({ view }) => [...view.keys()]))].toSorted()
   return names
-    .map((member) => ({ member, beliefs: beliefsOf(member, views) }))
-    .filter(({ beliefs }) => new Set(beliefs.map(meaning)).size > 1)
+    .map((member) => ({ member, variants: groupVariants(member, views) }))
+    .filter(({ variants }) => new Set(variants.map(comparisonKey)).size > 1)
 }
 
-function beliefsOf(member: string, views: readonly SharedView[]): SharedBelief[] {
-  const beliefs = new Map<string, SharedBelief>()
+function groupVariants(member: string, views: readonly SharedView[]): ViewVariant[] {
+  const variants = new Map<string, ViewVariant>()
   for (const { by, view } of views) {
     const { status, incarnation } = view.get(member) ?? { status: 'unknown', incarnation: 0 }
     const key = `${status} ${incarnation}`
-    const others = beliefs.get(key)?.by ?? []
-    beliefs.set(key, { status, incarnation, by: [...others, ...by].toSorted() })
+    const others = variants.get(key)?.by ?? []
+    variants.set(key, { status, incarnation, by: [...others, ...by].toSorted() })
   }
-  return [...beliefs.values()].toSorted((a, b) => b.by.length - a.by.length)
+  return [...variants.values()].toSorted((a, b) => b.by.length - a.by.length)
 }
 
-/** Who is gone is forgotten sooner here and later there: that is no disagreement. */
-function meaning({ status, incarnation }: SharedBelief): string {
-  return status !== 'unknown' && isThere(status) ? `${status} ${incarnation}` : 'gone'
+/** Treats all departed states as equal, because nodes reap departed members at different times. */
+function comparisonKey({ status, incarnation }: ViewVariant): string {
+  return status !== 'unknown' && isRunning(status) ? `${status} ${incarnation}` : 'gone'
 }

@@ -1,195 +1,200 @@
-import { durationText } from '../../../hearsay/src/base/duration-text.ts'
-import type { Member } from '../../../hearsay/src/node/api.ts'
+import type { Member } from 'hearsay'
+import { formatDurationUnits } from 'hearsay/internal/base'
 import type { Findings } from './findings.ts'
 import type { SurveyedMember } from './survey.ts'
 
-/** Whether something is well: `unknown` cannot be told, and is no fault. */
+/** The outcome of a check. `unknown` means that the check could not run, and is not a problem. */
 export type Verdict = 'ok' | 'warning' | 'failed' | 'unknown'
 
-/** One of the things that a doctor looks at. */
-export interface Diagnosed {
+/** The result of one `hearsay doctor` check. */
+export interface CheckResult {
   readonly check: string
   readonly verdict: Verdict
-  /** What was found. */
-  readonly says: string
-  /** What to do; null if nothing needs to be done. */
+  /** The finding. */
+  readonly message: string
+  /** The suggested action, or null if none is needed. */
   readonly advice: string | null
 }
 
-type Judgement = Omit<Diagnosed, 'check'>
+type CheckOutcome = Omit<CheckResult, 'check'>
 
-/** A delay of the event loop from which on probes may come too late, ms: half the least probe time-out. */
+/** The event loop lag above which probes may time out, in milliseconds: half the shortest probe timeout. */
 const MAX_LAG_MS = 100
-/** Stores let the last writer win by the clock; leases and times of logs suffer sooner. */
+/** Last-writer-wins stores depend on the clocks; leases and log timestamps are affected even sooner. */
 const MAX_SKEW_MS = 1000
-/** While much is written copies always differ in something; what differs for longer is not being repaired. */
+/** Replicas always differ briefly under write load. A difference older than this is not being repaired. */
 const OLD_DIFFERENCE_MS = 60_000
 const RECENT_MS = 600_000
 
-const CHECKS: Readonly<Record<string, (findings: Findings) => Judgement>> = {
-  members: judgeMembers,
-  'datagrams (UDP)': judgeDatagrams,
-  'streams (TCP)': judgeStreams,
-  views: judgeViews,
-  partition: judgePartition,
-  'event loop': judgeLag,
-  health: judgeHealth,
-  clocks: judgeClocks,
-  keys: judgeKeys,
-  versions: judgeVersions,
-  names: judgeNames,
-  seeds: judgeSeeds,
-  stores: judgeStores,
+const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
+  members: checkMembers,
+  'datagrams (UDP)': checkDatagrams,
+  'streams (TCP)': checkStreams,
+  views: checkViews,
+  partition: checkPartition,
+  'event loop': checkLag,
+  health: checkHealth,
+  clocks: checkClocks,
+  keys: checkKeys,
+  versions: checkVersions,
+  names: checkNames,
+  seeds: checkSeeds,
+  stores: checkStores,
 }
 
-/** Looks at everything that is known to go wrong. */
-export function diagnose(findings: Findings): Diagnosed[] {
-  return Object.entries(CHECKS).map(([check, judge]) => ({ check, ...judge(findings) }))
+/** Runs all checks against the collected findings. */
+export function diagnose(findings: Findings): CheckResult[] {
+  return Object.entries(CHECKS).map(([check, run]) => ({ check, ...run(findings) }))
 }
 
-function judgeMembers({ members }: Findings): Judgement {
+function checkMembers({ members }: Findings): CheckOutcome {
   const dead = members.filter(({ status }) => status === 'failed').map(({ name }) => name)
-  const there = members.filter(({ status }) => status === 'alive' || status === 'suspect').length
-  const found = there === 1 ? 'only this node is there' : `${there} are there`
-  if (dead.length === 0) return ok(`${found}, none is held for dead`)
-  const advice = dead.length === 1 ? `hearsay why ${dead[0]}` : `hearsay why ${dead[0]}, and so on`
-  return warning(`${found}, ${dead.length} held for dead: ${list(dead)}`, advice)
+  const live = members.filter(({ status }) => status === 'alive' || status === 'suspect').length
+  const found = live === 1 ? '1 live member (this node)' : `${live} live members`
+  if (dead.length === 0) return ok(`${found}, none failed`)
+  const advice = dead.length === 1 ? `hearsay why ${dead[0]}` : `hearsay why ${dead[0]}, and likewise for the others`
+  return warning(`${found}, ${dead.length} failed: ${list(dead)}`, advice)
 }
 
-function judgeDatagrams({ comparison, members }: Findings): Judgement {
-  const blocked = members.filter(({ planes, status }) => planes.datagram === 'down' && isLive(status))
+function checkDatagrams({ comparison, members }: Findings): CheckOutcome {
+  const blocked = members.filter(({ transports, status }) => transports.datagram === 'down' && isLive(status))
   if (blocked.length > 0)
-    return failed(`do not get through to ${list(names(blocked))}`, 'Let UDP pass in the firewalls between')
-  if (comparison === undefined) return unknown('a bare memberlist cluster cannot be asked')
-  const { silent, members: answered, strangers } = comparison.survey
-  const asked = answered.length + strangers.length
-  if (asked === 1 && silent.length === 0) return ok('there is nobody else')
-  if (silent.length === 0) return ok(`all ${asked} members have answered a question`)
-  return warning(`no answer came from ${list(silent)}`, `hearsay why ${silent[0]}`)
+    return failed(`blocked to ${list(names(blocked))}`, 'Allow UDP in the firewalls between the members')
+  if (comparison === undefined) return unknown('not supported in the memberlist dialect')
+  const { silent, members: responded, unsupported } = comparison.survey
+  const asked = responded.length + unsupported.length
+  if (asked === 1 && silent.length === 0) return ok('no other members')
+  if (silent.length === 0) return ok(`all ${asked} members responded to a query`)
+  return warning(`no response from ${list(silent)}`, `hearsay why ${silent[0]}`)
 }
 
-function judgeStreams({ streams: { joined, failed: broken }, members }: Findings): Judgement {
-  if (joined.length + broken.length === 0) return ok('there is nobody else')
+function checkStreams({ streams: { joined, failed: broken }, members }: Findings): CheckOutcome {
+  if (joined.length + broken.length === 0) return ok('no other members')
   if (broken.length === 0)
-    return ok(`an exchange with ${joined.length} ${joined.length === 1 ? 'other' : 'others'} went well`)
+    return ok(`state exchange with ${joined.length} other ${joined.length === 1 ? 'member' : 'members'} succeeded`)
   const nameOf = (address: string): string => members.find((member) => member.address === address)?.name ?? address
-  const faults = broken.map(({ address, reason }) => `${nameOf(address)} (${reason})`)
-  return failed(`do not get through to ${list(faults)}`, 'Let TCP pass in the firewalls between, on the port of gossip')
+  const failures = broken.map(({ address, reason }) => `${nameOf(address)} (${reason})`)
+  return failed(`blocked to ${list(failures)}`, 'Allow TCP on the gossip port in the firewalls between the members')
 }
 
-function judgeViews({ comparison }: Findings): Judgement {
-  if (comparison === undefined) return unknown('a bare memberlist cluster cannot be asked')
+function checkViews({ comparison }: Findings): CheckOutcome {
+  if (comparison === undefined) return unknown('not supported in the memberlist dialect')
   const { disagreements, survey } = comparison
-  if (survey.members.length < 2) return unknown('there is nobody to compare with')
-  if (disagreements.length === 0) return ok(`the ${survey.members.length} that can be asked believe the same`)
-  const whom = list(disagreements.map(({ member }) => member))
-  return warning(`members believe different things of ${whom}`, 'hearsay diff-views shows who believes what')
+  if (survey.members.length < 2) return unknown('no other members to compare with')
+  if (disagreements.length === 0) return ok(`all ${survey.members.length} responding members agree`)
+  const affected = list(disagreements.map(({ member }) => member))
+  return warning(`views differ for ${affected}`, 'hearsay diff-views shows the differences')
 }
 
-function judgePartition({ partition }: Findings): Judgement {
-  if (partition === undefined) return unknown('not watched: see the setting "partition"')
-  const { standing, members, missing, cuts } = partition
-  const who = missing.length === 0 ? '' : `, without ${list(missing)}`
-  if (standing === 'minority')
-    return failed(`this node is with a minority of ${members}${who}`, 'Look at the network between the two sides')
-  if (standing === 'forming') return warning('fewer nodes have come than are expected', 'Start the others')
-  if (cuts.length > 0)
-    return warning(
-      `the way between ${list(cuts.map(({ from, to }) => `${from} and ${to}`))} is cut`,
-      'Look at the firewalls between them',
+function checkPartition({ partition }: Findings): CheckOutcome {
+  if (partition === undefined) return unknown('detection is disabled: see the "partition" setting')
+  const { quorumStatus, members, missing, brokenLinks } = partition
+  const detail = missing.length === 0 ? '' : `, missing ${list(missing)}`
+  if (quorumStatus === 'minority')
+    return failed(
+      `this node is in a minority of the ${members} members${detail}`,
+      'Check the network between the two sides',
     )
-  if (missing.length === 0) return ok(`this node is with all ${members}`)
-  return warning(`this node is with the majority of ${members}${who}`, `hearsay why ${missing[0]}`)
+  if (quorumStatus === 'forming')
+    return warning('fewer members have joined than expected', 'Start the remaining members')
+  if (brokenLinks.length > 0)
+    return warning(
+      `the link between ${list(brokenLinks.map(({ from, to }) => `${from} and ${to}`))} is down`,
+      'Check the firewalls between them',
+    )
+  if (missing.length === 0) return ok(`all ${members} members are reachable`)
+  return warning(`this node is in the majority of the ${members} members${detail}`, `hearsay why ${missing[0]}`)
 }
 
-function judgeLag({ stats, comparison, self }: Findings): Judgement {
+function checkLag({ stats, comparison, self }: Findings): CheckOutcome {
   const all = comparison?.survey.members ?? [{ name: self, lagMs: stats.eventLoopLagMs }]
   const late = all
     .filter(({ lagMs }) => lagMs > MAX_LAG_MS)
     .map(({ name, lagMs }) => `${name} (${lagMs.toFixed(0)} ms)`)
   const worst = Math.max(...all.map(({ lagMs }) => lagMs))
-  if (late.length === 0) return ok(`timers come at most ${worst.toFixed(0)} ms late`)
-  return warning(`timers come late on ${list(late)}`, 'Give that process more CPU, or move long computations out of it')
+  if (late.length === 0) return ok(`lag is at most ${worst.toFixed(0)} ms`)
+  return warning(`high lag on ${list(late)}`, 'Give the process more CPU, or move long computations out of it')
 }
 
-function judgeHealth({ stats, comparison, self }: Findings): Judgement {
+function checkHealth({ stats, comparison, self }: Findings): CheckOutcome {
   const all = comparison?.survey.members ?? [{ name: self, health: stats.health }]
-  const ill = all.filter(({ health }) => health > 0).map(({ name, health }) => `${name} (${health})`)
-  if (ill.length === 0) return ok('no node doubts itself')
+  const degraded = all.filter(({ health }) => health > 0).map(({ name, health }) => `${name} (${health})`)
+  if (degraded.length === 0) return ok('all health scores are 0')
   return warning(
-    `answers were missing at ${list(ill)}`,
-    'It passes by itself; if it stays, look at CPU and network there',
+    `degraded health score (missed acks) on ${list(degraded)}`,
+    'This usually recovers by itself; if it persists, check CPU and network on those members',
   )
 }
 
-function judgeClocks({ comparison, self }: Findings): Judgement {
+function checkClocks({ comparison, self }: Findings): CheckOutcome {
   const others = (comparison?.survey.members ?? []).filter(({ name }) => name !== self)
-  if (others.length === 0) return unknown('there is nobody to compare with')
-  const isWrong = ({ skewMs, errorMs }: SurveyedMember): boolean => Math.abs(skewMs) - errorMs > MAX_SKEW_MS
-  const wrong = others.filter(isWrong).map(({ name, skewMs }) => `${name} by ${(skewMs / 1000).toFixed(1)} s`)
-  if (wrong.length > 0)
+  if (others.length === 0) return unknown('no other members to compare with')
+  const isSkewed = ({ skewMs, errorMs }: SurveyedMember): boolean => Math.abs(skewMs) - errorMs > MAX_SKEW_MS
+  const skewed = others.filter(isSkewed).map(({ name, skewMs }) => `${name} by ${(skewMs / 1000).toFixed(1)} s`)
+  if (skewed.length > 0)
     return warning(
-      `not the same as here on ${list(wrong)}`,
-      'Let NTP set them: of two writes to a store the later one wins',
+      `clock skew on ${list(skewed)}`,
+      'Synchronize the clocks with NTP: stores resolve conflicting writes by timestamp',
     )
-  const most = Math.max(...others.map(({ skewMs }) => Math.abs(skewMs)))
-  return ok(`at most ${most.toFixed(0)} ms apart`)
+  const maxSkewMs = Math.max(...others.map(({ skewMs }) => Math.abs(skewMs)))
+  return ok(`at most ${maxSkewMs.toFixed(0)} ms apart`)
 }
 
-function judgeKeys({ comparison }: Findings): Judgement {
+function checkKeys({ comparison }: Findings): CheckOutcome {
   const all = comparison?.survey.members ?? []
   const rings = new Map<string, string[]>()
   for (const { name, keys } of all) {
     const ring = keys.length === 0 ? 'none' : [keys[0], ...keys.slice(1).toSorted()].join(' ')
     rings.set(ring, [...(rings.get(ring) ?? []), name])
   }
-  if (rings.size === 0) return unknown('a bare memberlist cluster cannot be asked')
+  if (rings.size === 0) return unknown('not supported in the memberlist dialect')
   if (rings.size > 1) {
-    const which = [...rings].map(([ring, holders]) => `${ring} on ${list(holders)}`)
-    return warning(`not all have the same: ${which.join('; ')}`, 'Bring the change of keys to its end on every member')
+    const groups = [...rings].map(([ring, holders]) => `${ring} on ${list(holders)}`)
+    return warning(`keyrings differ: ${groups.join('; ')}`, 'Complete the key rotation on every member')
   }
   const [ring] = [...rings.keys()] as [string]
-  return ok(ring === 'none' ? 'none: what is sent can be read on its way' : `all encrypt with ${ring.split(' ')[0]}`)
+  return ok(ring === 'none' ? 'none: traffic is not encrypted' : `all encrypt with ${ring.split(' ')[0]}`)
 }
 
-function judgeVersions({ comparison }: Findings): Judgement {
+function checkVersions({ comparison }: Findings): CheckOutcome {
   const all = comparison?.survey.members ?? []
-  if (all.length === 0) return unknown('a bare memberlist cluster cannot be asked')
+  if (all.length === 0) return unknown('not supported in the memberlist dialect')
   const versions = [...new Set(all.map(({ version }) => version ?? 'unknown'))].toSorted()
-  const strangers = comparison?.survey.strangers ?? []
-  const others = strangers.length === 0 ? '' : `; not hearsay's, or older: ${list(strangers)}`
+  const unsupported = comparison?.survey.unsupported ?? []
+  const others = unsupported.length === 0 ? '' : `; Serf agents or older versions: ${list(unsupported)}`
   if (versions.length === 1) return ok(`${versions[0]} everywhere${others}`)
-  return warning(`${list(versions)} are in use${others}`, 'They work together; bring the upgrade to its end')
+  return warning(`${list(versions)} are in use${others}`, 'These versions are compatible; complete the upgrade')
 }
 
-function judgeNames({ histories, now }: Findings): Judgement {
-  const claims = histories.flatMap(({ name, facts }) =>
-    facts.flatMap((fact) =>
-      fact.type === 'conflict' && now - fact.at < RECENT_MS ? [`${name} (${fact.claimant})`] : [],
+function checkNames({ histories, now }: Findings): CheckOutcome {
+  const claims = histories.flatMap(({ name, entries }) =>
+    entries.flatMap((entry) =>
+      entry.type === 'conflict' && now - entry.at < RECENT_MS ? [`${name} (${entry.claimant})`] : [],
     ),
   )
-  if (claims.length === 0) return ok('no name was claimed twice in the last ten minutes')
-  return failed(`claimed by another address too: ${list([...new Set(claims)])}`, 'Give each member a name of its own')
+  if (claims.length === 0) return ok('no name conflicts in the last ten minutes')
+  return failed(`also claimed by another address: ${list([...new Set(claims)])}`, 'Give each member a unique name')
 }
 
-function judgeSeeds({ seeds }: Findings): Judgement {
-  if (seeds.length === 0) return ok('none are set')
-  const lost = seeds.filter(({ addresses }) => addresses === 0).map(({ seed }) => seed)
-  if (lost.length > 0) return warning(`no address is found for ${list(lost)}`, 'Mend the name, or the setting "join"')
+function checkSeeds({ seeds }: Findings): CheckOutcome {
+  if (seeds.length === 0) return ok('none configured')
+  const unresolved = seeds.filter(({ addresses }) => addresses === 0).map(({ seed }) => seed)
+  if (unresolved.length > 0)
+    return warning(`cannot resolve ${list(unresolved)}`, 'Fix the name in DNS or in the "join" setting')
   const absent = seeds.filter(({ isMember }) => !isMember).map(({ seed }) => seed)
   if (absent.length === 0) return ok(`all ${seeds.length} are members`)
-  return warning(`no member is at ${list(absent)}`, 'Start it, or take it out of the setting "join"')
+  return warning(`no member at ${list(absent)}`, 'Start that seed, or remove it from the "join" setting')
 }
 
-function judgeStores({ stores, now }: Findings): Judgement {
-  if (stores.length === 0) return ok('none are open here')
-  const old = stores.flatMap(({ name, differing }) =>
-    differing
+function checkStores({ stores, now }: Findings): CheckOutcome {
+  if (stores.length === 0) return ok('none open on this node')
+  const old = stores.flatMap(({ name, divergent }) =>
+    divergent
       .filter(({ since }) => now - since > OLD_DIFFERENCE_MS)
-      .map((difference) => `${name} from ${difference.with} for ${durationText(now - difference.since)}`),
+      .map((difference) => `${name} from ${difference.with} for ${formatDurationUnits(now - difference.since)}`),
   )
-  if (old.length === 0) return ok(`${list(stores.map(({ name }) => name))}: no copy differs for long`)
-  return warning(`copies differ: ${list(old)}`, 'hearsay status has the warnings that say why')
+  if (old.length === 0) return ok(`${list(stores.map(({ name }) => name))}: no lasting differences`)
+  return warning(`replicas differ: ${list(old)}`, 'Check the warnings in hearsay status for the cause')
 }
 
 function isLive(status: Member['status']): boolean {
@@ -207,18 +212,18 @@ function list(items: readonly string[]): string {
   return rest > 0 ? `${items.slice(0, MAX_LISTED).join(', ')} and ${rest} more` : items.join(', ')
 }
 
-function ok(says: string): Judgement {
-  return { verdict: 'ok', says, advice: null }
+function ok(message: string): CheckOutcome {
+  return { verdict: 'ok', message, advice: null }
 }
 
-function unknown(says: string): Judgement {
-  return { verdict: 'unknown', says, advice: null }
+function unknown(message: string): CheckOutcome {
+  return { verdict: 'unknown', message, advice: null }
 }
 
-function warning(says: string, advice: string): Judgement {
-  return { verdict: 'warning', says, advice }
+function warning(message: string, advice: string): CheckOutcome {
+  return { verdict: 'warning', message, advice }
 }
 
-function failed(says: string, advice: string): Judgement {
-  return { verdict: 'failed', says, advice }
+function failed(message: string, advice: string): CheckOutcome {
+  return { verdict: 'failed', message, advice }
 }

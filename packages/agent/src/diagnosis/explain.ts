@@ -1,49 +1,52 @@
-import { durationText } from '../../../hearsay/src/base/duration-text.ts'
-import type { Member } from '../../../hearsay/src/node/api.ts'
-import type { MemberFact } from '../../../hearsay/src/node/diagnosis/chronicle-api.ts'
+import type { Member } from 'hearsay'
+import type { HistoryEntry } from 'hearsay/internal'
+import { formatDurationUnits } from 'hearsay/internal/base'
 
-/** From when to when, ms since 1970. */
+/** A time range, in milliseconds since the Unix epoch. */
 export interface Span {
   readonly from: number
   readonly to: number
 }
 
-/** What a conclusion about a member is drawn from. */
+/** The evidence from which a member's status is explained. */
 export interface Evidence {
   readonly name: string
-  /** Undefined if it has been forgotten. */
+  /** Undefined if the member has been reaped. */
   readonly member: Member | undefined
-  readonly facts: readonly MemberFact[]
-  /** Milliseconds since 1970. */
+  readonly entries: readonly HistoryEntry[]
+  /** Milliseconds since the Unix epoch. */
   readonly now: number
-  /** For how long its process has run, if it says so, ms. */
+  /** The member's uptime in milliseconds, if it reported one. */
   readonly upMs: number | undefined
-  /** When it held this node for suspect or dead, if it says so. */
-  readonly missedUs: readonly Span[] | undefined
-  /** Other members that were found dead here at about the same time, and how many others there are. */
+  /** The periods in which the member considered this node suspect or failed, if it reported them. */
+  readonly suspectedUs: readonly Span[] | undefined
+  /** Other members that failed at about the same time. `others` is the total number of other members. */
   readonly alsoFailed: readonly string[]
   readonly others: number
 }
 
-/** One sentence about what happened, and one about what to do. */
+/** An explanation and a suggested action, one sentence each. */
 export interface Conclusion {
   readonly conclusion: string
   readonly advice: string
 }
 
-type FactOf<T extends MemberFact['type']> = MemberFact & { readonly type: T }
+type EntryOfType<T extends HistoryEntry['type']> = HistoryEntry & { readonly type: T }
 
-/** Suspicions of a member that are older say nothing about how it does now. */
+/** Older suspicions say nothing about a member's current state. */
 const RECENT_MS = 600_000
-const NOTHING_TO_DO = 'Nothing needs to be done.'
+const NO_ACTION = 'No action is needed.'
 
-/** Why a member stands as it does. */
+/** Explains a member's status. */
 export function explain(evidence: Evidence): Conclusion {
   const { member, name } = evidence
   if (member?.self === true) return explainSelf(evidence)
   switch (member?.status) {
     case undefined:
-      return { conclusion: `${name} was a member, and has been forgotten.`, advice: 'If it shall come back, start it.' }
+      return {
+        conclusion: `${name} was a member, and has been removed from the member list.`,
+        advice: 'Start it again if it should rejoin.',
+      }
     case 'alive':
       return explainAlive(evidence)
     case 'suspect':
@@ -51,131 +54,138 @@ export function explain(evidence: Evidence): Conclusion {
     case 'failed':
       return explainFailed(evidence)
     case 'leaving':
-      return { conclusion: `${name} is leaving on purpose.`, advice: NOTHING_TO_DO }
+      return { conclusion: `${name} is leaving gracefully.`, advice: NO_ACTION }
     case 'left':
       return {
-        conclusion: `${name} left on purpose${elapsed(evidence, 'leave', (time) => `, ${time} ago`)}.`,
-        advice: 'If it shall come back, start it.',
+        conclusion: `${name} left gracefully${elapsed(evidence, 'leave', (time) => `, ${time} ago`)}.`,
+        advice: 'Start it again if it should rejoin.',
       }
   }
 }
 
-function explainSelf({ name, facts, now }: Evidence): Conclusion {
-  const accused = facts.filter((fact) => fact.type === 'accused').filter(({ at }) => now - at < RECENT_MS)
+function explainSelf({ name, entries, now }: Evidence): Conclusion {
+  const accused = entries.filter((entry) => entry.type === 'accused').filter(({ at }) => now - at < RECENT_MS)
   if (accused.length === 0)
-    return { conclusion: `${name} is this node, and nobody has suspected it lately.`, advice: NOTHING_TO_DO }
-  const by = listOf([...new Set(accused.map((fact) => fact.by))])
-  const conclusion = `${name} is this node: ${by} did not reach it ${durationText(now - (accused.at(-1)?.at ?? now))} ago, and it has refuted that.`
+    return { conclusion: `${name} is this node, and has not been suspected recently.`, advice: NO_ACTION }
+  const by = formatList([...new Set(accused.map((entry) => entry.by))])
+  const conclusion = `${name} is this node: ${by} suspected it ${formatDurationUnits(now - (accused.at(-1)?.at ?? now))} ago, and it has refuted that.`
   return {
     conclusion,
-    advice: 'If it goes on, this host is too busy or its network loses packets: see "hearsay doctor".',
+    advice: 'If this recurs, this host is overloaded or its network drops packets: run "hearsay doctor".',
   }
 }
 
 function explainAlive(evidence: Evidence): Conclusion {
-  const { name, member, facts, now } = evidence
-  const joinedAt = facts.findLastIndex(({ type }) => type === 'join')
-  const failed = last(facts.slice(0, Math.max(0, joinedAt)), 'fail')
-  if (failed !== undefined) return explainReturn(evidence, failed, facts[joinedAt] as MemberFact)
-  const blocked = (['datagram', 'stream'] as const).find((plane) => member?.planes[plane] === 'down')
+  const { name, member, entries, now } = evidence
+  const joinedAt = entries.findLastIndex(({ type }) => type === 'join')
+  const failed = last(entries.slice(0, Math.max(0, joinedAt)), 'fail')
+  if (failed !== undefined) return explainReturn(evidence, failed, entries[joinedAt] as HistoryEntry)
+  const blocked = (['datagram', 'stream'] as const).find((transport) => member?.transports[transport] === 'down')
   if (blocked !== undefined) {
-    const [way, protocol] = blocked === 'datagram' ? ['datagrams', 'UDP'] : ['streams', 'TCP']
-    const conclusion = `${name} is alive, but ${way} (${protocol}) from this node do not get through to it.`
-    return { conclusion, advice: `Let ${protocol} to ${member?.address} pass in the firewalls between.` }
+    const [kind, protocol] = blocked === 'datagram' ? ['datagrams', 'UDP'] : ['streams', 'TCP']
+    const conclusion = `${name} is alive, but ${kind} (${protocol}) from this node do not reach it.`
+    return { conclusion, advice: `Allow ${protocol} to ${member?.address} in the firewalls between the two.` }
   }
-  const refuted = facts.filter(({ type, at }) => type === 'refute' && now - at < RECENT_MS).length
-  if (refuted === 0)
-    return { conclusion: `${name} is alive, and nothing was wrong with it lately.`, advice: NOTHING_TO_DO }
+  const refuted = entries.filter(({ type, at }) => type === 'refute' && now - at < RECENT_MS).length
+  if (refuted === 0) return { conclusion: `${name} is alive, and has had no recent problems.`, advice: NO_ACTION }
   const times = refuted === 1 ? 'once' : `${refuted} times`
-  const conclusion = `${name} is alive: it was suspected ${times} in the last ten minutes, and has refuted that.`
-  return { conclusion, advice: `If it goes on, its host is too busy or loses packets: run "hearsay doctor" there.` }
+  const conclusion = `${name} is alive: it was suspected ${times} in the last ten minutes, and refuted the suspicion.`
+  return { conclusion, advice: 'If this recurs, its host is overloaded or drops packets: run "hearsay doctor" there.' }
 }
 
-/** It was held for dead, and is there again. */
-function explainReturn(evidence: Evidence, failed: FactOf<'fail'>, joined: MemberFact): Conclusion {
-  const { name, now, upMs, missedUs } = evidence
-  const troubledAt = troubledSince(evidence.facts, failed)
-  const since = `${name} is alive again, for ${durationText(now - joined.at)}; it had been held for dead for ${durationText(joined.at - failed.at)}`
+/** Explains a member that was marked as failed and is alive again. */
+function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Conclusion {
+  const { name, now, upMs, suspectedUs } = evidence
+  const suspectedAt = suspectedSince(evidence.entries, failed)
+  const since = `${name} has been alive again for ${formatDurationUnits(now - joined.at)}, after being marked failed for ${formatDurationUnits(joined.at - failed.at)}`
   if (upMs === undefined) {
-    return { conclusion: `${since}.`, advice: `Why, its own log may tell: it does not answer hearsay's questions.` }
+    return {
+      conclusion: `${since}.`,
+      advice: `Check its log for the cause: it does not respond to diagnostic queries.`,
+    }
   }
-  if (now - upMs > troubledAt) {
-    const cause = wasRefused(evidence, failed.at) ? 'its process had ended' : 'its process or its host had ended'
-    return { conclusion: `${since}: ${cause}, and was started again.`, advice: 'Look into its log for why it ended.' }
+  if (now - upMs > suspectedAt) {
+    const cause = wasRefused(evidence, failed.at)
+      ? 'its process had exited'
+      : 'its process had exited or its host was down'
+    return { conclusion: `${since}: ${cause}, and it was restarted.`, advice: 'Check its log for why it stopped.' }
   }
-  const isMutual = missedUs?.some(({ from, to }) => from < joined.at && to > troubledAt) === true
+  const isMutual = suspectedUs?.some(({ from, to }) => from < joined.at && to > suspectedAt) === true
   if (!isMutual) {
-    const conclusion = `${since}: its process is the same as before, and did not miss us: it did not run, or only its answers were lost.`
-    return { conclusion, advice: 'Look whether its host was stopped, suspended or overloaded at that time.' }
+    const conclusion = `${since}: its process was not restarted and never suspected this node, so it was paused, or only its responses were lost.`
+    return { conclusion, advice: 'Check whether its host was stopped, suspended or overloaded at that time.' }
   }
-  const conclusion = `${since}: its process ran all the time and did not reach this node either, so the network between was cut.`
-  return { conclusion, advice: 'Look into the switches and firewalls between for that time; the members need nothing.' }
+  const conclusion = `${since}: its process kept running and could not reach this node either, so the network was partitioned.`
+  return {
+    conclusion,
+    advice: 'Check the switches and firewalls between the two for that period; the members need no action.',
+  }
 }
 
 function explainSuspect(evidence: Evidence): Conclusion {
-  const suspicion = last(evidence.facts, 'suspect')
+  const suspicion = last(evidence.entries, 'suspect')
   const since = elapsed(evidence, 'suspect', (time) => `, for ${time}`)
   const by = suspicion === undefined ? '' : ` by ${suspicion.by}${since}`
-  const conclusion = `${evidence.name} is suspected${by}: it did not answer, and has not refuted that yet.`
-  return { conclusion, advice: 'Wait: within half a minute it has refuted it, or is held for dead.' }
+  const conclusion = `${evidence.name} is suspected${by}: it missed a probe, and has not refuted the suspicion yet.`
+  return { conclusion, advice: 'Wait: within about 30 seconds it will refute the suspicion or be marked failed.' }
 }
 
 function explainFailed(evidence: Evidence): Conclusion {
   const { name, member, alsoFailed, others } = evidence
-  const since = `${name} is held for dead${elapsed(evidence, 'fail', (time) => `, for ${time}`)}`
-  if (wasRefused(evidence, last(evidence.facts, 'fail')?.at ?? 0)) {
-    const advice = `Look into its log for why it ended, and start it again.`
+  const since = `${name} was marked failed${elapsed(evidence, 'fail', (time) => ` ${time} ago`)}`
+  if (wasRefused(evidence, last(evidence.entries, 'fail')?.at ?? 0)) {
+    const advice = 'Check its log for why it exited, and restart it.'
     return {
-      conclusion: `${since}: its host answers, but nobody listens on ${member?.address}, so its process has ended.`,
+      conclusion: `${since}: its host refuses connections on ${member?.address}, so its process has exited.`,
       advice,
     }
   }
   if (others > 0 && alsoFailed.length === others) {
-    const conclusion = `${since}, and so is every other member since then: it is this node that is cut off.`
+    const conclusion = `${since}, as was every other member at about that time: this node is the one that is isolated.`
     return {
       conclusion,
-      advice: 'Look at the network of this host. Once it works the members find each other by themselves.',
+      advice: 'Check the network of this host. The members reconnect automatically once it works.',
     }
   }
   if (alsoFailed.length > 0) {
-    const conclusion = `${since}, and ${listOf(alsoFailed)} since about the same time: they share a host or a network that is gone.`
-    return { conclusion, advice: 'Look for what they share: a switch, a rack, a zone.' }
+    const conclusion = `${since}, as was ${formatList(alsoFailed)} at about that time: a host or network that they share is down.`
+    return { conclusion, advice: 'Check what they share: a switch, a rack or a zone.' }
   }
-  const conclusion = `${since}: nothing comes back from it by any way, so its host is down or frozen, or the network to it is cut.`
+  const conclusion = `${since}: it responds to neither direct nor indirect probes, so its host is down or paused, or the network to it is partitioned.`
   return {
     conclusion,
-    advice: `See whether its host answers ("ping ${member?.host}"), and if it does, run "hearsay status" there.`,
+    advice: `Check whether its host responds ("ping ${member?.host}"), and if so, run "hearsay status" there.`,
   }
 }
 
-/** What belongs to one event is found out by different members within so long, ms. */
-export const NEAR_MS = 60_000
+/** Observations within this window are attributed to the same incident, in milliseconds. */
+export const INCIDENT_WINDOW_MS = 60_000
 
-/** When the suspicion began that ended with the verdict. */
-function troubledSince(facts: readonly MemberFact[], failed: FactOf<'fail'>): number {
-  return last(facts.slice(0, facts.indexOf(failed)), 'suspect')?.at ?? failed.at
+/** Returns when the suspicion that led to the failure began. */
+function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'fail'>): number {
+  return last(entries.slice(0, entries.indexOf(failed)), 'suspect')?.at ?? failed.at
 }
 
-/** Whether the host has said before the verdict that nobody listens there. */
-function wasRefused({ facts }: Evidence, failedAt: number): boolean {
-  const before = facts.filter(({ at }) => at <= failedAt && at > failedAt - NEAR_MS)
+/** Returns whether the member's host refused a connection shortly before the failure. */
+function wasRefused({ entries }: Evidence, failedAt: number): boolean {
+  const before = entries.filter(({ at }) => at <= failedAt && at > failedAt - INCIDENT_WINDOW_MS)
   return before.some(
-    (fact) =>
-      (fact.type === 'probe' && fact.stream === 'refused') ||
-      ((fact.type === 'suspect' || fact.type === 'second') && fact.refused),
+    (entry) =>
+      (entry.type === 'probe' && entry.stream === 'refused') ||
+      ((entry.type === 'suspect' || entry.type === 'second') && entry.refused),
   )
 }
 
-function last<T extends MemberFact['type']>(facts: readonly MemberFact[], type: T): FactOf<T> | undefined {
-  return facts.findLast((fact): fact is FactOf<T> => fact.type === type)
+function last<T extends HistoryEntry['type']>(entries: readonly HistoryEntry[], type: T): EntryOfType<T> | undefined {
+  return entries.findLast((entry): entry is EntryOfType<T> => entry.type === type)
 }
 
-/** How long ago something happened; nothing if it was before this node came. */
-function elapsed({ facts, now }: Evidence, type: MemberFact['type'], text: (duration: string) => string): string {
-  const fact = last(facts, type)
-  return fact === undefined ? '' : text(durationText(now - fact.at))
+/** Formats the time since the last entry of a type. Returns an empty string if there is none. */
+function elapsed({ entries, now }: Evidence, type: HistoryEntry['type'], text: (duration: string) => string): string {
+  const entry = last(entries, type)
+  return entry === undefined ? '' : text(formatDurationUnits(now - entry.at))
 }
 
-function listOf(names: readonly string[]): string {
+function formatList(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
 }

@@ -1,41 +1,37 @@
-import type { JoinResult, Member, NodeStats } from '../../../hearsay/src/node/api.ts'
-import type { MemberHistory } from '../../../hearsay/src/node/diagnosis/chronicle-api.ts'
-import type { SeedState } from '../../../hearsay/src/node/diagnosis/diagnosis.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import type { PartitionView } from '../../../hearsay/src/node/partition-api.ts'
-import type { StoreInfo } from '../../../hearsay/src/node/stores/store-api.ts'
+import type { HearsayNode, JoinResult, Member, NodeStats, PartitionView, StoreInfo } from 'hearsay'
+import type { MemberHistory, SeedState } from 'hearsay/internal'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 
-/** What there is to judge. */
+/** The data that the doctor's checks examine. */
 export interface Findings {
   readonly self: string
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   readonly now: number
   readonly members: readonly Member[]
   readonly stats: NodeStats
-  /** Undefined if the others cannot be asked: a bare memberlist cluster. */
+  /** Undefined in the memberlist dialect, which has no queries. */
   readonly comparison: ViewComparison | undefined
-  /** What came of an exchange over a stream with the others, by address. */
+  /** The results of a TCP state exchange with the other members, by address. */
   readonly streams: JoinResult
   readonly seeds: readonly SeedState[]
-  /** Undefined if the node does not watch for partitions. */
+  /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
   readonly stores: readonly StoreInfo[]
   readonly histories: readonly MemberHistory[]
 }
 
-/** So many members are tried over streams; of a larger cluster these are the first by name. */
+/** The number of members tested over TCP. In a larger cluster, the first ones by name. */
 const MAX_STREAMS = 32
-const STREAM_MS = 3000
+const STREAM_TIMEOUT_MS = 3000
 
-/** Asks the others, tries the ways to them, and looks the seeds up. @throws HearsayError ERR_CLOSED */
+/** Surveys the members, tests TCP connectivity and resolves the seeds. @throws {HearsayError} `ERR_CLOSED`. */
 export async function gatherFindings(node: HearsayNode): Promise<Findings> {
   const members = node.members()
   const others = members.filter(({ self, status }) => !self && (status === 'alive' || status === 'suspect'))
   const addresses = others.slice(0, MAX_STREAMS).map(({ address }) => address)
   const [comparison, streams, seeds] = await Promise.all([
     node.diagnosis.canAsk ? compareViews(node) : undefined,
-    node.join(addresses, { timeoutMs: STREAM_MS, replay: true }), // an exchange as any other: it passes no events over
+    node.join(addresses, { timeoutMs: STREAM_TIMEOUT_MS, replay: true }), // with replay, this is an ordinary push/pull that skips no events
     node.diagnosis.seeds(),
   ])
   return {
@@ -48,6 +44,6 @@ export async function gatherFindings(node: HearsayNode): Promise<Findings> {
     seeds,
     partition: node.partition?.view,
     stores: node.stores(),
-    histories: node.diagnosis.remembered.map((name) => node.diagnosis.history(name)),
+    histories: node.diagnosis.knownMembers.map((name) => node.diagnosis.history(name)),
   }
 }

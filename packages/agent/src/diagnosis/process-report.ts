@@ -1,19 +1,19 @@
-/** What may not leave the machine, wherever it stands, and what is no setting. */
-const LEFT_OUT = /^(?:key|logger|signal)$|auth|token|secret|password/i
+/** Matches the names of secrets and of options that are not settings, at any depth. */
+const REDACTED = /^(?:key|logger|signal)$|auth|token|secret|password/i
 
-/** An agent's settings without its secrets, as JSON can say them. Tags and addresses stay. */
-export function plainSettings(options: { readonly key?: unknown }): Readonly<Record<string, unknown>> {
-  const text = JSON.stringify(options, (name, value: unknown) => (LEFT_OUT.test(name) ? undefined : value))
+/** Returns an agent's options as JSON-compatible data without secrets. Tags and addresses are kept. */
+export function redactedSettings(options: { readonly key?: unknown }): Readonly<Record<string, unknown>> {
+  const text = JSON.stringify(options, (name, value: unknown) => (REDACTED.test(name) ? undefined : value))
   return { ...(JSON.parse(text) as Readonly<Record<string, unknown>>), encrypted: options.key !== undefined }
 }
 
 /**
- * Node's diagnostic report of this process: memory, handles, stack, limits. Without its environment and command line, which
- * may hold keys.
+ * Returns the Node.js diagnostic report of this process, without the environment and command line, which may contain
+ * keys.
  */
 export function processReport(): Readonly<Record<string, unknown>> {
   if (process.report === undefined) return {}
-  Object.assign(process.report, { excludeNetwork: true }) // it would look up the names of all peers, and wait for them
+  Object.assign(process.report, { excludeNetwork: true }) // avoids a blocking reverse DNS lookup for every socket
   const {
     header,
     environmentVariables: _secret,
@@ -21,6 +21,6 @@ export function processReport(): Readonly<Record<string, unknown>> {
   } = process.report.getReport() as Readonly<Record<string, unknown>> & {
     readonly header?: Readonly<Record<string, unknown>>
   }
-  const { commandLine: _keys, ...facts } = header ?? {}
-  return { header: facts, ...report }
+  const { commandLine: _keys, ...safeHeader } = header ?? {}
+  return { header: safeHeader, ...report }
 }

@@ -1,43 +1,49 @@
-import { SURVEY } from '../../../hearsay/src/node/diagnosis/answers.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { readSurvey, type SurveyAnswer } from './answers.ts'
+import type { HearsayNode } from 'hearsay'
+import { SURVEY } from 'hearsay/internal'
+import { readSurvey, type SurveyResponse } from './responses.ts'
 
-/** How long members may take to answer; most need a few milliseconds, and Serf's agents never do. */
-export const ANSWER_MS = 2000
-/** One other member brings each answer as well: a datagram that is lost shall not look like a member that is silent. */
-export const RELAY = 1
+/** The timeout of diagnostic queries. Most members respond within milliseconds; Serf agents never do. */
+export const QUERY_TIMEOUT_MS = 2000
+/**
+ * Each response is also relayed through one other member, so that a lost datagram does not look like a silent member.
+ */
+export const RELAY_FACTOR = 1
 
-/** How a member stands. */
-export interface SurveyedMember extends SurveyAnswer {
+/** A member's survey response, with its estimated clock skew. */
+export interface SurveyedMember extends SurveyResponse {
   readonly name: string
-  /** How far its clock is ahead of this node's, ms, and by how much that may be wrong. */
+  /** How far its clock is ahead of this node's, in milliseconds. `errorMs` is the uncertainty. */
   readonly skewMs: number
   readonly errorMs: number
 }
 
-/** How all members stand that are there, this node among them. */
+/** The survey responses of all live members, including this node. */
 export interface Survey {
   readonly members: readonly SurveyedMember[]
-  /** They have the question, but do not know it: Serf's agents, and older nodes. */
-  readonly strangers: readonly string[]
-  /** Nothing came from them. */
+  /** Members that acknowledged the query but do not support it: Serf agents and older versions. */
+  readonly unsupported: readonly string[]
+  /** Members that did not respond. */
   readonly silent: readonly string[]
 }
 
-/** Asks all members how they stand, or some. @throws HearsayError ERR_UNSUPPORTED, ERR_CLOSED */
+/** Surveys all members, or the named ones. @throws {HearsayError} `ERR_UNSUPPORTED`, `ERR_CLOSED`. */
 export async function surveyMembers(node: HearsayNode, nodes?: readonly string[]): Promise<Survey> {
   const askedAt = node.diagnosis.now
-  const whom = nodes === undefined ? {} : { nodes }
-  const query = node.diagnosis.ask(SURVEY, new Uint8Array(0), { timeoutMs: ANSWER_MS, relay: RELAY, ...whom })
+  const filter = nodes === undefined ? {} : { nodes }
+  const query = node.diagnosis.ask(SURVEY, new Uint8Array(0), {
+    timeoutMs: QUERY_TIMEOUT_MS,
+    relay: RELAY_FACTOR,
+    ...filter,
+  })
   const members: SurveyedMember[] = []
   for await (const { type, from, payload, afterMs } of query) {
-    const answer = type === 'response' ? readSurvey(payload) : undefined
-    if (answer === undefined) continue
-    members.push({ name: from, ...answer, skewMs: answer.at - askedAt - afterMs / 2, errorMs: afterMs / 2 })
+    const response = type === 'response' ? readSurvey(payload) : undefined
+    if (response === undefined) continue
+    members.push({ name: from, ...response, skewMs: response.at - askedAt - afterMs / 2, errorMs: afterMs / 2 })
   }
   const { asked, silent } = await query.summary
   const known = new Set([...members.map(({ name }) => name), ...silent])
-  return { members: members.toSorted(byName), strangers: asked.filter((name) => !known.has(name)), silent }
+  return { members: members.toSorted(byName), unsupported: asked.filter((name) => !known.has(name)), silent }
 }
 
 function byName(a: SurveyedMember, b: SurveyedMember): number {

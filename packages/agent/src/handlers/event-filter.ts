@@ -1,31 +1,31 @@
-import { nearest } from '../../../hearsay/src/base/nearest.ts'
-import { HearsayError } from '../../../hearsay/src/node/errors.ts'
-import { MEMBER_EVENTS, type Occurrence } from './occurrence.ts'
+import { HearsayError } from 'hearsay'
+import { nearest } from 'hearsay/internal/base'
+import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
 
-/** Whether a handler is for this. */
-export type EventFilter = (occurrence: Occurrence) => boolean
+/** Returns whether an event should be passed to a handler. */
+export type EventFilter = (trigger: HandlerEvent) => boolean
 
 const KINDS = [...Object.values(MEMBER_EVENTS), 'user', 'query', '*'] as const
 
 /**
- * Reads a filter as Serf writes it: `member-join,member-failed`, `user:deploy`, `query`, `*`.
- * @throws HearsayError ERR_BAD_OPTION
+ * Parses a filter in Serf's syntax: `member-join,member-failed`, `user:deploy`, `query`, `*`.
+ * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
 export function eventFilter(text: string): EventFilter {
-  const filters = text.split(',').map((part) => filterOf(part.trim()))
-  return (occurrence) => filters.some((matches) => matches(occurrence))
+  const filters = text.split(',').map((part) => parseFilter(part.trim()))
+  return (trigger) => filters.some((matches) => matches(trigger))
 }
 
-function filterOf(text: string): EventFilter {
+function parseFilter(text: string): EventFilter {
   const [, kind = '', name = ''] = /^(user|query):(.*)$/s.exec(text) ?? [text, text]
   if (!KINDS.some((known) => known === kind)) {
-    const advice = `did you mean "${nearest(kind, KINDS)}"? There are ${KINDS.join(', ')}, user:NAME and query:NAME`
-    throw new HearsayError('ERR_BAD_OPTION', `"${text}" is no event for a handler; ${advice}`)
+    const advice = `did you mean "${nearest(kind, KINDS)}"? Valid events: ${KINDS.join(', ')}, user:NAME and query:NAME`
+    throw new HearsayError('ERR_BAD_OPTION', `unknown handler event "${text}"; ${advice}`)
   }
-  return (occurrence) => kind === '*' || (occurrence.event === kind && (name === '' || nameOf(occurrence) === name))
+  return (trigger) => kind === '*' || (trigger.event === kind && (name === '' || eventName(trigger) === name))
 }
 
-function nameOf(occurrence: Occurrence): string | undefined {
-  if (occurrence.event === 'user') return occurrence.user.name
-  return occurrence.event === 'query' ? occurrence.query.name : undefined
+function eventName(trigger: HandlerEvent): string | undefined {
+  if (trigger.event === 'user') return trigger.user.name
+  return trigger.event === 'query' ? trigger.query.name : undefined
 }

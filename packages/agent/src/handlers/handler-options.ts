@@ -1,49 +1,54 @@
-import { HearsayError } from '../../../hearsay/src/node/errors.ts'
-import { commandWords } from '../../../hearsay/src/node/programs/command-words.ts'
+import { HearsayError } from 'hearsay'
+import { splitCommand } from 'hearsay/internal'
 import { eventFilter } from './event-filter.ts'
 
-/** A program that an agent runs when something happens. */
+/** A program that the agent runs on membership events, user events or queries. */
 export interface HandlerOptions {
-  /** For which events, as Serf writes it: `member-join,member-failed`, `user:deploy`, `query:load`. Default `*`: all. */
+  /**
+   * The events to handle, in Serf's syntax: `member-join,member-failed`, `user:deploy`, `query:load`. Default: `*`
+   * (all).
+   */
   readonly on?: string
-  /** The program and its arguments. No shell reads them. */
+  /** The program and its arguments. They are not interpreted by a shell. */
   readonly run: readonly string[]
-  /** What stands on its standard input: `serf` (default), Serf's lines and payloads, or `json`, an object. */
+  /**
+   * The format of standard input: `serf` (default) for Serf's member lines and raw payloads, or `json` for one object.
+   */
   readonly format?: 'serf' | 'json'
-  /** When it is ended, ms. Default 30,000. */
+  /** The time after which the program is killed, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number
-  /** Whether it is also run for the members that the agent finds when it starts, and itself. Default false. */
+  /** Whether the handler also runs for the agent itself and the members that it finds at startup. Default: `false`. */
   readonly onStart?: boolean
 }
 
-/** {@link HandlerOptions} where nothing is said. The time-out is our choice; Serf has none. */
+/** The defaults of {@link HandlerOptions}. The timeout is an addition: Serf has none. */
 export const HANDLER_DEFAULTS = { on: '*', format: 'serf', timeoutMs: 30_000, onStart: false } as const
 
-/** Longer is no time-out. */
 const MAX_TIMEOUT_MS = 86_400_000
 
-/** Fills in the defaults. @throws HearsayError ERR_BAD_OPTION */
+/** Validates handler options and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION`. */
 export function checkHandler(options: HandlerOptions): Required<HandlerOptions> {
   const checked = { ...HANDLER_DEFAULTS, ...options }
   const { on, run, format, timeoutMs } = checked
   eventFilter(on)
   if (run.length === 0 || run[0] === '')
-    throw bad('run is empty, but must name a program: ["/usr/bin/notify", "--now"]')
-  if (!['serf', 'json'].includes(format)) throw bad(`format is "${format}", but must be "serf" or "json"`)
+    throw invalidHandler('run is empty, but must name a program: ["/usr/bin/notify", "--now"]')
+  if (!['serf', 'json'].includes(format)) throw invalidHandler(`format is "${format}", but must be "serf" or "json"`)
   if (!(timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS))
-    throw bad(`timeoutMs is ${timeoutMs}, but must be from 1 to ${MAX_TIMEOUT_MS}`)
+    throw invalidHandler(`timeoutMs is ${timeoutMs}, but must be from 1 to ${MAX_TIMEOUT_MS}`)
   return checked
 }
 
 /**
- * Reads `FILTER=COMMAND`, or a command for all events, as `serf agent -event-handler` takes it; but no shell does.
- * @throws HearsayError ERR_BAD_OPTION
+ * Parses `FILTER=COMMAND`, or a bare command for all events, like `serf agent -event-handler` but without a shell.
+ * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
 export function parseHandler(text: string): HandlerOptions {
   const equals = text.indexOf('=')
-  if (equals < 0 && isFilter(text)) throw bad(`"${text}" says when, but not what to run: write ${text}=COMMAND`)
+  if (equals < 0 && isFilter(text))
+    throw invalidHandler(`"${text}" is an event filter without a command: write ${text}=COMMAND`)
   const on = text.slice(0, Math.max(0, equals)).trim()
-  return { ...(on === '' ? {} : { on }), run: commandWords(text.slice(equals + 1)) }
+  return { ...(on === '' ? {} : { on }), run: splitCommand(text.slice(equals + 1)) }
 }
 
 function isFilter(text: string): boolean {
@@ -55,6 +60,6 @@ function isFilter(text: string): boolean {
   }
 }
 
-function bad(message: string): HearsayError {
-  return new HearsayError('ERR_BAD_OPTION', `a handler’s ${message}`)
+function invalidHandler(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', `invalid handler: ${message}`)
 }

@@ -1,31 +1,31 @@
 import { describe, expect, it } from 'vitest'
 import type { Member } from '../../../hearsay/src/node/api.ts'
 import { HandlerQueue } from './handler-queue.ts'
-import type { MemberChange, Occurrence } from './occurrence.ts'
+import type { MemberChange, HandlerEvent } from './handler-event.ts'
 
 const change = (event: MemberChange['event'], name: string): MemberChange => ({
   event,
   members: [{ name } as Member],
 })
 
-const user = (name: string, ltime: number, coalesce = false): Occurrence => ({
+const user = (name: string, ltime: number, coalesce = false): HandlerEvent => ({
   event: 'user',
   user: { name, ltime, coalesce, payload: new Uint8Array(0) },
 })
 
-/** Everything that waits, as "event what". */
+/** Empties the queue, and returns each batch as "event details". */
 function drain(queue: HandlerQueue): string[] {
-  const told: string[] = []
+  const batches: string[] = []
   for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-    const what =
+    const details =
       'members' in next ? next.members.map(({ name }) => name) : next.event === 'user' ? [next.user.ltime] : []
-    told.push(`${next.event} ${what.join()}`)
+    batches.push(`${next.event} ${details.join()}`)
   }
-  return told
+  return batches
 }
 
-describe('the queue of a handler', () => {
-  it('tells members together to whom the same happened, and of each only the latest', () => {
+describe('HandlerQueue', () => {
+  it('batches members with the same change, and keeps only each member’s latest change', () => {
     const queue = new HandlerQueue()
     for (const name of ['a', 'b', 'c']) queue.push(change('member-join', name), true)
     queue.push(user('deploy', 1), true)
@@ -34,21 +34,21 @@ describe('the queue of a handler', () => {
     expect(drain(queue)).toEqual(['member-join a,c,d', 'member-failed b', 'user 1'])
   })
 
-  it('forgets a join of who has failed since, even for a handler that is told of joins alone', () => {
+  it('drops the join of a member that has since failed, even if the handler wants only joins', () => {
     const queue = new HandlerQueue()
     queue.push(change('member-join', 'a'), true)
     queue.push(change('member-failed', 'a'), false)
     expect(drain(queue)).toEqual([])
   })
 
-  it('keeps every user event, but for older ones that may be coalesced', () => {
+  it('keeps every user event, except superseded coalescible ones', () => {
     const queue = new HandlerQueue()
     for (const ltime of [1, 2]) queue.push(user('deploy', ltime), true)
     for (const ltime of [3, 4]) queue.push(user('load', ltime, true), true)
     expect(drain(queue)).toEqual(['user 1', 'user 2', 'user 4'])
   })
 
-  it('is bounded: the oldest give way, and are counted', () => {
+  it('drops and counts the oldest events when full', () => {
     const queue = new HandlerQueue(2)
     for (const ltime of [1, 2, 3, 4]) queue.push(user('deploy', ltime), true)
     expect(queue.dropped).toBe(2)

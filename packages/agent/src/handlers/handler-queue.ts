@@ -1,45 +1,50 @@
-import type { MemberChange, Occurrence } from './occurrence.ts'
+import type { MemberChange, HandlerEvent } from './handler-event.ts'
 
-/** What waits for one handler at most. Our choice: a cluster of this size may fail at once. */
-const MAX_WAITING = 10_000
+/** The maximum queue length per handler, chosen so that a cluster of this size can fail all at once. */
+const MAX_QUEUED = 10_000
 
 /**
- * What waits while a handler is at work. Of a member only the latest change does, and of user events that may be coalesced
- * the latest of a name; members to whom the same happened are then told together. So news that come in crowds make few runs.
+ * The events that wait while a handler is running.
+ *
+ * Only the latest change of each member is kept, and only the latest coalescible user event of each name. Members with
+ * the same change are delivered together, so a burst of events causes few runs.
  */
 export class HandlerQueue {
-  readonly #most: number
-  /** In the order in which they came. What replaces another takes its place. */
-  readonly #waiting = new Map<string, Occurrence>()
-  #arrivals = 0
+  readonly #capacity: number
+  /** In order of arrival. A replacement keeps the position of the event that it replaces. */
+  readonly #waiting = new Map<string, HandlerEvent>()
+  #nextId = 0
   #dropped = 0
 
-  constructor(most: number = MAX_WAITING) {
-    this.#most = most
+  constructor(capacity: number = MAX_QUEUED) {
+    this.#capacity = capacity
   }
 
   get length(): number {
     return this.#waiting.size
   }
 
-  /** How many gave way to later ones because too much waited. */
+  /** The number of events dropped because the queue was full. */
   get dropped(): number {
     return this.#dropped
   }
 
-  /** @param isWanted a change that is not for the handler still makes an earlier one of the member obsolete */
-  push(occurrence: Occurrence, isWanted: boolean): void {
-    const key = this.#keyOf(occurrence)
+  /**
+   * @param isWanted - Whether the handler wants the event. An unwanted change still supersedes the member's previous
+   *   one.
+   */
+  push(trigger: HandlerEvent, isWanted: boolean): void {
+    const key = this.#coalescingKey(trigger)
     if (!isWanted) return void this.#waiting.delete(key)
-    this.#waiting.set(key, occurrence)
-    if (this.#waiting.size <= this.#most) return
+    this.#waiting.set(key, trigger)
+    if (this.#waiting.size <= this.#capacity) return
     const [oldest = ''] = this.#waiting.keys()
     this.#waiting.delete(oldest)
     this.#dropped++
   }
 
-  /** The oldest, with all that can be told in the same run. */
-  shift(): Occurrence | undefined {
+  /** Removes the oldest event, batched with all others that can be delivered in the same run. */
+  shift(): HandlerEvent | undefined {
     const [first] = this.#waiting
     if (first === undefined) return undefined
     const [key, oldest] = first
@@ -58,9 +63,9 @@ export class HandlerQueue {
     return { event, members }
   }
 
-  #keyOf(occurrence: Occurrence): string {
-    if ('members' in occurrence) return `member ${occurrence.members[0]?.name}`
-    if (occurrence.event === 'user' && occurrence.user.coalesce) return `user ${occurrence.user.name}`
-    return `${this.#arrivals++}`
+  #coalescingKey(trigger: HandlerEvent): string {
+    if ('members' in trigger) return `member ${trigger.members[0]?.name}`
+    if (trigger.event === 'user' && trigger.user.coalesce) return `user ${trigger.user.name}`
+    return `${this.#nextId++}`
   }
 }

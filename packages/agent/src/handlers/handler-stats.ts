@@ -1,20 +1,21 @@
-/** How a handler has fared since its agent began. */
+/** The counters of an event handler since the agent started. */
 export interface HandlerStats {
   readonly on: string
   /** The program, without its arguments. */
   readonly program: string
   readonly runs: number
-  /** Runs that did not end well, for whatever reason: those with an exit code other than 0, and the next two. */
+  /** Runs that failed for any reason, including a non-zero exit code, a timeout and too much output. */
   readonly failures: number
   readonly timeouts: number
-  /** Runs that were ended for writing too much. */
+  /** Runs that were killed for producing too much output. */
   readonly floods: number
-  /** Of the last run; null if a signal ended it, or there was none. */
+  /** The exit code of the last run. Null if it was killed by a signal or there was no run. */
   readonly lastExitCode: number | null
   readonly lastMs: number
-  /** All runs together. */
+  /** The total duration of all runs, in milliseconds. */
   readonly totalMs: number
+  /** The number of queued events. */
   readonly waiting: number
-  /** What was not told to it because too much waited. */
+  /** The number of events dropped because the queue was full. */
   readonly dropped: number
 }

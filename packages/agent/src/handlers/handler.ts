@@ -1,34 +1,32 @@
-import type { Logger, NodeWarning } from '../../../hearsay/src/node/api.ts'
-import type { ReceivedQuery } from '../../../hearsay/src/node/queries/received-query.ts'
-import type { ProgramResult, ProgramTrouble } from '../../../hearsay/src/node/programs/program-api.ts'
-import { runProgram } from '../../../hearsay/src/node/programs/run-program.ts'
+import type { Logger, NodeWarning, ReceivedQuery } from 'hearsay'
+import { type ProgramFailure, type ProgramResult, runProgram } from 'hearsay/internal'
 import { type EventFilter, eventFilter } from './event-filter.ts'
 import type { HandlerOptions } from './handler-options.ts'
 import { HandlerQueue } from './handler-queue.ts'
 import type { HandlerStats } from './handler-stats.ts'
-import type { Occurrence } from './occurrence.ts'
-import { environmentOf, type HandlerAgent } from './program-environment.ts'
-import { inputOf } from './program-input.ts'
+import type { HandlerEvent } from './handler-event.ts'
+import { handlerEnvironment, type HandlerAgent } from './program-environment.ts'
+import { handlerInput } from './program-input.ts'
 
-/** What a handler needs of its agent. */
+/** The parts of the agent that a handler uses. */
 export interface HandlerContext {
   readonly agent: () => HandlerAgent
   readonly logger: Logger | undefined
-  /** Told what an operator should know, which is in the log already. */
+  /** Records a warning for `hearsay status`. The handler has already logged it. */
   readonly warn: (warning: NodeWarning) => void
-  /** Ends it, and the program that it runs. */
+  /** Stops the handler and kills its running program. */
   readonly signal: AbortSignal
 }
 
-/** Runs one program for events, one at a time. */
-export class Handler {
+/** Runs one program for matching events, one run at a time. */
+export class EventHandlerRunner {
   readonly #options: Required<HandlerOptions>
   readonly #context: HandlerContext
   readonly #isWanted: EventFilter
   readonly #queue = new HandlerQueue()
   #work: Promise<void> = Promise.resolve()
   #isBusy = false
-  #toldDropped = 0
+  #reportedDropped = 0
   #stats = { runs: 0, failures: 0, timeouts: 0, floods: 0, lastExitCode: null as number | null, lastMs: 0, totalMs: 0 }
 
   constructor(options: Required<HandlerOptions>, context: HandlerContext) {
@@ -42,14 +40,14 @@ export class Handler {
     return { on: this.#options.on, program: this.#program, ...this.#stats, waiting, dropped }
   }
 
-  /** Takes note of what has happened. @param isStart whether it was so when the agent began */
-  tell(occurrence: Occurrence, isStart: boolean): void {
-    this.#queue.push(occurrence, this.#isWanted(occurrence) && (!isStart || this.#options.onStart))
+  /** Queues an event. @param isStart - Whether the event describes the state at startup. */
+  enqueue(trigger: HandlerEvent, isStart: boolean): void {
+    this.#queue.push(trigger, this.#isWanted(trigger) && (!isStart || this.#options.onStart))
     if (!this.#isBusy && this.#queue.length > 0) this.#work = this.#runAll()
   }
 
-  /** Resolves when its program is gone, once the signal has come. */
-  ended(): Promise<void> {
+  /** Resolves when the current run has finished. Call it after the signal has aborted. */
+  idle(): Promise<void> {
     return this.#work
   }
 
@@ -59,74 +57,77 @@ export class Handler {
 
   async #runAll(): Promise<void> {
     this.#isBusy = true
-    await Promise.resolve() // what comes in the same packet is told together
+    await Promise.resolve() // batch the events of one packet
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
       if (this.#context.signal.aborted) break
       await this.#run(next)
-      this.#tellDropped()
+      this.#reportDropped()
     }
     this.#isBusy = false
   }
 
-  #tellDropped(): void {
+  #reportDropped(): void {
     const { dropped } = this.#queue
-    if (dropped > this.#toldDropped) this.#warn(`is too slow: ${dropped - this.#toldDropped} events were dropped`)
-    this.#toldDropped = dropped
+    if (dropped > this.#reportedDropped)
+      this.#warn(`is too slow: ${dropped - this.#reportedDropped} events were dropped`)
+    this.#reportedDropped = dropped
   }
 
-  async #run(occurrence: Occurrence): Promise<void> {
+  async #run(trigger: HandlerEvent): Promise<void> {
     const { run: command, format, timeoutMs } = this.#options
     const { signal, agent } = this.#context
-    const env = environmentOf(occurrence, agent())
-    const result = await runProgram({ command, timeoutMs, signal, env, input: inputOf(occurrence, format) })
+    const env = handlerEnvironment(trigger, agent())
+    const result = await runProgram({ command, timeoutMs, signal, env, input: handlerInput(trigger, format) })
     this.#count(result)
-    this.#report(occurrence, result)
-    if (occurrence.event === 'query' && isAnswer(result)) this.#answer(occurrence.query, result.output)
+    this.#report(trigger, result)
+    if (trigger.event === 'query' && isResponse(result)) this.#respond(trigger.query, result.output)
   }
 
-  #count({ trouble, exitCode, durationMs }: ProgramResult): void {
+  #count({ failure, exitCode, durationMs }: ProgramResult): void {
     const { runs, failures, timeouts, floods, totalMs } = this.#stats
     this.#stats = {
       runs: runs + 1,
-      failures: failures + (trouble === undefined ? 0 : 1),
-      timeouts: timeouts + (trouble === 'timeout' ? 1 : 0),
-      floods: floods + (trouble === 'flood' ? 1 : 0),
+      failures: failures + (failure === undefined ? 0 : 1),
+      timeouts: timeouts + (failure === 'timeout' ? 1 : 0),
+      floods: floods + (failure === 'flood' ? 1 : 0),
       lastExitCode: exitCode ?? null,
       lastMs: Math.round(durationMs),
       totalMs: Math.round(totalMs + durationMs),
     }
   }
 
-  #report({ event }: Occurrence, { trouble, exitCode, durationMs, complaint }: ProgramResult): void {
+  #report({ event }: HandlerEvent, { failure, exitCode, durationMs, stderr }: ProgramResult): void {
     const fields = { handler: this.#program, event, exitCode: exitCode ?? null, ms: Math.round(durationMs) }
-    if (trouble === undefined) return this.#context.logger?.debug(fields, 'a handler has run')
-    if (trouble !== 'aborted') this.#warn(SAYS[trouble], { ...fields, trouble, stderr: complaint })
+    if (failure === undefined) return this.#context.logger?.debug(fields, 'handler finished')
+    if (failure !== 'aborted') this.#warn(FAILURE_MESSAGES[failure], { ...fields, failure, stderr })
   }
 
-  #answer(query: ReceivedQuery, output: Uint8Array): void {
+  #respond(query: ReceivedQuery, output: Uint8Array): void {
     try {
       query.respond(output)
     } catch (error) {
-      this.#warn(`gave no answer that can be sent: ${error instanceof Error ? error.message : String(error)}`)
+      this.#warn(`produced a response that cannot be sent: ${error instanceof Error ? error.message : String(error)}`)
     }
   }
 
-  #warn(what: string, fields: object = { handler: this.#program }): void {
-    const message = `the handler ${this.#program} ${what}`
+  #warn(problem: string, fields: object = { handler: this.#program }): void {
+    const message = `the handler ${this.#program} ${problem}`
     this.#context.logger?.warn(fields, message)
     this.#context.warn({ code: 'ERR_HANDLER', message })
   }
 }
 
-/** As with Serf: who fails, or says nothing, gives no answer. What it left behind does not make it wrong. */
-function isAnswer({ trouble, exitCode, output }: ProgramResult): boolean {
-  return exitCode === 0 && output.length > 0 && (trouble === undefined || trouble === 'left-behind')
+/**
+ * As in Serf, a run that fails or prints nothing gives no response. Leftover processes do not invalidate the output.
+ */
+function isResponse({ failure, exitCode, output }: ProgramResult): boolean {
+  return exitCode === 0 && output.length > 0 && (failure === undefined || failure === 'left-behind')
 }
 
-const SAYS: Readonly<Record<Exclude<ProgramTrouble, 'aborted'>, string>> = {
-  'no-start': 'cannot be run: see that the file is there and may be executed',
+const FAILURE_MESSAGES: Readonly<Record<Exclude<ProgramFailure, 'aborted'>, string>> = {
+  'no-start': 'cannot be started: check that the file exists and is executable',
   exit: 'failed',
-  timeout: 'took too long, and was ended',
-  flood: 'wrote more than 1 MiB, and was ended',
-  'left-behind': 'left something running, which was ended: start services by their manager',
+  timeout: 'timed out and was killed',
+  flood: 'wrote more than 1 MiB and was killed',
+  'left-behind': 'left a process running, which was killed: start services through a service manager',
 }

@@ -1,22 +1,20 @@
-import type { Member, UserEventDelivery } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import type { ReceivedQuery } from '../../../hearsay/src/node/queries/received-query.ts'
-import { Handler, type HandlerContext } from './handler.ts'
+import type { HearsayNode, Member, ReceivedQuery, UserEventDelivery } from 'hearsay'
+import { EventHandlerRunner, type HandlerContext } from './handler.ts'
 import type { HandlerOptions } from './handler-options.ts'
 import type { HandlerStats } from './handler-stats.ts'
-import { MEMBER_EVENTS, type Occurrence } from './occurrence.ts'
+import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
 
 type MemberEvent = keyof typeof MEMBER_EVENTS
 
-/** The programs that an agent runs when something happens. */
-export class Handlers {
+/** Dispatches a node's events to the agent's event handlers. */
+export class EventHandlers {
   readonly #node: HearsayNode
-  readonly #handlers: readonly Handler[]
-  readonly #end = new AbortController()
+  readonly #handlers: readonly EventHandlerRunner[]
+  readonly #abort = new AbortController()
   readonly #stopListening: (() => void)[] = []
-  readonly #onUserEvent = (user: UserEventDelivery): void => this.#tell({ event: 'user', user })
-  readonly #onQuery = (query: ReceivedQuery): void => this.#tell({ event: 'query', query })
-  /** Until the seeds have been tried, what comes is what was there. */
+  readonly #onUserEvent = (user: UserEventDelivery): void => this.#dispatch({ event: 'user', user })
+  readonly #onQuery = (query: ReceivedQuery): void => this.#dispatch({ event: 'query', query })
+  /** Until the seeds have been tried, member events describe the existing cluster. */
   #isStarting = true
 
   constructor(
@@ -25,45 +23,47 @@ export class Handlers {
     context: Omit<HandlerContext, 'signal'>,
   ) {
     this.#node = node
-    this.#handlers = options.map((each) => new Handler(each, { ...context, signal: this.#end.signal }))
+    this.#handlers = options.map(
+      (handlerOptions) => new EventHandlerRunner(handlerOptions, { ...context, signal: this.#abort.signal }),
+    )
   }
 
-  /** From now on they are told. */
-  begin(): void {
+  /** Subscribes to the node's events. */
+  start(): void {
     if (this.#handlers.length === 0) return
-    for (const event of Object.keys(MEMBER_EVENTS) as MemberEvent[]) this.#hearMembers(event)
+    for (const event of Object.keys(MEMBER_EVENTS) as MemberEvent[]) this.#subscribeToMembers(event)
     this.#node.on('event', this.#onUserEvent)
     this.#node.on('query', this.#onQuery)
-    for (const member of this.#node.members()) this.#tell({ event: 'member-join', members: [member] }, true)
-    void this.#endStart()
+    for (const member of this.#node.members()) this.#dispatch({ event: 'member-join', members: [member] }, true)
+    void this.#finishStartup()
   }
 
   get stats(): readonly HandlerStats[] {
     return this.#handlers.map((handler) => handler.stats)
   }
 
-  /** Ends what runs. */
+  /** Unsubscribes, and kills running programs. */
   async close(): Promise<void> {
     for (const stopListening of this.#stopListening) stopListening()
     this.#node.off('event', this.#onUserEvent)
     this.#node.off('query', this.#onQuery)
-    this.#end.abort()
-    await Promise.all(this.#handlers.map((handler) => handler.ended()))
+    this.#abort.abort()
+    await Promise.all(this.#handlers.map((handler) => handler.idle()))
   }
 
-  async #endStart(): Promise<void> {
+  async #finishStartup(): Promise<void> {
     await this.#node.seedsTried
     this.#isStarting = false
   }
 
-  #hearMembers(event: MemberEvent): void {
+  #subscribeToMembers(event: MemberEvent): void {
     const listener = (member: Member): void =>
-      this.#tell({ event: MEMBER_EVENTS[event], members: [member] }, this.#isStarting)
+      this.#dispatch({ event: MEMBER_EVENTS[event], members: [member] }, this.#isStarting)
     this.#node.on(event, listener)
     this.#stopListening.push(() => this.#node.off(event, listener))
   }
 
-  #tell(occurrence: Occurrence, isStart = false): void {
-    for (const handler of this.#handlers) handler.tell(occurrence, isStart)
+  #dispatch(trigger: HandlerEvent, isStart = false): void {
+    for (const handler of this.#handlers) handler.enqueue(trigger, isStart)
   }
 }

@@ -1,50 +1,52 @@
-import type { Occurrence } from './occurrence.ts'
+import type { HandlerEvent } from './handler-event.ts'
 
-/** What a handler is told of its agent. */
+/** The information about the agent that a handler receives. */
 export interface HandlerAgent {
   readonly name: string
   readonly tags: Readonly<Record<string, string>>
-  /** Where it answers over HTTP, if it does. */
+  /** The address of the HTTP API, if it is enabled. */
   readonly httpAddress: string | undefined
 }
 
 /**
- * The environment of a handler: that of the agent, without the agent's own settings, of which one may be a key, and with
- * what has happened, by the names that Serf gives it and by ours.
+ * Returns a handler's environment: the agent's own, without `HEARSAY_*` settings (which may include a key), plus
+ * variables that describe the event under both `SERF_` and `HEARSAY_` prefixes.
  */
-export function environmentOf(occurrence: Occurrence, agent: HandlerAgent): NodeJS.ProcessEnv {
+export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('HEARSAY_'))
-  const told = Object.entries({ ...tagsOf(agent), ...namesOf(occurrence), ...selfOf(agent) })
-  const both = told.flatMap(([name, value]) => [`SERF_${name}`, `HEARSAY_${name}`].map((key) => [key, whole(value)]))
+  const variables = Object.entries({ ...tagVariables(agent), ...eventVariables(trigger), ...selfVariables(agent) })
+  const prefixed = variables.flatMap(([name, value]) =>
+    [`SERF_${name}`, `HEARSAY_${name}`].map((key) => [key, escapeNul(value)]),
+  )
   const { httpAddress } = agent
   return Object.fromEntries([
     ...inherited,
-    ...both,
-    ...(occurrence.event === 'query' ? [['HEARSAY_QUERY_FROM', whole(occurrence.query.from)]] : []),
-    ...(httpAddress === undefined ? [] : [['HEARSAY_HTTP_ADDR', httpAddress]]), // commands in it then ask this agent
+    ...prefixed,
+    ...(trigger.event === 'query' ? [['HEARSAY_QUERY_FROM', escapeNul(trigger.query.from)]] : []),
+    ...(httpAddress === undefined ? [] : [['HEARSAY_HTTP_ADDR', httpAddress]]), // so that hearsay commands use this agent
   ]) as NodeJS.ProcessEnv
 }
 
-function namesOf(occurrence: Occurrence): Record<string, string> {
-  const { event } = occurrence
+function eventVariables(trigger: HandlerEvent): Record<string, string> {
+  const { event } = trigger
   if (event === 'user') {
-    return { EVENT: event, USER_EVENT: occurrence.user.name, USER_LTIME: String(occurrence.user.ltime) }
+    return { EVENT: event, USER_EVENT: trigger.user.name, USER_LTIME: String(trigger.user.ltime) }
   }
   if (event !== 'query') return { EVENT: event }
-  return { EVENT: event, QUERY_NAME: occurrence.query.name, QUERY_LTIME: String(occurrence.query.ltime) }
+  return { EVENT: event, QUERY_NAME: trigger.query.name, QUERY_LTIME: String(trigger.query.ltime) }
 }
 
-function selfOf({ name, tags }: HandlerAgent): Record<string, string> {
+function selfVariables({ name, tags }: HandlerAgent): Record<string, string> {
   return { SELF_NAME: name, SELF_ROLE: tags['role'] ?? '' }
 }
 
-function tagsOf({ tags }: HandlerAgent): Record<string, string> {
+function tagVariables({ tags }: HandlerAgent): Record<string, string> {
   return Object.fromEntries(
     Object.entries(tags).map(([key, value]) => [`TAG_${key.toUpperCase().replaceAll(/[^A-Z0-9_]/gu, '_')}`, value]),
   )
 }
 
-/** No variable can hold a zero, and names come from the network. */
-function whole(value: string): string {
+/** Environment variables cannot contain NUL, but names from the network can. */
+function escapeNul(value: string): string {
   return value.replaceAll('\0', '\\0')
 }

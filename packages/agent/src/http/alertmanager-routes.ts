@@ -1,33 +1,33 @@
 import type { FastifyInstance } from 'fastify'
-import type { AlertNotification, Silence } from '../../../hearsay/src/node/alertmanager/alertmanager-api.ts'
-import type { Alertmanager } from '../../../hearsay/src/node/alertmanager/alertmanager.ts'
-import { HearsayError } from '../../../hearsay/src/node/errors.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { SCHEMA, type Versioned } from './shapes.ts'
+import { type Alertmanager, type AlertNotification, HearsayError, type HearsayNode, type Silence } from 'hearsay'
+import { SCHEMA, type Versioned } from './responses.ts'
 
 /** `GET alertmanager/silences`. */
-export interface SilencesAnswer extends Versioned {
+export interface SilencesResponse extends Versioned {
   readonly silences: readonly Silence[]
 }
 
 /** `GET alertmanager/alerts`. */
-export interface AlertsAnswer extends Versioned {
+export interface AlertsResponse extends Versioned {
   readonly alerts: readonly AlertNotification[]
 }
 
-/** What the Alertmanagers have in common with whom the agent is in a cluster. */
+/** Adds the routes for the silences and notification log replicated from Alertmanager. */
 export function addAlertmanagerRoutes(http: FastifyInstance, node: HearsayNode): void {
   http.get(
     '/v1/hearsay/alertmanager/silences',
-    (): SilencesAnswer => ({ schema: SCHEMA, silences: among(node).silences() }),
+    (): SilencesResponse => ({ schema: SCHEMA, silences: requireAlertmanager(node).silences() }),
   )
   http.get(
     '/v1/hearsay/alertmanager/alerts',
-    (): AlertsAnswer => ({ schema: SCHEMA, alerts: among(node).notifications() }),
+    (): AlertsResponse => ({ schema: SCHEMA, alerts: requireAlertmanager(node).notifications() }),
   )
 }
 
-function among({ alertmanager }: HearsayNode): Alertmanager {
+function requireAlertmanager({ alertmanager }: HearsayNode): Alertmanager {
   if (alertmanager !== undefined) return alertmanager
-  throw new HearsayError('ERR_UNSUPPORTED', 'the agent is among no Alertmanagers: give it the dialect alertmanager')
+  throw new HearsayError(
+    'ERR_UNSUPPORTED',
+    'the agent is not in an Alertmanager cluster: start it with --dialect alertmanager',
+  )
 }

@@ -1,20 +1,13 @@
 import * as v from 'valibot'
-import {
-  DELIVERIES,
-  type Delivery,
-  type OrderName,
-  ORDERS,
-  SLOW_POLICIES,
-  type SlowPolicy,
-} from '../../../hearsay/src/node/topic-api.ts'
-import type { QueryOptions } from '../../../hearsay/src/node/queries/query-api.ts'
+import type { Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
+import { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from 'hearsay/internal'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 import { RequestError } from './request-error.ts'
 
-/** More addresses, tags or bytes than anybody has are refused before anything is done with them. */
+/** Generous limits that reject oversized requests before any processing. */
 const MAX_ADDRESSES = 256
 const MAX_TEXT = 65_536
-/** A message of a topic may have 61,440 bytes, a third more characters as base64; the node itself refuses more. */
+/** Enough for the largest topic message (61,440 bytes) in base64. The node enforces the exact limit. */
 const MAX_PAYLOAD_TEXT = 98_304
 
 /** `POST join`. */
@@ -33,29 +26,29 @@ export interface PayloadBody {
 
 type Optional<T> = v.OptionalSchema<v.GenericSchema<T>, undefined>
 
-/** What a body may carry. @param most characters */
-export function payloadFields(most: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
+/** Returns the schemas of the two payload fields. @param maxLength - In characters. */
+export function payloadFields(maxLength: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
   return {
-    payload: v.optional(v.pipe(v.string(), v.maxLength(most))),
-    payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(most), v.check(isBase64, 'it is not base64'))),
+    payload: v.optional(v.pipe(v.string(), v.maxLength(maxLength))),
+    payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(maxLength), v.check(isBase64, 'it is not base64'))),
   }
 }
 
-/** The check of the library overflows the stack with megabytes. */
+/** Valibot's own base64 check overflows the stack on megabytes of input. */
 function isBase64(text: string): boolean {
   return text.length % 4 === 0 && /^[\da-z+/]*={0,2}$/i.test(text)
 }
 
-/** What is said if {@link isOne} is not so. */
-export const NOT_BOTH = 'give payload or payloadBase64, not both'
+/** The error message for a body that fails {@link hasAtMostOnePayload}. */
+export const BOTH_PAYLOADS_MESSAGE = 'set either payload or payloadBase64, not both'
 
-/** Whether there are not two payloads. */
-export function isOne({ payload, payloadBase64 }: PayloadBody): boolean {
+/** Returns false if both payload fields are set. */
+export function hasAtMostOnePayload({ payload, payloadBase64 }: PayloadBody): boolean {
   return payload === undefined || payloadBase64 === undefined
 }
 
-/** What a body carries; nothing if it names no payload. */
-export function payloadOf({ payload, payloadBase64 }: PayloadBody): string | Uint8Array {
+/** Returns a body's payload, or an empty string if it has none. */
+export function decodePayload({ payload, payloadBase64 }: PayloadBody): string | Uint8Array {
   return payloadBase64 === undefined ? (payload ?? '') : new Uint8Array(Buffer.from(payloadBase64, 'base64'))
 }
 
@@ -67,10 +60,10 @@ export const eventBody: v.GenericSchema<unknown, PayloadBody & { name: string; c
       ...payloadFields(MAX_PAYLOAD_TEXT),
       coalesce: v.optional(v.boolean()),
     }),
-    v.check((body) => isOne(body), NOT_BOTH),
+    v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
   )
 
-/** More than a query of the greatest size has room for. */
+/** More node names than fit in the largest query. */
 const MAX_FILTERS = 256
 
 /** `POST query`. */
@@ -87,13 +80,13 @@ export const queryBody: v.GenericSchema<
     relay: v.exactOptional(v.number()),
     timeoutMs: v.exactOptional(v.number()),
   }),
-  v.check((body) => isOne(body), NOT_BOTH),
+  v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
 )
 
 /** `POST respond`. */
 export const respondBody: v.GenericSchema<unknown, PayloadBody & { id: string }> = v.pipe(
   v.strictObject({ id: v.pipe(v.string(), v.maxLength(64)), ...payloadFields(MAX_PAYLOAD_TEXT) }),
-  v.check((body) => isOne(body), NOT_BOTH),
+  v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
 )
 
 const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
@@ -105,23 +98,23 @@ export const publishBody: v.GenericSchema<unknown, PayloadBody & { topic: string
     delivery: v.optional(v.picklist(DELIVERIES), 'repaired'),
     ...payloadFields(MAX_PAYLOAD_TEXT),
   }),
-  v.check((body) => isOne(body), NOT_BOTH),
+  v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
 )
 
-/** For how long a request may wait for answers of members. */
+/** The maximum timeout of a trace request, in milliseconds. */
 const MAX_TRACE_MS = 30_000
-/** How many messages may wait for one reader over HTTP. */
-const MAX_WAITING = 100_000
+/** The maximum number of messages buffered for one HTTP subscriber. */
+const MAX_BUFFERED = 100_000
 
-/** `GET subscribe`, with the defaults of a topic. */
+/** `GET subscribe`. The defaults are those of a topic. */
 export const subscribeQuery: v.GenericSchema<
   unknown,
-  { topic: string; order: OrderName; slow: SlowPolicy; limit: number }
+  { topic: string; order: OrderName; overflow: OverflowPolicy; limit: number }
 > = v.strictObject({
   topic: topicName,
   order: v.optional(v.picklist(ORDERS), 'sender'),
-  slow: v.optional(v.picklist(SLOW_POLICIES), 'lose'),
-  limit: v.optional(v.pipe(v.string(), v.toNumber(), v.integer(), v.minValue(1), v.maxValue(MAX_WAITING)), '1024'),
+  overflow: v.optional(v.picklist(OVERFLOW_POLICIES), 'drop'),
+  limit: v.optional(v.pipe(v.string(), v.toNumber(), v.integer(), v.minValue(1), v.maxValue(MAX_BUFFERED)), '1024'),
 })
 
 /** `PUT tags`. */
@@ -165,8 +158,8 @@ export const traceQuery: v.GenericSchema<unknown, { id: string; timeoutMs?: numb
   timeoutMs: v.optional(v.pipe(v.string(), v.toNumber(), v.minValue(0), v.maxValue(MAX_TRACE_MS))),
 })
 
-/** Checks what a request brought. @throws RequestError 400 naming the field */
-export function checked<T>(schema: v.GenericSchema<unknown, T>, input: unknown): T {
+/** Validates a request body or query string. @throws {RequestError} 400, naming the invalid field. */
+export function validate<T>(schema: v.GenericSchema<unknown, T>, input: unknown): T {
   const result = v.safeParse(schema, input ?? {})
   if (result.success) return result.output
   const [issue] = result.issues

@@ -1,41 +1,43 @@
 import type { FastifyInstance } from 'fastify'
-import type { Logger } from '../../../hearsay/src/node/api.ts'
-import { HearsayError } from '../../../hearsay/src/node/errors.ts'
+import { HearsayError, type Logger } from 'hearsay'
 import { type AdjustableLogger, isAdjustable } from '../log/log-level.ts'
-import type { Reloaded } from '../options.ts'
-import { checked, logLevelBody } from './bodies.ts'
-import { SCHEMA, type Versioned } from './shapes.ts'
+import type { ReloadResult } from '../options.ts'
+import { validate, logLevelBody } from './bodies.ts'
+import { SCHEMA, type Versioned } from './responses.ts'
 
-/** What can be changed while an agent runs, beside its node. */
+/** The parts of the agent that the control routes use. */
 export interface ControlTarget {
   readonly logger: Logger | undefined
-  /** Reads the configuration anew. */
-  reload(): Promise<Reloaded>
+  /** Reloads the configuration. */
+  reload(): Promise<ReloadResult>
 }
 
 /** `GET log-level` and `PUT log-level`. */
-export interface LogLevelAnswer extends Versioned {
+export interface LogLevelResponse extends Versioned {
   readonly level: string
 }
 
 /** `POST config/reload`. */
-export interface ReloadAnswer extends Versioned, Reloaded {}
+export interface ReloadResponse extends Versioned, ReloadResult {}
 
-/** Log level and configuration. */
+/** Adds the routes for the log level and configuration reload. */
 export function addControlRoutes(http: FastifyInstance, target: ControlTarget): void {
-  http.get('/v1/hearsay/log-level', (): LogLevelAnswer => ({ schema: SCHEMA, level: loggerOf(target).level }))
-  http.put('/v1/hearsay/log-level', (request): LogLevelAnswer => {
-    const { level } = checked(logLevelBody, request.body)
-    const logger = loggerOf(target)
+  http.get(
+    '/v1/hearsay/log-level',
+    (): LogLevelResponse => ({ schema: SCHEMA, level: requireAdjustableLogger(target).level }),
+  )
+  http.put('/v1/hearsay/log-level', (request): LogLevelResponse => {
+    const { level } = validate(logLevelBody, request.body)
+    const logger = requireAdjustableLogger(target)
     logger.level = level
     return { schema: SCHEMA, level }
   })
-  http.post('/v1/hearsay/config/reload', async (): Promise<ReloadAnswer> => {
+  http.post('/v1/hearsay/config/reload', async (): Promise<ReloadResponse> => {
     return { schema: SCHEMA, ...(await target.reload()) }
   })
 }
 
-function loggerOf({ logger }: ControlTarget): AdjustableLogger {
+function requireAdjustableLogger({ logger }: ControlTarget): AdjustableLogger {
   if (isAdjustable(logger)) return logger
-  throw new HearsayError('ERR_UNSUPPORTED', 'this agent has no log whose level can be changed')
+  throw new HearsayError('ERR_UNSUPPORTED', 'this agent has no logger with an adjustable level')
 }

@@ -1,79 +1,80 @@
 import type { FastifyInstance } from 'fastify'
 import * as v from 'valibot'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { compareViews, type ViewComparison, viewOf } from '../diagnosis/compare-views.ts'
+import type { HearsayNode } from 'hearsay'
+import { compareViews, type ViewComparison, fetchView } from '../diagnosis/compare-views.ts'
 import { diagnose } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { processReport } from '../diagnosis/process-report.ts'
-import { whyMember } from '../diagnosis/why.ts'
-import { checked } from './bodies.ts'
+import { explainMember } from '../diagnosis/why.ts'
+import { validate } from './bodies.ts'
 import type {
-  DebugAnswer,
-  DoctorAnswer,
+  DebugResponse,
+  DoctorResponse,
   ProbedMember,
-  ProbesAnswer,
-  ViewAnswer,
-  ViewsAnswer,
-  WhyAnswer,
-} from './diagnosis-shapes.ts'
+  ProbesResponse,
+  ViewResponse,
+  ViewsResponse,
+  WhyResponse,
+} from './diagnosis-responses.ts'
 import { RequestError } from './request-error.ts'
-import { SCHEMA } from './shapes.ts'
+import { SCHEMA } from './responses.ts'
 
 const name = v.pipe(v.string(), v.maxLength(512))
 const whyQuery = v.strictObject({ node: name, all: v.optional(v.picklist(['true', 'false']), 'false') })
 const viewQuery = v.strictObject({ of: name })
 
-/** What the routes need of their agent. */
+/** The parts of the agent that the diagnostic routes use. */
 interface DiagnosisTarget {
   readonly node: HearsayNode
   settings(): Readonly<Record<string, unknown>>
 }
 
-/** What happened, what others believe, and what is wrong. */
+/** Adds the routes behind `why`, `diff-views`, `doctor`, `top` and `debug`. */
 export function addDiagnosisRoutes(http: FastifyInstance, agent: DiagnosisTarget): void {
   const { node } = agent
-  http.get('/v1/hearsay/why', (request) => answerWhy(node, request.query))
-  http.get('/v1/hearsay/views', () => compareViews(node).then(toViewsAnswer))
-  http.get('/v1/hearsay/view', (request) => answerView(node, request.query))
+  http.get('/v1/hearsay/why', (request) => handleWhy(node, request.query))
+  http.get('/v1/hearsay/views', () => compareViews(node).then(toViewsResponse))
+  http.get('/v1/hearsay/view', (request) => handleView(node, request.query))
   http.get(
     '/v1/hearsay/doctor',
-    (): Promise<DoctorAnswer> =>
+    (): Promise<DoctorResponse> =>
       gatherFindings(node).then((findings) => ({ schema: SCHEMA, checks: diagnose(findings) })),
   )
-  http.get('/v1/hearsay/probes', (): ProbesAnswer => ({ schema: SCHEMA, members: probedMembers(node) }))
-  http.get('/v1/hearsay/debug', (): DebugAnswer => {
-    const histories = node.diagnosis.remembered.map((member) => node.diagnosis.history(member))
+  http.get('/v1/hearsay/probes', (): ProbesResponse => ({ schema: SCHEMA, members: probedMembers(node) }))
+  http.get('/v1/hearsay/debug', (): DebugResponse => {
+    const histories = node.diagnosis.knownMembers.map((member) => node.diagnosis.history(member))
     return { schema: SCHEMA, settings: agent.settings(), histories, report: processReport() }
   })
 }
 
-async function answerWhy(node: HearsayNode, given: unknown): Promise<WhyAnswer> {
-  const { node: member, all } = checked(whyQuery, given)
-  const why = await whyMember(node, member, all === 'true')
-  if (why === undefined) throw noMember(`no member is called ${member}, and none was`)
+async function handleWhy(node: HearsayNode, query: unknown): Promise<WhyResponse> {
+  const { node: member, all } = validate(whyQuery, query)
+  const why = await explainMember(node, member, all === 'true')
+  if (why === undefined) throw memberNotFound(`no current or former member is named ${member}`)
   return { schema: SCHEMA, ...why }
 }
 
-async function answerView(node: HearsayNode, given: unknown): Promise<ViewAnswer> {
-  const { of } = checked(viewQuery, given)
-  const view = await viewOf(node, of)
-  if (view === undefined) throw noMember(`${of} does not tell what it believes: it is away, or not hearsay's`)
-  return { schema: SCHEMA, of, members: [...view].map(([member, belief]) => ({ name: member, ...belief })) }
+async function handleView(node: HearsayNode, query: unknown): Promise<ViewResponse> {
+  const { of } = validate(viewQuery, query)
+  const view = await fetchView(node, of)
+  if (view === undefined)
+    throw memberNotFound(`${of} did not report its view: it is unreachable, or not a hearsay node`)
+  return { schema: SCHEMA, of, members: [...view].map(([member, entry]) => ({ name: member, ...entry })) }
 }
 
-function toViewsAnswer({ survey, ...comparison }: ViewComparison): ViewsAnswer {
-  const { members, strangers, silent } = survey
-  return { schema: SCHEMA, compared: members.map((member) => member.name), strangers, silent, ...comparison }
+function toViewsResponse({ survey, ...comparison }: ViewComparison): ViewsResponse {
+  const { members, unsupported, silent } = survey
+  return { schema: SCHEMA, compared: members.map((member) => member.name), unsupported, silent, ...comparison }
 }
 
 function probedMembers(node: HearsayNode): ProbedMember[] {
   const others = node.members().filter(({ self }) => !self)
   return others.map((member) => {
-    const { answered, phi } = node.diagnosis.history(member.name)
-    return { name: member.name, status: member.status, answered, phi: phi?.values.at(-1) ?? null }
+    const { lastAck, phi } = node.diagnosis.history(member.name)
+    return { name: member.name, status: member.status, lastAck, phi: phi?.values.at(-1) ?? null }
   })
 }
 
-function noMember(message: string): RequestError {
+function memberNotFound(message: string): RequestError {
   return new RequestError(404, 'ERR_NO_SUCH_MEMBER', message)
 }

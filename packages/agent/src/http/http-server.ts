@@ -1,20 +1,20 @@
 import { fastify, type FastifyInstance } from 'fastify'
-import { formatHostPort } from '../../../hearsay/src/base/ip.ts'
+import { formatHostPort } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
-import { type ErrorAnswer, SCHEMA } from './shapes.ts'
+import { type ErrorResponse, SCHEMA } from './responses.ts'
 
 const BODY_LIMIT_BYTES = 131_072
-/** A client that begins a request and does not end it is not waited for. */
+/** The time allowed for receiving a complete request. */
 const REQUEST_TIMEOUT_MS = 30_000
 
-/** One port on which an agent answers over HTTP. */
+/** One HTTP listener of an agent. */
 export class HttpServer {
   readonly #setting: ListenSetting
   readonly #http: FastifyInstance
   #address = ''
 
-  /** @param setting what gives its address, for errors */
+  /** @param setting - The setting that holds the address, for error messages. */
   constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void) {
     this.#setting = setting
     this.#http = fastify({
@@ -23,18 +23,18 @@ export class HttpServer {
       forceCloseConnections: true,
       return503OnClosing: true,
     })
-    this.#http.removeContentTypeParser('text/plain') // a page may send that to any host without asking
+    this.#http.removeContentTypeParser('text/plain') // browsers send text/plain cross-origin without a preflight
     this.#http.setErrorHandler((error, _request, reply) => {
-      const { status, code, message } = describeFault(error as Fault)
-      return reply.code(status).send(refusal(code, message))
+      const { status, code, message } = describeError(error as RouteError)
+      return reply.code(status).send(errorBody(code, message))
     })
     this.#http.setNotFoundHandler((request, reply) =>
-      reply.code(404).send(refusal('ERR_NO_ROUTE', `nothing is served for ${request.method} ${request.url}`)),
+      reply.code(404).send(errorBody('ERR_NO_ROUTE', `no route for ${request.method} ${request.url}`)),
     )
     addRoutes(this.#http)
   }
 
-  /** Where it listens, "host:port". */
+  /** The bound `host:port`. */
   get address(): string {
     return this.#address
   }
@@ -56,8 +56,8 @@ export class HttpServer {
   }
 }
 
-/** What the node refuses is the caller's fault, or the moment's. */
-const STATUS: Readonly<Record<string, number>> = {
+/** HTTP status codes by error code. */
+const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_BAD_ADDRESS: 400,
   ERR_BAD_CONFIG: 409,
   ERR_BAD_KEY: 400,
@@ -71,19 +71,19 @@ const STATUS: Readonly<Record<string, number>> = {
   ERR_KEY_IN_USE: 409,
   ERR_READ_ONLY_PARTITION: 409,
   ERR_UNSUPPORTED: 409,
-  ERR_ANSWERED: 409,
-  ERR_TOO_LATE: 409,
+  ERR_ALREADY_RESPONDED: 409,
+  ERR_DEADLINE_EXCEEDED: 409,
   ERR_CLOSED: 503,
-  ERR_DAMAGED: 503,
+  ERR_CORRUPT: 503,
   ERR_UNAVAILABLE: 504,
   ERR_DISK_FULL: 507,
   ERR_STORE_FULL: 507,
 }
 
-type Fault = Error & { readonly statusCode?: number; readonly code?: string }
+type RouteError = Error & { readonly statusCode?: number; readonly code?: string }
 
-/** Status, code and words for whatever a route threw. */
-function describeFault({ statusCode = 500, code = 'ERR_INTERNAL', message }: Fault): {
+/** Maps an error thrown by a route to a status, an error code and a message. */
+function describeError({ statusCode = 500, code = 'ERR_INTERNAL', message }: RouteError): {
   status: number
   code: string
   message: string
@@ -92,9 +92,9 @@ function describeFault({ statusCode = 500, code = 'ERR_INTERNAL', message }: Fau
     const advice = statusCode === 415 ? '; send JSON, with "content-type: application/json"' : ''
     return { status: statusCode, code: 'ERR_BAD_REQUEST', message: `${message}${advice}` }
   }
-  return { status: STATUS[code] ?? statusCode, code, message }
+  return { status: STATUS_CODES[code] ?? statusCode, code, message }
 }
 
-function refusal(code: string, message: string): ErrorAnswer {
+function errorBody(code: string, message: string): ErrorResponse {
   return { schema: SCHEMA, error: { code, message } }
 }

@@ -1,37 +1,40 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import * as v from 'valibot'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { checked } from './bodies.ts'
-import type { KeysAnswer, RotationLine } from './key-shapes.ts'
+import type { HearsayNode } from 'hearsay'
+import { validate } from './bodies.ts'
+import type { KeysResponse, RotationLine } from './key-responses.ts'
 import { LineStream } from './line-stream.ts'
-import { SCHEMA } from './shapes.ts'
+import { SCHEMA } from './responses.ts'
 
-/** 32 bytes take 44 characters as base64. */
+/** A 32-byte key is 44 characters in base64. */
 const MAX_CHARACTERS = 64
 
 const listQuery = v.strictObject({ reveal: v.optional(v.picklist(['true', 'false']), 'false') })
 const keyBody = v.strictObject({ key: v.pipe(v.string(), v.maxLength(MAX_CHARACTERS)) })
 const rotateBody = v.strictObject({})
 
-/** Listing and changing the keys by which the cluster is encrypted. */
+/** Adds the routes for listing and changing the cluster's encryption keys. */
 export function addKeyRoutes(http: FastifyInstance, { keys }: HearsayNode): void {
-  http.get('/v1/hearsay/keys', (request): Promise<KeysAnswer> => {
-    const { reveal } = checked(listQuery, request.query)
+  http.get('/v1/hearsay/keys', (request): Promise<KeysResponse> => {
+    const { reveal } = validate(listQuery, request.query)
     return keys.list({ reveal: reveal === 'true' }).then((report) => ({ schema: SCHEMA, ...report }))
   })
-  for (const deed of ['install', 'use', 'remove'] as const) {
-    http.post(`/v1/hearsay/keys/${deed}`, (request): Promise<KeysAnswer> => {
-      const { key } = checked(keyBody, request.body)
-      return keys[deed](key).then((report) => ({ schema: SCHEMA, ...report }))
+  for (const action of ['install', 'use', 'remove'] as const) {
+    http.post(`/v1/hearsay/keys/${action}`, (request): Promise<KeysResponse> => {
+      const { key } = validate(keyBody, request.body)
+      return keys[action](key).then((report) => ({ schema: SCHEMA, ...report }))
     })
   }
   http.post('/v1/hearsay/keys/rotate', (request, reply) => {
-    checked(rotateBody, request.body)
+    validate(rotateBody, request.body)
     return sendSteps(keys.rotate(), reply)
   })
 }
 
-/** What is refused is refused before the first step. A reader that goes does not stop what was begun. */
+/**
+ * Streams the steps of a rotation. Validation errors occur before the first step, so they get an error status. The
+ * rotation continues if the client disconnects.
+ */
 async function sendSteps(steps: AsyncGenerator<RotationLine, void>, reply: FastifyReply): Promise<FastifyReply> {
   const first = await steps.next()
   const lines = new LineStream(reply)

@@ -1,31 +1,31 @@
 import { once } from 'node:events'
 import type { FastifyReply } from 'fastify'
 
-/** An answer that goes on: one JSON object a line, until the reader or the agent goes. */
+/** A streaming response in newline-delimited JSON. */
 export class LineStream {
-  /** Aborted when the reader is gone. */
-  readonly gone: AbortSignal
+  /** Aborts when the connection closes. */
+  readonly closed: AbortSignal
   readonly #raw: FastifyReply['raw']
 
   constructor(reply: FastifyReply) {
     const { raw } = reply.hijack()
-    const gone = new AbortController()
+    const closed = new AbortController()
     this.#raw = raw
-    this.gone = gone.signal
+    this.closed = closed.signal
     raw.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
     raw.flushHeaders()
-    raw.once('close', () => gone.abort())
+    raw.once('close', () => closed.abort())
   }
 
-  /** Whether the reader has not yet taken what it was sent. */
+  /** Whether the socket's write buffer is full. */
   get isFull(): boolean {
     return this.#raw.writableNeedDrain
   }
 
-  /** Resolves when the reader takes more, or is gone. */
+  /** Writes a line, and resolves when the socket can take more or has closed. */
   async write(line: object): Promise<void> {
     if (this.#raw.write(`${JSON.stringify(line)}\n`)) return
-    await once(this.#raw, 'drain', { signal: this.gone }).catch(() => {})
+    await once(this.#raw, 'drain', { signal: this.closed }).catch(() => {})
   }
 
   end(): void {

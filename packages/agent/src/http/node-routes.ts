@@ -1,9 +1,17 @@
 import type { FastifyInstance } from 'fastify'
-import type { NodeEvent } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
-import { checked, eventBody, eventsQuery, joinBody, payloadOf, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
+import {
+  validate,
+  eventBody,
+  eventsQuery,
+  joinBody,
+  decodePayload,
+  removeBody,
+  tagChangesBody,
+  tagsBody,
+} from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
 import { addCoordinateRoutes } from './coordinate-routes.ts'
 import { sendEvents } from './event-lines.ts'
@@ -12,30 +20,30 @@ import type { MonitorTarget } from './monitor-routes.ts'
 import { addDiagnosisRoutes } from './diagnosis-routes.ts'
 import { RequestError } from './request-error.ts'
 import {
-  type EventAnswer,
-  type InfoAnswer,
-  type JoinAnswer,
-  type LeaveAnswer,
-  type MembersAnswer,
-  type RemoveAnswer,
+  type EventResponse,
+  type InfoResponse,
+  type JoinResponse,
+  type LeaveResponse,
+  type MembersResponse,
+  type RemoveResponse,
   SCHEMA,
-  type StatsAnswer,
-  type TagsAnswer,
-} from './shapes.ts'
+  type StatsResponse,
+  type TagsResponse,
+} from './responses.ts'
 import { addQueryRoutes } from './query-routes.ts'
-import type { StatusAnswer } from './status-shape.ts'
+import type { StatusResponse } from './status-response.ts'
 import { addStoreRoutes } from './store-routes.ts'
 import { addTopicRoutes } from './topic-routes.ts'
 
-/** What the routes need of their agent. */
+/** The parts of the agent that the HTTP routes use. */
 export interface RouteTarget extends MonitorTarget, ControlTarget {
   readonly node: HearsayNode
   readonly stores: AgentStores
-  info(): InfoAnswer
-  status(): StatusAnswer
+  info(): InfoResponse
+  status(): StatusResponse
   /** The agent's settings without its secrets. */
   settings(): Readonly<Record<string, unknown>>
-  /** Leaves the cluster, then ends the agent. Resolves when the leave was told. */
+  /** Leaves the cluster, then stops the agent. Resolves once the leave has been broadcast. */
   leave(): Promise<void>
 }
 
@@ -51,9 +59,9 @@ const EVENT_TYPES: readonly NodeEvent['type'][] = [
   'query',
   'broadcast',
   'conflict',
-  'plane',
+  'transport',
   'partition',
-  'linkCut',
+  'linkBroken',
   'healing',
   'healed',
   'health',
@@ -61,7 +69,7 @@ const EVENT_TYPES: readonly NodeEvent['type'][] = [
   'warning',
 ]
 
-/** hearsay's own interface, below /v1/hearsay. */
+/** Adds hearsay's own API, under /v1/hearsay. */
 export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addReadRoutes(http, agent)
   addWriteRoutes(http, agent)
@@ -78,45 +86,48 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
 
 function addReadRoutes(http: FastifyInstance, agent: RouteTarget): void {
   const { node } = agent
-  http.get('/v1/hearsay/members', (): MembersAnswer => ({ schema: SCHEMA, members: node.members() }))
-  http.get('/v1/hearsay/stats', (): StatsAnswer => ({ schema: SCHEMA, ...node.stats() }))
-  http.get('/v1/hearsay/info', (): InfoAnswer => agent.info())
-  http.get('/v1/hearsay/status', (): StatusAnswer => agent.status())
+  http.get('/v1/hearsay/members', (): MembersResponse => ({ schema: SCHEMA, members: node.members() }))
+  http.get('/v1/hearsay/stats', (): StatsResponse => ({ schema: SCHEMA, ...node.stats() }))
+  http.get('/v1/hearsay/info', (): InfoResponse => agent.info())
+  http.get('/v1/hearsay/status', (): StatusResponse => agent.status())
   http.get('/v1/hearsay/events', (request, reply) => {
-    const { types } = checked(eventsQuery, request.query)
+    const { types } = validate(eventsQuery, request.query)
     return sendEvents(node, reply, types === undefined ? undefined : parseTypes(types))
   })
 }
 
 function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
   const { node } = agent
-  http.post('/v1/hearsay/join', (request): Promise<JoinAnswer> => {
-    const { addresses, replay = false } = checked(joinBody, request.body)
+  http.post('/v1/hearsay/join', (request): Promise<JoinResponse> => {
+    const { addresses, replay = false } = validate(joinBody, request.body)
     return node.join(addresses, { replay }).then((result) => ({ schema: SCHEMA, ...result }))
   })
-  http.post('/v1/hearsay/event', (request): EventAnswer => {
-    const { name, coalesce = false, ...payload } = checked(eventBody, request.body)
-    return { schema: SCHEMA, ...node.sendEvent(name, payloadOf(payload), { coalesce }) }
+  http.post('/v1/hearsay/event', (request): EventResponse => {
+    const { name, coalesce = false, ...payload } = validate(eventBody, request.body)
+    return { schema: SCHEMA, ...node.sendEvent(name, decodePayload(payload), { coalesce }) }
   })
-  http.post('/v1/hearsay/remove', (request): Promise<RemoveAnswer> => {
-    const { name, ...options } = checked(removeBody, request.body)
+  http.post('/v1/hearsay/remove', (request): Promise<RemoveResponse> => {
+    const { name, ...options } = validate(removeBody, request.body)
     return node.remove(name, options).then(() => ({ schema: SCHEMA, removed: true }))
   })
-  http.post('/v1/hearsay/leave', (): Promise<LeaveAnswer> => agent.leave().then(() => ({ schema: SCHEMA, left: true })))
+  http.post(
+    '/v1/hearsay/leave',
+    (): Promise<LeaveResponse> => agent.leave().then(() => ({ schema: SCHEMA, left: true })),
+  )
 }
 
 function addTagRoutes(http: FastifyInstance, { node }: RouteTarget): void {
-  const answer = (): TagsAnswer => ({ schema: SCHEMA, tags: node.tags })
-  http.get('/v1/hearsay/tags', answer)
+  const currentTags = (): TagsResponse => ({ schema: SCHEMA, tags: node.tags })
+  http.get('/v1/hearsay/tags', currentTags)
   http.put('/v1/hearsay/tags', (request) => {
-    node.setTags(checked(tagsBody, request.body).tags)
-    return answer()
+    node.setTags(validate(tagsBody, request.body).tags)
+    return currentTags()
   })
   http.patch('/v1/hearsay/tags', (request) => {
-    const { set, delete: unwanted } = checked(tagChangesBody, request.body)
+    const { set, delete: unwanted } = validate(tagChangesBody, request.body)
     const kept = Object.entries(node.tags).filter(([key]) => !unwanted.includes(key))
     node.setTags({ ...Object.fromEntries(kept), ...set })
-    return answer()
+    return currentTags()
   })
 }
 

@@ -1,4 +1,4 @@
-/** A request that is refused: status for the protocol, code for programs, message for people. */
+/** An error response, with an HTTP status, a machine-readable code and a message. */
 export class RequestError extends Error {
   readonly statusCode: number
   readonly code: string

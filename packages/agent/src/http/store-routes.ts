@@ -1,81 +1,83 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import type { ReplicatedStore } from '../../../hearsay/src/node/stores/replicated-store.ts'
-import type { StoredWrite } from '../../../hearsay/src/node/stores/store-api.ts'
+import type { HearsayNode, ReplicatedStore, StoredWrite } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
-import { checked, payloadOf } from './bodies.ts'
+import { validate, decodePayload } from './bodies.ts'
 import { LineStream } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
-import { SCHEMA } from './shapes.ts'
+import { SCHEMA } from './responses.ts'
 import { compareBody, entriesQuery, keyQuery, setBody, VALUE_BODY_BYTES, watchQuery } from './store-bodies.ts'
 import {
-  type DifferenceAnswer,
-  type StoredEntryLine,
-  type StoresAnswer,
+  type DifferenceResponse,
+  type EntryResponse,
+  type StoresResponse,
   toChangeLine,
-  toDifferenceAnswer,
-  toStoreAnswer,
-  toStoredLine,
-  type WrittenAnswer,
-} from './store-shapes.ts'
+  toDifferenceResponse,
+  toStoreLine,
+  toEntryLine,
+  type WriteResponse,
+} from './store-responses.ts'
 
-/** Replicated stores: reading, writing, watching, comparing. */
+/** Adds the routes for reading, writing, watching and comparing replicated stores. */
 export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {
   http.get(
     '/v1/hearsay/stores',
-    (): StoresAnswer => ({ schema: SCHEMA, usual: stores.usual, stores: node.stores().map(toStoreAnswer) }),
+    (): StoresResponse => ({
+      schema: SCHEMA,
+      defaultStore: stores.defaultName,
+      stores: node.stores().map(toStoreLine),
+    }),
   )
   addKeyRoutes(http, stores)
   http.get('/v1/hearsay/store/entries', (request, reply) => {
-    const { store, prefix } = checked(entriesQuery, request.query)
+    const { store, prefix } = validate(entriesQuery, request.query)
     return stores.get(store).then((open) => sendEntries(open, prefix, reply))
   })
   http.get('/v1/hearsay/store/watch', (request, reply) => {
-    const { store, prefix, since } = checked(watchQuery, request.query)
+    const { store, prefix, since } = validate(watchQuery, request.query)
     return stores.get(store).then((open) => sendChanges(open, prefix, since, reply))
   })
-  http.post('/v1/hearsay/store/compare', (request): Promise<DifferenceAnswer> => {
-    const { store, with: member } = checked(compareBody, request.body)
+  http.post('/v1/hearsay/store/compare', (request): Promise<DifferenceResponse> => {
+    const { store, with: member } = validate(compareBody, request.body)
     return stores
       .get(store)
       .then((open) => open.compare(member))
-      .then(toDifferenceAnswer)
+      .then(toDifferenceResponse)
   })
 }
 
 function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
-  http.get('/v1/hearsay/store', (request): Promise<StoredEntryLine> => {
-    const { store, key } = checked(keyQuery, request.query)
+  http.get('/v1/hearsay/store', (request): Promise<EntryResponse> => {
+    const { store, key } = validate(keyQuery, request.query)
     return stores.get(store).then((open) => read(open, key))
   })
-  http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WrittenAnswer> => {
-    const { store, key, ttlMs, ...payload } = checked(setBody, request.body)
-    const write = { key, value: payloadOf(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
-    return stores.get(store).then((open) => written(open, write))
+  http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
+    const { store, key, ttlMs, ...payload } = validate(setBody, request.body)
+    const write = { key, value: decodePayload(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
+    return stores.get(store).then((open) => applyWrite(open, write))
   })
-  http.delete('/v1/hearsay/store', (request): Promise<WrittenAnswer> => {
-    const { store, key } = checked(keyQuery, request.query)
-    return stores.get(store).then((open) => written(open, { key, value: undefined }))
+  http.delete('/v1/hearsay/store', (request): Promise<WriteResponse> => {
+    const { store, key } = validate(keyQuery, request.query)
+    return stores.get(store).then((open) => applyWrite(open, { key, value: undefined }))
   })
 }
 
-function read(store: ReplicatedStore, key: string): StoredEntryLine {
+function read(store: ReplicatedStore, key: string): EntryResponse {
   const entry = store.get(key)
-  if (entry !== undefined) return { schema: SCHEMA, ...toStoredLine(key, entry) }
-  throw new RequestError(404, 'ERR_NO_SUCH_KEY', `store "${store.name}" has no key "${key}" here`)
+  if (entry !== undefined) return { schema: SCHEMA, ...toEntryLine(key, entry) }
+  throw new RequestError(404, 'ERR_NO_SUCH_KEY', `key "${key}" not found in store "${store.name}"`)
 }
 
-async function written(store: ReplicatedStore, write: StoredWrite): Promise<WrittenAnswer> {
+async function applyWrite(store: ReplicatedStore, write: StoredWrite): Promise<WriteResponse> {
   await store.batch([write])
   return { schema: SCHEMA, version: store.version }
 }
 
-/** A slow reader is sent what is there when its turn comes. */
+/** Streams the entries under a prefix. Each is read when it is sent, so the result is not a snapshot. */
 async function sendEntries(store: ReplicatedStore, prefix: string, reply: FastifyReply): Promise<FastifyReply> {
   const lines = new LineStream(reply)
   for (const [key, entry] of store.entries(prefix)) {
-    if (lines.gone.aborted) break
-    await lines.write(toStoredLine(key, entry))
+    if (lines.closed.aborted) break
+    await lines.write(toEntryLine(key, entry))
   }
   lines.end()
   return reply
@@ -88,7 +90,7 @@ async function sendChanges(
   reply: FastifyReply,
 ): Promise<FastifyReply> {
   const lines = new LineStream(reply)
-  const changes = store.watch(prefix, { signal: lines.gone, ...(since === undefined ? {} : { since }) })
+  const changes = store.watch(prefix, { signal: lines.closed, ...(since === undefined ? {} : { since }) })
   for await (const change of changes) await lines.write(toChangeLine(change))
   lines.end()
   return reply

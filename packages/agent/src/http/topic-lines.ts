@@ -1,19 +1,18 @@
 import type { FastifyReply } from 'fastify'
-import type { Topic } from '../../../hearsay/src/node/topic.ts'
-import type { TopicGap } from '../../../hearsay/src/node/topic-api.ts'
+import type { Topic, TopicGap } from 'hearsay'
 import { LineStream } from './line-stream.ts'
-import { toMessageLine, type TopicLine } from './shapes.ts'
+import { toMessageLine, type TopicLine } from './responses.ts'
 
-/** Sends a topic's messages as they come, and what is missing among them, then closes the topic. */
+/** Streams a topic's messages and gaps, and closes the topic when the client disconnects. */
 export async function sendTopic(topic: Topic, reply: FastifyReply): Promise<FastifyReply> {
   const lines = new LineStream(reply)
-  const gaps = new Gaps()
+  const gaps = new PendingGaps()
   topic.on('gap', (gap) => {
     gaps.add(gap)
-    if (!lines.isFull) void gaps.tell(lines)
+    if (!lines.isFull) void gaps.flush(lines)
   })
-  for await (const message of topic.messages({ signal: lines.gone })) {
-    await gaps.tell(lines)
+  for await (const message of topic.messages({ signal: lines.closed })) {
+    await gaps.flush(lines)
     await lines.write(toMessageLine(message))
   }
   topic.close()
@@ -21,8 +20,8 @@ export async function sendTopic(topic: Topic, reply: FastifyReply): Promise<Fast
   return reply
 }
 
-/** What a reader has missed and was not told yet: a slow one is told of many at once. */
-class Gaps {
+/** Gaps not yet sent to the client. While the client is slow, gaps with the same reason and publisher are merged. */
+class PendingGaps {
   readonly #gaps = new Map<string, TopicGap>()
 
   add(gap: TopicGap): void {
@@ -30,7 +29,7 @@ class Gaps {
     this.#gaps.set(key, { ...gap, missed: gap.missed + (this.#gaps.get(key)?.missed ?? 0) })
   }
 
-  async tell(lines: LineStream): Promise<void> {
+  async flush(lines: LineStream): Promise<void> {
     if (this.#gaps.size === 0) return
     const gaps = [...this.#gaps.values()]
     this.#gaps.clear()

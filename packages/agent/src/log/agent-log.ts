@@ -1,19 +1,22 @@
 import pino from 'pino'
 import { type AdjustableLogger, type LogLevel } from './log-level.ts'
-import { TextLines } from './text-lines.ts'
+import { TextLogFormatter } from './text-lines.ts'
 
-/** How lines look: for people, or for programs. */
+/** The log formats: human-readable text, or one JSON object per line. */
 export const LOG_FORMATS = ['text', 'json'] as const
 
-/** How an agent logs. */
+/** Options for {@link openLog}. */
 export interface LogOptions {
   readonly level: LogLevel
   readonly format: (typeof LOG_FORMATS)[number]
 }
 
 /**
- * A logger on standard error, where it stays out of the way of data. Lines are written at once: the last words of a
- * process that dies are the interesting ones.
+ * Creates a pino logger that writes to standard error. Writes are synchronous, so that the last lines before a crash
+ * are not lost.
+ *
+ * @example
+ * const agent = await createAgent({ logger: openLog({ level: 'info', format: 'json' }) })
  */
 export function openLog({ level, format }: LogOptions): AdjustableLogger {
   const target = pino.destination({ fd: 2, sync: true })
@@ -23,5 +26,5 @@ export function openLog({ level, format }: LogOptions): AdjustableLogger {
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label) => ({ level: label }) },
   }
-  return pino(options, format === 'json' ? target : new TextLines((line) => target.write(line)))
+  return pino(options, format === 'json' ? target : new TextLogFormatter((line) => target.write(line)))
 }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { LineLimit } from './line-limit.ts'
+import { LogLineLimiter } from './line-limit.ts'
 
-describe('the limit of lines', () => {
-  it('lets twenty of a kind through in ten seconds, and says then how many it left out', () => {
+describe('LogLineLimiter', () => {
+  it('allows 20 lines of a kind per 10 seconds, then reports how many it suppressed', () => {
     let now = 0
-    const limit = new LineLimit(() => now)
+    const limit = new LogLineLimiter(() => now)
     const taken = Array.from({ length: 25 }, () => limit.take('member web-1 updated'))
     expect(taken.filter((missed) => missed === 0)).toHaveLength(20)
     expect(taken.slice(20)).toEqual(Array.from({ length: 5 }, () => undefined))

@@ -1,9 +1,9 @@
-import { RecentMap } from '../../../hearsay/src/base/recent-map.ts'
+import { BoundedMap } from 'hearsay/internal/base'
 
-/** So many lines of one kind are written in this time, ms. Our choice: what happens more often says no more. */
+/** At most this many lines of one kind are written per window. More repetitions would add no information. */
 const MAX_LINES = 20
 const WINDOW_MS = 10_000
-/** Kinds that are remembered. */
+/** The maximum number of kinds tracked. */
 const MAX_KINDS = 4096
 
 interface Window {
@@ -11,19 +11,20 @@ interface Window {
   lines: number
 }
 
-/** Keeps a flood of like lines out of a log: every first one is written. */
-export class LineLimit {
-  readonly #windows = new RecentMap<string, Window>(MAX_KINDS)
+/** Rate-limits similar log lines. The first line of each kind is always written. */
+export class LogLineLimiter {
+  readonly #windows = new BoundedMap<string, Window>(MAX_KINDS)
   readonly #now: () => number
 
-  /** @param now the time, ms */
+  /** @param now - The clock, in milliseconds. */
   constructor(now: () => number = () => performance.now()) {
     this.#now = now
   }
 
   /**
-   * Whether a line is to be written.
-   * @returns how many of its kind were left out since the last one that was written; undefined if it is left out too
+   * Records a line, and decides whether to write it.
+   * @returns Undefined to suppress the line, otherwise the number of similar lines suppressed since the last one
+   *   written.
    */
   take(kind: string): number | undefined {
     const now = this.#now()

@@ -5,7 +5,7 @@ import { logEvents } from './log-events.ts'
 
 const member = { name: 'web-1', address: '10.0.0.1:7946', tags: { password: 'secret' } } as unknown as Member
 
-/** What is logged of these events, as "level message {fields}". */
+/** Returns the log lines for these events, as "level message {fields}". */
 async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
   const lines: string[] = []
   const at = (level: string) => (fields: object, message: string) =>
@@ -24,8 +24,8 @@ async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
   return lines
 }
 
-describe('the log of a cluster', () => {
-  it('has one line for every change of a member, with its name', async () => {
+describe('logEvents', () => {
+  it('logs one line per member change, with the member’s name', async () => {
     const types = ['join', 'leave', 'fail', 'update', 'refute', 'reap'] as const
     const lines = await logged(...types.map((type): NodeEvent => ({ type, at: 0, member })))
     const fields = '{"member":"web-1","address":"10.0.0.1:7946"}'
@@ -33,13 +33,13 @@ describe('the log of a cluster', () => {
       `info member joined ${fields}`,
       `info member left ${fields}`,
       `info member failed ${fields}`,
-      `info member changed its tags ${fields}`,
+      `info member tags updated ${fields}`,
       `info member refuted ${fields}`,
-      `info member forgotten ${fields}`,
+      `info member reaped ${fields}`,
     ])
   })
 
-  it('warns of what may need somebody', async () => {
+  it('warns about events that may need attention', async () => {
     const lines = await logged(
       { type: 'suspect', at: 0, member, from: 'web-2' },
       { type: 'conflict', at: 0, member, claimant: '10.0.0.9:7946' },
@@ -48,33 +48,33 @@ describe('the log of a cluster', () => {
     )
     expect(lines).toEqual([
       'warn member suspected {"member":"web-1","from":"web-2"}',
-      'warn two addresses claim one name {"member":"web-1","claimant":"10.0.0.9:7946"}',
-      'warn was accused, and refuted {"incarnation":4}',
-      'warn events came faster than they could be logged {"missed":7}',
+      'warn name conflict {"member":"web-1","claimant":"10.0.0.9:7946"}',
+      'warn refuted a suspicion about this node {"incarnation":4}',
+      'warn events arrived faster than they could be logged {"missed":7}',
     ])
   })
 
-  it('warns that the cluster is cut, and says that it has healed', async () => {
-    const view = { members: 5, missing: ['web-2'], cuts: [] }
+  it('warns about a partition, and logs its healing', async () => {
+    const view = { members: 5, missing: ['web-2'], brokenLinks: [] }
     const progress = { phase: 'membership', done: 3, total: 5 } as const
-    const report = { returned: ['web-2'], missedMs: 9000, phases: [{ ...progress, ms: 900 }], isComplete: true }
+    const report = { returned: ['web-2'], missingMs: 9000, phases: [{ ...progress, ms: 900 }], isComplete: true }
     const lines = await logged(
-      { type: 'partition', at: 0, view: { ...view, standing: 'minority' } },
-      { type: 'partition', at: 0, view: { ...view, standing: 'majority' } },
-      { type: 'linkCut', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true }, isCut: true },
+      { type: 'partition', at: 0, view: { ...view, quorumStatus: 'minority' } },
+      { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority' } },
+      { type: 'linkBroken', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true }, isBroken: true },
       { type: 'healing', at: 0, progress },
       { type: 'healed', at: 0, report },
     )
     expect(lines).toEqual([
-      'warn standing in the cluster changed {"standing":"minority","members":5,"missing":["web-2"]}',
-      'info standing in the cluster changed {"standing":"majority","members":5,"missing":["web-2"]}',
-      'warn a link between members changed {"from":"web-1","to":"web-2","isOneWay":true,"isCut":true}',
-      'debug the cluster grows together {"phase":"membership","done":3,"total":5}',
-      'info the cluster has grown together {"returned":["web-2"],"missedMs":9000,"isComplete":true}',
+      'warn quorum status changed {"quorumStatus":"minority","members":5,"missing":["web-2"]}',
+      'info quorum status changed {"quorumStatus":"majority","members":5,"missing":["web-2"]}',
+      'warn link between members changed {"from":"web-1","to":"web-2","isOneWay":true,"isBroken":true}',
+      'debug partition healing {"phase":"membership","done":3,"total":5}',
+      'info partition healed {"returned":["web-2"],"missingMs":9000,"isComplete":true}',
     ])
   })
 
-  it('leaves out what happens to one member again and again, and says how often', async () => {
+  it('rate-limits repeated events per member', async () => {
     const updates = Array.from({ length: 30 }, (): NodeEvent => ({ type: 'update', at: 0, member }))
     const other = { ...member, name: 'web-2' }
     const lines = await logged(...updates, { type: 'update', at: 0, member: other })
@@ -82,20 +82,20 @@ describe('the log of a cluster', () => {
     expect(lines.filter((line) => line.includes('web-2'))).toHaveLength(1)
   })
 
-  it('holds neither payloads nor tags, and says no warning twice', async () => {
+  it('omits payloads, tags, and warnings that the node has already logged', async () => {
     const payload = Buffer.from('secret')
     const lines = await logged(
       { type: 'event', at: 0, event: { name: 'deploy', ltime: 3, coalesce: false, payload } },
-      { type: 'plane', at: 0, member, plane: 'datagram', isUp: false },
+      { type: 'transport', at: 0, member, transport: 'datagram', isUp: false },
       { type: 'health', at: 0, score: 1 },
-      { type: 'warning', at: 0, warning: { code: 'ERR_PLANE_DOWN', message: 'told by the node', peer: '' } },
+      { type: 'warning', at: 0, warning: { code: 'ERR_TRANSPORT_DOWN', message: 'logged by the node', peer: '' } },
       { type: 'update', at: 0, member },
     )
     expect(lines).toEqual([
       'debug user event {"event":"deploy","ltime":3}',
-      'info a way to the member changed {"member":"web-1","plane":"datagram","isUp":false}',
+      'info member reachability changed {"member":"web-1","transport":"datagram","isUp":false}',
       'debug health changed {"score":1}',
-      'info member changed its tags {"member":"web-1","address":"10.0.0.1:7946"}',
+      'info member tags updated {"member":"web-1","address":"10.0.0.1:7946"}',
     ])
   })
 })

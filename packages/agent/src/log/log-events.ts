@@ -1,22 +1,21 @@
-import type { Logger, NodeEvent } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { LineLimit } from './line-limit.ts'
+import type { HearsayNode, Logger, NodeEvent } from 'hearsay'
+import { LogLineLimiter } from './line-limit.ts'
 
 /**
- * Logs every change of the cluster's state in exactly one line, unless the same happens to the same member again and again.
- * Payloads and tags stay out: they may be secret.
+ * Logs one line per cluster event, with a rate limit per member and kind. Payloads and tags are omitted because they
+ * may be secret.
  */
 export function logEvents(node: HearsayNode, logger: Logger, signal: AbortSignal): void {
-  void follow(node.events({ signal }), limited(logger))
+  void follow(node.events({ signal }), rateLimited(logger))
 }
 
-/** A logger that leaves out what it has said too often of late. */
-function limited(logger: Logger): Logger {
-  const limit = new LineLimit()
+/** Wraps a logger with a rate limit. */
+function rateLimited(logger: Logger): Logger {
+  const limiter = new LogLineLimiter()
   const at =
     (level: keyof Logger) =>
     (fields: { readonly member?: string }, message: string): void => {
-      const missed = limit.take(`${message} ${fields.member ?? ''}`)
+      const missed = limiter.take(`${message} ${fields.member ?? ''}`)
       if (missed !== undefined) logger[level](missed === 0 ? fields : { ...fields, missed }, message)
     }
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
@@ -29,7 +28,7 @@ async function follow(events: AsyncIterable<NodeEvent>, logger: Logger): Promise
 function logEvent(event: NodeEvent, logger: Logger): void {
   switch (event.type) {
     case 'warning':
-      return // the node has told its logger itself
+      return // the node logs its own warnings
     case 'health':
       return logger.debug({ score: event.score }, 'health changed')
     case 'event':
@@ -39,44 +38,44 @@ function logEvent(event: NodeEvent, logger: Logger): void {
     case 'query':
       return logger.debug({ query: event.query.name, from: event.query.from }, 'query')
     case 'selfRefute':
-      return logger.warn({ incarnation: event.incarnation }, 'was accused, and refuted')
+      return logger.warn({ incarnation: event.incarnation }, 'refuted a suspicion about this node')
     case 'gap':
-      return logger.warn({ missed: event.missed }, 'events came faster than they could be logged')
+      return logger.warn({ missed: event.missed }, 'events arrived faster than they could be logged')
     case 'suspect':
-      return logger.warn({ member: event.member.name, from: event.from }, SAYS.suspect)
-    case 'plane': {
-      const { member, plane, isUp } = event
-      return logger.info({ member: member.name, plane, isUp }, 'a way to the member changed')
+      return logger.warn({ member: event.member.name, from: event.from }, MESSAGES.suspect)
+    case 'transport': {
+      const { member, transport, isUp } = event
+      return logger.info({ member: member.name, transport, isUp }, 'member reachability changed')
     }
     case 'partition': {
-      const { standing, members, missing } = event.view
-      const level = standing === 'minority' ? 'warn' : 'info'
-      return logger[level]({ standing, members, missing }, 'standing in the cluster changed')
+      const { quorumStatus, members, missing } = event.view
+      const level = quorumStatus === 'minority' ? 'warn' : 'info'
+      return logger[level]({ quorumStatus, members, missing }, 'quorum status changed')
     }
-    case 'linkCut':
-      return logger.warn({ ...event.link, isCut: event.isCut }, 'a link between members changed')
+    case 'linkBroken':
+      return logger.warn({ ...event.link, isBroken: event.isBroken }, 'link between members changed')
     case 'healing':
-      return logger.debug({ ...event.progress }, 'the cluster grows together')
+      return logger.debug({ ...event.progress }, 'partition healing')
     case 'healed': {
-      const { returned, missedMs, isComplete } = event.report
-      return logger.info({ returned, missedMs, isComplete }, 'the cluster has grown together')
+      const { returned, missingMs, isComplete } = event.report
+      return logger.info({ returned, missingMs, isComplete }, 'partition healed')
     }
     case 'conflict':
-      return logger.warn({ member: event.member.name, claimant: event.claimant }, SAYS.conflict)
+      return logger.warn({ member: event.member.name, claimant: event.claimant }, MESSAGES.conflict)
     default: {
       const { name, address } = event.member
-      return logger.info({ member: name, address }, SAYS[event.type])
+      return logger.info({ member: name, address }, MESSAGES[event.type])
     }
   }
 }
 
-const SAYS = {
+const MESSAGES = {
   join: 'member joined',
   leave: 'member left',
   fail: 'member failed',
-  update: 'member changed its tags',
+  update: 'member tags updated',
   refute: 'member refuted',
-  reap: 'member forgotten',
+  reap: 'member reaped',
   suspect: 'member suspected',
-  conflict: 'two addresses claim one name',
+  conflict: 'name conflict',
 } as const

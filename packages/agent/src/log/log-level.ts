@@ -1,17 +1,17 @@
-import type { Logger } from '../../../hearsay/src/node/api.ts'
+import type { Logger } from 'hearsay'
 
-/** Least important first. */
+/** The log levels, from least to most severe. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 
-/** How important a line must be to be written. */
+/** One of {@link LOG_LEVELS}. */
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** A logger whose level can be changed while it runs, as pino's can. */
+/** A logger whose level can be changed at runtime, such as a pino logger. */
 export interface AdjustableLogger extends Logger {
   level: string
 }
 
-/** Whether a logger's level can be changed. */
+/** Returns whether a logger's level can be changed. */
 export function isAdjustable(logger: Logger | undefined): logger is AdjustableLogger {
   return logger !== undefined && 'level' in logger && typeof logger.level === 'string'
 }

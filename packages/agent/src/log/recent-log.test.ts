@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { RecentLog } from './recent-log.ts'
 
-/** The messages that a reader gets that comes now, and what it missed. */
+/** Returns the messages that a new reader receives, and the number that it missed. */
 async function read(
   log: RecentLog,
   level: 'debug' | 'warn',
@@ -11,14 +11,14 @@ async function read(
   let lost = 0
   const lines = log.read({ signal: end.signal, level, onLost: () => lost++ })
   write()
-  end.abort() // what waits is still read
+  end.abort() // buffered lines are still delivered
   const messages: string[] = []
   for await (const { message } of lines) messages.push(message)
   return [messages, lost]
 }
 
-describe('a log that keeps its last lines', () => {
-  it('gives them to whoever comes, then what is written, from a level on', async () => {
+describe('RecentLog', () => {
+  it('yields retained lines, then new ones, filtered by level', async () => {
     const log = new RecentLog(undefined)
     log.debug({}, 'a')
     log.error({}, 'b')
@@ -30,7 +30,7 @@ describe('a log that keeps its last lines', () => {
     expect(await read(log, 'warn')).toEqual([['b', 'c'], 0])
   })
 
-  it('passes every line on to the logger that it stands before', () => {
+  it('forwards every line to the wrapped logger', () => {
     const passed: string[] = []
     const note = (level: string) => (fields: object, message: string) =>
       void passed.push(`${level} ${message} ${JSON.stringify(fields)}`)
@@ -40,7 +40,7 @@ describe('a log that keeps its last lines', () => {
     expect(passed).toEqual(['info hello {"n":1}', 'debug detail {}'])
   })
 
-  it('keeps 512, and lets a reader that does not read miss the oldest, counted', async () => {
+  it('retains 512 lines, and drops and counts the oldest for a slow reader', async () => {
     const log = new RecentLog(undefined)
     const write = (count: number) => (): void => {
       for (let i = 0; i < count; i++) log.info({}, String(i))

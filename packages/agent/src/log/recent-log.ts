@@ -1,35 +1,35 @@
-import type { Logger } from '../../../hearsay/src/node/api.ts'
-import { BoundedStream } from '../../../hearsay/src/node/bounded-stream.ts'
+import type { Logger } from 'hearsay'
+import { BoundedStream } from 'hearsay/internal'
 import { LOG_LEVELS, type LogLevel } from './log-level.ts'
 
 /** One entry of the log. */
 export interface LogLine {
-  /** Milliseconds since the epoch. */
+  /** Milliseconds since the Unix epoch. */
   readonly at: number
   readonly level: LogLevel
   readonly message: string
   readonly fields: object
 }
 
-/** Lines that are kept, and that may wait for one reader: as many as Serf's agents keep. */
-const MOST = 512
+/** The number of lines retained, and buffered per reader. Serf agents use the same number. */
+const MAX_LINES = 512
 
-/** Who reads the log as it is written. */
+/** Options for following the log. */
 export interface LogReaderOptions {
   readonly signal: AbortSignal
-  /** The least important that is wanted. */
+  /** The lowest level to include. */
   readonly level: LogLevel
-  /** Told for each line that the reader is too slow for. */
+  /** Called for each line that is dropped because the reader is too slow. */
   readonly onLost: () => void
 }
 
-/** Keeps the last lines of a log, those too that are below its level, and passes all on. */
+/** A logger that retains the most recent lines at all levels, and forwards every line to another logger. */
 export class RecentLog implements Logger {
   readonly #logger: Logger | undefined
   readonly #readers = new Set<LogReader>()
   #lines: LogLine[] = []
 
-  /** @param logger has the same lines; undefined if nobody else has them */
+  /** @param logger - The logger to forward to, if any. */
   constructor(logger: Logger | undefined) {
     this.#logger = logger
   }
@@ -50,10 +50,10 @@ export class RecentLog implements Logger {
     this.#write('error', fields, message)
   }
 
-  /** The lines that are kept, then those that come. */
+  /** Yields the retained lines, then new ones as they are written. */
   read(options: LogReaderOptions): AsyncIterable<LogLine> {
     const reader = new LogReader(options, () => this.#readers.delete(reader))
-    for (const line of this.#lines.slice(-MOST)) reader.push(line)
+    for (const line of this.#lines.slice(-MAX_LINES)) reader.push(line)
     if (!reader.isEnded) this.#readers.add(reader)
     return reader
   }
@@ -62,7 +62,7 @@ export class RecentLog implements Logger {
     this.#logger?.[level](fields, message)
     const line: LogLine = { at: Date.now(), level, message, fields }
     this.#lines.push(line)
-    if (this.#lines.length >= 2 * MOST) this.#lines = this.#lines.slice(-MOST)
+    if (this.#lines.length >= 2 * MAX_LINES) this.#lines = this.#lines.slice(-MAX_LINES)
     for (const reader of this.#readers) reader.push(line)
   }
 }
@@ -71,7 +71,7 @@ class LogReader extends BoundedStream<LogLine> {
   readonly #options: LogReaderOptions
 
   constructor(options: LogReaderOptions, onEnd: () => void) {
-    super({ signal: options.signal, limit: MOST }, onEnd)
+    super({ signal: options.signal, limit: MAX_LINES }, onEnd)
     this.#options = options
   }
 

@@ -1,10 +1,10 @@
-import { visible } from '../../../hearsay/src/base/visible-text.ts'
+import { escapeForTerminal } from 'hearsay/internal/base'
 
-/** Fields that have a place of their own. */
-const PLACED = new Set(['time', 'level', 'msg'])
+/** Fields that are printed in fixed positions. */
+const FIXED_FIELDS = new Set(['time', 'level', 'msg'])
 
-/** Turns pino's JSON lines into lines for people: time, level, message, then key=value. */
-export class TextLines {
+/** Converts pino's JSON lines to text: time, level, message, then `key=value` fields. */
+export class TextLogFormatter {
   readonly #write: (line: string) => void
 
   constructor(write: (line: string) => void) {
@@ -14,18 +14,18 @@ export class TextLines {
   write(json: string): void {
     const entry = JSON.parse(json) as Readonly<Record<string, unknown>>
     const level = String(entry['level']).toUpperCase().padEnd(5)
-    this.#write(`${String(entry['time'])} ${level} ${sentence(String(entry['msg']), entry)}\n`)
+    this.#write(`${String(entry['time'])} ${level} ${formatMessage(String(entry['msg']), entry)}\n`)
   }
 }
 
-/** A message and its fields as people read them: "member joined member=web-1". Nothing in it acts on a terminal. */
-export function sentence(message: string, fields: object): string {
-  const rest = Object.entries(fields).filter(([key]) => !PLACED.has(key))
-  return visible(message) + rest.map(([key, value]) => ` ${key}=${quoted(value)}`).join('')
+/** Formats a message and its fields as "member joined member=web-1", with control characters escaped. */
+export function formatMessage(message: string, fields: object): string {
+  const rest = Object.entries(fields).filter(([key]) => !FIXED_FIELDS.has(key))
+  return escapeForTerminal(message) + rest.map(([key, value]) => ` ${key}=${quoted(value)}`).join('')
 }
 
-/** A value in one word: text with spaces in it gets quotes. */
+/** Formats a value, quoting it if it contains spaces or special characters. */
 function quoted(value: unknown): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value)
-  return /^[\w.:[\]/+-]+$/.test(text) ? text : JSON.stringify(visible(text))
+  return /^[\w.:[\]/+-]+$/.test(text) ? text : JSON.stringify(escapeForTerminal(text))
 }

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
-import { FAMILIES, MEMBERLIST_CLIENT, TIMES } from './families.ts'
+import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
 
 const running: Agent[] = []
 
@@ -17,16 +17,16 @@ afterEach(async () => {
 })
 
 async function scrape(address: string | undefined): Promise<Map<string, number>> {
-  const answer = await fetch(`http://${address}/metrics`)
-  expect(answer.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/)
-  const samples = (await answer.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
+  const response = await fetch(`http://${address}/metrics`)
+  expect(response.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/)
+  const samples = (await response.text()).split('\n').filter((line) => line !== '' && !line.startsWith('#'))
   return new Map(
     samples.map((line) => [line.slice(0, line.lastIndexOf(' ')), Number(line.slice(line.lastIndexOf(' ')))]),
   )
 }
 
-describe('the metrics of an agent', () => {
-  it('say what its node has counted, and of whom it knows', async () => {
+describe('agent metrics', () => {
+  it('report the node’s counters and members', async () => {
     const [a, b] = [await start('a', { partition: { expected: 2 }, stores: { carts: {} } }), await start('b')]
     await b.node.join(a.node.address)
     await waitUntil('a sees b', () => a.node.members().length === 2)
@@ -50,27 +50,27 @@ describe('the metrics of an agent', () => {
     })
   })
 
-  it('measure how long news takes once somebody looks', async () => {
+  it('measure propagation time once they are scraped', async () => {
     const [a, b] = [await start('a'), await start('b')]
     await b.node.join(a.node.address)
     await Promise.all([a, b].map(({ node }) => node.topic('any').ready()))
     await scrape(a.httpAddress) // listens from now on
     await scrape(b.httpAddress) // publishes
-    await waitUntil('a beacon has come', async () => {
-      return (await scrape(a.httpAddress)).get('hearsay_propagation_seconds_count') === 1
+    await waitUntil('a beacon has arrived', async () => {
+      return (await scrape(a.httpAddress)).get('hearsay_propagation_duration_seconds_count') === 1
     })
   })
 
-  it('have other names beside their own if that is asked for, and each name once', async () => {
+  it('include compatibility names on request, without duplicates', async () => {
     const agent = await start('a', { metricsCompat: ['memberlist_client'], dialect: 'memberlist' })
     const samples = await scrape(agent.httpAddress)
     expect(samples.get('memberlist_client_cluster_members_count')).toBe(1)
     expect((await scrape((await start('b')).httpAddress)).has('memberlist_client_cluster_members_count')).toBe(false)
-    const names = [...FAMILIES, ...TIMES, ...MEMBERLIST_CLIENT].map(({ name }) => name)
+    const names = [...FAMILIES, ...HISTOGRAMS, ...MEMBERLIST_CLIENT].map(({ name }) => name)
     expect(new Set(names).size).toBe(names.length)
   })
 
-  it('may have a place of their own, with health and nothing else', async () => {
+  it('can be served on a separate port, together with only the health checks', async () => {
     const agent = await start('a', { monitor: '127.0.0.1:0', http: false })
     const statusOf = async (path: string): Promise<number> =>
       (await fetch(`http://${agent.monitorAddress}${path}`)).status

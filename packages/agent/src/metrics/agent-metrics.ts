@@ -1,33 +1,33 @@
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode } from 'hearsay'
 import { VERSION } from '../version.ts'
 import { Beacons } from './beacons.ts'
-import { FAMILIES, MEMBERLIST_CLIENT, TIMES } from './families.ts'
-import type { Family, Reading } from './family.ts'
+import { FAMILIES, MEMBERLIST_CLIENT, HISTOGRAMS } from './families.ts'
+import type { MetricFamily, MetricsSnapshot } from './family.ts'
 import { observeFamilies, type OpenTelemetryMeter } from './open-telemetry.ts'
-import type { ReadRegistry } from './registry.ts'
+import type { SnapshotRegistry } from './registry.ts'
 import { RequestTimer } from './request-times.ts'
 import { StateChanges } from './state-changes.ts'
 
-/** Sets of names that an agent's figures may have beside its own. */
+/** Additional metric naming schemes that the agent can export. */
 export const COMPATIBLE_METRICS = ['memberlist_client'] as const
 
 /** One of {@link COMPATIBLE_METRICS}. */
 export type CompatibleMetrics = (typeof COMPATIBLE_METRICS)[number]
 
-/** What `GET /metrics` answers. */
+/** The response to `GET /metrics`. */
 export interface MetricsText {
   readonly contentType: string
   readonly text: string
 }
 
-/** An agent's metrics. Until somebody asks for them only a few numbers are counted, and no library is loaded. */
+/** An agent's metrics. Until the first scrape, only a few counters are maintained and prom-client is not loaded. */
 export class AgentMetrics {
   readonly requests: RequestTimer = new RequestTimer()
   readonly #node: HearsayNode
   readonly #compat: readonly CompatibleMetrics[]
   readonly #changes: StateChanges
   readonly #beacons: Beacons
-  #registry: Promise<ReadRegistry> | undefined
+  #registry: Promise<SnapshotRegistry> | undefined
 
   constructor(node: HearsayNode, compat: readonly CompatibleMetrics[] = []) {
     this.#node = node
@@ -37,27 +37,27 @@ export class AgentMetrics {
   }
 
   async read(): Promise<MetricsText> {
-    this.#registry ??= this.#open()
+    this.#registry ??= this.#createRegistry()
     const registry = await this.#registry
     this.#beacons.onScrape()
-    return { contentType: registry.contentType, text: await registry.textOf(this.#reading()) }
+    return { contentType: registry.contentType, text: await registry.render(this.#snapshot()) }
   }
 
-  /** Shows gauges and counters through OpenTelemetry. @returns a function that ends it */
+  /** Exports gauges and counters through OpenTelemetry. @returns A function that stops the export. */
   observe(meter: OpenTelemetryMeter): () => void {
-    return observeFamilies(meter, this.#families, () => this.#reading())
+    return observeFamilies(meter, this.#families, () => this.#snapshot())
   }
 
-  get #families(): readonly Family[] {
+  get #families(): readonly MetricFamily[] {
     return this.#compat.includes('memberlist_client') ? [...FAMILIES, ...MEMBERLIST_CLIENT] : FAMILIES
   }
 
-  async #open(): Promise<ReadRegistry> {
-    const { ReadRegistry } = await import('./registry.ts')
-    return new ReadRegistry(this.#families, TIMES)
+  async #createRegistry(): Promise<SnapshotRegistry> {
+    const { SnapshotRegistry } = await import('./registry.ts')
+    return new SnapshotRegistry(this.#families, HISTOGRAMS)
   }
 
-  #reading(): Reading {
+  #snapshot(): MetricsSnapshot {
     const node = this.#node
     return {
       version: VERSION,

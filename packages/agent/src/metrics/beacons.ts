@@ -1,21 +1,19 @@
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
-import { Durations } from '../../../hearsay/src/node/durations.ts'
-import type { Topic } from '../../../hearsay/src/node/topic.ts'
-import type { TopicMessage } from '../../../hearsay/src/node/topic-api.ts'
+import type { HearsayNode, Topic, TopicMessage } from 'hearsay'
+import { DurationHistogram } from 'hearsay/internal'
 
 const TOPIC = 'hearsay/beacon'
-/** Our choice: often enough for an hour's 99th percentile of a few nodes, next to nothing in a large cluster. */
+/** Frequent enough for an hourly 99th percentile with a few nodes, and negligible in a large cluster. */
 const PERIOD_MS = 60_000
-/** What took longer tells of a clock that is wrong. */
-const LONGEST_MS = 3_600_000
+/** A longer delay indicates a wrong clock, and is ignored. */
+const MAX_DELAY_MS = 3_600_000
 
 /**
- * Measures how long a message takes to reach this node. Whoever is scraped and has seen no beacon for a minute publishes
- * one, so that a cluster has about one a minute, and none where nobody looks.
+ * Measures message propagation time. A node that is scraped and has seen no beacon for a minute publishes one, so a
+ * monitored cluster has about one beacon per minute, and an unmonitored one has none.
  */
 export class Beacons {
-  /** From author to here, by their clocks. */
-  readonly times: Durations = new Durations()
+  /** The delays from the publisher to this node, according to their wall clocks. */
+  readonly times: DurationHistogram = new DurationHistogram()
   readonly #node: HearsayNode
   #topic: Topic | undefined
   #lastAt = Number.NEGATIVE_INFINITY
@@ -24,23 +22,23 @@ export class Beacons {
     this.#node = node
   }
 
-  /** Somebody looks. */
+  /** Called on every scrape. */
   onScrape(): void {
     if (this.#node.isClosed || this.#node.stats().broadcasts === undefined) return
     this.#topic ??= this.#listen()
     if (performance.now() - this.#lastAt < PERIOD_MS) return
     this.#lastAt = performance.now()
-    this.#topic.publish(String(Date.now())).catch(() => {}) // the node ends
+    this.#topic.publish(String(Date.now())).catch(() => {}) // the node is closing
   }
 
   #listen(): Topic {
-    const topic = this.#node.topic(TOPIC, { order: 'none', delivery: 'best-effort', own: false })
+    const topic = this.#node.topic(TOPIC, { order: 'none', delivery: 'best-effort', includeOwn: false })
     return topic.on('message', (message) => this.#onBeacon(message))
   }
 
   #onBeacon({ payload, at }: TopicMessage): void {
     this.#lastAt = performance.now()
-    const tookMs = at - Number(Buffer.from(payload).toString('latin1'))
-    if (Math.abs(tookMs) < LONGEST_MS) this.times.add(Math.max(0, tookMs))
+    const delayMs = at - Number(Buffer.from(payload).toString('latin1'))
+    if (Math.abs(delayMs) < MAX_DELAY_MS) this.times.add(Math.max(0, delayMs))
   }
 }

@@ -1,40 +1,38 @@
-import type { Member, NodeStats } from '../../../hearsay/src/node/api.ts'
-import type { DurationStats } from '../../../hearsay/src/node/durations.ts'
-import type { Partition } from '../../../hearsay/src/node/partition.ts'
-import type { StoreInfo } from '../../../hearsay/src/node/stores/store-api.ts'
+import type { Member, NodeStats, Partition, StoreInfo } from 'hearsay'
+import type { DurationStats } from 'hearsay/internal'
 import type { RequestTimes } from './request-times.ts'
 import type { StateChanges } from './state-changes.ts'
 
-/** What an agent knows of itself at the moment of a scrape. */
-export interface Reading {
+/** The agent's state at the time of a scrape. */
+export interface MetricsSnapshot {
   readonly version: string
   readonly stats: NodeStats
   readonly members: readonly Member[]
   readonly stores: readonly StoreInfo[]
   readonly partition: Partition | undefined
-  /** How many keys this node has; 0 without encryption. */
+  /** The number of installed keys; 0 without encryption. */
   readonly keys: number
   readonly changes: StateChanges
   readonly requests: readonly RequestTimes[]
-  /** How long beacons took to come here. */
+  /** The propagation delays of beacons. */
   readonly propagation: DurationStats
 }
 
-/** What tells the values of one metric apart. */
+/** The labels of one time series. */
 export type Labels = Readonly<Record<string, string>>
 
-/** A metric, with a value for each set of labels. */
-export interface Family {
+/** A gauge or counter, with one value per label set. */
+export interface MetricFamily {
   readonly name: string
   readonly help: string
   readonly type: 'gauge' | 'counter'
-  /** Nothing where its subject is not there. */
-  readonly read: (reading: Reading) => readonly (readonly [labels: Labels, value: number])[]
+  /** Returns no series if the feature is disabled. */
+  readonly read: (snapshot: MetricsSnapshot) => readonly (readonly [labels: Labels, value: number])[]
 }
 
-/** A metric of how long things take. */
-export interface TimesFamily {
+/** A histogram of durations. */
+export interface HistogramFamily {
   readonly name: string
   readonly help: string
-  readonly read: (reading: Reading) => readonly (readonly [labels: Labels, times: DurationStats])[]
+  readonly read: (snapshot: MetricsSnapshot) => readonly (readonly [labels: Labels, times: DurationStats])[]
 }

@@ -1,7 +1,7 @@
 import { type MetricData, MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
 import { expect, it } from 'vitest'
 import { createAgent } from '../agent.ts'
-import type { Family, Reading } from './family.ts'
+import type { MetricFamily, MetricsSnapshot } from './family.ts'
 import { observeFamilies } from './open-telemetry.ts'
 
 class Reader extends MetricReader {
@@ -20,7 +20,7 @@ class Reader extends MetricReader {
   }
 }
 
-it('an agent shows its gauges and counters to OpenTelemetry’s own meter', async () => {
+it('exports gauges and counters to an OpenTelemetry meter', async () => {
   const reader = new Reader()
   const provider = new MeterProvider({ readers: [reader] })
   await using agent = await createAgent({ name: 'a', bind: '127.0.0.1:0', http: false })
@@ -28,17 +28,17 @@ it('an agent shows its gauges and counters to OpenTelemetry’s own meter', asyn
   const metrics = await reader.metrics()
   const alive = metrics.get('hearsay.members')?.dataPoints.find(({ attributes }) => attributes['state'] === 'alive')
   expect(alive?.value).toBe(1)
-  expect(metrics.get('hearsay.bytes_sent')?.descriptor).toMatchObject({ unit: 'By', type: 'OBSERVABLE_COUNTER' })
+  expect(metrics.get('hearsay.sent_bytes')?.descriptor).toMatchObject({ unit: 'By', type: 'OBSERVABLE_COUNTER' })
   expect(metrics.get('hearsay.eventloop_lag')?.descriptor).toMatchObject({ unit: 's', type: 'OBSERVABLE_GAUGE' })
   await provider.shutdown()
 })
 
-it('nothing is read any more once that is ended', async () => {
+it('stops reading metrics after the export is stopped', async () => {
   const reader = new Reader()
   const provider = new MeterProvider({ readers: [reader] })
   let reads = 0
-  const family: Family = { name: 'hearsay_x', help: '', type: 'gauge', read: () => [[{}, ++reads]] }
-  const stop = observeFamilies(provider.getMeter('hearsay'), [family], () => ({}) as Reading)
+  const family: MetricFamily = { name: 'hearsay_x', help: '', type: 'gauge', read: () => [[{}, ++reads]] }
+  const stop = observeFamilies(provider.getMeter('hearsay'), [family], () => ({}) as MetricsSnapshot)
   await reader.metrics()
   stop()
   await reader.metrics()

@@ -1,6 +1,6 @@
-import type { Family, Labels, Reading } from './family.ts'
+import type { MetricFamily, Labels, MetricsSnapshot } from './family.ts'
 
-/** What is used of a `Meter` of `@opentelemetry/api`, so that hearsay does not need the package. */
+/** The subset of `Meter` from `@opentelemetry/api` that the agent uses. Declared here to avoid the dependency. */
 export interface OpenTelemetryMeter {
   createObservableGauge(name: string, options: InstrumentOptions): object
   createObservableCounter(name: string, options: InstrumentOptions): object
@@ -10,7 +10,7 @@ export interface OpenTelemetryMeter {
 
 interface InstrumentOptions {
   readonly description: string
-  /** In UCUM. */
+  /** A UCUM unit. */
   readonly unit: string
 }
 
@@ -19,14 +19,15 @@ interface Observations {
 }
 
 /**
- * Shows gauges and counters through OpenTelemetry. There are no times among them: its API has no histogram that is read.
- * @param read what is known at the moment when somebody collects
- * @returns a function that ends it
+ * Exports gauges and counters through OpenTelemetry. Histograms are omitted, because its API has no observable
+ * histogram.
+ * @param read - Called at each collection.
+ * @returns A function that stops the export.
  */
 export function observeFamilies(
   meter: OpenTelemetryMeter,
-  families: readonly Family[],
-  read: () => Reading,
+  families: readonly MetricFamily[],
+  read: () => MetricsSnapshot,
 ): () => void {
   const instruments = families.map((family) => {
     const options = { description: family.help, unit: unitOf(family.name) }
@@ -36,16 +37,18 @@ export function observeFamilies(
       : meter.createObservableCounter(name, options)
   })
   const observe = (result: Observations): void => {
-    const reading = read()
+    const snapshot = read()
     for (const [i, family] of families.entries()) {
-      for (const [labels, value] of family.read(reading)) result.observe(instruments[i] as object, value, labels)
+      for (const [labels, value] of family.read(snapshot)) result.observe(instruments[i] as object, value, labels)
     }
   }
   meter.addBatchObservableCallback(observe, instruments)
   return () => meter.removeBatchObservableCallback(observe, instruments)
 }
 
-/** OpenTelemetry's names have dots, and say neither unit nor kind: "hearsay.eventloop_lag". */
+/**
+ * Converts to OpenTelemetry's style, with a dot and without the `_total` or `_seconds` suffix: "hearsay.eventloop_lag".
+ */
 function instrumentName(name: string): string {
   return name.replace('_', '.').replace(/_(total|seconds)$/, '')
 }

@@ -1,22 +1,22 @@
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
-import type { DurationStats } from '../../../hearsay/src/node/durations.ts'
-import type { Family, Labels, Reading, TimesFamily } from './family.ts'
+import type { DurationStats } from 'hearsay/internal'
+import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
 
 type MetricObject = Awaited<ReturnType<Gauge['get']>>
 type Value = MetricObject['values'][number] & { readonly metricName?: string }
 
-/** Metrics that are read when they are asked for, beside those of the process. */
-export class ReadRegistry {
+/** A Prometheus registry with the process metrics, and metrics computed from a snapshot at scrape time. */
+export class SnapshotRegistry {
   readonly #registry = new Registry()
-  #reading: Reading | undefined
+  #snapshot: MetricsSnapshot | undefined
 
-  constructor(families: readonly Family[], times: readonly TimesFamily[]) {
+  constructor(families: readonly MetricFamily[], histograms: readonly HistogramFamily[]) {
     collectDefaultMetrics({ register: this.#registry })
     for (const { name, help, type, read } of families)
-      this.#add(name, help, type, (reading) => read(reading).map(([labels, value]) => ({ labels, value })))
-    for (const { name, help, read } of times)
-      this.#add(name, help, 'histogram', (reading) =>
-        read(reading).flatMap(([labels, stats]) => histogram(name, labels, stats)),
+      this.#add(name, help, type, (snapshot) => read(snapshot).map(([labels, value]) => ({ labels, value })))
+    for (const { name, help, read } of histograms)
+      this.#add(name, help, 'histogram', (snapshot) =>
+        read(snapshot).flatMap(([labels, stats]) => histogram(name, labels, stats)),
       )
   }
 
@@ -24,20 +24,20 @@ export class ReadRegistry {
     return this.#registry.contentType
   }
 
-  /** Everything, in Prometheus's text format. */
-  textOf(reading: Reading): Promise<string> {
-    this.#reading = reading
+  /** Renders all metrics in the Prometheus text format. */
+  render(snapshot: MetricsSnapshot): Promise<string> {
+    this.#snapshot = snapshot
     return this.#registry.metrics()
   }
 
-  #add(name: string, help: string, type: string, read: (reading: Reading) => Value[]): void {
-    const values = (): Value[] => (this.#reading === undefined ? [] : read(this.#reading))
-    this.#registry.registerMetric(new ReadMetric(name, help, type, values))
+  #add(name: string, help: string, type: string, read: (snapshot: MetricsSnapshot) => Value[]): void {
+    const values = (): Value[] => (this.#snapshot === undefined ? [] : read(this.#snapshot))
+    this.#registry.registerMetric(new CallbackMetric(name, help, type, values))
   }
 }
 
-/** The library's own metrics keep their values; this one is asked for them. */
-class ReadMetric extends Gauge {
+/** A metric whose values come from a callback. prom-client's own metrics store their values. */
+class CallbackMetric extends Gauge {
   readonly #type: string
   readonly #read: () => Value[]
 
@@ -53,8 +53,11 @@ class ReadMetric extends Gauge {
   }
 }
 
-function histogram(name: string, labels: Labels, { count, sumMs, within }: DurationStats): Value[] {
-  const limits: (readonly [limit: number | string, count: number])[] = within.map(([ms, few]) => [ms / 1000, few])
+function histogram(name: string, labels: Labels, { count, sumMs, buckets }: DurationStats): Value[] {
+  const limits: (readonly [limit: number | string, count: number])[] = buckets.map(([ms, bucketCount]) => [
+    ms / 1000,
+    bucketCount,
+  ])
   return [
     ...limits
       .concat([['+Inf', count]])

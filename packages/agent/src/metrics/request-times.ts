@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
-import { type DurationStats, Durations } from '../../../hearsay/src/node/durations.ts'
+import { DurationHistogram, type DurationStats } from 'hearsay/internal'
 
-/** Requests of one kind, and how long they took. */
+/** The request durations for one route, method and status. */
 export interface RequestTimes {
   readonly route: string
   readonly method: string
@@ -9,15 +9,15 @@ export interface RequestTimes {
   readonly times: DurationStats
 }
 
-/** How long answers over HTTP took, by route, method and status. A stream counts when it has ended. */
+/** Records HTTP request durations by route, method and status. A streaming response is recorded when it ends. */
 export class RequestTimer {
-  readonly #kinds = new Map<string, Omit<RequestTimes, 'times'> & { readonly times: Durations }>()
+  readonly #kinds = new Map<string, Omit<RequestTimes, 'times'> & { readonly times: DurationHistogram }>()
 
   get all(): readonly RequestTimes[] {
     return [...this.#kinds.values()].map(({ times, ...kind }) => ({ ...kind, times: times.stats }))
   }
 
-  /** Times every request of a server. */
+  /** Records every request of a server. */
   watch(http: FastifyInstance): void {
     http.addHook('onResponse', (request, reply, done) => {
       this.#add(request.routeOptions.url ?? 'none', request.method, String(reply.statusCode), reply.elapsedTime)
@@ -27,7 +27,7 @@ export class RequestTimer {
 
   #add(route: string, method: string, code: string, ms: number): void {
     const key = `${method} ${route} ${code}`
-    const kind = this.#kinds.get(key) ?? { route, method, code, times: new Durations() }
+    const kind = this.#kinds.get(key) ?? { route, method, code, times: new DurationHistogram() }
     this.#kinds.set(key, kind)
     kind.times.add(ms)
   }

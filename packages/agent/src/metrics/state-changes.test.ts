@@ -9,8 +9,8 @@ function member(name: string, status: Member['status'] = 'alive', incarnation = 
   return { name, address: '10.0.0.1:7946', status, incarnation } as Member
 }
 
-describe('the changes of members', () => {
-  it('are counted from state to state, until a member is forgotten', () => {
+describe('StateChanges', () => {
+  it('counts transitions, and resets a member’s state when it is reaped', () => {
     const node = new EventEmitter()
     const changes = new StateChanges(node as unknown as HearsayNode)
     for (const type of ['join', 'suspect', 'refute', 'suspect', 'fail', 'reap', 'join', 'leave'])
@@ -27,8 +27,8 @@ describe('the changes of members', () => {
   })
 })
 
-describe('the digest of a view', () => {
-  it('differs with who is there and as what, not with who is remembered as gone or who is doubted', () => {
+describe('viewDigest', () => {
+  it('depends on live members and their incarnations, but not on failed members or suspicion', () => {
     const view = [member('web-1'), member('web-2')]
     const digest = viewDigest(view)
     expect(Number.isSafeInteger(digest)).toBe(true)

@@ -1,18 +1,17 @@
-import type { Member, MemberStatus } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode, Member, MemberStatus } from 'hearsay'
 
-/** Where a member came from, or went to: `none` is before it was known, and after it was forgotten. */
+/** A member's state in a transition. `none` is the state before joining and after being reaped. */
 export type ChangedState = Exclude<MemberStatus, 'leaving'> | 'none'
 
-/** How often members have gone from one state to another, as this node saw it. */
+/** The number of member transitions between two states, as seen by this node. */
 export interface StateChange {
   readonly from: ChangedState
   readonly to: ChangedState
   readonly count: number
 }
 
-/** The state in which an event leaves its member. */
-const AFTER = {
+/** The state of a member after each event type. */
+const STATE_AFTER = {
   join: 'alive',
   suspect: 'suspect',
   refute: 'alive',
@@ -21,21 +20,21 @@ const AFTER = {
   reap: 'none',
 } as const
 
-/** Counts what becomes of members: a few numbers, and a word for each member. */
+/** Counts member state transitions. */
 export class StateChanges {
   readonly #states = new Map<string, ChangedState>()
   readonly #counts = new Map<string, StateChange>()
 
   constructor(node: HearsayNode) {
     for (const type of ['join', 'suspect', 'refute', 'fail', 'leave', 'reap'] as const)
-      node.on(type, ({ name }: Member) => this.#onChange(name, AFTER[type]))
+      node.on(type, ({ name }: Member) => this.#onChange(name, STATE_AFTER[type]))
   }
 
   get all(): readonly StateChange[] {
     return [...this.#counts.values()]
   }
 
-  /** How often a change has been seen. */
+  /** Returns how often a transition has occurred. */
   count(from: ChangedState, to: ChangedState): number {
     return this.#counts.get(`${from} ${to}`)?.count ?? 0
   }

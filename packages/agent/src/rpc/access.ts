@@ -1,48 +1,48 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 
-/** The only version there is. */
+/** The only version of Serf's RPC protocol. */
 const VERSION = 1
 
-/** What Serf's clients know as the reason for which no body follows. */
+/** The one error after which Serf clients expect no response body. */
 export const AUTHENTICATION_REQUIRED = 'Authentication required'
 
-/** How far a client has said who it is: first a handshake, then the key, if the agent has one. */
-export class Access {
+/** A client's progress through the handshake and, if the agent has a key, authentication. */
+export class RpcAccess {
   readonly #key: string | undefined
-  #isGreeted = false
-  #isTrusted: boolean
+  #hasHandshake = false
+  #isAuthenticated: boolean
 
   constructor(key: string | undefined) {
     this.#key = key
-    this.#isTrusted = key === undefined
+    this.#isAuthenticated = key === undefined
   }
 
-  /** Whether it may do anything. */
-  get isOpen(): boolean {
-    return this.#isGreeted && this.#isTrusted
+  /** Whether the client may run commands. */
+  get isAuthorized(): boolean {
+    return this.#hasHandshake && this.#isAuthenticated
   }
 
-  get isGreeted(): boolean {
-    return this.#isGreeted
+  get hasHandshake(): boolean {
+    return this.#hasHandshake
   }
 
-  /** @returns what is wrong with the handshake, if anything is */
-  greet(version: number): string | undefined {
+  /** Performs the handshake. @returns An error message, or undefined on success. */
+  handshake(version: number): string | undefined {
     if (version !== VERSION) return 'Unsupported IPC version'
-    if (this.#isGreeted) return 'Handshake already performed'
-    this.#isGreeted = true
+    if (this.#hasHandshake) return 'Handshake already performed'
+    this.#hasHandshake = true
     return undefined
   }
 
-  /** @returns whether the key is right */
+  /** @returns Whether the key is correct. */
   authenticate(key: string): boolean {
-    const isRight = timingSafeEqual(digest(key), digest(this.#key ?? ''))
-    if (isRight) this.#isTrusted = true
-    return isRight
+    const isValid = timingSafeEqual(digest(key), digest(this.#key ?? ''))
+    if (isValid) this.#isAuthenticated = true
+    return isValid
   }
 }
 
-/** Of one length, whatever was given. */
+/** Hashes a key, because `timingSafeEqual` needs inputs of equal length. */
 function digest(key: string): Buffer {
   return createHash('sha256').update(key).digest()
 }

@@ -1,36 +1,47 @@
-import { list, mapOf } from '../../../hearsay/src/codec/msgpack/containers.ts'
-import { blob, bool, int, type Kind, lamport, text, u16, u8 } from '../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct, type Struct } from '../../../hearsay/src/codec/msgpack/struct.ts'
+import {
+  blob,
+  bool,
+  type GoCodec,
+  int,
+  lamport,
+  listOf,
+  mapOf,
+  struct,
+  type Struct,
+  text,
+  u16,
+  u8,
+} from 'hearsay/internal'
 
-/** What travels between Serf's clients and an agent: a header, and behind it, with most commands, one body. */
+/** The messages of Serf's RPC protocol. Each has a header, followed for most commands by one body. */
 
-/** Before each request. */
+/** The header of a request. */
 export interface RequestHeader {
   Command: string
-  /** Chosen by the client; every answer and record to the request has it too. */
+  /** Chosen by the client, and repeated in every response and record for the request. */
   Seq: number
 }
 
-/** Before each request. */
+/** The codec of {@link RequestHeader}. */
 export const REQUEST_HEADER: Struct<RequestHeader> = struct<RequestHeader>([
   ['Command', text],
   ['Seq', lamport],
 ])
 
-/** Before each answer and each record. */
-export interface AnswerHeader {
+/** The header of a response or a stream record. */
+export interface ResponseHeader {
   Seq: number
-  /** Empty if all is well. */
+  /** Empty on success. */
   Error: string
 }
 
-/** Before each answer and each record. */
-export const ANSWER_HEADER: Struct<AnswerHeader> = struct<AnswerHeader>([
+/** The codec of {@link ResponseHeader}. */
+export const RESPONSE_HEADER: Struct<ResponseHeader> = struct<ResponseHeader>([
   ['Seq', lamport],
   ['Error', text],
 ])
 
-/** A member, as clients are told of it. */
+/** A member in RPC form. */
 export interface MemberBody {
   Name: string
   Addr: Uint8Array
@@ -45,8 +56,8 @@ export interface MemberBody {
   DelegateCur: number
 }
 
-/** A member, as clients are told of it. */
-export const MEMBER: Kind<MemberBody> = struct<MemberBody>([
+/** The codec of {@link MemberBody}. */
+export const MEMBER: GoCodec<MemberBody> = struct<MemberBody>([
   ['Name', text],
   ['Addr', blob],
   ['Port', u16],
@@ -60,18 +71,18 @@ export const MEMBER: Kind<MemberBody> = struct<MemberBody>([
   ['DelegateCur', u8],
 ])
 
-/** What all members have said about keys. */
+/** The result of a key operation across the cluster. */
 export interface KeysBody {
-  /** What went wrong, by member. */
+  /** Error messages by member. */
   Messages: ReadonlyMap<string, string>
-  /** How many members have each key. */
+  /** The number of members that have each key. */
   Keys: ReadonlyMap<string, number>
   NumNodes: number
   NumErr: number
   NumResp: number
 }
 
-/** What all members have said about keys. */
+/** The codec of {@link KeysBody}. */
 export const KEYS: Struct<KeysBody> = struct<KeysBody>([
   ['Messages', mapOf(text)],
   ['Keys', mapOf(int)],
@@ -80,19 +91,19 @@ export const KEYS: Struct<KeysBody> = struct<KeysBody>([
   ['NumResp', int],
 ])
 
-/** A change of members, to who follows events. */
+/** A membership change in an event stream. */
 export interface MemberRecord {
   Event: string
   Members: readonly MemberBody[]
 }
 
-/** A change of members, to who follows events. */
+/** The codec of {@link MemberRecord}. */
 export const MEMBER_RECORD: Struct<MemberRecord> = struct<MemberRecord>([
   ['Event', text],
-  ['Members', list(MEMBER)],
+  ['Members', listOf(MEMBER)],
 ])
 
-/** A user event, to who follows events. */
+/** A user event in an event stream. */
 export interface UserRecord {
   Event: string
   LTime: number
@@ -101,7 +112,7 @@ export interface UserRecord {
   Coalesce: boolean
 }
 
-/** A user event, to who follows events. */
+/** The codec of {@link UserRecord}. */
 export const USER_RECORD: Struct<UserRecord> = struct<UserRecord>([
   ['Event', text],
   ['LTime', lamport],
@@ -110,17 +121,17 @@ export const USER_RECORD: Struct<UserRecord> = struct<UserRecord>([
   ['Coalesce', bool],
 ])
 
-/** A query, to who follows events. */
+/** A query in an event stream. */
 export interface QueryRecord {
   Event: string
-  /** For the command `respond` of the same client. */
+  /** The id to pass to `respond`, on the same connection. */
   ID: number
   LTime: number
   Name: string
   Payload: Uint8Array
 }
 
-/** A query, to who follows events. */
+/** The codec of {@link QueryRecord}. */
 export const QUERY_RECORD: Struct<QueryRecord> = struct<QueryRecord>([
   ['Event', text],
   ['ID', lamport],
@@ -129,25 +140,25 @@ export const QUERY_RECORD: Struct<QueryRecord> = struct<QueryRecord>([
   ['Payload', blob],
 ])
 
-/** An answer to a query, to who asked it. */
-export interface AnswerRecord {
-  /** `ack`, `response`, or `done` when nothing more comes. */
+/** A query response, sent to the client that made the query. */
+export interface ResponseRecord {
+  /** `ack`, `response`, or `done` for the last record. */
   Type: string
   From: string
   Payload: Uint8Array
 }
 
-/** An answer to a query, to who asked it. */
-export const ANSWER_RECORD: Struct<AnswerRecord> = struct<AnswerRecord>([
+/** The codec of {@link ResponseRecord}. */
+export const RESPONSE_RECORD: Struct<ResponseRecord> = struct<ResponseRecord>([
   ['Type', text],
   ['From', text],
   ['Payload', blob],
 ])
 
-/** A line of the log. */
+/** A log line in a monitor stream. */
 export interface LogRecord {
   Log: string
 }
 
-/** A line of the log. */
+/** The codec of {@link LogRecord}. */
 export const LOG_RECORD: Struct<LogRecord> = struct<LogRecord>([['Log', text]])

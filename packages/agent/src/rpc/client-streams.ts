@@ -1,22 +1,22 @@
-/** Streams and queries that one client may have open at once. */
+/** The maximum number of concurrent streams and queries per client. */
 const MAX_OPEN = 256
 
-/** What the streams of a client need of its connection. */
+/** The connection that a client's streams write to. */
 export interface StreamOutput {
-  /** Resolves when the client takes more, or is gone. Never rejects. */
+  /** Resolves when the socket can take more or has closed. Never rejects. */
   send(bytes: Uint8Array): Promise<void>
-  /** The client was too slow for so many records. */
+  /** Called with the number of records dropped because the client was too slow. */
   onLost(records: number): void
 }
 
-/** Items as they come, until the signal ends them. */
+/** Opens a stream of items that ends when the signal aborts. */
 type Source<T> = (signal: AbortSignal) => AsyncIterable<T>
 
-/** What a client follows, each by the number of the request that began it. */
+/** A client's open streams, by the sequence number of the request that started each. */
 export class ClientStreams {
   readonly #output: StreamOutput
   readonly #open = new Map<number, AbortController>()
-  /** The request that began to read the log. */
+  /** The sequence number of the request that started the log stream. */
   #monitor: number | undefined
 
   constructor(output: StreamOutput) {
@@ -31,8 +31,8 @@ export class ClientStreams {
     return this.#monitor !== undefined && this.has(this.#monitor)
   }
 
-  /** @throws Error if the client has too many open */
-  assertRoom(): void {
+  /** @throws {Error} If the client has too many open streams. */
+  assertCapacity(): void {
     if (this.#open.size < MAX_OPEN) return
     throw new Error(
       `${MAX_OPEN} streams and queries are open on this connection: stop some, or open another connection`,
@@ -40,21 +40,21 @@ export class ClientStreams {
   }
 
   /**
-   * Sends a record for each item, at the client's pace. The source is bounded, and loses what the client is too slow for.
-   * @param toRecord gives undefined for what the client is not told
-   * @param last sent when the source has come to its end by itself
+   * Sends a record for each item, with backpressure. The source is bounded, and drops items if the client is too slow.
+   * @param toRecord - Returns undefined to skip an item.
+   * @param last - Sent if the source ends without being stopped.
    */
   follow<T>(seq: number, source: Source<T>, toRecord: (item: T) => Uint8Array | undefined, last?: Uint8Array): void {
     this.stop(seq)
-    const end = new AbortController()
-    this.#open.set(seq, end)
-    void this.#forward(source(end.signal), toRecord, end.signal).then((isOver) => {
-      if (isOver) this.#open.delete(seq)
-      return isOver && last !== undefined ? this.#output.send(last) : undefined
+    const abort = new AbortController()
+    this.#open.set(seq, abort)
+    void this.#forward(source(abort.signal), toRecord, abort.signal).then((completed) => {
+      if (completed) this.#open.delete(seq)
+      return completed && last !== undefined ? this.#output.send(last) : undefined
     })
   }
 
-  /** {@link follow} for the log, which a client reads once at a time. */
+  /** Like {@link follow}, for the log. A client can have only one log stream. */
   monitor<T>(seq: number, source: Source<T>, toRecord: (item: T) => Uint8Array): void {
     this.follow(seq, source, toRecord)
     this.#monitor = seq
@@ -73,7 +73,7 @@ export class ClientStreams {
     this.#output.onLost(records)
   }
 
-  /** @returns whether the source has come to its end by itself */
+  /** Returns whether the source ended without being stopped. */
   async #forward<T>(
     items: AsyncIterable<T>,
     toRecord: (item: T) => Uint8Array | undefined,

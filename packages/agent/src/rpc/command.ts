@@ -1,44 +1,44 @@
-import type { Kind } from '../../../hearsay/src/codec/msgpack/kinds.ts'
-import type { InfoAnswer } from '../http/shapes.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode } from 'hearsay'
+import type { GoCodec } from 'hearsay/internal'
+import type { InfoResponse } from '../http/responses.ts'
 import type { RecentLog } from '../log/recent-log.ts'
-import type { Access } from './access.ts'
+import type { RpcAccess } from './access.ts'
 import type { ClientStreams } from './client-streams.ts'
-import type { OpenQueries } from './open-queries.ts'
+import type { PendingRpcQueries } from './pending-queries.ts'
 
-/** What the commands need of their agent. */
+/** The parts of the agent that the RPC commands use. */
 export interface RpcTarget {
   readonly node: HearsayNode
   readonly log: RecentLog
-  info(): InfoAnswer
-  /** Leaves the cluster, then ends the agent. Resolves when the leave was told. */
+  info(): InfoResponse
+  /** Leaves the cluster, then stops the agent. Resolves once the leave has been broadcast. */
   leave(): Promise<void>
 }
 
-/** One client, as its commands see it. */
+/** The per-connection state that commands can access. */
 export interface RpcClient {
   readonly agent: RpcTarget
-  readonly access: Access
+  readonly access: RpcAccess
   readonly streams: ClientStreams
-  readonly queries: OpenQueries
+  readonly queries: PendingRpcQueries
 }
 
-/** What a command answers. */
-export interface Answer<Body> {
-  /** What went wrong, for people. Default: nothing. */
+/** The result of a command. */
+export interface RpcResponse<Body> {
+  /** An error message. Default: none. */
   readonly error?: string
-  /** What stands behind the header, with an error too: clients wait for it. Default: an empty one. */
+  /** The response body. It is sent even with an error, because clients wait for it. Default: the zero value. */
   readonly body?: Body
-  /** Done once the answer is on its way: records must come behind it. */
+  /** Runs after the response has been written, so that stream records follow it. */
   readonly after?: () => void
 }
 
-/** A command of Serf's clients. */
-export interface Command<Request extends object = object, Body extends object = object> {
-  /** What stands behind the request's header; undefined if nothing does. */
-  readonly request?: Kind<Request>
-  /** What stands behind the answer's header; undefined if nothing does. */
-  readonly body?: Kind<Body>
-  /** What it throws is told to the client. */
-  run(client: RpcClient, request: Request, seq: number): Answer<Body> | Promise<Answer<Body>>
+/** A command of Serf's RPC protocol. */
+export interface RpcCommand<Request extends object = object, Body extends object = object> {
+  /** The codec of the request body, if the command has one. */
+  readonly request?: GoCodec<Request>
+  /** The codec of the response body, if the command has one. */
+  readonly body?: GoCodec<Body>
+  /** Runs the command. The message of a thrown error is sent to the client. */
+  run(client: RpcClient, request: Request, seq: number): RpcResponse<Body> | Promise<RpcResponse<Body>>
 }

@@ -1,4 +1,4 @@
-import type { Command } from './command.ts'
+import type { RpcCommand } from './command.ts'
 import { auth } from './commands/auth.ts'
 import { event } from './commands/event.ts'
 import { forceLeave } from './commands/force-leave.ts'
@@ -16,8 +16,8 @@ import { stop } from './commands/stop.ts'
 import { stream } from './commands/stream.ts'
 import { tags } from './commands/tags.ts'
 
-/** Every command that Serf's clients know, by its name on the wire. */
-export const COMMANDS: ReadonlyMap<string, Command> = new Map<string, Command>([
+/** The commands of Serf's RPC protocol, by wire name. */
+export const COMMANDS: ReadonlyMap<string, RpcCommand> = new Map<string, RpcCommand>([
   ['handshake', handshake],
   ['auth', auth],
   ['event', event],

@@ -1,7 +1,6 @@
-import type { NodeEvent } from '../../../hearsay/src/node/api.ts'
-import type { CoalescedEvent } from '../../../hearsay/src/node/coalescer.ts'
+import type { CoalescedEvent, NodeEvent } from 'hearsay'
 
-/** A node's events by the names that Serf has for them. */
+/** The node's event types, by Serf event name. */
 const TYPES = {
   'member-join': 'join',
   'member-leave': 'leave',
@@ -12,49 +11,51 @@ const TYPES = {
   query: 'query',
 } as const
 
-/** Serf's name of an event. */
+/** An event name in Serf's protocol. */
 export type SerfEventName = keyof typeof TYPES
 
 const NAMES = Object.keys(TYPES) as SerfEventName[]
 
-/** Which events a client wants. */
+/** The events that a client has subscribed to. */
 export interface EventFilter {
   readonly types: readonly NodeEvent['type'][]
   matches(event: CoalescedEvent): boolean
 }
 
-/** One of the events that are wanted. */
-interface Wanted {
+/** One term of a filter. */
+interface FilterTerm {
   readonly type: NodeEvent['type']
-  /** Only those of this name. */
+  /** Matches only user events or queries with this name. */
   readonly name: string | undefined
 }
 
-/** Serf's name of a node's event; undefined for those that Serf does not have. */
-export function serfNameOf(type: NodeEvent['type']): SerfEventName | undefined {
+/** Returns the Serf name of a node event type, or undefined if Serf has no such event. */
+export function serfEventName(type: NodeEvent['type']): SerfEventName | undefined {
   return NAMES.find((name) => TYPES[name] === type)
 }
 
-/** Reads "member-join,user:deploy"; nothing and "*" are all. @returns undefined if it names what there is not */
+/**
+ * Parses a filter such as "member-join,user:deploy". "" and "*" match everything. Returns undefined if it is invalid.
+ */
 export function eventFilter(text: string): EventFilter | undefined {
   const parts = (text === '' ? '*' : text).split(',').map(parse)
   if (parts.includes(undefined)) return undefined
-  const wanted = parts.flatMap((part) => part ?? [])
+  const terms = parts.flatMap((part) => part ?? [])
   return {
-    types: [...new Set(wanted.map(({ type }) => type))],
+    types: [...new Set(terms.map(({ type }) => type))],
     matches: (event) =>
-      wanted.some(({ type, name }) => event.type === type && (name ?? nameOf(event)) === nameOf(event)),
+      terms.some(({ type, name }) => event.type === type && (name ?? eventName(event)) === eventName(event)),
   }
 }
 
-function parse(text: string): readonly Wanted[] | undefined {
+function parse(text: string): readonly FilterTerm[] | undefined {
   if (text === '*') return NAMES.map((name) => ({ type: TYPES[name], name: undefined }))
   const [, kind, named] = /^(user|query):(.*)$/su.exec(text) ?? []
   const known = NAMES.find((name) => name === (kind ?? text))
   return known && [{ type: TYPES[known], name: named }]
 }
 
-function nameOf(event: CoalescedEvent): string | undefined {
+function eventName(event: CoalescedEvent): string | undefined {
   if (event.type === 'event') return event.event.name
   return event.type === 'query' ? event.query.name : undefined
 }

@@ -1,23 +1,29 @@
-import type { CoalescedEvent } from '../../../hearsay/src/node/coalescer.ts'
-import { answerBytes, orNil } from './answer-bytes.ts'
+import type { CoalescedEvent } from 'hearsay'
+import { encodeResponse, orNil } from './encode-response.ts'
 import { MEMBER_RECORD, QUERY_RECORD, USER_RECORD } from './bodies.ts'
-import { serfNameOf } from './event-filter.ts'
+import { serfEventName } from './event-filter.ts'
 import { memberBody } from './member-body.ts'
-import type { OpenQueries } from './open-queries.ts'
+import type { PendingRpcQueries } from './pending-queries.ts'
 
-/** What a client is told of an event; undefined for what Serf's clients do not know. */
-export function eventRecord(seq: number, happened: CoalescedEvent, queries: OpenQueries): Uint8Array | undefined {
-  const Event = serfNameOf(happened.type)
+/** Encodes an event as a stream record. Returns undefined for events that Serf does not have. */
+export function eventRecord(seq: number, event: CoalescedEvent, queries: PendingRpcQueries): Uint8Array | undefined {
+  const Event = serfEventName(event.type)
   if (Event === undefined) return undefined
-  if (happened.type === 'event') {
-    const { name: Name, ltime: LTime, coalesce: Coalesce, payload } = happened.event
-    return answerBytes(seq, '', USER_RECORD, { Event, LTime, Name, Payload: orNil(payload), Coalesce })
+  if (event.type === 'event') {
+    const { name: Name, ltime: LTime, coalesce: Coalesce, payload } = event.event
+    return encodeResponse(seq, '', USER_RECORD, { Event, LTime, Name, Payload: orNil(payload), Coalesce })
   }
-  if (happened.type === 'query') {
-    const { query } = happened
+  if (event.type === 'query') {
+    const { query } = event
     const { name: Name, ltime: LTime, payload } = query
-    return answerBytes(seq, '', QUERY_RECORD, { Event, ID: queries.add(query), LTime, Name, Payload: orNil(payload) })
+    return encodeResponse(seq, '', QUERY_RECORD, {
+      Event,
+      ID: queries.add(query),
+      LTime,
+      Name,
+      Payload: orNil(payload),
+    })
   }
-  if (!('members' in happened)) return undefined
-  return answerBytes(seq, '', MEMBER_RECORD, { Event, Members: happened.members.map(memberBody) })
+  if (!('members' in event)) return undefined
+  return encodeResponse(seq, '', MEMBER_RECORD, { Event, Members: event.members.map(memberBody) })
 }

@@ -16,7 +16,7 @@ const member: Member = {
   incarnation: 1,
   versions: [1, 5, 2, 2, 5, 5],
   statusLtime: 1,
-  planes: { datagram: true, stream: true },
+  transports: { datagram: true, stream: true },
   self: false,
 } as unknown as Member
 
@@ -25,8 +25,8 @@ function passes(filter: { tags?: Record<string, string>; status?: string; name?:
   return memberFilter({ Tags: new Map(Object.entries(tags)), Status: status, Name: name })(memberBody(member))
 }
 
-describe('a filter of members', () => {
-  it('wants the whole of a tag, the status or the name, and takes a suspect for alive', () => {
+describe('memberFilter', () => {
+  it('matches whole tags, statuses and names, and treats a suspect member as alive', () => {
     expect([
       passes({}),
       passes({ tags: { role: 'web' } }),
@@ -41,17 +41,17 @@ describe('a filter of members', () => {
     expect([passes({ tags: { zone: '' } }), passes({ tags: { zone: '.+' } })]).toEqual([true, false])
   })
 
-  it('reads alternatives as Serf does: the first from the beginning, the last to the end', () => {
+  it('anchors alternatives as Serf does: the first at the start, the last at the end', () => {
     expect([passes({ name: 'web|x' }), passes({ name: 'x|1' }), passes({ name: 'x|web' })]).toEqual([true, true, false])
   })
 
-  it('refuses what is no expression, or would take for ever', () => {
+  it('rejects invalid and excessively expensive expressions', () => {
     expect(() => passes({ name: '(' })).toThrow()
-    expect(() => passes({ name: '(a{1000}){1000}' })).toThrow(/repeat less/)
+    expect(() => passes({ name: '(a{1000}){1000}' })).toThrow(/use fewer repetitions/)
   })
 })
 
-describe('a filter of events', () => {
+describe('eventFilter', () => {
   const at = 1
   const join: CoalescedEvent = { type: 'join', at, members: [member] }
   const deploy: CoalescedEvent = {
@@ -65,7 +65,7 @@ describe('a filter of events', () => {
     return [join, deploy, load].map((event) => eventFilter(text)?.matches(event))
   }
 
-  it('knows Serf’s names, and single user events and queries', () => {
+  it('supports Serf’s event names, and named user events and queries', () => {
     expect(matched('')).toEqual([true, true, true])
     expect(matched('*')).toEqual([true, true, true])
     expect(matched('member-join,user')).toEqual([true, true, false])
@@ -74,7 +74,7 @@ describe('a filter of events', () => {
     expect(eventFilter('member-join')?.types).toEqual(['join'])
   })
 
-  it('refuses a name that Serf does not have', () => {
+  it('rejects a name that Serf does not have', () => {
     for (const text of ['join', 'member-join,', 'member-join:web-1', 'health'])
       expect(eventFilter(text)).toBeUndefined()
   })

@@ -1,7 +1,7 @@
-import { assertCheap, expressionOf } from '../../../hearsay/src/node/queries/tag-expression.ts'
+import { assertWithinStepLimit, compileExpression } from 'hearsay/internal'
 import type { MemberBody } from './bodies.ts'
 
-/** Expressions of RE2 for members; an empty one for status or name is none. */
+/** RE2 expressions that select members. An empty status or name matches everything. */
 export interface MemberFilter {
   Tags: ReadonlyMap<string, string>
   Status: string
@@ -9,12 +9,12 @@ export interface MemberFilter {
 }
 
 /**
- * Whether a member is wanted. Serf puts `^` before an expression and `$` behind it and nothing round it, so that `a|b` is
- * "begins with a, or ends with b".
- * @throws Error for an expression that cannot be read
+ * Compiles a member filter. Like Serf, it adds `^` and `$` without parentheses, so `a|b` means "starts with a, or ends
+ * with b".
+ * @throws {Error} If an expression is invalid.
  */
 export function memberFilter({ Tags, Status, Name }: MemberFilter): (member: MemberBody) => boolean {
-  assertCheap([...Tags.values(), Status, Name].map((expression) => ({ expression })))
+  assertWithinStepLimit([...Tags.values(), Status, Name].map((expression) => ({ expression })))
   const tags = [...Tags].map(([tag, expression]) => ({ tag, matches: anchored(expression) }))
   const [hasStatus, hasName] = [Status, Name].map((expression) =>
     expression === '' ? undefined : anchored(expression),
@@ -26,5 +26,5 @@ export function memberFilter({ Tags, Status, Name }: MemberFilter): (member: Mem
 }
 
 function anchored(expression: string): (text: string) => boolean {
-  return expressionOf(`^${expression}$`)
+  return compileExpression(`^${expression}$`)
 }

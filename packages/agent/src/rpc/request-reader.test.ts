@@ -19,8 +19,8 @@ function all(requests: RequestReader): Pick<RpcRequest, 'name' | 'seq' | 'body'>
 const STOP = Buffer.concat([encode({ Command: 'stop', Seq: 7 }), encode({ Stop: 3 })])
 const MEMBERS = encode({ Command: 'members', Seq: 8 })
 
-describe('the requests of a client', () => {
-  it('are read however they are cut', () => {
+describe('RequestReader', () => {
+  it('decodes requests split at any byte', () => {
     const bytes = Buffer.concat([STOP, MEMBERS, STOP])
     const requests = new RequestReader(COMMANDS)
     const found = [...bytes].flatMap((byte) => {
@@ -32,12 +32,12 @@ describe('the requests of a client', () => {
     expect(all(reader(bytes))).toEqual(found)
   })
 
-  it('may be of a command that nobody knows, a name of every object too', () => {
+  it('returns unknown commands, including names of Object.prototype properties', () => {
     for (const name of ['reboot', 'constructor', '__proto__', ''])
       expect(reader(encode({ Command: name, Seq: 1 })).next()).toMatchObject({ name, command: undefined })
   })
 
-  it('are refused as soon as one is too long, or is none', () => {
+  it('rejects an oversized or malformed request as early as possible', () => {
     const endless = Uint8Array.of(0xdb, 0xff, 0xff, 0xff, 0xff)
     expect(reader(endless).next()).toBeUndefined()
     expect(() => reader(endless, new Uint8Array(131_072)).next()).toThrow(/more than 131072 bytes/)

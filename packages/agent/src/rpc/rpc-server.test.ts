@@ -23,17 +23,17 @@ function portOf(agent: Agent): number {
   return Number(agent.rpcAddress?.split(':').at(-1))
 }
 
-/** All that the agent writes to these bytes until it closes, or until so many objects have come. */
+/** Sends bytes, and returns the agent's responses once it closes the connection or `objects` have arrived. */
 function exchange(agent: Agent, bytes: Uint8Array, objects = Number.POSITIVE_INFINITY): Promise<unknown[]> {
   const socket: Socket = connect(portOf(agent), '127.0.0.1')
   clients.push({ close: () => socket.destroy() })
-  let answer = Buffer.alloc(0)
+  let received = Buffer.alloc(0)
   return new Promise((resolve) => {
     socket.on('error', () => {})
-    socket.on('close', () => resolve([...decodeMulti(answer)]))
+    socket.on('close', () => resolve([...decodeMulti(received)]))
     socket.on('data', (chunk: Buffer) => {
-      answer = Buffer.concat([answer, chunk])
-      if ([...decodeMulti(answer)].length >= objects) socket.destroy()
+      received = Buffer.concat([received, chunk])
+      if ([...decodeMulti(received)].length >= objects) socket.destroy()
     })
     socket.write(bytes)
   })
@@ -46,8 +46,8 @@ function request(command: string, seq: number, body?: object): Uint8Array {
 
 const HANDSHAKE = request('handshake', 1, { Version: 1 })
 
-describe('a client of the agent’s RPC', () => {
-  it('must begin with a handshake, in the only version there is, once', async () => {
+describe('an RPC client', () => {
+  it('must start with exactly one handshake of version 1', async () => {
     const agent = await start()
     expect(await exchange(agent, request('members', 1))).toEqual([{ Seq: 1, Error: 'Handshake required' }])
     const versions = [request('handshake', 1, { Version: 2 }), HANDSHAKE, HANDSHAKE]
@@ -55,7 +55,7 @@ describe('a client of the agent’s RPC', () => {
     expect(await exchange(agent, Buffer.concat(versions), 3)).toEqual(errors.map((Error) => ({ Seq: 1, Error })))
   })
 
-  it('is sent away with a command that nobody knows, and with what is no request', async () => {
+  it('is disconnected after an unknown command or invalid input', async () => {
     const agent = await start()
     const unknown = Buffer.concat([HANDSHAKE, request('reboot', 2)])
     expect((await exchange(agent, unknown))[1]).toEqual({ Seq: 2, Error: 'Unsupported command' })
@@ -63,7 +63,7 @@ describe('a client of the agent’s RPC', () => {
     await waitUntil('all are gone', () => agent.info().rpc?.clients === 0)
   })
 
-  it('must know the key if there is one, and may then do all', async () => {
+  it('must authenticate before running commands if a key is set', async () => {
     const agent = await start({ rpcAuthKey: 'secret' })
     const attempts = [
       HANDSHAKE,
@@ -73,8 +73,8 @@ describe('a client of the agent’s RPC', () => {
       request('auth', 5, { AuthKey: 'secret' }),
       request('event', 6, { Name: 'deploy', Payload: new Uint8Array(0), Coalesce: true }),
     ]
-    const answers = (await exchange(agent, Buffer.concat(attempts), 6)) as { Seq: number; Error: string }[]
-    expect(answers.map(({ Error }) => Error)).toEqual([
+    const responses = (await exchange(agent, Buffer.concat(attempts), 6)) as { Seq: number; Error: string }[]
+    expect(responses.map(({ Error }) => Error)).toEqual([
       '',
       'Authentication required',
       'Invalid authentication token',
@@ -85,8 +85,8 @@ describe('a client of the agent’s RPC', () => {
   })
 })
 
-describe('the place of the agent’s RPC', () => {
-  it('is none unless told, and beyond loopback only if that is allowed', async () => {
+describe('the RPC server', () => {
+  it('is disabled by default, and rejects non-loopback addresses and ports in use', async () => {
     expect((await start({ rpc: false })).info().rpc).toBeNull()
     await expect(start({ rpc: '0.0.0.0:0' })).rejects.toMatchObject({ code: 'ERR_INSECURE_BIND' })
     const agent = await start()

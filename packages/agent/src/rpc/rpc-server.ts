@@ -1,22 +1,22 @@
 import { createServer, type Server, type Socket } from 'node:net'
-import { formatHostPort } from '../../../hearsay/src/base/ip.ts'
+import { formatHostPort } from 'hearsay/internal/base'
 import { checkListenAddress, listenError } from '../listen-address.ts'
-import type { RpcAnswer } from '../http/shapes.ts'
+import type { RpcInfo } from '../http/responses.ts'
 import type { RpcTarget } from './command.ts'
 import { RpcSession } from './rpc-session.ts'
 
-/** Clients at once; whoever comes beyond is sent away. Our choice. */
+/** The maximum number of concurrent clients. Further connections are rejected. */
 const MAX_CLIENTS = 256
 
-/** Answers Serf's command line, and whatever else speaks its protocol: msgpack over TCP. */
+/** Serves Serf's RPC protocol (MessagePack over TCP), which the `serf` CLI uses. */
 export class RpcServer {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
   #address = ''
-  #refused = 0
+  #rejected = 0
   #lost = 0
 
-  /** @param key what clients must know; undefined if they need not know anything */
+  /** @param key - The key that clients must present, or undefined to disable authentication. */
   constructor(agent: RpcTarget, key: string | undefined) {
     const onLost = (records: number): void => void (this.#lost += records)
     this.#server = createServer((socket) => {
@@ -25,12 +25,12 @@ export class RpcServer {
       void new RpcSession(socket, { agent, key, onLost }).serve()
     })
     this.#server.maxConnections = MAX_CLIENTS
-    this.#server.on('drop', () => this.#refused++)
+    this.#server.on('drop', () => this.#rejected++)
   }
 
-  /** Where it listens, and how it does. */
-  get info(): RpcAnswer {
-    return { address: this.#address, clients: this.#sockets.size, refused: this.#refused, lost: this.#lost }
+  /** The bound address and the server's counters. */
+  get info(): RpcInfo {
+    return { address: this.#address, clients: this.#sockets.size, rejected: this.#rejected, lost: this.#lost }
   }
 
   /** @throws HearsayError ERR_BAD_ADDRESS, ERR_INSECURE_BIND or ERR_PORT_IN_USE */

@@ -1,36 +1,36 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { formatHostPort } from '../../../hearsay/src/base/ip.ts'
-import { WireError } from '../../../hearsay/src/codec/index.ts'
-import { Access, AUTHENTICATION_REQUIRED } from './access.ts'
-import { answerBytes } from './answer-bytes.ts'
+import { WireError } from 'hearsay/internal'
+import { formatHostPort } from 'hearsay/internal/base'
+import { RpcAccess, AUTHENTICATION_REQUIRED } from './access.ts'
+import { encodeResponse } from './encode-response.ts'
 import { ClientStreams } from './client-streams.ts'
-import type { Answer, Command, RpcClient, RpcTarget } from './command.ts'
+import type { RpcResponse, RpcCommand, RpcClient, RpcTarget } from './command.ts'
 import { COMMANDS } from './commands.ts'
-import { OpenQueries } from './open-queries.ts'
+import { PendingRpcQueries } from './pending-queries.ts'
 import { RequestReader, type RpcRequest } from './request-reader.ts'
 
-/** Who has not said who it is by then is no client, ms. Our choice. */
-const GREETING_MS = 10_000
+/** The time allowed for the handshake and authentication, in milliseconds. */
+const HANDSHAKE_TIMEOUT_MS = 10_000
 
-/** How a session is made. */
+/** Options for an {@link RpcSession}. */
 export interface SessionOptions {
   readonly agent: RpcTarget
-  /** What clients must know; undefined if they need not know anything. */
+  /** The key that clients must present, or undefined to disable authentication. */
   readonly key: string | undefined
-  /** The client was too slow for so many records. */
+  /** Called with the number of records dropped because the client was too slow. */
   readonly onLost: (records: number) => void
 }
 
 /**
- * One client. Its requests are answered one after another; the next is read only when the client has taken the answer to
- * the last.
+ * One client connection. Requests are handled in order, and the next one is read only after the previous response has
+ * been written.
  */
 export class RpcSession implements RpcClient {
   readonly agent: RpcTarget
-  readonly access: Access
+  readonly access: RpcAccess
   readonly streams: ClientStreams
-  readonly queries: OpenQueries = new OpenQueries()
+  readonly queries: PendingRpcQueries = new PendingRpcQueries()
   readonly #socket: Socket
   readonly #requests = new RequestReader(COMMANDS)
   #drained: Promise<void> | undefined
@@ -38,64 +38,64 @@ export class RpcSession implements RpcClient {
   constructor(socket: Socket, { agent, key, onLost }: SessionOptions) {
     this.#socket = socket
     this.agent = agent
-    this.access = new Access(key)
+    this.access = new RpcAccess(key)
     this.streams = new ClientStreams({ send: (bytes) => this.#send(bytes), onLost })
     socket.setNoDelay(true)
-    socket.on('error', () => {}) // the client is gone: the end of its stream says so
+    socket.on('error', () => {}) // serve() handles the disconnect
   }
 
-  /** Answers until either side ends it. */
+  /** Handles requests until either side closes the connection. */
   async serve(): Promise<void> {
     const socket = this.#socket
-    const patience = setTimeout(() => this.access.isOpen || socket.destroy(), GREETING_MS)
+    const handshakeTimer = setTimeout(() => this.access.isAuthorized || socket.destroy(), HANDSHAKE_TIMEOUT_MS)
     try {
       const chunks = socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>
-      for await (const chunk of chunks) if (!(await this.#take(chunk))) break
+      for await (const chunk of chunks) if (!(await this.#onChunk(chunk))) break
     } catch (error) {
-      if (error instanceof WireError) this.#complain(error)
+      if (error instanceof WireError) this.#logInvalidRequest(error)
       else if (!socket.destroyed) throw error
     } finally {
-      clearTimeout(patience)
+      clearTimeout(handshakeTimer)
       this.streams.stopAll()
-      socket.destroySoon() // once the last answer is out
+      socket.destroySoon() // after the last response is flushed
     }
   }
 
-  /** @returns whether the client may go on */
-  async #take(chunk: Uint8Array): Promise<boolean> {
+  /** Handles the requests in a chunk. Returns whether to keep the connection open. */
+  async #onChunk(chunk: Uint8Array): Promise<boolean> {
     this.#requests.push(chunk)
     for (let request = this.#requests.next(); request !== undefined; request = this.#requests.next())
-      if (!(await this.#answer(request))) return false
+      if (!(await this.#handle(request))) return false
     return true
   }
 
-  async #answer({ name, seq, command, body }: RpcRequest): Promise<boolean> {
-    if (!this.access.isGreeted && name !== 'handshake') return this.#refuse(seq, 'Handshake required')
-    if (command === undefined) return this.#refuse(seq, 'Unsupported command')
-    if (!this.access.isOpen && name !== 'handshake' && name !== 'auth') {
-      await this.#send(answerBytes(seq, AUTHENTICATION_REQUIRED)) // the one error behind which clients expect no body
+  async #handle({ name, seq, command, body }: RpcRequest): Promise<boolean> {
+    if (!this.access.hasHandshake && name !== 'handshake') return this.#reject(seq, 'Handshake required')
+    if (command === undefined) return this.#reject(seq, 'Unsupported command')
+    if (!this.access.isAuthorized && name !== 'handshake' && name !== 'auth') {
+      await this.#send(encodeResponse(seq, AUTHENTICATION_REQUIRED)) // clients expect no body after this error
       return true
     }
-    const answer = await this.#run(command, body, seq)
-    const sent = this.#send(answerBytes(seq, answer.error ?? '', command.body, answer.body))
-    answer.after?.()
+    const response = await this.#run(command, body, seq)
+    const sent = this.#send(encodeResponse(seq, response.error ?? '', command.body, response.body))
+    response.after?.()
     await sent
     return true
   }
 
-  /** Whoever speaks something else, a browser for example, cannot be answered. */
-  #complain({ message }: WireError): void {
+  /** Logs input in another protocol, such as HTTP, to which no response is possible. */
+  #logInvalidRequest({ message }: WireError): void {
     const client = formatHostPort(this.#socket.remoteAddress ?? '', this.#socket.remotePort ?? 0)
-    this.agent.log.warn({ client }, `what came over RPC is no request of Serf's protocol: ${message}`)
+    this.agent.log.warn({ client }, `invalid Serf RPC request: ${message}`)
   }
 
-  /** The client is sent away. */
-  async #refuse(seq: number, error: string): Promise<false> {
-    await this.#send(answerBytes(seq, error))
+  /** Sends an error, after which the connection is closed. */
+  async #reject(seq: number, error: string): Promise<false> {
+    await this.#send(encodeResponse(seq, error))
     return false
   }
 
-  async #run(command: Command, body: object, seq: number): Promise<Answer<object>> {
+  async #run(command: RpcCommand, body: object, seq: number): Promise<RpcResponse<object>> {
     try {
       return await command.run(this, body, seq)
     } catch (error) {
@@ -111,10 +111,10 @@ export class RpcSession implements RpcClient {
   }
 
   async #drain(): Promise<void> {
-    const gone = new AbortController()
-    const onClose = (): void => gone.abort()
+    const closed = new AbortController()
+    const onClose = (): void => closed.abort()
     this.#socket.once('close', onClose)
-    await once(this.#socket, 'drain', { signal: gone.signal }).catch(() => {})
+    await once(this.#socket, 'drain', { signal: closed.signal }).catch(() => {})
     this.#socket.off('close', onClose)
     this.#drained = undefined
   }

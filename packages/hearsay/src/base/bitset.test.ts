@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Bitset } from './bitset.ts'
 
-describe('the bitset', () => {
-  it('does what a set of numbers does', () => {
+describe('Bitset', () => {
+  it('behaves like a Set of numbers', () => {
     const step = fc.tuple(fc.constantFrom('add', 'delete', 'has', 'clear', 'add', 'add'), fc.nat(400))
     fc.assert(
       fc.property(fc.nat(64), fc.array(step, { maxLength: 200, size: 'max' }), (capacity, steps) => {

@@ -1,4 +1,4 @@
-/** A set of small non-negative integers, one bit each; it grows with its greatest member. */
+/** A set of small non-negative integers, stored as one bit each. It grows to fit its largest element. */
 export class Bitset {
   #words: Int32Array
 
@@ -11,7 +11,7 @@ export class Bitset {
     return word !== undefined && (word & (1 << (index & 31))) !== 0
   }
 
-  /** @returns whether the set has changed */
+  /** Adds an element. Returns whether the set changed. */
   add(index: number): boolean {
     const at = index >>> 5
     if (at >= this.#words.length) {
@@ -24,7 +24,7 @@ export class Bitset {
     return this.#words[at] !== word
   }
 
-  /** @returns whether the set has changed */
+  /** Removes an element. Returns whether the set changed. */
   delete(index: number): boolean {
     const word = this.#words[index >>> 5]
     if (word === undefined) return false
@@ -36,12 +36,12 @@ export class Bitset {
     this.#words.fill(0)
   }
 
-  /** The objects that it consists of. */
+  /** Returns the objects that make up this set, for prefetching. */
   workingSet(): unknown[] {
     return [this, this.#words]
   }
 
-  /** How many members it has. */
+  /** Returns the number of elements. */
   count(): number {
     let count = 0
     for (const word of this.#words) count += popcount(word)

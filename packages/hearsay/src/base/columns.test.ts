@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { Column } from './columns.ts'
 
-describe('the column', () => {
-  it('keeps what it was given while it grows', () => {
+describe('Column', () => {
+  it('keeps its values as it grows', () => {
     for (const capacity of [0, 1, 16]) {
       const column = new Column((length) => new Float64Array(length), capacity)
       for (let i = 0; i < 1000; i++) column.push(i / 4)
@@ -11,7 +11,7 @@ describe('the column', () => {
     }
   })
 
-  it('cuts values to what its cells hold', () => {
+  it('truncates values to the cell type', () => {
     const column = new Column((length) => new Uint8Array(length))
     column.push(257)
     column.push(3)
@@ -19,7 +19,7 @@ describe('the column', () => {
     expect([column.get(0), column.get(1)]).toEqual([1, 255])
   })
 
-  it('gives up its last cell, and nothing when it is empty', () => {
+  it('pops the last cell, and does nothing when empty', () => {
     const column = new Column((length) => new Int32Array(length))
     column.push(-5)
     column.pop()
@@ -28,7 +28,7 @@ describe('the column', () => {
     column.push(7)
     expect(column.get(0)).toBe(7)
   })
-  it('loses its first cells, and the memory that it does not need any more', () => {
+  it('removes leading cells and shrinks', () => {
     const column = new Column((length) => new Uint32Array(length))
     for (let i = 0; i < 1000; i++) column.push(i)
     column.shift(10)

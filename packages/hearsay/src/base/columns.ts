@@ -1,13 +1,16 @@
-/** A growing column of numbers over a typed array: 1 to 8 bytes a cell, where an array of objects takes about 90. */
+/**
+ * A growable array of numbers backed by a typed array. It uses 1 to 8 bytes per cell, compared with about 90 for an
+ * array of objects.
+ */
 export class Column<A extends NumberArray> {
   #cells: A
-  readonly #make: (length: number) => A
+  readonly #allocate: (length: number) => A
   #length = 0
 
-  /** @param make how to make the typed array, e.g. `(n) => new Uint32Array(n)` */
-  constructor(make: (length: number) => A, capacity = 16) {
-    this.#make = make
-    this.#cells = make(Math.max(1, capacity))
+  /** @param allocate - Creates the typed array, for example `(n) => new Uint32Array(n)`. */
+  constructor(allocate: (length: number) => A, capacity = 16) {
+    this.#allocate = allocate
+    this.#cells = allocate(Math.max(1, capacity))
   }
 
   get length(): number {
@@ -24,14 +27,14 @@ export class Column<A extends NumberArray> {
 
   push(value: number): void {
     if (this.#length === this.#cells.length) {
-      const wider = this.#make(this.#length * 2)
-      wider.set(this.#cells)
-      this.#cells = wider
+      const grown = this.#allocate(this.#length * 2)
+      grown.set(this.#cells)
+      this.#cells = grown
     }
     this.#cells[this.#length++] = value
   }
 
-  /** Writes a cell that is there, or the one after the last. */
+  /** Overwrites an existing cell, or appends one if `index` equals the length. */
   put(index: number, value: number): void {
     if (index === this.#length) this.push(value)
     else this.set(index, value)
@@ -41,19 +44,19 @@ export class Column<A extends NumberArray> {
     if (this.#length > 0) this.#length--
   }
 
-  /** Takes the first cells away: the others move up, into less memory if they are few. */
+  /** Removes the first `count` cells, and shrinks the backing array if it is then mostly empty. */
   shift(count: number): void {
     const rest = this.#cells.subarray(Math.min(count, this.#length), this.#length)
     this.#length = rest.length
-    if (this.#cells.length > FEW_CELLS && this.#length < this.#cells.length / 4) {
-      this.#cells = this.#make(Math.max(FEW_CELLS, this.#length * 2))
+    if (this.#cells.length > MIN_CAPACITY && this.#length < this.#cells.length / 4) {
+      this.#cells = this.#allocate(Math.max(MIN_CAPACITY, this.#length * 2))
     }
     this.#cells.set(rest)
   }
 }
 
-/** Below that nothing is saved by fewer. */
-const FEW_CELLS = 16
+/** Shrinking below this capacity saves no memory. */
+const MIN_CAPACITY = 16
 
-/** What a column can stand on. */
+/** The typed arrays that can back a column. */
 export type NumberArray = Uint8Array | Uint16Array | Uint32Array | Int32Array | Float64Array

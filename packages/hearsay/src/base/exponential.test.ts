@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { exp } from './exponential.ts'
 import { ln } from './logarithm.ts'
 
-describe('the exponential', () => {
-  it('is within 4 parts in 2^52 of the platform’s', () => {
+describe('exp', () => {
+  it('is within 4 parts in 2^52 of Math.exp', () => {
     fc.assert(
       fc.property(fc.double({ min: -700, max: 700, noNaN: true }), (x) => {
         expect(Math.abs(exp(x) / Math.exp(x) - 1)).toBeLessThanOrEqual(2 ** -50)
@@ -13,11 +13,11 @@ describe('the exponential', () => {
     )
   })
 
-  it('takes back the logarithm', () => {
+  it('is the inverse of ln', () => {
     for (const x of [0.001, 0.5, 1, 2, 10, 12345]) expect(exp(ln(x)) / x).toBeCloseTo(1, 13)
   })
 
-  it('has the limits that it should', () => {
+  it('handles zero, overflow, underflow and NaN', () => {
     expect([exp(0), exp(710), exp(-746), exp(Number.NEGATIVE_INFINITY)]).toEqual([1, Number.POSITIVE_INFINITY, 0, 0])
     expect(exp(Number.NaN)).toBeNaN()
     expect(exp(-744)).toBeGreaterThan(0)

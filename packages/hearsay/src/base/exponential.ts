@@ -1,6 +1,8 @@
 /**
- * e^x that is the same to the last bit on every engine (the language leaves Math.exp approximate): x is split into
- * k·ln 2 + r with |r| ≤ ln(2)/2, and e^r is summed as a Taylor series. Within 4 units in the last place for |x| ≤ 50.
+ * Returns e^x with bit-identical results on every JavaScript engine, which `Math.exp` does not guarantee.
+ *
+ * Splits x into k·ln 2 + r with |r| ≤ ln(2)/2 and sums the Taylor series of e^r. Accurate to 4 units in the last place
+ * for |x| ≤ 50.
  */
 export function exp(x: number): number {
   if (Number.isNaN(x)) return x
@@ -11,19 +13,19 @@ export function exp(x: number): number {
 }
 
 const LN2 = 0.6931471805599453
-/** The first 32 bits of ln 2: k times it is exact. */
+/** The first 32 bits of ln 2, so that multiplying by k is exact. */
 const LN2_HIGH = 0.6931471803691238
 /** The rest of ln 2. */
 const LN2_LOW = 1.9082149292705877e-10
 
-/** Fifteen terms leave less than 2^-56 for |r| ≤ 0.35. */
+/** Fifteen terms keep the error below 2^-56 for |r| ≤ 0.35. */
 function series(r: number): number {
   let sum = 1
   for (let n = 15; n >= 1; n--) sum = 1 + (r / n) * sum
   return sum
 }
 
-/** value · 2^k by exact multiplications. */
+/** Returns value · 2^k using only exact operations. */
 function scale(value: number, k: number): number {
   let scaled = value
   for (let left = k; left > 0; left--) scaled *= 2

@@ -1,4 +1,6 @@
-/** First in, first out. Taking one costs the same however many wait; an array's `shift` moves all others. */
+/**
+ * A FIFO queue. `shift` takes amortized constant time, whereas `Array.prototype.shift` moves every remaining element.
+ */
 export class Fifo<T> implements Iterable<T> {
   #items: (T | undefined)[] = []
   #first = 0
@@ -11,13 +13,13 @@ export class Fifo<T> implements Iterable<T> {
     this.#items.push(item)
   }
 
-  /** The oldest item, or undefined if there is none. */
+  /** Removes and returns the oldest item, or `undefined` if the queue is empty. */
   shift(): T | undefined {
     if (this.length === 0) return undefined
     const item = this.#items[this.#first]
-    this.#items[this.#first++] = undefined // it is let go
+    this.#items[this.#first++] = undefined // allow garbage collection
     if (2 * this.#first >= this.#items.length) {
-      this.#items.splice(0, this.#first) // half is gone, so each is moved once
+      this.#items.splice(0, this.#first) // compacting at half keeps the amortized cost constant
       this.#first = 0
     }
     return item

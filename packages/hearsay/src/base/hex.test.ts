@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { toHex } from './hex.ts'
 
-it('bytes in hexadecimal are as Node writes them', () => {
+it('toHex matches Buffer’s hex encoding', () => {
   const isSame = (bytes: Uint8Array): boolean => toHex(bytes) === Buffer.from(bytes).toString('hex')
   expect(() => fc.assert(fc.property(fc.uint8Array(), isSame))).not.toThrow()
 })

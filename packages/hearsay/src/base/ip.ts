@@ -1,34 +1,37 @@
-/** IP addresses between their text and their bytes (4 for IPv4, 16 for IPv6), without asking any resolver. */
+/** Converts IP addresses between text and bytes (4 for IPv4, 16 for IPv6), without DNS lookups. */
 
-/** Parses a numeric address. IPv4-mapped IPv6 comes out as the 4 bytes of its IPv4. @returns undefined if it is none */
+/** Parses an IP address, or returns `undefined` if it is invalid. An IPv4-mapped IPv6 address yields 4 bytes. */
 export function parseIp(text: string): Uint8Array | undefined {
-  return text.includes(':') ? normaliseIp(parseIpv6(text)) : parseIpv4(text)
+  return text.includes(':') ? normalizeIp(parseIpv6(text)) : parseIpv4(text)
 }
 
-/** An address of 4 bytes, whether it came as 4 or as IPv4-mapped 16; undefined for any other length. */
-export function normaliseIp(bytes: Uint8Array | undefined): Uint8Array | undefined {
+/**
+ * Converts an IPv4-mapped IPv6 address to 4 bytes and returns other addresses unchanged. Returns `undefined` unless the
+ * input is 4 or 16 bytes long.
+ */
+export function normalizeIp(bytes: Uint8Array | undefined): Uint8Array | undefined {
   if (bytes === undefined || bytes.length === 4) return bytes
   if (bytes.length !== 16) return undefined
   return isMapped(bytes) ? bytes.slice(12) : bytes
 }
 
-/** The usual text of 4 or 16 address bytes (RFC 5952 for IPv6). */
+/** Formats a 4- or 16-byte address in its canonical form (RFC 5952 for IPv6). */
 export function formatIp(bytes: Uint8Array): string {
   return bytes.length === 4 ? bytes.join('.') : formatIpv6(bytes)
 }
 
-/** "host:port", with brackets round an IPv6 host. */
+/** Formats `host:port`, with brackets around an IPv6 host. */
 export function formatHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Whether the address reaches only this machine (127.0.0.0/8, ::1). */
+/** Returns whether the address is a loopback address (127.0.0.0/8 or ::1). */
 export function isLoopback(bytes: Uint8Array): boolean {
   if (bytes.length === 4) return bytes[0] === 127
   return bytes.every((byte, i) => byte === (i === 15 ? 1 : 0))
 }
 
-/** Whether it is the "any" address (0.0.0.0, ::). */
+/** Returns whether the address is the wildcard address (0.0.0.0 or ::). */
 export function isUnspecified(bytes: Uint8Array): boolean {
   return bytes.every((byte) => byte === 0)
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { LamportClock, LATEST_WITNESSED } from './lamport-clock.ts'
+import { LamportClock, MAX_WITNESSED_TIME } from './lamport-clock.ts'
 
-describe('a Lamport clock', () => {
-  it('is later than every time that it hears of', () => {
+describe('LamportClock', () => {
+  it('advances past every time it witnesses', () => {
     const clock = new LamportClock()
     clock.witness(7)
     clock.witness(3)
@@ -10,11 +10,11 @@ describe('a Lamport clock', () => {
     expect(clock.time).toBe(9)
   })
 
-  it('cannot be driven to where no later time can be sent', () => {
+  it('ignores times so high that no later time could be sent', () => {
     const clock = new LamportClock()
     clock.witness(Number.MAX_SAFE_INTEGER)
     expect(clock.time).toBe(1)
-    clock.witness(LATEST_WITNESSED)
+    clock.witness(MAX_WITNESSED_TIME)
     const first = clock.tick()
     expect(clock.tick()).toBe(first + 1)
     expect(clock.time).toBeLessThan(Number.MAX_SAFE_INTEGER)

@@ -17,7 +17,7 @@ const positive = fc.oneof(
 )
 
 describe('logarithms', () => {
-  it('are within 2 units in the last place of the platform’s', () => {
+  it('are within 2 units in the last place of Math.log and Math.log10', () => {
     fc.assert(
       fc.property(positive, (x) => {
         expect(ulps(ln(x), Math.log(x))).toBeLessThanOrEqual(2)
@@ -27,7 +27,7 @@ describe('logarithms', () => {
     )
   })
 
-  it('of 1 + x lose no digits, however small x is', () => {
+  it('of 1 + x keep full precision for small x', () => {
     const above = fc.oneof(
       fc.double({ min: -0.999, max: 1e9, noNaN: true }),
       fc.double({ min: -1e-6, max: 1e-6, noNaN: true }),
@@ -45,7 +45,7 @@ describe('logarithms', () => {
     for (let exponent = 0; exponent <= 22; exponent++) expect(log10(Number(`1e${exponent}`))).toBe(exponent)
   })
 
-  it('have no answer for what is not positive and finite', () => {
+  it('are NaN unless the input is positive and finite', () => {
     for (const x of [0, -0, -1, Number.NaN, Number.POSITIVE_INFINITY]) {
       expect(ln(x)).toBeNaN()
       expect(log10(x)).toBeNaN()
@@ -53,7 +53,7 @@ describe('logarithms', () => {
     expect(ln(1)).toBe(0)
   })
 
-  it('of integers are rounded up without ever being computed', () => {
+  it('of integers are rounded up exactly', () => {
     for (let exponent = 1; exponent <= 15; exponent++) {
       const power = Number(`1e${exponent}`)
       expect([ceilLog10(power - 1), ceilLog10(power), ceilLog10(power + 1)]).toEqual([exponent, exponent, exponent + 1])

@@ -1,41 +1,47 @@
 /**
- * Logarithms that are the same to the last bit on every engine. The language leaves Math.log approximate, so a time-out
- * that is computed with it could differ between Node, a browser and a replay; these use only the four exact operations.
+ * Logarithms with bit-identical results on every JavaScript engine. `Math.log` is implementation-approximated, so a
+ * timeout computed with it could differ between Node.js, a browser and a replay. These functions use only the four
+ * correctly rounded arithmetic operations.
  */
 
-/** ln 2 in two parts, the first so short that its products with exponents are exact (fdlibm, e_log.c). */
+/** ln 2 in two parts. The first is short enough that multiplying it by an exponent is exact (fdlibm, e_log.c). */
 const LN2_HIGH = 0.6931471803691238
 const LN2_LOW = 1.9082149292705877e-10
 /** log10(2) in two parts (fdlibm, e_log10.c). */
 const LOG10_2_HIGH = 0.30102999566361177
 const LOG10_2_LOW = 3.694239077158931e-13
 
-/** 1 / ln 10: makes a natural logarithm a decimal one. */
-export const PER_LN10 = 0.4342944819032518
+/** 1 / ln 10, which converts a natural logarithm to base 10. */
+export const LOG10_E = 0.4342944819032518
 
-/** The natural logarithm of a positive finite number; NaN for anything else. Within 1 unit in the last place. */
+/**
+ * Returns the natural logarithm of a positive finite number, or NaN otherwise. Accurate to 1 unit in the last place.
+ */
 export function ln(x: number): number {
   const exponent = exponentOf(x)
   return lnNearOne(scaleDown(x, exponent), exponent)
 }
 
-/** ln(1 + x), with all its digits where x is small too. */
+/** Returns ln(1 + x), keeping full precision for small x. */
 export function ln1p(x: number): number {
   const sum = 1 + x
-  // What rounding did to the sum it did to the logarithm (Kahan, as in HP's 15C handbook of advanced functions).
+  // Compensates for the rounding error in the sum (Kahan, in the HP-15C Advanced Functions Handbook).
   return sum === 1 ? x : (ln(sum) * x) / (sum - 1)
 }
 
-/** The decimal logarithm; exact for powers of ten up to 10^22. Within 2 units in the last place. */
+/**
+ * Returns the base-10 logarithm. Exact for powers of ten up to 10^22, and otherwise accurate to 2 units in the last
+ * place.
+ */
 export function log10(x: number): number {
   const power = exactPowerOfTen(x)
   if (power >= 0) return power
   const exponent = exponentOf(x)
-  const fraction = PER_LN10 * lnNearOne(scaleDown(x, exponent), 0)
+  const fraction = LOG10_E * lnNearOne(scaleDown(x, exponent), 0)
   return exponent * LOG10_2_LOW + fraction + exponent * LOG10_2_HIGH
 }
 
-/** ceil(log10(x)) for an integer x ≥ 1, by comparing: no rounding can move it. */
+/** Returns ceil(log10(x)) for an integer x ≥ 1. Uses comparisons, so rounding cannot affect the result. */
 export function ceilLog10(x: number): number {
   let power = 1
   let exponent = 0
@@ -46,7 +52,7 @@ export function ceilLog10(x: number): number {
   return exponent
 }
 
-/** ceil(log2(x)) for an integer x ≥ 1. */
+/** Returns ceil(log2(x)) for an integer x ≥ 1. */
 export function ceilLog2(x: number): number {
   let power = 1
   let exponent = 0
@@ -57,7 +63,7 @@ export function ceilLog2(x: number): number {
   return exponent
 }
 
-/** The exponent if x is a power of ten up to 10^22 (beyond, they are not exact), else -1. */
+/** Returns the exponent if x is a power of ten up to 10^22 (the largest exact one), or -1 otherwise. */
 function exactPowerOfTen(x: number): number {
   let power = 1
   for (let exponent = 0; exponent <= 22 && power <= x; exponent++) {
@@ -67,7 +73,7 @@ function exactPowerOfTen(x: number): number {
   return -1
 }
 
-/** The k for which x / 2^k lies between the square roots of 1/2 and 2; NaN for what has no logarithm. */
+/** Returns the k for which x / 2^k lies between √½ and √2, or NaN if x is not positive and finite. */
 function exponentOf(x: number): number {
   if (!(x > 0) || x === Number.POSITIVE_INFINITY) return Number.NaN
   let mantissa = x
@@ -77,7 +83,7 @@ function exponentOf(x: number): number {
   return exponent
 }
 
-/** x / 2^exponent, exactly. */
+/** Returns x / 2^exponent exactly. */
 function scaleDown(x: number, exponent: number): number {
   let scaled = x
   for (let left = exponent; left > 0; left--) scaled /= 2
@@ -85,7 +91,9 @@ function scaleDown(x: number, exponent: number): number {
   return scaled
 }
 
-/** ln(x · 2^exponent) for x near 1, by fdlibm's minimax polynomial (Sun Microsystems, 1993: freely usable). */
+/**
+ * Returns ln(x · 2^exponent) for x near 1, using fdlibm's minimax polynomial (Sun Microsystems, 1993; freely usable).
+ */
 function lnNearOne(x: number, exponent: number): number {
   const f = x - 1
   const s = f / (2 + f)

@@ -1,15 +1,15 @@
-/** The known name with the fewest edits to the given one; of equals the first. */
+/** Returns the known name with the smallest edit distance to `name`. The first one wins a tie. */
 export function nearest(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined
-  let least = Number.POSITIVE_INFINITY
+  let bestDistance = Number.POSITIVE_INFINITY
   for (const candidate of known) {
-    const edits = editDistance(name, candidate)
-    if (edits < least) [best, least] = [candidate, edits]
+    const distance = editDistance(name, candidate)
+    if (distance < bestDistance) [best, bestDistance] = [candidate, distance]
   }
   return best
 }
 
-/** Levenshtein's distance, one row at a time. */
+/** Computes the Levenshtein distance one row at a time. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j)
   for (let i = 1; i <= a.length; i++) {

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { log10UpperTail } from './normal-tail.ts'
 
-/** Worked out with 60 decimal digits. */
+/** Reference values, computed with 60 decimal digits. */
 const KNOWN: readonly (readonly [z: number, log10: number])[] = [
   [-9, -4.9013971704574e-20],
   [-5, -1.24491213738829e-7],
@@ -27,11 +27,11 @@ const KNOWN: readonly (readonly [z: number, log10: number])[] = [
 ]
 
 describe('the upper tail of the normal distribution', () => {
-  it('is within 10^-13 of known values, far beyond where the probability is 0 in a double', () => {
+  it('is within 10^-13 of reference values, even where the probability underflows a double', () => {
     for (const [z, log10] of KNOWN) expect(Math.abs(log10UpperTail(z) / log10 - 1)).toBeLessThan(1e-13)
   })
 
-  it('falls as z grows, across the borders of its methods too', () => {
+  it('decreases as z grows, including where the method changes', () => {
     fc.assert(
       fc.property(
         fc.double({ min: -7, max: 45, noNaN: true }),
@@ -43,7 +43,7 @@ describe('the upper tail of the normal distribution', () => {
     )
   })
 
-  it('and the lower one make 1', () => {
+  it('and the lower tail sum to 1', () => {
     fc.assert(
       fc.property(fc.double({ min: 0, max: 30, noNaN: true }), (z) => {
         expect(Math.pow(10, log10UpperTail(z)) + Math.pow(10, log10UpperTail(-z))).toBeCloseTo(1, 13)
@@ -51,7 +51,7 @@ describe('the upper tail of the normal distribution', () => {
     )
   })
 
-  it('has the limits that it should', () => {
+  it('handles extreme values and NaN', () => {
     expect([Infinity, 1e200, -50, -Infinity].map((z) => log10UpperTail(z) + 0)).toEqual([-Infinity, -Infinity, 0, 0])
     expect(log10UpperTail(Number.NaN)).toBeNaN()
   })

@@ -1,29 +1,35 @@
 import { exp } from './exponential.ts'
-import { ln, ln1p, PER_LN10 } from './logarithm.ts'
+import { ln, ln1p, LOG10_E } from './logarithm.ts'
 
 /**
- * The decimal logarithm of P(N > z) for a standard normal N, fixed to the last bit. It is worked out in log space, so it
- * goes on where the probability itself has long become 0 in a double (z ≈ 38). Within 10^-13 of the value, relatively.
+ * Returns log10 of P(N > z) for a standard normal N, with bit-identical results on every engine. It is computed in log
+ * space, so it still works where the probability underflows a double (z ≈ 38). The relative error is below 10^-13.
  */
 export function log10UpperTail(z: number): number {
   if (z === Number.POSITIVE_INFINITY) return Number.NEGATIVE_INFINITY
-  if (z < 0) return PER_LN10 * ln1p(-upperTail(-z))
-  return PER_LN10 * (z < FRACTION_FROM ? ln(0.5 - centre(z)) : lnDensity(z) - ln(continuedFraction(z)))
+  if (z < 0) return LOG10_E * ln1p(-upperTail(-z))
+  return LOG10_E * (z < FRACTION_THRESHOLD ? ln(0.5 - center(z)) : lnDensity(z) - ln(continuedFraction(z)))
 }
 
 /** ln √(2π). */
 const LN_ROOT_2PI = 0.9189385332046728
-/** Below, the series takes fewer steps; above, the fraction, and 0.5 - centre would cancel. */
-const FRACTION_FROM = 2.5
+/**
+ * The series converges faster below this value. Above it the continued fraction does, and 0.5 - center would lose
+ * precision.
+ */
+const FRACTION_THRESHOLD = 2.5
 
-/** P(N > z) for z ≥ 0. */
+/** Returns P(N > z) for z ≥ 0. */
 function upperTail(z: number): number {
-  if (z < FRACTION_FROM) return 0.5 - centre(z)
+  if (z < FRACTION_THRESHOLD) return 0.5 - center(z)
   return z > 40 ? 0 : exp(lnDensity(z)) / continuedFraction(z)
 }
 
-/** P(0 < N < z): density times z + z³/3 + z⁵/(3·5) + … (Abramowitz and Stegun 26.2.11), all terms positive. */
-function centre(z: number): number {
+/**
+ * Returns P(0 < N < z) as the density times z + z³/3 + z⁵/(3·5) + … (Abramowitz and Stegun 26.2.11). All terms are
+ * positive.
+ */
+function center(z: number): number {
   const square = z * z
   let term = z
   let sum = z
@@ -35,8 +41,8 @@ function centre(z: number): number {
 }
 
 /**
- * z + 1/(z + 2/(z + 3/(z + …))): Laplace's fraction, density over upper tail (Abramowitz and Stegun 26.2.14). Its error
- * falls about as e^(-2z√n) with n steps, so 360/z² of them leave less than 2^-52.
+ * Returns the density divided by the upper tail, using Laplace's continued fraction z + 1/(z + 2/(z + 3/(z + …)))
+ * (Abramowitz and Stegun 26.2.14). After n steps the error is about e^(-2z√n), so 360/z² steps keep it below 2^-52.
  */
 function continuedFraction(z: number): number {
   let fraction = z

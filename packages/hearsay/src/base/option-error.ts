@@ -1,11 +1,17 @@
 import { nearest } from './nearest.ts'
 
-/** A setting that cannot be: the message names it, its value and what it may be. */
+/**
+ * Thrown when a protocol option is invalid or unknown. The message gives the option, its value and the allowed values,
+ * and `code` is `'ERR_BAD_OPTION'`.
+ *
+ * @example
+ * if (error instanceof OptionError) console.error(`check ${error.owner}.${error.option}`)
+ */
 export class OptionError extends Error {
   readonly code = 'ERR_BAD_OPTION'
-  /** What it is a setting of: "swim", "accrual", "PhiAccrual". */
+  /** The component that the option belongs to, such as "swim", "accrual" or "PhiAccrual". */
   readonly owner: string
-  /** The setting's name. */
+  /** The name of the option. */
   readonly option: string
 
   constructor(owner: string, option: string, value: unknown, expected: string) {
@@ -16,7 +22,7 @@ export class OptionError extends Error {
   }
 }
 
-/** The error for a setting that is none of those that are known, with the one that may have been meant. */
+/** Creates the error for an unknown option, suggesting the closest known name. */
 export function unknownOption(owner: string, option: string, value: unknown, known: readonly string[]): OptionError {
   const expected = `a known setting (did you mean "${nearest(option, known)}"?): ${known.join(', ')}`
   return new OptionError(owner, option, value, expected)

@@ -9,11 +9,11 @@ function randomOf(seed: number): () => number {
 }
 
 function allOf(permutation: Permutation): number[] {
-  return Array.from({ length: permutation.size }, (_, place) => permutation.at(place))
+  return Array.from({ length: permutation.size }, (_, index) => permutation.at(index))
 }
 
-describe('a permutation', () => {
-  it('gives every number once, whatever its size and keys', () => {
+describe('Permutation', () => {
+  it('yields every element once for any size and key', () => {
     fc.assert(
       fc.property(fc.nat(2000), fc.nat(), (size, seed) => {
         const numbers = allOf(new Permutation(size, randomOf(seed)))
@@ -22,19 +22,19 @@ describe('a permutation', () => {
     )
   })
 
-  it('gives each number at each place about equally often', () => {
-    const [size, draws] = [10, 20_000]
+  it('puts each element at each index about equally often', () => {
+    const [size, trials] = [10, 20_000]
     const counts = new Uint32Array(size * size)
     const random = randomOf(1)
-    for (let draw = 0; draw < draws; draw++) {
-      for (const [place, number] of allOf(new Permutation(size, random)).entries()) counts[place * size + number]!++
+    for (let trial = 0; trial < trials; trial++) {
+      for (const [index, number] of allOf(new Permutation(size, random)).entries()) counts[index * size + number]!++
     }
-    const expected = draws / size
+    const expected = trials / size
     const chiSquare = counts.reduce((sum, count) => sum + (count - expected) ** 2 / expected, 0)
     expect(chiSquare).toBeLessThan(126) // 81 degrees of freedom, 0.1 %
   })
 
-  it('refuses what it cannot permute', () => {
+  it('rejects an invalid size', () => {
     for (const size of [-1, 0.5, Number.NaN, 2 ** 31]) expect(() => new Permutation(size, () => 0)).toThrow(RangeError)
   })
 })

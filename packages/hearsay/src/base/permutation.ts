@@ -1,11 +1,12 @@
 /**
- * A random permutation of 0…size − 1 that takes no memory: a Feistel network (Luby and Rackoff, SIAM J. Comput. 17,
- * 1988) of eight keyed rounds over the next even number of bits, with cycle walking (Black and Rogaway, CT-RSA 2002)
- * back into the range. Not every permutation is equally likely, as there are 2^64 keys, and it is no cipher: for
- * orders that must look random to a simulation.
+ * A pseudorandom permutation of 0…size − 1 in constant memory.
+ *
+ * Uses a Feistel network (Luby and Rackoff, SIAM J. Comput. 17, 1988) with eight keyed rounds over the next even number
+ * of bits, and cycle walking (Black and Rogaway, CT-RSA 2002) to stay in range. There are only 2^64 keys, so
+ * permutations are not equally likely. It is meant for simulations and is not cryptographically secure.
  */
 export class Permutation {
-  /** How many numbers are permuted. */
+  /** The number of elements. */
   readonly size: number
   readonly #halfBits: number
   readonly #mask: number
@@ -13,8 +14,8 @@ export class Permutation {
   readonly #step: number
 
   /**
-   * @param size up to 2^30
-   * @param random a source of uint32; two are drawn
+   * @param size - At most 2^30.
+   * @param random - A uint32 source, called twice.
    */
   constructor(size: number, random: () => number) {
     if (!Number.isInteger(size) || size < 0 || size > 0x40000000) throw new RangeError(`cannot permute ${size} numbers`)
@@ -23,12 +24,12 @@ export class Permutation {
     this.#halfBits = (bits + 1) >> 1
     this.#mask = (1 << this.#halfBits) - 1
     this.#key = random() | 0
-    this.#step = random() | 1 // odd, so that all rounds have keys of their own
+    this.#step = random() | 1 // odd, so that every round gets a different key
   }
 
-  /** The number at a place, for places 0…size − 1. */
-  at(place: number): number {
-    let number = place
+  /** Returns the element at an index from 0 to size − 1. */
+  at(index: number): number {
+    let number = index
     do number = this.#encipher(number)
     while (number >= this.size)
     return number

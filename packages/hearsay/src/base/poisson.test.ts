@@ -3,29 +3,29 @@ import { exp } from './exponential.ts'
 import { poisson } from './poisson.ts'
 import { Rng } from './rng.ts'
 
-const DRAWS = 20_000
+const SAMPLES = 20_000
 
-function drawn(mean: number): number[] {
+function sample(mean: number): number[] {
   const rng = new Rng(7)
-  return Array.from({ length: DRAWS }, () => poisson(() => rng.next(), mean))
+  return Array.from({ length: SAMPLES }, () => poisson(() => rng.next(), mean))
 }
 
-describe('a Poisson number', () => {
-  it.each([0.3, 2, 7, 40])('has its mean for variance too: %d', (mean) => {
-    const numbers = drawn(mean)
-    const average = numbers.reduce((sum, number) => sum + number, 0) / DRAWS
-    const variance = numbers.reduce((sum, number) => sum + (number - average) * (number - average), 0) / DRAWS
-    expect(Math.abs(average - mean)).toBeLessThan(4 * Math.sqrt(mean / DRAWS))
+describe('poisson', () => {
+  it.each([0.3, 2, 7, 40])('has mean and variance %d', (mean) => {
+    const numbers = sample(mean)
+    const average = numbers.reduce((sum, number) => sum + number, 0) / SAMPLES
+    const variance = numbers.reduce((sum, number) => sum + (number - average) * (number - average), 0) / SAMPLES
+    expect(Math.abs(average - mean)).toBeLessThan(4 * Math.sqrt(mean / SAMPLES))
     expect(Math.abs(variance / mean - 1)).toBeLessThan(0.06)
   })
 
-  it('is zero with chance e^-mean', () => {
-    const zeros = drawn(2).filter((number) => number === 0).length / DRAWS
+  it('is zero with probability e^-mean', () => {
+    const zeros = sample(2).filter((number) => number === 0).length / SAMPLES
     expect(Math.abs(zeros - exp(-2))).toBeLessThan(0.01)
-    expect(drawn(0).every((number) => number === 0)).toBe(true)
+    expect(sample(0).every((number) => number === 0)).toBe(true)
   })
 
-  it('refuses a mean that it cannot do', () => {
+  it('rejects a mean that is out of range', () => {
     for (const mean of [-1, 501, Number.NaN]) expect(() => poisson(() => 1, mean)).toThrow(RangeError)
   })
 })

@@ -1,6 +1,16 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { below, deriveSeed, drawn, namedSeed, Rng, shuffle, uint48, unit, unit53 } from './rng.ts'
+import {
+  randomInt,
+  deriveSeed,
+  sampleItems,
+  namedSeed,
+  Rng,
+  shuffle,
+  randomUint48,
+  randomFloat,
+  randomFloat53,
+} from './rng.ts'
 
 const WORD = 0xffffffffn
 
@@ -20,7 +30,7 @@ function* reference(state: bigint[]): Generator<number> {
   }
 }
 
-/** The seeding, in arbitrary precision. */
+/** The seeding algorithm in arbitrary precision. */
 function referenceState(seed: number, words: number, ...keys: number[]): bigint[] {
   const scramble = (word: bigint): bigint => {
     let z = word
@@ -50,8 +60,8 @@ function take(rng: Rng, count: number): number[] {
   return Array.from({ length: count }, () => rng.next())
 }
 
-describe('the random stream', () => {
-  it('is xoshiro128** 1.1 (the reference gives the published first values for the state 1, 2, 3, 4)', () => {
+describe('Rng', () => {
+  it('has a reference that gives the published xoshiro128** 1.1 values for the state 1, 2, 3, 4', () => {
     const values = reference([1n, 2n, 3n, 4n])
     expect([values.next().value, values.next().value, values.next().value, values.next().value]).toEqual([
       11520, 0, 5927040, 70819200,
@@ -69,7 +79,7 @@ describe('the random stream', () => {
     )
   })
 
-  it('never changes: a recorded run depends on these very values', () => {
+  it('produces the fixed values that recorded runs depend on', () => {
     expect(take(new Rng(1), 4)).toMatchInlineSnapshot(`
       [
         1190351644,
@@ -98,7 +108,7 @@ describe('the random stream', () => {
   })
 })
 
-describe('seeds for streams', () => {
+describe('derived seeds', () => {
   it('are safe integers that depend on every key and on their order', () => {
     fc.assert(
       fc.property(fc.maxSafeInteger(), fc.nat(), fc.nat(), (seed, a, b) => {
@@ -112,7 +122,7 @@ describe('seeds for streams', () => {
     )
   })
 
-  it('may hang on a name, of which every letter counts', () => {
+  it('depend on every character of a name', () => {
     const names = ['', 'a', 'b', 'ab', 'ba', 'abc']
     const seeds = new Set([1, 2].flatMap((seed) => names.map((name) => namedSeed(seed, name))))
     expect(seeds.size).toBe(2 * names.length)
@@ -124,7 +134,7 @@ describe('seeds for streams', () => {
     expect(states.size).toBe(200_000)
   })
 
-  it('give neighbours streams that agree in half of their bits', () => {
+  it('give adjacent keys streams that agree in half of their bits', () => {
     let agreeing = 0
     for (let node = 0; node < 1000; node++) {
       const word = new Rng(deriveSeed(9, node)).next() ^ new Rng(deriveSeed(9, node + 1)).next()
@@ -134,51 +144,51 @@ describe('seeds for streams', () => {
   })
 })
 
-describe('below', () => {
+describe('randomInt', () => {
   it('is uniform, by chi-square over 10 and over 1,000 cells', () => {
-    for (const [cells, draws] of [
+    for (const [cells, samples] of [
       [10, 100_000],
       [1000, 1_000_000],
     ] as const) {
       const rng = new Rng(11)
       const counts = new Float64Array(cells)
-      for (let i = 0; i < draws; i++) {
-        const cell = below(() => rng.next(), cells)
+      for (let i = 0; i < samples; i++) {
+        const cell = randomInt(() => rng.next(), cells)
         counts[cell] = (counts[cell] as number) + 1
       }
-      const expected = draws / cells
+      const expected = samples / cells
       const chiSquare = counts.reduce((sum, count) => sum + (count - expected) ** 2 / expected, 0)
       const freedom = cells - 1
       expect(Math.abs(chiSquare - freedom)).toBeLessThan(5 * Math.sqrt(2 * freedom))
     }
   })
 
-  it('draws again what would favour the small remainders', () => {
-    const draws = [0xffffffff, 0xfffffffe, 5]
-    expect(below(() => draws.shift() as number, 0xfffffffe)).toBe(5)
-    expect(draws).toEqual([])
+  it('resamples values that would bias the result toward small numbers', () => {
+    const samples = [0xffffffff, 0xfffffffe, 5]
+    expect(randomInt(() => samples.shift() as number, 0xfffffffe)).toBe(5)
+    expect(samples).toEqual([])
     const three = [0xffffffff, 4]
-    expect(below(() => three.shift() as number, 3)).toBe(1)
+    expect(randomInt(() => three.shift() as number, 3)).toBe(1)
   })
 
-  it('takes bounds up to 2^32 and draws nothing below 2', () => {
-    expect(below(() => 0xffffffff, 0x100000000)).toBe(0xffffffff)
-    expect(() => below(() => 0, 0x100000001)).toThrow(RangeError)
+  it('accepts bounds up to 2^32 and consumes no randomness below 2', () => {
+    expect(randomInt(() => 0xffffffff, 0x100000000)).toBe(0xffffffff)
+    expect(() => randomInt(() => 0, 0x100000001)).toThrow(RangeError)
     const never = (): number => {
-      throw new Error('drawn')
+      throw new Error('unexpected call to the random source')
     }
-    expect(below(never, 1)).toBe(0)
-    expect(below(never, 0)).toBe(0)
+    expect(randomInt(never, 1)).toBe(0)
+    expect(randomInt(never, 0)).toBe(0)
   })
 })
 
-describe('unit and shuffle', () => {
-  it('keep within their bounds', () => {
-    expect(unit(() => 0)).toBe(0)
-    expect(unit(() => 0xffffffff)).toBeLessThan(1)
+describe('randomFloat and shuffle', () => {
+  it('randomFloat stays within [0, 1)', () => {
+    expect(randomFloat(() => 0)).toBe(0)
+    expect(randomFloat(() => 0xffffffff)).toBeLessThan(1)
   })
 
-  it('makes every order of four equally likely', () => {
+  it('shuffle makes every order of four items equally likely', () => {
     const rng = new Rng(3)
     const counts = new Map<string, number>()
     for (let i = 0; i < 24_000; i++) {
@@ -192,33 +202,33 @@ describe('unit and shuffle', () => {
   })
 })
 
-describe('a number with 53 bits', () => {
-  it('is made of two words, and stays below 1', () => {
+describe('wide random numbers', () => {
+  it('randomFloat53 combines two words and stays below 1', () => {
     const words = [0x80000000, 0, 0, 1 << 6, 0xffffffff, 0xffffffff]
     const next = (): number => words.shift() as number
-    expect([unit53(next), unit53(next), unit53(next)]).toEqual([0.5, 2 ** -53, 1 - 2 ** -53])
+    expect([randomFloat53(next), randomFloat53(next), randomFloat53(next)]).toEqual([0.5, 2 ** -53, 1 - 2 ** -53])
   })
 
-  it('has 48 bits where a name is drawn', () => {
+  it('randomUint48 combines two words into 48 bits', () => {
     const words = [0x12345678, 0x9abcdef0, 0xffffffff, 0xffffffff]
     const next = (): number => words.shift() as number
-    expect([uint48(next), uint48(next)]).toEqual([0x123456789abc, 2 ** 48 - 1])
+    expect([randomUint48(next), randomUint48(next)]).toEqual([0x123456789abc, 2 ** 48 - 1])
   })
 })
 
-describe('a drawn sample', () => {
-  it('has different items, each as often as any other, and leaves the list as it is', () => {
+describe('sampleItems', () => {
+  it('samples distinct items uniformly without modifying the list', () => {
     const rng = new Rng(5)
     const items = ['a', 'b', 'c', 'd', 'e']
     const times = new Map<string, number>()
     for (let i = 0; i < 5000; i++) {
-      const sample = drawn(items, 2, () => rng.next())
+      const sample = sampleItems(items, 2, () => rng.next())
       expect(new Set(sample).size).toBe(2)
       for (const item of sample) times.set(item, (times.get(item) ?? 0) + 1)
     }
     for (const item of items) expect(Math.abs((times.get(item) ?? 0) - 2000)).toBeLessThan(150)
     expect(items.join('')).toBe('abcde')
-    expect(drawn(items, 9, () => rng.next()).toSorted()).toEqual(items)
-    expect(drawn(items, -1, () => rng.next())).toEqual([])
+    expect(sampleItems(items, 9, () => rng.next()).toSorted()).toEqual(items)
+    expect(sampleItems(items, -1, () => rng.next())).toEqual([])
   })
 })

@@ -1,9 +1,9 @@
 /**
- * Random streams that replay for ever.
+ * A seeded pseudorandom number generator whose output is stable across engines and releases.
  *
- * xoshiro128** 1.1 (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018): 128 bits of state,
- * 32-bit output, no multiplication wider than 32 bits, so the same seed gives the same stream on every engine. Not for
- * secrets: nonces and keys come from the runtime's cryptographic source.
+ * Implements xoshiro128** 1.1 (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018), with 128
+ * bits of state, 32-bit output and only 32-bit multiplications. It is not cryptographically secure: nonces and keys
+ * come from the runtime's secure source.
  */
 export class Rng {
   #a: number
@@ -11,17 +11,17 @@ export class Rng {
   #c: number
   #d: number
 
-  /** @param seed any number; its 53 integer bits are mixed, so that neighbouring seeds give unrelated streams. */
+  /** @param seed - Any number. Its 53 integer bits are mixed, so adjacent seeds give unrelated streams. */
   constructor(seed: number) {
     const mix = new SeedMixer(seed)
     this.#a = mix.next()
     this.#b = mix.next()
     this.#c = mix.next()
     this.#d = mix.next()
-    if ((this.#a | this.#b | this.#c | this.#d) === 0) this.#a = 1 // the all-zero state would only ever give zeros
+    if ((this.#a | this.#b | this.#c | this.#d) === 0) this.#a = 1 // the all-zero state would produce only zeros
   }
 
-  /** The next uint32. */
+  /** Returns the next uint32. */
   next(): number {
     const s1 = this.#b
     const result = Math.imul(rotl(Math.imul(s1, 5), 7), 9) >>> 0
@@ -36,7 +36,10 @@ export class Rng {
   }
 }
 
-/** A seed for the stream of one purpose (of one node, say): keyed, so that a new stream never moves another one. */
+/**
+ * Derives the seed of an independent stream (one per node, for example) from a seed and keys. Adding a stream never
+ * changes another one.
+ */
 export function deriveSeed(seed: number, ...keys: number[]): number {
   let derived = seed
   for (const key of keys) {
@@ -47,67 +50,66 @@ export function deriveSeed(seed: number, ...keys: number[]): number {
   return derived
 }
 
-/** A seed for the stream of what is known by a name. */
+/** Derives the seed of an independent stream from a seed and a name. */
 export function namedSeed(seed: number, name: string): number {
   return deriveSeed(seed, ...Array.from(name, (_, i) => name.charCodeAt(i)))
 }
 
 /**
- * An integer in [0, bound) from a uint32 source. Draws above the greatest multiple of `bound` are drawn again, so a
- * remainder has no bias.
- * @param bound an integer up to 2^32; below 2 there is nothing to draw and the answer is 0
+ * Returns a uniform integer in [0, bound) from a uint32 source, using rejection sampling to avoid modulo bias.
+ * @param bound - An integer up to 2^32. For a bound below 2, returns 0 without consuming a random value.
  */
-export function below(random: () => number, bound: number): number {
+export function randomInt(random: () => number, bound: number): number {
   if (bound <= 1) return 0
-  if (bound > 0x100000000) throw new RangeError(`one draw has 32 bits: no bound of ${bound}`)
+  if (bound > 0x100000000) throw new RangeError(`the bound must be at most 2^32, got ${bound}`)
   const limit = 0x100000000 - (0x100000000 % bound)
   for (;;) {
-    const draw = random()
-    if (draw < limit) return draw % bound
+    const value = random()
+    if (value < limit) return value % bound
   }
 }
 
-/** A number in [0, 1) with 32 random bits. */
-export function unit(random: () => number): number {
+/** Returns a number in [0, 1) with 32 random bits. */
+export function randomFloat(random: () => number): number {
   return random() / 0x100000000
 }
 
-/** A number in [0, 1) with 53 random bits. */
-export function unit53(random: () => number): number {
+/** Returns a number in [0, 1) with 53 random bits. */
+export function randomFloat53(random: () => number): number {
   return ((random() >>> 5) * 0x4000000 + (random() >>> 6)) / 0x20000000000000
 }
 
-/** 48 random bits, for a name that nobody else draws. */
-export function uint48(random: () => number): number {
+/** Returns 48 random bits, for use as an id that is unlikely to collide. */
+export function randomUint48(random: () => number): number {
   return random() * 0x10000 + (random() >>> 16)
 }
 
 /** Shuffles in place (Fisher–Yates). */
 export function shuffle<T>(items: T[], random: () => number): void {
   for (let i = items.length - 1; i > 0; i--) {
-    const j = below(random, i + 1)
-    const held = items[i] as T
+    const j = randomInt(random, i + 1)
+    const swapped = items[i] as T
     items[i] = items[j] as T
-    items[j] = held
+    items[j] = swapped
   }
 }
 
-/** Up to `count` different items of a list, uniformly, in random order; the list stays as it is. */
-export function drawn<T>(from: readonly T[], count: number, random: () => number): T[] {
+/** Returns up to `count` items sampled uniformly without replacement, in random order. Does not modify the list. */
+export function sampleItems<T>(from: readonly T[], count: number, random: () => number): T[] {
   const items = [...from]
-  const wanted = Math.min(Math.max(0, count), items.length)
-  for (let i = 0; i < wanted; i++) {
-    const j = i + below(random, items.length - i)
-    const held = items[i] as T
+  const sampleSize = Math.min(Math.max(0, count), items.length)
+  for (let i = 0; i < sampleSize; i++) {
+    const j = i + randomInt(random, items.length - i)
+    const swapped = items[i] as T
     items[i] = items[j] as T
-    items[j] = held
+    items[j] = swapped
   }
-  return items.slice(0, wanted)
+  return items.slice(0, sampleSize)
 }
 
 /**
- * Turns seeds into words. Two lanes keep all 53 bits of a seed apart to the end: with one lane of 32 bits, among the
- * streams of 10^5 nodes two would be the same one more often than not.
+ * Expands a seed into 32-bit words. Two 32-bit lanes preserve all 53 bits of the seed. With a single lane, two of 10^5
+ * nodes would more likely than not share a stream.
  */
 class SeedMixer {
   #high = 0x9e3779b9 | 0
@@ -117,14 +119,14 @@ class SeedMixer {
     this.absorb(seed)
   }
 
-  /** Takes in the 53 integer bits and the sign of a number; different numbers leave different lanes. */
+  /** Mixes in a number's 53 integer bits and its sign. Different numbers produce different states. */
   absorb(value: number): void {
     const whole = Math.floor(Math.abs(value))
     this.#absorbWord(whole % 0x100000000)
     this.#absorbWord(Math.floor(whole / 0x100000000) + (value < 0 ? 0x80000000 : 0))
   }
 
-  /** The next word; any two in a row determine the lanes. */
+  /** Returns the next word. Any two consecutive words determine the state. */
   next(): number {
     const mixed = (scramble(this.#high) + rotl(this.#low, 5) + 0x9e3779b9) | 0
     this.#high = this.#low

@@ -1,6 +1,7 @@
 /**
- * SipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", INDOCRYPT 2012): a short keyed hash. Who does
- * not know the key cannot choose inputs whose hashes collide. 64-bit words are pairs of int32, low half first.
+ * SipHash-2-4, a keyed hash for short inputs (Aumasson and Bernstein, "SipHash: a fast short-input PRF", INDOCRYPT
+ * 2012). An attacker without the key cannot choose colliding inputs. 64-bit words are stored as pairs of int32, low
+ * half first.
  */
 export class SipHash {
   /** v0…v3. */
@@ -8,13 +9,17 @@ export class SipHash {
   /** k0, k1. */
   readonly #key: Int32Array
 
-  /** @param key 16 bytes. @throws RangeError */
+  /**
+   * @param key - 16 bytes.
+   * @throws RangeError for any other key length
+   */
   constructor(key: Uint8Array) {
-    if (key.length !== KEY_BYTES) throw new RangeError(`a key of SipHash has ${KEY_BYTES} bytes, not ${key.length}`)
+    if (key.length !== KEY_BYTES)
+      throw new RangeError(`a SipHash key must be ${KEY_BYTES} bytes long, got ${key.length}`)
     this.#key = Int32Array.of(wordAt(key, 0), wordAt(key, 4), wordAt(key, 8), wordAt(key, 12))
   }
 
-  /** The low 32 bits of the 64-bit hash, and the high ones; both unsigned. */
+  /** Returns the low and high 32 bits of the 64-bit hash, both unsigned. */
   hash64(input: Uint8Array): readonly [low: number, high: number] {
     this.#begin()
     this.#absorb(input)
@@ -22,13 +27,13 @@ export class SipHash {
     return [this.#low, this.#high]
   }
 
-  /** The first 48 bits of the 64-bit hash in little-endian order, as a number: what BIP152 calls a short id. */
+  /** Returns the low 48 bits of the 64-bit hash as a number. BIP152 calls this a short id. */
   hash48(input: Uint8Array): number {
     const [low, high] = this.hash64(input)
     return low + (high & 0xffff) * 0x100000000
   }
 
-  /** The 128-bit variant: four words, the least significant first. */
+  /** Returns the 128-bit variant as four words, least significant first. */
   hash128(input: Uint8Array): readonly [number, number, number, number] {
     this.#begin()
     this.#mark(2, 0xee)
@@ -98,7 +103,7 @@ export class SipHash {
 }
 
 const KEY_BYTES = 16
-/** "somepseudorandomlygeneratedbytes", as the paper has it. */
+/** The paper's initialization constant, "somepseudorandomlygeneratedbytes". */
 const START = Int32Array.of(
   0x70736575,
   0x736f6d65,
@@ -116,7 +121,7 @@ function addRotateMix(v: Int32Array, a: number, b: number, by: number): void {
   const low = v[b] as number
   const high = v[b + 1] as number
   const sum = (own + low) | 0
-  const carry = ((own & low) | ((own | low) & ~sum)) >>> 31 // a branch would be mispredicted every other time
+  const carry = ((own & low) | ((own | low) & ~sum)) >>> 31 // branch-free, because a branch would be mispredicted half the time
   const sumHigh = ((v[a + 1] as number) + high + carry) | 0
   v[a] = sum
   v[a + 1] = sumHigh
@@ -124,7 +129,7 @@ function addRotateMix(v: Int32Array, a: number, b: number, by: number): void {
   v[b + 1] = ((high << by) | (low >>> (32 - by))) ^ sumHigh
 }
 
-/** A rotation by 32. */
+/** Rotates a 64-bit word by 32 bits. */
 function swapHalves(v: Int32Array, a: number): void {
   const low = v[a] as number
   v[a] = v[a + 1] as number

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Slab } from './slab.ts'
 
-describe('a slab', () => {
-  it('gives copies that are what was copied, whatever becomes of that and of other copies', () => {
+describe('Slab', () => {
+  it('returns copies that are independent of their source and of each other', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (all) => {
         const slab = new Slab()
@@ -20,7 +20,7 @@ describe('a slab', () => {
     )
   })
 
-  it('goes on in another piece where one is full, and gives long copies memory of their own', () => {
+  it('starts a new buffer when one is full, and gives large copies their own', () => {
     const slab = new Slab()
     const small = Array.from({ length: 30 }, (_, i) => slab.copy(new Uint8Array(4000).fill(i)))
     expect(new Set(small.map(({ buffer }) => buffer)).size).toBe(2)

@@ -1,24 +1,24 @@
-/** Copies share a piece of memory of this size: small enough to be let go soon, large enough to be worth it. */
+/** The size of a shared buffer: small enough to be garbage collected soon, large enough to amortize the allocation. */
 const SLAB_BYTES = 65_536
-/** What is longer has memory of its own. */
+/** Larger copies get their own buffer. */
 const MAX_SHARED = 8192
 
 /**
- * Copies of bytes that lie one after the other in shared pieces of memory, as Node's small buffers do: memory of its own
- * for each would cost more than the bytes. A copy is a view; its `buffer` holds others too.
+ * Allocates small byte copies consecutively in shared buffers, like the Node.js `Buffer` pool, because a separate
+ * buffer for each would cost more than its contents. A copy is a view whose `buffer` also holds other copies.
  */
 export class Slab {
   #memory = new Uint8Array(0)
   #at = 0
 
   copy(bytes: Uint8Array): Uint8Array {
-    const copy = this.#room(bytes.length)
+    const copy = this.#allocate(bytes.length)
     copy.set(bytes)
     return copy
   }
 
-  /** So many bytes that nobody else uses, to be written to. */
-  #room(length: number): Uint8Array {
+  /** Reserves `length` bytes for exclusive use. */
+  #allocate(length: number): Uint8Array {
     if (length > MAX_SHARED) return new Uint8Array(length)
     if (this.#at + length > this.#memory.length) {
       this.#memory = new Uint8Array(SLAB_BYTES)

@@ -1,101 +1,101 @@
-/** A timer that waits. */
+/** A pending timer. */
 export interface HeapTimer {
   readonly at: number
   readonly kind: number
   readonly key: number
   readonly handle: number
-  /** Where it is in the heap, while it is there. */
-  place: number
+  /** The timer's index in the heap while it is pending. */
+  index: number
 }
 
 /**
- * Timers in a binary heap (Williams, "Algorithm 232: Heapsort", CACM 7(6), 1964): with a few dozen of them, as a node has,
- * it takes a few hundred bytes where a timing wheel takes 50 KiB. Timers of equal time come out in the order in which they
- * went in.
+ * A binary heap of timers (Williams, "Algorithm 232: Heapsort", CACM 7(6), 1964). For the few dozen timers of one node
+ * it needs a few hundred bytes, compared with 50 KiB for a timing wheel. Timers with the same due time fire in
+ * insertion order.
  */
 export class TimerHeap {
-  /** Each is due no earlier than the one above it, at half its place. */
+  /** A min-heap: no timer is due before its parent. */
   readonly #heap: HeapTimer[] = []
-  readonly #waiting = new Map<number, HeapTimer>()
-  #made = 0
+  readonly #pending = new Map<number, HeapTimer>()
+  #lastHandle = 0
 
-  /** How many wait. */
+  /** The number of pending timers. */
   get size(): number {
     return this.#heap.length
   }
 
-  /** When the earliest is due, or Infinity. */
+  /** Returns the earliest due time, or Infinity if no timer is pending. */
   nextAt(): number {
     return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY
   }
 
-  /** @returns a handle for {@link cancel}, never 0 and never given twice */
+  /** Adds a timer. Returns a unique, nonzero handle for {@link cancel}. */
   schedule(at: number, kind: number, key: number): number {
-    const timer: HeapTimer = { at, kind, key, handle: ++this.#made, place: this.#heap.length }
-    this.#waiting.set(timer.handle, timer)
-    this.#rise(timer, this.#heap.length)
+    const timer: HeapTimer = { at, kind, key, handle: ++this.#lastHandle, index: this.#heap.length }
+    this.#pending.set(timer.handle, timer)
+    this.#siftUp(timer, this.#heap.length)
     return timer.handle
   }
 
-  /** Takes a timer out. One that was taken out before is ignored. @returns whether it waited */
+  /** Removes a timer. Returns `false` if it has already fired or been canceled. */
   cancel(handle: number): boolean {
-    const timer = this.#waiting.get(handle)
-    if (timer !== undefined) this.#take(timer)
+    const timer = this.#pending.get(handle)
+    if (timer !== undefined) this.#remove(timer)
     return timer !== undefined
   }
 
-  /** Takes out the earliest that is due at or before `limit`. */
+  /** Removes and returns the earliest timer due at or before `limit`. */
   pop(limit: number): HeapTimer | undefined {
     const first = this.#heap[0]
     if (first === undefined || first.at > limit) return undefined
-    this.#take(first)
+    this.#remove(first)
     return first
   }
 
-  /** The last one takes its place, and from there goes where it belongs. */
-  #take(timer: HeapTimer): void {
-    this.#waiting.delete(timer.handle)
+  /** Moves the last timer into the vacated slot and restores the heap order. */
+  #remove(timer: HeapTimer): void {
+    this.#pending.delete(timer.handle)
     const last = this.#heap.pop() as HeapTimer
     if (last === timer) return
-    if (isBefore(last, timer)) this.#rise(last, timer.place)
-    else this.#sink(last, timer.place)
+    if (isBefore(last, timer)) this.#siftUp(last, timer.index)
+    else this.#siftDown(last, timer.index)
   }
 
-  #rise(timer: HeapTimer, from: number): void {
-    let place = from
-    while (place > 0) {
-      const above = (place - 1) >> 1
-      if (!isBefore(timer, this.#heap[above] as HeapTimer)) break
-      this.#put(this.#heap[above] as HeapTimer, place)
-      place = above
+  #siftUp(timer: HeapTimer, from: number): void {
+    let index = from
+    while (index > 0) {
+      const parent = (index - 1) >> 1
+      if (!isBefore(timer, this.#heap[parent] as HeapTimer)) break
+      this.#put(this.#heap[parent] as HeapTimer, index)
+      index = parent
     }
-    this.#put(timer, place)
+    this.#put(timer, index)
   }
 
-  #sink(timer: HeapTimer, from: number): void {
-    let place = from
+  #siftDown(timer: HeapTimer, from: number): void {
+    let index = from
     for (;;) {
-      const below = this.#earlierBelow(place)
-      if (below === undefined || !isBefore(below, timer)) break
-      const next = below.place
-      this.#put(below, place)
-      place = next
+      const child = this.#earlierChild(index)
+      if (child === undefined || !isBefore(child, timer)) break
+      const next = child.index
+      this.#put(child, index)
+      index = next
     }
-    this.#put(timer, place)
+    this.#put(timer, index)
   }
 
-  #earlierBelow(place: number): HeapTimer | undefined {
-    const [left, right] = [this.#heap[2 * place + 1], this.#heap[2 * place + 2]]
+  #earlierChild(index: number): HeapTimer | undefined {
+    const [left, right] = [this.#heap[2 * index + 1], this.#heap[2 * index + 2]]
     return left !== undefined && right !== undefined && isBefore(right, left) ? right : left
   }
 
-  #put(timer: HeapTimer, place: number): void {
-    this.#heap[place] = timer
-    timer.place = place
+  #put(timer: HeapTimer, index: number): void {
+    this.#heap[index] = timer
+    timer.index = index
   }
 }
 
-/** Handles go up, so the lesser went in first. */
+/** Handles increase, so comparing them breaks ties by insertion order. */
 function isBefore(a: HeapTimer, b: HeapTimer): boolean {
   return a.at < b.at || (a.at === b.at && a.handle < b.handle)
 }

@@ -12,7 +12,7 @@ interface Pending {
   readonly key: number
 }
 
-/** The wheel's contract in its plainest form: a list, searched for the least (time, insertion). */
+/** A reference model of the wheel: a list that is searched for the lowest (time, insertion order). */
 class Oracle {
   now = 0
   readonly pending: Pending[] = []
@@ -37,12 +37,16 @@ class Oracle {
   }
 
   next(): Pending | undefined {
-    let least: Pending | undefined
+    let earliest: Pending | undefined
     for (const entry of this.pending) {
-      if (least === undefined || entry.at < least.at || (entry.at === least.at && entry.order < least.order))
-        least = entry
+      if (
+        earliest === undefined ||
+        entry.at < earliest.at ||
+        (entry.at === earliest.at && entry.order < earliest.order)
+      )
+        earliest = entry
     }
-    return least
+    return earliest
   }
 
   pop(limit: number): Pending | undefined {
@@ -63,7 +67,7 @@ type Command =
   | { readonly do: 'look'; readonly which: number }
   | { readonly do: 'move'; readonly which: number; readonly ticks: number }
 
-/** A wheel and its oracle, doing the same. */
+/** Applies the same operations to a wheel and to the reference model. */
 class Pair {
   readonly wheel: TimingWheel
   readonly oracle = new Oracle()
@@ -83,7 +87,7 @@ class Pair {
       const handle = this.#pick(command.which)
       const at = this.wheel.now + command.ticks
       expect(this.wheel.move(handle, at)).toBe(this.oracle.move(handle, at))
-    } else this.#look(this.#pick(command.which))
+    } else this.#inspect(this.#pick(command.which))
     this.#compare()
   }
 
@@ -114,7 +118,7 @@ class Pair {
     while (this.pop(Number.POSITIVE_INFINITY));
   }
 
-  #look(handle: number): void {
+  #inspect(handle: number): void {
     const expected = this.oracle.pending.find((entry) => entry.handle === handle)
     const entry = this.wheel.entryOf(handle)
     expect(entry !== -1).toBe(expected !== undefined)
@@ -154,8 +158,8 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('move' as const), which: fc.nat(1000), ticks }) },
 )
 
-describe('the timing wheel', () => {
-  it('does what a sorted list does, whatever is asked of it and over every range', () => {
+describe('TimingWheel', () => {
+  it('behaves like a sorted list for any operations and any range of delays', () => {
     const commands = fc.array(command, { maxLength: 120, size: 'max' })
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 4 }), commands, (capacity, list) => {
@@ -167,7 +171,7 @@ describe('the timing wheel', () => {
     )
   })
 
-  it('does so from any place near a boundary', () => {
+  it('behaves like a sorted list when starting near a level boundary', () => {
     const starts = fc
       .tuple(
         fc.constantFrom(2 ** 8, 2 ** 16, 2 ** 24, 2 ** 32, 3 * 2 ** 32, 2 ** 32 + 2 ** 24),
@@ -185,7 +189,7 @@ describe('the timing wheel', () => {
     )
   })
 
-  it('keeps insertion order among thousands of equal times that went in from near and far', () => {
+  it('keeps insertion order among entries for the same tick that were scheduled from different distances', () => {
     const pair = new Pair(1)
     const target = 2 ** 32 + 2 ** 24 + 2 ** 16 + 2 ** 8 + 7
     for (const from of [0, 2 ** 31, 2 ** 32, 2 ** 32 + 2 ** 24, target - 300, target - 20, target]) {
@@ -196,7 +200,7 @@ describe('the timing wheel', () => {
     expect(pair.wheel.now).toBe(target)
   })
 
-  it('stays in step with the list through a long run of timers that set the next ones', () => {
+  it('matches the model through a long chain of rescheduled timers', () => {
     const rng = new Rng(1)
     const wheel = new TimingWheel()
     const oracle = new Oracle()
@@ -211,7 +215,7 @@ describe('the timing wheel', () => {
     expect(wheel.now).toBeGreaterThan(2 ** 34)
   })
 
-  it('skips idle ages at once', () => {
+  it('skips long idle periods in one step', () => {
     const wheel = new TimingWheel()
     wheel.schedule(2 ** 50, 1, 0, 0)
     wheel.schedule(2 ** 50 + 1, 2, 0, 0)
@@ -221,7 +225,7 @@ describe('the timing wheel', () => {
     expect(wheel.now).toBe(2 ** 50 + 1)
   })
 
-  it('never fires what is due at infinity, and stands still when it is asked to go there', () => {
+  it('never fires an entry due at infinity and does not advance to infinity', () => {
     const wheel = new TimingWheel()
     wheel.schedule(Number.POSITIVE_INFINITY, 1, 0, 0)
     expect(wheel.pop(Number.POSITIVE_INFINITY)).toBe(-1)
@@ -231,7 +235,7 @@ describe('the timing wheel', () => {
     expect(wheel.ownerOf(wheel.pop(Number.POSITIVE_INFINITY))).toBe(2)
   })
 
-  it('turns by whole ticks only', () => {
+  it('advances by whole ticks only', () => {
     const wheel = new TimingWheel()
     wheel.pop(100.7)
     expect(wheel.now).toBe(100)
@@ -241,17 +245,17 @@ describe('the timing wheel', () => {
     expect(wheel.pop(151)).not.toBe(-1)
   })
 
-  it('ignores handles that it never gave', () => {
+  it('ignores handles that it never issued', () => {
     const wheel = new TimingWheel()
     const handle = wheel.schedule(5, 0, 0, 0)
-    for (const strange of [0, -1, 1, handle + 1, handle + 0.5, Number.NaN, Number.POSITIVE_INFINITY, -handle]) {
-      expect(wheel.cancel(strange)).toBe(false)
-      expect(wheel.move(strange, 9)).toBe(false)
+    for (const invalid of [0, -1, 1, handle + 1, handle + 0.5, Number.NaN, Number.POSITIVE_INFINITY, -handle]) {
+      expect(wheel.cancel(invalid)).toBe(false)
+      expect(wheel.move(invalid, 9)).toBe(false)
     }
     expect(wheel.size).toBe(1)
   })
 
-  it('ignores a handle whose place has been given to another entry', () => {
+  it('ignores a handle whose entry has been reused', () => {
     const wheel = new TimingWheel()
     const first = wheel.schedule(5, 0, 0, 0)
     expect(wheel.cancel(first)).toBe(true)
@@ -261,7 +265,7 @@ describe('the timing wheel', () => {
     expect(wheel.entryOf(second)).toBeGreaterThanOrEqual(0)
   })
 
-  it('shows what comes next, as far as its finest level holds it, and takes nothing', () => {
+  it('peeks at upcoming entries in the finest level without removing them', () => {
     const [wheel, rng] = [new TimingWheel(), new Rng(7)]
     for (let i = 0; i < 5000; i++) wheel.schedule(rng.next() % 3000, i, 0, 0)
     const seen = new Int32Array(16)
@@ -274,7 +278,7 @@ describe('the timing wheel', () => {
       const taken = Array.from({ length: Math.max(1, found) }, () => wheel.pop(Number.POSITIVE_INFINITY))
       expect(taken.slice(0, found)).toEqual([...seen.subarray(0, found)])
     }
-    expect(shown).toBeGreaterThan(4900) // all but the first of each turn of the finest level
+    expect(shown).toBeGreaterThan(4900) // all except the first of each revolution of the finest level
     expect(wheel.upcoming(seen)).toBe(0)
   })
 })

@@ -1,28 +1,29 @@
 /**
- * A hierarchical timing wheel (Varghese and Lauck, SOSP 1987, scheme 7): levels of 4096, 1024 and 1024 slots over integer
- * ticks, so that scheduling, cancelling and popping cost O(1) whatever is pending. A slot is an intrusive doubly linked list;
- * entries lie in one typed array, each within a line of the processor's cache, as a large simulation finds hardly any
- * of them there. Entries of equal time come out in the order in which they went in, which is what makes a simulation
- * replay.
+ * A hierarchical timing wheel (Varghese and Lauck, SOSP 1987, scheme 7) with levels of 4096, 1024 and 1024 slots over
+ * integer ticks. Scheduling, canceling and popping are O(1).
  *
- * The wheel spans 2^32 ticks from its base; what lies further waits in an overflow list and moves in when the base does.
+ * Each slot is an intrusive doubly linked list. Entries live in one typed array, each within a CPU cache line, because
+ * in a large simulation almost every access is a cache miss. Entries with the same tick are popped in insertion order,
+ * which makes simulations reproducible.
+ *
+ * The wheel spans 2^32 ticks from its base. Later entries wait in an overflow list until the base advances.
  */
 export class TimingWheel {
   #base = 0
-  /** Ticks since the base, an unsigned integer as a signed one: what is no small integer costs memory when it is passed on. */
+  /** Ticks since the base. Stored as a signed int32, because V8 allocates when it passes larger numbers around. */
   #rel = 0
   #size = 0
   #free = NONE
   #used = 0
-  /** Entries, {@link ENTRY_WORDS} words each; see {@link NEXT} and below. */
+  /** The entries, {@link ENTRY_WORDS} words each. See {@link NEXT} for the layout. */
   #words: Int32Array
-  /** The same memory, for the two numbers that need more than a word: see {@link AT} and {@link KEY}. */
+  /** A float64 view of the same memory, for the {@link AT} and {@link KEY} fields. */
   #doubles: Float64Array
-  /** Of each bucket its first entry and its last, side by side. */
+  /** The first and last entry of each bucket, interleaved. */
   readonly #ends: Int32Array = new Int32Array(2 * BUCKETS).fill(NONE)
-  /** One bit per slot: which slots hold anything. */
+  /** One bit per slot, set if the slot is not empty. */
   readonly #occupied: Int32Array = new Int32Array(OVERFLOW >>> 5)
-  /** One bit per word of these: which words have one. */
+  /** One bit per word of `#occupied`, set if the word is nonzero. */
   readonly #summary: Int32Array = new Int32Array(OVERFLOW >>> 10)
 
   constructor(initialCapacity = 64) {
@@ -30,19 +31,19 @@ export class TimingWheel {
     this.#doubles = new Float64Array(this.#words.buffer)
   }
 
-  /** The tick up to which the wheel has turned. */
+  /** The current tick. */
   get now(): number {
     return this.#base + (this.#rel >>> 0)
   }
 
-  /** How many entries are pending. */
+  /** The number of pending entries. */
   get size(): number {
     return this.#size
   }
 
   /**
-   * Puts an entry in. Ticks of the past count as now.
-   * @returns a handle for {@link cancel}, never 0 and never given twice
+   * Adds an entry. A tick in the past is treated as the current tick.
+   * @returns A unique, nonzero handle for {@link cancel}.
    */
   schedule(at: number, owner: number, kind: number, key: number): number {
     const entry = this.#allocate()
@@ -55,7 +56,7 @@ export class TimingWheel {
     return this.handleOf(entry)
   }
 
-  /** Takes an entry out. A handle that fired or was cancelled before is ignored. @returns whether it was pending */
+  /** Removes an entry. Returns `false` if it has already fired or been canceled. */
   cancel(handle: number): boolean {
     const entry = this.entryOf(handle)
     if (entry === NONE) return false
@@ -65,8 +66,8 @@ export class TimingWheel {
   }
 
   /**
-   * Gives a pending entry another tick, behind all that is due then already. Its handle stays good.
-   * @returns whether it was pending
+   * Reschedules a pending entry, after any entries already due at that tick. Its handle remains valid.
+   * @returns Whether the entry was pending.
    */
   move(handle: number, at: number): boolean {
     const entry = this.entryOf(handle)
@@ -77,20 +78,20 @@ export class TimingWheel {
     return true
   }
 
-  /** The handle of a pending entry. */
+  /** Returns the handle of a pending entry. */
   handleOf(entry: number): number {
     return (this.#words[entry * ENTRY_WORDS + GENERATION] as number) * HANDLE_BASE + entry
   }
 
-  /** The entry behind a pending handle, or -1. */
+  /** Returns the entry for a handle, or -1 if it is not pending. */
   entryOf(handle: number): number {
     const generation = Math.floor(handle / HANDLE_BASE)
-    const entry = handle - generation * HANDLE_BASE // a remainder of doubles would be slow
+    const entry = handle - generation * HANDLE_BASE // floating-point modulo would be slow
     if (entry >= this.#used || this.#words[entry * ENTRY_WORDS + BUCKET] === NONE) return NONE
     return this.#words[entry * ENTRY_WORDS + GENERATION] === generation ? entry : NONE
   }
 
-  /** The earliest tick at which something is due, or Infinity. */
+  /** Returns the earliest tick at which an entry is due, or Infinity. */
   nextAt(): number {
     if (this.#size === 0) return Number.POSITIVE_INFINITY
     for (let level = 0; level < LEVELS; level++) {
@@ -101,22 +102,22 @@ export class TimingWheel {
   }
 
   /**
-   * Takes the earliest entry that is due at or before `limit`; the wheel turns to its tick, or to `limit` if there is
-   * none (it stands still if `limit` is infinite). The entry's columns stay readable until the next call of any method.
-   * @returns the entry, or -1
+   * Removes the earliest entry due at or before `limit` and advances to its tick. If there is none, advances to `limit`
+   * unless that is infinite. The entry's fields remain readable until the wheel is next modified.
+   * @returns The entry, or -1.
    */
   pop(limit: number): number {
-    const last = Math.floor(limit) // a fraction would stay in `now` for ever
+    const last = Math.floor(limit) // otherwise `now` would keep the fraction permanently
     for (;;) {
       const bucket = this.#firstFrom(0, slotOf(0, this.#rel))
       const rel = bucket === NONE ? 0 : (this.#rel & ~0xfff) | bucket
       const due = bucket === NONE ? this.#coarseBound() : this.#base + (rel >>> 0)
       if (due > last || due === Number.POSITIVE_INFINITY) {
-        if (last > this.now && last !== Number.POSITIVE_INFINITY) this.#turnTo(last)
+        if (last > this.now && last !== Number.POSITIVE_INFINITY) this.#advanceTo(last)
         return NONE
       }
       if (bucket === NONE)
-        this.#turnTo(due) // which brings a coarse slot down
+        this.#advanceTo(due) // cascades a coarse slot into the finer levels
       else {
         this.#rel = rel
         return this.#takeFirst(bucket)
@@ -125,9 +126,9 @@ export class TimingWheel {
   }
 
   /**
-   * Looks at what is due next without taking it, as far as the finest level shows it: up to 4096 ticks.
-   * @param into filled with entries in the order in which they are due, so far
-   * @returns how many there are
+   * Peeks at the next entries in the finest level, which covers up to 4096 ticks.
+   * @param into - Receives the entries in their current due order.
+   * @returns The number of entries written.
    */
   upcoming(into: Int32Array): number {
     let found = 0
@@ -159,7 +160,9 @@ export class TimingWheel {
     return this.#doubles[entry * ENTRY_DOUBLES + KEY] as number
   }
 
-  /** When the first coarse slot that holds anything begins, or Infinity: enough to know where to turn to. */
+  /**
+   * Returns the start tick of the first nonempty coarse slot, or Infinity. This is a lower bound for the next entry.
+   */
   #coarseBound(): number {
     for (let level = 1; level < LEVELS; level++) {
       const bucket = this.#firstFrom(level, slotOf(level, this.#rel))
@@ -167,7 +170,7 @@ export class TimingWheel {
       const above = Math.floor((this.#rel >>> 0) / SPAN[level + 1]!) * SPAN[level + 1]!
       return this.#base + above + (bucket - FIRST[level]!) * SPAN[level]!
     }
-    return this.#earliest(OVERFLOW) // far-off turns are skipped, not walked through
+    return this.#earliest(OVERFLOW) // jump over empty revolutions instead of stepping through them
   }
 
   #earliest(bucket: number): number {
@@ -183,8 +186,8 @@ export class TimingWheel {
     return earliest
   }
 
-  /** Moves now forward and brings down every coarse slot whose span it enters. Nothing is due before `tick`. */
-  #turnTo(tick: number): void {
+  /** Advances to `tick` and cascades every coarse slot that it enters. No entry may be due before `tick`. */
+  #advanceTo(tick: number): void {
     if (tick - this.#base >= TURN) {
       this.#base += Math.floor((tick - this.#base) / TURN) * TURN
       this.#rel = (tick - this.#base) | 0
@@ -216,7 +219,10 @@ export class TimingWheel {
     this.#doubles[entry * ENTRY_DOUBLES + AT] = at > this.now ? Math.ceil(at) : this.now
   }
 
-  /** An entry belongs to the coarsest level at which its tick and now are in different slots. @param rel as {@link #rel} */
+  /**
+   * Returns an entry's bucket, on the coarsest level at which its tick and the current tick are in different slots.
+   * @param rel - The entry's tick, encoded like {@link #rel}.
+   */
   #bucketFor(rel: number): number {
     const differs = rel ^ this.#rel
     if (differs >>> 12 === 0) return rel & 0xfff
@@ -278,7 +284,7 @@ export class TimingWheel {
     if (left === 0) this.#summary[word >>> 5] = (this.#summary[word >>> 5] as number) & ~(1 << (word & 31))
   }
 
-  /** The first bucket of a level, from one of its slots on, that holds anything. */
+  /** Returns the first nonempty bucket of a level, at or after `slot`. */
   #firstFrom(level: number, slot: number): number {
     const from = FIRST[level]! + slot
     const bits = (this.#occupied[from >>> 5] as number) & (-1 << (from & 31))
@@ -327,24 +333,24 @@ export class TimingWheel {
 
 const NONE = -1
 const LEVELS = 3
-/** Of each level its first bucket, and after the last what is too far off for any. Each has whole words of the summary. */
+/** The first bucket of each level, followed by the overflow bucket. Each level covers whole words of the summary. */
 const FIRST: readonly number[] = [0, 0x1000, 0x1400, 0x1800]
 const OVERFLOW = 0x1800
 const BUCKETS = OVERFLOW + 1
 const TURN = 0x100000000
-/** Of each level the bits of a tick below its own, and the ticks of a slot. */
+/** For each level, the bit offset of its slot index in a tick, and (below) the number of ticks per slot. */
 const SHIFT: readonly number[] = [0, 12, 22]
 const SPAN: readonly number[] = [1, 0x1000, 0x400000, TURN]
-const HANDLE_BASE = 0x1000000 // 24 bits of entry, 29 of generation: together a safe integer
+const HANDLE_BASE = 0x1000000 // 24 bits of entry index and 29 of generation fit in a safe integer
 const MAX_GENERATION = 0x1fffffff
 
-/** An entry uses ten; the two more keep what moving it needs in one line of the cache. */
+/** An entry uses ten words. Two words of padding keep the fields needed to move it within one cache line. */
 const ENTRY_WORDS = 12
 const ENTRY_DOUBLES = ENTRY_WORDS / 2
-/** Doubles of an entry: its tick, and what its scheduler gave along. */
+/** Float64 offsets within an entry: the due tick and the caller's key. */
 const AT = 0
 const KEY = 4
-/** Words of an entry, between these: its neighbours in the bucket, the bucket, how often it was used, and for what. */
+/** Int32 offsets within an entry: list pointers, bucket, reuse count, owner and kind. */
 const NEXT = 2
 const PREV = 3
 const BUCKET = 4

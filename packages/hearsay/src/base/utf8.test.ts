@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decodeUtf8, encodeUtf8, utf8Length, writeUtf8 } from './utf8.ts'
 
-/** Bytes that are nearly UTF-8: valid text with cuts and strange bytes. */
+/** Almost valid UTF-8: valid text mixed with truncated and invalid sequences. */
 const nearlyText = fc
   .array(
     fc.oneof(
@@ -23,7 +23,7 @@ const nearlyText = fc
   .map((parts) => Uint8Array.from(parts.flatMap((part) => [...part])))
 
 describe('UTF-8', () => {
-  it('gives any bytes back as they came', () => {
+  it('round-trips arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), nearlyText), (bytes) => {
         const text = decodeUtf8(bytes)
@@ -34,7 +34,7 @@ describe('UTF-8', () => {
     )
   })
 
-  it('never makes one text of two different names', () => {
+  it('never decodes different bytes to the same string', () => {
     fc.assert(
       fc.property(nearlyText, nearlyText, (a, b) => {
         expect(decodeUtf8(a) === decodeUtf8(b)).toBe(Buffer.compare(a, b) === 0)
@@ -42,7 +42,7 @@ describe('UTF-8', () => {
     )
   })
 
-  it('agrees with the platform on valid text', () => {
+  it('agrees with TextEncoder and TextDecoder on valid text', () => {
     const scalar = fc.string({ unit: 'binary', maxLength: 50 })
     fc.assert(
       fc.property(scalar, (text) => {
@@ -53,7 +53,7 @@ describe('UTF-8', () => {
     )
   })
 
-  it('agrees with the platform on what is valid', () => {
+  it('agrees with TextDecoder on which input is invalid', () => {
     const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
     const isValid = (bytes: Uint8Array): boolean => {
       try {
@@ -77,10 +77,10 @@ describe('UTF-8', () => {
     expect(writeUtf8('aé', into, 2)).toBe(5)
     expect([...into]).toEqual([0xee, 0xee, 0x61, 0xc3, 0xa9, 0xee, 0xee, 0xee])
     expect(decodeUtf8(into, 2, 5)).toBe('aé')
-    expect(decodeUtf8(into, 2, 4)).toBe('a\udcc3') // a character that the end cuts
+    expect(decodeUtf8(into, 2, 4)).toBe('a\udcc3') // a character truncated by the end offset
   })
 
-  it('writes a lone surrogate that escapes no byte as three bytes', () => {
+  it('encodes a lone surrogate outside the escape range as three bytes', () => {
     expect([...encodeUtf8('\ud800')]).toEqual([0xed, 0xa0, 0x80])
     expect(utf8Length('\ud800')).toBe(3)
     expect(utf8Length('\udbff\udc80')).toBe(4)

@@ -1,9 +1,9 @@
-import { flatText } from './flat-text.ts'
+import { flatString } from './flat-string.ts'
 
 /**
- * UTF-8 that loses nothing. Peers send names as raw bytes and Go does not insist on valid UTF-8, so a byte that fits in
- * no character becomes a lone surrogate U+DC80…U+DCFF and turns back into that byte when it is written: two different
- * names never become one, and what was relayed leaves as it came.
+ * Lossless UTF-8. Peers send names as raw bytes, and Go strings need not be valid UTF-8. An invalid byte is decoded as
+ * a lone surrogate (U+DC80…U+DCFF) and encoded back to the same byte, so distinct names stay distinct and relayed data
+ * is unchanged.
  */
 
 /** Decodes `bytes[start, end)`. */
@@ -22,10 +22,10 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
     else pushPoint(units, codePointAt(bytes, at, length))
     at += length || 1
   }
-  return flatText(units)
+  return flatString(units)
 }
 
-/** How many bytes {@link writeUtf8} writes. */
+/** Returns the number of bytes that {@link writeUtf8} writes for `text`. */
 export function utf8Length(text: string): number {
   let length = 0
   for (let i = 0; i < text.length; i++) {
@@ -41,7 +41,7 @@ export function utf8Length(text: string): number {
   return length
 }
 
-/** Writes `text` at `offset`. @returns the offset behind it */
+/** Writes `text` at `offset` and returns the offset just past it. */
 export function writeUtf8(text: string, into: Uint8Array, offset: number): number {
   let at = offset
   for (let i = 0; i < text.length; i++) {
@@ -66,7 +66,7 @@ export function writeUtf8(text: string, into: Uint8Array, offset: number): numbe
   return at
 }
 
-/** `text` as bytes of its own. */
+/** Encodes `text` into a new byte array. */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(utf8Length(text))
   writeUtf8(text, bytes, 0)
@@ -84,7 +84,7 @@ function isPair(text: string, i: number): boolean {
   return low >= 0xdc00 && low <= 0xdfff
 }
 
-/** The length of the valid multi-byte sequence at `at` (RFC 3629, table 3-7 of Unicode), or 0. */
+/** Returns the length of the valid multi-byte sequence at `at` (RFC 3629; Unicode table 3-7), or 0 if it is invalid. */
 function sequenceLength(bytes: Uint8Array, at: number, end: number): number {
   const lead = bytes[at] as number
   const length = lead >= 0xc2 && lead < 0xe0 ? 2 : lead >= 0xe0 && lead < 0xf0 ? 3 : lead >= 0xf0 && lead < 0xf5 ? 4 : 0
@@ -96,12 +96,12 @@ function sequenceLength(bytes: Uint8Array, at: number, end: number): number {
 }
 
 function lowestSecond(lead: number): number {
-  if (lead === 0xe0) return 0xa0 // shorter forms exist
+  if (lead === 0xe0) return 0xa0 // excludes overlong encodings
   return lead === 0xf0 ? 0x90 : 0x80
 }
 
 function highestSecond(lead: number): number {
-  if (lead === 0xed) return 0x9f // surrogates
+  if (lead === 0xed) return 0x9f // excludes surrogates
   return lead === 0xf4 ? 0x8f : 0xbf
 }
 

@@ -8,8 +8,8 @@ function written(...values: number[]): Uint8Array {
   return bytes
 }
 
-describe('a varint', () => {
-  it('is read as it was written, whatever its size', () => {
+describe('varints', () => {
+  it('round-trip at any size', () => {
     const values = fc.array(fc.oneof(fc.maxSafeNat(), fc.nat(300)))
     fc.assert(
       fc.property(values, (all) => {
@@ -20,12 +20,12 @@ describe('a varint', () => {
     )
   })
 
-  it('takes as many bytes as protobuf gives it', () => {
+  it('use the same encoding as protobuf', () => {
     expect([...written(1), ...written(300)]).toEqual([1, 0xac, 0x02])
     expect(varintLength(Number.MAX_SAFE_INTEGER)).toBe(8)
   })
 
-  it('that is cut, or of 2^53 and more, is none, and nothing after it is', () => {
+  it('read as NaN when truncated or at least 2^53, as does everything after them', () => {
     for (const bytes of [[], [0x80], [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 1], new Array(20).fill(0x80)]) {
       const reader = new VarintReader(Uint8Array.from(bytes))
       expect([reader.next(), reader.next()]).toEqual([Number.NaN, Number.NaN])
@@ -33,13 +33,13 @@ describe('a varint', () => {
     }
   })
 
-  it('is no negative, broken or too great number', () => {
+  it('cannot encode negative, fractional or unsafe numbers', () => {
     for (const value of [-1, 0.5, 2 ** 53, Number.NaN]) {
       expect(() => writeVarint(value, new Uint8Array(16), 0)).toThrow(RangeError)
     }
   })
 
-  it('stands before bytes that can be taken', () => {
+  it('can be used as a length prefix', () => {
     const reader = new VarintReader(Uint8Array.of(2, 7, 8, 9))
     expect(reader.take(reader.next())).toEqual(Uint8Array.of(7, 8))
     expect(reader.isAtEnd).toBe(false)

@@ -1,18 +1,21 @@
 /**
- * Unsigned integers below 2^53 in as few bytes as their size needs: seven bits a byte, the lowest first, the eighth bit
- * set on all but the last (LEB128, as protobuf has it).
+ * Variable-length encoding of unsigned integers below 2^53 (LEB128, as in protobuf): seven bits per byte, least
+ * significant first, with the high bit set on every byte but the last.
  */
 
-/** Bytes that {@link writeVarint} takes. */
+/** Returns the number of bytes that {@link writeVarint} writes for `value`. */
 export function varintLength(value: number): number {
   let length = 1
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) length++
   return length
 }
 
-/** @returns the offset behind it. @throws RangeError unless it is an integer in [0, 2^53) */
+/**
+ * Writes `value` at `offset` and returns the offset just past it.
+ * @throws RangeError unless `value` is an integer in [0, 2^53)
+ */
 export function writeVarint(value: number, into: Uint8Array, offset: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is no integer in [0, 2^53)`)
+  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an integer in [0, 2^53)`)
   let at = offset
   let rest = value
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest % 0x80) | 0x80
@@ -20,9 +23,9 @@ export function writeVarint(value: number, into: Uint8Array, offset: number): nu
   return at
 }
 
-/** Reads one integer after the other; after the first that cannot be read everything is NaN. */
+/** Reads consecutive varints. After one read fails, every later read returns NaN. */
 export class VarintReader {
-  /** The next byte to read. */
+  /** The offset of the next byte to read. */
   at: number
   readonly #bytes: Uint8Array
   readonly #end: number
@@ -34,7 +37,7 @@ export class VarintReader {
     this.#end = end
   }
 
-  /** The next integer; NaN if there is none, or one of 2^53 and more. */
+  /** Returns the next integer, or NaN if it is truncated or at least 2^53. */
   next(): number {
     let value = 0
     for (let scale = 1; this.at < this.#end; scale *= 0x80) {
@@ -47,7 +50,7 @@ export class VarintReader {
     return Number.NaN
   }
 
-  /** The next `length` bytes, not copied; undefined if there are fewer. */
+  /** Returns a view of the next `length` bytes, or `undefined` if fewer remain. */
   take(length: number): Uint8Array | undefined {
     const end = this.at + length
     if (!(end <= this.#end)) {
@@ -59,12 +62,12 @@ export class VarintReader {
     return taken
   }
 
-  /** Passes over `length` bytes. */
+  /** Skips `length` bytes. */
   skip(length: number): void {
     this.at = this.at + length <= this.#end ? this.at + length : Number.NaN
   }
 
-  /** Passes over these bytes if they come next. @returns whether they do */
+  /** Skips `bytes` if they come next, and returns whether they did. */
   skipIf(bytes: Uint8Array): boolean {
     if (!(this.at + bytes.length <= this.#end)) return false
     for (let i = 0; i < bytes.length; i++) if (this.#bytes[this.at + i] !== bytes[i]) return false
@@ -72,19 +75,19 @@ export class VarintReader {
     return true
   }
 
-  /** Whether everything has been read. */
+  /** Whether all input has been read. */
   get isAtEnd(): boolean {
     return this.at === this.#end
   }
 
-  /** All that is left, not copied. */
+  /** Returns a view of the remaining bytes. */
   rest(): Uint8Array {
     const rest = this.#view(this.at, this.#end)
     this.at = this.#end
     return rest
   }
 
-  /** Never a Buffer, whose slice shares memory where every other byte array copies. */
+  /** Returns a plain Uint8Array even for Buffer input, because `Buffer.slice` shares memory instead of copying. */
   #view(start: number, end: number): Uint8Array {
     const { buffer, byteOffset } = this.#bytes
     return new Uint8Array(buffer, byteOffset + start, end - start)

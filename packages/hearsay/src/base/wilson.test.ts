@@ -7,8 +7,8 @@ describe('Wilson’s interval', () => {
     [5, 10, 0.2366, 0.7634],
     [81, 263, 0.2553, 0.3662],
     [10, 10, 0.7225, 1],
-  ])('of %d in %d is from %d to %d', (hits, tries, low, high) => {
-    const interval = wilsonInterval(hits, tries)
+  ])('for %d out of %d is %d to %d', (successes, trials, low, high) => {
+    const interval = wilsonInterval(successes, trials)
     expect(interval.low).toBeCloseTo(low, 4)
     expect(interval.high).toBeCloseTo(high, 4)
   })

@@ -3,26 +3,28 @@ import { type Message, PACKET, type Packet } from '../core/message.ts'
 import { BULK_TAGS, HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../core/tags.ts'
 import { CHECKSUM, CHECKSUM_SIZE } from './frame/checksum.ts'
 import { COMPOUND, MAX_PARTS } from './frame/compound.ts'
-import { shrink } from './frame/compression.ts'
+import { compressIfSmaller } from './frame/compression.ts'
 import { crc32 } from './frame/crc32.ts'
 import { labelHeader } from './frame/label.ts'
 import { MessageWriter } from './memberlist/message-writer.ts'
 import { Addresses } from './memberlist/addresses.ts'
 import { ByteCounter } from './msgpack/byte-counter.ts'
-import { Writer } from './msgpack/writer.ts'
+import { MsgpackWriter } from './msgpack/writer.ts'
 import { isNative } from './native/native-messages.ts'
 import { PacketReader } from './packet-reader.ts'
 import type { WireError } from './wire-error.ts'
-import type { Sealer, WireOptions } from './wire-options.ts'
+import type { WireCipher, WireOptions } from './wire-options.ts'
 
-/** memberlist's default size of a datagram (wire facts, section 4.7). */
-const DATAGRAM = 1400
-/** What a compound takes whatever is in it. */
+/** memberlist's default datagram size. */
+const MAX_DATAGRAM_BYTES = 1400
+/** The fixed overhead of a compound message, in bytes. */
 const COMPOUND_OVERHEAD = 2
-/** Shorter is not worth a try: the struct round compressed data takes 13 bytes, and short messages hardly repeat themselves. */
+/**
+ * Shorter bodies are not compressed: the wrapper struct adds 13 bytes, and short messages rarely contain repetition.
+ */
 const MIN_COMPRESSED = 40
 
-/** Messages that are sent many times as they are, so that their bytes are worth keeping. */
+/** Messages that are retransmitted unchanged, so their encoding is cached. */
 const GOSSIPED: ReadonlySet<number> = new Set([
   SWIM_TAGS.suspect,
   SWIM_TAGS.alive,
@@ -33,96 +35,96 @@ const GOSSIPED: ReadonlySet<number> = new Set([
   SERF_TAGS.query,
 ])
 
-/** Many nodes in one process fill it together. */
+/** Shared by all nodes in the process. */
 const slab = new Slab()
 
 /**
- * Datagrams as memberlist and Serf have them (wire facts, section 4): label, encryption, checksum, compression,
- * compound, message, outermost first.
+ * Encodes and decodes datagrams in memberlist's and Serf's format. The layers, outermost first, are label, encryption,
+ * checksum, compression, compound and message.
  */
 export class PacketCodec {
-  /** Bytes that the parts of one packet may take, each with two more for its length. */
+  /** The bytes available for the parts of one packet. Each part needs two extra bytes for its length. */
   readonly packetBudget: number
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
-  readonly #sealer: Sealer | undefined
+  readonly #cipher: WireCipher | undefined
   readonly #compresses: boolean
   readonly #messages: MessageWriter
   readonly #reader: PacketReader
-  readonly #writer = new Writer()
+  readonly #writer = new MsgpackWriter()
   readonly #counter = new ByteCounter()
-  /** For messages whose bytes are kept. */
-  readonly #scratch = new Writer()
-  readonly #gossip = new WeakMap<Message, Uint8Array>()
+  /** Used to encode the messages that are cached. */
+  readonly #scratch = new MsgpackWriter()
+  readonly #gossipCache = new WeakMap<Message, Uint8Array>()
 
-  /** @throws RangeError for a label of more than 255 bytes */
+  /** @throws RangeError if the label is longer than 255 bytes */
   constructor(options: WireOptions) {
     this.#label = labelHeader(options.label ?? '')
     this.#aad = this.#label.slice(2)
-    this.#sealer = options.verifyOutgoing === false ? undefined : options.sealer
+    this.#cipher = options.verifyOutgoing === false ? undefined : options.cipher
     this.#compresses = options.compress !== false
     this.#messages = new MessageWriter(new Addresses(options.book, options.bindPort))
     this.#reader = new PacketReader(options, this.#label)
-    this.packetBudget = DATAGRAM - COMPOUND_OVERHEAD - this.#label.length - (this.#sealer?.overhead ?? 0)
+    this.packetBudget = MAX_DATAGRAM_BYTES - COMPOUND_OVERHEAD - this.#label.length - (this.#cipher?.overhead ?? 0)
   }
 
-  /** How many parts of compounds were lost because their datagram was cut. */
+  /** The number of compound parts lost because their datagram was truncated. */
   get truncatedParts(): number {
     return this.#reader.truncatedParts
   }
 
-  /** How many parts of compounds were dropped because they could not be read, while others of their datagram could. */
+  /** The number of malformed compound parts dropped from otherwise valid datagrams. */
   get rejectedParts(): number {
     return this.#reader.rejectedParts
   }
 
-  /** Why a part of the last decoded datagram was dropped although others could be read; undefined if none was. */
+  /** The reason a part of the last decoded datagram was dropped, or `undefined` if none was. */
   get partError(): WireError | undefined {
     return this.#reader.partError
   }
 
   /**
-   * Bytes that a message or packet takes in a datagram, its number (and for a user message the byte 8) included,
-   * uncompressed, without label and encryption.
-   * @throws RangeError if it does not travel in datagrams
+   * Returns the size of a message or packet in a datagram, before compression, label and encryption. Includes the type
+   * byte and, for a user message, its leading byte 8.
+   * @throws RangeError if the message cannot be sent in a datagram
    */
   sizeOf(message: Message): number {
-    const header = isChecked(message) ? CHECKSUM_SIZE : 0
+    const header = needsChecksum(message) ? CHECKSUM_SIZE : 0
     return header + (message.tag === PACKET ? this.#sizeOfParts(message as Packet) : this.#sizeOfPart(message))
   }
 
   /**
-   * The datagram of a message or a packet, in bytes that nobody else uses. A packet of one part is sent as that part, without
-   * compound, as memberlist does.
-   * @param sealer in place of the usual one, for a peer that does not know the primary key
-   * @throws RangeError for what must not be sent: no parts or more than 127, a part of more than 65,535 bytes, versions
-   * other than six, a message that belongs on a stream
+   * Encodes a message or packet into bytes that the caller owns. As in memberlist, a packet with one part is sent
+   * without a compound header.
+   * @param cipher - Overrides the default cipher, for a peer that does not have the primary key.
+   * @throws RangeError for a packet with no parts or more than 127, a part over 65,535 bytes, a version list that does
+   *   not have six entries, or a stream-only message
    */
-  encode(message: Message, sealer: Sealer | undefined = this.#sealer): Uint8Array {
-    const bytes = this.encodeView(message, sealer)
-    return sealer === undefined ? slab.copy(bytes) : bytes
+  encode(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
+    const bytes = this.encodeView(message, cipher)
+    return cipher === undefined ? slab.copy(bytes) : bytes
   }
 
-  /** The same in bytes that are valid until the next call, for who copies them anyway. @throws RangeError as `encode` */
-  encodeView(message: Message, sealer: Sealer | undefined = this.#sealer): Uint8Array {
+  /** Like `encode`, but the result is only valid until the next call. Use it when the bytes are copied anyway. */
+  encodeView(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
     const writer = this.#writer
     writer.truncate(0)
-    if (sealer === undefined) writer.raw(this.#label)
-    const checked = isChecked(message)
+    if (cipher === undefined) writer.raw(this.#label)
+    const hasChecksum = needsChecksum(message)
     const start = writer.length
-    if (checked) {
+    if (hasChecksum) {
       writer.byte(CHECKSUM)
       writer.u32(0)
     }
     this.#writeBody(message)
-    if (checked) writer.patchU32(start + 1, crc32(writer.view(start + CHECKSUM_SIZE)))
-    return sealer === undefined ? writer.view() : this.#seal(sealer)
+    if (hasChecksum) writer.patchU32(start + 1, crc32(writer.view(start + CHECKSUM_SIZE)))
+    return cipher === undefined ? writer.view() : this.#encrypt(cipher)
   }
 
   /**
-   * The message of a datagram, or a packet of those of its messages that could be read (wire facts, section 4.8). A
-   * compound that announces no parts is a packet of none.
-   * @throws WireError if not a single message can be read
+   * Decodes a datagram into a message, or into a packet of the parts that are valid. A compound with no parts decodes
+   * to an empty packet.
+   * @throws WireError if no message can be decoded
    */
   decode(bytes: Uint8Array): Message {
     return this.#reader.read(bytes)
@@ -134,8 +136,8 @@ export class PacketCodec {
   }
 
   #sizeOfPart(message: Message): number {
-    const kept = this.#gossip.get(message)
-    if (kept !== undefined) return kept.length
+    const cached = this.#gossipCache.get(message)
+    if (cached !== undefined) return cached.length
     if (GOSSIPED.has(message.tag)) return this.#gossipBytes(message).length
     this.#counter.truncate(0)
     this.#messages.writeDatagram(this.#counter, message)
@@ -148,14 +150,15 @@ export class PacketCodec {
     if (message.tag === PACKET) this.#writeParts((message as Packet).parts)
     else this.#writePart(message)
     if (this.#compresses && writer.length - start >= MIN_COMPRESSED && !isOpaque(message)) {
-      shrink(writer, start)
+      compressIfSmaller(writer, start)
     }
   }
 
   #writeParts(parts: readonly Message[]): void {
     const writer = this.#writer
     if (parts.length === 1) return this.#writePart(parts[0] as Message)
-    if (parts.length === 0 || parts.length > MAX_PARTS) throw new RangeError(`a packet of ${parts.length} parts`)
+    if (parts.length === 0 || parts.length > MAX_PARTS)
+      throw new RangeError(`a packet must have 1 to ${MAX_PARTS} parts, got ${parts.length}`)
     writer.byte(COMPOUND)
     writer.byte(parts.length)
     const lengths = writer.length
@@ -164,7 +167,7 @@ export class PacketCodec {
       const start = writer.length
       this.#writePart(parts[i] as Message)
       const length = writer.length - start
-      if (length > 0xffff) throw new RangeError(`a part of ${length} bytes`)
+      if (length > 0xffff) throw new RangeError(`a packet part must be at most 65535 bytes, got ${length}`)
       writer.patchU16(lengths + 2 * i, length)
     }
   }
@@ -175,37 +178,39 @@ export class PacketCodec {
   }
 
   #gossipBytes(message: Message): Uint8Array {
-    const known = this.#gossip.get(message)
-    if (known !== undefined) return known
+    const cached = this.#gossipCache.get(message)
+    if (cached !== undefined) return cached
     this.#scratch.truncate(0)
     this.#messages.writeDatagram(this.#scratch, message)
     const bytes = this.#scratch.copy()
-    this.#gossip.set(message, bytes)
+    this.#gossipCache.set(message, bytes)
     return bytes
   }
 
-  #seal(sealer: Sealer): Uint8Array {
-    const box = sealer.seal(this.#writer.view(), this.#aad)
-    if (this.#label.length === 0) return box
-    const bytes = new Uint8Array(this.#label.length + box.length)
+  #encrypt(cipher: WireCipher): Uint8Array {
+    const encrypted = cipher.encrypt(this.#writer.view(), this.#aad)
+    if (this.#label.length === 0) return encrypted
+    const bytes = new Uint8Array(this.#label.length + encrypted.length)
     bytes.set(this.#label)
-    bytes.set(box, this.#label.length)
+    bytes.set(encrypted, this.#label.length)
     return bytes
   }
 }
 
-/** Whether most of its bytes are the application's, who can compress them better. */
+/** Returns whether the message is mostly application data, which the application can compress better. */
 function isOpaque(message: Message): boolean {
   const first = message.tag === PACKET ? (message as Packet).parts[0] : message
   return first !== undefined && isNative(first)
 }
 
 /**
- * Whether a datagram has a checksum of its own. Packets say so themselves. What only hearsay's nodes send always has one,
- * heartbeats too: a number that was spoilt on the way would be believed, and who gets them understands checksums. Parts
- * of payloads are known by a better one.
+ * Returns whether a datagram gets a checksum.
+ *
+ * A packet specifies this itself. Heartbeats and other hearsay-only messages always get one, because a corrupted number
+ * would otherwise be accepted and their receivers support checksums. Bulk payload parts are exempt because they are
+ * verified by a stronger hash.
  */
-function isChecked(message: Message): boolean {
-  if (message.tag === PACKET) return (message as Packet).checked
+function needsChecksum(message: Message): boolean {
+  if (message.tag === PACKET) return (message as Packet).allowsChecksum
   return message.tag === HEARTBEAT_TAGS.heartbeat || (isNative(message) && message.tag !== BULK_TAGS.part)
 }

@@ -4,67 +4,67 @@ import { COMPOUND, readCompound } from './frame/compound.ts'
 import { COMPRESS, inflate, PACKET_INFLATED_LIMIT } from './frame/compression.ts'
 import { skipLabel } from './frame/label.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
-import { isArray, isMap, NIL, Reader, truncated } from './msgpack/reader.ts'
+import { isArray, isMap, NIL, MsgpackReader, truncated } from './msgpack/reader.ts'
 import { WireError } from './wire-error.ts'
-import type { Sealer, WireOptions } from './wire-options.ts'
+import type { WireCipher, WireOptions } from './wire-options.ts'
 
-/** How deep compounds and compressed messages may nest; honest senders need 2. */
+/** The maximum nesting depth of compound and compressed messages. Legitimate senders need 2. */
 const MAX_DEPTH = 8
-/** How many messages one datagram may hold in all; a compound has room for 255. */
+/** The maximum total number of messages in a datagram. One compound holds up to 255. */
 const MAX_MESSAGES = 1024
-/** The least that encryption makes of anything. */
-const MIN_BOX = 29
+/** The size of an encrypted empty message. */
+const MIN_ENCRYPTED_BYTES = 29
 
-/** Takes datagrams apart, outermost layer first. What one datagram may cost is bounded, whatever is in it. */
+/** Decodes datagrams, outermost layer first. The time and memory spent on one datagram are bounded for any input. */
 export class PacketReader {
   truncatedParts = 0
   rejectedParts = 0
-  /** Why a part of the last datagram was dropped although others could be read; the first reason. */
+  /** The first reason a part of the last datagram was dropped, if any. */
   partError: WireError | undefined
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
-  readonly #sealer: Sealer | undefined
+  readonly #cipher: WireCipher | undefined
   readonly #verifies: boolean
   readonly #messages: MessageReader
-  readonly #reader = new Reader()
-  /** Bytes that may still come out of compressed data of this datagram. */
-  #inflatable = 0
-  /** The messages of the compound at hand. */
+  readonly #reader = new MsgpackReader()
+  /** The remaining decompression budget for this datagram, in bytes. */
+  #inflateBudget = 0
+  /** The messages decoded so far from the current compound. */
   #parts: Message[] = []
 
   constructor(options: WireOptions, label: Uint8Array) {
     this.#label = label
     this.#aad = label.slice(2)
-    this.#sealer = options.sealer
+    this.#cipher = options.cipher
     this.#verifies = options.verifyIncoming !== false
     this.#messages = new MessageReader(options)
   }
 
-  /** @throws WireError if not a single message can be read */
+  /** @throws WireError if no message can be decoded */
   read(bytes: Uint8Array): Message {
     const start = skipLabel(bytes, this.#label)
     const body = start === 0 ? bytes : bytes.subarray(start)
-    const plain = this.#sealer === undefined ? refuseSealed(body) : this.#open(this.#sealer, body)
+    const plain = this.#cipher === undefined ? rejectEncrypted(body) : this.#decrypt(this.#cipher, body)
     const reader = this.#reader.reset(plain)
     skipChecksum(reader)
-    const isChecked = reader.at > 0
-    this.#inflatable = PACKET_INFLATED_LIMIT
+    const hasChecksum = reader.at > 0
+    this.#inflateBudget = PACKET_INFLATED_LIMIT
     this.#parts = []
     this.partError = undefined
     const message = this.#readOne(plain, reader.at, plain.length, 0)
     if (message !== undefined) return message
-    return packet(this.#parts, isChecked)
+    return packet(this.#parts, hasChecksum)
   }
 
-  #open(sealer: Sealer, box: Uint8Array): Uint8Array {
-    const plain = sealer.open(box, this.#aad)
+  #decrypt(cipher: WireCipher, encrypted: Uint8Array): Uint8Array {
+    const plain = cipher.decrypt(encrypted, this.#aad)
     if (plain !== undefined) return plain
-    if (!this.#verifies) return box
-    if (looksPlain(box)) throw new WireError('ERR_NOT_ENCRYPTED', 'plain text, but encryption is configured')
+    if (!this.#verifies) return encrypted
+    if (looksPlain(encrypted)) throw new WireError('ERR_NOT_ENCRYPTED', 'plain text, but encryption is configured')
     throw new WireError('ERR_WRONG_KEY', 'no installed key could decrypt the message')
   }
 
-  /** @returns the message of `bytes[start, end)`, or undefined if it was a compound, whose messages are in #parts */
+  /** Decodes `bytes[start, end)`. For a compound, appends its messages to #parts and returns `undefined`. */
   #readOne(bytes: Uint8Array, start: number, end: number, depth: number): Message | undefined {
     const reader = this.#reader.reset(bytes, start, end)
     const id = reader.peek()
@@ -72,20 +72,20 @@ export class PacketReader {
     if (depth === MAX_DEPTH) throw new WireError('ERR_TOO_LARGE', `nested more than ${MAX_DEPTH} deep`)
     reader.at++
     if (id === COMPRESS) {
-      const inner = inflate(reader, this.#inflatable)
-      this.#inflatable -= inner.length
+      const inner = inflate(reader, this.#inflateBudget)
+      this.#inflateBudget -= inner.length
       return this.#readOne(inner, 0, inner.length, depth + 1)
     }
     this.#readParts(reader, depth)
     return undefined
   }
 
-  /** Adds what can be read of a compound to #parts; throws only if nothing could. */
-  #readParts(reader: Reader, depth: number): void {
+  /** Appends a compound's valid messages to #parts. Throws only if none is valid. */
+  #readParts(reader: MsgpackReader, depth: number): void {
     const { bytes } = reader
-    const { starts, ends, truncated: cut } = readCompound(reader)
+    const { starts, ends, truncated: truncatedCount } = readCompound(reader)
     const before = this.#parts.length
-    let first: WireError | undefined
+    let firstError: WireError | undefined
     let rejected = 0
     for (let i = 0; i < starts.length; i++) {
       try {
@@ -95,35 +95,39 @@ export class PacketReader {
         if (message !== undefined) this.#parts.push(message)
       } catch (error) {
         if (!(error instanceof WireError)) throw error
-        first ??= error
+        firstError ??= error
         rejected++
       }
     }
     if (this.#parts.length === before) {
-      if (first !== undefined) throw first
-      if (cut > 0) throw truncated()
+      if (firstError !== undefined) throw firstError
+      if (truncatedCount > 0) throw truncated()
     }
-    this.truncatedParts += cut
+    this.truncatedParts += truncatedCount
     this.rejectedParts += rejected
-    this.partError ??= first ?? (cut > 0 ? truncated() : undefined)
+    this.partError ??= firstError ?? (truncatedCount > 0 ? truncated() : undefined)
   }
 }
 
-/** Without a key, says so at once if it looks like a box: memberlist would call it a broken ping. */
-function refuseSealed(bytes: Uint8Array): Uint8Array {
-  const looksSealed = bytes.length >= MIN_BOX && (bytes[0] as number) <= 1 && !beginsStruct(bytes[1] as number)
-  if (looksSealed) throw new WireError('ERR_ENCRYPTED', 'encrypted, and encryption is not configured')
+/**
+ * Gives a clear error for a datagram that looks encrypted when no key is configured. memberlist reports it as a
+ * malformed ping.
+ */
+function rejectEncrypted(bytes: Uint8Array): Uint8Array {
+  const looksEncrypted =
+    bytes.length >= MIN_ENCRYPTED_BYTES && (bytes[0] as number) <= 1 && !beginsStruct(bytes[1] as number)
+  if (looksEncrypted) throw new WireError('ERR_ENCRYPTED', 'encrypted, and encryption is not configured')
   return bytes
 }
 
-/** A guess for the sake of a useful error: boxes begin with 0 or 1 and then random bytes. */
+/** A heuristic that only selects the error message. Ciphertext starts with 0 or 1, followed by random bytes. */
 function looksPlain(bytes: Uint8Array): boolean {
-  if (bytes.length < MIN_BOX || (bytes[0] as number) > 1) return true
+  if (bytes.length < MIN_ENCRYPTED_BYTES || (bytes[0] as number) > 1) return true
   const [, map = 0, key = 0, letter = 0] = bytes
   return (map & 0xf0) === 0x80 && (key & 0xe0) === 0xa0 && letter >= 0x41 && letter <= 0x5a
 }
 
-/** Whether a msgpack map, array or nil begins with this byte. */
+/** Returns whether this byte starts a msgpack map, array or nil. */
 function beginsStruct(lead: number): boolean {
   return isMap(lead) || isArray(lead) || lead === NIL
 }

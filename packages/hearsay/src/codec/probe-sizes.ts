@@ -9,27 +9,28 @@ type SizeOf = (message: Message) => number
 const counter = new ByteCounter()
 
 /**
- * The same sizes, sooner, where all addresses are as long as that of `source`. Pings and acks are nearly all that a cluster
- * sends in peace: of these only the values that differ are counted, and the codec is asked once for the rest.
+ * Wraps `sizeOf` with a fast path for pings and acks, which are almost all the traffic of a stable cluster. Their fixed
+ * overhead is measured once and only the variable fields are counted. All addresses must have the same length as that
+ * of `source`.
  */
 export function withProbeSizes(sizeOf: SizeOf, source: PeerId): SizeOf {
   const ping: Ping = { tag: SWIM_TAGS.ping, sequence: 0, node: 'a', source, sourceNode: 'b' }
   const ack: Ack = { tag: SWIM_TAGS.ack, sequence: 0, payload: new Uint8Array(0) }
-  const [aroundPing, aroundAck] = [sizeOf(ping) - valuesOfPing(ping), sizeOf(ack) - valuesOfAck(ack)]
+  const [pingOverhead, ackOverhead] = [sizeOf(ping) - pingFieldBytes(ping), sizeOf(ack) - ackFieldBytes(ack)]
   return (message) => {
     const known = message as SwimMessage
     switch (known.tag) {
       case SWIM_TAGS.ping:
-        return known.source !== undefined && known.sourceNode ? aroundPing + valuesOfPing(known) : sizeOf(known)
+        return known.source !== undefined && known.sourceNode ? pingOverhead + pingFieldBytes(known) : sizeOf(known)
       case SWIM_TAGS.ack:
-        return aroundAck + valuesOfAck(known)
+        return ackOverhead + ackFieldBytes(known)
       default:
         return sizeOf(known)
     }
   }
 }
 
-function valuesOfPing({ sequence, node, sourceNode = '' }: Ping): number {
+function pingFieldBytes({ sequence, node, sourceNode = '' }: Ping): number {
   counter.truncate(0)
   counter.int(sequence)
   counter.text(node)
@@ -37,7 +38,7 @@ function valuesOfPing({ sequence, node, sourceNode = '' }: Ping): number {
   return counter.length
 }
 
-function valuesOfAck({ sequence, payload }: Ack): number {
+function ackFieldBytes({ sequence, payload }: Ack): number {
   counter.truncate(0)
   counter.int(sequence)
   counter.blob(payload)

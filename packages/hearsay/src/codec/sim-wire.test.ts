@@ -19,7 +19,7 @@ function messageOf(tag: number, fields: object): Message {
   return { tag, ...fields }
 }
 
-describe('the wire of a simulation', () => {
+describe('simWire', () => {
   const { wire, sizeOf, packetBudget } = simWire(NODES)
   const members = Array.from({ length: NODES }, (_, index) => row(index))
   const pushPull: PushPull = { tag: SWIM_TAGS.pushPull, join: true, members, state: undefined }
@@ -34,16 +34,16 @@ describe('the wire of a simulation', () => {
     messageOf(SERF_TAGS.joinIntent, { ltime: 3, node: 'n2' }),
   ]
 
-  it('carries datagrams and both sides of a stream, a large member table among them', () => {
+  it('round-trips datagrams and both directions of a stream, including a large member table', () => {
     for (const message of [...datagrams, ...streams]) expect(wire.decode(wire.encode(message))).toMatchObject(message)
   })
 
-  it('charges what really travels: no mark of a stream, no label, no compression', () => {
+  it('reports the real size, without the kind prefix, a label or compression', () => {
     for (const message of [...datagrams, ...streams]) expect(sizeOf(message)).toBe(wire.encode(message).length - 1)
     expect(packetBudget).toBe(1398)
   })
 
-  it('charges every ping and every ack what the codec writes', () => {
+  it('reports the encoded size of every ping and ack', () => {
     const [sequence, name] = [fc.nat(0xffffffff), fc.string({ unit: 'binary', maxLength: 40, size: 'max' })]
     const ping = fc.record(
       { tag: fc.constant(SWIM_TAGS.ping), sequence, node: name, source: fc.nat(NODES - 1), sourceNode: name },
@@ -55,7 +55,7 @@ describe('the wire of a simulation', () => {
     fc.assert(fc.property(fc.oneof(ping, ack), isExact), { numRuns: 1000 })
   })
 
-  it('charges a table over a shared base what it really is', () => {
+  it('reports the real size of a table that shares a base', () => {
     const table = new SharedMemberTable(new MemberBase(members))
     for (const index of [0, 7, NODES - 1]) table.setState(index, 'dead', 5)
     table.setIncarnation(7, 70_000)
@@ -66,12 +66,12 @@ describe('the wire of a simulation', () => {
     }
   })
 
-  it('refuses a stream message that is cut short', () => {
+  it('rejects a truncated stream message', () => {
     const bytes = wire.encode(pushPull)
-    expect(() => wire.decode(bytes.subarray(0, -1))).toThrow('cut short')
+    expect(() => wire.decode(bytes.subarray(0, -1))).toThrow('truncated')
   })
 
-  it('gives every index an address of its own, beyond 65,535 too', () => {
+  it('gives every index a distinct address, including above 65,535', () => {
     expect([0, 255, 256, 65_536].map((index) => virtualAddress(index).join('.'))).toEqual([
       '10.0.0.0',
       '10.0.0.255',
@@ -80,7 +80,7 @@ describe('the wire of a simulation', () => {
     ])
   })
 
-  it('has smaller full exchanges where they are compressed, with the same in them', () => {
+  it('shrinks push/pull messages when stream compression is enabled', () => {
     const compressing = simWire(NODES, true)
     expect(compressing.sizeOf(pushPull)).toBeLessThan(0.5 * sizeOf(pushPull))
     expect(compressing.wire.decode(compressing.wire.encode(pushPull))).toEqual(pushPull)

@@ -1,4 +1,4 @@
-import { below } from '../base/rng.ts'
+import { randomInt } from '../base/rng.ts'
 import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
@@ -15,15 +15,18 @@ import type { WireOptions } from './wire-options.ts'
 /** The port of every virtual node. */
 export const VIRTUAL_PORT = 7946
 
-/** The address of the node of an index; interning them in order makes index and PeerId the same. */
+/**
+ * Returns the IP address of the node with this index. Interning the addresses in order makes each PeerId equal its
+ * index.
+ */
 export function virtualAddress(index: number): Uint8Array {
   return Uint8Array.of(10, (index >> 16) & 255, (index >> 8) & 255, index & 255)
 }
 
 /**
- * {@link virtualWire} over addresses whose ids are the indexes of the nodes.
- * @param compressesStreams whether full exchanges are compressed, as real nodes do; it takes time, and matters only to
- *   whom bytes matter
+ * Returns a {@link virtualWire} whose peer ids are the node indexes.
+ * @param compressesStreams - Whether to compress push/pull streams, as real nodes do. This is slow and only affects
+ *   byte counts.
  */
 export function simWire(nodes: number, compressesStreams = false): ReturnType<typeof virtualWire> {
   const book = new AddressBook()
@@ -32,7 +35,10 @@ export function simWire(nodes: number, compressesStreams = false): ReturnType<ty
   return nodes > 0 ? { ...virtual, sizeOf: withProbeSizes(virtual.sizeOf, 0 as PeerId) } : virtual
 }
 
-/** What a simulation needs so that sizes are the real ones and, with `wire`, every message is really encoded. */
+/**
+ * Returns simulator options that give messages their real sizes. With `wire`, every message is also encoded and
+ * decoded.
+ */
 export function virtualWire(
   book: AddressBook,
   compressesStreams = false,
@@ -43,21 +49,21 @@ export function virtualWire(
   const wire: Wire = {
     encode: (message) => {
       const role = STREAM_ROLES[message.tag]
-      if (role === undefined) return marked(KINDS.packet, packets.encode(message))
-      return marked(role === 'dialler' ? KINDS.request : KINDS.answer, streams.encode(message, role))
+      if (role === undefined) return withKindPrefix(KINDS.packet, packets.encode(message))
+      return withKindPrefix(role === 'dialer' ? KINDS.request : KINDS.response, streams.encode(message, role))
     },
     decode: (bytes) => {
       const body = bytes.slice(1)
       if (bytes[0] === KINDS.packet) return packets.decode(body)
-      const message = streams.reader(bytes[0] === KINDS.request ? 'acceptor' : 'dialler').push(body)
-      if (message === undefined) throw new Error('a stream message was cut short')
+      const message = streams.reader(bytes[0] === KINDS.request ? 'acceptor' : 'dialer').push(body)
+      if (message === undefined) throw new Error('truncated stream message')
       return message
     },
     decodeCorrupted: (bytes, random) => {
       const body = bytes.slice(1)
-      const bit = below(random, 8 * body.length)
+      const bit = randomInt(random, 8 * body.length)
       body[bit >> 3] = (body[bit >> 3] as number) ^ (1 << (bit & 7))
-      return unlessRefused(() => packets.decode(body))
+      return tryDecode(() => packets.decode(body))
     },
   }
   const bases = new WeakMap<readonly MemberRecord[], number>()
@@ -71,7 +77,7 @@ export function virtualWire(
       streams.encode({ ...message, members: some } as PushPull, role).length
     const changes = compressesStreams ? undefined : changesOf(members)
     const { base, now, before } = changes ?? { base: members, now: [], before: [] }
-    let size = bases.get(base) // the nodes of a simulation may share it
+    let size = bases.get(base) // simulated nodes may share one base table
     if (size === undefined) bases.set(base, (size = sizeWith(base)))
     const sizeOfRecord = (record: MemberRecord): number => {
       if (!records.has(record)) records.set(record, sizeWith([record]) - sizeWith([]))
@@ -82,10 +88,10 @@ export function virtualWire(
   return { wire, sizeOf, packetBudget: packets.packetBudget }
 }
 
-/** What a simulated wire carries tells no datagram from a stream: a byte before it does. */
-const KINDS = { packet: 0, request: 1, answer: 2 } as const
+/** The simulated wire carries both datagrams and streams, so a prefix byte distinguishes them. */
+const KINDS = { packet: 0, request: 1, response: 2 } as const
 
-function unlessRefused(read: () => Message): Message | undefined {
+function tryDecode(read: () => Message): Message | undefined {
   try {
     return read()
   } catch (error) {
@@ -94,16 +100,16 @@ function unlessRefused(read: () => Message): Message | undefined {
   }
 }
 
-function marked(kind: number, bytes: Uint8Array): Uint8Array {
+function withKindPrefix(kind: number, bytes: Uint8Array): Uint8Array {
   const all = new Uint8Array(1 + bytes.length)
   all[0] = kind
   all.set(bytes, 1)
   return all
 }
 
-const STREAM_ROLES: Readonly<Record<number, 'dialler' | 'acceptor'>> = {
-  [SWIM_TAGS.pushPull]: 'dialler',
-  [SWIM_TAGS.streamPing]: 'dialler',
+const STREAM_ROLES: Readonly<Record<number, 'dialer' | 'acceptor'>> = {
+  [SWIM_TAGS.pushPull]: 'dialer',
+  [SWIM_TAGS.streamPing]: 'dialer',
   [SWIM_TAGS.pushPullReply]: 'acceptor',
   [SWIM_TAGS.streamAck]: 'acceptor',
 }

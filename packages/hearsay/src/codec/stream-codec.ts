@@ -4,67 +4,80 @@ import { labelHeader } from './frame/label.ts'
 import { Addresses } from './memberlist/addresses.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
 import { MessageWriter } from './memberlist/message-writer.ts'
-import { Writer } from './msgpack/writer.ts'
+import { MsgpackWriter } from './msgpack/writer.ts'
 import type { StreamRole } from './stream/plain-parser.ts'
-import { ENCRYPTED, FRAME_HEADER, FramedReader, MAX_BOX, streamAad, type StreamReader } from './stream/stream-reader.ts'
-import type { Sealer, WireOptions } from './wire-options.ts'
+import {
+  ENCRYPTED,
+  FRAME_HEADER,
+  FramedReader,
+  MAX_ENCRYPTED_BYTES,
+  streamAad,
+  type StreamReader,
+} from './stream/stream-reader.ts'
+import type { WireCipher, WireOptions } from './wire-options.ts'
 
-/** Streams as memberlist and Serf have them (wire facts, section 5): one message each way, then the connection ends. */
+/**
+ * Encodes and decodes streams in memberlist's and Serf's format. Each side sends one message and the connection then
+ * closes.
+ */
 export class StreamCodec {
   readonly #options: WireOptions
   readonly #label: Uint8Array
-  readonly #sealer: Sealer | undefined
+  readonly #cipher: WireCipher | undefined
   readonly #reader: MessageReader
   readonly #messages: MessageWriter
 
-  /** @throws RangeError for a label of more than 255 bytes */
+  /** @throws RangeError if the label is longer than 255 bytes */
   constructor(options: WireOptions) {
     this.#options = options
     this.#label = labelHeader(options.label ?? '')
-    this.#sealer = options.verifyOutgoing === false ? undefined : options.sealer
+    this.#cipher = options.verifyOutgoing === false ? undefined : options.cipher
     this.#reader = new MessageReader(options)
     this.#messages = new MessageWriter(new Addresses(options.book, options.bindPort))
   }
 
   /**
-   * All that one side writes. The dialler's begins with the label header; compression, if on, is used even where it
-   * gains nothing, as memberlist does.
-   * @param answered the reader of what this answers: who asked is answered under the key that he has used
-   * @throws RangeError for what must not be sent: versions other than six, more than 20 MiB encrypted, a message that
-   * belongs into a datagram
+   * Encodes everything that one side writes. The dialer's data starts with the label header. As in memberlist,
+   * compression (if enabled) is applied even when it saves nothing.
+   * @param request - The reader of the request being answered. The response is encrypted with the key that the request
+   *   used.
+   * @throws RangeError for a version list that does not have six entries, more than 20 MiB of encrypted data, or a
+   *   datagram-only message
    */
-  encode(message: Message, role: StreamRole, answered?: StreamReader): Uint8Array {
-    const writer = new Writer() // of its own: a member table shall not hold memory for ever
-    if (role === 'dialler') writer.raw(this.#label)
+  encode(message: Message, role: StreamRole, request?: StreamReader): Uint8Array {
+    const writer = new MsgpackWriter() // not reused, so that a large member table does not pin memory
+    if (role === 'dialer') writer.raw(this.#label)
     const start = writer.length
     this.#messages.writeStream(writer, message)
     if (this.#options.compress !== false) compress(writer, start)
-    const sealer = this.#sealer && (answered?.answering ?? this.#sealer)
-    if (sealer !== undefined) this.#seal(sealer, writer, start)
+    const cipher = this.#cipher && (request?.responseCipher ?? this.#cipher)
+    if (cipher !== undefined) this.#encrypt(cipher, writer, start)
     return writer.copy()
   }
 
-  /** A reader for what `role` is going to read: an acceptor expects the label header, a dialler does not. */
+  /** Creates a reader for the data that `role` receives. An acceptor expects the label header; a dialer does not. */
   reader(role: StreamRole): StreamReader {
     return new FramedReader({
       role,
       messages: this.#reader,
       label: this.#label,
-      sealer: this.#options.sealer,
+      cipher: this.#options.cipher,
       verifies: this.#options.verifyIncoming !== false,
     })
   }
 
-  #seal(sealer: Sealer, writer: Writer, start: number): void {
+  #encrypt(cipher: WireCipher, writer: MsgpackWriter, start: number): void {
     const plain = writer.copy(start)
-    const length = plain.length + sealer.overhead
-    if (length > MAX_BOX) throw new RangeError(`${length} bytes are too many for an encrypted stream`)
+    const length = plain.length + cipher.overhead
+    if (length > MAX_ENCRYPTED_BYTES)
+      throw new RangeError(`${length} bytes exceeds the size limit of an encrypted stream`)
     writer.truncate(start)
     writer.byte(ENCRYPTED)
     writer.u32(length)
     const header = writer.copy(start)
-    const box = sealer.seal(plain, streamAad(header.subarray(0, FRAME_HEADER), this.#label))
-    if (box.length !== length) throw new RangeError(`a box of ${box.length} bytes instead of ${length}`)
-    writer.raw(box)
+    const encrypted = cipher.encrypt(plain, streamAad(header.subarray(0, FRAME_HEADER), this.#label))
+    if (encrypted.length !== length)
+      throw new RangeError(`the cipher returned ${encrypted.length} bytes instead of ${length}`)
+    writer.raw(encrypted)
   }
 }

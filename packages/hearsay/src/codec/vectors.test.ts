@@ -4,7 +4,7 @@ import { checkCodecVectors } from '../../../../test/vectors/check-codec-vectors.
 describe('the codec', () => {
   const result = checkCodecVectors()
 
-  it('decodes all that the real programs were recorded to send, and encodes it to the same bytes', () => {
+  it('decodes all recorded traffic from the reference programs and re-encodes it to the same bytes', () => {
     expect(result.failures).toEqual([])
     expect(result.files).toBe(13)
     expect(result.decoded).toBeGreaterThan(300)
@@ -12,9 +12,9 @@ describe('the codec', () => {
     expect(result.structsReencoded / result.structsDecoded).toBeGreaterThan(0.9)
   })
 
-  it('accepts and refuses what memberlist does, but for two cases that are safer', () => {
+  it('accepts and rejects the same input as memberlist, except for two cases where it is stricter', () => {
     expect(result.outcomes.safer.map(({ id }) => id)).toEqual(['userEvent/uint64-u64max', 'alive-badaddr'])
-    expect(result.outcomes.asNew + result.outcomes.decidedAbove + result.outcomes.safer.length).toBe(
+    expect(result.outcomes.matching + result.outcomes.decidedAbove + result.outcomes.safer.length).toBe(
       result.outcomes.cases,
     )
   })

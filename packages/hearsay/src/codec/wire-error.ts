@@ -1,17 +1,17 @@
 /**
- * Why bytes from the network were refused.
+ * The reason that data from the network was rejected.
  *
- * - `ERR_TRUNCATED`: they end too early. A stream that goes on may still complete them.
- * - `ERR_BAD_PACKET`, `ERR_BAD_STREAM`: they break the format.
- * - `ERR_BAD_VALUE`: a field holds what it cannot hold (a negative count, text where a number belongs).
- * - `ERR_OUT_OF_RANGE`: a Lamport time above 2^53 − 1, which would poison every clock that witnessed it.
- * - `ERR_UNKNOWN_MESSAGE`: a message number that does not belong here.
- * - `ERR_CHECKSUM`: the CRC does not fit.
- * - `ERR_TOO_LARGE`: more bytes, items or nesting than anyone honest sends.
- * - `ERR_FOREIGN_LABEL`: meant for another cluster, or for one without a label.
- * - `ERR_NOT_ENCRYPTED`: we have a key, they sent plain text.
- * - `ERR_ENCRYPTED`: they encrypted, we have no key.
- * - `ERR_WRONG_KEY`: none of our keys opens it.
+ * - `ERR_TRUNCATED`: the data ends early. On a stream, more data may still complete it.
+ * - `ERR_BAD_PACKET`, `ERR_BAD_STREAM`: the data violates the format.
+ * - `ERR_BAD_VALUE`: a field has an invalid value, such as a negative count or a string instead of a number.
+ * - `ERR_OUT_OF_RANGE`: a Lamport time above 2^53 − 1, which would corrupt every clock that witnessed it.
+ * - `ERR_UNKNOWN_MESSAGE`: the message type is unknown or not allowed here.
+ * - `ERR_CHECKSUM`: the CRC does not match.
+ * - `ERR_TOO_LARGE`: the size, item count or nesting depth exceeds a limit.
+ * - `ERR_FOREIGN_LABEL`: the label is missing or belongs to another cluster.
+ * - `ERR_NOT_ENCRYPTED`: the data is plaintext, but a key is configured.
+ * - `ERR_ENCRYPTED`: the data is encrypted, but no key is configured.
+ * - `ERR_WRONG_KEY`: no installed key can decrypt the data.
  */
 export type WireErrorCode =
   | 'ERR_TRUNCATED'
@@ -27,7 +27,7 @@ export type WireErrorCode =
   | 'ERR_ENCRYPTED'
   | 'ERR_WRONG_KEY'
 
-/** The only error that decoding throws: someone sent what we do not accept. Nothing of ours is broken. */
+/** The only error that decoders throw. It indicates invalid input, not a bug in this node. */
 export class WireError extends Error {
   readonly code: WireErrorCode
 

@@ -1,45 +1,50 @@
 import type { AddressBook } from '../core/address-book.ts'
 
 /**
- * Encryption, given by the runtime; the codec itself stays free of any crypto library.
+ * Encryption supplied by the runtime, so that the codec does not depend on a crypto library.
  *
- * Contract for implementers (wire facts, section 4.5): a box is `version u8 | nonce 12 | ciphertext | tag 16`,
- * AES-GCM under a key of 16, 24 or 32 bytes.
- * - `seal` uses the primary key and a nonce from a cryptographic source, and version 1 (no padding, 29 bytes more).
- * - `open` accepts versions 0 and 1 and tries every key, the primary first. Version 0 is padded: hand the plain text to
- *   `unpadPkcs7` (frame/pkcs7.ts). It returns undefined, and never throws, for a higher version, for less than 29 bytes
- *   (45 in version 0), when no key fits, or when the padding is broken.
- * - Neither keeps nor changes what it is given, and what they return is theirs no more.
+ * An encrypted message is `version u8 | nonce 12 | ciphertext | tag 16`, using AES-GCM with a key of 16, 24 or 32
+ * bytes.
+ *
+ * Contract for implementers:
+ * - `encrypt` uses the primary key, a cryptographically random nonce and version 1 (no padding, 29 bytes of overhead).
+ * - `decrypt` accepts versions 0 and 1 and tries every key, starting with the primary. Version 0 is padded, so pass its
+ *   plaintext to `unpadPkcs7` (frame/pkcs7.ts). It never throws: it returns `undefined` for a higher version, for fewer
+ *   than 29 bytes (45 in version 0), if no key matches, or if the padding is invalid.
+ * - Neither method retains or modifies its arguments, and the caller owns the result.
  */
-export interface Sealer {
-  /** Bytes that sealing adds, exactly: 29 for version 1. A stream announces the length of a box before it is sealed. */
+export interface WireCipher {
+  /** The exact number of bytes that encryption adds: 29 for version 1. Streams write the length before encrypting. */
   readonly overhead: number
-  /** @param aad bytes that are authenticated but not sent: the label, on streams after the frame header */
-  seal(plain: Uint8Array, aad: Uint8Array): Uint8Array
-  /** The plain text, or undefined if no key fits. */
-  open(box: Uint8Array, aad: Uint8Array): Uint8Array | undefined
+  /** @param aad - Additional authenticated data: the label, preceded on streams by the frame header. */
+  encrypt(plain: Uint8Array, aad: Uint8Array): Uint8Array
+  /** Returns the plaintext, or `undefined` if no key matches. */
+  decrypt(encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
   /**
-   * What seals with the key that has opened the last box: whoever made that box can read it, even if the primary key is
-   * new to him. Without it answers are sealed as everything else is.
+   * A cipher that encrypts with the key that decrypted the most recent message, so that its sender can read the
+   * response even without the current primary key. If absent, responses use the primary key.
    */
-  readonly answering?: Sealer
+  readonly responseCipher?: WireCipher
 }
 
-/** How a node speaks to its cluster. All nodes of a cluster must agree on `label`, the sealer's keys and `dialect`. */
+/** Wire format settings. All nodes in a cluster must agree on `label`, the cipher's keys and `dialect`. */
 export interface WireOptions {
-  /** Translates addresses on the wire into peers and back. */
+  /** Maps wire addresses to peer ids and back. */
   readonly book: AddressBook
-  /** The port that this node listens on; it stands in for port 0, as in memberlist (section 7.1). */
+  /** Returns the port that this node listens on. As in memberlist, it replaces port 0 in received addresses. */
   readonly bindPort: () => number
-  /** The name of the cluster in the label header (section 4.6), at most 255 bytes; '' or undefined for none. */
+  /** The cluster name sent in the label header, at most 255 bytes. Empty or `undefined` for no label. */
   readonly label?: string | undefined
-  readonly sealer?: Sealer | undefined
-  /** Whether plain text is refused when there is a sealer; default true. */
+  readonly cipher?: WireCipher | undefined
+  /** Whether to reject plaintext when a cipher is set. Default `true`. */
   readonly verifyIncoming?: boolean | undefined
-  /** Whether we encrypt when there is a sealer; default true. */
+  /** Whether to encrypt outgoing data when a cipher is set. Default `true`. */
   readonly verifyOutgoing?: boolean | undefined
-  /** Whether we compress; default true. What comes in compressed is always understood. */
+  /** Whether to compress outgoing data. Default `true`. Compressed incoming data is always accepted. */
   readonly compress?: boolean | undefined
-  /** 'serf' (the default) reads user messages and user state as Serf's; 'memberlist' hands them on unread. */
+  /**
+   * `'serf'` (the default) decodes user messages and user state as Serf's. `'memberlist'` passes them on as opaque
+   * bytes.
+   */
   readonly dialect?: 'serf' | 'memberlist' | undefined
 }

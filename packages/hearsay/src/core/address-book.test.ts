@@ -6,8 +6,8 @@ function host(n: number): Uint8Array {
   return Uint8Array.of(10, n >> 16, (n >> 8) & 255, n & 255)
 }
 
-describe('the address book', () => {
-  it('gives one address one id, and different ones different ids', () => {
+describe('AddressBook', () => {
+  it('returns the same id for the same address and distinct ids for distinct addresses', () => {
     const book = new AddressBook()
     const a = book.intern(host(1), 7946)
     expect(book.intern(host(1), 7946)).toBe(a)
@@ -18,7 +18,7 @@ describe('the address book', () => {
     expect([book.hostOf(a), book.describe(a)]).toEqual(['10.0.0.1', '10.0.0.1:7946'])
   })
 
-  it('takes IPv4 that is wrapped in IPv6 for what it is', () => {
+  it('treats an IPv4-mapped IPv6 address as IPv4', () => {
     const book = new AddressBook()
     expect(book.internText('::ffff:10.0.0.1', 1)).toBe(book.internText('10.0.0.1', 1))
     const six = book.internText('fe80::1', 1) as PeerId
@@ -26,7 +26,7 @@ describe('the address book', () => {
     expect(book.describe(six)).toBe('[fe80::1]:1')
   })
 
-  it('refuses what is no address', () => {
+  it('rejects invalid addresses and unknown ids', () => {
     const book = new AddressBook()
     expect(book.internText('localhost', 1)).toBeUndefined()
     expect(() => book.intern(new Uint8Array(5), 1)).toThrow(RangeError)
@@ -34,7 +34,7 @@ describe('the address book', () => {
     expect([book.hostOf(5 as PeerId), book.describe(5 as PeerId)]).toEqual(['', 'unknown'])
   })
 
-  it('keeps its own copy of the bytes', () => {
+  it('copies the address bytes', () => {
     const book = new AddressBook()
     const ip = host(1)
     const peer = book.intern(ip, 1)
@@ -53,13 +53,13 @@ describe('the address book', () => {
     expect(book.size).toBe(100)
   })
 
-  it('bounds IPv6 as well', () => {
+  it('stays bounded for IPv6 addresses', () => {
     const book = new AddressBook(10)
     for (let n = 0; n < 500; n++) book.internText(`fe80::${n.toString(16)}`, 1)
     expect(book.size).toBe(10)
   })
 
-  it('hands on the ids that have not been used for longest', () => {
+  it('recycles the least recently used ids first', () => {
     const book = new AddressBook(3)
     const [a, b, c] = [book.intern(host(1), 1), book.intern(host(2), 1), book.intern(host(3), 1)]
     expect(book.intern(host(1), 1)).toBe(a) // used again
@@ -68,7 +68,7 @@ describe('the address book', () => {
     expect(book.intern(host(1), 1)).toBe(a)
   })
 
-  it('never hands on an id that is pinned', () => {
+  it('never recycles a pinned id', () => {
     const book = new AddressBook(2)
     const pinned = book.intern(host(1), 1)
     book.pin(pinned)
@@ -77,7 +77,7 @@ describe('the address book', () => {
     expect(book.size).toBe(3)
   })
 
-  it('frees an id when it has been unpinned as often as it was pinned', () => {
+  it('releases an id once every pin has been matched by an unpin', () => {
     const book = new AddressBook(1)
     const peer = book.intern(host(1), 1)
     book.pin(peer)
@@ -86,12 +86,12 @@ describe('the address book', () => {
     book.intern(host(2), 1)
     expect(book.intern(host(1), 1)).toBe(peer)
     book.unpin(peer)
-    book.unpin(peer) // once too often
+    book.unpin(peer) // one more unpin than pin
     const reused = [book.intern(host(3), 1), book.intern(host(4), 1)]
     expect(reused).toContain(peer)
   })
 
-  it('works with the smallest bound there is', () => {
+  it('works with the minimum capacity', () => {
     const book = new AddressBook(0)
     expect(book.intern(host(1), 1)).toBe(book.intern(host(2), 1))
     expect(book.hostOf(book.intern(host(3), 1))).toBe('10.0.0.3')

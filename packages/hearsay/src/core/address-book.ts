@@ -1,7 +1,7 @@
-import { formatHostPort, formatIp, normaliseIp, parseIp } from '../base/ip.ts'
+import { formatHostPort, formatIp, normalizeIp, parseIp } from '../base/ip.ts'
 import type { PeerId } from './env.ts'
 
-/** Where a peer listens. */
+/** The IP address and port on which a peer listens. */
 export interface Address {
   /** 4 or 16 bytes. */
   readonly ip: Uint8Array
@@ -9,9 +9,11 @@ export interface Address {
 }
 
 /**
- * Interns addresses as {@link PeerId}s, both ways. Addresses come from the network, so the book is bounded: ids that
- * nobody has pinned are handed on, the longest unused first, once there are `maxTransient` of them. Whoever keeps an id
- * beyond the handler that was given it (a member table, an open connection) pins it.
+ * Maps addresses to {@link PeerId}s and back.
+ *
+ * Addresses arrive from the network, so the book is bounded: once it holds `maxTransient` unpinned ids, the least
+ * recently used id is reassigned to the next new address. Code that keeps an id after its handler returns (a member
+ * table, an open connection) must pin it.
  */
 export class AddressBook {
   readonly #v4 = new Map<number, PeerId>()
@@ -27,53 +29,56 @@ export class AddressBook {
   }
 
   /**
-   * The id of an address; IPv4-mapped IPv6 is IPv4.
-   * @throws RangeError if `ip` has neither 4 nor 16 bytes
+   * Returns the id for an address, assigning one if necessary. An IPv4-mapped IPv6 address is treated as IPv4.
+   * @throws RangeError if `ip` is not 4 or 16 bytes long
    */
   intern(ip: Uint8Array, port: number): PeerId {
-    const bytes = normaliseIp(ip)
-    if (bytes === undefined) throw new RangeError(`an IP address has 4 or 16 bytes, not ${ip.length}`)
+    const bytes = normalizeIp(ip)
+    if (bytes === undefined) throw new RangeError(`an IP address must be 4 or 16 bytes long, got ${ip.length}`)
     return bytes.length === 4 ? this.#internV4(bytes, port) : this.#internV6(bytes, port)
   }
 
-  /** The id of a numeric address in text, or undefined if it is not one. */
+  /** Returns the id for an IP address given as text, or `undefined` if `host` is not an IP address. */
   internText(host: string, port: number): PeerId | undefined {
     const ip = parseIp(host)
     return ip === undefined ? undefined : this.intern(ip, port)
   }
 
-  /** @throws RangeError for an id that was never given out; one that was handed on has its new address */
+  /**
+   * Returns the address currently assigned to an id. A recycled id returns its new address.
+   * @throws RangeError if the id was never assigned
+   */
   addressOf(peer: PeerId): Address {
     const address = this.#addresses[peer]
     if (address === undefined) throw new RangeError(`no address is known for peer ${peer}`)
     return address
   }
 
-  /** The numeric host of a peer, ready for a socket. */
+  /** Returns the peer's IP address as text, for use with a socket. */
   hostOf(peer: PeerId): string {
     return this.#hosts[peer] ?? ''
   }
 
-  /** "host:port" of a peer, for people. */
+  /** Returns the peer's address as `host:port`, for display. */
   describe(peer: PeerId): string {
     const address = this.#addresses[peer]
     return address === undefined ? 'unknown' : formatHostPort(this.hostOf(peer), address.port)
   }
 
-  /** Keeps the id for its address until it is unpinned as often. */
+  /** Prevents the id from being recycled until every `pin` has been matched by an `unpin`. */
   pin(peer: PeerId): void {
     this.#pins[peer] = (this.#pins[peer] ?? 0) + 1
     this.#transient.delete(peer)
   }
 
-  /** Takes one pin back; without pins the id may be handed on. */
+  /** Releases one pin. An id with no pins may be recycled. */
   unpin(peer: PeerId): void {
     const pins = (this.#pins[peer] ?? 0) - 1
     this.#pins[peer] = Math.max(0, pins)
     if (pins === 0) this.#addTransient(peer)
   }
 
-  /** How many addresses it holds. */
+  /** The number of addresses in the book. */
   get size(): number {
     return this.#v4.size + this.#v6.size
   }
@@ -105,7 +110,7 @@ export class AddressBook {
     return peer
   }
 
-  /** What is in use is not the next to be handed on. */
+  /** Marks the id as most recently used. */
   #refresh(peer: PeerId): PeerId {
     if (this.#transient.delete(peer)) this.#transient.add(peer)
     return peer

@@ -1,49 +1,56 @@
-import type { Event } from './event.ts'
+import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
 import type { PeerId } from './peer-id.ts'
 
 export type { PeerId }
 
-/** A pending timer; never 0. A handle whose timer fired or was cleared is ignored wherever it is given. */
+/** A timer handle, never 0. Passing the handle of a timer that has fired or been cleared has no effect. */
 export type TimerId = number
 
 /**
- * How a message travels: in one datagram that may be lost; over a stream of its own, which arrives whole or is
- * reported; or over a link, a kept stream that carries packets where datagrams do not get through. Only hearsay's nodes
- * know links; that a peer does not is reported.
+ * How a message is sent.
+ *
+ * - `'datagram'`: in one UDP packet, which may be lost.
+ * - `'stream'`: over a TCP stream opened for this exchange. The message arrives complete, or the failure is reported.
+ * - `'connection'`: as a packet over a persistent TCP connection, for when UDP is blocked or the packet is too large.
+ *   Only hearsay nodes support this; a peer that does not is reported.
  */
-export type Channel = 'datagram' | 'stream' | 'link'
+export type Channel = 'datagram' | 'stream' | 'connection'
 
 /**
- * The world of a layer: its only way to read time, draw chance, reach a peer or tell anyone anything.
+ * A layer's only access to the outside world: time, randomness, the network and events.
  *
  * Contract for implementers:
- * - Methods only enqueue. A handler of a layer runs to its end before anything else happens to that node.
- * - A message is shared by reference by its whole fan-out; once sent it never changes.
- * - `now` never goes back. Time in which the node could not run (a blocked process, a paused simulation node) does not
- *   count: it is reported as a {@link LagEvent} instead, so that nobody is blamed for answers we did not read.
- * - What a stream could not deliver, or a peer without links, comes back as an {@link UndeliverableEvent}; a lost datagram
- *   does not.
+ * - Methods only enqueue work. A layer's handler runs to completion before anything else happens on that node.
+ * - A message is shared by reference among all its recipients and must not be modified after it is sent.
+ * - `now` is monotonic. It excludes time during which the node could not run (a blocked event loop, a paused simulated
+ *   node). That time is reported as a {@link LagEvent}, so that peers are not blamed for responses this node did not
+ *   read.
+ * - A failed stream delivery, or a peer that does not support connections, is reported as an
+ *   {@link UndeliverableEvent}. A lost datagram is not reported.
  */
 export interface Env<M extends Message = Message> {
-  /** The peer that this node is. */
+  /** This node's own peer id. */
   readonly self: PeerId
-  /** Bytes that the parts of one datagram may take, what encryption and label need already taken off. */
+  /** The bytes available for messages in one datagram, after encryption and label overhead. */
   readonly packetBudget: number
-  /** Milliseconds, monotonic, with a fraction; real or virtual. */
+  /** Returns the monotonic time (real or virtual) in fractional milliseconds. */
   now(): number
-  /** The next uint32 of this node's own random stream. */
+  /** Returns the next uint32 from this node's random stream. */
   random(): number
-  /** Bytes that the message takes on the wire, its type byte included, uncompressed. */
+  /** Returns the message's uncompressed size on the wire in bytes, including its type byte. */
   sizeOf(message: M): number
   /**
-   * A stream message to a peer that is waiting for our answer is that answer, and ends the exchange. A datagram to the
-   * peer whose packet is being handled goes back the way that came: over a link, if it came over one.
+   * Sends a message to a peer.
+   *
+   * A stream message to a peer that is waiting for a response from this node is that response, and completes the
+   * exchange. A datagram to the peer whose packet is being handled uses the same path as that packet: if the packet
+   * arrived over a connection, so does the reply.
    */
   send(to: PeerId, message: M, channel: Channel): void
-  /** Calls `onTimer(kind, key)` after `delayMs` (at least 0). `kind` is in 0…255, the layer's own numbering. */
+  /** Calls `onTimer(kind, key)` after `delayMs` (at least 0). `kind` is a layer-defined number from 0 to 255. */
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
-  /** Tells the layers above, then the runtime, a rare fact. */
-  emit(event: Event): void
+  /** Emits an event to the layers above, and then to the runtime. Not intended for high-frequency traffic. */
+  emit(event: LayerEvent): void
 }

@@ -1,36 +1,42 @@
 import type { Message } from './message.ts'
 import type { PeerId } from './peer-id.ts'
 
-/** A rare fact: a member joined, a message was delivered… Hot-path traffic goes through messages and ports. */
-export interface Event {
+/**
+ * An infrequent notification, such as a member joining or a message being delivered. Hot-path traffic uses messages and
+ * ports instead.
+ */
+export interface LayerEvent {
   readonly type: string
 }
 
-/** From the runtime: this node did not run for a while (blocked event loop, SIGSTOP, a suspended machine). */
-export interface LagEvent extends Event {
+/** Emitted by the runtime after this node was unable to run (blocked event loop, SIGSTOP, suspended machine). */
+export interface LagEvent extends LayerEvent {
   readonly type: 'lag'
-  /** Milliseconds that were lost; `Env.now` has not counted them. */
+  /** The length of the pause in milliseconds. `Env.now` excludes this time. */
   readonly ms: number
 }
 
-/** From the runtime: a message could not be delivered over a stream or a link, or its answer did not come. */
-export interface UndeliverableEvent extends Event {
+/** Emitted by the runtime when a message could not be delivered over a stream or connection, or got no response. */
+export interface UndeliverableEvent extends LayerEvent {
   readonly type: 'undeliverable'
   readonly to: PeerId
   readonly message: Message
   readonly reason: string
-  /** Whether the host answered that nobody listens there: the process is gone, the host and the way to it are not. */
+  /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
   readonly refused: boolean
-  /** Whether the peer is there and knows no links: it is to be reached by another way. */
-  readonly knowsNoLinks?: boolean
+  /** Whether the peer is reachable but does not support persistent connections, so another channel must be used. */
+  readonly connectionsUnsupported?: boolean
 }
 
-/** From the runtime: a peer has opened a link to us, or it is gone. Who opens one wants to get packets over it. */
-export interface LinkEvent extends Event {
-  readonly type: 'link'
+/**
+ * Emitted by the runtime when a peer opens or closes a connection to this node. A peer that opens a connection expects
+ * to receive packets over it.
+ */
+export interface ConnectionEvent extends LayerEvent {
+  readonly type: 'connection'
   readonly peer: PeerId
   readonly isOpen: boolean
 }
 
-/** The facts that come from below every layer. */
-export type RuntimeEvent = LagEvent | LinkEvent | UndeliverableEvent
+/** The events that the runtime delivers to every layer. */
+export type RuntimeEvent = LagEvent | ConnectionEvent | UndeliverableEvent

@@ -5,23 +5,23 @@ const VERSIONS = [1, 5, 2, 2, 5, 4]
 const all = Object.keys(FEATURES) as Feature[]
 
 describe('features', () => {
-  it('are announced as a greatest version far from memberlist’s own', () => {
+  it('are encoded as a maximum version far above memberlist’s', () => {
     expect(withFeatures(VERSIONS, ['heartbeats'])).toEqual([1, 0x69, 2, 2, 5, 4])
     expect(withFeatures(VERSIONS, ['broadcasts', 'heartbeats'])).toEqual([1, 0x6b, 2, 2, 5, 4])
     expect(withFeatures(VERSIONS, [])).toEqual(VERSIONS)
   })
 
-  it('are read as they were announced, each by itself', () => {
+  it('are decoded independently of each other', () => {
     for (const feature of all) {
       const versions = withFeatures(VERSIONS, [feature])
       expect(all.filter((other) => hasFeature({ versions }, other))).toEqual([feature])
     }
   })
 
-  it('are nobody’s who announces memberlist’s versions, later ones or none', () => {
-    for (let greatest = 0; greatest < 256; greatest++) {
-      if (greatest >= 0x68 && greatest < 0x70) continue
-      for (const feature of all) expect(hasFeature({ versions: [1, greatest, 2] }, feature)).toBe(false)
+  it('are absent for memberlist’s current and future versions, and for an empty version list', () => {
+    for (let maxVersion = 0; maxVersion < 256; maxVersion++) {
+      if (maxVersion >= 0x68 && maxVersion < 0x70) continue
+      for (const feature of all) expect(hasFeature({ versions: [1, maxVersion, 2] }, feature)).toBe(false)
     }
     expect(hasFeature({ versions: [] }, 'heartbeats')).toBe(false)
   })

@@ -1,36 +1,38 @@
 import type { MemberView } from './ports.ts'
 
 /**
- * What only hearsay's members know, and say so: a bit each. Their sum, on top of {@link BASE}, is announced as the
- * greatest protocol version that a member understands. memberlist's own versions end at 5, and it minds no greater one;
- * ours stand far off ("h"), so that a memberlist of some later version is not taken for one of us.
+ * Optional hearsay features that a member can advertise, one bit each.
+ *
+ * The bits are added to {@link BASE} and sent as the member's maximum protocol version. memberlist's own versions end
+ * at 5 and it accepts any higher maximum. The base (ASCII "h") is far above that, so a future memberlist is not
+ * mistaken for hearsay.
  */
 export const FEATURES = {
-  /** Sends and reads heartbeats, as evidence for failure detection. */
+  /** Sends and reads heartbeats for failure detection. */
   heartbeats: 1,
-  /** Takes part in the overlay over which broadcasts and topics travel. */
+  /** Participates in the overlay that carries broadcasts and topics. */
   broadcasts: 2,
-  /** Says who is there, and votes on who the members are. */
+  /** Reports which members it can reach, and votes on the cluster configuration. */
   partition: 4,
 } as const
 
-/** One of the features that a member may announce. */
+/** The name of a feature that a member can advertise. */
 export type Feature = keyof typeof FEATURES
 
 const BASE = 0x68
-const ALL = 7
-/** Of the least, the greatest and the spoken version. */
-const GREATEST = 1
+const FEATURE_MASK = 7
+/** The index of the maximum protocol version in `[min, max, current, …]`. */
+const MAX_VERSION_INDEX = 1
 
-/** The version numbers of a member that has these features. */
+/** Returns `versions` with the given features encoded in the maximum protocol version. */
 export function withFeatures(versions: readonly number[], features: readonly Feature[]): readonly number[] {
   if (features.length === 0) return versions
   const sum = features.reduce((bits, feature) => bits | FEATURES[feature], BASE)
-  return versions.map((version, i) => (i === GREATEST ? sum : version))
+  return versions.map((version, i) => (i === MAX_VERSION_INDEX ? sum : version))
 }
 
-/** Whether a member has announced a feature. */
+/** Returns whether a member advertises a feature. */
 export function hasFeature({ versions }: Pick<MemberView, 'versions'>, feature: Feature): boolean {
-  const greatest = versions[GREATEST] ?? 0
-  return (greatest & ~ALL) === BASE && (greatest & FEATURES[feature]) !== 0
+  const maxVersion = versions[MAX_VERSION_INDEX] ?? 0
+  return (maxVersion & ~FEATURE_MASK) === BASE && (maxVersion & FEATURES[feature]) !== 0
 }

@@ -2,9 +2,9 @@ import type { Channel, Env } from './env.ts'
 import type { Message } from './message.ts'
 
 /**
- * How to send what may be lost: in a datagram if it fits into one. A link would be kept for a while, and whoever talks to
- * members by chance would soon have one to each.
+ * Chooses the channel for a best-effort message: a datagram if the message fits, otherwise a connection. Connections
+ * stay open for a while, so a node that used them for random peers would soon have one to every member.
  */
-export function packetChannel<M extends Message>(env: Env<M>, message: M): Extract<Channel, 'datagram' | 'link'> {
-  return env.sizeOf(message) <= env.packetBudget ? 'datagram' : 'link'
+export function packetChannel<M extends Message>(env: Env<M>, message: M): Extract<Channel, 'datagram' | 'connection'> {
+  return env.sizeOf(message) <= env.packetBudget ? 'datagram' : 'connection'
 }

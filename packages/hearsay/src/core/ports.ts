@@ -1,16 +1,16 @@
-import type { Event } from './event.ts'
+import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
 import type { PeerId } from './env.ts'
 
 /**
- * Ports: what a layer offers to those above. A layer names the ports it needs in its constructor; using another one is
- * a compile error.
+ * Ports are the interfaces that a layer offers to the layers above it. A layer declares the ports it needs in its
+ * constructor, so using any other port is a compile error.
  */
 
-/** A priority class of broadcasts that share packets: lower lanes are packed first. */
+/** The priority of a piggybacked broadcast. Lower lanes are packed first. */
 export type Lane = 0 | 1 | 2 | 3
 
-/** What a membership layer knows of one member. */
+/** The membership layer's record of one member. */
 export interface MemberView {
   readonly node: string
   readonly peer: PeerId
@@ -20,272 +20,292 @@ export interface MemberView {
   readonly state: 'alive' | 'suspect' | 'dead' | 'left'
 }
 
-/** Who is in the cluster, and a way to gossip along with it. */
+/** The member list, and a way to piggyback other messages on membership gossip. */
 export interface Membership {
   /** This node's name. */
   readonly node: string
-  /** Members known, in any state, this node included, until they are forgotten. */
+  /** The number of known members in any state, including this node. Dead members count until they are removed. */
   readonly memberCount: number
-  /** Members that are alive or only suspected, this node included. */
+  /** The number of alive or suspected members, including this node. */
   readonly liveCount: number
   find(node: string): MemberView | undefined
   members(): Iterable<MemberView>
-  /** A uniformly random live member that is not this node. */
+  /** Returns a live member other than this node, chosen uniformly at random. */
   randomLive(): PeerId | undefined
-  /** Exchanges member tables with a peer; the outcome is a {@link JoinedEvent} or {@link JoinFailedEvent}. */
+  /** Exchanges member tables with a peer. The result is a {@link JoinedEvent} or a {@link JoinFailedEvent}. */
   join(peer: PeerId): void
-  /** Tells everyone that this node goes; `left` is emitted when the news has been sent or the time-out is over. */
+  /** Announces that this node is leaving. Emits `left` once the announcement has been sent or the timeout expires. */
   leave(timeoutMs: number): void
-  /** Announces new application data of this node (at most 512 bytes on the wire; the caller checks). */
+  /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
-  /** The health score: 0 is well; each step means "trust my own verdicts less" (Lifeguard). */
+  /** The Lifeguard local health score. 0 is healthy; at higher scores the node trusts its own probe results less. */
   readonly health: number
   /**
-   * Gossips a message along with membership's own, until the transmit limit. What is larger than a packet is not sent.
-   * @param onSent called once when it has been sent as often as it will be
+   * Piggybacks a message on membership gossip until it reaches the retransmit limit. A message larger than a packet is
+   * not sent.
+   * @param onSent - Called once, after the last transmission.
    */
   broadcast(message: Message, lane: Lane, onSent?: () => void): void
-  /** Sends a message once, at once, to every other live member, or to `most` random ones if there are more. */
-  tell(message: Message, most: number): void
-  /** Sends a message once, at once, to one peer, by the way that works. */
-  tellOne(to: PeerId, message: Message): void
-  /** Who adds application state to each push/pull; what the other side adds comes as a {@link StateEvent}. */
+  /**
+   * Sends a message immediately, once, to every other live member, or to `maxPeers` random members if there are more.
+   */
+  sendToAll(message: Message, maxPeers: number): void
+  /** Sends a message immediately, once, to one peer, over whichever transport currently works. */
+  sendTo(to: PeerId, message: Message): void
+  /**
+   * Sets the callback that adds application state to each push/pull. The peer's state arrives as a {@link StateEvent}.
+   */
   provideState(provider: (join: boolean) => Message | undefined): void
 }
 
-/** Takes the word of other failure detectors. */
-export interface Accusable {
-  /** Suspects a live member, as if a probe of our own had failed: never a verdict, and the member may refute it. */
+/** Accepts evidence from other failure detectors. */
+export interface SuspicionSink {
+  /** Suspects a live member as if a probe had failed. This does not declare it dead, and the member may refute it. */
   suspect(peer: PeerId): void
-  /** A member is heard again: if it is suspected here, or held for dead, it is told so, that it may refute. */
-  heard(peer: PeerId): void
+  /**
+   * Reports that a member is responding again. If it is suspected or dead locally, it is notified so that it can refute
+   * that.
+   */
+  reportActive(peer: PeerId): void
 }
 
-/** Has room for application data in the answers to probes; that of others comes with a {@link ProbedEvent}. */
-export interface ProbeAnswers {
-  /** Who gives the data for each answer: small, and never changed afterwards. */
-  provideAnswer(provider: () => Uint8Array): void
+/** Attaches application data to probe acks. Data from other members arrives in a {@link ProbedEvent}. */
+export interface AckPayloads {
+  /**
+   * Sets the callback that supplies the payload of each ack. The payload must be small and must not be modified
+   * afterwards.
+   */
+  provideAckPayload(provider: () => Uint8Array): void
 }
 
-/** Whom to talk to, of a cluster of which this node need not know everybody. */
+/** Selects peers from a partial view of the cluster. */
 export interface PeerSampler {
-  /** Peers of this node's partial view of the cluster, in no particular order. */
-  readonly neighbours: readonly PeerId[]
-  /** Up to `count` different peers of the view, at random. */
+  /** The peers in this node's partial view, in no particular order. */
+  readonly neighbors: readonly PeerId[]
+  /** Returns up to `count` distinct random peers from the view. */
   sample(count: number): PeerId[]
-  /** Whether a peer may be drawn; unknown where it is left out. */
+  /** Returns whether a peer can be sampled. If the method is absent, that is unknown. */
   includes?(peer: PeerId): boolean
-  /** Tells of a peer that takes this node for a neighbour: it learns if it is none. */
-  heard?(peer: PeerId): void
+  /** Reports that a peer treats this node as its neighbor. If it is not one, the peer is notified. */
+  reportActive?(peer: PeerId): void
 }
 
-/** Brings together the members that share an interest, in a cluster in which others do not. An interest is a hash. */
-export interface Meetings {
-  /** Whether a peer is one that may have interests. */
+/** Finds the members that share an interest (identified by a hash) when only part of the cluster has that interest. */
+export interface PeerDiscovery {
+  /** Returns whether a peer supports discovery. */
   includes(peer: PeerId): boolean
-  /** This node has the interest from now on: others are told of it, and it is told of others, now and then. */
-  attend(interest: Uint8Array): void
-  /** It has the interest no longer. */
+  /**
+   * Registers an interest. This node is periodically advertised to other members with that interest, and learns about
+   * them.
+   */
+  register(interest: Uint8Array): void
+  /** Unregisters an interest. */
   leave(interest: Uint8Array): void
-  /** Asks who has an interest, which this node need not have; answers come as {@link MetEvent}s. */
-  look(interest: Uint8Array): void
+  /** Looks up the members with an interest, without registering it. Results arrive as {@link PeersFoundEvent}s. */
+  lookup(interest: Uint8Array): void
 }
 
-/** Some members that have an interest; perhaps none. */
-export interface MetEvent extends Event {
-  readonly type: 'met'
+/** Some of the members that have an interest. The list may be empty. */
+export interface PeersFoundEvent extends LayerEvent {
+  readonly type: 'peers-found'
   readonly interest: Uint8Array
   readonly peers: readonly PeerId[]
 }
 
-/** A peer has become a neighbour in the overlay, or is one no more. */
-export interface NeighbourEvent extends Event {
-  readonly type: 'neighbour'
+/** A peer was added to or removed from this node's overlay neighbors. */
+export interface NeighborEvent extends LayerEvent {
+  readonly type: 'neighbor'
   readonly peer: PeerId
   readonly isUp: boolean
 }
 
-/** Brings a message to every node. */
+/** Broadcasts a message to every node. */
 export interface Dissemination {
-  /** @returns the message's number, unique for all that matters; every node is told of it, this one too, by a {@link DeliveredEvent} */
+  /**
+   * Broadcasts a payload. Every node, including this one, receives a {@link DeliveredEvent}.
+   * @returns The message id, which is unique with overwhelming probability.
+   */
   broadcast(payload: Uint8Array): number
 }
 
-/** A broadcast message has arrived, for the first time. */
-export interface DeliveredEvent extends Event {
+/** A broadcast message arrived for the first time. */
+export interface DeliveredEvent extends LayerEvent {
   readonly type: 'delivered'
   readonly id: number
-  /** Who passed it on; this node itself for its own. */
+  /** The peer that forwarded the message, or this node for its own messages. */
   readonly from: PeerId
-  /** How many links it came over. */
+  /** The number of hops the message traveled. */
   readonly hops: number
   readonly payload: Uint8Array
 }
 
-/** Brings messages to those who asked for their topic. */
+/** Delivers messages to the subscribers of a topic. */
 export interface PubSub {
-  /** From now on messages of the topic are wanted. Again is once. @throws PubSubError for a name that is too long */
+  /**
+   * Subscribes to a topic. Subscribing again has no effect.
+   * @throws PubSubError if the name is too long
+   */
   subscribe(topic: string): void
   unsubscribe(topic: string): void
   /**
-   * Sends a message to the subscribers of a topic, whether this node is one of them or not. That no subscriber is known
-   * yet is no failure: the message waits for the first ones, for a bounded time.
-   * @throws PubSubError if data or topic are too long
+   * Sends a message to the subscribers of a topic. This node need not be subscribed. If no subscriber is known yet, the
+   * message is queued for a bounded time.
+   * @throws PubSubError if the data or the topic name is too long
    */
-  publish(topic: string, data: Uint8Array): Published
-  /** Peers of this node that want the topic's messages. */
+  publish(topic: string, data: Uint8Array): PublishReceipt
+  /** Returns this node's peers that subscribe to the topic. */
   peersOf(topic: string): readonly PeerId[]
 }
 
-/** What became of a message that was published, so far. */
-export interface Published {
-  /** As in the {@link TopicMessageEvent}s of those who get it: one character for each byte. */
+/** The immediate result of publishing a message. */
+export interface PublishReceipt {
+  /** The message id, as in the subscribers' {@link TopicMessageEvent}s: a binary string with one character per byte. */
   readonly id: string
-  /** To how many peers it went at once. */
+  /** The number of peers the message was sent to immediately. */
   readonly sentTo: number
-  /** Whether it waits for a peer that wants it. */
-  readonly isHeld: boolean
+  /** Whether the message is queued until a subscriber is known. */
+  readonly isQueued: boolean
 }
 
-/** A message of a topic has arrived, for the first time, and is valid. */
-export interface TopicMessageEvent extends Event {
+/** A valid topic message arrived for the first time. */
+export interface TopicMessageEvent extends LayerEvent {
   readonly type: 'topic-message'
   readonly topic: string
-  /** One character for each byte. */
+  /** The message id: a binary string with one character per byte. */
   readonly id: string
   readonly data: Uint8Array
-  /** Who passed it on; this node itself for its own. */
+  /** The peer that forwarded the message, or this node for its own messages. */
   readonly via: PeerId
-  /** Who wrote it, by the bytes of its identity, if it says so. */
-  readonly author?: Uint8Array
-  /** The author's own number of it, if it says so: 8 bytes, the greatest first. */
+  /** The publisher's identity, if the message includes it. */
+  readonly publisher?: Uint8Array
+  /** The publisher's sequence number (8 bytes, big-endian), if the message includes it. */
   readonly seqno?: Uint8Array
-  /** How many links it came over, if they are counted. */
+  /** The number of hops the message traveled, if hops are counted. */
   readonly hops?: number
 }
 
-/** A member is alive that was not before. */
-export interface MemberJoinedEvent extends Event {
+/** A member that was unknown or gone is now alive. */
+export interface MemberJoinedEvent extends LayerEvent {
   readonly type: 'member-joined'
   readonly member: MemberView
 }
 
-/** A live member is gone: dead by verdict, or left by its own word. */
-export interface MemberGoneEvent extends Event {
+/** A live member was declared dead or left the cluster. */
+export interface MemberGoneEvent extends LayerEvent {
   readonly type: 'member-gone'
   readonly member: MemberView
 }
 
-/** A live member's application data has changed. */
-export interface MemberUpdatedEvent extends Event {
+/** A live member's metadata changed. */
+export interface MemberUpdatedEvent extends LayerEvent {
   readonly type: 'member-updated'
   readonly member: MemberView
 }
 
-/** A member is suspected; the verdict falls unless it refutes. */
-export interface MemberSuspectedEvent extends Event {
+/** A member is suspected, and will be declared dead unless it refutes the suspicion. */
+export interface MemberSuspectedEvent extends LayerEvent {
   readonly type: 'member-suspected'
   readonly member: MemberView
-  /** Who said so first. */
+  /** The name of the member that raised the suspicion. */
   readonly from: string
 }
 
-/** The two ways between members. */
-export type Plane = 'datagram' | 'stream'
-/** Whether a way works, as far as this node has tried it. */
-export type PlaneState = 'up' | 'down' | 'unknown'
-/** Both ways to one member. */
-export type PlaneStates = Readonly<Record<Plane, PlaneState>>
+/** A transport between members: `'datagram'` is UDP and `'stream'` is TCP. */
+export type TransportKind = 'datagram' | 'stream'
+/** Whether a transport works, based on this node's own attempts. `'unknown'` if it has no evidence either way. */
+export type TransportState = 'up' | 'down' | 'unknown'
+/** The state of both transports to one member. */
+export type TransportStates = Readonly<Record<TransportKind, TransportState>>
 
-/** One of the ways to a member has broken while the other works, or works again. */
-export interface PlaneEvent extends Event {
+/** One transport to a member failed while the other still works, or it recovered. */
+export interface TransportEvent extends LayerEvent {
   readonly type: 'plane'
   readonly member: MemberView
-  readonly plane: Plane
+  readonly transport: TransportKind
   readonly isUp: boolean
 }
 
-/** A suspected member has proved that it lives. */
-export interface MemberRefutedEvent extends Event {
+/** A suspected member refuted the suspicion. */
+export interface MemberRefutedEvent extends LayerEvent {
   readonly type: 'member-refuted'
   readonly member: MemberView
 }
 
-/** Two addresses claim one name. */
-export interface NameConflictEvent extends Event {
+/** Two addresses claim the same member name. */
+export interface NameConflictEvent extends LayerEvent {
   readonly type: 'name-conflict'
   readonly member: MemberView
   readonly claimant: PeerId
 }
 
-/** This node answered an accusation against itself. */
-export interface SelfRefutedEvent extends Event {
+/** This node refuted a report that it is suspected or dead. */
+export interface SelfRefutedEvent extends LayerEvent {
   readonly type: 'self-refuted'
   readonly incarnation: number
 }
 
-/** The health score has changed. */
-export interface HealthEvent extends Event {
+/** The local health score changed. */
+export interface HealthEvent extends LayerEvent {
   readonly type: 'health'
   readonly score: number
 }
 
-/** An exchange that was asked for has merged two member tables. */
-export interface JoinedEvent extends Event {
+/** A requested push/pull succeeded and merged the two member tables. */
+export interface JoinedEvent extends LayerEvent {
   readonly type: 'joined'
   readonly peer: PeerId
 }
 
-/** An exchange that was asked for came to nothing. */
-export interface JoinFailedEvent extends Event {
+/** A requested push/pull failed. */
+export interface JoinFailedEvent extends LayerEvent {
   readonly type: 'join-failed'
   readonly peer: PeerId
   readonly reason: string
 }
 
-/** A peer's member table cannot be merged: somebody speaks a version that others do not understand. */
-export interface IncompatibleEvent extends Event {
+/** A peer's member table cannot be merged because of incompatible protocol versions. */
+export interface IncompatibleEvent extends LayerEvent {
   readonly type: 'incompatible'
   readonly peer: PeerId
   readonly reason: string
 }
 
-/** This node's own leave has been told as well as it could be. */
-export interface LeftEvent extends Event {
+/** This node finished announcing that it is leaving, or timed out doing so. */
+export interface LeftEvent extends LayerEvent {
   readonly type: 'left'
 }
 
-/** The other side of a push/pull sent application state. */
-export interface StateEvent extends Event {
+/** The peer in a push/pull sent application state. */
+export interface StateEvent extends LayerEvent {
   readonly type: 'state'
   readonly from: PeerId
   readonly join: boolean
   readonly state: Message
 }
 
-/** Application bytes arrived that no layer reads. */
-export interface UserDataEvent extends Event {
+/** A user message arrived that no layer handles. */
+export interface UserDataEvent extends LayerEvent {
   readonly type: 'user-data'
   readonly from: PeerId
   readonly payload: Uint8Array
 }
 
-/** Application state that a member sent was not taken, or not all of it. */
-export interface StateRefusedEvent extends Event {
+/** Application state from a member was rejected in whole or in part. */
+export interface StateRejectedEvent extends LayerEvent {
   readonly type: 'state-refused'
   readonly from: PeerId
   readonly reason: string
 }
 
-/** A direct probe was answered. */
-export interface ProbedEvent extends Event {
+/** A direct probe was acknowledged. */
+export interface ProbedEvent extends LayerEvent {
   readonly type: 'probed'
   readonly member: MemberView
   readonly rttMs: number
   readonly payload: Uint8Array
 }
 
-/** Every fact that a membership layer tells. */
+/** Every event that a membership layer emits. */
 export type MembershipEvent =
   | MemberJoinedEvent
   | MemberGoneEvent
@@ -293,7 +313,7 @@ export type MembershipEvent =
   | MemberSuspectedEvent
   | MemberRefutedEvent
   | NameConflictEvent
-  | PlaneEvent
+  | TransportEvent
   | SelfRefutedEvent
   | HealthEvent
   | JoinedEvent
@@ -302,5 +322,5 @@ export type MembershipEvent =
   | LeftEvent
   | StateEvent
   | UserDataEvent
-  | StateRefusedEvent
+  | StateRejectedEvent
   | ProbedEvent

@@ -3,15 +3,15 @@ import type { PeerId } from './env.ts'
 import type { Layer } from './layer.ts'
 import { RecordingEnv } from './recording-env.ts'
 
-function layerThat(onTimer: (kind: number, key: number) => void): Layer {
+function timerLayer(onTimer: (kind: number, key: number) => void): Layer {
   return { start: () => {}, onMessage: () => {}, onTimer, onEvent: () => {} }
 }
 
-describe('the recording environment', () => {
-  it('fires timers in the order of their time, then of their setting', () => {
+describe('RecordingEnv', () => {
+  it('fires timers by due time, then in the order they were set', () => {
     const env = new RecordingEnv()
     const fired: string[] = []
-    const layer = layerThat((kind, key) => fired.push(`${kind}/${key}@${env.now()}`))
+    const layer = timerLayer((kind, key) => fired.push(`${kind}/${key}@${env.now()}`))
     env.setTimer(2, 1, 1)
     env.setTimer(1, 2, 2)
     env.setTimer(2, 3, 3)
@@ -27,7 +27,7 @@ describe('the recording environment', () => {
   it('fires timers that are set while it advances', () => {
     const env = new RecordingEnv()
     let ticks = 0
-    const layer = layerThat(() => {
+    const layer = timerLayer(() => {
       ticks++
       env.setTimer(10, 0, 0)
     })
@@ -36,10 +36,10 @@ describe('the recording environment', () => {
     expect(ticks).toBe(100)
   })
 
-  it('fires a timer exactly when its delay is over, whatever binary fractions say', () => {
+  it('fires a timer exactly at its delay despite floating-point rounding', () => {
     const env = new RecordingEnv()
     let fired = 0
-    const layer = layerThat(() => fired++)
+    const layer = timerLayer(() => fired++)
     for (const ms of [1.1, 1.005, 0.29, 4.35]) {
       env.setTimer(ms, 0, 0)
       env.advance(layer, ms)
@@ -47,14 +47,14 @@ describe('the recording environment', () => {
     expect(fired).toBe(4)
   })
 
-  it('forgets cleared timers', () => {
+  it('removes cleared timers', () => {
     const env = new RecordingEnv()
     const timer = env.setTimer(1, 0, 0)
     env.clearTimer(timer)
     expect(env.pendingTimers).toBe(0)
   })
 
-  it('lists what was sent and emitted until it is taken', () => {
+  it('records messages and events until they are taken', () => {
     const env = new RecordingEnv()
     env.send(2 as PeerId, { tag: 1 }, 'datagram')
     env.emit({ type: 'a' })
@@ -64,7 +64,7 @@ describe('the recording environment', () => {
     expect([env.sent.length, env.events.length]).toEqual([0, 0])
   })
 
-  it('has the defaults that it documents', () => {
+  it('uses the documented defaults', () => {
     const env = new RecordingEnv()
     expect([env.self, env.packetBudget, env.sizeOf({ tag: 1 }), env.now()]).toEqual([0, 1398, 50, 0])
     expect(env.random()).not.toBe(new RecordingEnv({ seed: 2 }).random())

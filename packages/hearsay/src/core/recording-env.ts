@@ -1,38 +1,38 @@
 import { Rng } from '../base/rng.ts'
 import { TimingWheel } from '../base/timing-wheel.ts'
 import type { Channel, Env, PeerId, TimerId } from './env.ts'
-import type { Event } from './event.ts'
+import type { LayerEvent } from './event.ts'
 import type { Layer } from './layer.ts'
 import type { Message } from './message.ts'
 
-/** One message that a layer sent. */
-export interface Sent {
+/** A record of one message that a layer sent. */
+export interface SentMessage {
   readonly at: number
   readonly to: PeerId
   readonly message: Message
   readonly channel: Channel
 }
 
-/** What a {@link RecordingEnv} may be told. */
+/** Options for {@link RecordingEnv}. */
 export interface RecordingOptions {
   /** Default 0. */
   readonly self?: number
   /** Default 1. */
   readonly seed?: number
-  /** Bytes of a packet; default 1398, memberlist's 1400 less the compound header. */
+  /** The packet size in bytes. Default 1398: memberlist's 1400 minus the compound header. */
   readonly packetBudget?: number
-  /** Size of a message; default 50 bytes each. */
+  /** Returns a message's size in bytes. Default: 50 for every message. */
   readonly sizeOf?: (message: Message) => number
 }
 
-/** An environment for unit tests: effects become lists, time moves when the test says so. */
+/** An environment for unit tests. It records messages and events, and time passes only when the test advances it. */
 export class RecordingEnv implements Env {
   readonly self: PeerId
   readonly packetBudget: number
-  /** Everything sent so far, oldest first; a test may empty it. */
-  readonly sent: Sent[] = []
-  /** Everything emitted so far, oldest first. */
-  readonly events: Event[] = []
+  /** The messages sent so far, oldest first. A test may clear the list. */
+  readonly sent: SentMessage[] = []
+  /** The events emitted so far, oldest first. */
+  readonly events: LayerEvent[] = []
   readonly #rng: Rng
   readonly #sizeOf: (message: Message) => number
   readonly #wheel = new TimingWheel()
@@ -68,16 +68,16 @@ export class RecordingEnv implements Env {
     this.#wheel.cancel(timer)
   }
 
-  emit(event: Event): void {
+  emit(event: LayerEvent): void {
     this.events.push(event)
   }
 
-  /** How many timers are pending. */
+  /** The number of pending timers. */
   get pendingTimers(): number {
     return this.#wheel.size
   }
 
-  /** Lets `ms` milliseconds pass and fires the layer's timers that fall due, in order. */
+  /** Advances time by `ms` milliseconds and fires the layer's timers that become due, in order. */
   advance(layer: Layer, ms: number): void {
     const until = this.#wheel.now + Math.round(ms * TICKS_PER_MS)
     for (let entry = this.#wheel.pop(until); entry !== -1; entry = this.#wheel.pop(until)) {
@@ -85,13 +85,13 @@ export class RecordingEnv implements Env {
     }
   }
 
-  /** The messages sent so far, and an empty list from here on. */
-  takeSent(): Sent[] {
+  /** Returns the recorded messages and clears the list. */
+  takeSent(): SentMessage[] {
     return this.sent.splice(0)
   }
 
-  /** The events emitted so far, and an empty list from here on. */
-  takeEvents(): Event[] {
+  /** Returns the recorded events and clears the list. */
+  takeEvents(): LayerEvent[] {
     return this.events.splice(0)
   }
 }

@@ -1,40 +1,44 @@
 import type { Env, PeerId, TimerId } from './env.ts'
-import type { Event } from './event.ts'
+import type { LayerEvent } from './event.ts'
 import type { Layer } from './layer.ts'
 import { type Message, PACKET, type Packet } from './message.ts'
 import { Routes } from './routes.ts'
 import { WrappedEnv } from './wrapped-env.ts'
 
 /**
- * Layers, bottom-up, as one layer. Calls go down through the ports that a layer is given when it is made; facts go up
- * by `emit`; messages and timers find their layer by number.
+ * Combines layers, ordered from the bottom up, into a single layer.
+ *
+ * Calls go down through the ports passed to each layer's constructor, and events go up through `emit`. Messages are
+ * routed by tag and timers by kind.
  */
 export class Stack implements Layer {
   readonly #env: Env
   #routes = Routes.none
-  /** It gets most messages and timers; in a large simulation a look into the list would be a wait for memory. */
+  /**
+   * The bottom layer receives most messages and timers. Keeping it in a field saves a cache miss in large simulations.
+   */
   #bottom: Layer | undefined
   #layers: readonly Layer[] = []
-  /** By type of event: the indexes of the layers that hear it. Many are told for each message that arrives. */
-  #hearers: Map<string, readonly number[]> | undefined
+  /** The indexes of the layers that listen to each event type. Cached because one message can cause many events. */
+  #listeners: Map<string, readonly number[]> | undefined
 
   constructor(env: Env) {
     this.#env = env
   }
 
   /**
-   * Puts a layer on top.
-   * @param tags the messages that belong to it; two layers that claim the same tag are a programming error
-   * @param make is given the layer's own environment
-   * @returns the layer, so that the next one can be given it as a port
+   * Adds a layer on top of the stack.
+   * @param tags - The message tags that the layer owns. Two layers claiming the same tag is a programming error.
+   * @param create - Creates the layer, given its own environment.
+   * @returns The layer, so that it can be passed to the next layer as a port.
    */
-  add<L extends Layer>(tags: Readonly<Record<string, number>>, make: (env: Env) => L): L {
+  add<L extends Layer>(tags: Readonly<Record<string, number>>, create: (env: Env) => L): L {
     const index = this.#layers.length
-    const layer = make(new LayerEnv(this.#env, index, this))
+    const layer = create(new LayerEnv(this.#env, index, this))
     this.#routes = this.#routes.with(tags)
-    this.#layers = this.#layers.concat(layer) // no longer than it must be
+    this.#layers = this.#layers.concat(layer) // concat allocates no spare capacity, unlike push
     this.#bottom ??= layer
-    this.#hearers = undefined
+    this.#listeners = undefined
     return layer
   }
 
@@ -43,7 +47,7 @@ export class Stack implements Layer {
   }
 
   onMessage(from: PeerId, message: Message): void {
-    const { tag } = message // of objects of many shapes, hence dear
+    const { tag } = message // read once: the access is megamorphic and therefore slow
     if (tag === PACKET) for (const part of (message as Packet).parts) this.onMessage(from, part)
     else this.#layerAt(this.#routes.layerOf(tag))?.onMessage(from, message)
   }
@@ -52,19 +56,19 @@ export class Stack implements Layer {
     this.#layerAt(kind >>> 8)?.onTimer(kind & 255, key)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     for (const layer of this.#layers) layer.onEvent(event)
   }
 
   workingSet(): unknown[] {
     const layers = this.#layers.flatMap((layer) => layer.workingSet?.() ?? [layer])
-    return this.#routes.height > 1 ? [this, this.#layers, ...layers] : [this, ...layers]
+    return this.#routes.layerCount > 1 ? [this, this.#layers, ...layers] : [this, ...layers]
   }
 
-  /** @internal Tells the layers from the index `above` on, and then the runtime. */
-  tell(above: number, event: Event): void {
-    if (above < this.#routes.height) {
-      for (const index of this.#hearersOf(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)
+  /** @internal Delivers an event to the layers from index `above` upward, and then to the runtime. */
+  dispatch(above: number, event: LayerEvent): void {
+    if (above < this.#routes.layerCount) {
+      for (const index of this.#listenersFor(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)
     }
     this.#env.emit(event)
   }
@@ -73,17 +77,22 @@ export class Stack implements Layer {
     return index === 0 ? this.#bottom : this.#layers[index]
   }
 
-  #hearersOf(type: string): readonly number[] {
-    this.#hearers ??= new Map()
-    const known = this.#hearers.get(type)
+  #listenersFor(type: string): readonly number[] {
+    this.#listeners ??= new Map()
+    const known = this.#listeners.get(type)
     if (known !== undefined) return known
-    const hearers = [...this.#layers.keys()].filter((index) => this.#layers[index]?.hears?.includes(type) ?? true)
-    this.#hearers.set(type, hearers)
-    return hearers
+    const listeners = [...this.#layers.keys()].filter(
+      (index) => this.#layers[index]?.eventTypes?.includes(type) ?? true,
+    )
+    this.#listeners.set(type, listeners)
+    return listeners
   }
 }
 
-/** What one layer sees of the stack's environment: its own timers, and events that start above it. */
+/**
+ * One layer's view of the stack's environment. Timers are scoped to the layer, and its events go to the layers above
+ * it.
+ */
 class LayerEnv extends WrappedEnv {
   readonly #index: number
   readonly #stack: Stack
@@ -98,7 +107,7 @@ class LayerEnv extends WrappedEnv {
     return super.setTimer(delayMs, (this.#index << 8) | kind, key)
   }
 
-  override emit(event: Event): void {
-    this.#stack.tell(this.#index + 1, event)
+  override emit(event: LayerEvent): void {
+    this.#stack.dispatch(this.#index + 1, event)
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Message tags by layer: one number names one message type in the whole process, so that the stack finds the layer by
- * table lookup. Tags are ours; what the wire calls a message is the codec's business.
+ * Message tags, grouped by layer. Each number identifies one message type across the process, so the stack can route by
+ * table lookup. Tags are internal: the codec maps them to wire types.
  */
 
-/** 0 is the packet itself (core/message.ts). */
+/** SWIM's messages. Tag 0 is the packet itself (core/message.ts). */
 export const SWIM_TAGS = {
   ping: 1,
   indirectPing: 2,
@@ -21,7 +21,7 @@ export const SWIM_TAGS = {
   foreignState: 14,
 } as const
 
-/** Serf's messages, which ride on membership's gossip. */
+/** Serf's messages, which are piggybacked on membership gossip. */
 export const SERF_TAGS = {
   joinIntent: 20,
   leaveIntent: 21,
@@ -41,8 +41,8 @@ export const HEARTBEAT_TAGS = {
 export const HYPARVIEW_TAGS = {
   join: 32,
   forwardJoin: 33,
-  neighbour: 34,
-  neighbourReply: 35,
+  neighbor: 34,
+  neighborReply: 35,
   disconnect: 36,
   shuffle: 37,
   shuffleReply: 38,
@@ -65,75 +65,75 @@ export const PLUMTREE_TAGS = {
   prune: 47,
 } as const
 
-/** Repair of what is broadcast. */
+/** Repair of missed broadcasts. */
 export const REPAIR_TAGS = {
   digest: 72,
   request: 73,
-  posts: 74,
+  publications: 74,
 } as const
 
-/** Large payloads, part by part. */
+/** Chunked transfer of large payloads. */
 export const BULK_TAGS = {
   have: 76,
   got: 77,
   want: 78,
   part: 79,
-  ask: 80,
+  request: 80,
   manifest: 81,
   bye: 82,
 } as const
 
-/** The rendezvous of those who share an interest. */
+/** Rendezvous: discovery of members that share an interest. */
 export const RENDEZVOUS_TAGS = {
-  meet: 83,
-  met: 84,
+  lookup: 83,
+  peers: 84,
 } as const
 
-/** How a post has come to others. */
+/** Tracing of the path that a message took. */
 export const TRACE_TAGS = {
-  question: 88,
-  answer: 89,
+  request: 88,
+  response: 89,
 } as const
 
-/** Slow readers, for whom authors wait. */
+/** Flow control: slow subscribers ask publishers to pause. */
 export const FLOW_TAGS = {
   pause: 90,
 } as const
 
-/** Replicated values that nodes have open. */
+/** Synchronization of open replicated values. */
 export const VALUES_TAGS = {
   digest: 91,
   part: 92,
   more: 93,
 } as const
 
-/** Gossip that is pushed on at once, with nothing to mend it. */
+/** Eager push gossip, without repair. */
 export const EAGER_PUSH_TAGS = {
   gossip: 120,
 } as const
 
-/** Scuttlebutt's reconciliation; 71 is free. */
+/** Scuttlebutt reconciliation. Tag 71 is unused. */
 export const SCUTTLEBUTT_TAGS = {
   digest: 68,
   digestReply: 69,
   deltas: 70,
 } as const
 
-/** What the cluster knows of itself: averages, counts. */
+/** Cluster-wide aggregates, such as averages and counts. */
 export const AGGREGATION_TAGS = {
   push: 96,
-  answer: 97,
+  response: 97,
 } as const
 
-/** Whether the cluster is whole: who is there, and what they have agreed on. */
+/** Partition detection: which members are reachable, and which configurations have been agreed. */
 export const PARTITION_TAGS = {
-  ask: 100,
-  answer: 101,
+  request: 100,
+  response: 101,
   more: 102,
   configurations: 103,
 } as const
 
-/** Endpoints' states, gossiped as Cassandra does it. */
+/** Cassandra-style gossip of endpoint states. */
 export const ENDPOINT_TAGS = {
   syn: 104,
   ack: 105,
@@ -142,25 +142,25 @@ export const ENDPOINT_TAGS = {
 
 /** The replicated store. */
 export const STORE_TAGS = {
-  kept: 99,
-  news: 107,
-  ask: 108,
-  answer: 109,
+  writeAck: 99,
+  updates: 107,
+  request: 108,
+  response: 109,
   want: 110,
-  portion: 111,
+  batch: 111,
 } as const
 
-/** What stores say beside that: one is not open here, and messages that are too large for a packet. */
+/** Messages shared by all stores: "this store is not open here", and fragments of messages too large for a packet. */
 export const STORES_TAGS = {
   closed: 94,
   part: 95,
   more: 98,
 } as const
 
-/** The star's overlay. */
+/** The star overlay. */
 export const STAR_TAGS = {
-  ask: 112,
-  answer: 113,
+  request: 112,
+  response: 113,
   detach: 114,
 } as const
 
@@ -176,7 +176,7 @@ export const ANNOUNCE_TAGS = {
   settle: 118,
 } as const
 
-/** Relaying batches, by short ids or whole. */
+/** Relaying of batches, by short ids or in full. */
 export const BATCH_TAGS = {
   header: 60,
   mode: 61,
@@ -187,30 +187,30 @@ export const BATCH_TAGS = {
   batch: 66,
 } as const
 
-/** Relaying along stems. */
+/** Relaying along Dandelion stems. */
 export const STEM_TAGS = {
   stem: 67,
 } as const
 
-/** All kinds of relaying. */
+/** The tags of all relay protocols. */
 export const RELAY_TAGS: typeof ANNOUNCE_TAGS & typeof BATCH_TAGS & typeof STEM_TAGS = {
   ...ANNOUNCE_TAGS,
   ...BATCH_TAGS,
   ...STEM_TAGS,
 }
 
-/** Rumour mongering. */
+/** Rumor mongering. */
 export const RUMOR_TAGS = {
   call: 48,
-  answer: 49,
+  response: 49,
   feedback: 50,
   bodies: 51,
 } as const
 
-/** Topics with a mesh each: GossipSub. */
+/** GossipSub, which keeps one mesh per topic. */
 export const PUBSUB_TAGS = {
   rpc: 54,
 } as const
 
-/** One above the greatest tag. */
+/** The highest possible tag plus one. */
 export const TAG_COUNT = 128

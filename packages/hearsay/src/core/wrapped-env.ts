@@ -1,8 +1,8 @@
 import type { Channel, Env, PeerId, TimerId } from './env.ts'
-import type { Event } from './event.ts'
+import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
 
-/** Another environment as it is: the beginning of one that differs from it in a few methods. */
+/** Delegates every method to another environment. Subclass it to override a few of them. */
 export class WrappedEnv implements Env {
   readonly self: PeerId
   readonly #outer: Env
@@ -40,7 +40,7 @@ export class WrappedEnv implements Env {
     this.#outer.clearTimer(timer)
   }
 
-  emit(event: Event): void {
+  emit(event: LayerEvent): void {
     this.#outer.emit(event)
   }
 }

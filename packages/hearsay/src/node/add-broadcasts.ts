@@ -1,5 +1,5 @@
 import type { Stack } from '../core/stack.ts'
-import type { Announcer } from './announcer.ts'
+import type { EventDispatcher } from './event-dispatcher.ts'
 import { Broadcasts } from './broadcasts.ts'
 import type { CheckedOptions } from './node-options.ts'
 import type { Partition } from './partition.ts'
@@ -7,27 +7,29 @@ import type { PinnedPeers } from './pinned-peers.ts'
 import type { Runtime } from './runtime.ts'
 import { storeSecrets } from './stores/store-secrets.ts'
 
-/** The node that takes part. */
-export interface TakingPart {
+/** The parts of a node that the broadcast subsystem depends on. */
+export interface BroadcastDependencies {
   readonly node: { readonly ready: Promise<void>; readonly partition: Partition | undefined }
   readonly runtime: Runtime
   readonly options: CheckedOptions
 }
 
-/** Lets a node take part in broadcasts and all that is built on them, unless it is not to. */
+/**
+ * Adds the broadcast layers, and the features built on them, to a node. Returns undefined if broadcasts are disabled.
+ */
 export function addBroadcasts(
-  { node, runtime, options }: TakingPart,
+  { node, runtime, options }: BroadcastDependencies,
   stack: Stack,
-  announcer: Announcer,
+  dispatcher: EventDispatcher,
   pinned: PinnedPeers,
 ): Broadcasts | undefined {
   if (options.broadcasts === undefined) return undefined
   return new Broadcasts(stack, options.name, runtime, options.broadcasts, {
-    onBroadcast: (message) => announcer.tell({ type: 'broadcast', at: message.at, message }),
-    onWarning: (warning) => announcer.warn(warning),
+    onBroadcast: (message) => dispatcher.dispatch({ type: 'broadcast', at: message.at, message }),
+    onWarning: (warning) => dispatcher.warn(warning),
     joined: () => node.ready,
     partition: () => node.partition,
-    secretsOf: (store) => storeSecrets(options, store),
+    secretsFor: (store) => storeSecrets(options, store),
     names: () => pinned.names(),
   })
 }

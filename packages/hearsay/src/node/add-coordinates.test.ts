@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest'
 import { virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
 
-/** Often, so that little time has to pass. */
+/** Frequent probes keep the test short. */
 const swim = { probeIntervalMs: 250, probeTimeoutMs: 200 }
 
-/** What an estimate of so many ms may be off by: the clusters' far ends pull at what is near. */
+/** The tolerance for an estimate. Distant nodes distort the estimates between nearby ones. */
 const allowed = (ms: number): number => 1 + 0.1 * ms
 
-/** Where nodes are on a line, in ms of one way. */
+/** Node positions on a line, in milliseconds of one-way latency. */
 const PLACES = [0, 0, 10, 10, 30, 30]
 
 async function cluster(options: Parameters<ReturnType<typeof virtualNetwork>['createNode']>[0] = {}) {
@@ -21,11 +21,11 @@ async function cluster(options: Parameters<ReturnType<typeof virtualNetwork>['cr
   return { net, nodes }
 }
 
-describe('the coordinates of nodes', () => {
-  it('give the round trip between any two, also between others', { timeout: 60_000 }, async () => {
+describe('network coordinates', () => {
+  it('estimate the round-trip time between any two members', { timeout: 60_000 }, async () => {
     const { net, nodes } = await cluster()
     const [first, ...others] = nodes as [HearsayNode, ...HearsayNode[]]
-    expect([first.coordinate(), first.rtt('n1'), first.rtt('nobody')]).toEqual([undefined, undefined, undefined])
+    expect([first.coordinate(), first.rtt('n1'), first.rtt('unknown')]).toEqual([undefined, undefined, undefined])
     await net.advance(50_000)
     expect(first.coordinate()?.vec).toHaveLength(8)
     for (const [i, { name }] of others.entries()) {
@@ -36,7 +36,7 @@ describe('the coordinates of nodes', () => {
     expect(first.stats().dropped).toEqual({})
   })
 
-  it('are not there without the setting, nor in the dialect of memberlist', async () => {
+  it('are unavailable when disabled or in the memberlist dialect', async () => {
     for (const options of [{ serf: { coordinates: false } }, { dialect: 'memberlist' } as const]) {
       const { net, nodes } = await cluster(options)
       await net.advance(3000)

@@ -4,12 +4,15 @@ import { Coordinates } from '../protocols/membership/coordinates/coordinates.ts'
 import type { SerfOptions } from '../protocols/membership/serf/options.ts'
 import type { Swim } from '../protocols/membership/swim/swim.ts'
 
-/** Gives a node a network coordinate, unless it is to have none. It has to lie above Serf's layer, which tells who is forgotten. */
+/**
+ * Adds the network coordinates layer, or returns undefined if coordinates are disabled. Must be added above the Serf
+ * layer, whose `reap` events it consumes.
+ */
 export function addCoordinates(
   stack: Stack,
   swim: Swim,
-  { speaks, coordinates }: Pick<SerfOptions, 'speaks' | 'coordinates'>,
+  { enabled, coordinates }: Pick<SerfOptions, 'enabled' | 'coordinates'>,
 ): Coordinates | undefined {
-  if (!speaks || !coordinates) return undefined // a bare memberlist member answers with nothing
+  if (!enabled || !coordinates) return undefined // plain memberlist acks carry no coordinate
   return stack.add({}, (env) => new Coordinates(env, swim, coordinateCodec))
 }

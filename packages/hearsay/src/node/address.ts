@@ -1,6 +1,6 @@
 import { HearsayError } from './errors.ts'
 
-/** A host, a port and, where it was given, the name of the member that is expected there. */
+/** A parsed address, optionally with the name of the member expected there. */
 export interface HostPort {
   readonly host: string
   readonly port: number
@@ -8,8 +8,9 @@ export interface HostPort {
 }
 
 /**
- * Parses `[name/]host[:port]`; IPv6 hosts stand in brackets when a port follows.
- * @throws HearsayError ERR_BAD_ADDRESS naming the text and what it should be
+ * Parses `[name/]host[:port]`. An IPv6 host needs brackets if a port follows.
+ *
+ * @throws {HearsayError} `ERR_BAD_ADDRESS` if the text is malformed.
  */
 export function parseAddress(text: string, defaultPort?: number): HostPort {
   const slash = text.indexOf('/')
@@ -19,7 +20,7 @@ export function parseAddress(text: string, defaultPort?: number): HostPort {
   if (host === '' || port === undefined || !/^[\p{L}\p{N}._:%-]+$/u.test(host)) {
     throw new HearsayError(
       'ERR_BAD_ADDRESS',
-      `"${text}" is not an address: write HOST:PORT, for example 127.0.0.1:7946`,
+      `invalid address "${text}": expected HOST:PORT, for example 127.0.0.1:7946`,
     )
   }
   return node === undefined ? { host, port } : { host, port, node }
@@ -29,7 +30,7 @@ function splitPort(text: string): { host: string; portText: string | undefined }
   const bracketed = /^\[([^\]]*)\](?::(.*))?$/.exec(text)
   if (bracketed !== null) return { host: bracketed[1] as string, portText: bracketed[2] }
   const colon = text.lastIndexOf(':')
-  if (colon < 0 || text.indexOf(':') !== colon) return { host: text, portText: undefined } // a bare IPv6 has no port
+  if (colon < 0 || text.indexOf(':') !== colon) return { host: text, portText: undefined } // an IPv6 address without brackets has no port
   return { host: text.slice(0, colon), portText: text.slice(colon + 1) }
 }
 

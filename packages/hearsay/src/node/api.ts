@@ -1,106 +1,120 @@
-import type { PlaneStates, Plane } from '../core/ports.ts'
+import type { TransportStates, TransportKind } from '../core/ports.ts'
 import type { AccrualOptions } from '../protocols/detection/phi/evidence/options.ts'
 import type { RepairOptions } from '../protocols/dissemination/index.ts'
 import type { SerfOptions } from '../protocols/membership/serf/options.ts'
 import type { ProfileName, SwimOptions } from '../protocols/membership/swim/options.ts'
 import type {
-  CutLink,
+  BrokenLink,
   HealingProgress,
   HealingReport,
   PartitionNodeEvent,
   PartitionSettings,
   PartitionView,
 } from './partition-api.ts'
-import type { DurationStats, ExchangeStats } from './durations.ts'
+import type { DurationStats, ExchangeStats } from './duration-histogram.ts'
 import type { MessageTotals } from './message-counts.ts'
 import type { PayloadStats } from './payloads/payload-api.ts'
 import type { ReceivedQuery } from './queries/received-query.ts'
 import type { TlsFiles } from './tls/credentials.ts'
 import type { BroadcastStats, TopicMessage } from './topic-api.ts'
 
-/** Where a member stands: `suspect` is alive until the verdict; `leaving` has said so and is still there. */
+/**
+ * A member's status. A `suspect` member has failed a probe but counts as alive until its suspicion times out. A
+ * `leaving` member has announced a graceful leave and is still running.
+ */
 export type MemberStatus = 'alive' | 'suspect' | 'leaving' | 'left' | 'failed'
 
-/** One member of the cluster, as this node sees it. Frozen; a change makes a new one. */
+/** A cluster member as seen by this node. The object is frozen; a change produces a new object. */
 export interface Member {
   readonly name: string
-  /** "host:port", IPv6 in brackets. */
+  /** The address as `host:port`, with an IPv6 host in brackets. */
   readonly address: string
   readonly host: string
   readonly port: number
   readonly status: MemberStatus
   readonly tags: Readonly<Record<string, string>>
+  /** SWIM's incarnation number. A member increments it to refute a suspicion or to publish new tags. */
   readonly incarnation: number
-  /** memberlist's least, greatest and spoken version, then Serf's. */
+  /** The minimum, maximum and current memberlist protocol version, followed by the same three for Serf. */
   readonly versions: readonly number[]
-  /** Lamport time of the last join or leave intent. */
+  /** The Lamport time of the member's last join or leave intent. */
   readonly statusLtime: number
-  /** Whether datagrams and streams get through to it, as far as this node has tried. */
-  readonly planes: PlaneStates
-  /** Whether it is this node. */
+  /** Whether datagrams (UDP) and streams (TCP) from this node reach the member, as far as they have been tried. */
+  readonly transports: TransportStates
+  /** Whether this member is the local node. */
   readonly self: boolean
 }
 
-/** A user event, delivered once to every member. */
+/** A user event sent with `node.sendEvent()`. Each member receives it at most once. */
 export interface UserEventDelivery {
   readonly name: string
   readonly payload: Uint8Array
-  /** Lamport time of the event: orders events that know of each other. */
+  /** The event's Lamport time, which orders causally related events. */
   readonly ltime: number
+  /** Whether receivers may drop this event in favor of a later one with the same name. See `coalesce()`. */
   readonly coalesce: boolean
 }
 
-/** What an event carries, by its name. */
+/**
+ * The events that a node emits, with their listener arguments.
+ *
+ * @example
+ * node.on('fail', (member) => console.log(`${member.name} failed`))
+ */
 export interface NodeEvents {
-  /** A member is there that was not before. */
+  /** A member joined the cluster, or came back after failing or leaving. */
   join: [member: Member]
-  /** A member left on purpose. */
+  /** A member left gracefully. */
   leave: [member: Member]
-  /** A member was found dead. */
+  /** A member was declared failed. */
   fail: [member: Member]
-  /** A member's tags (or address) changed. */
+  /** A member's tags or address changed. */
   update: [member: Member]
-  /** A member did not answer; it has until the verdict to refute. */
+  /** The member named `from` suspects a member, which is declared failed unless it refutes the suspicion in time. */
   suspect: [member: Member, from: string]
-  /** A suspected member proved that it lives. */
+  /** A suspected member refuted the suspicion. */
   refute: [member: Member]
-  /** A failed or left member was forgotten. */
+  /** A failed or departed member was removed from the member list. */
   reap: [member: Member]
-  /** A user event. */
+  /** A user event arrived. */
   event: [event: UserEventDelivery]
-  /** A member asks: `query.respond(…)` answers, now or later, and need not. */
+  /** A query arrived. Call `query.respond()` before its deadline, or ignore it. */
   query: [query: ReceivedQuery]
-  /** A broadcast, this node's own among them. */
+  /** A broadcast arrived. Also emitted for this node's own broadcasts. */
   broadcast: [message: TopicMessage]
-  /** Two addresses claim one name. */
+  /** A second address, `claimant`, uses a member's name. */
   conflict: [member: Member, claimant: string]
-  /** Datagrams or streams to a member no longer get through while the other do, or do again. */
-  plane: [member: Member, plane: Plane, isUp: boolean]
-  /** This node is with a majority now, or no more, or others are missing. Here and below: with the option `partition`. */
+  /** Datagrams or streams to a member stopped working while the other transport still works, or recovered. */
+  transport: [member: Member, transport: TransportKind, isUp: boolean]
+  /** This node's quorum status or the set of unreachable members changed. Requires the `partition` option. */
   partition: [view: PartitionView]
-  /** A link between two members that are both there is cut, or is no more. */
-  linkCut: [link: CutLink, isCut: boolean]
-  /** Who was missing is back, and the cluster grows together: a phase has come so far. */
+  /** The network link between two live members failed or recovered. Requires the `partition` option. */
+  linkBroken: [link: BrokenLink, isBroken: boolean]
+  /** A phase of partition healing made progress. Requires the `partition` option. */
   healing: [progress: HealingProgress]
-  /** It has, or it took too long. */
+  /** Partition healing completed or timed out. Requires the `partition` option. */
   healed: [report: HealingReport]
-  /** This node's health score: 0 is well. */
+  /** This node's health score changed. 0 is healthy. */
   health: [score: number]
-  /** This node was accused and has answered with a higher incarnation. */
+  /** This node refuted a suspicion or failure report about itself by incrementing its incarnation number. */
   selfRefute: [incarnation: number]
-  /** Something is wrong that an operator should know; at most once a minute for the same peer and reason. */
+  /** A problem that needs an operator's attention. Emitted at most once a minute per peer and code. */
   warning: [warning: NodeWarning]
 }
 
-/** Something that an operator should know. */
+/** A problem that needs an operator's attention but does not stop the node. */
 export interface NodeWarning {
-  /** For example `ERR_WRONG_KEY`, `ERR_FOREIGN_LABEL`, `ERR_BAD_PACKET`. */
+  /** A machine-readable code, such as `ERR_WRONG_KEY`, `ERR_FOREIGN_LABEL` or `ERR_BAD_PACKET`. */
   readonly code: string
   readonly message: string
+  /** The host or address of the peer involved, if any. */
   readonly peer?: string | undefined
 }
 
-/** One element of {@link NodeOptions | a node's} event stream. `gap` says that the reader was too slow. */
+/**
+ * An item of `node.events()`. The types are those of {@link NodeEvents}, plus `gap`, which reports how many events were
+ * dropped because the consumer was too slow. `at` is in milliseconds since the Unix epoch.
+ */
 export type NodeEvent =
   | {
       readonly type: 'join' | 'leave' | 'fail' | 'update' | 'reap'
@@ -111,10 +125,10 @@ export type NodeEvent =
   | { readonly type: 'suspect'; readonly at: number; readonly member: Member; readonly from: string }
   | { readonly type: 'conflict'; readonly at: number; readonly member: Member; readonly claimant: string }
   | {
-      readonly type: 'plane'
+      readonly type: 'transport'
       readonly at: number
       readonly member: Member
-      readonly plane: Plane
+      readonly transport: TransportKind
       readonly isUp: boolean
     }
   | PartitionNodeEvent
@@ -126,7 +140,7 @@ export type NodeEvent =
   | { readonly type: 'warning'; readonly at: number; readonly warning: NodeWarning }
   | { readonly type: 'gap'; readonly at: number; readonly missed: number }
 
-/** Where the node's own log lines go; every method takes fields, then a message, as pino does. */
+/** A pino-compatible logger: every method takes an object of fields, then a message. */
 export interface Logger {
   debug(fields: object, message: string): void
   info(fields: object, message: string): void
@@ -134,104 +148,134 @@ export interface Logger {
   error(fields: object, message: string): void
 }
 
-/** Which application of memberlist a node speaks with: Serf, none, or Alertmanager. */
+/** The protocol that a node runs on top of memberlist: Serf's, none, or Alertmanager's. */
 export type Dialect = 'serf' | 'memberlist' | 'alertmanager'
 
-/** What packets travel over. */
+/** The network transport for packets. See {@link NodeOptions.transport}. */
 export type Transport = 'udp+tcp' | 'tcp' | 'alertmanager-tls'
 
-/** How to make a node. */
+/** Options for `createNode()`. */
 export interface NodeOptions {
-  /** Unique in the cluster, 1–128 bytes. Default: the host's name. */
+  /** The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name. */
   readonly name?: string
-  /** "host:port", numeric host; port 0 takes a free one. Default "127.0.0.1:7946". */
+  /**
+   * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
+   * `'127.0.0.1:7946'`.
+   */
   readonly bind?: string
-  /** What others are told, where it differs from `bind`. Needed when binding to 0.0.0.0 or [::]. */
+  /**
+   * The address at which other members reach this node. Default: `bind`, or the first external interface if `bind` is
+   * `0.0.0.0` or `[::]`. Set it explicitly in that case, and behind NAT.
+   */
   readonly advertise?: string
   /**
-   * Members to join, "host:port" or "name/host:port"; DNS names give all their addresses. Or where to look for them:
-   * "srv:_gossip._tcp.example.com", "file:/path", "exec:command". Retried until one answers.
+   * The seeds to join in the background, retried until one responds.
+   *
+   * A seed is `host:port` or `name/host:port` (a DNS name expands to all its addresses), or a discovery source:
+   * `srv:_gossip._tcp.example.com`, `file:/path` or `exec:command`.
    */
   readonly join?: string | readonly string[]
-  /** At most 512 bytes encoded. */
+  /** Key-value metadata that is visible to all members. At most 512 bytes when encoded. */
   readonly tags?: Readonly<Record<string, string>>
-  /** Base64 of 16, 24 or 32 bytes, or the bytes; of several the first encrypts and all decrypt. */
+  /**
+   * The cluster's AES-GCM encryption key: 16, 24 or 32 bytes, raw or as base64. With several keys, the first encrypts
+   * and all decrypt. Default: no encryption.
+   */
   readonly key?: string | Uint8Array | readonly (string | Uint8Array)[]
   /**
-   * Where the keys are kept, so that changes outlive the process: a JSON list as Serf's `-keyring-file`, the primary key
-   * first. It is rewritten when keys change. Give `key` only until it is there: it begins the file.
+   * The path of a file that persists the keys across restarts, in the format of Serf's `-keyring-file` (a JSON array,
+   * primary key first). The file is rewritten when the keys change. Pass `key` only on the first start, to create the
+   * file.
    */
   readonly keyring?: string
-  /** Binds every packet to this cluster: others are dropped. 1–255 bytes; memberlist's label (not known to Serf 0.9). */
+  /**
+   * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. This is memberlist's label, which
+   * Serf 0.9 does not support.
+   */
   readonly label?: string
-  /** Timing for the network: default 'lan'. */
+  /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName
-  /** Overrides of single settings of the profile. */
+  /** Overrides for individual SWIM settings of the profile. */
   readonly swim?: Partial<SwimOptions>
+  /** Overrides for individual Serf settings. See `SERF_DEFAULTS`. */
   readonly serf?: Partial<SerfOptions>
   /**
-   * Heartbeats as evidence for `swim`, beside its probes: a member whose silence reaches a φ is suspected, and may
-   * refute it. Default: none. Only members that have the option take part; memberlist and Serf are sent nothing.
+   * Enables a phi accrual failure detector (Hayashibara et al., 2004) alongside SWIM's probes. A member whose phi
+   * reaches the threshold becomes a suspect and can refute the suspicion. Heartbeats are exchanged only between members
+   * that set this option, never with memberlist or Serf. Default: disabled.
    */
   readonly accrual?: Partial<AccrualOptions>
   /**
-   * Whether this node takes part in broadcasts and topics, with settings of their repair. Default true in the dialect of
-   * Serf. Only members that have the option take part; memberlist and Serf are sent nothing.
+   * Enables broadcasts, topics, aggregates, CRDTs, stores and payload sharing. An object also overrides the settings
+   * for message repair. This traffic flows only between members that enable the option, never to memberlist or Serf.
+   * Default: `true` in the `serf` dialect, otherwise `false`.
    */
   readonly broadcasts?: boolean | Partial<RepairOptions>
   /**
-   * Whether this node is to know if it is with the majority of its cluster: see {@link HearsayNode.partition}. Default: no.
-   * Give it to all that decide, and the same `expected`: how many they are in the beginning. Others are sent nothing.
+   * Enables partition detection, which tracks whether this node is in the majority. See {@link HearsayNode.partition}.
+   * Set it on every voting member, with the same `expected` (the initial number of voters). Other members receive none
+   * of its traffic. Default: disabled.
    */
   readonly partition?: PartitionSettings
   /**
-   * 'serf' (default) speaks Serf's intents and events; 'memberlist' is a bare member; 'alertmanager' keeps the silences and
-   * the notification log of an Alertmanager cluster too: see {@link HearsayNode.alertmanager}.
+   * The protocol to run on top of memberlist. `'serf'` (default) adds tags, user events and queries. `'memberlist'` is
+   * plain membership. `'alertmanager'` replicates the silences and notification log of an Alertmanager cluster; see
+   * {@link HearsayNode.alertmanager}.
    */
   readonly dialect?: Dialect
   /**
-   * 'udp+tcp' (default) is memberlist's way. 'tcp' is for networks without UDP: packets travel over kept streams, which
-   * only hearsay's nodes know. With 'udp+tcp' that happens by itself for peers whom datagrams do not reach.
-   * 'alertmanager-tls' is that of Alertmanagers with `--cluster.tls-config`, and needs `tls`.
+   * The network transport.
+   *
+   * - `'udp+tcp'` (default): as in memberlist. Falls back to TCP for hearsay peers that UDP does not reach.
+   * - `'tcp'`: for networks without UDP. Packets use persistent TCP connections, which only hearsay nodes support.
+   * - `'alertmanager-tls'`: the transport of Alertmanager's `--cluster.tls-config`. Requires `tls`.
    */
   readonly transport?: Transport
   /**
-   * Mutual TLS for all streams: paths of PEM files. Whoever has no certificate from `ca` is refused, so every member must
-   * have the option; Serf knows no such. Datagrams are protected by `key` alone. Files that change are read again.
+   * The paths of PEM files that enable mutual TLS on all TCP connections. Peers without a certificate signed by `ca`
+   * are rejected, so every member needs this option; Serf does not support it. UDP traffic is protected only by `key`.
+   * The files are reloaded when they change.
    */
   readonly tls?: TlsFiles
-  /** Allows binding beyond loopback without a key. Default false. */
+  /** Allows binding to a non-loopback address without a key. Default: `false`. */
   readonly insecure?: boolean
-  /** Compresses what it sends. Default true, as Serf. */
+  /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
   readonly compress?: boolean
   /**
-   * A file in which the node keeps who is there and which events it has seen, so that after a restart it finds its cluster
-   * without a seed and gets no event twice. It is that of `serf agent -snapshot`. One file for each node. Default: none.
+   * The path of a file that records known members and event clocks, in the format of `serf agent -snapshot`. After a
+   * restart, the node uses it to rejoin without a seed and to skip events that it has already delivered. Each node
+   * needs its own file. Default: none.
    */
   readonly snapshot?: string | false
-  /** With a snapshot: whether the node goes back to its cluster by itself even if it had left. Default false. */
+  /**
+   * Whether to rejoin the cluster from the snapshot even after a graceful leave. Requires `snapshot`. Default: `false`.
+   */
   readonly rejoin?: boolean
-  /** Closes the node (without leaving) when aborted. */
+  /** Closes the node, without a graceful leave, when aborted. */
   readonly signal?: AbortSignal
+  /** Receives the node's warnings. Default: no logging. */
   readonly logger?: Logger
 }
 
-/** What became of a join. */
+/** The result of `node.join()`. */
 export interface JoinResult {
-  /** Addresses that answered, "host:port". */
+  /** The addresses that responded, as `host:port`. */
   readonly joined: readonly string[]
+  /** The addresses that could not be joined, each with the reason. */
   readonly failed: readonly { readonly address: string; readonly reason: string }[]
 }
 
-/** What became of a user event. */
+/** The result of `node.sendEvent()`. */
 export interface SendResult {
+  /** The event's Lamport time. */
   readonly ltime: number
-  /** Live members other than this one that gossip will carry it to. */
+  /** The number of other live members when the event was sent. Not a confirmation of delivery. */
   readonly recipients: number
 }
 
-/** Counters since the start, and the present. Plain data, cheap to read. */
+/** The result of `node.stats()`: counters since the node started, and current values. */
 export interface NodeStats {
+  /** The Lifeguard health score. 0 is healthy. */
   readonly health: number
   readonly incarnation: number
   readonly liveMembers: number
@@ -242,37 +286,41 @@ export interface NodeStats {
   readonly bytesReceived: number
   readonly streamsOpened: number
   readonly streamsAccepted: number
-  /** Connections closed unread, because others had too many open with us: 128 exchanges or 1024 links. */
-  readonly streamsRefused: number
-  /** Of the packets, those that went over a link because datagrams do not get through. */
-  readonly linkPacketsSent: number
-  readonly linkPacketsReceived: number
-  /** Dropped input by reason. */
+  /**
+   * Inbound TCP connections that were closed unread because a limit was reached: 128 request-response streams or 1024
+   * persistent connections.
+   */
+  readonly streamsRejected: number
+  /** The part of `packetsSent` that used a persistent TCP connection instead of UDP. */
+  readonly connectionPacketsSent: number
+  readonly connectionPacketsReceived: number
+  /** Dropped input, by error code. */
   readonly dropped: Readonly<Record<string, number>>
+  /** The number of messages in the gossip queue. */
   readonly queuedBroadcasts: number
-  /** Of them, news of members; intents to join and to leave; queries; user events. */
+  /** `queuedBroadcasts` by kind: membership updates, join and leave intents, queries, and user events. */
   readonly queues: Readonly<Record<'members' | 'intents' | 'queries' | 'events', number>>
-  /** Lamport times that the next intent, user event and query would get. */
+  /** The Lamport times of the next intent, user event and query. */
   readonly clocks: Readonly<Record<'member' | 'event' | 'query', number>>
-  /** How often this node's network coordinate had to be begun anew. */
+  /** How many times this node's network coordinate was reset. */
   readonly coordinateResets: number
   readonly suspicions: number
   readonly refutations: number
   readonly eventLoopLagMs: number
-  /** When the certificate of the option `tls` ends, ms since 1970. */
+  /** When the TLS certificate expires, in milliseconds since the Unix epoch. Only present with the `tls` option. */
   readonly certificateExpiresAt?: number
-  /** Probes that this node began, and those of them that nobody answered. */
+  /** The number of probes that this node started. `failedProbes` counts those that got no ack. */
   readonly probes: number
   readonly failedProbes: number
-  /** How long members took to answer a probe themselves. */
+  /** Round-trip times of direct probes. */
   readonly roundTrips: DurationStats
-  /** Exchanges of member tables that this node began. */
+  /** Durations of the push-pull exchanges that this node started. */
   readonly exchanges: ExchangeStats
-  /** Of the packets, the messages in them; and those over streams. */
+  /** Messages by channel and type. A packet can carry several messages. */
   readonly messagesSent: MessageTotals
   readonly messagesReceived: MessageTotals
-  /** Undefined if the node takes no part. */
+  /** Undefined if broadcasts are disabled. */
   readonly broadcasts?: BroadcastStats
-  /** Undefined if the node takes no part. */
+  /** Undefined if broadcasts are disabled. */
   readonly payloads?: PayloadStats
 }

@@ -1,74 +1,83 @@
 import type { PeerId } from '../core/env.ts'
-import type { FlowControl } from '../protocols/dissemination/index.ts'
+import type { TopicFlowControl } from '../protocols/dissemination/index.ts'
 import { HearsayError } from './errors.ts'
 import type { Runtime } from './runtime.ts'
-import type { TopicReader } from './topic-reader.ts'
+import type { TopicSubscriber } from './topic-subscriber.ts'
 
-/** A message that is to be published once nobody is too slow for it. */
-interface Held {
+/** A publish that is waiting for slow subscribers. */
+interface QueuedPublish {
   send(): void
   fail(error: HearsayError): void
 }
 
-/** After a pause so many messages leave at once, and after some ms as many more: readers may ask for the next pause. */
-const MAX_AT_ONCE = 64
-const BETWEEN_MS = 10
+/** After a pause, queued messages are sent in batches so that subscribers can request the next pause in time. */
+const RESUME_BATCH_SIZE = 64
+const RESUME_INTERVAL_MS = 10
 
-/** Readers of this node for whom others wait, and messages of this node that wait for the readers of others. */
+/**
+ * Applies backpressure in both directions: pauses publishers for slow local subscribers, and queues local messages for
+ * slow remote subscribers.
+ */
 export class Backpressure {
   readonly #runtime: Runtime
-  readonly #flow: FlowControl
+  readonly #flow: TopicFlowControl
   readonly #peerOf: (member: string) => PeerId | undefined
-  /** By topic: readers that are too slow. */
-  readonly #slow = new Map<string, Set<TopicReader>>()
-  readonly #held = new Map<string, Held[]>()
+  /** Slow local subscribers, by topic. */
+  readonly #slow = new Map<string, Set<TopicSubscriber>>()
+  readonly #queued = new Map<string, QueuedPublish[]>()
   #blocked = 0
 
-  constructor(runtime: Runtime, flow: FlowControl, peerOf: (member: string) => PeerId | undefined) {
+  constructor(runtime: Runtime, flow: TopicFlowControl, peerOf: (member: string) => PeerId | undefined) {
     this.#runtime = runtime
     this.#flow = flow
     this.#peerOf = peerOf
   }
 
-  /** Readers for whom authors wait. */
+  /** The number of local subscribers that are currently blocking publishers. */
   get blocking(): number {
-    return [...this.#slow.values()].reduce((sum, readers) => sum + readers.size, 0)
+    return [...this.#slow.values()].reduce((sum, subscribers) => sum + subscribers.size, 0)
   }
 
-  /** Messages that had to wait, so far. */
+  /** The total number of publishes that had to wait. */
   get blocked(): number {
     return this.#blocked
   }
 
-  hold(topic: string, reader: TopicReader, author: string): void {
+  hold(topic: string, subscriber: TopicSubscriber, publisher: string): void {
     const slow = this.#slow.get(topic) ?? new Set()
-    this.#slow.set(topic, slow.add(reader))
-    const peer = this.#peerOf(author)
+    this.#slow.set(topic, slow.add(subscriber))
+    const peer = this.#peerOf(publisher)
     if (peer !== undefined) this.#runtime.run(() => this.#flow.hold(topic, peer))
   }
 
-  release(topic: string, reader: TopicReader): void {
+  release(topic: string, subscriber: TopicSubscriber): void {
     const slow = this.#slow.get(topic)
-    if (slow?.delete(reader) !== true || slow.size > 0) return
+    if (slow?.delete(subscriber) !== true || slow.size > 0) return
     this.#slow.delete(topic)
     this.#runtime.run(() => this.#flow.release(topic))
   }
 
-  /** Whether a message must {@link wait}: somebody is too slow, or earlier ones wait still. */
+  /**
+   * Returns whether a new message must {@link wait}, because the topic is paused or earlier messages are still queued.
+   */
   mustWait(topic: string): boolean {
-    return this.#held.has(topic) || this.#flow.isPaused(topic)
+    return this.#queued.has(topic) || this.#flow.isPaused(topic)
   }
 
-  /** Sends when it may, after all that has waited for longer. @throws HearsayError ERR_ABORTED, ERR_CLOSED: then it does not */
+  /**
+   * Queues `send` until the topic resumes, in FIFO order.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`; `send` is then never called.
+   */
   wait<T>(topic: string, send: () => T, signal: AbortSignal | undefined): Promise<T> {
     this.#blocked++
     return new Promise((resolve, reject) => {
-      const queue = this.#held.get(topic) ?? []
+      const queue = this.#queued.get(topic) ?? []
       const onAbort = (): void => {
-        queue.splice(queue.indexOf(held), 1)
-        reject(new HearsayError('ERR_ABORTED', 'it was aborted while slow readers were waited for'))
+        queue.splice(queue.indexOf(queued), 1)
+        reject(new HearsayError('ERR_ABORTED', 'publish was aborted while waiting for slow subscribers'))
       }
-      const held: Held = {
+      const queued: QueuedPublish = {
         send: () => {
           signal?.removeEventListener('abort', onAbort)
           resolve(send())
@@ -76,24 +85,24 @@ export class Backpressure {
         fail: reject,
       }
       signal?.addEventListener('abort', onAbort, { once: true })
-      queue.push(held)
-      this.#held.set(topic, queue)
+      queue.push(queued)
+      this.#queued.set(topic, queue)
     })
   }
 
-  /** Nobody is too slow for a topic any more. */
+  /** Sends the queued messages of a topic that is no longer paused. */
   onResumed(topic: string): void {
-    const queue = this.#held.get(topic)
+    const queue = this.#queued.get(topic)
     if (queue === undefined) return
-    for (let sent = 0; sent < MAX_AT_ONCE && !this.#flow.isPaused(topic); sent++) queue.shift()?.send()
-    if (queue.length === 0) this.#held.delete(topic)
-    else if (!this.#flow.isPaused(topic)) this.#runtime.later(BETWEEN_MS, () => this.onResumed(topic))
+    for (let sent = 0; sent < RESUME_BATCH_SIZE && !this.#flow.isPaused(topic); sent++) queue.shift()?.send()
+    if (queue.length === 0) this.#queued.delete(topic)
+    else if (!this.#flow.isPaused(topic)) this.#runtime.later(RESUME_INTERVAL_MS, () => this.onResumed(topic))
   }
 
   close(): void {
-    const waiting = [...this.#held.values()].flat()
-    this.#held.clear()
-    const error = new HearsayError('ERR_CLOSED', 'the node was closed while slow readers were waited for')
-    for (const held of waiting) held.fail(error)
+    const waiting = [...this.#queued.values()].flat()
+    this.#queued.clear()
+    const error = new HearsayError('ERR_CLOSED', 'the node was closed while waiting for slow subscribers')
+    for (const queued of waiting) queued.fail(error)
   }
 }

@@ -1,16 +1,16 @@
 import { Fifo } from '../base/fifo.ts'
 
-/** What a bounded stream may be told. */
+/** Options for an async iterator with a bounded buffer. */
 export interface BoundedStreamOptions {
-  /** Ends the iteration. */
+  /** Ends the iteration when aborted. */
   readonly signal?: AbortSignal
-  /** Items that may wait for the reader; beyond, the oldest give way. Default 1024. */
+  /** The maximum number of buffered items. When the buffer is full, the oldest item is dropped. Default: 1024. */
   readonly limit?: number
 }
 
 const DEFAULT_LIMIT = 1024
 
-/** A queue between a node and one reader, which never grows without end: of what the reader is too slow for, the oldest gives way. */
+/** An async iterator with a bounded buffer and a single consumer. Drops the oldest item on overflow. */
 export class BoundedStream<T> implements AsyncIterableIterator<T> {
   protected readonly limit: number
   readonly #onEnd: (stream: BoundedStream<T>) => void
@@ -32,16 +32,16 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
     return this.#isEnded
   }
 
-  /** Items that wait for the reader. */
+  /** The number of buffered items. */
   get length(): number {
     return this.#queue.length
   }
 
   push(item: T): void {
     if (this.#isEnded) return
-    const reader = this.#waiting.shift()
-    if (reader !== undefined) {
-      reader({ done: false, value: item })
+    const consumer = this.#waiting.shift()
+    if (consumer !== undefined) {
+      consumer({ done: false, value: item })
       return
     }
     while (!this.hasRoom()) this.onDropped(this.#queue.shift() as T, item)
@@ -49,12 +49,12 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
     this.onQueued(item)
   }
 
-  /** Lets the reader have what waits, then ends. */
+  /** Ends the stream. Buffered items can still be read. */
   end(): void {
     if (this.#isEnded) return
     this.#isEnded = true
-    this.#signal?.removeEventListener('abort', this.#onAbort) // it may outlive many streams
-    for (const reader of this.#waiting.splice(0)) reader({ done: true, value: undefined })
+    this.#signal?.removeEventListener('abort', this.#onAbort) // the signal may outlive many streams
+    for (const consumer of this.#waiting.splice(0)) consumer({ done: true, value: undefined })
     this.#onEnd(this)
   }
 
@@ -78,17 +78,17 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
     return this
   }
 
-  /** Whether one item more may wait; there always is room for the first. */
+  /** Returns whether another item fits. Must return true when the buffer is empty. */
   protected hasRoom(): boolean {
     return !(this.#queue.length >= this.limit)
   }
 
-  /** An item waits for the reader. */
+  /** Called after an item is buffered. */
   protected onQueued(_item: T): void {}
 
-  /** The reader has taken an item that had waited. */
+  /** Called after the consumer takes an item from the buffer. */
   protected onTaken(_item: T): void {}
 
-  /** The oldest item gave way to a new one. */
+  /** Called when the oldest item is dropped to make room for a new one. */
   protected onDropped(_oldest: T, _newest: T): void {}
 }

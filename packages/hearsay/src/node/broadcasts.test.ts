@@ -9,20 +9,20 @@ function text({ payload }: TopicMessage): string {
   return Buffer.from(payload).toString()
 }
 
-describe('a broadcast', () => {
-  it('reaches every node once, its author too', async () => {
+describe('node.broadcast', () => {
+  it('reaches every node once, including the publisher', async () => {
     const net = virtualNetwork({ seed: 2, loss: 0.1 })
     const nodes = await clusterOf(net, 12)
-    const heard: string[] = []
+    const received: string[] = []
     for (const node of nodes)
-      node.on('broadcast', (message) => heard.push(`${node.name} ${message.from} ${text(message)}`))
+      node.on('broadcast', (message) => received.push(`${node.name} ${message.from} ${text(message)}`))
     const published = await net.settle(nodes[3]?.broadcast('hello') as Promise<{ id: string; sentTo: number }>)
     await net.advance(3000)
     expect(published.sentTo).toBeGreaterThan(0)
-    expect(heard.toSorted()).toEqual(nodes.map(({ name }) => `${name} n3 hello`).toSorted())
+    expect(received.toSorted()).toEqual(nodes.map(({ name }) => `${name} n3 hello`).toSorted())
   })
 
-  it('is told by the event stream with its id', async () => {
+  it('appears in the event stream with its id', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
     const events = b.events({ types: ['broadcast'] })
@@ -34,7 +34,7 @@ describe('a broadcast', () => {
     })
   })
 
-  it('that is too large, of a node that takes no part, or of one that is closed, is refused by name', async () => {
+  it('rejects an oversized payload, a node without broadcasts and a closed node', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'x' })
     await expect(node.broadcast(new Uint8Array(PAYLOAD_LIMIT + 1))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
@@ -43,30 +43,30 @@ describe('a broadcast', () => {
     await expect(node.broadcast('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     const bystander = await net.createNode({ name: 'y', broadcasts: false })
     await expect(bystander.broadcast('x')).rejects.toMatchObject({ code: 'ERR_UNSUPPORTED' })
-    await expect(net.createNode({ broadcasts: { keepMs: -1 } })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+    await expect(net.createNode({ broadcasts: { retentionMs: -1 } })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     await expect(net.createNode({ dialect: 'memberlist', broadcasts: true })).rejects.toMatchObject({
       code: 'ERR_BAD_OPTION',
     })
   })
 
-  it('passes by members that take no part', async () => {
+  it('skips members that have broadcasts disabled', async () => {
     const net = virtualNetwork()
     const nodes = [await net.createNode({ name: 'n0' })]
     for (let i = 1; i < 6; i++) nodes.push(await net.createNode({ name: `n${i}`, join: 'n0', broadcasts: i % 2 === 0 }))
-    const heard: string[] = []
-    for (const node of nodes) node.on('broadcast', () => heard.push(node.name))
+    const received: string[] = []
+    for (const node of nodes) node.on('broadcast', () => received.push(node.name))
     await net.settle(nodes[0]?.topic('t').ready({ minPeers: 2 }) as Promise<void>)
     await nodes[0]?.broadcast('x')
     await net.advance(2000)
-    expect(heard.toSorted()).toEqual(['n0', 'n2', 'n4'])
+    expect(received.toSorted()).toEqual(['n0', 'n2', 'n4'])
   })
 })
 
-describe('a topic', () => {
-  it('brings its messages to those who have it, in their authors’ order, through loss and a cut', async () => {
+describe('Topic', () => {
+  it('delivers in per-publisher order despite packet loss and a partition', async () => {
     const net = virtualNetwork({ seed: 4, loss: 0.2 })
     const nodes = await clusterOf(net, 8)
-    const heard = nodes.map((node) => {
+    const received = nodes.map((node) => {
       const texts: string[] = []
       node.topic('orders').on('message', (message) => texts.push(`${message.from} ${text(message)}`))
       return texts
@@ -79,9 +79,9 @@ describe('a topic', () => {
     }
     await net.advance(15_000)
     heal()
-    const isWhole = (): boolean => heard.every((texts) => texts.length === 60)
-    expect(await net.until(isWhole, 60_000)).toBeDefined()
-    for (const texts of heard) {
+    const isComplete = (): boolean => received.every((texts) => texts.length === 60)
+    await net.until(isComplete, 60_000)
+    for (const texts of received) {
       for (const from of ['n0', 'n3', 'n6']) {
         const own = texts.filter((line) => line.startsWith(`${from} `))
         expect(own).toEqual(Array.from({ length: 20 }, (_, i) => `${from} ${i}`))
@@ -89,7 +89,7 @@ describe('a topic', () => {
     }
   })
 
-  it('is read by iteration, which ends with the topic, the signal or the node', async () => {
+  it('ends its iterators when the topic closes, the signal aborts or the node closes', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
     const texts: string[] = []
@@ -113,69 +113,69 @@ describe('a topic', () => {
       { done: true, value: undefined },
     ])
     expect(() => b.topic('t')).toThrow('closed')
-    expect(() => a.topic('')).toThrow('takes 0 bytes')
-    expect(() => a.topic('x'.repeat(129))).toThrow('takes 129 bytes')
+    expect(() => a.topic('')).toThrow('is 0 bytes')
+    expect(() => a.topic('x'.repeat(129))).toThrow('is 129 bytes')
     expect(() => a.topic('t', { order: 'best' as 'none' })).toThrow('none, sender, causal')
     expect(() => a.topic('t', { signal: AbortSignal.abort() })).toThrow('aborted')
   })
 
-  it('does not lose what is published right after it was made, to a neighbour that comes later', async () => {
+  it('delivers a message that was published before the first neighbor connected', async () => {
     const net = virtualNetwork()
     const a = await net.createNode({ name: 'n0' })
     const b = await net.createNode({ name: 'n1' })
-    const heard: string[] = []
-    b.topic('t').on('message', (message) => heard.push(text(message)))
+    const received: string[] = []
+    b.topic('t').on('message', (message) => received.push(text(message)))
     expect(await a.topic('t').publish('early')).toMatchObject({ sentTo: 0 })
     await net.settle(b.join('n0'))
     await net.settle(b.topic('t').ready())
     await a.topic('t').publish('late')
     await net.advance(1000)
-    expect(heard).toEqual(['early', 'late'])
+    expect(received).toEqual(['early', 'late'])
   })
 
-  it('gives its messages ids that no message of another topic has', async () => {
+  it('assigns message ids that are unique across topics', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'x' })
     const ids = [await node.topic('a').publish('1'), await node.topic('b').publish('1'), await node.broadcast('1')]
     expect(new Set(ids.map(({ id }) => id)).size).toBe(3)
   })
 
-  it('by best effort brings nothing later, keeps nothing, and has nobody wait for what is missing', async () => {
+  it('does not retain, recover or wait for best-effort messages', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await clusterOf(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
-    const heard = [a, b, c].map((node) => {
+    const received = [a, b, c].map((node) => {
       const lines: string[] = []
       const topic = node.topic('prices', { order: 'causal' })
       topic.on('message', (message) => lines.push(`${text(message)} ${message.sequence}`))
       topic.on('gap', () => lines.push('gap'))
       return lines
     })
-    const prices = a.topic('prices', { delivery: 'best-effort', own: false })
+    const prices = a.topic('prices', { delivery: 'best-effort', includeOwn: false })
     prices.on('message', ({ from }) => expect(from).not.toBe('n0'))
     const heal = net.partition([a, b], [c])
     await prices.publish('one')
     await net.advance(20_000)
     heal()
-    await net.until(() => [a, b, c].every((node) => node.stats().broadcasts?.neighbours === 2))
+    await net.until(() => [a, b, c].every((node) => node.stats().broadcasts?.neighbors === 2))
     const { id } = await prices.publish('two')
     await net.advance(1000)
     await b.topic('prices', { order: 'causal' }).publish('repaired')
     await net.advance(100_000)
-    expect(heard).toEqual([
+    expect(received).toEqual([
       ['one 1', 'two 2', 'repaired 1'],
       ['one 1', 'two 2', 'repaired 1'],
       ['two 2', 'repaired 1'],
     ])
     expect((await net.settle(b.trace(id))).arrivals).toHaveLength(3)
-    expect(a.stats().broadcasts).toMatchObject({ keptBytes: 0, repaired: 0, lost: 0 })
+    expect(a.stats().broadcasts).toMatchObject({ retainedBytes: 0, repaired: 0, lost: 0 })
     expect(() => a.topic('t', { delivery: 'never' as 'repaired' })).toThrow('must be one of repaired, best-effort')
   })
 
-  it('tells a reader what it was too slow for, and leaves out this node’s own messages if asked to', async () => {
+  it('reports gaps to a slow subscriber and omits own messages with includeOwn: false', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
     const gaps: TopicGap[] = []
-    const slow = b.topic('t', { limit: 2, own: false })
+    const slow = b.topic('t', { limit: 2, includeOwn: false })
     slow.on('gap', (gap) => gaps.push(gap))
     const reader = slow.messages()
     for (let i = 0; i < 5; i++) await a.topic('t').publish(`${i}`)
@@ -186,10 +186,10 @@ describe('a topic', () => {
     expect(gaps).toEqual([1, 2, 3].map(() => ({ topic: 't', from: undefined, missed: 1, reason: 'slow' })))
   })
 
-  it('hands out an answer after its question everywhere, if it is causal', async () => {
+  it('delivers a reply after its cause on every node in causal order', async () => {
     const net = virtualNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
     const nodes = await clusterOf(net, 6)
-    const heard = nodes.map((node) => {
+    const received = nodes.map((node) => {
       const texts: string[] = []
       const topic = node.topic('chat', { order: 'causal' })
       topic.on('message', (message) => {
@@ -198,13 +198,13 @@ describe('a topic', () => {
       })
       return texts
     })
-    const asking = nodes[0]?.topic('chat', { order: 'causal' })
+    const questions = nodes[0]?.topic('chat', { order: 'causal' })
     for (let i = 0; i < 20; i++) {
-      await asking?.publish(`question ${i}`)
+      await questions?.publish(`question ${i}`)
       await net.advance(100)
     }
     await net.advance(5000)
-    for (const texts of heard) {
+    for (const texts of received) {
       expect(texts).toHaveLength(40)
       for (let i = 0; i < 20; i++) {
         expect(texts.indexOf(`question ${i}`)).toBeLessThan(texts.indexOf(`answer question ${i}`))

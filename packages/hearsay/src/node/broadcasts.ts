@@ -1,7 +1,7 @@
 import type { PeerId } from '../core/env.ts'
-import type { Event } from '../core/event.ts'
+import type { LayerEvent } from '../core/event.ts'
 import { hasFeature } from '../core/features.ts'
-import type { MemberView, NeighbourEvent } from '../core/ports.ts'
+import type { MemberView, NeighborEvent } from '../core/ports.ts'
 import type { Stack } from '../core/stack.ts'
 import {
   FLOW_TAGS,
@@ -14,12 +14,12 @@ import {
 } from '../core/tags.ts'
 import {
   DeliveryOrder,
-  FlowControl,
+  TopicFlowControl,
   Plumtree,
   type PlumtreeOptions,
-  type PostEvent,
-  type PostRef,
-  Repair,
+  type PublicationEvent,
+  type PublicationRef,
+  BroadcastRepair,
   type RepairEvent,
   type RepairOptions,
   type ResumedEvent,
@@ -27,74 +27,76 @@ import {
   Tracer,
 } from '../protocols/dissemination/index.ts'
 import { HyParView, type HyParViewOptions, Participants, Rendezvous } from '../protocols/sampling/index.ts'
-import { type AggregatedEvent, HybridClock, Values } from '../protocols/state/index.ts'
+import { type AggregatedEvent, HybridClock, CrdtReplicator } from '../protocols/state/index.ts'
 import { Backpressure } from './backpressure.ts'
 import { HearsayError } from './errors.ts'
-import { idOf } from './message-id.ts'
+import { formatMessageId } from './message-id.ts'
 import { Gauges } from './gauges.ts'
-import { ownBytes } from './own-bytes.ts'
+import { copyPayload } from './copy-payload.ts'
 import { Payloads } from './payloads/payloads.ts'
 import type { Runtime } from './runtime.ts'
 import { Topic, type TopicHost } from './topic.ts'
 import { checkTopic } from './topic-options.ts'
 import {
   type BroadcastStats,
-  type Published,
+  type PublishResult,
   type PublishOptions,
   type ReadyOptions,
   type TopicMessage,
   type TopicOptions,
 } from './topic-api.ts'
-import type { TopicReader } from './topic-reader.ts'
+import type { TopicSubscriber } from './topic-subscriber.ts'
 import { type MessageTrace, type TraceOptions, Tracing } from './tracing.ts'
-import { ReplicatedStores, type StoresListener } from './stores/replicated-stores.ts'
-import { ReplicatedValues } from './values/replicated-values.ts'
+import { StoreRegistry, type StoreRegistryHost } from './stores/store-registry.ts'
+import { CrdtRegistry } from './values/crdt-registry.ts'
 
-/** Bytes of one message: with all that is added to it, it fits into one packet of a link. */
+/** The maximum payload size in bytes, chosen so that a message and its headers fit in one TCP packet frame. */
 export const PAYLOAD_LIMIT = 61_440
-/** The topic of broadcasts has no name that a user could give. */
-const EVERYBODY = ''
+/** The topic behind `node.broadcast()`. User topics cannot have an empty name. */
+const BROADCAST_TOPIC = ''
 
-/** Neighbours enough for a tree of few levels: each costs a connection, and of announcements there are few. */
-const OVERLAY: Partial<HyParViewOptions> = { activeSize: 24, passiveSize: 48, restIntervalMs: 600_000 }
-/** What the tree misses is repaired, so it keeps little, and announces only what mends it. */
+/** A large active view keeps the tree shallow. Each neighbor costs a connection, but few announcements. */
+const OVERLAY: Partial<HyParViewOptions> = { activeSize: 24, passiveSize: 48, maxShuffleIntervalMs: 600_000 }
+/**
+ * The repair layer recovers what the tree misses, so the tree retains little and announces only enough to heal itself.
+ */
 const TREE: Partial<PlumtreeOptions> = {
-  channel: 'link',
+  channel: 'connection',
   announces: 'few',
-  // every node has work to do so long after a message; programs publish at round intervals, and would meet it each time
+  // not a round number: every node does work this long after a message, and would collide with periodic publishers
   settleMs: 223,
-  rememberMs: 30_000,
-  keepMs: 5000,
-  maxKeptBytes: 4 * 1024 * 1024,
+  seenTtlMs: 30_000,
+  retentionMs: 5000,
+  maxRetainedBytes: 4 * 1024 * 1024,
 }
 
-/** What broadcasts tell their node. */
-export interface BroadcastListener extends StoresListener {
+/** Callbacks from the broadcast subsystem to its node. */
+export interface BroadcastListener extends StoreRegistryHost {
   onBroadcast(message: TopicMessage): void
 }
 
 /**
- * Broadcasts and topics of a node: an overlay (HyParView) among the members that take part, a tree on it (Plumtree), and
- * repair of what the tree misses.
+ * A node's pub/sub subsystem: a HyParView overlay among the members that enable broadcasts, a Plumtree broadcast tree
+ * on that overlay, and a repair layer that recovers lost messages.
  */
 export class Broadcasts implements TopicHost {
-  /** What all have together of what each has. */
+  /** Cluster-wide aggregates. */
   readonly gauges: Gauges
-  /** What is too large for a message. */
+  /** Transfers of data that is too large for a message. */
   readonly payloads: Payloads
-  /** What every node may change. */
-  readonly values: ReplicatedValues
-  /** Maps that every node may change, and that outlive it. */
-  readonly stores: ReplicatedStores
+  /** CRDTs. */
+  readonly values: CrdtRegistry
+  /** Replicated key-value stores. */
+  readonly stores: StoreRegistry
   readonly #runtime: Runtime
   readonly #listener: BroadcastListener
   readonly #overlay: HyParView
   readonly #tree: Plumtree
-  readonly #repair: Repair
+  readonly #repair: BroadcastRepair
   readonly #tracing: Tracing
   readonly #backpressure: Backpressure
   readonly #topics = new Map<string, Set<Topic>>()
-  readonly #everybody: Topic
+  readonly #broadcastTopic: Topic
   readonly #waiting = new Set<() => void>()
   #missed = 0
   #isClosed = false
@@ -108,67 +110,71 @@ export class Broadcasts implements TopicHost {
   ) {
     this.#runtime = runtime
     this.#listener = listener
-    const takesPart = (member: MemberView): boolean => hasFeature(member, 'broadcasts')
-    const participants = stack.add({}, (env) => new Participants(env, { takesPart }))
+    const isEnabled = (member: MemberView): boolean => hasFeature(member, 'broadcasts')
+    const participants = stack.add({}, (env) => new Participants(env, { isParticipant: isEnabled }))
     const tracer = stack.add(TRACE_TAGS, (env) => new Tracer(env, participants))
     this.#tracing = new Tracing(runtime, tracer)
     this.gauges = new Gauges(stack, participants, runtime)
     this.#overlay = stack.add(HYPARVIEW_TAGS, (env) => new HyParView(env, OVERLAY, participants))
     this.#tree = stack.add(PLUMTREE_TAGS, (env) => new Plumtree(env, this.#overlay, TREE, tracer, participants))
-    this.#repair = stack.add(REPAIR_TAGS, (env) => new Repair(env, name, this.#tree, participants, options, tracer))
-    const flow = stack.add(FLOW_TAGS, (env) => new FlowControl(env))
+    this.#repair = stack.add(
+      REPAIR_TAGS,
+      (env) => new BroadcastRepair(env, name, this.#tree, participants, options, tracer),
+    )
+    const flow = stack.add(FLOW_TAGS, (env) => new TopicFlowControl(env))
     const peerOf = (member: string): PeerId | undefined =>
       member === name ? runtime.env.self : participants.byName.get(member)
     this.#backpressure = new Backpressure(runtime, flow, peerOf)
-    const meetings = stack.add(RENDEZVOUS_TAGS, (env) => new Rendezvous(env, name, participants))
-    this.payloads = new Payloads(stack, meetings, runtime, (warning) => listener.onWarning(warning))
+    const rendezvous = stack.add(RENDEZVOUS_TAGS, (env) => new Rendezvous(env, name, participants))
+    this.payloads = new Payloads(stack, rendezvous, runtime, (warning) => listener.onWarning(warning))
     const clock = new HybridClock(() => runtime.wallClock(), { node: runtime.env.random() })
-    const ports = { broadcasts: this.#tree, meetings, members: participants }
-    const values = stack.add(VALUES_TAGS, (env) => new Values(env, name, clock, ports))
-    this.values = new ReplicatedValues(runtime, values, listener)
-    this.stores = new ReplicatedStores(stack, { meetings, members: participants }, runtime, listener)
-    this.#everybody = this.#open(EVERYBODY, {})
-    this.#everybody.on('message', (message) => this.#listener.onBroadcast(message))
+    const ports = { broadcasts: this.#tree, rendezvous, members: participants }
+    const values = stack.add(VALUES_TAGS, (env) => new CrdtReplicator(env, name, clock, ports))
+    this.values = new CrdtRegistry(runtime, values, listener)
+    this.stores = new StoreRegistry(stack, { rendezvous, members: participants }, runtime, listener)
+    this.#broadcastTopic = this.#open(BROADCAST_TOPIC, {})
+    this.#broadcastTopic.on('message', (message) => this.#listener.onBroadcast(message))
   }
 
   stats(): BroadcastStats {
     const { payloads, duplicates, announcements } = this.#tree.counters
-    const { delivered, repaired, duplicates: again, lost } = this.#repair.counters
+    const { delivered, repaired, duplicates: repairDuplicates, lost } = this.#repair.counters
     return {
-      neighbours: this.neighbours,
+      neighbors: this.neighbors,
       sent: payloads,
       delivered,
-      duplicates: duplicates + again,
+      duplicates: duplicates + repairDuplicates,
       announced: announcements,
       repaired,
       lost,
-      keptBytes: this.#repair.keptBytes,
-      waiting: [...this.#topics.values()].flatMap((open) => [...open]).reduce((sum, { waiting }) => sum + waiting, 0),
+      retainedBytes: this.#repair.retainedBytes,
+      buffered: [...this.#topics.values()].flatMap((open) => [...open]).reduce((sum, { waiting }) => sum + waiting, 0),
       missed: this.#missed,
-      blocking: this.#backpressure.blocking,
-      blocked: this.#backpressure.blocked,
+      blockingSubscribers: this.#backpressure.blocking,
+      blockedPublishes: this.#backpressure.blocked,
     }
   }
 
-  /** Neighbours in the overlay. */
-  get neighbours(): number {
-    return this.#overlay.neighbours.length
+  /** The number of neighbors in the overlay. */
+  get neighbors(): number {
+    return this.#overlay.neighbors.length
   }
 
-  /** @throws HearsayError ERR_TOO_LARGE, ERR_CLOSED */
-  broadcast(payload: string | Uint8Array): Promise<Published> {
-    return this.#everybody.publish(payload)
+  /** @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`. */
+  broadcast(payload: string | Uint8Array): Promise<PublishResult> {
+    return this.#broadcastTopic.publish(payload)
   }
 
-  /** @throws HearsayError ERR_BAD_OPTION, ERR_CLOSED, ERR_ABORTED */
+  /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CLOSED` or `ERR_ABORTED`. */
   topic(name: string, options: TopicOptions): Topic {
     checkTopic(name, options)
     this.#assertOpen()
-    if (options.signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `topic "${name}" was aborted already`)
+    if (options.signal?.aborted === true)
+      throw new HearsayError('ERR_ABORTED', `cannot open topic "${name}": the signal is already aborted`)
     return this.#open(name, options)
   }
 
-  /** @throws HearsayError ERR_BAD_OPTION, ERR_ABORTED, ERR_CLOSED */
+  /** @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`. */
   trace(id: string, options: TraceOptions): Promise<MessageTrace> {
     return this.#tracing.trace(id, options, this.#listener.names())
   }
@@ -176,28 +182,29 @@ export class Broadcasts implements TopicHost {
   async publish(
     name: string,
     payload: Uint8Array,
-    after: (() => readonly PostRef[]) | undefined,
+    dependencies: (() => readonly PublicationRef[]) | undefined,
     { signal }: PublishOptions,
-  ): Promise<Published> {
+  ): Promise<PublishResult> {
     this.#assertOpen()
-    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'it was aborted before it was published')
+    if (signal?.aborted === true)
+      throw new HearsayError('ERR_ABORTED', 'publish was aborted before the message was sent')
     if (payload.length > PAYLOAD_LIMIT) {
-      const advice = 'send a reference to the data, or its parts'
-      const message = `a message of ${payload.length} bytes is over the limit of ${PAYLOAD_LIMIT}: ${advice}`
+      const advice = 'send a reference to the data, or split it'
+      const message = `message of ${payload.length} bytes exceeds the limit of ${PAYLOAD_LIMIT}: ${advice}`
       throw new HearsayError('ERR_TOO_LARGE', message)
     }
     const published = this.#backpressure.mustWait(name)
-      ? await this.#sendLater(name, payload, after, signal)
-      : this.#send(name, payload, after)
+      ? await this.#sendLater(name, payload, dependencies, signal)
+      : this.#send(name, payload, dependencies)
     await this.#runtime.drained()
     return published
   }
 
   async ready({ minPeers = 1, signal }: ReadyOptions): Promise<void> {
-    while (!(this.#repair.isReady && this.neighbours >= minPeers)) {
+    while (!(this.#repair.isReady && this.neighbors >= minPeers)) {
       if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for peers was aborted')
       this.#assertOpen()
-      await this.#change(signal)
+      await this.#nextChange(signal)
     }
   }
 
@@ -207,7 +214,7 @@ export class Broadcasts implements TopicHost {
     if (open?.size === 0) this.#topics.delete(topic.name)
   }
 
-  /** Tells the neighbours that this node goes. */
+  /** Notifies the neighbors that this node is leaving. */
   leave(): void {
     this.values.close()
     this.payloads.leave()
@@ -225,19 +232,20 @@ export class Broadcasts implements TopicHost {
     await Promise.all([this.payloads.close(), this.stores.close()])
   }
 
-  /** A fact from the stack: what concerns broadcasts is dealt with. */
-  onEvent(event: Event): void {
-    const fact = event as RepairEvent | NeighbourEvent | TracedEvent | ResumedEvent | AggregatedEvent
-    if (fact.type === 'post') this.#onPost(fact)
-    else if (fact.type === 'traced') this.#tracing.onTraced(fact)
-    else if (fact.type === 'aggregated') this.gauges.onAggregated(fact)
-    else if (fact.type === 'resumed') this.#backpressure.onResumed(fact.topic)
-    else if (fact.type === 'post-gap') for (const topic of this.#topics.get(fact.topic) ?? []) topic.take(fact)
-    else if (fact.type === 'repair-ready' || fact.type === 'neighbour') this.#wake()
+  /** Handles a layer event. Unrelated events are ignored. */
+  onEvent(event: LayerEvent): void {
+    const layerEvent = event as RepairEvent | NeighborEvent | TracedEvent | ResumedEvent | AggregatedEvent
+    if (layerEvent.type === 'publication') this.#onPublication(layerEvent)
+    else if (layerEvent.type === 'traced') this.#tracing.onTraced(layerEvent)
+    else if (layerEvent.type === 'aggregated') this.gauges.onAggregated(layerEvent)
+    else if (layerEvent.type === 'resumed') this.#backpressure.onResumed(layerEvent.topic)
+    else if (layerEvent.type === 'publication-gap')
+      for (const topic of this.#topics.get(layerEvent.topic) ?? []) topic.receive(layerEvent)
+    else if (layerEvent.type === 'repair-ready' || layerEvent.type === 'neighbor') this.#wake()
     else {
-      this.payloads.onEvent(fact)
-      this.values.onEvent(fact)
-      this.stores.onEvent(fact)
+      this.payloads.onEvent(layerEvent)
+      this.values.onEvent(layerEvent)
+      this.stores.onEvent(layerEvent)
     }
   }
 
@@ -257,64 +265,66 @@ export class Broadcasts implements TopicHost {
     this.#missed++
   }
 
-  hold(topic: string, reader: TopicReader, author: string): void {
-    this.#backpressure.hold(topic, reader, author)
+  hold(topic: string, subscriber: TopicSubscriber, publisher: string): void {
+    this.#backpressure.hold(topic, subscriber, publisher)
   }
 
-  release(topic: string, reader: TopicReader): void {
-    this.#backpressure.release(topic, reader)
+  release(topic: string, subscriber: TopicSubscriber): void {
+    this.#backpressure.release(topic, subscriber)
   }
 
-  /** The payload is copied: its owner may write to it while it waits. */
+  /** Copies the payload, because the caller may modify it while the message is queued. */
   #sendLater(
     name: string,
     payload: Uint8Array,
-    after: (() => readonly PostRef[]) | undefined,
+    dependencies: (() => readonly PublicationRef[]) | undefined,
     signal: AbortSignal | undefined,
-  ): Promise<Published> {
-    const copy = ownBytes(payload)
-    return this.#backpressure.wait(name, () => this.#send(name, copy, after), signal)
+  ): Promise<PublishResult> {
+    const copy = copyPayload(payload)
+    return this.#backpressure.wait(name, () => this.#send(name, copy, dependencies), signal)
   }
 
-  #send(name: string, payload: Uint8Array, after: (() => readonly PostRef[]) | undefined): Published {
+  #send(name: string, payload: Uint8Array, dependencies: (() => readonly PublicationRef[]) | undefined): PublishResult {
     const sentTo = this.#tree.eager.size
     const ref = this.#runtime.run(() =>
-      after === undefined ? this.#repair.publishLoose(name, payload) : this.#repair.publish(name, payload, after()),
+      dependencies === undefined
+        ? this.#repair.publishBestEffort(name, payload)
+        : this.#repair.publish(name, payload, dependencies()),
     )
-    return { id: idOf(ref), sequence: ref.sequence, sentTo }
+    return { id: formatMessageId(ref), sequence: ref.sequence, sentTo }
   }
 
   #open(name: string, options: TopicOptions): Topic {
     const { order = 'sender' } = options
-    const held = order === 'none' ? undefined : new DeliveryOrder(order, this.#repair.begin(name))
-    const topic = new Topic(this, name, options, held)
+    const ordering = order === 'none' ? undefined : new DeliveryOrder(order, this.#repair.begin(name))
+    const topic = new Topic(this, name, options, ordering)
     const open = this.#topics.get(name) ?? new Set()
     this.#topics.set(name, open.add(topic))
     return topic
   }
 
-  #onPost(event: PostEvent): void {
-    for (const topic of this.#topics.get(event.post.topic) ?? []) topic.take(event)
+  #onPublication(event: PublicationEvent): void {
+    for (const topic of this.#topics.get(event.publication.topic) ?? []) topic.receive(event)
   }
 
   #assertOpen(): void {
     if (this.#isClosed) throw new HearsayError('ERR_CLOSED', 'the node is closed')
   }
 
-  /** Resolves when something has changed that may have been waited for. */
-  #change(signal: AbortSignal | undefined): Promise<void> {
+  /** Resolves when the readiness condition may have changed, or the signal is aborted. */
+  #nextChange(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
-      const go = (): void => {
-        signal?.removeEventListener('abort', go)
-        this.#waiting.delete(go)
+      const wake = (): void => {
+        signal?.removeEventListener('abort', wake)
+        this.#waiting.delete(wake)
         resolve()
       }
-      this.#waiting.add(go)
-      signal?.addEventListener('abort', go, { once: true })
+      this.#waiting.add(wake)
+      signal?.addEventListener('abort', wake, { once: true })
     })
   }
 
   #wake(): void {
-    for (const go of [...this.#waiting]) go()
+    for (const wake of [...this.#waiting]) wake()
   }
 }

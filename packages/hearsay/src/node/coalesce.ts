@@ -1,16 +1,24 @@
 import type { NodeEvent } from './api.ts'
-import { COALESCE_DEFAULTS, type CoalescedEvent, type CoalescePeriods, Coalescer, type Later } from './coalescer.ts'
+import { COALESCE_DEFAULTS, type CoalescedEvent, type CoalescePeriods, Coalescer, type Schedule } from './coalescer.ts'
 
 /**
- * Merges the events of a stream for a handler that is expensive to call: `for await (const event of
- * coalesce(node.events()))`. It ends with the stream. What a slow reader misses is told by the stream itself.
- * @param periods for how long events wait for others like them: Serf's 3 s at most, 1 s of quiet
- * @param later the clock; default that of this process
+ * Batches a node's events, as the Serf agent does, for a handler that is expensive to call.
+ *
+ * Member events of the same type are merged into one event with a `members` array. Of the user events sent with
+ * `coalesce: true`, only the latest per name is kept. All other events, including `gap`, pass through immediately. The
+ * iterator ends when `events` ends.
+ *
+ * @param periods - How long to collect events. Default: until 1 second passes without an event, for at most 3 seconds.
+ * @param later - Schedules a timer. Default: `setTimeout`.
+ * @example
+ * for await (const event of coalesce(node.events())) {
+ *   if (event.type === 'join') console.log(`${event.members.length} members joined`)
+ * }
  */
 export async function* coalesce(
   events: AsyncIterable<NodeEvent>,
   periods: CoalescePeriods = COALESCE_DEFAULTS,
-  later: Later = afterAll,
+  later: Schedule = scheduleTimeout,
 ): AsyncGenerator<CoalescedEvent, void> {
   const ready: CoalescedEvent[] = []
   let wake = (): void => {}
@@ -28,7 +36,7 @@ export async function* coalesce(
       const result = await Promise.race([next, woken])
       if (result === undefined) continue
       if (result.done === true) break
-      coalescer.take(result.value)
+      coalescer.push(result.value)
       next = source.next()
     }
     coalescer.end()
@@ -39,7 +47,7 @@ export async function* coalesce(
   }
 }
 
-function afterAll(delayMs: number, action: () => void): () => void {
+function scheduleTimeout(delayMs: number, action: () => void): () => void {
   const timer = setTimeout(action, delayMs)
   return () => clearTimeout(timer)
 }

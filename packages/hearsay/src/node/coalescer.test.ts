@@ -4,8 +4,8 @@ import type { Member, NodeEvent } from './api.ts'
 import { coalesce } from './coalesce.ts'
 import { type CoalescedEvent, Coalescer, type MemberChange } from './coalescer.ts'
 
-/** A coalescer in virtual time, and what comes out of it, with its time. */
-class Setting {
+/** A coalescer on a fake clock that records its output with timestamps. */
+class Harness {
   readonly delivered: string[] = []
   readonly coalescer: Coalescer
   #now = 0
@@ -34,12 +34,12 @@ class Setting {
   }
 
   member(type: MemberChange, name: string): void {
-    this.coalescer.take({ type, at: this.#now, member: { name } as Member })
+    this.coalescer.push({ type, at: this.#now, member: { name } as Member })
   }
 
   event(name: string, ltime: number, text = '', isMerged = true): void {
     const event = { name, ltime, payload: Buffer.from(text), coalesce: isMerged }
-    this.coalescer.take({ type: 'event', at: this.#now, event })
+    this.coalescer.push({ type: 'event', at: this.#now, event })
   }
 }
 
@@ -49,54 +49,54 @@ function describeEvent(event: CoalescedEvent): string {
   return `event ${event.event.name} ${event.event.ltime} ${Buffer.from(event.event.payload).toString()}`.trimEnd()
 }
 
-describe('changes of members', () => {
-  it('are told together once a second was quiet', () => {
-    const setting = new Setting()
+describe('coalescing membership events', () => {
+  it('emits a batch after one quiet second', () => {
+    const harness = new Harness()
     for (const name of ['a', 'b', 'c']) {
-      setting.member('join', name)
-      setting.advance(500)
+      harness.member('join', name)
+      harness.advance(500)
     }
-    setting.advance(5000)
-    expect(setting.delivered).toEqual(['2000 join a+b+c'])
+    harness.advance(5000)
+    expect(harness.delivered).toEqual(['2000 join a+b+c'])
   })
 
-  it('wait three seconds at most', () => {
-    const setting = new Setting()
+  it('delays events by at most three seconds', () => {
+    const harness = new Harness()
     for (let i = 0; i < 10; i++) {
-      setting.member('join', `m${i}`)
-      setting.advance(500)
+      harness.member('join', `m${i}`)
+      harness.advance(500)
     }
-    setting.advance(5000)
-    expect(setting.delivered).toEqual(['3000 join m0+m1+m2+m3+m4+m5', '5500 join m6+m7+m8+m9'])
+    harness.advance(5000)
+    expect(harness.delivered).toEqual(['3000 join m0+m1+m2+m3+m4+m5', '5500 join m6+m7+m8+m9'])
   })
 
-  it('count as the last one, and not if that is what was told before', () => {
-    const setting = new Setting()
-    setting.member('join', 'a')
-    setting.advance(2000)
-    setting.member('fail', 'a')
-    setting.member('join', 'a')
-    setting.member('update', 'b')
-    setting.advance(2000)
-    setting.member('update', 'b')
-    setting.member('fail', 'a')
-    setting.advance(2000)
-    expect(setting.delivered).toEqual(['1000 join a', '3000 update b', '5000 fail a', '5000 update b'])
+  it('emits only the last change, and only if it differs from the previous one', () => {
+    const harness = new Harness()
+    harness.member('join', 'a')
+    harness.advance(2000)
+    harness.member('fail', 'a')
+    harness.member('join', 'a')
+    harness.member('update', 'b')
+    harness.advance(2000)
+    harness.member('update', 'b')
+    harness.member('fail', 'a')
+    harness.advance(2000)
+    expect(harness.delivered).toEqual(['1000 join a', '3000 update b', '5000 fail a', '5000 update b'])
   })
 })
 
-describe('user events', () => {
-  it('that may be merged are those of the latest time of their name', () => {
-    const setting = new Setting()
-    setting.event('deploy', 5, 'old')
-    setting.event('deploy', 7, 'one')
-    setting.event('deploy', 6, 'late')
-    setting.event('deploy', 7, 'other')
-    setting.event('config', 1)
-    setting.advance(2000)
-    setting.event('deploy', 3)
-    setting.coalescer.end()
-    expect(setting.delivered).toEqual([
+describe('coalescing user events', () => {
+  it('keeps the events with the highest Lamport time per name', () => {
+    const harness = new Harness()
+    harness.event('deploy', 5, 'old')
+    harness.event('deploy', 7, 'one')
+    harness.event('deploy', 6, 'late')
+    harness.event('deploy', 7, 'other')
+    harness.event('config', 1)
+    harness.advance(2000)
+    harness.event('deploy', 3)
+    harness.coalescer.end()
+    expect(harness.delivered).toEqual([
       '1000 event deploy 7 one',
       '1000 event deploy 7 other',
       '1000 event config 1',
@@ -104,31 +104,31 @@ describe('user events', () => {
     ])
   })
 
-  it('that may not pass at once, as does whatever else happens', () => {
-    const setting = new Setting()
-    setting.event('deploy', 5, 'a', false)
-    setting.event('deploy', 6, 'b', false)
-    setting.coalescer.take({ type: 'gap', at: 0, missed: 3 })
-    expect(setting.delivered).toEqual(['0 event deploy 5 a', '0 event deploy 6 b', '0 gap'])
+  it('passes other events through immediately', () => {
+    const harness = new Harness()
+    harness.event('deploy', 5, 'a', false)
+    harness.event('deploy', 6, 'b', false)
+    harness.coalescer.push({ type: 'gap', at: 0, missed: 3 })
+    expect(harness.delivered).toEqual(['0 event deploy 5 a', '0 event deploy 6 b', '0 gap'])
   })
 })
 
-describe('a stream of events that is merged', () => {
-  it('has what the node tells, together, and ends with the node', async () => {
+describe('coalesce', () => {
+  it('batches the events of a node and ends when the node closes', async () => {
     const network = virtualNetwork()
     const a = await network.createNode({ name: 'a' })
-    const setting = new Setting()
+    const harness = new Harness()
     const merged: string[] = []
     const reading = (async () => {
       const types: NodeEvent['type'][] = ['join', 'event']
-      const stream = coalesce(a.events({ types }), undefined, (delayMs, action) => setting.later(delayMs, action))
+      const stream = coalesce(a.events({ types }), undefined, (delayMs, action) => harness.later(delayMs, action))
       for await (const event of stream) merged.push(describeEvent(event))
     })()
     for (const [i, name] of ['b', 'c'].entries()) {
       await network.createNode({ name, join: 'a' })
       await network.until(() => a.members().length === i + 2)
     }
-    setting.advance(1000)
+    harness.advance(1000)
     await network.advance(1)
     for (const text of ['v1', 'v2']) a.sendEvent('deploy', text, { coalesce: true })
     await network.advance(1)

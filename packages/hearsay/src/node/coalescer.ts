@@ -1,85 +1,86 @@
 import type { Member, NodeEvent, UserEventDelivery } from './api.ts'
 
 const CHANGES = ['join', 'leave', 'fail', 'update', 'reap'] as const
-/** What may happen to members. */
+/** The types of membership event that are coalesced. */
 export type MemberChange = (typeof CHANGES)[number]
 type MemberEvent = Extract<NodeEvent, { readonly type: MemberChange }>
 
-/** Members to whom the same has happened. */
+/** A batch of membership events of the same type. */
 export interface MembersEvent {
   readonly type: MemberChange
-  /** When it was told of the last of them. */
+  /** The time of the last event in the batch, in milliseconds since the Unix epoch. */
   readonly at: number
   readonly members: readonly Member[]
 }
 
-/** An event as handlers get it: those of members together, all others as they are. */
+/** An item of `coalesce()`: a batch of membership events, or any other node event unchanged. */
 export type CoalescedEvent = MembersEvent | Exclude<NodeEvent, MemberEvent>
 
-/** For how long events wait for others like them. */
+/** How long `coalesce()` collects events before it emits them. */
 export interface CoalescePeriods {
-  /** From the first on at most, ms. */
+  /** The maximum delay after the first event, in milliseconds. */
   readonly maxMs: number
-  /** After the last, ms. */
+  /** The quiet period after the last event, in milliseconds. */
   readonly quietMs: number
 }
 
-/** Those of Serf's agent. */
+/** The coalescing periods of the Serf agent: at most 3 seconds, with a quiet period of 1 second. */
 export const COALESCE_DEFAULTS: CoalescePeriods = { maxMs: 3000, quietMs: 1000 }
 
-/** Calls back once after a time. @returns what cancels it */
-export type Later = (delayMs: number, action: () => void) => () => void
+/** Schedules `action` to run once after a delay. Returns a function that cancels it. */
+export type Schedule = (delayMs: number, action: () => void) => () => void
 
-/** Events of one kind that wait, and the two timers that end that. */
+/** A debounce window with a maximum delay. */
 class Window {
   readonly #periods: CoalescePeriods
-  readonly #later: Later
+  readonly #later: Schedule
   readonly #flush: () => void
-  #cancelMost: (() => void) | undefined
+  #cancelMax: (() => void) | undefined
   #cancelQuiet: () => void = () => {}
 
-  constructor(periods: CoalescePeriods, later: Later, flush: () => void) {
+  constructor(periods: CoalescePeriods, later: Schedule, flush: () => void) {
     this.#periods = periods
     this.#later = later
     this.#flush = flush
   }
 
-  /** One more waits. */
+  /** Opens the window if necessary and restarts the quiet period. */
   touch(): void {
-    this.#cancelMost ??= this.#later(this.#periods.maxMs, () => this.end())
+    this.#cancelMax ??= this.#later(this.#periods.maxMs, () => this.end())
     this.#cancelQuiet()
     this.#cancelQuiet = this.#later(this.#periods.quietMs, () => this.end())
   }
 
   end(): void {
-    this.#cancelMost?.()
-    this.#cancelMost = undefined
+    this.#cancelMax?.()
+    this.#cancelMax = undefined
     this.#cancelQuiet()
     this.#flush()
   }
 }
 
 /**
- * Merges events before handlers see them, as Serf's agent does: of a member only the last change counts, and nothing at
- * all if that is what was told last; of user events that allow it, those of a name with the latest Lamport time. Whoever
- * starts a program for each event is thereby spared hundreds of them when a cluster changes. All other events pass at once.
+ * Coalesces events as the Serf agent does, so that a cluster change does not start hundreds of handlers.
+ *
+ * Only a member's last change is emitted, and only if it differs from the previously emitted one. Of coalescable user
+ * events, those with the highest Lamport time per name are emitted. All other events pass through immediately.
  */
 export class Coalescer {
   readonly #deliver: (event: CoalescedEvent) => void
   readonly #changed = new Map<string, MemberEvent>()
-  /** What was told last of each member. */
-  readonly #told = new Map<string, MemberChange>()
+  /** The last change emitted for each member. */
+  readonly #lastEmitted = new Map<string, MemberChange>()
   readonly #latest = new Map<string, { readonly at: number; readonly event: UserEventDelivery }[]>()
   readonly #members: Window
   readonly #events: Window
 
-  constructor(deliver: (event: CoalescedEvent) => void, later: Later, periods: CoalescePeriods = COALESCE_DEFAULTS) {
+  constructor(deliver: (event: CoalescedEvent) => void, later: Schedule, periods: CoalescePeriods = COALESCE_DEFAULTS) {
     this.#deliver = deliver
     this.#members = new Window(periods, later, () => this.#flushMembers())
     this.#events = new Window(periods, later, () => this.#flushEvents())
   }
 
-  take(event: NodeEvent): void {
+  push(event: NodeEvent): void {
     if (isMemberEvent(event)) {
       this.#changed.set(event.member.name, event)
       this.#members.touch()
@@ -89,13 +90,13 @@ export class Coalescer {
     } else this.#deliver(event)
   }
 
-  /** Delivers at once what waits: nothing more will come. */
+  /** Flushes all pending events. */
   end(): void {
     this.#members.end()
     this.#events.end()
   }
 
-  /** Events of one Lamport time know nothing of each other, so none replaces the other. */
+  /** Events with the same Lamport time are concurrent, so all of them are kept. */
   #keepLatest({ at, event }: { readonly at: number; readonly event: UserEventDelivery }): void {
     const known = this.#latest.get(event.name)
     const ltime = known?.[0]?.event.ltime ?? -1
@@ -104,22 +105,21 @@ export class Coalescer {
   }
 
   #flushMembers(): void {
-    const news = [...this.#changed.values()].filter(
-      ({ type, member }) => type === 'update' || this.#told.get(member.name) !== type,
+    const changes = [...this.#changed.values()].filter(
+      ({ type, member }) => type === 'update' || this.#lastEmitted.get(member.name) !== type,
     )
     this.#changed.clear()
     for (const type of CHANGES) {
-      const same = news.filter((event) => event.type === type)
+      const same = changes.filter((event) => event.type === type)
       for (const { member } of same) this.#remember(member.name, type)
       const at = same.at(-1)?.at
       if (at !== undefined) this.#deliver({ type, at, members: same.map(({ member }) => member) })
     }
   }
 
-  /** Who is forgotten by all need not be remembered here. */
   #remember(name: string, type: MemberChange): void {
-    if (type === 'reap') this.#told.delete(name)
-    else this.#told.set(name, type)
+    if (type === 'reap') this.#lastEmitted.delete(name)
+    else this.#lastEmitted.set(name, type)
   }
 
   #flushEvents(): void {

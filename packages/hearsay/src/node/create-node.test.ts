@@ -14,7 +14,7 @@ const FAST = { probeIntervalMs: 100, probeTimeoutMs: 50, gossipIntervalMs: 20, s
 const KEY = Buffer.alloc(32, 1).toString('base64')
 const OTHER_KEY = Buffer.alloc(32, 2).toString('base64')
 
-async function make(name: string, options: NodeOptions = {}): Promise<HearsayNode> {
+async function startNode(name: string, options: NodeOptions = {}): Promise<HearsayNode> {
   const node = await createNode({ name, bind: '127.0.0.1:0', swim: FAST, serf: { leavePropagateMs: 50 }, ...options })
   open.push(node)
   return node
@@ -31,83 +31,83 @@ afterEach(async () => {
 })
 
 describe('nodes on real sockets', () => {
-  it('find each other, share tags, tell events once, and see one leave', async () => {
-    const a = await make('a', { tags: { role: 'web' } })
-    const b = await make('b', { join: a.address })
-    const c = await make('c', { join: [b.address] })
+  it('join, share tags, deliver events once and observe a leave', async () => {
+    const a = await startNode('a', { tags: { role: 'web' } })
+    const b = await startNode('b', { join: a.address })
+    const c = await startNode('c', { join: [b.address] })
     await Promise.all([b.ready, c.ready])
-    await waitUntil('all see three', () => [a, b, c].every((node) => node.members().length === 3))
+    await waitUntil('all nodes list three members', () => [a, b, c].every((node) => node.members().length === 3))
     expect(c.member('a')?.tags).toEqual({ role: 'web' })
-    const heard: string[] = []
-    for (const node of [a, b, c]) node.on('event', (event) => heard.push(`${node.name}:${event.name}`))
+    const received: string[] = []
+    for (const node of [a, b, c]) node.on('event', (event) => received.push(`${node.name}:${event.name}`))
     expect(b.sendEvent('deploy', 'v1')).toEqual({ ltime: 1, recipients: 2 })
-    await waitUntil('all heard', () => heard.length >= 3)
+    await waitUntil('all nodes receive the event', () => received.length >= 3)
     a.setTags({ role: 'db' })
     await waitUntil('tags arrive', () => c.member('a')?.tags['role'] === 'db')
     await c.leave()
     await waitUntil('c has left', () => statuses(a)['c'] === 'left')
-    expect(heard.sort()).toEqual(['a:deploy', 'b:deploy', 'c:deploy'])
+    expect(received.sort()).toEqual(['a:deploy', 'b:deploy', 'c:deploy'])
   })
 
-  it('find the dead and see them come back under their old name, whatever their incarnation was', async () => {
-    const a = await make('a')
-    const b = await make('b', { join: a.address })
+  it('detect a failure and accept a restart under the same name with a lower incarnation', async () => {
+    const a = await startNode('a')
+    const b = await startNode('b', { join: a.address })
     await b.ready
-    b.setTags({ life: '1' })
-    b.setTags({ life: '2' })
-    await waitUntil('tags arrive', () => a.member('b')?.tags['life'] === '2')
+    b.setTags({ revision: '1' })
+    b.setTags({ revision: '2' })
+    await waitUntil('tags arrive', () => a.member('b')?.tags['revision'] === '2')
     await b.close()
-    await waitUntil('b is found failed', () => statuses(a)['b'] === 'failed')
-    const again = await make('b', { join: a.address, bind: b.address })
-    await again.ready
+    await waitUntil('b is marked failed', () => statuses(a)['b'] === 'failed')
+    const restarted = await startNode('b', { join: a.address, bind: b.address })
+    await restarted.ready
     await waitUntil('b is back', () => statuses(a)['b'] === 'alive')
-    expect(again.incarnation).toBeGreaterThan(1)
+    expect(restarted.incarnation).toBeGreaterThan(1)
   })
 
-  it('let a name come back from another address once its holder is dead', async () => {
-    const a = await make('a')
-    const b = await make('b', { join: a.address })
+  it('accept a name from a new address once its previous holder has failed', async () => {
+    const a = await startNode('a')
+    const b = await startNode('b', { join: a.address })
     await b.ready
     await b.close()
-    const moved = await make('b', { join: a.address })
+    const moved = await startNode('b', { join: a.address })
     expect(moved.address).not.toBe(b.address)
     await waitUntil(
-      'the new b is there',
+      'the new b is alive',
       () => a.member('b')?.address === moved.address && statuses(a)['b'] === 'alive',
       {
-        limitMs: 20_000,
+        timeoutMs: 20_000,
       },
     )
   })
 
-  it('speak encrypted under a label, and drop what comes without', async () => {
-    const a = await make('a', { key: KEY, label: 'prod' })
-    const b = await make('b', { key: [OTHER_KEY, KEY], label: 'prod' })
-    const foreign = await make('c', { key: KEY, label: 'test' })
+  it('encrypt traffic and drop packets with the wrong key or label', async () => {
+    const a = await startNode('a', { key: KEY, label: 'prod' })
+    const b = await startNode('b', { key: [OTHER_KEY, KEY], label: 'prod' })
+    const foreign = await startNode('c', { key: KEY, label: 'test' })
     const seen = { a: warnings(a), b: warnings(b) }
     const result = await b.join(a.address)
     expect(result.joined).toEqual([]) // b's primary key is not known to a
-    expect(result.failed[0]?.reason).toMatch(/refused: No installed keys|could not be read/)
+    expect(result.failed[0]?.reason).toMatch(/refused: No installed keys|could not be decoded/)
     expect((await foreign.join(a.address)).joined).toEqual([])
     expect(seen.a.map((warning) => warning.code)).toEqual(
       expect.arrayContaining(['ERR_WRONG_KEY', 'ERR_FOREIGN_LABEL']),
     )
-    const d = await make('d', { key: [KEY, OTHER_KEY], label: 'prod', join: a.address })
+    const d = await startNode('d', { key: [KEY, OTHER_KEY], label: 'prod', join: a.address })
     await d.ready
     expect(statuses(a)).toEqual({ a: 'alive', d: 'alive' })
   })
 
   it('work over IPv6', async () => {
-    const a = await make('a', { bind: '[::1]:0' })
-    const b = await make('b', { bind: '[::1]:0', join: a.address })
+    const a = await startNode('a', { bind: '[::1]:0' })
+    const b = await startNode('b', { bind: '[::1]:0', join: a.address })
     await b.ready
-    await waitUntil('both see two', () => a.members().length === 2)
+    await waitUntil('both nodes list two members', () => a.members().length === 2)
     expect(a.member('b')?.host).toBe('::1')
   })
 
-  it('know nothing of Serf in the memberlist dialect', async () => {
-    const a = await make('a', { dialect: 'memberlist' })
-    const b = await make('b', { dialect: 'memberlist', join: a.address })
+  it('disable Serf features in the memberlist dialect', async () => {
+    const a = await startNode('a', { dialect: 'memberlist' })
+    const b = await startNode('b', { dialect: 'memberlist', join: a.address })
     await b.ready
     expect(() => a.sendEvent('x')).toThrow(expect.objectContaining({ code: 'ERR_UNSUPPORTED' }))
     expect(a.member('b')?.versions).toEqual([1, 5, 2, 0, 0, 0])
@@ -115,34 +115,34 @@ describe('nodes on real sockets', () => {
     await waitUntil('b has left', () => statuses(a)['b'] === 'left')
   })
 
-  it('say what they know beyond memberlist, which is nothing if they are told to', async () => {
+  it('advertise only the enabled features in their protocol versions', async () => {
     for (const [dialect, application] of Object.entries({ serf: [2, 5, 5], memberlist: [0, 0, 0] })) {
       const options = { dialect, broadcasts: false } as NodeOptions
-      const a = await make('a', { ...options, accrual: {} })
-      const b = await make('b', { ...options, join: a.address })
-      await waitUntil('both see both', () => a.members().length === 2 && b.members().length === 2)
+      const a = await startNode('a', { ...options, accrual: {} })
+      const b = await startNode('b', { ...options, join: a.address })
+      await waitUntil('both nodes list two members', () => a.members().length === 2 && b.members().length === 2)
       expect(b.member('a')?.versions).toEqual([1, 0x69, 2, ...application])
       expect(a.member('b')?.versions).toEqual([1, 5, 2, ...application])
     }
-    const whole = await make('whole', { accrual: {} })
+    const whole = await startNode('whole', { accrual: {} })
     expect(whole.member('whole')?.versions).toEqual([1, 0x6b, 2, 2, 5, 5])
   })
 })
 
-describe('the interface of a node', () => {
-  it('throws nothing for having no peers', async () => {
-    const a = await make('a')
+describe('the node API', () => {
+  it('does not throw when there are no peers', async () => {
+    const a = await startNode('a')
     expect(a.sendEvent('alone')).toEqual({ ltime: 1, recipients: 0 })
     expect((await a.join('127.0.0.1:1')).failed).toHaveLength(1)
     expect((await a.join('no-such-host.invalid:1')).failed[0]?.reason).toMatch(/cannot be resolved/)
     await a.leave()
   })
 
-  it('waits for the answer to a join without end if it is told to', async () => {
+  it('waits indefinitely for a join with an infinite timeout', async () => {
     const silent = createServer()
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve))
     const { port } = silent.address() as { port: number }
-    const a = await make('a')
+    const a = await startNode('a')
     const joining = a.join(`127.0.0.1:${port}`, { timeoutMs: Number.POSITIVE_INFINITY })
     expect(await Promise.race([joining, sleep(100)])).toBeUndefined()
     await a.close()
@@ -150,8 +150,8 @@ describe('the interface of a node', () => {
     silent.close()
   })
 
-  it('gives frozen members that stay the same while nothing changes', async () => {
-    const a = await make('a')
+  it('returns frozen members that keep their identity until they change', async () => {
+    const a = await startNode('a')
     const [first] = a.members()
     expect(Object.isFrozen(first)).toBe(true)
     expect(a.members()[0]).toBe(first)
@@ -159,22 +159,22 @@ describe('the interface of a node', () => {
     expect(a.members()[0]).not.toBe(first)
   })
 
-  it('shows its own new tags, as those of anybody else', async () => {
-    const a = await make('a')
+  it('shows its own updated tags in the member list', async () => {
+    const a = await startNode('a')
     a.setTags({ x: '1' })
     expect(a.member('a')?.tags).toEqual({ x: '1' })
     expect(a.members()[0]?.tags).toEqual({ x: '1' })
   })
 
-  it('iterates over events until the signal, and disposes of a node by leaving', async () => {
-    const a = await make('a')
+  it('iterates over events until aborted, and leaves on dispose', async () => {
+    const a = await startNode('a')
     const abort = new AbortController()
     const seen: NodeEvent['type'][] = []
     const reading = (async () => {
       for await (const event of a.events({ signal: abort.signal, types: ['join', 'leave'] })) seen.push(event.type)
     })()
     {
-      const b = await make('b', { join: a.address })
+      const b = await startNode('b', { join: a.address })
       await b.ready
       await b[Symbol.asyncDispose]()
       expect(b.isClosed).toBe(true)
@@ -185,37 +185,37 @@ describe('the interface of a node', () => {
     expect(seen).toEqual(['join', 'leave'])
   })
 
-  it('closes when its signal is aborted, and refuses to begin with an aborted one', async () => {
+  it('closes when its signal is aborted, and rejects a signal that is already aborted', async () => {
     const abort = new AbortController()
-    const a = await make('a', { signal: abort.signal })
+    const a = await startNode('a', { signal: abort.signal })
     abort.abort()
     await waitUntil('closed', () => a.isClosed)
     expect(() => a.sendEvent('x')).toThrow(expect.objectContaining({ code: 'ERR_CLOSED' }))
     await expect(createNode({ signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
   })
 
-  it('lets go of whoever waits for its seeds when it is closed', async () => {
-    const a = await make('a', { join: '127.0.0.1:1' })
+  it('resolves ready when it is closed', async () => {
+    const a = await startNode('a', { join: '127.0.0.1:1' })
     const waiting = a.ready.then(() => a.isClosed)
     expect(await Promise.race([waiting, sleep(50)])).toBeUndefined()
     await a.close()
     expect(await waiting).toBe(true)
   })
 
-  it('does not begin when it is aborted while it binds, and forgets a signal that outlives it', async () => {
+  it('rejects when aborted while binding, and removes its abort listener on close', async () => {
     const abort = new AbortController()
-    const beginning = createNode({ bind: '127.0.0.1:0', signal: abort.signal })
+    const creating = createNode({ bind: '127.0.0.1:0', signal: abort.signal })
     abort.abort()
-    await expect(beginning).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    await expect(creating).rejects.toMatchObject({ code: 'ERR_ABORTED' })
     const { signal } = new AbortController()
-    const a = await make('a', { signal })
+    const a = await startNode('a', { signal })
     expect(getEventListeners(signal, 'abort')).toHaveLength(1)
     await a.close()
     expect(getEventListeners(signal, 'abort')).toEqual([])
   })
 
-  it('gives each mistake its own error', async () => {
-    const a = await make('a')
+  it('reports each kind of invalid input with its own error code', async () => {
+    const a = await startNode('a')
     const cases: readonly (readonly [NodeOptions, string])[] = [
       [{ bind: a.address }, 'ERR_PORT_IN_USE'],
       [{ bind: '0.0.0.0:0' }, 'ERR_INSECURE_BIND'],
@@ -240,8 +240,8 @@ describe('the interface of a node', () => {
       await expect(createNode({ name: 'x', bind: '127.0.0.1:0', ...options })).rejects.toMatchObject({ code })
     }
     expect(() => a.sendEvent('big', 'x'.repeat(600))).toThrow(expect.objectContaining({ code: 'ERR_EVENT_TOO_LARGE' }))
-    const wide = await make('wide', { serf: { userEventLimit: 9216 } })
-    expect(() => wide.sendEvent('big', 'x'.repeat(1400))).toThrow(/takes 1403 bytes, the limit is 13\d\d:/)
+    const wide = await startNode('wide', { serf: { userEventLimit: 9216 } })
+    expect(() => wide.sendEvent('big', 'x'.repeat(1400))).toThrow(/is 1403 bytes, the limit is 13\d\d:/)
     expect(() => a.setTags({ count: 1 as unknown as string })).toThrow(
       expect.objectContaining({ code: 'ERR_BAD_OPTION' }),
     )
@@ -249,7 +249,7 @@ describe('the interface of a node', () => {
   })
 
   it('survives a listener that throws', async () => {
-    const a = await make('a')
+    const a = await startNode('a')
     const errors: unknown[] = []
     const onError = (error: unknown): void => void errors.push(error)
     const before = process.listeners('uncaughtException')
@@ -266,9 +266,9 @@ describe('the interface of a node', () => {
   })
 })
 
-describe('bad input', () => {
-  it('is counted, told once a minute for each peer and reason, and dropped', async () => {
-    const a = await make('a')
+describe('malformed input', () => {
+  it('is dropped, counted and reported once a minute per peer and code', async () => {
+    const a = await startNode('a')
     const seen = warnings(a)
     const port = a.member('a')?.port ?? 0
     const udp = createSocket('udp4')
@@ -284,15 +284,15 @@ describe('bad input', () => {
     const tcp = connect(port, '127.0.0.1')
     tcp.on('error', () => {})
     tcp.end(Uint8Array.from([0x14, 0x80]))
-    await waitUntil('all were counted', () => Object.values(a.stats().dropped).reduce((x, y) => x + y, 0) >= 55)
+    await waitUntil('all input is counted', () => Object.values(a.stats().dropped).reduce((x, y) => x + y, 0) >= 55)
     const keys = seen.map((warning) => warning.code)
     expect(new Set(keys).size).toBe(keys.length)
     expect(seen.every((warning) => warning.peer === '127.0.0.1')).toBe(true)
     udp.close()
   })
 
-  it('is counted too when it is only a part of a packet, whose other parts are taken', async () => {
-    const a = await make('a')
+  it('in one part of a packet is counted, and the other parts are processed', async () => {
+    const a = await startNode('a')
     const seen = warnings(a)
     const udp = createSocket('udp4')
     const suspect = [3, 0x83, 0xa4, ...Buffer.from('From'), 0xa1, 120, 0xab, ...Buffer.from('Incarnation'), 9]

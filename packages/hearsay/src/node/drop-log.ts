@@ -1,6 +1,6 @@
 import type { NodeWarning } from './api.ts'
 
-/** Counts what is dropped by reason, and warns of each. */
+/** Counts dropped input by error code and reports each drop as a warning. */
 export class DropLog {
   readonly #counts = new Map<string, number>()
   readonly #warn: (warning: NodeWarning) => void
@@ -9,12 +9,11 @@ export class DropLog {
     this.#warn = warn
   }
 
-  /** Dropped input by reason. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.#counts)
   }
 
-  /** @param peer a host */
+  /** @param peer - The sender's host, without a port. */
   drop(code: string, message: string, peer: string): void {
     this.#counts.set(code, (this.#counts.get(code) ?? 0) + 1)
     this.#warn({ code, message, peer })

@@ -1,14 +1,14 @@
 import type { EventEmitter } from 'node:events'
 import type { NodeEvent, NodeEvents } from './api.ts'
 
-/** Tells a node's listeners of an event, by its name. */
+/** Emits a node event on the EventEmitter, with the listener arguments for its type. */
 export function emitEvent(node: EventEmitter<NodeEvents>, event: Exclude<NodeEvent, { readonly type: 'gap' }>): void {
   switch (event.type) {
     case 'suspect':
       node.emit('suspect', event.member, event.from)
       return
-    case 'plane':
-      node.emit('plane', event.member, event.plane, event.isUp)
+    case 'transport':
+      node.emit('transport', event.member, event.transport, event.isUp)
       return
     case 'conflict':
       node.emit('conflict', event.member, event.claimant)
@@ -16,8 +16,8 @@ export function emitEvent(node: EventEmitter<NodeEvents>, event: Exclude<NodeEve
     case 'partition':
       node.emit('partition', event.view)
       return
-    case 'linkCut':
-      node.emit('linkCut', event.link, event.isCut)
+    case 'linkBroken':
+      node.emit('linkBroken', event.link, event.isBroken)
       return
     case 'healing':
       node.emit('healing', event.progress)

@@ -2,7 +2,9 @@ import { safely } from './safely.ts'
 
 const waiting: (() => void)[] = []
 
-/** As `process.nextTick`, but one tick does for all: who passes a message on has something to do for each of many links. */
+/**
+ * Like `process.nextTick`, but shares one tick among all callbacks. Forwarding a message schedules one per connection.
+ */
 export function atEndOfTick(action: () => void): void {
   if (waiting.push(action) === 1) process.nextTick(runWaiting)
 }

@@ -1,14 +1,17 @@
-/** What went wrong, for programs. */
+import { types } from 'node:util'
+
+/** The machine-readable code of a {@link HearsayError}. */
 export type HearsayErrorCode =
   | 'ERR_ABORTED'
-  | 'ERR_ANSWERED'
+  | 'ERR_ALREADY_RESPONDED'
   | 'ERR_BAD_ADDRESS'
   | 'ERR_BAD_CERTIFICATE'
   | 'ERR_BAD_KEY'
   | 'ERR_BAD_OPTION'
   | 'ERR_BUSY'
   | 'ERR_CLOSED'
-  | 'ERR_DAMAGED'
+  | 'ERR_CORRUPT'
+  | 'ERR_DEADLINE_EXCEEDED'
   | 'ERR_DISCOVERY'
   | 'ERR_DISK_FULL'
   | 'ERR_EVENT_TOO_LARGE'
@@ -16,6 +19,7 @@ export type HearsayErrorCode =
   | 'ERR_INSECURE_BIND'
   | 'ERR_KEY_IN_USE'
   | 'ERR_MEMBER_ALIVE'
+  | 'ERR_MISSING_DEPENDENCY'
   | 'ERR_NOT_CAUGHT_UP'
   | 'ERR_NO_ADVERTISE'
   | 'ERR_NO_SUCH_FILE'
@@ -24,13 +28,23 @@ export type HearsayErrorCode =
   | 'ERR_READ_ONLY_PARTITION'
   | 'ERR_STORE_FULL'
   | 'ERR_TAGS_TOO_LARGE'
+  | 'ERR_TIMEOUT'
   | 'ERR_TOO_LARGE'
-  | 'ERR_TOO_LATE'
-  | 'ERR_TOO_MANY_CAUSES'
+  | 'ERR_TOO_MANY_DEPENDENCIES'
   | 'ERR_UNAVAILABLE'
   | 'ERR_UNSUPPORTED'
 
-/** An error of the node's API: the message says what, where and what to do; `code` is for programs. */
+/**
+ * An error thrown by hearsay. Branch on `code`; the message is for people and may change.
+ *
+ * @example
+ * try {
+ *   await createNode({ bind: '127.0.0.1:7946' })
+ * } catch (error) {
+ *   if (error instanceof HearsayError && error.code === 'ERR_PORT_IN_USE') console.error(error.message)
+ *   else throw error
+ * }
+ */
 export class HearsayError extends Error {
   readonly code: HearsayErrorCode
 
@@ -41,7 +55,12 @@ export class HearsayError extends Error {
   }
 }
 
-/** @internal @throws HearsayError ERR_ABORTED if the signal is aborted already */
-export function refuseAborted(signal: AbortSignal | undefined): void {
-  if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'the node was aborted before it began')
+/** @internal Like `instanceof Error`, but also true for errors from another realm, such as Node's own under Jest. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value)
+}
+
+/** @internal Throws `ERR_ABORTED` if the signal is already aborted. */
+export function assertNotAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'node creation was aborted')
 }

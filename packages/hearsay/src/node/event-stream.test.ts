@@ -7,8 +7,8 @@ function health(at: number): NodeEvent {
   return { type: 'health', at, score: at }
 }
 
-describe('an event stream', () => {
-  it('gives what happened in order, then what happens next', async () => {
+describe('EventStream', () => {
+  it('yields buffered events and then new events, in order', async () => {
     const stream = new EventStream({}, () => {})
     stream.push(health(1))
     const waiting = [stream.next(), stream.next()]
@@ -17,7 +17,7 @@ describe('an event stream', () => {
     expect(seen.map((result) => (result.value as NodeEvent).at)).toEqual([1, 2])
   })
 
-  it('never grows without end: a slow reader is told how much it missed', async () => {
+  it('drops the oldest events on overflow and reports a gap', async () => {
     const stream = new EventStream({ limit: 3 }, () => {})
     for (let at = 1; at <= 10; at++) stream.push(health(at))
     stream.end()
@@ -26,14 +26,14 @@ describe('an event stream', () => {
     expect(seen).toEqual([{ type: 'gap', at: 10, missed: 7 }, health(8), health(9), health(10)])
   })
 
-  it('gives only the types that were asked for', async () => {
+  it('filters by type', async () => {
     const stream = new EventStream({ types: ['selfRefute'] }, () => {})
     stream.push(health(1))
     stream.push({ type: 'selfRefute', at: 2, incarnation: 3 })
     expect((await stream.next()).value).toMatchObject({ type: 'selfRefute' })
   })
 
-  it('ends with its signal, and with the reader that breaks off', async () => {
+  it('ends when the signal is aborted or the consumer breaks', async () => {
     const abort = new AbortController()
     let ended = 0
     const aborted = new EventStream({ signal: abort.signal }, () => ended++)
@@ -47,14 +47,14 @@ describe('an event stream', () => {
     expect(ended).toBe(2)
   })
 
-  it('has nothing more for a slow reader that breaks off', async () => {
+  it('discards a pending gap when the consumer returns', async () => {
     const stream = new EventStream({ limit: 1 }, () => {})
     for (let at = 1; at <= 3; at++) stream.push(health(at))
     await stream.return()
     expect((await stream.next()).done).toBe(true)
   })
 
-  it('leaves no listener behind on a signal that outlives it', () => {
+  it('removes its abort listener when it ends', () => {
     const { signal } = new AbortController()
     const streams = [new EventStream({ signal }, () => {}), new EventStream({ signal }, () => {})]
     expect(getEventListeners(signal, 'abort')).toHaveLength(2)

@@ -1,13 +1,16 @@
 import type { NodeEvent } from './api.ts'
 import { BoundedStream, type BoundedStreamOptions } from './bounded-stream.ts'
 
-/** What an event stream may be told. */
+/** Options for `node.events()`. */
 export interface EventStreamOptions extends BoundedStreamOptions {
-  /** Only these types; default all. A gap is always told. */
+  /** The event types to include. `gap` events are always included. Default: all types. */
   readonly types?: readonly NodeEvent['type'][]
 }
 
-/** A bounded queue between a node and one reader: it never grows without end, and says what it had to drop. */
+/**
+ * An async iterator of node events with a bounded buffer. After an overflow it yields a `gap` event with the number of
+ * dropped events.
+ */
 export class EventStream extends BoundedStream<NodeEvent> {
   readonly #types: ReadonlySet<string> | undefined
   #missed = 0

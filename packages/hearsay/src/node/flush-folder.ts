@@ -1,6 +1,9 @@
 import { open } from 'node:fs/promises'
 
-/** What was made in a folder survives a power loss once the folder is flushed. Windows has no such thing. */
+/**
+ * Calls fsync on a directory so that new entries survive a power loss. Does nothing on Windows, which has no
+ * equivalent.
+ */
 export async function flushFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return
   const handle = await open(folder, 'r')

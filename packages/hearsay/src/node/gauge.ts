@@ -1,33 +1,37 @@
-import type { Aggregate, Source } from '../protocols/state/index.ts'
+import type { Aggregate, QuantitySource } from '../protocols/state/index.ts'
 import { BoundedStream } from './bounded-stream.ts'
 
-/** How to take part in an aggregate. */
+/** Options for `node.aggregate()`. */
 export interface GaugeOptions {
-  /** Closes it. */
+  /** Closes the gauge when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** What a gauge needs of its node. */
+/** The node operations that a gauge depends on. */
 export interface GaugeHost {
-  /** @throws HearsayError */
-  set(gauge: Gauge, source: Source): void
+  set(gauge: Gauge, source: QuantitySource): void
   latest(name: string): Aggregate | undefined
   closeGauge(gauge: Gauge): void
 }
 
 /**
- * A quantity of which each node may have a value, such as its load, and what the values of all are together. Every half
- * minute the nodes work that out anew.
+ * A numeric value that each node sets locally, such as its load, and that is aggregated across the cluster every 30
+ * seconds. Create one with `node.aggregate()`.
+ *
+ * @example
+ * const load = node.aggregate('load')
+ * load.set(0.7)
+ * for await (const { mean } of load) console.log(mean.value)
  */
 export class Gauge implements AsyncIterable<Aggregate>, Disposable {
   readonly name: string
   readonly #host: GaugeHost
   readonly #signal: AbortSignal | undefined
-  readonly #readers = new Set<BoundedStream<Aggregate>>()
+  readonly #iterators = new Set<BoundedStream<Aggregate>>()
   readonly #close = (): void => this.close()
   #isClosed = false
 
-  /** @internal use `node.aggregate` */
+  /** @internal Use `node.aggregate()`. */
   constructor(host: GaugeHost, name: string, { signal }: GaugeOptions) {
     this.#host = host
     this.name = name
@@ -35,40 +39,51 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
     signal?.addEventListener('abort', this.#close, { once: true })
   }
 
-  /** Whether this node takes no part through it any more. */
+  /** Whether the gauge has been closed. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
   /**
-   * What this node has, from the next half minute on, or at once if it had nothing and there is time yet. A node has one
-   * value of a quantity, through whichever gauge it was set last.
-   * @param value or who is asked for it every half minute: without a finite number this node has none then
-   * @throws HearsayError ERR_BAD_OPTION for what is no finite number, ERR_CLOSED
+   * Sets this node's value.
+   *
+   * The value takes effect in the next 30-second round, or in the current round if the node had no value and there is
+   * still time. Gauges with the same name on one node share one value; the last `set()` wins.
+   *
+   * @param value - A finite number, or a function that is called once per round. If the function does not return a
+   *   finite number, this node contributes no value to that round.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if `value` is neither a finite number nor a function; `ERR_CLOSED`.
+   * @example
+   * node.aggregate('heap').set(() => process.memoryUsage().heapUsed)
    */
   set(value: number | (() => number | undefined)): void {
     this.#host.set(this, value)
   }
 
-  /** What all had together in the last half minute; undefined until this node has seen one end, or if nobody had any. */
+  /** The result of the last round. Undefined until a round has completed on this node, or if no node had a value. */
   get latest(): Aggregate | undefined {
     return this.#host.latest(this.name)
   }
 
-  /** Each result from now on; who is slow gets the newest. Ends with the gauge. */
+  /** Yields the result of each future round until the gauge is closed. A slow consumer gets only the latest result. */
   [Symbol.asyncIterator](): AsyncIterableIterator<Aggregate> {
-    const reader = new BoundedStream<Aggregate>({ limit: 1 }, (ended) => this.#readers.delete(ended))
-    if (this.#isClosed) reader.end()
-    else this.#readers.add(reader)
-    return reader
+    const iterator = new BoundedStream<Aggregate>({ limit: 1 }, (ended) => this.#iterators.delete(ended))
+    if (this.#isClosed) iterator.end()
+    else this.#iterators.add(iterator)
+    return iterator
   }
 
-  /** Takes no part through it any more. With the last gauge of its name this node's value goes. */
+  /**
+   * Closes the gauge. Closing the last gauge with this name withdraws this node's value.
+   *
+   * @example
+   * load.close()
+   */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#signal?.removeEventListener('abort', this.#close)
-    for (const reader of [...this.#readers]) reader.end()
+    for (const iterator of [...this.#iterators]) iterator.end()
     this.#host.closeGauge(this)
   }
 
@@ -76,8 +91,8 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
     this.close()
   }
 
-  /** @internal there is a new result */
-  tell(result: Aggregate): void {
-    for (const reader of this.#readers) reader.push(result)
+  /** @internal Delivers a new result to the iterators. */
+  emit(result: Aggregate): void {
+    for (const iterator of this.#iterators) iterator.push(result)
   }
 }

@@ -4,15 +4,15 @@ import type { Aggregate } from '../protocols/state/index.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
 
-/** Longer than an epoch takes, and the next one to begin. */
+/** Longer than one epoch plus the start of the next. */
 const EPOCH_MS = 33_000
 
 function received(nodes: readonly HearsayNode[]): number {
   return nodes.reduce((sum, node) => sum + node.stats().packetsReceived, 0)
 }
 
-describe('a gauge', () => {
-  it('tells every node what all have together, and how many there are, whether they have a value or not', async () => {
+describe('Gauge', () => {
+  it('reports the aggregate and node count to every node, including nodes without a value', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.1 })
     const nodes = await clusterOf(net, 8)
     for (const [i, node] of nodes.slice(0, 6).entries()) node.aggregate('load').set(i)
@@ -23,11 +23,11 @@ describe('a gauge', () => {
       expect(latest?.nodes.value).toBeCloseTo(8, 3)
       expect(latest?.contributors.value).toBeCloseTo(6, 3)
       expect(latest?.mean.value).toBeCloseTo(2.5, 3)
-      expect([latest?.least, latest?.greatest]).toEqual([0, 5])
+      expect([latest?.min, latest?.max]).toEqual([0, 5])
     }
   })
 
-  it('asks for its value every epoch, and is read by iteration, which ends with it', async () => {
+  it('calls its source every epoch, and ends its iterators on close', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
     const abort = new AbortController()
@@ -49,7 +49,7 @@ describe('a gauge', () => {
     expect(() => load.set(1)).toThrow('closed')
   })
 
-  it('costs nothing while there is none, and nothing soon after the last was closed', async () => {
+  it('sends no traffic before the first gauge opens or after the last one closes', async () => {
     const net = virtualNetwork()
     const nodes = await clusterOf(net, 3)
     await net.advance(100_000)
@@ -71,7 +71,7 @@ describe('a gauge', () => {
     expect((await perMinute()) / atRest).toBeLessThan(1.1)
   })
 
-  it('asks nobody who takes no part', async () => {
+  it('sends nothing to members that have broadcasts disabled', async () => {
     const net = virtualNetwork()
     const a = await net.createNode({ name: 'a' })
     const b = await net.createNode({ name: 'b', join: 'a', broadcasts: false })
@@ -82,10 +82,10 @@ describe('a gauge', () => {
     await net.advance(EPOCH_MS)
     expect(b.stats().packetsReceived - before).toBeLessThan(100)
     expect(load.latest?.nodes.value).toBe(1)
-    expect(() => b.aggregate('load')).toThrow('takes no part')
+    expect(() => b.aggregate('load')).toThrow('broadcasts are disabled')
   })
 
-  it('survives a function that throws, whose error is told as that of a listener is', async () => {
+  it('survives a source that throws and rethrows the error as uncaught', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'a' })
     const errors: unknown[] = []
@@ -103,13 +103,13 @@ describe('a gauge', () => {
     expect(node.aggregate('load').latest?.mean.value).toBe(2)
   })
 
-  it('refuses what cannot be', async () => {
+  it('rejects invalid values and names, and enforces the gauge limit', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'a' })
     const load = node.aggregate('load')
     expect(() => load.set(Number.NaN)).toThrow('finite number')
     expect(() => load.set('7' as unknown as number)).toThrow('finite number')
-    expect(() => node.aggregate('')).toThrow('takes 0 bytes')
+    expect(() => node.aggregate('')).toThrow('is 0 bytes')
     expect(() => node.aggregate('x', { signal: AbortSignal.abort() })).toThrow('aborted')
     for (let i = 1; i < 64; i++) node.aggregate(`q${i}`)
     expect(() => node.aggregate('one more')).toThrow('more than 64')

@@ -1,19 +1,19 @@
 import type { PeerSampler } from '../core/ports.ts'
 import type { Stack } from '../core/stack.ts'
 import { AGGREGATION_TAGS } from '../core/tags.ts'
-import { type Aggregate, type AggregatedEvent, Aggregation, type Source } from '../protocols/state/index.ts'
+import { type Aggregate, type AggregatedEvent, Aggregation, type QuantitySource } from '../protocols/state/index.ts'
 import { HearsayError } from './errors.ts'
 import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
 import type { Runtime } from './runtime.ts'
 import { safely } from './safely.ts'
 import { checkName } from './topic-options.ts'
 
-/** Quantities of a cluster. Each takes some hundred bytes of every message. */
-const MAX_QUANTITIES = 64
-/** What one has who only wants to know. */
-const nothing = (): undefined => undefined
+/** The maximum number of gauge names in a cluster. Each adds a few hundred bytes to every aggregation message. */
+const MAX_GAUGES = 64
+/** The source of a gauge that only observes. */
+const noValue = (): undefined => undefined
 
-/** The quantities that a node has or wants to know of. */
+/** A node's open gauges. */
 export class Gauges implements GaugeHost {
   readonly #runtime: Runtime
   readonly #layer: Aggregation
@@ -21,28 +21,29 @@ export class Gauges implements GaugeHost {
 
   constructor(stack: Stack, participants: PeerSampler, runtime: Runtime) {
     this.#runtime = runtime
-    const options = { maxQuantities: MAX_QUANTITIES }
+    const options = { maxQuantities: MAX_GAUGES }
     this.#layer = stack.add(AGGREGATION_TAGS, (env) => new Aggregation(env, participants, options))
   }
 
-  /** What `node.aggregate` does. */
+  /** Implements `node.aggregate()`. */
   open(name: string, options: GaugeOptions): Gauge {
-    checkName('quantity', name)
-    if (options.signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `gauge "${name}" was aborted already`)
-    if (!this.#open.has(name)) this.#begin(name)
+    checkName('gauge', name)
+    if (options.signal?.aborted === true)
+      throw new HearsayError('ERR_ABORTED', `cannot open gauge "${name}": the signal is already aborted`)
+    if (!this.#open.has(name)) this.#register(name)
     const gauge = new Gauge(this, name, options)
     this.#open.get(name)?.add(gauge)
     return gauge
   }
 
-  set({ name, isClosed }: Gauge, source: Source): void {
+  set({ name, isClosed }: Gauge, source: QuantitySource): void {
     if (isClosed) throw new HearsayError('ERR_CLOSED', `gauge "${name}" is closed`)
     if (typeof source !== 'function' && !Number.isFinite(source))
-      throw bad(`gauge "${name}" is set to ${String(source)}, but must be a finite number or a function`)
-    this.#runtime.run(() => this.#layer.set(name, typeof source === 'function' ? () => ask(source) : source))
+      throw badOption(`gauge "${name}" must be set to a finite number or a function, got ${String(source)}`)
+    this.#runtime.run(() => this.#layer.set(name, typeof source === 'function' ? () => callSource(source) : source))
   }
 
-  /** Of every quantity that anybody has. */
+  /** The latest result for every gauge name in the cluster. */
   get results(): ReadonlyMap<string, Aggregate> {
     return this.#layer.latest?.quantities ?? new Map()
   }
@@ -61,23 +62,23 @@ export class Gauges implements GaugeHost {
 
   onAggregated({ aggregates }: AggregatedEvent): void {
     for (const [name, result] of aggregates.quantities)
-      for (const gauge of this.#open.get(name) ?? []) gauge.tell(result)
+      for (const gauge of this.#open.get(name) ?? []) gauge.emit(result)
   }
 
   close(): void {
     for (const open of [...this.#open.values()]) for (const gauge of [...open]) gauge.close()
   }
 
-  #begin(name: string): void {
-    if (this.#open.size >= MAX_QUANTITIES)
-      throw new HearsayError('ERR_BUSY', `more than ${MAX_QUANTITIES} quantities at a time: close some`)
+  #register(name: string): void {
+    if (this.#open.size >= MAX_GAUGES)
+      throw new HearsayError('ERR_BUSY', `cannot open more than ${MAX_GAUGES} gauges at a time: close one first`)
     this.#open.set(name, new Set())
-    this.#runtime.run(() => this.#layer.set(name, nothing))
+    this.#runtime.run(() => this.#layer.set(name, noValue))
   }
 }
 
-/** A user's function that throws must not stop the protocol. */
-function ask(source: () => number | undefined): number | undefined {
+/** Calls a user's function without letting an exception interrupt the protocol. */
+function callSource(source: () => number | undefined): number | undefined {
   let value: number | undefined
   safely(() => {
     value = source()
@@ -85,6 +86,6 @@ function ask(source: () => number | undefined): number | undefined {
   return value
 }
 
-function bad(message: string): HearsayError {
+function badOption(message: string): HearsayError {
   return new HearsayError('ERR_BAD_OPTION', message)
 }

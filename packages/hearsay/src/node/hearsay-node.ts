@@ -1,4 +1,4 @@
-import type { Event } from '../core/event.ts'
+import type { LayerEvent } from '../core/event.ts'
 import type { MembershipEvent } from '../core/ports.ts'
 import { Stack } from '../core/stack.ts'
 import { SERF_TAGS, SWIM_TAGS } from '../core/tags.ts'
@@ -13,22 +13,22 @@ import { Alertmanager } from './alertmanager/alertmanager.ts'
 import { Broadcasts } from './broadcasts.ts'
 import type { JoinResult, Logger, Member, NodeStats, NodeWarning, SendResult } from './api.ts'
 import { addCoordinates } from './add-coordinates.ts'
-import { Announcer } from './announcer.ts'
-import { Chronicle } from './diagnosis/chronicle.ts'
+import { EventDispatcher } from './event-dispatcher.ts'
+import { MemberHistoryLog } from './diagnosis/member-history-log.ts'
 import { Diagnosis } from './diagnosis/diagnosis.ts'
 import { addBroadcasts } from './add-broadcasts.ts'
-import { Departure } from './departure.ts'
+import { GracefulLeave } from './graceful-leave.ts'
 import { HearsayError } from './errors.ts'
 import { assertEventFits } from './event-size.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
-import { FactHandler } from './fact-handler.ts'
-import { identityOf } from './identity.ts'
+import { LayerEventRouter } from './layer-event-router.ts'
+import { nodeIdentity } from './identity.ts'
 import { NodeKeys } from './keys/node-keys.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { MemberViews } from './member-views.ts'
 import { type CheckedOptions, DEFAULT_PORT, packTags } from './node-options.ts'
 import { Partition } from './partition.ts'
-import { ownBytes } from './own-bytes.ts'
+import { copyPayload } from './copy-payload.ts'
 import { PinnedPeers } from './pinned-peers.ts'
 import { NameConflicts } from './queries/name-conflicts.ts'
 import { NodeQueries } from './queries/node-queries.ts'
@@ -45,26 +45,32 @@ import { SharingNode } from './sharing-node.ts'
 import { Snapshot } from './snapshot/snapshot.ts'
 
 /**
- * A member of a cluster. Made by `createNode` on real sockets and by `virtualNetwork().createNode` in virtual time; the
- * class is the same.
+ * A member of a cluster, and the entry point to all of hearsay's features. It is an `EventEmitter` of
+ * {@link NodeEvents}.
+ *
+ * Create one with `createNode()`, or with `virtualNetwork().createNode()` in tests.
  */
 export class HearsayNode extends SharingNode implements AsyncDisposable {
   /**
-   * Resolves when a seed has answered, or another member has joined this node, or it is closed; without seeds when a
-   * snapshot's members were asked. Never rejects.
+   * Resolves when a seed has responded, another member has joined this node, or the node has closed. Without seeds, it
+   * resolves once any members in the snapshot have been tried. Never rejects.
+   *
+   * @example
+   * const node = await createNode({ bind: '127.0.0.1:0', join: '127.0.0.1:7946' })
+   * await node.ready
    */
   readonly ready: Promise<void>
-  /** Whether this node is with the majority of its cluster, and may write; undefined without the option `partition`. */
+  /** This node's quorum status and write permission. Undefined without the `partition` option. */
   readonly partition: Partition | undefined
-  /** The silences and the notification log of the cluster; undefined without the dialect `alertmanager`. */
+  /** The cluster's Alertmanager silences and notification log. Undefined unless the dialect is `alertmanager`. */
   readonly alertmanager: Alertmanager | undefined
-  /** The keys by which the cluster is encrypted: to list them, and to change them while it runs. */
+  /** Lists and rotates the cluster's encryption keys at runtime. */
   readonly keys: NodeKeys
-  /** Why this node believes what it believes, and what others do. */
+  /** Diagnostics: this node's history of each member, the state of its seeds, and queries for other members' views. */
   readonly diagnosis: Diagnosis
   readonly #options: CheckedOptions
   readonly #runtime: Runtime
-  readonly #announcer: Announcer
+  readonly #dispatcher: EventDispatcher
   readonly #swim: Swim
   readonly #serf: Serf
   readonly #stack: Stack
@@ -78,138 +84,183 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
   readonly #conflicts: NameConflicts
   readonly #joiner: Joiner
   readonly #pinned: PinnedPeers
-  readonly #facts: FactHandler
-  readonly #departure = new Departure()
+  readonly #router: LayerEventRouter
+  readonly #gracefulLeave = new GracefulLeave()
   #tags: Readonly<Record<string, string>>
   #seedsTried: Promise<void> = Promise.resolve()
-  #endReady: () => void = () => {}
-  #forgetSignal: (() => void) | undefined
+  #resolveReady: () => void = () => {}
+  #removeAbortListener: (() => void) | undefined
   #leaving: Promise<void> | undefined
   #closing: Promise<void> | undefined
 
-  /** @internal use createNode */
+  /** @internal Use `createNode()`. */
   constructor(options: CheckedOptions, runtime: Runtime, logger?: Logger) {
     super()
     this.#options = options
     this.#runtime = runtime
     const clock = (): number => runtime.wallClock()
-    const chronicle = new Chronicle(options.name, clock)
-    const self = { node: this, runtime, options, chronicle, startedAt: clock() }
-    this.#announcer = new Announcer(this, clock, logger, chronicle)
+    const history = new MemberHistoryLog(options.name, clock)
+    const self = { node: this, runtime, options, history, startedAt: clock() }
+    this.#dispatcher = new EventDispatcher(this, clock, logger, history)
     this.#tags = options.tags
     this.#pinned = new PinnedPeers(runtime.book)
     this.#stack = new Stack(runtime.env)
-    this.#swim = this.#stack.add(SWIM_TAGS, (env) => new Swim(env, options.swim, identityOf(options)))
+    this.#swim = this.#stack.add(SWIM_TAGS, (env) => new Swim(env, options.swim, nodeIdentity(options)))
     const heartbeats = options.accrual && addAccrual(this.#stack, this.#swim, options.accrual)
     this.#serf = this.#stack.add(SERF_TAGS, (env) => {
-      return new Serf(env, this.#swim, options.serf, (wanted) => matchesTags(this.#tags, wanted))
+      return new Serf(env, this.#swim, options.serf, (filter) => matchesTags(this.#tags, filter))
     })
     this.#coordinates = addCoordinates(this.#stack, this.#swim, options.serf)
-    this.broadcasts = addBroadcasts({ node: this, runtime, options }, this.#stack, this.#announcer, this.#pinned)
+    this.broadcasts = addBroadcasts({ node: this, runtime, options }, this.#stack, this.#dispatcher, this.#pinned)
     this.partition =
       options.partition &&
-      new Partition(this.#stack, runtime, this.#pinned, options.partition, (event) => this.#announcer.tell(event))
+      new Partition(this.#stack, runtime, this.#pinned, options.partition, (event) => this.#dispatcher.dispatch(event))
     if (options.dialect === 'alertmanager') this.alertmanager = new Alertmanager(this.#stack, this.#swim, runtime)
     this.#joiner = new Joiner(runtime, (peer, replay) => this.#serf.join(peer, replay))
     this.#views = new MemberViews(this.#serf, this.#swim, runtime.book)
     this.#queries = new NodeQueries(this.#serf.queries, self)
     this.diagnosis = new Diagnosis({ ...self, queries: this.#queries, pinned: this.#pinned, heartbeats })
-    this.#swim.onDetection((fact) => this.diagnosis.onDetection(fact))
-    const warn = (warning: NodeWarning): void => this.#announcer.warn(warning)
-    const onChange = (): void => this.broadcasts?.stores.renewSecrets()
-    this.keys = new NodeKeys({ node: this, runtime, queries: this.#queries, keeper: options.keeper, warn, onChange })
+    this.#swim.onDetection((event) => this.diagnosis.onDetection(event))
+    const warn = (warning: NodeWarning): void => this.#dispatcher.warn(warning)
+    const onChange = (): void => this.broadcasts?.stores.rotateSecrets()
+    this.keys = new NodeKeys({
+      node: this,
+      runtime,
+      queries: this.#queries,
+      keyringManager: options.keyringManager,
+      warn,
+      onChange,
+    })
     this.#conflicts = new NameConflicts(this, runtime, this.#queries, (warning) => this.#yieldName(warning))
     const owner = { name: options.name, serf: this.#serf, runtime, warn }
     this.#snapshot = options.snapshot && new Snapshot(options.snapshot, owner)
-    this.#facts = this.#factHandler()
+    this.#router = this.#createRouter()
     this.ready = new Promise((resolve) => {
-      this.#endReady = resolve
+      this.#resolveReady = resolve
     })
     const parts = { runtime, membership: this.#swim, joiner: this.#joiner, warn }
-    this.#seeds = new Seeds(options.seeds, this.#snapshot?.former, parts)
-    this.#rejoiner = new Rejoiner(this.#seeds, () => this.#endReady())
+    this.#seeds = new Seeds(options.seeds, this.#snapshot?.formerMembers, parts)
+    this.#rejoiner = new Rejoiner(this.#seeds, () => this.#resolveReady())
   }
 
-  /** @internal begins the node's life */
+  /** @internal Starts the protocol layers and begins joining the seeds. */
   start(): void {
     const listener: RuntimeListener = {
       channelTo: (peer) => this.#swim.channelTo(peer),
-      onEvent: (event: Event) => this.#facts.onFact(event as MembershipEvent | SerfEvent),
-      onWarning: (warning: NodeWarning) => this.#announcer.warn(warning),
+      onEvent: (event: LayerEvent) => this.#router.route(event as MembershipEvent | SerfEvent),
+      onWarning: (warning: NodeWarning) => this.#dispatcher.warn(warning),
     }
     this.#runtime.start(this.#stack, listener)
     this.keys.start()
     this.#seeds.announce()
     if (!this.#seeds.isEmpty) this.#seedsTried = this.#rejoiner.start()
-    if (this.#options.seeds.length === 0) void this.#seedsTried.then(this.#endReady)
+    if (this.#options.seeds.length === 0) void this.#seedsTried.then(this.#resolveReady)
   }
 
-  /** @internal resolves when the seeds have been tried once: who is known by then was there before this node */
+  /**
+   * @internal Resolves after the first attempt to join the seeds. Members known by then were in the cluster before this
+   *   node.
+   */
   get seedsTried(): Promise<void> {
     return this.#seedsTried
   }
 
-  /** @internal closes the node when the signal is aborted, which may outlive it */
+  /** @internal Closes the node when the signal is aborted. The listener is removed on close. */
   closeOn(signal: AbortSignal | undefined): void {
     const onAbort = (): void => void this.close()
     signal?.addEventListener('abort', onAbort, { once: true })
-    this.#forgetSignal = () => signal?.removeEventListener('abort', onAbort)
+    this.#removeAbortListener = () => signal?.removeEventListener('abort', onAbort)
   }
 
+  /** This node's name, unique in the cluster. */
   get name(): string {
     return this.#options.name
   }
 
-  /** Where others reach this node, "host:port". */
+  /** The address that this node advertises to other members, as `host:port`. */
   get address(): string {
     return this.#runtime.book.describe(this.#runtime.env.self)
   }
 
+  /** This node's SWIM incarnation number, which increases when it refutes a suspicion or changes its tags. */
   get incarnation(): number {
     return this.#swim.incarnation
   }
 
-  /** The health score: 0 is well; each step means that this node trusts its own verdicts less. */
+  /**
+   * The Lifeguard local health score. 0 is healthy; a higher score makes this node probe more slowly and wait longer
+   * for acks.
+   */
   get health(): number {
     return this.#swim.health
   }
 
-  /** Whether the node has been closed, or is being closed. */
+  /** Whether the node is closed or closing. */
   get isClosed(): boolean {
     return this.#closing !== undefined
   }
 
-  /** Every member known, this node included, by name. A snapshot: frozen objects, the same while nothing changes. */
+  /**
+   * Returns all known members, sorted by name. Includes this node, and failed or departed members that have not been
+   * reaped yet.
+   *
+   * The result is a snapshot. Members are frozen objects that keep their identity until they change.
+   *
+   * @example
+   * const workers = node.members().filter((member) => member.status === 'alive' && member.tags.role === 'worker')
+   */
   members(): readonly Member[] {
     return this.#views.all()
   }
 
-  /** One member by its name. */
+  /**
+   * Returns the member with the given name, or undefined if it is unknown.
+   *
+   * @example
+   * if (node.member('db-1')?.status === 'failed') console.log('db-1 is down')
+   */
   member(name: string): Member | undefined {
     return this.#views.find(name)
   }
 
   /**
-   * Where a member is in a space in which distances are round trips; this node if none is named. Undefined while it is not
-   * known: a node learns it of those whom it has probed, of itself by the first, and of nobody without `serf.coordinates`.
+   * Returns a member's Vivaldi network coordinate (Dabek et al., 2004). The distance between two coordinates estimates
+   * the round-trip time.
+   *
+   * @param name - Default: this node.
+   * @returns Undefined until this node has probed the member (for its own coordinate, any member), or if
+   *   `serf.coordinates` is disabled.
+   * @example
+   * console.log(node.coordinate('db-1')?.vec)
    */
   coordinate(name: string = this.name): Coordinate | undefined {
     return this.#coordinates?.of(name)
   }
 
-  /** The estimated round trip between two members, or one and this node, ms. Undefined while one's place is not known. */
+  /**
+   * Estimates the round-trip time between two members from their network coordinates.
+   *
+   * @param b - Default: this node.
+   * @returns Milliseconds, or undefined if either coordinate is unknown.
+   * @example
+   * const rttMs = node.rtt('db-1')
+   */
   rtt(a: string, b: string = this.name): number | undefined {
     return this.#coordinates?.rttMs(a, b)
   }
 
-  /** This node's tags. */
+  /** This node's tags. Change them with {@link setTags}. */
   get tags(): Readonly<Record<string, string>> {
     return this.#tags
   }
 
   /**
-   * Replaces this node's tags and tells the cluster.
-   * @throws HearsayError ERR_TAGS_TOO_LARGE, ERR_BAD_OPTION for a value that is no string, ERR_CLOSED
+   * Replaces all of this node's tags and gossips the change. Other members emit `update`.
+   *
+   * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above 512 encoded bytes; `ERR_BAD_OPTION` if a value is not a string;
+   *   `ERR_CLOSED`.
+   * @example
+   * node.setTags({ ...node.tags, version: '1.4.2' })
    */
   setTags(tags: Readonly<Record<string, string>>): void {
     this.assertOpen()
@@ -219,32 +270,54 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
   }
 
   /**
-   * Fires a user event to every member, this one included. Each member gets it once; a member that is cut off for
-   * longer than the last 512 event times misses it.
-   * @throws HearsayError ERR_EVENT_TOO_LARGE above the limit (512 bytes unless set otherwise) or beyond what a packet
-   *   takes, ERR_CLOSED, ERR_UNSUPPORTED in the bare memberlist dialect
+   * Gossips a Serf user event to every member, including this node. Members receive it as `event`.
+   *
+   * Each member delivers the event at most once. A member that stays unreachable for more than 512 Lamport times
+   * (`serf.eventBuffer`) misses it without notice. Use {@link topic} for ordering, gap detection or larger payloads.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes.
+   * @throws {HearsayError} `ERR_EVENT_TOO_LARGE` if the name and payload exceed `serf.userEventLimit` (default: 512
+   *   bytes) or do not fit in a packet; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @example
+   * node.sendEvent('deploy', 'v1.4.2')
    */
   sendEvent(name: string, payload: string | Uint8Array = new Uint8Array(0), options: SendOptions = {}): SendResult {
     this.#assertSerf('user events')
-    const bytes = ownBytes(payload)
+    const bytes = copyPayload(payload)
     assertEventFits(this.#runtime.env, this.#options.serf.userEventLimit, name, bytes)
     const ltime = this.#runtime.run(() => this.#serf.sendEvent(name, bytes, options.coalesce ?? false))
     return { ltime, recipients: this.#swim.liveCount - 1 }
   }
 
   /**
-   * Asks every member, this one included, or some: iterate over the result for their answers. How it went is its `summary`.
-   * @throws HearsayError ERR_BAD_OPTION, for an expression that cannot be read too, ERR_TOO_LARGE over 1024 bytes encoded,
-   *   ERR_UNSUPPORTED in the bare memberlist dialect, ERR_ABORTED, ERR_CLOSED
+   * Sends a Serf query to all members, including this node, or to those that match the filters in `options`. Members
+   * receive it as `query`.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes.
+   * @returns An async iterator of acks and responses. Its `summary` promise resolves when the query ends.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid option or tag expression; `ERR_TOO_LARGE` above 1024 encoded
+   *   bytes; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * for await (const { type, from, payload } of node.query('load')) {
+   *   if (type === 'response') console.log(from, Buffer.from(payload).toString())
+   * }
    */
   query(name: string, payload: string | Uint8Array = '', options: QueryOptions = {}): RunningQuery {
     this.#assertSerf('queries')
-    return this.#queries.ask(name, payload, options)
+    return this.#queries.send(name, payload, options)
   }
 
   /**
-   * Joins the cluster through the given members. Nobody there is not an error: the result says who answered.
-   * @throws HearsayError ERR_BAD_ADDRESS, ERR_ABORTED, ERR_CLOSED
+   * Joins a cluster by contacting each address once. To retry in the background, use the `join` option of
+   * `createNode()`.
+   *
+   * @param addresses - `host:port` or `name/host:port`. The port defaults to 7946; a DNS name expands to all its
+   *   addresses.
+   * @returns The addresses that responded and those that failed. An unreachable address does not reject the promise.
+   * @throws {HearsayError} `ERR_BAD_ADDRESS` for a malformed address; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { joined, failed } = await node.join(['10.0.0.1:7946', '10.0.0.2:7946'])
+   * if (joined.length === 0) console.error(failed)
    */
   async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
     this.assertOpen()
@@ -256,39 +329,72 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
   }
 
   /**
-   * Takes a failed member for left, for the whole cluster: nobody tries it again. Resolves when the others have been told.
-   * @throws HearsayError ERR_NO_SUCH_MEMBER, ERR_MEMBER_ALIVE unless forced, ERR_BAD_OPTION for this node itself,
-   *   ERR_UNSUPPORTED in the bare memberlist dialect, ERR_CLOSED
+   * Marks a failed member as left throughout the cluster, so that members stop trying to reconnect to it. This is
+   * Serf's `force-leave`. Resolves once the change has been gossiped.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_MEMBER`; `ERR_MEMBER_ALIVE` for a live member without `force`; `ERR_BAD_OPTION`
+   *   for this node's own name; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @example
+   * await node.remove('web-3', { prune: true })
    */
   async remove(name: string, options: RemoveOptions = {}): Promise<void> {
-    this.#assertSerf('removal of members')
+    this.#assertSerf('member removal')
     return removeMember(this, this.#runtime, this.#serf, name, options)
   }
 
-  /** The node's events as they happen, from now on. Ends with the node or the signal. */
+  /**
+   * Returns an async iterator of this node's future events, in order. It ends when the node closes or the signal is
+   * aborted.
+   *
+   * The buffer holds `limit` events (default: 1024). If the consumer falls further behind, the oldest events are
+   * dropped and a `gap` event reports how many.
+   *
+   * @example
+   * for await (const event of node.events({ types: ['join', 'fail'] })) {
+   *   if (event.type === 'fail') console.log(`${event.member.name} failed`)
+   * }
+   */
   events(options: EventStreamOptions = {}): EventStream {
-    const stream = this.#announcer.stream(options)
+    const stream = this.#dispatcher.stream(options)
     if (this.isClosed) stream.end()
     return stream
   }
 
-  /** Leaves on purpose, so that nobody takes it for a failure, then closes. */
+  /**
+   * Leaves the cluster gracefully, then closes the node. Other members emit `leave` instead of `fail`. Waits at most 15
+   * seconds for the leave to be gossiped.
+   *
+   * @example
+   * process.once('SIGTERM', () => void node.leave())
+   */
   leave(): Promise<void> {
     this.#leaving ??= this.#leave()
     return this.#leaving
   }
 
-  /** Stops at once, without a word: others will find this node failed. */
+  /**
+   * Stops the node immediately, without notifying the cluster. Other members will detect a failure; use {@link leave}
+   * to avoid that.
+   *
+   * @example
+   * await node.close()
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
   }
 
-  /** Leaves and closes. */
+  /** Calls {@link leave}, so that a node can be declared with `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave()
   }
 
+  /**
+   * Returns a snapshot of this node's counters and current state, as plain data.
+   *
+   * @example
+   * const { liveMembers, packetsSent } = node.stats()
+   */
   stats(): NodeStats {
     return nodeStats({
       runtime: this.#runtime,
@@ -296,14 +402,14 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
       serf: this.#serf,
       coordinates: this.#coordinates,
       broadcasts: this.broadcasts,
-      roundTrips: this.#facts.roundTrips.stats,
+      roundTrips: this.#router.roundTrips.stats,
     })
   }
 
-  #factHandler(): FactHandler {
-    return new FactHandler({
+  #createRouter(): LayerEventRouter {
+    return new LayerEventRouter({
       runtime: this.#runtime,
-      announcer: this.#announcer,
+      dispatcher: this.#dispatcher,
       views: this.#views,
       pinned: this.#pinned,
       joiner: this.#joiner,
@@ -313,14 +419,17 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
       broadcasts: this.broadcasts,
       snapshot: this.#snapshot,
       onOwnNameClaimed: () => this.#onOwnNameClaimed(),
-      onLeft: () => this.#departure.end(),
+      onLeft: () => this.#gracefulLeave.finish(),
     })
   }
 
-  #assertSerf(what: string): void {
+  #assertSerf(feature: string): void {
     this.assertOpen()
     if (this.#options.dialect === 'serf') return
-    throw new HearsayError('ERR_UNSUPPORTED', `a bare memberlist cluster has no ${what}: use the serf dialect`)
+    throw new HearsayError(
+      'ERR_UNSUPPORTED',
+      `cannot use ${feature} in a plain memberlist cluster: use the serf dialect`,
+    )
   }
 
   protected assertOpen(): void {
@@ -331,7 +440,7 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
     if (this.isClosed) return this.close()
     this.#rejoiner.stop()
     this.#snapshot?.leave()
-    await this.#departure.begin(this.#runtime, () => {
+    await this.#gracefulLeave.start(this.#runtime, () => {
       this.partition?.leave()
       this.broadcasts?.leave()
       this.#serf.leave()
@@ -343,24 +452,24 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
     this.#rejoiner.stop()
     this.#seeds.close()
     this.keys.close()
-    this.#forgetSignal?.()
+    this.#removeAbortListener?.()
     await this.#runtime.close()
     this.#joiner.settleAll('the node was closed')
-    this.#announcer.endStreams()
+    this.#dispatcher.endStreams()
     this.#queries.close()
     await Promise.all([this.broadcasts?.close(), this.#snapshot?.close()])
-    this.#endReady()
-    this.#departure.end()
+    this.#resolveReady()
+    this.#gracefulLeave.finish()
   }
 
   #onOwnNameClaimed(): void {
-    if (!this.#seeds.isEmpty) this.#rejoiner.hurry()
-    if (this.#options.serf.speaks && this.#options.serf.yieldsName) this.#conflicts.onConflict()
+    if (!this.#seeds.isEmpty) this.#rejoiner.retrySoon()
+    if (this.#options.serf.enabled && this.#options.serf.yieldsName) this.#conflicts.onConflict()
   }
 
-  /** Without a word: a leave would be taken for that of the member who keeps the name. */
+  /** Closes without a graceful leave, which the cluster would attribute to the member that keeps the name. */
   #yieldName(warning: NodeWarning): void {
-    this.#announcer.warn(warning)
+    this.#dispatcher.warn(warning)
     void this.close()
   }
 }

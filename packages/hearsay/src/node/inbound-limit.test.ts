@@ -4,7 +4,7 @@ import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { createNode } from './create-node.ts'
 import type { HearsayNode } from './hearsay-node.ts'
 
-/** memberlist's bound. */
+/** memberlist's limit on inbound exchanges. */
 const LIMIT = 128
 const HELLO = Buffer.from('hearsay-link/1\n\x01\x02')
 
@@ -16,21 +16,21 @@ async function start(): Promise<HearsayNode> {
   return node
 }
 
-/** Connections to a node, and how many of them it has closed. */
-class Dialled {
+/** Opens connections to a node and counts how many it closes. */
+class ClientGroup {
   readonly sockets: readonly Socket[]
   closed = 0
-  /** Bytes that the node has sent over all of them. */
+  /** Total bytes received from the node. */
   received = 0
 
-  constructor(node: HearsayNode, count: number, firstWords?: Buffer) {
+  constructor(node: HearsayNode, count: number, greeting?: Buffer) {
     const [host = '', port] = node.address.split(':')
     this.sockets = Array.from({ length: count }, () => connect({ host, port: Number(port) }))
     for (const socket of this.sockets) {
-      socket.on('error', () => {}) // a reset is a refusal too
+      socket.on('error', () => {}) // a reset also counts as a rejection
       socket.on('close', () => this.closed++)
       socket.on('data', (chunk) => (this.received += chunk.length))
-      if (firstWords !== undefined) socket.write(firstWords)
+      if (greeting !== undefined) socket.write(greeting)
       open.push(socket)
     }
   }
@@ -40,22 +40,22 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((each) => each.destroy()))
 })
 
-describe('a node with too many connections from others', () => {
-  it('refuses further ones, counts each, and keeps those it has', async () => {
+describe('the inbound connection limit', () => {
+  it('rejects and counts excess connections, and keeps existing ones', async () => {
     const a = await start()
-    const kept = new Dialled(a, LIMIT)
-    await waitUntil('it has as many as it takes', () => a.stats().streamsAccepted === LIMIT)
-    expect(a.stats().streamsRefused).toBe(0)
-    const refused = new Dialled(a, 200)
-    await waitUntil('the others are closed', () => refused.closed === 200)
-    expect(a.stats()).toMatchObject({ streamsAccepted: LIMIT, streamsRefused: 200 })
+    const kept = new ClientGroup(a, LIMIT)
+    await waitUntil('the limit is reached', () => a.stats().streamsAccepted === LIMIT)
+    expect(a.stats().streamsRejected).toBe(0)
+    const rejected = new ClientGroup(a, 200)
+    await waitUntil('the excess connections are closed', () => rejected.closed === 200)
+    expect(a.stats()).toMatchObject({ streamsAccepted: LIMIT, streamsRejected: 200 })
     expect(kept.closed).toBe(0)
   })
 
-  it('takes new ones once others have gone', async () => {
+  it('accepts connections again after others close', async () => {
     const a = await start()
-    const first = new Dialled(a, LIMIT)
-    await waitUntil('it has as many as it takes', () => a.stats().streamsAccepted === LIMIT)
+    const first = new ClientGroup(a, LIMIT)
+    await waitUntil('the limit is reached', () => a.stats().streamsAccepted === LIMIT)
     for (const socket of first.sockets) socket.destroy()
     const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })
     open.push({ destroy: () => b.close() })
@@ -63,16 +63,16 @@ describe('a node with too many connections from others', () => {
     expect(a.members().length).toBe(2)
   })
 
-  it('does not count links among the exchanges, however many peers have one', async () => {
+  it('does not count persistent connections against the exchange limit', async () => {
     const a = await start()
-    const greeting = HELLO.length - 2 // the node's own hello names no port
-    const links: Dialled[] = []
+    const greeting = HELLO.length - 2 // the node's hello has no port
+    const groups: ClientGroup[] = []
     for (let i = 0; i < 3; i++) {
-      const some = new Dialled(a, 100, HELLO) // until it has said hello, a link may be an exchange
-      links.push(some)
-      await waitUntil('all are greeted', () => some.received === 100 * greeting)
+      const some = new ClientGroup(a, 100, HELLO) // a connection counts as an exchange until its hello arrives
+      groups.push(some)
+      await waitUntil('all connections receive a hello', () => some.received === 100 * greeting)
     }
-    expect(links.map(({ closed }) => closed)).toEqual([0, 0, 0])
-    expect(a.stats().streamsRefused).toBe(0)
+    expect(groups.map(({ closed }) => closed)).toEqual([0, 0, 0])
+    expect(a.stats().streamsRejected).toBe(0)
   })
 })

@@ -1,38 +1,38 @@
 import type { PeerId } from '../core/env.ts'
 import type { HostPort } from './address.ts'
 import type { JoinResult } from './api.ts'
-import { HearsayError } from './errors.ts'
+import { HearsayError, isError } from './errors.ts'
 import type { Runtime } from './runtime.ts'
 
-/** How long a join waits for an answer unless it is told, ms. */
 const JOIN_TIMEOUT_MS = 15_000
 
-/** Options of a join. */
+/** Options for `node.join()`. */
 export interface JoinOptions {
+  /** Rejects the join with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal
-  /** How long to wait for each member's answer. Default 15 s. */
+  /** How long to wait for each address to respond, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number
-  /** Whether to receive user events of before the join. Default false. */
+  /** Whether to also receive recent user events that were sent before the join. Default: `false`. */
   readonly replay?: boolean
 }
 
-/** Told the outcome of an exchange: why it failed, or undefined. */
+/** Receives the outcome of a push-pull exchange: the reason for the failure, or undefined on success. */
 type Waiter = (failure: string | undefined) => void
 
-/** Turns joins, which the stack answers by events, into promises. */
+/** Wraps joins in promises. The protocol stack reports their outcome as events. */
 export class Joiner {
   readonly #runtime: Runtime
-  readonly #begin: (peer: PeerId, replay: boolean) => void
+  readonly #startExchange: (peer: PeerId, replay: boolean) => void
   readonly #waiters = new Map<PeerId, Waiter[]>()
-  #closedBecause: string | undefined
+  #closeReason: string | undefined
 
-  /** @param begin begins an exchange; its outcome must come to {@link settle} */
-  constructor(runtime: Runtime, begin: (peer: PeerId, replay: boolean) => void) {
+  /** @param startExchange - Starts a push-pull exchange, whose outcome must be passed to {@link settle}. */
+  constructor(runtime: Runtime, startExchange: (peer: PeerId, replay: boolean) => void) {
     this.#runtime = runtime
-    this.#begin = begin
+    this.#startExchange = startExchange
   }
 
-  /** Joins every address behind every host. */
+  /** Resolves each host and joins all its addresses. */
   async joinHosts(hosts: readonly HostPort[], options: JoinOptions): Promise<JoinResult> {
     return mergeResults(await Promise.all(hosts.map((host) => this.#joinHost(host, options))))
   }
@@ -41,7 +41,7 @@ export class Joiner {
     return mergeResults(await Promise.all(peers.map((peer) => this.#joinPeer(peer, options))))
   }
 
-  /** The peers behind hosts, without this node and without those that cannot be resolved now. */
+  /** Resolves hosts to peers. Skips this node and hosts that fail to resolve. */
   async resolveAll(hosts: readonly HostPort[]): Promise<PeerId[]> {
     const found = await Promise.all(
       hosts.map(({ host, port }) => this.#runtime.resolve(host, port).catch(() => [] as readonly PeerId[])),
@@ -49,14 +49,14 @@ export class Joiner {
     return [...new Set(found.flat())].filter((peer) => peer !== this.#runtime.env.self)
   }
 
-  /** The outcome of the exchange with a peer is known. */
+  /** Completes the pending joins to a peer. */
   settle(peer: PeerId, failure: string | undefined): void {
     for (const waiter of this.#waiters.get(peer) ?? []) waiter(failure)
   }
 
-  /** No outcome will come any more. */
+  /** Fails all pending and future joins. */
   settleAll(failure: string): void {
-    this.#closedBecause = failure
+    this.#closeReason = failure
     for (const peer of [...this.#waiters.keys()]) this.settle(peer, failure)
   }
 
@@ -66,7 +66,7 @@ export class Joiner {
     try {
       peers = await this.#runtime.resolve(target.host, target.port)
     } catch (error) {
-      return failed(address, `cannot be resolved: ${error instanceof Error ? error.message : String(error)}`)
+      return failed(address, `cannot be resolved: ${isError(error) ? error.message : String(error)}`)
     }
     return peers.length === 0 ? failed(address, 'has no address') : this.joinPeers(peers, options)
   }
@@ -82,7 +82,7 @@ export class Joiner {
     peer: PeerId,
     { signal, timeoutMs = JOIN_TIMEOUT_MS, replay = false }: JoinOptions,
   ): Promise<string | undefined> {
-    if (this.#closedBecause !== undefined) return Promise.resolve(this.#closedBecause)
+    if (this.#closeReason !== undefined) return Promise.resolve(this.#closeReason)
     if (signal?.aborted === true) return Promise.reject(aborted(signal))
     return new Promise((resolve, reject) => {
       const end = (): void => {
@@ -98,16 +98,16 @@ export class Joiner {
         end()
         resolve(failure)
       }
-      const cancelTimeout = this.#runtime.later(timeoutMs, () => waiter(`no answer within ${timeoutMs} ms`))
+      const cancelTimeout = this.#runtime.later(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
       signal?.addEventListener('abort', onAbort, { once: true })
       this.#waiters.set(peer, [...(this.#waiters.get(peer) ?? []), waiter])
-      this.#runtime.run(() => this.#begin(peer, replay))
+      this.#runtime.run(() => this.#startExchange(peer, replay))
     })
   }
 
   #drop(peer: PeerId, waiter: Waiter): void {
-    const left = (this.#waiters.get(peer) ?? []).filter((other) => other !== waiter)
-    if (left.length > 0) this.#waiters.set(peer, left)
+    const remaining = (this.#waiters.get(peer) ?? []).filter((other) => other !== waiter)
+    if (remaining.length > 0) this.#waiters.set(peer, remaining)
     else this.#waiters.delete(peer)
   }
 }

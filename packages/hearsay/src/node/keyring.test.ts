@@ -5,47 +5,47 @@ import { Keyring } from './keyring.ts'
 
 const AAD = encodeUtf8('prod')
 
-describe('a keyring', () => {
-  it('opens what it has sealed, for every size of key', () => {
+describe('Keyring', () => {
+  it('round-trips data with every key size', () => {
     for (const bytes of [16, 24, 32]) {
       const ring = new Keyring([randomBytes(bytes)])
       const plain = randomBytes(300)
-      const box = ring.seal(plain, AAD)
-      expect(box.length).toBe(plain.length + ring.overhead)
-      expect(Buffer.from(ring.open(box, AAD) ?? [])).toEqual(plain)
+      const ciphertext = ring.encrypt(plain, AAD)
+      expect(ciphertext.length).toBe(plain.length + ring.overhead)
+      expect(Buffer.from(ring.decrypt(ciphertext, AAD) ?? [])).toEqual(plain)
     }
   })
 
-  it('opens with any of its keys, and seals with the first', () => {
-    const [old, young] = [randomBytes(32), randomBytes(32)]
-    const both = new Keyring([young, old])
-    expect(both.open(new Keyring([old]).seal(AAD, AAD), AAD)).toEqual(AAD)
-    expect(new Keyring([old]).open(both.seal(AAD, AAD), AAD)).toBeUndefined()
-    expect(new Keyring([young]).open(both.seal(AAD, AAD), AAD)).toEqual(AAD)
+  it('decrypts with any key and encrypts with the first', () => {
+    const [old, newer] = [randomBytes(32), randomBytes(32)]
+    const both = new Keyring([newer, old])
+    expect(both.decrypt(new Keyring([old]).encrypt(AAD, AAD), AAD)).toEqual(AAD)
+    expect(new Keyring([old]).decrypt(both.encrypt(AAD, AAD), AAD)).toBeUndefined()
+    expect(new Keyring([newer]).decrypt(both.encrypt(AAD, AAD), AAD)).toEqual(AAD)
   })
 
-  it('opens nothing that was changed, cut or meant for another label', () => {
+  it('rejects data that is modified, truncated or for another label', () => {
     const ring = new Keyring([randomBytes(16)])
-    const box = ring.seal(encodeUtf8('hello'), AAD)
-    expect(ring.open(box, encodeUtf8('other'))).toBeUndefined()
-    for (let i = 0; i < box.length; i++) {
-      const bad = Uint8Array.from(box)
+    const ciphertext = ring.encrypt(encodeUtf8('hello'), AAD)
+    expect(ring.decrypt(ciphertext, encodeUtf8('other'))).toBeUndefined()
+    for (let i = 0; i < ciphertext.length; i++) {
+      const bad = Uint8Array.from(ciphertext)
       bad[i] = (bad[i] as number) ^ 1
-      expect(ring.open(bad, AAD)).toBeUndefined()
-      expect(ring.open(box.subarray(0, i), AAD)).toBeUndefined()
+      expect(ring.decrypt(bad, AAD)).toBeUndefined()
+      expect(ring.decrypt(ciphertext.subarray(0, i), AAD)).toBeUndefined()
     }
   })
 
-  it('never uses a nonce twice', () => {
+  it('never reuses a nonce', () => {
     const ring = new Keyring([randomBytes(16)])
     const nonces = new Set(
-      Array.from({ length: 2000 }, () => Buffer.from(ring.seal(AAD, AAD).subarray(1, 13)).toString('hex')),
+      Array.from({ length: 2000 }, () => Buffer.from(ring.encrypt(AAD, AAD).subarray(1, 13)).toString('hex')),
     )
     expect(nonces.size).toBe(2000)
   })
 
-  it('says what is wrong with a key, without showing it', () => {
-    expect(() => new Keyring(['c2hvcnQ='])).toThrow(/has 5 bytes, but must have 16, 24 or 32/)
+  it('explains an invalid key without revealing it', () => {
+    expect(() => new Keyring(['c2hvcnQ='])).toThrow(/is 5 bytes, but must be 16, 24 or 32/)
     expect(() => new Keyring(['not base64!'])).toThrow(/openssl rand -base64 32/)
     expect(new Keyring([randomBytes(32).toString('base64')]).fingerprints[0]).toMatch(/^[0-9a-f]{8}$/)
   })

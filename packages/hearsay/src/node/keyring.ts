@@ -1,95 +1,95 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomFillSync } from 'node:crypto'
 import type { CipherGCMTypes } from 'node:crypto'
-import { type Sealer, unpadPkcs7 } from '../codec/index.ts'
+import { type WireCipher, unpadPkcs7 } from '../codec/index.ts'
 import { HearsayError } from './errors.ts'
 
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
-/** Version 1 has no padding; it is what every memberlist sends today. */
+/** memberlist's current encryption version, which has no padding. */
 const VERSION = 1
 const OVERHEAD = 1 + NONCE_BYTES + TAG_BYTES
 
 const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm', 24: 'aes-192-gcm', 32: 'aes-256-gcm' }
 
-/** For how long what is under way under a removed key can still be read, ms. Our choice: as long as a slow stream takes. */
+/** How long a removed key still decrypts in-flight traffic. Chosen to cover a slow stream. */
 const LINGER_MS = 10_000
 
-/** What a key may be given as. */
+/** An encryption key, as base64 or raw bytes. */
 export type KeyInput = string | Uint8Array
 
 /**
- * The cluster's secret keys: the first encrypts, every one decrypts, which is what lets keys be changed while the
- * cluster runs. AES-GCM with a random nonce, as memberlist has it.
+ * The cluster's encryption keys. The first key encrypts and all keys decrypt, which allows rotation without downtime.
+ * Uses AES-GCM with a random nonce, as memberlist does.
  */
-export class Keyring implements Sealer {
+export class Keyring implements WireCipher {
   readonly overhead: number = OVERHEAD
   #keys: readonly Uint8Array[]
-  /** Keys that were removed a moment ago, and until when they open. */
+  /** Recently removed keys, each with the time until which it still decrypts. */
   #lingering: readonly { readonly key: Uint8Array; readonly until: number }[] = []
-  #lastOpener: Uint8Array | undefined
+  #lastDecryptionKey: Uint8Array | undefined
   readonly #nonces = new NoncePool()
 
-  /** @throws HearsayError ERR_BAD_KEY unless every key has 16, 24 or 32 bytes */
+  /** @throws {HearsayError} `ERR_BAD_KEY` unless every key is 16, 24 or 32 bytes long. */
   constructor(keys: readonly KeyInput[]) {
     this.#keys = keys.map(parseKey)
   }
 
-  /** The keys, primary first: secrets. */
+  /** The secret keys, primary first. */
   get keys(): readonly Uint8Array[] {
     return this.#keys
   }
 
-  /** Short names of the keys, primary first: safe to show. */
+  /** The key fingerprints, primary first. Safe to log. */
   get fingerprints(): readonly string[] {
     return this.#keys.map(fingerprint)
   }
 
-  /** Another ring in place of this one. What is under way under a key that is gone can be read for a moment more. */
+  /** Replaces the keys. Removed keys still decrypt for a short grace period. */
   replace(keys: readonly Uint8Array[]): void {
     const until = performance.now() + LINGER_MS
-    const gone = this.#keys.filter((key) => !hasKey(keys, key)).map((key) => ({ key, until }))
-    this.#lingering = [...this.#lingering.filter(({ key }) => !hasKey(keys, key)), ...gone]
+    const removed = this.#keys.filter((key) => !hasKey(keys, key)).map((key) => ({ key, until }))
+    this.#lingering = [...this.#lingering.filter(({ key }) => !hasKey(keys, key)), ...removed]
     this.#keys = keys
   }
 
-  /** What seals with the key that has opened the last box. */
-  get answering(): Sealer {
-    const key = this.#lastOpener
+  /** A cipher that encrypts with the key that decrypted the most recent message. */
+  get responseCipher(): WireCipher {
+    const key = this.#lastDecryptionKey
     return key === undefined || key === this.#keys[0] ? this : new Keyring([key])
   }
 
-  /** For each key a secret of 32 bytes for another purpose, in their order. Nobody can tell the key from it. */
+  /** Derives a 32-byte secret for `purpose` from each key, with HMAC-SHA256. The secrets do not reveal the keys. */
   secretsFor(purpose: string): Uint8Array[] {
     return this.#keys.map((key) => Uint8Array.from(createHmac('sha256', key).update(purpose).digest()))
   }
 
-  seal(plain: Uint8Array, aad: Uint8Array): Uint8Array {
+  encrypt(plain: Uint8Array, aad: Uint8Array): Uint8Array {
     const key = this.#keys[0] as Uint8Array
     const nonce = this.#nonces.next()
-    const cipher = createCipheriv(algorithmOf(key), key, nonce)
+    const cipher = createCipheriv(algorithmFor(key), key, nonce)
     cipher.setAAD(aad)
-    const box = Buffer.allocUnsafe(OVERHEAD + plain.length)
-    box[0] = VERSION
-    box.set(nonce, 1)
-    box.set(cipher.update(plain), 1 + NONCE_BYTES)
+    const ciphertext = Buffer.allocUnsafe(OVERHEAD + plain.length)
+    ciphertext[0] = VERSION
+    ciphertext.set(nonce, 1)
+    ciphertext.set(cipher.update(plain), 1 + NONCE_BYTES)
     cipher.final()
-    box.set(cipher.getAuthTag(), box.length - TAG_BYTES)
-    return box
+    ciphertext.set(cipher.getAuthTag(), ciphertext.length - TAG_BYTES)
+    return ciphertext
   }
 
-  open(box: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
-    const version = box[0] as number
-    if (version > VERSION || box.length < OVERHEAD) return undefined
-    for (const key of this.#openers()) {
-      const plain = openWith(key, box, aad)
+  decrypt(ciphertext: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+    const version = ciphertext[0] as number
+    if (version > VERSION || ciphertext.length < OVERHEAD) return undefined
+    for (const key of this.#decryptionKeys()) {
+      const plain = decryptWith(key, ciphertext, aad)
       if (plain === undefined) continue
-      this.#lastOpener = key
+      this.#lastDecryptionKey = key
       return version === 0 ? unpadPkcs7(plain) : plain
     }
     return undefined
   }
 
-  #openers(): readonly Uint8Array[] {
+  #decryptionKeys(): readonly Uint8Array[] {
     if (this.#lingering.length === 0) return this.#keys
     const now = performance.now()
     this.#lingering = this.#lingering.filter(({ until }) => until > now)
@@ -97,50 +97,57 @@ export class Keyring implements Sealer {
   }
 }
 
-/** Whether a key is among others. */
+/** Returns whether `keys` contains `key`. */
 export function hasKey(keys: readonly Uint8Array[], key: Uint8Array): boolean {
   return keys.some((other) => Buffer.compare(other, key) === 0)
 }
 
-/** A key's short name: enough to tell keys apart, useless to whoever reads it. */
+/** Returns a short identifier for a key that does not reveal the key. */
 export function fingerprint(key: Uint8Array): string {
   return createHash('sha256').update(key).digest('hex').slice(0, 8)
 }
 
-function openWith(key: Uint8Array, box: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
-  const decipher = createDecipheriv(algorithmOf(key), key, box.subarray(1, 1 + NONCE_BYTES))
+function decryptWith(key: Uint8Array, ciphertext: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+  const decipher = createDecipheriv(algorithmFor(key), key, ciphertext.subarray(1, 1 + NONCE_BYTES))
   decipher.setAAD(aad)
-  decipher.setAuthTag(box.subarray(box.length - TAG_BYTES))
-  const plain = decipher.update(box.subarray(1 + NONCE_BYTES, box.length - TAG_BYTES))
+  decipher.setAuthTag(ciphertext.subarray(ciphertext.length - TAG_BYTES))
+  const plain = decipher.update(ciphertext.subarray(1 + NONCE_BYTES, ciphertext.length - TAG_BYTES))
   try {
     decipher.final()
   } catch {
-    return undefined // another key, or not ours at all
+    return undefined // wrong key, or not a message for this cluster
   }
-  return new Uint8Array(plain.buffer, plain.byteOffset, plain.length) // no Buffer: its slice shares
+  return new Uint8Array(plain.buffer, plain.byteOffset, plain.length) // not a Buffer, whose slice() shares memory
 }
 
-function algorithmOf(key: Uint8Array): CipherGCMTypes {
+function algorithmFor(key: Uint8Array): CipherGCMTypes {
   return ALGORITHMS[key.length] as CipherGCMTypes
 }
 
-/** A key's bytes. @throws HearsayError ERR_BAD_KEY unless they are 16, 24 or 32 */
+/**
+ * Returns the raw bytes of a key.
+ *
+ * @throws {HearsayError} `ERR_BAD_KEY` unless the key is 16, 24 or 32 bytes long.
+ */
 export function parseKey(input: KeyInput): Uint8Array {
   const key = typeof input === 'string' ? parseBase64(input) : Uint8Array.from(input)
   if (ALGORITHMS[key.length] === undefined) {
-    throw new HearsayError('ERR_BAD_KEY', `a key has ${key.length} bytes, but must have 16, 24 or 32 (before base64)`)
+    throw new HearsayError(
+      'ERR_BAD_KEY',
+      `key is ${key.length} bytes, but must be 16, 24 or 32 (before base64 encoding)`,
+    )
   }
   return key
 }
 
 function parseBase64(text: string): Uint8Array {
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())) {
-    throw new HearsayError('ERR_BAD_KEY', 'a key is not base64; make one with: openssl rand -base64 32')
+    throw new HearsayError('ERR_BAD_KEY', 'key is not valid base64; generate one with: openssl rand -base64 32')
   }
   return Buffer.from(text.trim(), 'base64')
 }
 
-/** Random nonces, drawn many at a time: a system call per packet would cost more than the encryption. */
+/** Generates random nonces in bulk, because a system call per packet would cost more than the encryption. */
 class NoncePool {
   readonly #pool = Buffer.alloc(NONCE_BYTES * 256)
   #at: number = this.#pool.length

@@ -3,8 +3,8 @@ import { packet } from '../core/message.ts'
 import { SERF_TAGS, SWIM_TAGS } from '../core/tags.ts'
 import { MessageCounts } from './message-counts.ts'
 
-describe('the counts of messages', () => {
-  it('have each message of a packet, by type and way', () => {
+describe('MessageCounts', () => {
+  it('counts each message in a packet by type and channel', () => {
     const counts = new MessageCounts()
     const [ping, indirect, event] = [
       { tag: SWIM_TAGS.ping },
@@ -13,10 +13,10 @@ describe('the counts of messages', () => {
     ]
     counts.add(packet([ping, event, event]), 'datagram')
     counts.add(indirect, 'datagram')
-    counts.add(ping, 'link')
+    counts.add(ping, 'connection')
     expect(counts.totals).toEqual({
       datagram: { swim_ping: 1, serf_user_event: 2, swim_indirect_ping: 1 },
-      link: { swim_ping: 1 },
+      connection: { swim_ping: 1 },
     })
   })
 })

@@ -19,7 +19,7 @@ import {
   VALUES_TAGS,
 } from '../core/tags.ts'
 
-/** How many messages, by the way that they took and by type, such as `swim_ping`. Types that never came are left out. */
+/** Message counts by channel and by type, such as `swim_ping`. Types with a count of zero are omitted. */
 export type MessageTotals = Readonly<Partial<Record<Channel, Readonly<Record<string, number>>>>>
 
 const LAYERS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
@@ -46,12 +46,12 @@ const NAMES: ReadonlyMap<number, string> = new Map(
   ),
 )
 
-/** Counts messages by type: a packet's each for itself. */
+/** Counts messages by channel and type. Each message in a packet is counted separately. */
 export class MessageCounts {
   readonly #counts: Readonly<Record<Channel, Float64Array>> = {
     datagram: new Float64Array(TAG_COUNT),
     stream: new Float64Array(TAG_COUNT),
-    link: new Float64Array(TAG_COUNT),
+    connection: new Float64Array(TAG_COUNT),
   }
 
   add(message: Message, channel: Channel): void {

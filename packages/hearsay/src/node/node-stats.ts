@@ -4,10 +4,10 @@ import type { Serf } from '../protocols/membership/serf/serf.ts'
 import type { Swim } from '../protocols/membership/swim/swim.ts'
 import type { NodeStats } from './api.ts'
 import type { Broadcasts } from './broadcasts.ts'
-import type { DurationStats } from './durations.ts'
+import type { DurationStats } from './duration-histogram.ts'
 import type { Runtime } from './runtime.ts'
 
-/** The parts of a node that count. */
+/** The components of a node that provide statistics. */
 export interface StatsParts {
   readonly runtime: Runtime
   readonly swim: Swim
@@ -17,14 +17,14 @@ export interface StatsParts {
   readonly roundTrips: DurationStats
 }
 
-/** What a node has counted so far, and how it stands. */
+/** Collects a node's statistics. */
 export function nodeStats({ runtime, swim, serf, coordinates, broadcasts, roundTrips }: StatsParts): NodeStats {
   const { counters } = swim
   const traffic = runtime.traffic()
-  const refused = coordinates?.refused ?? 0
+  const rejected = coordinates?.rejected ?? 0
   return {
     ...traffic,
-    dropped: refused === 0 ? traffic.dropped : { ...traffic.dropped, ERR_BAD_COORDINATE: refused },
+    dropped: rejected === 0 ? traffic.dropped : { ...traffic.dropped, ERR_BAD_COORDINATE: rejected },
     health: swim.health,
     incarnation: swim.incarnation,
     liveMembers: swim.liveCount,

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PacketInput } from './packet-input.ts'
 
-describe('the input of a link', () => {
-  it('gives what was written, however it was cut on the way', () => {
+describe('PacketInput', () => {
+  it('reassembles packets from arbitrary chunks', () => {
     const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 10_000, max: 40_000 })), {
       minLength: 1,
       maxLength: 12,
@@ -36,7 +36,7 @@ describe('the input of a link', () => {
     )
   })
 
-  it('gives small packets memory of their own among large ones', () => {
+  it('copies small packets that follow a large one', () => {
     const input = new PacketInput()
     input.add(new Uint8Array(70_000))
     const [before, , after] = [10, 60_000, 10].map((length) => input.take(length))

@@ -1,75 +1,78 @@
-const NOTHING: Uint8Array = new Uint8Array(0)
-/** What is as large is part of a payload. */
+const EMPTY: Uint8Array = new Uint8Array(0)
+/** A packet of at least this size is assumed to be part of a payload transfer. */
 const LARGE_BYTES = 16_384
-/** Packets after a large one that get memory of their own, at most. */
+/** How many small packets are copied after a large one. */
 const MAX_COPIED = 256
 
 /**
- * What has arrived on a link and is not read yet. What lies whole in a piece as it came is read there; what was cut is put
- * together in memory of just its size. Nothing that was read is written to again.
+ * The receive buffer of a connection. A packet that lies within one chunk is returned as a view of that chunk; a packet
+ * that spans chunks is assembled in a buffer of its exact size. Returned bytes are never overwritten.
  *
- * A small message that somebody keeps would keep the whole piece that it came in. While payloads come by this link these
- * pieces are large, so small packets get memory of their own then.
+ * Retaining a small view retains its whole chunk. Chunks are large during payload transfers, so small packets are
+ * copied at those times.
  */
 export class PacketInput {
-  #chunk = NOTHING
-  /** Where the unread part of the chunk begins. */
-  #at = 0
-  /** The beginning of something whose rest is in the chunk, or will come. */
-  #held = NOTHING
-  #heldBytes = 0
-  /** So many packets get memory of their own from now on. */
-  #copied = 0
+  #chunk = EMPTY
+  /** The offset of the first unread byte in the chunk. */
+  #offset = 0
+  /** The start of a packet that spans chunks. */
+  #partial = EMPTY
+  #partialBytes = 0
+  /** How many more small packets to copy. */
+  #copiesLeft = 0
 
-  /** Bytes that have arrived and are not read. */
+  /** The number of unread bytes. */
   get available(): number {
-    return this.#heldBytes + this.#chunk.length - this.#at
+    return this.#partialBytes + this.#chunk.length - this.#offset
   }
 
-  /** Takes what has arrived. What was there before must have been asked for until nothing more came. */
+  /** Adds a received chunk. The previous chunk must have been read until `peek` or `take` returned undefined. */
   add(chunk: Uint8Array): void {
     this.#chunk = chunk
-    this.#at = 0
+    this.#offset = 0
   }
 
-  /** The next `length` bytes; undefined if they are not all there, and then no fewer may be taken next. */
+  /**
+   * Returns the next `length` bytes without consuming them. Returns undefined if they are incomplete; the next `take`
+   * must then ask for at least `length` bytes.
+   */
   peek(length: number): Uint8Array | undefined {
-    if (this.#heldBytes === 0 && this.#chunk.length - this.#at >= length) {
-      return this.#chunk.subarray(this.#at, this.#at + length)
+    if (this.#partialBytes === 0 && this.#chunk.length - this.#offset >= length) {
+      return this.#chunk.subarray(this.#offset, this.#offset + length)
     }
-    this.#hold(length)
-    return this.#heldBytes >= length ? this.#held.subarray(0, length) : undefined
+    this.#assemble(length)
+    return this.#partialBytes >= length ? this.#partial.subarray(0, length) : undefined
   }
 
-  /** The same, which is read then. */
+  /** Like {@link peek}, but consumes the bytes. */
   take(length: number): Uint8Array | undefined {
     const taken = this.peek(length)
     if (taken === undefined) return undefined
-    if (this.#heldBytes === 0) this.#at += length
-    if (this.#at === this.#chunk.length) this.add(NOTHING) // it is let go
-    this.#held = NOTHING
-    this.#heldBytes = 0
-    if (length >= LARGE_BYTES) this.#copied = MAX_COPIED
-    else if (this.#copied > 0) {
-      this.#copied--
+    if (this.#partialBytes === 0) this.#offset += length
+    if (this.#offset === this.#chunk.length) this.add(EMPTY) // release the chunk
+    this.#partial = EMPTY
+    this.#partialBytes = 0
+    if (length >= LARGE_BYTES) this.#copiesLeft = MAX_COPIED
+    else if (this.#copiesLeft > 0) {
+      this.#copiesLeft--
       return new Uint8Array(taken)
     }
     return taken
   }
 
-  /** Puts together as much of `length` bytes as is there. */
-  #hold(length: number): void {
-    const isEmpty = this.#at === this.#chunk.length // as a rule: all that came has been read
-    if (length <= this.#heldBytes || isEmpty) return
-    if (length > this.#held.length) {
-      const wider = Buffer.allocUnsafeSlow(length)
-      wider.set(this.#held.subarray(0, this.#heldBytes))
-      this.#held = wider
+  /** Moves up to `length` bytes into the assembly buffer. */
+  #assemble(length: number): void {
+    const isEmpty = this.#offset === this.#chunk.length // the common case: everything received has been read
+    if (length <= this.#partialBytes || isEmpty) return
+    if (length > this.#partial.length) {
+      const grown = Buffer.allocUnsafeSlow(length)
+      grown.set(this.#partial.subarray(0, this.#partialBytes))
+      this.#partial = grown
     }
-    const more = Math.min(length - this.#heldBytes, this.#chunk.length - this.#at)
-    this.#held.set(this.#chunk.subarray(this.#at, this.#at + more), this.#heldBytes)
-    this.#heldBytes += more
-    this.#at += more
-    if (this.#at === this.#chunk.length) this.add(NOTHING) // it is let go
+    const more = Math.min(length - this.#partialBytes, this.#chunk.length - this.#offset)
+    this.#partial.set(this.#chunk.subarray(this.#offset, this.#offset + more), this.#partialBytes)
+    this.#partialBytes += more
+    this.#offset += more
+    if (this.#offset === this.#chunk.length) this.add(EMPTY) // release the chunk
   }
 }

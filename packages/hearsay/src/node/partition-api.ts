@@ -1,23 +1,31 @@
 import type * as guard from '../protocols/guard/index.ts'
 
-/** What a node knows of the cluster's unity. Members are named; who has no name here is called by its address. */
+/**
+ * This node's view of the quorum: its status, unreachable members and failed links. Members appear by name, or by
+ * address if the name is unknown.
+ */
 export type PartitionView = guard.PartitionView<string>
 
-/** Two members that do not reach one another although others reach both; one-way if only `from` does not reach `to`. */
-export type CutLink = guard.CutLink<string>
+/**
+ * A failed network link between two members that other members can still reach. If it is one-way, only traffic from
+ * `from` to `to` fails.
+ */
+export type BrokenLink = guard.BrokenLink<string>
 
-/** How the cluster has grown together again. */
+/** The outcome of healing a partition. */
 export type HealingReport = guard.HealingReport<string>
 
-/** With how many nodes the cluster begins, what may be written where not all are there, and times. */
+/**
+ * The `partition` option of `createNode()`: the initial cluster size, the write policy during a partition, and timing.
+ */
 export type PartitionSettings = guard.PartitionSetup<string>
 
-/** How far a phase of a healing is: of `total` nodes `done` have come so far. */
+/** The progress of a healing phase: `done` of `total` nodes have completed it. */
 export type HealingProgress = guard.PhaseProgress
 
-/** What is told of partitions. */
+/** The node events that report partitions. */
 export type PartitionNodeEvent =
   | { readonly type: 'partition'; readonly at: number; readonly view: PartitionView }
-  | { readonly type: 'linkCut'; readonly at: number; readonly link: CutLink; readonly isCut: boolean }
+  | { readonly type: 'linkBroken'; readonly at: number; readonly link: BrokenLink; readonly isBroken: boolean }
   | { readonly type: 'healing'; readonly at: number; readonly progress: HealingProgress }
   | { readonly type: 'healed'; readonly at: number; readonly report: HealingReport }

@@ -1,7 +1,7 @@
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 
-/** Keeps the addresses of members in the book, whatever else is heard. */
+/** Pins the addresses of members so that the address book does not evict them. */
 export class PinnedPeers {
   readonly #book: AddressBook
   readonly #byName = new Map<string, PeerId>()
@@ -10,12 +10,12 @@ export class PinnedPeers {
     this.#book = book
   }
 
-  /** Names of members, by where they are. */
+  /** Returns the member names by peer id. */
   names(): Map<PeerId, string> {
     return new Map([...this.#byName].map(([name, peer]) => [peer, name]))
   }
 
-  /** A member is here now, or, if undefined, nowhere any more. */
+  /** Records a member's address, or removes the member if `peer` is undefined. */
   set(name: string, peer: PeerId | undefined): void {
     const before = this.#byName.get(name)
     if (before === peer) return

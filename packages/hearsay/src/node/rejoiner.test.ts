@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { Rejoiner } from './rejoiner.ts'
 
-/** A rejoiner in virtual time whose seeds answer, in a cluster that it is not alone in. */
-class Setting {
+/** A rejoiner on a fake clock, for a node that is already in a cluster. */
+class Harness {
   now = 0
   readonly joinedAt: number[] = []
-  /** Who has answered, each time. */
+  /** The seeds that respond to each attempt. */
   joined: readonly string[] = ['seed']
   joins = 0
   readonly rejoiner: Rejoiner
@@ -41,33 +41,33 @@ class Setting {
   }
 }
 
-describe('a rejoiner', () => {
-  it('looks at its seeds every 30 s', async () => {
-    const setting = new Setting()
-    void setting.rejoiner.start()
-    await setting.advance(65_000)
-    expect(setting.joinedAt).toEqual([0, 30_000, 60_000])
-    setting.rejoiner.stop()
-    await setting.advance(60_000)
-    expect(setting.joinedAt).toHaveLength(3)
+describe('Rejoiner', () => {
+  it('checks its seeds every 30 seconds', async () => {
+    const harness = new Harness()
+    void harness.rejoiner.start()
+    await harness.advance(65_000)
+    expect(harness.joinedAt).toEqual([0, 30_000, 60_000])
+    harness.rejoiner.stop()
+    await harness.advance(60_000)
+    expect(harness.joinedAt).toHaveLength(3)
   })
 
-  it('is done with joining once there are others, though no seed has answered: they may have joined this node', async () => {
-    const setting = new Setting()
-    setting.joined = []
-    await setting.rejoiner.start()
-    expect(setting.joins).toBe(1)
-    setting.rejoiner.stop()
+  it('counts as joined once other members exist, even if no seed responded', async () => {
+    const harness = new Harness()
+    harness.joined = []
+    await harness.rejoiner.start()
+    expect(harness.joins).toBe(1)
+    harness.rejoiner.stop()
   })
 
-  it('that is told to hurry all the time does so after 5 s all the same', async () => {
-    const setting = new Setting()
-    void setting.rejoiner.start()
-    await setting.advance(1000)
+  it('retries after 5 seconds even if retrySoon() is called repeatedly', async () => {
+    const harness = new Harness()
+    void harness.rejoiner.start()
+    await harness.advance(1000)
     for (let i = 0; i < 7; i++) {
-      setting.rejoiner.hurry()
-      await setting.advance(1000)
+      harness.rejoiner.retrySoon()
+      await harness.advance(1000)
     }
-    expect(setting.joinedAt).toEqual([0, 6000])
+    expect(harness.joinedAt).toEqual([0, 6000])
   })
 })

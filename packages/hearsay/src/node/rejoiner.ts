@@ -1,51 +1,51 @@
 import type { JoinResult } from './api.ts'
 
-/** What a rejoiner needs of its node. */
+/** The node operations that a {@link Rejoiner} depends on. */
 export interface RejoinTarget {
-  /** Whether no other live member is known. */
+  /** Returns whether no other live member is known. */
   isAlone(): boolean
-  /** Joins those of the seeds that are not live members already; all of them if `force`. */
+  /** Joins the seeds that are not live members yet, or all seeds if `force` is set. */
   joinSeeds(force: boolean): Promise<JoinResult>
   later(delayMs: number, action: () => void): () => void
-  /** A number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   jitter(): number
 }
 
-/** Between attempts while alone, ms: doubles from the first to the last. */
-const FIRST_RETRY_MS = 500
-const LAST_RETRY_MS = 15_000
-/** Until a name that somebody else holds is claimed again, ms: about as long as it takes to find the dead. */
-const HURRY_MS = 5000
-/** Between looks at the seeds while in a cluster, ms. */
+/** The bounds of the exponential backoff while the node is alone. */
+const MIN_RETRY_MS = 500
+const MAX_RETRY_MS = 15_000
+/** The delay before reclaiming a name that another address holds: roughly the failure detection time. */
+const RECLAIM_DELAY_MS = 5000
+/** The interval between seed checks once the node is in a cluster. */
 const CHECK_MS = 30_000
 
 /**
- * Keeps a node with its seeds: tries them until one answers, goes on looking them up afterwards (names may come to
- * stand for other addresses), and joins those that are not in the cluster. So a node that started first, a renumbered
- * network and two clusters that began apart all end as one.
+ * Retries the seeds until one responds, then periodically resolves them again and joins any that are not in the
+ * cluster. This merges a node that started before its seeds, a renumbered network, or two clusters that formed
+ * separately.
  */
 export class Rejoiner {
   readonly #target: RejoinTarget
   readonly #onFirstJoin: (result: JoinResult) => void
   #cancel: (() => void) | undefined
-  #retryMs = FIRST_RETRY_MS
+  #retryMs = MIN_RETRY_MS
   #isStopped = false
-  #isHurried = false
+  #isRetryForced = false
 
   constructor(target: RejoinTarget, onFirstJoin: (result: JoinResult) => void) {
     this.#target = target
     this.#onFirstJoin = onFirstJoin
   }
 
-  /** @returns when the first attempt is over, whatever came of it */
+  /** Resolves after the first attempt, whether or not it succeeded. */
   start(): Promise<void> {
     return this.#attempt(true)
   }
 
-  /** Tries again soon: somebody else holds our name, say. Asked again meanwhile it does not wait any longer. */
-  hurry(): void {
-    this.#retryMs = FIRST_RETRY_MS
-    if (!this.#isHurried) this.#schedule(HURRY_MS, true)
+  /** Schedules an early attempt, for example after a name conflict. Repeated calls do not postpone it. */
+  retrySoon(): void {
+    this.#retryMs = MIN_RETRY_MS
+    if (!this.#isRetryForced) this.#schedule(RECLAIM_DELAY_MS, true)
   }
 
   stop(): void {
@@ -56,14 +56,14 @@ export class Rejoiner {
   async #attempt(force: boolean): Promise<void> {
     const result = await this.#target.joinSeeds(force || this.#target.isAlone())
     if (this.#isStopped) return
-    // Seeds that come up later may join this node before it tries them again: then it is among them too.
+    // A seed that starts later may join this node first, which also counts as joined.
     if (result.joined.length > 0 || !this.#target.isAlone()) this.#onFirstJoin(result)
-    if (this.#isHurried) return // the exchange itself has asked for the next one
+    if (this.#isRetryForced) return // the exchange has already scheduled the next attempt
     if (this.#target.isAlone()) {
       this.#schedule(this.#retryMs)
-      this.#retryMs = Math.min(LAST_RETRY_MS, this.#retryMs * 2)
+      this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2)
     } else {
-      this.#retryMs = FIRST_RETRY_MS
+      this.#retryMs = MIN_RETRY_MS
       this.#schedule(CHECK_MS)
     }
   }
@@ -71,10 +71,10 @@ export class Rejoiner {
   #schedule(delayMs: number, force = false): void {
     if (this.#isStopped) return
     this.#cancel?.()
-    this.#isHurried = force
+    this.#isRetryForced = force
     const spread = 0.75 + this.#target.jitter() / 2
     this.#cancel = this.#target.later(delayMs * spread, () => {
-      this.#isHurried = false
+      this.#isRetryForced = false
       void this.#attempt(force)
     })
   }

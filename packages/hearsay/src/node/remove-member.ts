@@ -4,15 +4,18 @@ import { HearsayError } from './errors.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import type { Runtime } from './runtime.ts'
 
-/** How to remove a member. */
+/** Options for `node.remove()`. */
 export interface RemoveOptions {
-  /** Every member forgets it as soon as it is gone. Default false: it is shown as left for a day. */
+  /** Whether to delete the member from every member list. Default: `false`, which lists it as `left` for 24 hours. */
   readonly prune?: boolean
-  /** Removes one that seems to be alive. If it is, it objects and stays. Default false. */
+  /**
+   * Whether to remove a member that appears alive. If it really is alive, it refutes the removal and stays. Default:
+   * `false`.
+   */
   readonly force?: boolean
 }
 
-/** The node that has it done. */
+/** The node that performs the removal. */
 interface Remover {
   readonly name: string
   readonly isClosed: boolean
@@ -22,7 +25,7 @@ interface Remover {
 
 const GONE: readonly string[] = ['left', 'failed']
 
-/** Has a member taken for left, and waits until the others have been told. @throws HearsayError */
+/** Implements `node.remove()`: marks a member as left and waits until the change has been gossiped. */
 export async function removeMember(
   node: Remover,
   runtime: Runtime,
@@ -32,14 +35,16 @@ export async function removeMember(
 ): Promise<void> {
   const member = node.member(name)
   if (member === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `there is no member "${name}"`)
-  if (member.self) throw new HearsayError('ERR_BAD_OPTION', `"${name}" is this node itself: let it leave`)
+  if (member.self)
+    throw new HearsayError('ERR_BAD_OPTION', `cannot remove "${name}", which is this node: leave the cluster instead`)
   if (!force && !GONE.includes(member.status)) {
-    const advice = 'let it leave, or say force if it hangs'
+    const advice = 'make it leave, or use force if it hangs'
     throw new HearsayError('ERR_MEMBER_ALIVE', `"${name}" is ${member.status}: ${advice}`)
   }
-  const end = node.events({ types: [] }) // a stream of nothing, which ends with the node
-  const told = new Promise<void>((resolve) => runtime.run(() => serf.remove(name, prune, resolve)))
-  await Promise.race([told, end.next()])
+  const end = node.events({ types: [] }) // yields nothing and ends when the node closes
+  const gossiped = new Promise<void>((resolve) => runtime.run(() => serf.remove(name, prune, resolve)))
+  await Promise.race([gossiped, end.next()])
   await end.return()
-  if (node.isClosed) throw new HearsayError('ERR_CLOSED', `node ${node.name} was closed before all were told`)
+  if (node.isClosed)
+    throw new HearsayError('ERR_CLOSED', `node ${node.name} was closed before the removal was gossiped`)
 }

@@ -1,22 +1,22 @@
-import type { Sealer } from '../codec/index.ts'
+import type { WireCipher } from '../codec/index.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { Channel, Env, PeerId } from '../core/env.ts'
-import type { Event } from '../core/event.ts'
+import type { LayerEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'
 import type { NodeWarning } from './api.ts'
-import type { ExchangeStats } from './durations.ts'
+import type { ExchangeStats } from './duration-histogram.ts'
 import type { MessageTotals } from './message-counts.ts'
 
-/** What a runtime tells the node above it, always after a handler of the stack has run to its end. */
+/** Callbacks from a runtime to its node. Events are delivered after the current protocol handler has returned. */
 export interface RuntimeListener {
-  /** The way by which packets reach a peer, as far as is known. */
+  /** Returns the channel that is believed to reach a peer. */
   channelTo(peer: PeerId): Channel
-  onEvent(event: Event): void
-  /** May be called for each of a flood: the listener lets few through. */
+  onEvent(event: LayerEvent): void
+  /** May be called for every packet of a flood, so the listener must rate-limit. */
   onWarning(warning: NodeWarning): void
 }
 
-/** Packets and bytes so far. */
+/** A runtime's traffic counters. See `NodeStats` for the fields. */
 export interface Traffic {
   readonly packetsSent: number
   readonly packetsReceived: number
@@ -24,46 +24,48 @@ export interface Traffic {
   readonly bytesReceived: number
   readonly streamsOpened: number
   readonly streamsAccepted: number
-  readonly streamsRefused: number
-  readonly linkPacketsSent: number
-  readonly linkPacketsReceived: number
+  readonly streamsRejected: number
+  readonly connectionPacketsSent: number
+  readonly connectionPacketsReceived: number
   readonly dropped: Readonly<Record<string, number>>
   readonly eventLoopLagMs: number
-  /** When the certificate in use ends, ms since 1970. */
+  /** When the TLS certificate expires, in milliseconds since the Unix epoch. */
   readonly certificateExpiresAt?: number
   readonly messagesSent: MessageTotals
   readonly messagesReceived: MessageTotals
   readonly exchanges: ExchangeStats
 }
 
-/**
- * Where a node lives: real sockets, or the simulator's network. The node's API is the same above both.
- */
+/** The clock and network that a node runs on: real sockets or the simulator. */
 export interface Runtime {
   readonly env: Env
   readonly book: AddressBook
-  /** Milliseconds since the epoch; virtual in a virtual network. */
+  /** Returns milliseconds since the Unix epoch, or virtual time in a virtual network. */
   wallClock(): number
-  /** Runs the stack from here on. */
+  /** Starts the protocol stack. */
   start(stack: Layer, listener: RuntimeListener): void
-  /** Runs `action` as one input of the node: what it emits is told afterwards. */
+  /** Runs `action` as a single input to the stack, then delivers the events that it emitted. */
   run<T>(action: () => T): T
-  /** Calls back once after `delayMs`, at most 24 days. @returns what cancels it */
+  /** Calls `action` once after `delayMs`, which is capped at 24 days. Returns a function that cancels it. */
   later(delayMs: number, action: () => void): () => void
-  /** The peers behind a host name or numeric address. @throws Error if it cannot be resolved */
+  /** Resolves a host name or numeric address to peers. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   traffic(): Traffic
   /**
-   * Resolves when what was sent over links has left so far that more will not be lost for want of room.
-   * @param to only what goes to this peer counts, and next to nothing may wait: so what is small need not wait for long
+   * Resolves when the connections have enough buffer space that further sends will not be dropped.
+   *
+   * @param to - Waits only for this peer, until its buffer is almost empty, so that small messages do not queue behind
+   *   large ones.
    */
   drained(to?: PeerId): Promise<void>
   /**
-   * Packets to a peer are sealed with this from now on, or, if undefined, as all others: for one that has only an old
-   * key. In virtual time nothing is sealed.
+   * Overrides the cipher for packets to a peer that only has an old key. Undefined restores the default. Does nothing
+   * in a virtual network, which does not encrypt.
    */
-  sealFor(peer: PeerId, sealer: Sealer | undefined): void
-  /** Work that is done outside of the node, such as on files: virtual time stands still meanwhile. @returns the same */
-  outside<T>(work: Promise<T>): Promise<T>
+  setPeerCipher(peer: PeerId, cipher: WireCipher | undefined): void
+  /**
+   * Registers external work, such as file I/O, and returns its result. Virtual time does not advance until it settles.
+   */
+  trackExternal<T>(work: Promise<T>): Promise<T>
   close(): Promise<void>
 }

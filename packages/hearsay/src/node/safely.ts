@@ -1,10 +1,23 @@
-/** Calls listeners: one that throws must not stop the protocol. Its error becomes an uncaught one, as it would anyway. */
-export function safely(tell: () => void): void {
+/**
+ * Runs user code without letting an exception interrupt the protocol. The exception is rethrown as an uncaught
+ * exception in a microtask.
+ */
+export function safely(callback: () => void): void {
   try {
-    tell()
+    callback()
   } catch (error) {
-    queueMicrotask(() => {
-      throw error
-    })
+    rethrowLater(error)
   }
+}
+
+/** Fake timers can disable `queueMicrotask`. The error then surfaces as an unhandled rejection instead of being lost. */
+function rethrowLater(error: unknown): void {
+  let isThrown = false
+  const rethrow = (): void => {
+    if (isThrown) return
+    isThrown = true
+    throw error
+  }
+  queueMicrotask(rethrow)
+  void Promise.resolve().then(rethrow)
 }

@@ -10,7 +10,7 @@ import type { RejoinTarget } from './rejoiner.ts'
 import type { Runtime } from './runtime.ts'
 import type { FormerMembers } from './snapshot/former-members.ts'
 
-/** What is needed to find and join them. */
+/** The components needed to resolve and join seeds. */
 export interface SeedParts {
   readonly runtime: Runtime
   readonly membership: Membership
@@ -18,27 +18,27 @@ export interface SeedParts {
   readonly warn: (warning: NodeWarning) => void
 }
 
-/** A node's seeds, those that it knows from an earlier life among them, and how it stands with them. */
+/** Resolves and joins a node's seeds, including the members recorded in its snapshot. */
 export class Seeds implements RejoinTarget {
   readonly #seeds: readonly Seed[]
   readonly #former: FormerMembers | undefined
   readonly #parts: SeedParts
-  /** A node that goes on from an earlier life wants the events that it has missed. */
-  #wantsMissed: boolean
+  /** Set for a node restored from a snapshot, which replays the user events that it missed. */
+  #shouldReplay: boolean
 
   constructor(seeds: readonly Seed[], former: FormerMembers | undefined, parts: SeedParts) {
     this.#seeds = seeds
     this.#former = former
     this.#parts = parts
-    this.#wantsMissed = former?.isEmpty === false
+    this.#shouldReplay = former?.isEmpty === false
   }
 
-  /** Whether there is nobody to ask, nor was. */
+  /** Whether there are no seeds and no members from a snapshot. */
   get isEmpty(): boolean {
     return this.#seeds.length === 0 && this.#former?.isEmpty !== false
   }
 
-  /** Others that look in the same places find this node from now on. */
+  /** Registers this node with the discovery sources that support announcing. */
   announce(): void {
     const { book, env } = this.#parts.runtime
     for (const source of this.#sources) source.announce?.(parseAddress(book.describe(env.self)))
@@ -55,14 +55,14 @@ export class Seeds implements RejoinTarget {
   async joinSeeds(force: boolean): Promise<JoinResult> {
     const { runtime, joiner, warn } = this.#parts
     const seeds = this.#seeds
-    const hosts = seeds.every(isHost) ? seeds : await runtime.outside(findSeeds(seeds, warn))
-    const wanted = await joiner.resolveAll([...hosts, ...this.#formerHosts()])
+    const hosts = seeds.every(isHost) ? seeds : await runtime.trackExternal(findSeeds(seeds, warn))
+    const peers = await joiner.resolveAll([...hosts, ...this.#formerHosts()])
     const live = this.#livePeers()
     const result = await joiner.joinPeers(
-      wanted.filter((peer) => force || !live.has(peer)),
-      { replay: this.#wantsMissed },
+      peers.filter((peer) => force || !live.has(peer)),
+      { replay: this.#shouldReplay },
     )
-    if (result.joined.length > 0) this.#wantsMissed = false
+    if (result.joined.length > 0) this.#shouldReplay = false
     return result
   }
 

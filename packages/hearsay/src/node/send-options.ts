@@ -1,5 +1,5 @@
-/** How to send a user event. */
+/** Options for `node.sendEvent()`. */
 export interface SendOptions {
-  /** Whether receivers may merge it with other events of its name. Default false. */
+  /** Whether receivers may drop this event in favor of a later one with the same name. Default: `false`. */
   readonly coalesce?: boolean
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { SocketRuntime } from './socket-runtime.ts'
 
-it('time stands still on sockets while an input is handled, however long that takes', async () => {
+it('keeps now() constant while an input is being handled', async () => {
   const address = { host: '127.0.0.1', port: 0 }
   const options = { bind: address, advertise: address, dialect: 'serf', compress: true, transport: 'udp+tcp' } as const
   const runtime = await SocketRuntime.open({ ...options, streamTimeoutMs: 1000 })

@@ -1,76 +1,78 @@
 import { lookup } from 'node:dns/promises'
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { isNative, PacketCodec, type Sealer, StreamCodec, WireError, type WireOptions } from '../codec/index.ts'
+import { isNative, PacketCodec, type WireCipher, StreamCodec, WireError, type WireOptions } from '../codec/index.ts'
 import { formatIp, parseIp } from '../base/ip.ts'
 import { Rng } from '../base/rng.ts'
 import { AddressBook } from '../core/address-book.ts'
 import type { Channel, Env, PeerId, TimerId } from '../core/env.ts'
-import type { Event, LagEvent, LinkEvent, UndeliverableEvent } from '../core/event.ts'
+import type { LayerEvent, LagEvent, ConnectionEvent, UndeliverableEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'
 import { type Message, PACKET, type Packet } from '../core/message.ts'
-import type { Plane } from '../core/ports.ts'
+import type { TransportKind } from '../core/ports.ts'
 import { BULK_TAGS } from '../core/tags.ts'
 import type { HostPort } from './address.ts'
 import type { Transport } from './api.ts'
-import { bindError, codeOf } from './bind-error.ts'
-import { Bursts } from './bursts.ts'
+import { bindError, errorCode } from './bind-error.ts'
+import { WriteBatcher } from './write-batcher.ts'
 import { DropLog } from './drop-log.ts'
 import { HearsayError } from './errors.ts'
-import { FactQueue } from './fact-queue.ts'
+import { LayerEventQueue } from './layer-event-queue.ts'
 import { MessageCounts } from './message-counts.ts'
-import { PacketLinks } from './packet-links.ts'
-import type { Outgoing } from './share-packets.ts'
+import { PacketConnectionPool } from './packet-connection-pool.ts'
+import type { Outgoing } from './group-into-packets.ts'
 import type { Runtime, RuntimeListener, Traffic } from './runtime.ts'
 import { StreamExchanges, type StreamListener } from './stream-exchanges.ts'
 import type { TlsFiles } from './tls/credentials.ts'
 import type { PacketSocket } from './tls/stream-transport.ts'
-import { openWires, type Wires } from './tls/wires.ts'
+import { openTransports, type SocketTransports } from './tls/open-transports.ts'
 import { UdpSocket } from './udp-socket.ts'
-import { LONGEST_DELAY_MS, TimerDriver } from './timer-driver.ts'
+import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
-/** What a real runtime needs to know. */
+/** Options for {@link SocketRuntime.open}. */
 export interface SocketRuntimeOptions {
-  /** Where to listen; port 0 takes a free one. */
+  /** The address to listen on. Port 0 picks a free port. */
   readonly bind: HostPort
-  /** What others are told; its port 0 means the bound one. */
+  /** The address announced to other members. Port 0 means the bound port. */
   readonly advertise: HostPort
-  readonly sealer?: Sealer | undefined
+  readonly cipher?: WireCipher | undefined
   readonly label?: string | undefined
   readonly dialect: 'serf' | 'memberlist'
   readonly compress: boolean
   readonly streamTimeoutMs: number
   readonly transport: Transport
   readonly tls?: TlsFiles | undefined
-  /** @internal for tests that cut a network in two: whether a packet passes now */
-  readonly gate?: Gate | undefined
+  /** @internal Lets tests partition the network. */
+  readonly packetFilter?: PacketFilter | undefined
 }
 
-/** @internal asked for each packet from, and each packet or stream to, "host:port" */
-export type Gate = (address: string, direction: 'in' | 'out', plane: Plane) => boolean
+/**
+ * @internal Returns whether to allow an incoming packet, or an outgoing packet or stream, for a `host:port` address.
+ */
+export type PacketFilter = (address: string, direction: 'in' | 'out', transport: TransportKind) => boolean
 
-/** With port 0 the system picks a free datagram port; that the same stream port is free too may take a few tries. */
+/** With port 0, the OS picks a free UDP port. The same TCP port may be taken, so binding is retried. */
 const BIND_TRIES = 16
 
-/** A node's life on real sockets: UDP and TCP on one port, one timer of the operating system. */
+/** Runs a node on real sockets, with UDP and TCP on one port and a single OS timer for the protocol stack. */
 export class SocketRuntime implements Runtime, Env, StreamListener {
   readonly book: AddressBook
   readonly self: PeerId
   readonly packetBudget: number
-  /** None where everything goes over links. */
+  /** Undefined when all packets use persistent connections. */
   readonly #udp: PacketSocket | undefined
-  readonly #wires: Wires
-  readonly #links: PacketLinks
+  readonly #wires: SocketTransports
+  readonly #connections: PacketConnectionPool
   readonly #streams: StreamExchanges
   readonly #packets: PacketCodec
   readonly #driver: TimerDriver
   readonly #drops: DropLog
-  readonly #gate: Gate | undefined
+  readonly #packetFilter: PacketFilter | undefined
   readonly #streamTimeoutMs: number
   readonly #rng = new Rng(randomBytes(6).readUIntBE(0, 6))
-  readonly #facts = new FactQueue()
-  readonly #sealers = new Map<PeerId, Sealer>()
-  readonly #bursts = new Bursts((message) => this.#packets.encodeView(message))
+  readonly #events = new LayerEventQueue()
+  readonly #peerCiphers = new Map<PeerId, WireCipher>()
+  readonly #batcher = new WriteBatcher((message) => this.#packets.encodeView(message))
   readonly #sent = new MessageCounts()
   readonly #received = new MessageCounts()
   #stack: Layer | undefined
@@ -80,12 +82,12 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
   #packetsReceived = 0
   #bytesSent = 0
   #bytesReceived = 0
-  #linkPacketsSent = 0
-  #linkPacketsReceived = 0
+  #connectionPacketsSent = 0
+  #connectionPacketsReceived = 0
   #lastSent: Outgoing | undefined
-  #moment: number | undefined
-  /** Whose packet, come over a link, is being handled: it is answered over the link. */
-  #answering: PeerId | undefined
+  #inputTime: number | undefined
+  /** The peer whose packet, received over a connection, is being handled. Responses to it use that connection. */
+  #replyPeer: PeerId | undefined
 
   private constructor(options: SocketRuntimeOptions, book: AddressBook, udp: UdpSocket | undefined, port: number) {
     const wire: WireOptions = {
@@ -94,19 +96,21 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
       dialect: options.dialect,
       compress: options.compress,
       ...(options.label === undefined ? {} : { label: options.label }),
-      ...(options.sealer === undefined ? {} : { sealer: options.sealer }),
+      ...(options.cipher === undefined ? {} : { cipher: options.cipher }),
     }
     this.book = book
-    this.#gate = options.gate
+    this.#packetFilter = options.packetFilter
     this.#streamTimeoutMs = options.streamTimeoutMs
     this.self = internSelf(book, options.advertise, port)
     const timeoutMs = options.streamTimeoutMs
-    this.#wires = openWires({
+    this.#wires = openTransports({
       ...{ book, timeoutMs, transport: options.transport, tls: options.tls },
       self: () => book.describe(this.self),
-      onBadUnit: (error, host) => this.onBadStream(error, host),
-      onBadFiles: ({ code, message }) => this.#listener?.onWarning({ code, message: `${message}; the old one stays` }),
-      onRefused: (reason, host) => this.#drops.drop('ERR_BAD_CERTIFICATE', `a stream was refused: ${reason}`, host),
+      onBadFrame: (error, host) => this.onBadStream(error, host),
+      onBadFiles: ({ code, message }) =>
+        this.#listener?.onWarning({ code, message: `${message}; keeping the previous certificate` }),
+      onRejected: (reason, host) =>
+        this.#drops.drop('ERR_BAD_CERTIFICATE', `rejected a TLS connection: ${reason}`, host),
     })
     this.#udp = udp ?? this.#wires.packets
     this.#packets = new PacketCodec(wire)
@@ -118,29 +122,31 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
       transport: this.#wires.streams,
       listener: this,
     })
-    this.#links = new PacketLinks({
+    this.#connections = new PacketConnectionPool({
       book,
       self: this.self,
       timeoutMs,
       transport: this.#wires.streams,
-      onPacket: (bytes, from, trust) => this.#onLinkPacket(bytes, from, trust),
+      onPacket: (bytes, from, trust) => this.#onConnectionPacket(bytes, from, trust),
       pack: (outgoing, to) => this.#pack(outgoing, to),
-      onRefused: (to, message) => this.#onNoLink(to, message),
+      onUnsupported: (to, message) => this.#onConnectionUnsupported(to, message),
       onFailed: (to, message, reason, refused) => this.onUndeliverable(to, message, reason, refused),
-      onBadLink: (reason, ip) => this.#drops.drop('ERR_BAD_LINK', `a link was closed: ${reason}`, formatIp(ip)),
-      onLink: (peer, isOpen) => this.#onPeersLink(peer, isOpen),
+      onMalformed: (reason, ip) =>
+        this.#drops.drop('ERR_BAD_CONNECTION', `closed a connection: ${reason}`, formatIp(ip)),
+      onFallback: (peer, isOpen) => this.#onFallback(peer, isOpen),
     })
     this.#driver = new TimerDriver({
       onTimer: (kind, key) => this.#stack?.onTimer(kind, key),
       onLag: (ms) => this.#stack?.onEvent({ type: 'lag', ms } as LagEvent),
-      afterTimers: () => this.#tellFacts(),
+      afterTimers: () => this.#flushEvents(),
     })
     this.#drops = new DropLog((warning) => this.#listener?.onWarning(warning))
   }
 
   /**
-   * Binds both sockets.
-   * @throws HearsayError ERR_PORT_IN_USE, ERR_BAD_ADDRESS
+   * Binds the UDP and TCP sockets.
+   *
+   * @throws {HearsayError} `ERR_PORT_IN_USE` or `ERR_BAD_ADDRESS`.
    */
   static async open(options: SocketRuntimeOptions): Promise<SocketRuntime> {
     for (let tries = options.bind.port === 0 ? BIND_TRIES : 1; ; tries--) {
@@ -149,13 +155,13 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
       try {
         const port = await udp.bind(options.bind.host, options.bind.port)
         const hasUdp = options.transport === 'udp+tcp'
-        if (!hasUdp) await udp.close() // it has found the port
+        if (!hasUdp) await udp.close() // it was only needed to pick the port
         const runtime = new SocketRuntime(options, book, hasUdp ? udp : undefined, port)
         await runtime.#listen(options.bind.host, port)
         return runtime
       } catch (error) {
         await udp.close().catch(() => {})
-        if (tries <= 1 || codeOf(error) !== 'EADDRINUSE') throw bindError(error, options.bind)
+        if (tries <= 1 || errorCode(error) !== 'EADDRINUSE') throw bindError(error, options.bind)
       }
     }
   }
@@ -164,7 +170,7 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
     try {
       await this.#streams.listen(host, port)
     } catch (error) {
-      this.#links.close() // its timer would run on
+      this.#connections.close() // stops its timer
       this.#wires.tls?.close()
       throw error
     }
@@ -183,8 +189,8 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
   }
 
   run<T>(action: () => T): T {
-    const result = this.#inOneMoment(action)
-    this.#tellFacts()
+    const result = this.#withFixedTime(action)
+    this.#flushEvents()
     return result
   }
 
@@ -193,7 +199,7 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
   }
 
   later(delayMs: number, action: () => void): () => void {
-    const timer = setTimeout(action, Math.min(LONGEST_DELAY_MS, delayMs))
+    const timer = setTimeout(action, Math.min(MAX_DELAY_MS, delayMs))
     return () => clearTimeout(timer)
   }
 
@@ -213,9 +219,9 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
       bytesReceived: this.#bytesReceived + this.#streams.bytesReceived,
       streamsOpened: this.#streams.opened,
       streamsAccepted: this.#streams.accepted,
-      streamsRefused: this.#streams.refused + this.#links.refused,
-      linkPacketsSent: this.#linkPacketsSent,
-      linkPacketsReceived: this.#linkPacketsReceived,
+      streamsRejected: this.#streams.refused + this.#connections.refused,
+      connectionPacketsSent: this.#connectionPacketsSent,
+      connectionPacketsReceived: this.#connectionPacketsReceived,
       dropped: this.#drops.counts,
       eventLoopLagMs: this.#driver.lagMs,
       ...(this.#wires.tls && { certificateExpiresAt: this.#wires.tls.expiresAt }),
@@ -226,15 +232,15 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
   }
 
   drained(to?: PeerId): Promise<void> {
-    return to === undefined ? this.#links.drained() : this.#links.drainedTo(to)
+    return to === undefined ? this.#connections.drained() : this.#connections.drainedTo(to)
   }
 
-  sealFor(peer: PeerId, sealer: Sealer | undefined): void {
-    if (sealer === undefined) this.#sealers.delete(peer)
-    else this.#sealers.set(peer, sealer)
+  setPeerCipher(peer: PeerId, cipher: WireCipher | undefined): void {
+    if (cipher === undefined) this.#peerCiphers.delete(peer)
+    else this.#peerCiphers.set(peer, cipher)
   }
 
-  outside<T>(work: Promise<T>): Promise<T> {
+  trackExternal<T>(work: Promise<T>): Promise<T> {
     return work
   }
 
@@ -242,19 +248,19 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#driver.close()
-    this.#links.close()
+    this.#connections.close()
     this.#wires.tls?.close()
     await Promise.all([this.#udp?.close(), this.#streams.close()])
   }
 
-  // Env, for the stack
+  // Env implementation
 
   /**
-   * While an input is handled time stands still: a clock is asked once for its many messages, and a handler that takes long
-   * is told no time that is found to be a pause afterwards.
+   * Returns a constant time while an input is being handled. This saves a clock read per message, and keeps a slow
+   * handler from seeing time that is later discounted as a pause.
    */
   now(): number {
-    return this.#moment ?? this.#driver.now()
+    return this.#inputTime ?? this.#driver.now()
   }
 
   random(): number {
@@ -267,22 +273,22 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
 
   send(to: PeerId, message: Message, channel: Channel): void {
     if (this.#isClosed) return
-    const isLinked = channel === 'link' || this.#needsLink(to, message)
-    this.#sent.add(message, channel === 'datagram' && isLinked ? 'link' : channel)
+    const usesConnection = channel === 'connection' || this.#needsConnection(to, message)
+    this.#sent.add(message, channel === 'datagram' && usesConnection ? 'connection' : channel)
     if (channel === 'stream') this.#sendStream(to, message)
-    else if (isLinked) this.#sendOverLink(to, message)
-    else if (this.#passes(to, 'out', 'datagram')) {
-      const bytes = this.#packets.encode(message, this.#sealers.get(to))
+    else if (usesConnection) this.#sendOverConnection(to, message)
+    else if (this.#isAllowed(to, 'out', 'datagram')) {
+      const bytes = this.#packets.encode(message, this.#peerCiphers.get(to))
       this.#packetsSent++
       this.#bytesSent += bytes.length
       this.#udp?.send(bytes, to)
     }
   }
 
-  /** SWIM sees for itself which way its packets take: some are to find out whether datagrams get through. */
-  #needsLink(to: PeerId, message: Message): boolean {
-    if (this.#udp === undefined || to === this.#answering) return true
-    return isNative(message) && this.#listener?.channelTo(to) === 'link'
+  /** SWIM picks the channel for its own packets, because some of them test whether UDP works. */
+  #needsConnection(to: PeerId, message: Message): boolean {
+    if (this.#udp === undefined || to === this.#replyPeer) return true
+    return isNative(message) && this.#listener?.channelTo(to) === 'connection'
   }
 
   setTimer(delayMs: number, kind: number, key: number): TimerId {
@@ -293,11 +299,11 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
     this.#driver.clearTimer(timer)
   }
 
-  emit(event: Event): void {
-    this.#facts.add(event)
+  emit(event: LayerEvent): void {
+    this.#events.add(event)
   }
 
-  // StreamListener
+  // StreamListener implementation
 
   onStreamMessage(from: PeerId, message: Message): void {
     this.#driver.onInput()
@@ -306,79 +312,87 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
   }
 
   onUndeliverable(to: PeerId, message: Message, reason: string, refused: boolean): void {
-    this.#tellUndeliverable({ to, message, reason, refused })
+    this.#reportUndeliverable({ to, message, reason, refused })
   }
 
   onBadStream(error: WireError, host: string): void {
-    this.#drops.drop(error.code, `a stream was dropped: ${error.message}`, host)
+    this.#drops.drop(error.code, `dropped a stream: ${error.message}`, host)
   }
 
-  onLink(socket: Socket, ip: Uint8Array, first: Uint8Array): void {
-    this.#links.accept(socket, ip, first)
+  onPersistentConnection(socket: Socket, ip: Uint8Array, first: Uint8Array): void {
+    this.#connections.accept(socket, ip, first)
   }
 
-  #tellUndeliverable(facts: Omit<UndeliverableEvent, 'type'>): void {
+  #reportUndeliverable(details: Omit<UndeliverableEvent, 'type'>): void {
     if (this.#isClosed) return
-    const event: UndeliverableEvent = { type: 'undeliverable', ...facts }
+    const event: UndeliverableEvent = { type: 'undeliverable', ...details }
     this.run(() => this.#stack?.onEvent(event))
   }
 
   #sendStream(to: PeerId, message: Message): void {
-    if (this.#passes(to, 'out', 'stream')) this.#streams.send(to, message)
+    if (this.#isAllowed(to, 'out', 'stream')) this.#streams.send(to, message)
     else this.#loseStream(to, message)
   }
 
-  #sendOverLink(to: PeerId, message: Message): void {
-    if (!this.#passes(to, 'out', 'stream')) return this.#loseStream(to, message)
-    if (message.tag === BULK_TAGS.part) return this.#sendLarge(to, this.#packets.encode(message, this.#sealers.get(to)))
+  #sendOverConnection(to: PeerId, message: Message): void {
+    if (!this.#isAllowed(to, 'out', 'stream')) return this.#loseStream(to, message)
+    if (message.tag === BULK_TAGS.part)
+      return this.#sendLarge(to, this.#packets.encode(message, this.#peerCiphers.get(to)))
     if (this.#lastSent?.message !== message) this.#lastSent = { message, bytes: this.#packets.sizeOf(message) }
-    this.#links.send(to, this.#lastSent) // one to many is measured once
+    this.#connections.send(to, this.#lastSent) // a message sent to many peers is measured once
   }
 
   #sendLarge(to: PeerId, packet: Uint8Array): void {
-    this.#countLinked(1, packet.length)
-    this.#links.sendLarge(to, packet)
+    this.#countConnectionTraffic(1, packet.length)
+    this.#connections.sendLarge(to, packet)
   }
 
   #pack(outgoing: readonly Outgoing[], to: PeerId | undefined): Uint8Array {
-    const sealer = to === undefined ? undefined : this.#sealers.get(to)
-    const bursts =
-      sealer === undefined ? this.#bursts : new Bursts((packet) => this.#packets.encodeView(packet, sealer))
-    const { bytes, packets } = bursts.of(outgoing)
-    this.#countLinked(packets, bytes.length)
+    const cipher = to === undefined ? undefined : this.#peerCiphers.get(to)
+    const batcher =
+      cipher === undefined ? this.#batcher : new WriteBatcher((packet) => this.#packets.encodeView(packet, cipher))
+    const { bytes, packets } = batcher.of(outgoing)
+    this.#countConnectionTraffic(packets, bytes.length)
     return bytes
   }
 
-  #countLinked(packets: number, bytes: number): void {
+  #countConnectionTraffic(packets: number, bytes: number): void {
     this.#packetsSent += packets
-    this.#linkPacketsSent += packets
+    this.#connectionPacketsSent += packets
     this.#bytesSent += bytes
   }
 
-  #onNoLink(to: PeerId, message: Message): void {
+  #onConnectionUnsupported(to: PeerId, message: Message): void {
     if (this.#isClosed) return
     if (this.#udp === undefined) {
-      const advice = 'it does not run hearsay, or refused: with transport "tcp" every member must'
-      this.#drops.drop('ERR_NO_LINK', `packets to it were dropped: ${advice}`, this.book.hostOf(to))
+      const advice =
+        'it rejected the connection or does not run hearsay, which transport "tcp" requires of every member'
+      this.#drops.drop('ERR_NO_CONNECTION', `dropped packets to a peer: ${advice}`, this.book.hostOf(to))
     }
-    this.#tellUndeliverable({ to, message, reason: 'the peer knows no links', refused: false, knowsNoLinks: true })
+    this.#reportUndeliverable({
+      to,
+      message,
+      reason: 'the peer does not support persistent connections',
+      refused: false,
+      connectionsUnsupported: true,
+    })
   }
 
-  #onLinkPacket(bytes: Uint8Array, from: PeerId, trust: (isForDatagrams: boolean) => void): void {
-    if (this.#isClosed || !this.#passes(from, 'in', 'stream')) return
+  #onConnectionPacket(bytes: Uint8Array, from: PeerId, trust: (isForDatagrams: boolean) => void): void {
+    if (this.#isClosed || !this.#isAllowed(from, 'in', 'stream')) return
     this.#driver.onInput()
-    this.#linkPacketsReceived++
-    this.#answering = from
+    this.#connectionPacketsReceived++
+    this.#replyPeer = from
     this.#onPacket(bytes, from, (message) => trust(isForDatagrams(message)))
-    this.#answering = undefined
+    this.#replyPeer = undefined
   }
 
-  #onPeersLink(peer: PeerId, isOpen: boolean): void {
-    this.#stack?.onEvent({ type: 'link', peer, isOpen } as LinkEvent)
+  #onFallback(peer: PeerId, isOpen: boolean): void {
+    this.#stack?.onEvent({ type: 'connection', peer, isOpen } as ConnectionEvent)
   }
 
   #onDatagram(bytes: Uint8Array, from: PeerId): void {
-    if (this.#isClosed || !this.#passes(from, 'in', 'datagram')) return
+    if (this.#isClosed || !this.#isAllowed(from, 'in', 'datagram')) return
     this.#driver.onDatagram()
     this.#onPacket(bytes, from)
   }
@@ -391,47 +405,47 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
       message = this.#packets.decode(bytes)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      this.#drops.drop(error.code, `a packet was dropped: ${error.message}`, this.book.hostOf(from))
+      this.#drops.drop(error.code, `dropped a packet: ${error.message}`, this.book.hostOf(from))
       return
     }
     onRead?.(message)
-    this.#received.add(message, onRead === undefined ? 'datagram' : 'link')
+    this.#received.add(message, onRead === undefined ? 'datagram' : 'connection')
     const { partError } = this.#packets
     if (partError !== undefined) this.#onBadPart(partError, from)
     this.run(() => this.#stack?.onMessage(from, message))
   }
 
-  #inOneMoment<T>(action: () => T): T {
-    const outer = this.#moment
-    this.#moment ??= this.#driver.now()
+  #withFixedTime<T>(action: () => T): T {
+    const outer = this.#inputTime
+    this.#inputTime ??= this.#driver.now()
     try {
       return action()
     } finally {
-      this.#moment = outer
+      this.#inputTime = outer
     }
   }
 
   #onBadPart(error: WireError, from: PeerId): void {
-    this.#drops.drop(error.code, `a part of a packet was dropped: ${error.message}`, this.book.hostOf(from))
+    this.#drops.drop(error.code, `dropped part of a packet: ${error.message}`, this.book.hostOf(from))
   }
 
-  #passes(peer: PeerId, direction: 'in' | 'out', plane: Plane): boolean {
-    return this.#gate === undefined || this.#gate(this.book.describe(peer), direction, plane)
+  #isAllowed(peer: PeerId, direction: 'in' | 'out', transport: TransportKind): boolean {
+    return this.#packetFilter === undefined || this.#packetFilter(this.book.describe(peer), direction, transport)
   }
 
-  /** Whoever dials across a cut hears nothing until the time-out. */
+  /** Simulates dialing across a partition, which fails only after the timeout. */
   #loseStream(to: PeerId, message: Message): void {
     this.later(this.#streamTimeoutMs, () => {
-      if (!this.#isClosed) this.onUndeliverable(to, message, 'the network is cut', false)
+      if (!this.#isClosed) this.onUndeliverable(to, message, 'the network is partitioned', false)
     })
   }
 
-  #tellFacts(): void {
-    this.#facts.tell((fact) => this.#listener?.onEvent(fact))
+  #flushEvents(): void {
+    this.#events.flush((event) => this.#listener?.onEvent(event))
   }
 }
 
-/** Whether it went over a link only because datagrams do not get through: hearsay's own messages always do. */
+/** Returns whether a message used a connection only as a fallback for UDP. hearsay-native messages do not count. */
 function isForDatagrams(message: Message): boolean {
   const first = message.tag === PACKET ? (message as Packet).parts[0] : message
   return first !== undefined && !isNative(first)

@@ -20,10 +20,10 @@ const open: StreamExchanges[] = []
 
 type Responder = (socket: Socket, bytes: Uint8Array) => void
 
-/** Asks a peer that answers everything with `answer`; what the asker hears in the end. */
-async function ask(
-  question: Message,
-  answer: Message,
+/** Sends a request to a peer that always responds with `response`, and returns the outcome. */
+async function exchange(
+  request: Message,
+  response: Message,
   respond: Responder = (socket, bytes) => socket.end(bytes),
   timeoutMs = 5000,
 ): Promise<string> {
@@ -31,30 +31,30 @@ async function ask(
   const codec = new StreamCodec({ book, bindPort: () => 1 })
   const server = createServer((socket) => {
     socket.on('error', () => {})
-    socket.once('data', () => respond(socket, codec.encode(answer, 'acceptor')))
+    socket.once('data', () => respond(socket, codec.encode(response, 'acceptor')))
   })
   servers.push(server)
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const heard: string[] = []
+  const outcomes: string[] = []
   const exchanges = new StreamExchanges({
     book,
     codec,
     timeoutMs,
     listener: {
-      onStreamMessage: (from, message) => heard.push(`${book.describe(from)} ${message.tag}`),
-      onUndeliverable: (to, _message, reason) => heard.push(`${book.describe(to)} ${reason}`),
+      onStreamMessage: (from, message) => outcomes.push(`${book.describe(from)} ${message.tag}`),
+      onUndeliverable: (to, _message, reason) => outcomes.push(`${book.describe(to)} ${reason}`),
       onBadStream: () => {},
-      onLink: () => {},
+      onPersistentConnection: () => {},
     },
   })
   open.push(exchanges)
   const { port } = server.address() as { port: number }
   const peer = book.internText('127.0.0.1', port) as PeerId
-  exchanges.send(peer, question)
-  for (let i = 0; i < 5; i++) book.internText(`10.0.0.${i}`, 1) // others are heard of meanwhile
-  await waitUntil('there is an outcome', () => heard.length > 0)
-  expect(heard).toHaveLength(1)
-  const [address, ...rest] = (heard[0] as string).split(' ')
+  exchanges.send(peer, request)
+  for (let i = 0; i < 5; i++) book.internText(`10.0.0.${i}`, 1) // puts eviction pressure on the address book
+  await waitUntil('there is an outcome', () => outcomes.length > 0)
+  expect(outcomes).toHaveLength(1)
+  const [address, ...rest] = (outcomes[0] as string).split(' ')
   expect(address).toBe(`127.0.0.1:${port}`)
   return rest.join(' ')
 }
@@ -64,19 +64,19 @@ afterEach(async () => {
   for (const server of servers.splice(0)) server.close()
 })
 
-describe('what is told over a stream', () => {
-  it('arrives, and nobody waits for an answer', async () => {
+describe('one-way stream messages', () => {
+  it('arrive without waiting for a response', async () => {
     const book = new AddressBook()
     const codec = new StreamCodec({ book, bindPort: () => 1, dialect: 'memberlist' })
-    const heard: string[] = []
+    const outcomes: string[] = []
     const exchanges = (): StreamExchanges => {
       const one = new StreamExchanges({
         ...{ book, codec, timeoutMs: 300 },
         listener: {
-          onStreamMessage: (_from, message) => heard.push(Buffer.from((message as UserData).payload).toString()),
-          onUndeliverable: (_to, _message, reason) => heard.push(reason),
-          onBadStream: ({ message }) => heard.push(message),
-          onLink: () => {},
+          onStreamMessage: (_from, message) => outcomes.push(Buffer.from((message as UserData).payload).toString()),
+          onUndeliverable: (_to, _message, reason) => outcomes.push(reason),
+          onBadStream: ({ message }) => outcomes.push(message),
+          onPersistentConnection: () => {},
         },
       })
       open.push(one)
@@ -86,42 +86,42 @@ describe('what is told over a stream', () => {
     await exchanges().listen('127.0.0.1', port)
     const sender = exchanges()
     const peer = book.internText('127.0.0.1', port) as PeerId
-    const tell = (text: string): void =>
+    const send = (text: string): void =>
       sender.send(peer, { tag: SWIM_TAGS.userData, payload: Buffer.from(text) } as Message)
-    tell('first')
-    await waitUntil('it has arrived', () => heard.length > 0)
-    tell('second')
-    await waitUntil('both have arrived', () => heard.length > 1)
+    send('first')
+    await waitUntil('the first message arrives', () => outcomes.length > 0)
+    send('second')
+    await waitUntil('both messages arrive', () => outcomes.length > 1)
     await sender.close()
-    expect(heard).toEqual(['first', 'second'])
+    expect(outcomes).toEqual(['first', 'second'])
   })
 })
 
-describe('an exchange over a stream', () => {
-  it('brings the answer to who asked', async () => {
-    expect(await ask(PING, { tag: SWIM_TAGS.streamAck, sequence: 7 } as Message)).toBe(`${SWIM_TAGS.streamAck}`)
-    expect(await ask(PUSH_PULL, REPLY)).toBe(`${SWIM_TAGS.pushPullReply}`)
-    expect(await ask(PUSH_PULL, REFUSAL)).toBe(`${SWIM_TAGS.refusal}`)
+describe('a stream exchange', () => {
+  it('delivers the response to the dialer', async () => {
+    expect(await exchange(PING, { tag: SWIM_TAGS.streamAck, sequence: 7 } as Message)).toBe(`${SWIM_TAGS.streamAck}`)
+    expect(await exchange(PUSH_PULL, REPLY)).toBe(`${SWIM_TAGS.pushPullReply}`)
+    expect(await exchange(PUSH_PULL, REFUSAL)).toBe(`${SWIM_TAGS.refusal}`)
   })
 
-  it('has failed when what comes back is no answer, so that nobody waits for ever', async () => {
-    expect(await ask(PING, { tag: SWIM_TAGS.streamAck, sequence: 8 } as Message)).toBe(
-      'the answer is no ack of the ping',
+  it('fails if the response does not match the request', async () => {
+    expect(await exchange(PING, { tag: SWIM_TAGS.streamAck, sequence: 8 } as Message)).toBe(
+      'the response is not an ack for the ping',
     )
-    expect(await ask(PING, REPLY)).toBe('the answer is no ack of the ping')
-    expect(await ask(PING, REFUSAL)).toBe('refused: no key')
-    expect(await ask(PUSH_PULL, { tag: SWIM_TAGS.streamAck, sequence: 7 } as Message)).toBe(
-      'the answer is no member table',
+    expect(await exchange(PING, REPLY)).toBe('the response is not an ack for the ping')
+    expect(await exchange(PING, REFUSAL)).toBe('refused: no key')
+    expect(await exchange(PUSH_PULL, { tag: SWIM_TAGS.streamAck, sequence: 7 } as Message)).toBe(
+      'the response is not a member list',
     )
   })
 
-  it('has failed when the answer never comes, or never comes to its end', async () => {
-    expect(await ask(PING, REPLY, () => {}, 300)).toBe('no answer within 300 ms')
+  it('times out if the response is missing or incomplete', async () => {
+    expect(await exchange(PING, REPLY, () => {}, 300)).toBe('no response within 300 ms')
     const dribble: Responder = (socket, bytes) => {
       let at = 0
       const timer = setInterval(() => socket.write(bytes.subarray(at, ++at)), 50)
       socket.once('close', () => clearInterval(timer))
     }
-    expect(await ask(PUSH_PULL, REPLY, dribble, 300)).toBe('no whole answer within 600 ms')
+    expect(await exchange(PUSH_PULL, REPLY, dribble, 300)).toBe('no complete response within 600 ms')
   })
 })

@@ -7,30 +7,30 @@ import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SWIM_TAGS } from '../core/tags.ts'
 import type { Refusal, StreamAck, StreamPing } from '../protocols/membership/swim/messages.ts'
-import { Durations, type ExchangeStats } from './durations.ts'
-import { ignoreFailure, LINK_BYTE } from './packet-link.ts'
-import { MAX_LINKS } from './packet-links.ts'
+import { DurationHistogram, type ExchangeStats } from './duration-histogram.ts'
+import { ignoreError, CONNECTION_MARKER } from './packet-connection.ts'
+import { MAX_INBOUND_CONNECTIONS } from './packet-connection-pool.ts'
 import { PLAIN_STREAMS, type StreamTransport } from './tls/stream-transport.ts'
 
-/** memberlist's bound on exchanges that others begin with us. */
+/** memberlist's limit on concurrent inbound exchanges. */
 const MAX_INBOUND = 128
-/** Beyond, connections are refused before we see them: what we may hold, and those that we are about to refuse. */
-const MAX_CONNECTIONS = MAX_LINKS + 2 * MAX_INBOUND
-/** A refused stream is read on for this long, so that our refusal is not lost to a connection reset. */
+/** The server's hard limit: all connections that may be open, plus room for those about to be rejected. */
+const MAX_CONNECTIONS = MAX_INBOUND_CONNECTIONS + 2 * MAX_INBOUND
+/** How long to keep reading after the final write, so that a connection reset does not discard it. */
 const LINGER_MS = 200
 
-/** What the streams of a node tell it. */
+/** Callbacks from {@link StreamExchanges} to its runtime. */
 export interface StreamListener {
   onStreamMessage(from: PeerId, message: Message): void
-  /** @param refused whether the host said that nobody listens there */
+  /** @param refused - Whether the connection was refused (`ECONNREFUSED`). */
   onUndeliverable(to: PeerId, message: Message, reason: string, refused: boolean): void
-  /** Input that could not be read. */
+  /** A stream contained input that could not be decoded. */
   onBadStream(error: WireError, host: string): void
-  /** Somebody has opened a link; the connection is the listener's from here on. */
-  onLink(socket: Socket, ip: Uint8Array, first: Uint8Array): void
+  /** A peer opened a persistent connection. The listener takes ownership of the socket. */
+  onPersistentConnection(socket: Socket, ip: Uint8Array, first: Uint8Array): void
 }
 
-/** Settings of the stream side. */
+/** Options for {@link StreamExchanges}. */
 export interface StreamOptions {
   readonly book: AddressBook
   readonly codec: StreamCodec
@@ -40,29 +40,29 @@ export interface StreamOptions {
   readonly transport?: StreamTransport
 }
 
-/** A connection that waits for our answer, and what has read its message. */
-interface Waiting {
+/** An inbound connection that awaits a response, with the reader that decoded its request. */
+interface PendingRequest {
   readonly socket: Socket
   readonly reader: StreamReader
 }
 
 /**
- * The stream side of a node: one exchange a connection. Who dials sends a message and reads the answer; who accepts
- * reads a message, answers on the same connection and closes it.
+ * memberlist's TCP streams: one request and response per connection. The dialer sends a message and reads the response;
+ * the acceptor responds on the same connection and closes it.
  */
 export class StreamExchanges {
   readonly #options: StreamOptions
   readonly #transport: StreamTransport
   readonly #server: Server
-  /** Connections whose message has been read and whose answer may follow, by the peer at their other end. */
-  readonly #awaitingUs = new Map<PeerId, Waiting>()
+  /** Inbound connections whose request is being handled, by peer. */
+  readonly #pendingRequests = new Map<PeerId, PendingRequest>()
   readonly #sockets = new Set<Socket>()
-  readonly #exchanges = { answered: new Durations(), failed: new Durations() }
+  readonly #exchanges = { answered: new DurationHistogram(), failed: new DurationHistogram() }
   #inbound = 0
   #isClosed = false
   opened = 0
   accepted = 0
-  /** Connections that came when there were too many. */
+  /** The number of inbound connections rejected at the limit. */
   refused = 0
   bytesSent = 0
   bytesReceived = 0
@@ -75,7 +75,7 @@ export class StreamExchanges {
     this.#server.on('drop', () => this.refused++)
   }
 
-  /** Of member tables, begun here. */
+  /** Durations of the push-pull exchanges that this node started. */
   get exchanges(): ExchangeStats {
     return { answered: this.#exchanges.answered.stats, failed: this.#exchanges.failed.stats }
   }
@@ -85,17 +85,17 @@ export class StreamExchanges {
       this.#server.once('error', reject)
       this.#server.listen({ host, port, exclusive: true }, () => {
         this.#server.off('error', reject)
-        this.#server.on('error', () => {}) // a connection that could not be accepted is the dialler's to retry
+        this.#server.on('error', () => {}) // the dialer retries if an accept fails
         resolve()
       })
     })
   }
 
-  /** Answers a peer that waits for us, or begins an exchange. */
+  /** Responds to the peer's pending request, or starts a new exchange. */
   send(to: PeerId, message: Message): void {
-    const waiting = this.#awaitingUs.get(to)
+    const waiting = this.#pendingRequests.get(to)
     if (waiting === undefined) this.#dial(to, message)
-    else this.#answer(waiting, message)
+    else this.#respond(waiting, message)
   }
 
   close(): Promise<void> {
@@ -107,12 +107,12 @@ export class StreamExchanges {
   #dial(to: PeerId, message: Message): void {
     const { book, codec, listener } = this.#options
     const { port } = book.addressOf(to)
-    const reader = codec.reader('dialler')
+    const reader = codec.reader('dialer')
     const startedAt = performance.now()
-    const isAsked = message.tag !== SWIM_TAGS.userData // which is told, and ends with that
+    const expectsResponse = message.tag !== SWIM_TAGS.userData // user data is one-way
     const socket = this.#transport.connect(book.hostOf(to), port, () => {
-      this.#write(socket, codec.encode(message, 'dialler'))
-      if (!isAsked) socket.end()
+      this.#write(socket, codec.encode(message, 'dialer'))
+      if (!expectsResponse) socket.end()
     })
     let isDone = false
     const finish = (reason?: string, refused = false): void => {
@@ -124,43 +124,43 @@ export class StreamExchanges {
       if (reason !== undefined && !this.#isClosed) listener.onUndeliverable(to, message, reason, refused)
     }
     this.opened++
-    this.#keep(socket)
-    book.pin(to) // else the id could be handed on before the outcome is told
+    this.#track(socket)
+    book.pin(to) // otherwise the id could be reused before the outcome is reported
     socket.once('close', () => book.unpin(to))
     socket.setNoDelay(true)
-    this.#limit(socket, finish)
+    this.#setTimeouts(socket, finish)
     socket.on('error', (error: NodeJS.ErrnoException) => finish(error.message, error.code === 'ECONNREFUSED'))
-    socket.on('close', () => finish(isAsked ? 'the connection was closed without an answer' : undefined))
+    socket.on('close', () => finish(expectsResponse ? 'the connection was closed without a response' : undefined))
     socket.on('data', (chunk) => {
-      const answer = this.#read(reader, chunk, book.hostOf(to))
-      if (answer === undefined) return
-      const fault = answer === 'bad' ? 'the answer could not be read' : faultOf(message, answer)
-      finish(fault)
-      if (fault === undefined && answer !== 'bad') listener.onStreamMessage(to, answer)
+      const response = this.#read(reader, chunk, book.hostOf(to))
+      if (response === undefined) return
+      const failure = response === 'bad' ? 'the response could not be decoded' : responseError(message, response)
+      finish(failure)
+      if (failure === undefined && response !== 'bad') listener.onStreamMessage(to, response)
     })
   }
 
-  /** Who answers may pause for the time-out, and may take twice as long in all. */
-  #limit(socket: Socket, giveUp: (reason: string) => void): void {
+  /** Applies the timeout to each idle period, and twice the timeout to the whole exchange. */
+  #setTimeouts(socket: Socket, giveUp: (reason: string) => void): void {
     const { timeoutMs } = this.#options
-    socket.setTimeout(timeoutMs, () => giveUp(`no answer within ${timeoutMs} ms`))
-    const end = setTimeout(() => giveUp(`no whole answer within ${2 * timeoutMs} ms`), 2 * timeoutMs)
+    socket.setTimeout(timeoutMs, () => giveUp(`no response within ${timeoutMs} ms`))
+    const end = setTimeout(() => giveUp(`no complete response within ${2 * timeoutMs} ms`), 2 * timeoutMs)
     socket.once('close', () => clearTimeout(end))
   }
 
   #accept(socket: Socket): void {
     const ip = parseIp((socket.remoteAddress ?? '').split('%')[0] as string)
-    const isOneTooMany = this.#inbound >= MAX_INBOUND
-    if (ip === undefined || isOneTooMany) {
-      if (isOneTooMany) this.refused++
+    const isAtLimit = this.#inbound >= MAX_INBOUND
+    if (ip === undefined || isAtLimit) {
+      if (isAtLimit) this.refused++
       socket.destroy()
       return
     }
     this.accepted++
     this.#inbound++
-    this.#keep(socket)
+    this.#track(socket)
     socket.setNoDelay(true)
-    socket.on('error', ignoreFailure)
+    socket.on('error', ignoreError)
     const giveUp = setTimeout(() => socket.destroy(), this.#options.timeoutMs)
     const release = (): void => {
       clearTimeout(giveUp)
@@ -169,10 +169,10 @@ export class StreamExchanges {
     const onFirst = (first: Buffer): void => {
       clearTimeout(giveUp)
       socket.off('end', onSilentEnd)
-      if (first[0] !== LINK_BYTE) return this.#serve(socket, ip, first)
-      socket.off('close', release) // nothing of this is kept as long as the link
+      if (first[0] !== CONNECTION_MARKER) return this.#serve(socket, ip, first)
+      socket.off('close', release) // a long-lived connection must not retain this closure
       release()
-      this.#options.listener.onLink(socket, ip, first)
+      this.#options.listener.onPersistentConnection(socket, ip, first)
     }
     const { book, codec } = this.#options
     const onSilentEnd = (): void =>
@@ -182,15 +182,15 @@ export class StreamExchanges {
     socket.once('end', onSilentEnd)
   }
 
-  /** Reads what a peer has to say, and lets it be answered. */
+  /** Reads an inbound request and passes it to the listener. */
   #serve(socket: Socket, ip: Uint8Array, first: Buffer): void {
     const { book, codec } = this.#options
     const from = book.intern(ip, socket.remotePort ?? 0)
     const reader = codec.reader('acceptor')
     book.pin(from)
-    this.#limit(socket, () => socket.destroy())
+    this.#setTimeouts(socket, () => socket.destroy())
     socket.once('close', () => {
-      this.#awaitingUs.delete(from)
+      this.#pendingRequests.delete(from)
       book.unpin(from)
     })
     socket.on('data', (chunk) => this.#onInbound(socket, from, reader, chunk))
@@ -199,18 +199,18 @@ export class StreamExchanges {
   }
 
   #onInbound(socket: Socket, from: PeerId, reader: StreamReader, chunk: Uint8Array): void {
-    if (!socket.writable || socket.writableEnded || this.#awaitingUs.has(from)) return
+    if (!socket.writable || socket.writableEnded || this.#pendingRequests.has(from)) return
     const { book, listener } = this.#options
     const message = this.#read(reader, chunk, book.hostOf(from), socket)
     if (message === undefined || message === 'bad') return
-    this.#awaitingUs.set(from, { socket, reader })
+    this.#pendingRequests.set(from, { socket, reader })
     listener.onStreamMessage(from, message)
-    if (this.#awaitingUs.delete(from)) socket.end() // nobody had an answer
+    if (this.#pendingRequests.delete(from)) socket.end() // no layer responded
   }
 
   #onInboundEnd(socket: Socket, from: PeerId, reader: StreamReader): void {
     const { book, listener } = this.#options
-    if (!socket.writableEnded && !this.#awaitingUs.has(from)) {
+    if (!socket.writableEnded && !this.#pendingRequests.has(from)) {
       try {
         reader.end()
       } catch (error) {
@@ -221,26 +221,27 @@ export class StreamExchanges {
     socket.end()
   }
 
-  #answer({ socket, reader }: Waiting, message: Message): void {
-    for (const [peer, waiting] of this.#awaitingUs) if (waiting.socket === socket) this.#awaitingUs.delete(peer)
+  #respond({ socket, reader }: PendingRequest, message: Message): void {
+    for (const [peer, waiting] of this.#pendingRequests)
+      if (waiting.socket === socket) this.#pendingRequests.delete(peer)
     this.#end(socket, this.#options.codec.encode(message, 'acceptor', reader))
   }
 
-  /** @returns a message, nothing yet, or that there will be none */
-  #read(reader: StreamReader, chunk: Uint8Array, host: string, refuseOn?: Socket): Message | undefined | 'bad' {
+  /** Returns the decoded message, undefined if it is incomplete, or `'bad'` if it is malformed. */
+  #read(reader: StreamReader, chunk: Uint8Array, host: string, rejectOn?: Socket): Message | undefined | 'bad' {
     this.bytesReceived += chunk.length
     try {
-      return reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)) // no Buffer: its slice shares
+      return reader.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)) // not a Buffer, whose slice() shares memory
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       this.#options.listener.onBadStream(error, host)
-      if (refuseOn !== undefined) this.#refuse(refuseOn, error)
+      if (rejectOn !== undefined) this.#reject(rejectOn, error)
       return 'bad'
     }
   }
 
-  /** Only what concerns encryption is answered, as memberlist does; everything else is closed without a word. */
-  #refuse(socket: Socket, error: WireError): void {
+  /** As in memberlist, only encryption errors get a response. Any other error closes the connection silently. */
+  #reject(socket: Socket, error: WireError): void {
     const reason = REFUSALS[error.code]
     if (reason === undefined) {
       socket.destroy()
@@ -261,28 +262,29 @@ export class StreamExchanges {
     socket.write(bytes)
   }
 
-  #keep(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
   }
 }
 
 /**
- * What is wrong with an answer: whoever asked must get one that ends its waiting, or hear that there is none. Why an
- * exchange of tables is refused is for who asked; of a ping a refusal says only that it is not answered.
+ * Returns why a response does not match its request, or undefined if it does. Every request must end in a valid
+ * response or a failure. A refusal is a valid response to a push-pull, whose caller reports the reason, but not to a
+ * ping.
  */
-function faultOf(question: Message, answer: Message): string | undefined {
-  if (question.tag === SWIM_TAGS.pushPull) {
-    const fits = answer.tag === SWIM_TAGS.pushPullReply || answer.tag === SWIM_TAGS.refusal
-    return fits ? undefined : 'the answer is no member table'
+function responseError(request: Message, response: Message): string | undefined {
+  if (request.tag === SWIM_TAGS.pushPull) {
+    const matches = response.tag === SWIM_TAGS.pushPullReply || response.tag === SWIM_TAGS.refusal
+    return matches ? undefined : 'the response is not a member list'
   }
-  if (answer.tag === SWIM_TAGS.refusal) return `refused: ${(answer as Refusal).reason}`
-  const fits =
-    answer.tag === SWIM_TAGS.streamAck && (answer as StreamAck).sequence === (question as StreamPing).sequence
-  return fits ? undefined : 'the answer is no ack of the ping'
+  if (response.tag === SWIM_TAGS.refusal) return `refused: ${(response as Refusal).reason}`
+  const matches =
+    response.tag === SWIM_TAGS.streamAck && (response as StreamAck).sequence === (request as StreamPing).sequence
+  return matches ? undefined : 'the response is not an ack for the ping'
 }
 
-/** memberlist's own words, so that operators find them in what is written about it. */
+/** memberlist's exact error messages, so that operators can search for them. */
 const REFUSALS: Readonly<Record<string, string>> = {
   ERR_NOT_ENCRYPTED: 'Encryption is configured but remote state is not encrypted',
   ERR_ENCRYPTED: 'Remote state is encrypted and encryption is not configured',

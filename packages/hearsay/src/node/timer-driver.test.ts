@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { describe, expect, it } from 'vitest'
-import { RunningClock } from './running-clock.ts'
+import { PausableClock } from './pausable-clock.ts'
 import { TimerDriver } from './timer-driver.ts'
 
 function block(ms: number): void {
   const until = performance.now() + ms
   while (performance.now() < until) {
-    // the event loop stands still
+    // busy-wait to block the event loop
   }
 }
 
@@ -26,25 +26,25 @@ function driver(): { driver: TimerDriver; seen: Seen } {
   return { driver: new TimerDriver(target), seen }
 }
 
-describe('a running clock', () => {
-  it('does not count the time for which it was stopped', () => {
+describe('PausableClock', () => {
+  it('excludes the time for which it was paused', () => {
     let real = 1000
-    const clock = new RunningClock(() => real)
+    const clock = new PausableClock(() => real)
     real += 50
     expect(clock.now()).toBe(50)
     real += 2000
-    expect(clock.freezeAt(60)).toBe(1990)
+    expect(clock.pauseAt(60)).toBe(1990)
     expect(clock.now()).toBe(60)
     real += 5
-    clock.thaw()
+    clock.resume()
     expect(clock.now()).toBe(60)
     real += 10
     expect(clock.now()).toBe(70)
   })
 })
 
-describe('the driver of timers', () => {
-  it('fires timers in their order, by one timer of the system', async () => {
+describe('TimerDriver', () => {
+  it('fires timers in order', async () => {
     const { driver: timers, seen } = driver()
     timers.setTimer(30, 3, 0)
     timers.setTimer(10, 1, 0)
@@ -55,7 +55,7 @@ describe('the driver of timers', () => {
     timers.close()
   })
 
-  it('waits for a timer that is further off than the system’s timers reach', async () => {
+  it('supports delays beyond the setTimeout limit', async () => {
     const { driver: timers, seen } = driver()
     const warnings: string[] = []
     const onWarning = ({ name }: Error): void => void warnings.push(name)
@@ -67,40 +67,40 @@ describe('the driver of timers', () => {
     timers.close()
   })
 
-  it('tells of a blocked event loop, and takes the lost time off the clock', async () => {
+  it('reports a blocked event loop and excludes the stall from the clock', async () => {
     const { driver: timers, seen } = driver()
     timers.setTimer(20, 1, 0)
     const before = timers.now()
     block(400)
-    await waitUntil('it has fired', () => seen.fired.length > 0)
+    await waitUntil('the timer fires', () => seen.fired.length > 0)
     expect(seen.lags).toHaveLength(1)
     expect(seen.lags[0]).toBeGreaterThan(300)
     expect(timers.now() - before).toBeLessThan(200)
     timers.close()
   })
 
-  it('takes no time back that it has told', async () => {
+  it('never moves time backwards', async () => {
     const { driver: timers, seen } = driver()
-    const told: number[] = []
+    const times: number[] = []
     timers.setTimer(20, 1, 0)
     for (const ms of [30, 0, 400]) {
       block(ms)
-      told.push(timers.now())
+      times.push(timers.now())
     }
-    await waitUntil('it has fired', () => seen.fired.length > 0)
-    told.push(timers.now())
-    expect(told).toEqual(told.toSorted((a, b) => a - b))
+    await waitUntil('the timer fires', () => seen.fired.length > 0)
+    times.push(timers.now())
+    expect(times).toEqual(times.toSorted((a, b) => a - b))
     expect(seen.lags).toHaveLength(1)
     timers.close()
   })
 
-  it('reads what has arrived before it fires a timer that is late', async () => {
+  it('reads pending input before it fires a late timer', async () => {
     const { driver: timers, seen } = driver()
     timers.setTimer(20, 1, 0)
     const order: string[] = []
     block(200)
     setImmediate(() => {
-      timers.onInput() // a packet that lay in the socket
+      timers.onInput() // a packet from the socket buffer
       order.push(`input, ${seen.fired.length} fired`)
     })
     await sleep(40)
@@ -109,14 +109,14 @@ describe('the driver of timers', () => {
     timers.close()
   })
 
-  it('waits until no datagram is left of those that had arrived, but not for what comes on', async () => {
+  it('reads the datagram backlog but does not wait for new traffic', async () => {
     const { driver: timers, seen } = driver()
     timers.setTimer(20, 1, 0)
     const fired: number[] = []
     const turn = (datagrams: number): void => {
       for (let i = 0; i < datagrams; i++) timers.onDatagram()
       fired.push(seen.fired.length)
-      if (fired.length < 12) setImmediate(turn, fired.length < 6 ? 32 : 31) // as many as a turn takes, then fewer
+      if (fired.length < 12) setImmediate(turn, fired.length < 6 ? 32 : 31) // full turns, then partial ones
     }
     block(200)
     setImmediate(turn, 32)
@@ -126,7 +126,7 @@ describe('the driver of timers', () => {
     timers.close()
   })
 
-  it('notices a pause from the first packet, if that comes before the timer', async () => {
+  it('detects a stall from a packet that arrives before the timer', async () => {
     const { driver: timers, seen } = driver()
     timers.setTimer(20, 1, 0)
     block(200)

@@ -1,61 +1,62 @@
 import { TimerHeap } from '../base/timer-heap.ts'
 import type { TimerId } from '../core/env.ts'
-import { RunningClock } from './running-clock.ts'
+import { PausableClock } from './pausable-clock.ts'
 
-/** What the driver calls. */
+/** Callbacks of a {@link TimerDriver}. */
 export interface TimerTarget {
   onTimer(kind: number, key: number): void
-  /** The process could not run for `ms`. */
+  /** The process was unable to run for `ms` milliseconds. */
   onLag(ms: number): void
   /** Called after a batch of timers. */
   afterTimers(): void
 }
 
-/** A timer that comes later than this means that the event loop was blocked; less is the system's usual jitter. */
+/** A timer that fires later than this indicates a blocked event loop. Smaller delays are normal jitter. */
 const LAG_THRESHOLD_MS = 50
-/** The system's timers take no longer delay; with one they would fire at once. */
-export const LONGEST_DELAY_MS = 0x7fffffff
-/** After a block, how many turns of the event loop may be spent on reading what has arrived meanwhile. */
+/** The longest delay that `setTimeout` supports. Longer delays fire immediately. */
+export const MAX_DELAY_MS = 0x7fffffff
+/** The maximum number of event loop turns spent reading the backlog after a stall. */
 const MAX_DRAIN_TURNS = 64
-/** Datagrams that the event loop (libuv) takes from a socket in one turn, at most: if there were fewer, none is left. */
+/** libuv reads at most this many datagrams per socket and turn. A turn with fewer has emptied the socket. */
 const DATAGRAMS_IN_TURN = 32
 
 /**
- * Drives the timers of a node by one timer of the operating system. If that timer comes late, the clock stops where it should
- * have come, waiting packets are read first, and only then do timers fire: an ack that lay in the socket buffer while
- * we were blocked still counts.
+ * Runs all of a node's protocol timers on one OS timer.
+ *
+ * If that timer fires late, the clock is paused at the due time and the pending packets are read before any protocol
+ * timer fires. An ack that sat in the socket buffer during the stall therefore still counts.
  */
 export class TimerDriver {
   readonly #timers = new TimerHeap()
-  readonly #clock: RunningClock
+  readonly #clock: PausableClock
   readonly #target: TimerTarget
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
-  /** The last moment that anybody was told: the clock never stops before it. */
-  #toldAt = 0
+  /** The latest time returned to a caller. The clock is never paused before it, so it stays monotonic. */
+  #reportedAt = 0
   #isFiring = false
   #isClosed = false
   #datagramsInTurn = 0
-  #worstLagMs = 0
+  #peakLagMs = 0
 
-  constructor(target: TimerTarget, clock: RunningClock = new RunningClock()) {
+  constructor(target: TimerTarget, clock: PausableClock = new PausableClock()) {
     this.#target = target
     this.#clock = clock
   }
 
-  /** Milliseconds of the node's life in which it could run. While timers fire time stands still. */
+  /** Returns the milliseconds for which the node has been able to run. Constant while timers are firing. */
   now(): number {
     if (!this.#isFiring) {
       this.onInput()
-      this.#toldAt = this.#clock.now()
+      this.#reportedAt = this.#clock.now()
     }
-    return this.#toldAt
+    return this.#reportedAt
   }
 
-  /** How late timers have come lately, ms: the worst, fading by a tenth with each timer. */
+  /** The recent event loop lag in milliseconds: the peak value, decaying by 10% with each timer. */
   get lagMs(): number {
-    return this.#worstLagMs
+    return this.#peakLagMs
   }
 
   setTimer(delayMs: number, kind: number, key: number): TimerId {
@@ -69,12 +70,12 @@ export class TimerDriver {
     this.#timers.cancel(timer)
   }
 
-  /** Must be called before an input is handled: notices a pause that the timer has not noticed yet. */
+  /** Detects a stall before the OS timer does. Must be called before each input is handled. */
   onInput(): void {
-    if (!this.#clock.isFrozen && this.#clock.now() - this.#armedAt > LAG_THRESHOLD_MS) this.#onLag()
+    if (!this.#clock.isPaused && this.#clock.now() - this.#armedAt > LAG_THRESHOLD_MS) this.#onLag()
   }
 
-  /** The same, for a datagram: of these some may wait on. */
+  /** Like {@link onInput}, and counts the datagram to detect whether more are pending. */
   onDatagram(): void {
     this.#datagramsInTurn++
     this.onInput()
@@ -89,36 +90,36 @@ export class TimerDriver {
   #arm(dueAt: number): void {
     clearTimeout(this.#osTimer)
     this.#armedAt = dueAt
-    if (dueAt === Number.POSITIVE_INFINITY || this.#isClosed || this.#clock.isFrozen) return
-    const delayMs = Math.min(LONGEST_DELAY_MS, Math.max(0, dueAt - this.#clock.now()))
+    if (dueAt === Number.POSITIVE_INFINITY || this.#isClosed || this.#clock.isPaused) return
+    const delayMs = Math.min(MAX_DELAY_MS, Math.max(0, dueAt - this.#clock.now()))
     this.#osTimer = setTimeout(() => this.#onOsTimer(), delayMs)
   }
 
   #onOsTimer(): void {
-    if (this.#isClosed || this.#clock.isFrozen) return
+    if (this.#isClosed || this.#clock.isPaused) return
     const late = this.#clock.now() - this.#armedAt
-    this.#worstLagMs = Math.max(late, this.#worstLagMs * 0.9)
+    this.#peakLagMs = Math.max(late, this.#peakLagMs * 0.9)
     if (late > LAG_THRESHOLD_MS) this.#onLag()
     else this.#fire()
   }
 
   #onLag(): void {
-    const lost = this.#clock.freezeAt(Math.max(this.#armedAt, this.#toldAt))
-    this.#worstLagMs = Math.max(lost, this.#worstLagMs)
+    const lost = this.#clock.pauseAt(Math.max(this.#armedAt, this.#reportedAt))
+    this.#peakLagMs = Math.max(lost, this.#peakLagMs)
     clearTimeout(this.#osTimer)
     this.#target.onLag(lost)
     this.#drain(MAX_DRAIN_TURNS)
   }
 
-  /** Lets the event loop turn, which reads the sockets, until what had arrived is read. What comes on is not waited for. */
+  /** Yields to the event loop until the socket backlog has been read, then fires the timers. */
   #drain(turns: number): void {
     this.#immediate = setImmediate(() => {
-      this.#datagramsInTurn = 0 // from here to the next one is a whole turn
+      this.#datagramsInTurn = 0 // the two immediates enclose one full turn
       this.#immediate = setImmediate(() => {
         if (this.#isClosed) return
         if (this.#datagramsInTurn >= DATAGRAMS_IN_TURN && turns > 0) this.#drain(turns - 1)
         else {
-          this.#clock.thaw()
+          this.#clock.resume()
           this.#fire()
         }
       })
@@ -126,9 +127,13 @@ export class TimerDriver {
   }
 
   #fire(): void {
-    this.#toldAt = this.#clock.now()
+    this.#reportedAt = this.#clock.now()
     this.#isFiring = true
-    for (let timer = this.#timers.pop(this.#toldAt); timer !== undefined; timer = this.#timers.pop(this.#toldAt)) {
+    for (
+      let timer = this.#timers.pop(this.#reportedAt);
+      timer !== undefined;
+      timer = this.#timers.pop(this.#reportedAt)
+    ) {
       this.#target.onTimer(timer.kind, timer.key)
     }
     this.#target.afterTimers()

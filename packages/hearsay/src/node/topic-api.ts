@@ -2,127 +2,143 @@ import type { OrderName } from '../protocols/dissemination/index.ts'
 
 export type { OrderName }
 
-/** Every order in which a topic may hand out its messages. */
+/** All values of the `order` option. */
 export const ORDERS: readonly OrderName[] = ['none', 'sender', 'causal']
 
-/** Whether messages that some members have missed are brought to them later. */
+/** The delivery mode of a topic: `repaired` recovers lost messages from peers, and `best-effort` does not. */
 export type Delivery = 'repaired' | 'best-effort'
 
-/** Every {@link Delivery}. */
+/** All values of {@link Delivery}. */
 export const DELIVERIES: readonly Delivery[] = ['repaired', 'best-effort']
 
-/** Whether a reader that is too slow loses messages, or blocks those who publish them. */
-export type SlowPolicy = 'lose' | 'block'
+/** What happens when a subscriber's buffer is full: `drop` the oldest message, or `block` the publishers. */
+export type OverflowPolicy = 'drop' | 'block'
 
-/** Every {@link SlowPolicy}. */
-export const SLOW_POLICIES: readonly SlowPolicy[] = ['lose', 'block']
+/** All values of {@link OverflowPolicy}. */
+export const OVERFLOW_POLICIES: readonly OverflowPolicy[] = ['drop', 'block']
 
-/** A message of a topic, or a broadcast. */
+/** A message received on a topic or as a broadcast. */
 export interface TopicMessage {
-  /** Unique in the cluster. */
+  /** An id that is unique in the cluster. Pass it to `node.trace()` to see how the message spread. */
   readonly id: string
+  /** The topic name. Empty for `node.broadcast()`. */
   readonly topic: string
   readonly payload: Uint8Array
-  /** The member that published it. */
+  /** The name of the publishing member. */
   readonly from: string
-  /** Counts up from 1 for each life of its author on the topic; those by best effort have numbers of their own. */
+  /**
+   * The publisher's sequence number on this topic. It starts at 1 and restarts with the publisher. Best-effort messages
+   * are numbered separately.
+   */
   readonly sequence: number
-  /** How many links it came over, 0 for this node's own; undefined if repair has brought it. */
+  /** The number of network hops: 0 for this node's own messages, and undefined for a message recovered by repair. */
   readonly hops: number | undefined
-  /** When it was handed out here, ms since the epoch. */
+  /** When the message was delivered on this node, in milliseconds since the Unix epoch. */
   readonly at: number
 }
 
-/** Messages that a subscriber will not see. */
+/** A report of messages that a subscriber will never receive. */
 export interface TopicGap {
   readonly topic: string
-  /** Whose messages; undefined if this subscriber was too slow for messages of whomever. */
+  /** The publisher of the missed messages. Undefined if `reason` is `slow`. */
   readonly from: string | undefined
-  /** How many. */
+  /** The number of missed messages. */
   readonly missed: number
-  /** `lost`: nobody who was asked has them any more. `slow`: more waited here than `limit`; the oldest gave way. */
+  /** `lost`: the messages could not be recovered from any peer. `slow`: the subscriber's buffer overflowed. */
   readonly reason: 'lost' | 'slow'
 }
 
-/** How to take part in a topic. */
+/** Options for `node.topic()`. */
 export interface TopicOptions {
   /**
-   * In which order messages are handed out: `none` as they come, `sender` (default) each author's as it published them,
-   * `causal` none before those that its author had been given when it published, if that author's topic is causal too.
+   * The delivery order.
+   *
+   * - `'sender'` (default): FIFO per publisher.
+   * - `'causal'`: also after every message that its publisher had received, if the publisher uses `'causal'` too.
+   * - `'none'`: in order of arrival.
    */
   readonly order?: OrderName
   /**
-   * How what is published here is brought to others: `repaired` (default), or by `best-effort`, for values that the next
-   * one replaces: whom a message misses does not get it later, nobody keeps it, and none waits for it.
+   * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost messages from
+   * peers. `'best-effort'` messages are not retained, recovered or waited for, which suits values that the next message
+   * replaces.
    */
   readonly delivery?: Delivery
-  /** Whether this node's own messages are handed out here too. Default true. */
-  readonly own?: boolean
-  /** Messages that may wait for each reader (`for await`). Default 1024. */
+  /** Whether to also deliver this node's own messages. Default: `true`. */
+  readonly includeOwn?: boolean
+  /** The maximum number of buffered messages per async iterator. Default: 1024. */
   readonly limit?: number
   /**
-   * What becomes of a reader for whom `limit` messages wait: it is to `lose` the oldest (default), told as a gap; or to
-   * `block` those who publish on the topic, wherever they are: their `publish()` waits until half of it is read.
+   * What happens when an iterator has `limit` messages buffered. `'drop'` (default) drops the oldest message and emits
+   * `gap`. `'block'` makes `publish()` on this topic wait, on every member, until half of the buffer has been read.
    */
-  readonly slow?: SlowPolicy
-  /** With `block`: if a reader takes nothing for so long, ms, nobody waits for it until it has caught up: it loses. Default 30000. */
-  readonly patienceMs?: number
-  /** Closes the topic. */
+  readonly overflow?: OverflowPolicy
+  /**
+   * With `overflow: 'block'`, how long a subscriber may go without reading before publishers stop waiting for it, in
+   * milliseconds. It then drops messages until it has caught up. Default: 30000.
+   */
+  readonly blockTimeoutMs?: number
+  /** Closes the topic when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** How to publish. */
+/** Options for `topic.publish()`. */
 export interface PublishOptions {
-  /** Ends waiting for slow readers: then nothing is published. */
+  /** Cancels a publish that is waiting for slow subscribers. The message is then not sent. */
   readonly signal?: AbortSignal
 }
 
-/** What became of a message that was published. */
-export interface Published {
-  /** As in {@link TopicMessage}. */
+/** The result of `topic.publish()` or `node.broadcast()`. */
+export interface PublishResult {
+  /** The message id, as subscribers see it in {@link TopicMessage}. */
   readonly id: string
+  /** The per-publisher sequence number. */
   readonly sequence: number
-  /** Neighbours to whom it was sent at once; with 0 it goes to the first one that comes. */
+  /**
+   * The number of neighbors that the message was sent to immediately. If it is 0, the first neighbor to connect gets
+   * it.
+   */
   readonly sentTo: number
 }
 
-/** What a topic tells. */
+/** The events that a topic emits: `message` for each message, and `gap` for messages that will not be delivered. */
 export interface TopicEvents {
   message: [message: TopicMessage]
   gap: [gap: TopicGap]
 }
 
-/** What broadcasts and topics have done since the node's start, and hold now. */
+/** Pub/sub statistics: counters since the node started, and current values. */
 export interface BroadcastStats {
-  /** Neighbours in the overlay. */
-  readonly neighbours: number
-  /** Messages sent to neighbours, each as often as it was; those of repair are not among them. */
+  /** The current number of neighbors in the overlay. */
+  readonly neighbors: number
+  /** Messages sent to neighbors, counted once per recipient. Excludes repair traffic. */
   readonly sent: number
-  /** Messages that came for the first time, or are its own. */
+  /** Distinct messages received or published by this node. */
   readonly delivered: number
-  /** Messages that had come before. */
+  /** Redundant copies received. */
   readonly duplicates: number
-  /** Messages that were announced, each as often as it was. */
+  /** Announcements (Plumtree's IHAVE) sent, counted once per message and recipient. */
   readonly announced: number
-  /** Messages that came by repair. */
+  /** Messages recovered by repair. */
   readonly repaired: number
-  /** Messages that were given up. */
+  /** Messages that could not be recovered. */
   readonly lost: number
-  /** Bytes of messages that are kept for others. */
-  readonly keptBytes: number
-  /** Messages that wait for readers here. */
-  readonly waiting: number
-  /** Messages that readers here were too slow for, and lost. */
+  /** Bytes currently retained for retransmission. */
+  readonly retainedBytes: number
+  /** Messages currently buffered for local subscribers. */
+  readonly buffered: number
+  /** Messages dropped because a local subscriber was too slow. */
   readonly missed: number
-  /** Readers here that block those who publish, now. */
-  readonly blocking: number
-  /** Messages published here that had to wait for slow readers, here or elsewhere. */
-  readonly blocked: number
+  /** Local subscribers that are currently blocking publishers. */
+  readonly blockingSubscribers: number
+  /** Local publishes that had to wait for a slow subscriber on any member. */
+  readonly blockedPublishes: number
 }
 
-/** What to wait for. */
+/** Options for `topic.ready()`. */
 export interface ReadyOptions {
-  /** Neighbours in the overlay. Default 1. */
+  /** The number of overlay neighbors to wait for. Default: 1. */
   readonly minPeers?: number
+  /** Rejects the wait with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal
 }

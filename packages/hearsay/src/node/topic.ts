@@ -1,11 +1,16 @@
 import { EventEmitter } from 'node:events'
 import { encodeUtf8 } from '../base/utf8.ts'
-import type { DeliveryOrder, PostEvent, PostGapEvent, PostRef } from '../protocols/dissemination/index.ts'
+import type {
+  DeliveryOrder,
+  PublicationEvent,
+  PublicationGapEvent,
+  PublicationRef,
+} from '../protocols/dissemination/index.ts'
 import type { BoundedStreamOptions } from './bounded-stream.ts'
-import { idOf } from './message-id.ts'
+import { formatMessageId } from './message-id.ts'
 import { safely } from './safely.ts'
 import type {
-  Published,
+  PublishResult,
   PublishOptions,
   ReadyOptions,
   TopicEvents,
@@ -13,47 +18,54 @@ import type {
   TopicMessage,
   TopicOptions,
 } from './topic-api.ts'
-import { BlockingReader, type ReaderHost, TopicReader } from './topic-reader.ts'
+import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
 
-/** What a topic needs of its node. */
-export interface TopicHost extends Pick<ReaderHost, 'now' | 'later' | 'onMissed'> {
+/** The node operations that a topic depends on. */
+export interface TopicHost extends Pick<SubscriberHost, 'now' | 'later' | 'onMissed'> {
   wallClock(): number
   /**
-   * @param after what its author has been given, asked when it leaves; undefined if it is not to be repaired
-   * @throws HearsayError
+   * @param after - Returns the message's causal dependencies at the time of sending. Undefined for best-effort
+   *   delivery.
    */
   publish(
     topic: string,
     payload: Uint8Array,
-    after: (() => readonly PostRef[]) | undefined,
+    dependencies: (() => readonly PublicationRef[]) | undefined,
     options: PublishOptions,
-  ): Promise<Published>
+  ): Promise<PublishResult>
   ready(options: ReadyOptions): Promise<void>
   closeTopic(topic: Topic): void
-  /** An author is to wait for a reader of a topic, until it is released. */
-  hold(topic: string, reader: TopicReader, author: string): void
-  release(topic: string, reader: TopicReader): void
+  /** Pauses a publisher on a topic until the subscriber is released. */
+  hold(topic: string, subscriber: TopicSubscriber, publisher: string): void
+  release(topic: string, subscriber: TopicSubscriber): void
 }
 
-/** How long others wait for a reader that takes nothing. Our choice. */
-const PATIENCE_MS = 30_000
+/** The default of `blockTimeoutMs`. */
+const BLOCK_TIMEOUT_MS = 30_000
 
 /**
- * A subscription to a topic, and the way to publish on it. Every reader (`for await`) and every listener of `message` is
- * given each message once.
+ * A handle for publishing and subscribing to a pub/sub topic. Create one with `node.topic()`.
+ *
+ * Every async iterator and every `message` listener receives each message once. The `gap` event reports messages that
+ * will not be delivered.
+ *
+ * @example
+ * const orders = node.topic('orders')
+ * orders.on('gap', ({ missed }) => console.warn(`missed ${missed} orders`))
+ * for await (const { from, payload } of orders) console.log(from, Buffer.from(payload).toString())
  */
 export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<TopicMessage>, Disposable {
   readonly name: string
   readonly #host: TopicHost
   readonly #options: TopicOptions
   readonly #order: DeliveryOrder | undefined
-  readonly #readers = new Set<TopicReader>()
-  /** By author: the last of its posts that were handed out here since we published; kept if order is causal. */
-  readonly #news = new Map<number, number>()
+  readonly #subscribers = new Set<TopicSubscriber>()
+  /** For causal order: the last sequence number delivered from each publisher since this handle last published. */
+  readonly #dependencies = new Map<number, number>()
   readonly #close = (): void => this.close()
   #isClosed = false
 
-  /** @internal use `node.topic` */
+  /** @internal Use `node.topic()`. */
   constructor(host: TopicHost, name: string, options: TopicOptions, order: DeliveryOrder | undefined) {
     super()
     this.#host = host
@@ -63,30 +75,41 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     options.signal?.addEventListener('abort', this.#close, { once: true })
   }
 
-  /** Whether nothing is handed out any more. */
+  /** Whether the subscription has been closed. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** Messages that wait for readers. */
+  /** The number of messages buffered in this topic's iterators. */
   get waiting(): number {
-    return [...this.#readers].reduce((sum, { length }) => sum + length, 0)
+    return [...this.#subscribers].reduce((sum, { length }) => sum + length, 0)
   }
 
   /**
-   * Publishes to every member that takes part in broadcasts and has the topic. Resolves when the message is on its way,
-   * later if this node's links are full or a slow reader blocks.
-   * @throws HearsayError ERR_TOO_LARGE, ERR_ABORTED, ERR_CLOSED
+   * Publishes a message to every subscriber of this topic.
+   *
+   * Resolves once the message has been handed to the network, not when it has been delivered. It waits while this
+   * node's connections are congested or a subscriber with `overflow: 'block'` is full.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, at most 60 KiB.
+   * @returns The message id and its per-publisher sequence number.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_ABORTED`; `ERR_CLOSED` if the node is
+   *   closed.
+   * @example
+   * await node.topic('orders').publish('order 42')
    */
-  publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<Published> {
+  publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<PublishResult> {
     const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload
-    const after = this.#options.delivery === 'best-effort' ? undefined : () => this.#takeNews()
-    return this.#host.publish(this.name, bytes, after, options)
+    const dependencies = this.#options.delivery === 'best-effort' ? undefined : () => this.#takeDependencies()
+    return this.#host.publish(this.name, bytes, dependencies, options)
   }
 
   /**
-   * Waits until there is somebody to publish to, and until this node counts what it misses.
-   * @throws HearsayError ERR_ABORTED, ERR_CLOSED
+   * Resolves once this node has at least `minPeers` overlay neighbors and has started tracking missed messages.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await orders.ready({ signal: AbortSignal.timeout(5000) })
    */
   ready(options: ReadyOptions = {}): Promise<void> {
     return this.#host.ready(options)
@@ -96,20 +119,31 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     return this.messages()
   }
 
-  /** Messages from now on. Ends with the topic or the signal. */
+  /**
+   * Returns an async iterator of future messages, with its own buffer. It ends when the topic closes or the signal is
+   * aborted.
+   *
+   * @example
+   * for await (const message of orders.messages({ limit: 100 })) console.log(message.id)
+   */
   messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage> {
-    const reader = this.#read({ ...this.#options, ...options })
-    if (this.#isClosed) reader.end()
-    else if (!reader.isEnded) this.#readers.add(reader)
-    return reader
+    const subscriber = this.#subscribe({ ...this.#options, ...options })
+    if (this.#isClosed) subscriber.end()
+    else if (!subscriber.isEnded) this.#subscribers.add(subscriber)
+    return subscriber
   }
 
-  /** Ends the subscription. */
+  /**
+   * Unsubscribes. Iterators end after yielding their buffered messages.
+   *
+   * @example
+   * orders.close()
+   */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#options.signal?.removeEventListener('abort', this.#close)
-    for (const reader of [...this.#readers]) reader.end()
+    for (const subscriber of [...this.#subscribers]) subscriber.end()
     this.#host.closeTopic(this)
   }
 
@@ -117,66 +151,66 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     this.close()
   }
 
-  /** @internal a post of the topic has arrived, or will not come */
-  take(arrival: PostEvent | PostGapEvent): void {
+  /** @internal Handles a publication on this topic, or a report that some were lost. */
+  receive(arrival: PublicationEvent | PublicationGapEvent): void {
     const released = this.#order === undefined ? [arrival] : this.#order.take(arrival)
     for (const next of released) {
-      if (next.type === 'post') this.#handOut(next)
-      else this.tell({ topic: this.name, from: next.author, missed: next.last - next.first + 1, reason: 'lost' })
+      if (next.type === 'publication') this.#deliver(next)
+      else this.emitGap({ topic: this.name, from: next.publisher, missed: next.last - next.first + 1, reason: 'lost' })
     }
   }
 
-  /** @internal */
-  tell(gap: TopicGap): void {
+  /** @internal Emits `gap`. */
+  emitGap(gap: TopicGap): void {
     safely(() => this.emit('gap', gap))
   }
 
-  #read({ limit, signal, slow, patienceMs = PATIENCE_MS }: TopicOptions): TopicReader {
+  #subscribe({ limit, signal, overflow, blockTimeoutMs = BLOCK_TIMEOUT_MS }: TopicOptions): TopicSubscriber {
     const [host, { name }] = [this.#host, this]
-    const readerHost: ReaderHost = {
+    const subscriberHost: SubscriberHost = {
       now: () => host.now(),
       later: (delayMs, action) => host.later(delayMs, action),
       onMissed: () => {
         host.onMissed()
-        this.tell({ topic: name, from: undefined, missed: 1, reason: 'slow' })
+        this.emitGap({ topic: name, from: undefined, missed: 1, reason: 'slow' })
       },
-      hold: (reader, author) => host.hold(name, reader, author),
-      release: (reader) => host.release(name, reader),
+      hold: (subscriber, publisher) => host.hold(name, subscriber, publisher),
+      release: (subscriber) => host.release(name, subscriber),
     }
     const options = { ...(limit === undefined ? {} : { limit }), ...(signal === undefined ? {} : { signal }) }
-    const onEnd = (ended: TopicReader): void => void this.#readers.delete(ended)
-    if (slow === 'block') return new BlockingReader(options, patienceMs, readerHost, onEnd)
-    return new TopicReader(options, readerHost, onEnd)
+    const onEnd = (ended: TopicSubscriber): void => void this.#subscribers.delete(ended)
+    if (overflow === 'block') return new BlockingSubscriber(options, blockTimeoutMs, subscriberHost, onEnd)
+    return new TopicSubscriber(options, subscriberHost, onEnd)
   }
 
-  #handOut({ post, hops }: PostEvent): void {
-    const { sequence, author, body, floor } = post
+  #deliver({ publication, hops }: PublicationEvent): void {
+    const { sequence, publisher, body, floor } = publication
     const isOwn = hops === 0
-    if (!isOwn && floor > 0 && this.#options.order === 'causal') this.#note(post)
-    if (isOwn && this.#options.own === false) return
+    if (!isOwn && floor > 0 && this.#options.order === 'causal') this.#recordDependency(publication)
+    if (isOwn && this.#options.includeOwn === false) return
     const message: TopicMessage = {
-      id: idOf(post),
+      id: formatMessageId(publication),
       topic: this.name,
       payload: body,
-      from: author,
+      from: publisher,
       sequence,
       hops,
       at: this.#host.wallClock(),
     }
-    for (const reader of this.#readers) reader.push(message)
+    for (const subscriber of this.#subscribers) subscriber.push(message)
     if (this.listenerCount('message') > 0) safely(() => this.emit('message', message))
   }
 
-  /** The latest news last: of too many, the oldest are not named. */
-  #note({ origin, sequence }: PostRef): void {
-    this.#news.delete(origin)
-    this.#news.set(origin, sequence)
+  /** Keeps the map in order of recency, because the oldest dependencies are omitted if there are too many. */
+  #recordDependency({ origin, sequence }: PublicationRef): void {
+    this.#dependencies.delete(origin)
+    this.#dependencies.set(origin, sequence)
   }
 
-  #takeNews(): PostRef[] {
-    if (this.#news.size === 0) return []
-    const news = [...this.#news].map(([origin, sequence]) => ({ origin, sequence }))
-    this.#news.clear()
-    return news
+  #takeDependencies(): PublicationRef[] {
+    if (this.#dependencies.size === 0) return []
+    const dependencies = [...this.#dependencies].map(([origin, sequence]) => ({ origin, sequence }))
+    this.#dependencies.clear()
+    return dependencies
   }
 }

@@ -6,9 +6,9 @@ import type { MessageTrace } from './tracing.ts'
 
 type Three = [HearsayNode, HearsayNode, HearsayNode]
 
-/** Publishes a message that has reached all who can be reached, and traces it. */
-async function published(net: VirtualNetwork, author: HearsayNode): Promise<string> {
-  const { id } = await author.topic('orders').publish('x')
+/** Publishes a message, lets it spread, and returns its id. */
+async function published(net: VirtualNetwork, publisher: HearsayNode): Promise<string> {
+  const { id } = await publisher.topic('orders').publish('x')
   await net.advance(2000)
   return id
 }
@@ -17,41 +17,41 @@ function trace(net: VirtualNetwork, node: HearsayNode, id: string): Promise<Mess
   return net.settle(node.trace(id))
 }
 
-describe('the trace of a message', () => {
-  it('says of each member when it has come, over how many links and from whom, no wronger than it says', async () => {
+describe('node.trace', () => {
+  it('reports the arrival time, hop count and forwarder for each member, within the stated error', async () => {
     const net = virtualNetwork({ seed: 5, latency: { kind: 'uniform', minMs: 1, maxMs: 30 } })
     const nodes = await clusterOf(net, 25)
-    const heard = new Map<string, number>()
-    for (const node of nodes) node.topic('orders').on('message', ({ at }) => heard.set(node.name, at))
-    await net.advance(5000) // while its links are new the tree may miss somebody
+    const receivedAt = new Map<string, number>()
+    for (const node of nodes) node.topic('orders').on('message', ({ at }) => receivedAt.set(node.name, at))
+    await net.advance(5000) // the tree may miss a member while its connections are new
     const publishedAt = net.now
-    // repair, which counts no hops, would overtake the tree here and there
+    // best-effort, because repair has no hop count and would sometimes overtake the tree
     const { id } = await (nodes[7] as HearsayNode).topic('orders', { delivery: 'best-effort' }).publish('x')
     await net.advance(2000)
     const { arrivals, ...rest } = await trace(net, nodes[3] as HearsayNode, id)
-    expect(rest).toMatchObject({ id, author: 'n7', unaware: [], silent: [] })
+    expect(rest).toMatchObject({ id, publisher: 'n7', unaware: [], silent: [] })
     expect(arrivals.map(({ member }) => member).toSorted()).toEqual(nodes.map(({ name }) => name).toSorted())
     const [first, ...others] = arrivals
     expect(first).toMatchObject({ member: 'n7', afterMs: 0, errorMs: 0, hops: 0, via: undefined })
     const hopsOf = new Map(arrivals.map(({ member, hops = Number.NaN }) => [member, hops]))
     for (const { member, afterMs, errorMs, hops, via } of others) {
       expect(hops).toBe((hopsOf.get(via ?? '') as number) + 1)
-      const really = (heard.get(member) as number) - publishedAt
-      expect(Math.abs(afterMs - really)).toBeLessThanOrEqual(errorMs)
+      const actualMs = (receivedAt.get(member) as number) - publishedAt
+      expect(Math.abs(afterMs - actualMs)).toBeLessThanOrEqual(errorMs)
     }
   })
 
-  it('counts the copies that come later, over links that are not yet known to be needless', async () => {
+  it('counts duplicates from connections that have not been pruned yet', async () => {
     const net = virtualNetwork()
     const [a] = (await clusterOf(net, 3)) as Three
     await net.advance(10_000)
     const late = await net.createNode({ name: 'late', join: 'n0' })
-    await net.until(() => late.stats().broadcasts?.neighbours === 3)
+    await net.until(() => late.stats().broadcasts?.neighbors === 3)
     const { arrivals } = await trace(net, a, await published(net, a))
     expect(arrivals.reduce((sum, { duplicates }) => sum + duplicates, 0)).toBeGreaterThan(0)
   })
 
-  it('counts the time in which a member stood still', async () => {
+  it('accounts for the time during which a member was paused', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await clusterOf(net, 3)) as Three
     const id = await published(net, a)
@@ -64,7 +64,7 @@ describe('the trace of a message', () => {
     for (const { afterMs } of arrivals) expect(afterMs).toBeLessThan(20)
   })
 
-  it('says what repair has brought, who does not know of it, and who does not answer', async () => {
+  it('reports repaired arrivals, members without the message and unresponsive members', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await clusterOf(net, 3)) as Three
     const heal = net.partition([a, b], [c])
@@ -79,22 +79,22 @@ describe('the trace of a message', () => {
     const newcomer = await net.createNode({ name: 'late', join: 'n0' })
     await net.until(() => newcomer.members().length === 4 && a.members().length === 4)
     expect(await trace(net, a, id)).toMatchObject({ unaware: ['late'], silent: [] })
-    const stranger = await trace(net, a, '0123456789ab-1')
-    expect(stranger).toMatchObject({ author: undefined, publishedAt: undefined, arrivals: [] })
-    expect(stranger.unaware).toHaveLength(4)
+    const unknown = await trace(net, a, '0123456789ab-1')
+    expect(unknown).toMatchObject({ publisher: undefined, publishedAt: undefined, arrivals: [] })
+    expect(unknown.unaware).toHaveLength(4)
   })
 
-  it('counts from the first arrival that is known if the author is gone', async () => {
+  it('measures from the earliest arrival if the publisher has left', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await clusterOf(net, 3)) as Three
     const id = await published(net, a)
     await net.settle(a.leave())
     await net.until(() => b.member('n0')?.status === 'left')
-    const { author, arrivals } = await trace(net, c, id)
-    expect([author, arrivals[0]?.afterMs, arrivals.length]).toEqual([undefined, 0, 2])
+    const { publisher, arrivals } = await trace(net, c, id)
+    expect([publisher, arrivals[0]?.afterMs, arrivals.length]).toEqual([undefined, 0, 2])
   })
 
-  it('ends with the signal or the node, and refuses what is no id or no time', async () => {
+  it('rejects on abort, on close, and for an invalid id or timeout', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 3)) as Three
     const id = await published(net, a)
@@ -103,8 +103,8 @@ describe('the trace of a message', () => {
     abort.abort()
     await aborted
     await expect(b.trace(id, { signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
-    for (const wrong of ['', 'x', `${id} `, '0123456789ab-0', '0123456789ab-1e3', 'x'.repeat(1000)]) {
-      await expect(b.trace(wrong)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+    for (const invalid of ['', 'x', `${id} `, '0123456789ab-0', '0123456789ab-1e3', 'x'.repeat(1000)]) {
+      await expect(b.trace(invalid)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     }
     await expect(b.trace(id, { timeoutMs: Number.NaN })).rejects.toThrow('timeoutMs is NaN')
     const closed = expect(b.trace(id)).rejects.toMatchObject({ code: 'ERR_CLOSED' })

@@ -1,53 +1,63 @@
 import type { PeerId } from '../core/env.ts'
-import type { PostRef, TracedArrival, TracedEvent, Tracer } from '../protocols/dissemination/index.ts'
+import type { PublicationRef, TracedArrival, TracedEvent, Tracer } from '../protocols/dissemination/index.ts'
 import { HearsayError } from './errors.ts'
-import { parseId } from './message-id.ts'
+import { parseMessageId } from './message-id.ts'
 import type { Runtime } from './runtime.ts'
 
-/** How long to wait for answers. */
+/** Options for `node.trace()`. */
 export interface TraceOptions {
-  /** Who has not answered by then is told as `silent`. Default 3000. */
+  /**
+   * How long to wait for responses, in milliseconds. Members that have not responded are listed in `silent`. Default:
+   * 3000.
+   */
   readonly timeoutMs?: number
+  /** Rejects the trace with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** How a message has come to one member. */
+/** The arrival of a message at one member. */
 export interface MessageArrival {
   readonly member: string
-  /** After its publishing, ms. */
+  /** The time from publication to arrival, in milliseconds. */
   readonly afterMs: number
-  /** So much that may be wrong in either direction, ms: half the round trips of the questions. */
+  /**
+   * The maximum error of `afterMs` in either direction, in milliseconds: half the round-trip times of the trace
+   * requests.
+   */
   readonly errorMs: number
-  /** How many links it came over, 0 at its author; undefined if repair has brought it. */
+  /** The number of network hops: 0 at the publisher, and undefined if the message was recovered by repair. */
   readonly hops: number | undefined
-  /** The member that brought it; undefined at its author. */
+  /** The member that forwarded the message. Undefined at the publisher. */
   readonly via: string | undefined
-  /** Copies that came later. */
+  /** The number of redundant copies that arrived later. */
   readonly duplicates: number
 }
 
-/** Where a message has come to, when and how. */
+/** The result of `node.trace()`: how a message spread through the cluster. */
 export interface MessageTrace {
   readonly id: string
-  /** Its author; undefined if it does not answer: then times count from the first arrival that is known. */
-  readonly author: string | undefined
-  /** When it was published, ms since the epoch by this node's clock; undefined if nobody knows of it. */
+  /** The publishing member. Undefined if it did not respond; times are then relative to the earliest known arrival. */
+  readonly publisher: string | undefined
+  /**
+   * The publication time by this node's clock, in milliseconds since the Unix epoch. Undefined if no member knows the
+   * message.
+   */
   readonly publishedAt: number | undefined
-  /** Soonest first. */
+  /** The arrivals, earliest first. */
   readonly arrivals: readonly MessageArrival[]
-  /** Members to whom it has not come, or too long ago: each remembers its last 10,000 messages. */
+  /** Members that have not received the message, or no longer remember it. Each remembers its last 10,000 messages. */
   readonly unaware: readonly string[]
-  /** Members that have not answered. */
+  /** Members that did not respond in time. */
   readonly silent: readonly string[]
 }
 
-/** An hour: who has not answered by then will not. */
-const LONGEST_MS = 3_600_000
+/** The maximum timeout: one hour. */
+const MAX_TIMEOUT_MS = 3_600_000
 
-/** Names of members; who is not among them is called by its address. */
+/** Member names by peer id. Peers without a name are shown by address. */
 export type Names = ReadonlyMap<PeerId, string>
 
-/** Questions of where a message is, as promises. */
+/** Implements `node.trace()` on top of the tracer layer. */
 export class Tracing {
   readonly #runtime: Runtime
   readonly #tracer: Tracer
@@ -58,63 +68,63 @@ export class Tracing {
     this.#tracer = tracer
   }
 
-  /** @throws HearsayError ERR_BAD_OPTION for what is no id, ERR_ABORTED, ERR_CLOSED */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` for a malformed id or timeout; `ERR_ABORTED`; `ERR_CLOSED`. */
   async trace(id: string, { timeoutMs = 3000, signal }: TraceOptions, names: Names): Promise<MessageTrace> {
-    if (!(timeoutMs >= 0 && timeoutMs <= LONGEST_MS)) {
-      throw new HearsayError('ERR_BAD_OPTION', `timeoutMs is ${timeoutMs}, but must be 0 to ${LONGEST_MS}`)
+    if (!(timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+      throw new HearsayError('ERR_BAD_OPTION', `timeoutMs is ${timeoutMs}, but must be 0 to ${MAX_TIMEOUT_MS}`)
     }
-    const event = await this.#ask(parseId(id), timeoutMs, signal)
+    const event = await this.#request(parseMessageId(id), timeoutMs, signal)
     const nameOf = (peer: PeerId): string => names.get(peer) ?? this.#runtime.book.describe(peer)
-    if (event !== undefined) return traceOf(id, event, this.#runtime.wallClock(), nameOf)
+    if (event !== undefined) return toMessageTrace(id, event, this.#runtime.wallClock(), nameOf)
     if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `tracing ${id} was aborted`)
     throw new HearsayError('ERR_CLOSED', 'the node is closed')
   }
 
   onTraced(event: TracedEvent): void {
-    this.#waiting.get(event.inquiry)?.(event)
+    this.#waiting.get(event.traceId)?.(event)
   }
 
   close(): void {
     for (const settle of [...this.#waiting.values()]) settle(undefined)
   }
 
-  /** Undefined if it is aborted, or the node closed. */
-  #ask(post: PostRef, timeoutMs: number, signal: AbortSignal | undefined): Promise<TracedEvent | undefined> {
+  /** Resolves to undefined if the signal is aborted or the node closes. */
+  #request(ref: PublicationRef, timeoutMs: number, signal: AbortSignal | undefined): Promise<TracedEvent | undefined> {
     if (signal?.aborted === true) return Promise.resolve(undefined)
     return new Promise((resolve) => {
-      const inquiry = this.#runtime.run(() => this.#tracer.trace(post, timeoutMs))
+      const requestId = this.#runtime.run(() => this.#tracer.trace(ref, timeoutMs))
       const onAbort = (): void => settle(undefined)
       const settle = (event: TracedEvent | undefined): void => {
         signal?.removeEventListener('abort', onAbort)
-        this.#waiting.delete(inquiry)
-        if (event === undefined) this.#tracer.cancel(inquiry)
+        this.#waiting.delete(requestId)
+        if (event === undefined) this.#tracer.cancel(requestId)
         resolve(event)
       }
-      this.#waiting.set(inquiry, settle)
+      this.#waiting.set(requestId, settle)
       signal?.addEventListener('abort', onAbort, { once: true })
     })
   }
 }
 
-function traceOf(
+function toMessageTrace(
   id: string,
   { arrivals, unaware, silent }: TracedEvent,
   now: number,
   nameOf: (peer: PeerId) => string,
 ): MessageTrace {
   const sorted = arrivals.toSorted((a, b) => b.agoMs - a.agoMs)
-  const author = arrivals.find(isAuthor)
-  const first = author ?? sorted[0]
+  const publisher = arrivals.find(isPublisher)
+  const first = publisher ?? sorted[0]
   return {
     id,
-    author: author && nameOf(author.peer),
+    publisher: publisher && nameOf(publisher.peer),
     publishedAt: first && now - first.agoMs,
     arrivals: sorted.map((arrival) => ({
       member: nameOf(arrival.peer),
       afterMs: Math.max(0, (first as TracedArrival).agoMs - arrival.agoMs),
       errorMs: arrival === first ? 0 : arrival.errorMs + (first as TracedArrival).errorMs,
       hops: arrival.hops,
-      via: isAuthor(arrival) ? undefined : nameOf(arrival.from),
+      via: isPublisher(arrival) ? undefined : nameOf(arrival.from),
       duplicates: arrival.duplicates,
     })),
     unaware: unaware.map(nameOf),
@@ -122,6 +132,6 @@ function traceOf(
   }
 }
 
-function isAuthor({ peer, from }: TracedArrival): boolean {
+function isPublisher({ peer, from }: TracedArrival): boolean {
   return peer === from
 }

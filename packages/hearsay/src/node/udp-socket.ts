@@ -3,12 +3,12 @@ import { parseIp } from '../base/ip.ts'
 import type { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 
-/** Room for a burst while the event loop is busy: with the system's default two thirds of one are lost. */
+/** Absorbs bursts while the event loop is busy. With the OS default, two thirds of a burst are lost. */
 const RECEIVE_BUFFER_BYTES = 4 << 20
-/** Numeric addresses whose bytes are remembered; parsing one costs more than handling a ping. */
+/** The size of the parsed-address cache. Parsing an address costs more than handling a ping. */
 const MAX_PARSED = 4096
 
-/** The datagram side of a node. Sending is synchronous: an ack waits for nothing. */
+/** A node's UDP socket. Sends are synchronous, so acks are never delayed. */
 export class UdpSocket {
   readonly #socket: Socket
   readonly #book: AddressBook
@@ -20,19 +20,19 @@ export class UdpSocket {
     this.#isV6 = isV6
     this.#socket = createSocket({
       type: isV6 ? 'udp6' : 'udp4',
-      // our addresses are numeric, so there is nothing to look up, and no turn of the event loop to lose
+      // addresses are always numeric, so skip the DNS lookup and the event loop turn that it costs
       lookup: (host, _options, callback) => callback(null, host, isV6 ? 6 : 4),
     })
   }
 
-  /** @returns the port, chosen by the system if 0 was asked for */
+  /** Binds the socket and returns the port, which the OS picks if `port` is 0. */
   bind(host: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#socket.once('error', reject)
       this.#socket.bind({ address: host, port, exclusive: true }, () => {
         this.#socket.off('error', reject)
         this.#socket.on('error', () => {}) // a failed send is a lost datagram
-        this.#widen()
+        this.#growReceiveBuffer()
         resolve(this.#socket.address().port)
       })
     })
@@ -40,7 +40,7 @@ export class UdpSocket {
 
   onPacket(handle: (bytes: Uint8Array, from: PeerId) => void): void {
     this.#socket.on('message', (bytes: Buffer, remote: RemoteInfo) => {
-      const ip = this.#ipOf(remote.address)
+      const ip = this.#parseIp(remote.address)
       if (ip !== undefined) handle(plainView(bytes), this.#book.intern(ip, remote.port))
     })
   }
@@ -56,9 +56,9 @@ export class UdpSocket {
     return new Promise((resolve) => this.#socket.close(() => resolve()))
   }
 
-  #ipOf(host: string): Uint8Array | undefined {
-    const known = this.#parsed.get(host)
-    if (known !== undefined) return known
+  #parseIp(host: string): Uint8Array | undefined {
+    const cached = this.#parsed.get(host)
+    if (cached !== undefined) return cached
     const ip = parseIp(host.split('%')[0] as string)
     if (ip === undefined) return undefined
     if (this.#parsed.size >= MAX_PARSED) this.#parsed.clear()
@@ -66,19 +66,19 @@ export class UdpSocket {
     return ip
   }
 
-  #widen(): void {
+  #growReceiveBuffer(): void {
     for (let bytes = RECEIVE_BUFFER_BYTES; bytes >= 65_536; bytes /= 2) {
       try {
         this.#socket.setRecvBufferSize(bytes)
         return
       } catch {
-        // the system allows less; half of it may do
+        // above the OS limit; retry with half the size
       }
     }
   }
 }
 
-/** Without Buffer's own `slice`, which shares memory where every other byte array copies. */
+/** Returns a plain Uint8Array view, because `Buffer.slice()` shares memory instead of copying. */
 function plainView(bytes: Buffer): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
 }

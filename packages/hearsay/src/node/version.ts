@@ -1,7 +1,2 @@
-import { readFileSync } from 'node:fs'
-
-/** hearsay's version, as its package says. @throws Error if the package is not there, as in a bundle */
-export function packageVersion(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8')
-  return (JSON.parse(text) as { version: string }).version
-}
+/** The version of the hearsay packages. A constant, because a bundled application has no package.json to read. */
+export const VERSION = '0.1.0'

@@ -1,33 +1,34 @@
 import { object } from './check.ts'
 
-/** Checks one field, and throws a RangeError that begins with its name. */
+/** Validates one field. Throws a RangeError whose message starts with the field's path. */
 export type FieldCheck = (value: unknown, field: string) => void
 
-/** A field that may be left out. */
+/** The validator of an optional field. */
 export interface Optional {
   readonly optional: FieldCheck
 }
 
-/** What the fields of something must be, by their names. */
+/** Validators by field name. */
 export type FieldChecks = Readonly<Record<string, FieldCheck | Optional>>
 
 /**
- * Checks every field of something from outside, and that it has no other.
- * @param what it is, for messages: "a crash"
- * @throws RangeError that begins with the path of the field
+ * Validates every field of an untrusted object and rejects unknown fields.
+ *
+ * @param what - Describes the object in error messages, such as "a crash".
+ * @throws {RangeError} With a message that starts with the field's path.
  */
 export function checkFields(
   value: unknown,
   checks: FieldChecks,
   field: string,
-  what: string,
+  description: string,
 ): Readonly<Record<string, unknown>> {
-  const given = object(value, field)
-  for (const [name, check] of Object.entries(checks)) checkField(given[name], check, `${field}.${name}`)
-  for (const name of Object.keys(given)) {
-    if (!Object.hasOwn(checks, name)) throw new RangeError(`${field}.${name}: ${what} has no such field`)
+  const fields = object(value, field)
+  for (const [name, check] of Object.entries(checks)) checkField(fields[name], check, `${field}.${name}`)
+  for (const name of Object.keys(fields)) {
+    if (!Object.hasOwn(checks, name)) throw new RangeError(`${field}.${name}: ${description} has no such field`)
   }
-  return given
+  return fields
 }
 
 function checkField(value: unknown, check: FieldCheck | Optional, field: string): void {

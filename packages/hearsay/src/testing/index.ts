@@ -1,4 +1,4 @@
-/** A cluster in virtual time, for your own tests. */
+/** Runs a cluster of real nodes in virtual time, for testing your own code. */
 export {
   VirtualNetwork,
   virtualNetwork,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { statuses } from '../../../../test/support/statuses.ts'
+import { HearsayError } from '../node/errors.ts'
 import type { HearsayNode } from '../node/hearsay-node.ts'
 import { type VirtualNetwork, virtualNetwork } from './virtual-network.ts'
 
@@ -10,8 +11,8 @@ async function cluster(net: VirtualNetwork, size: number): Promise<HearsayNode[]
   return nodes
 }
 
-describe('a virtual network', () => {
-  it('runs real nodes without waiting: join, event, tags, leave', async () => {
+describe('VirtualNetwork', () => {
+  it('runs joins, events, tag changes and leaves in virtual time', async () => {
     const net = virtualNetwork({ seed: 7 })
     const [a, b, c] = (await cluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
     const heard: string[] = []
@@ -25,7 +26,7 @@ describe('a virtual network', () => {
     expect(statuses(a)).toEqual({ n0: 'alive', n1: 'alive', n2: 'left' })
   })
 
-  it('finds a silent node in the time that the settings promise, and a dead one on a living host much sooner', async () => {
+  it('detects an unresponsive node within the configured time, and a refused connection much sooner', async () => {
     const net = virtualNetwork()
     const nodes = await cluster(net, 6)
     const isFailed = (name: string): boolean => nodes.slice(0, 4).every((node) => statuses(node)[name] === 'failed')
@@ -40,7 +41,7 @@ describe('a virtual network', () => {
     expect(silent).toBeLessThan(9000)
   })
 
-  it('runs heartbeats beside probes: they find a silent node while probes are too rare', async () => {
+  it('detects an unresponsive node by heartbeats when probes are rare', async () => {
     const net = virtualNetwork()
     const suspectedBy = new Set<string>()
     for (const name of ['n0', 'n1', 'n2', 'n3']) {
@@ -56,7 +57,7 @@ describe('a virtual network', () => {
     expect(suspectedBy).toEqual(new Set(['n0 n3', 'n1 n3', 'n2 n3']))
   })
 
-  it('heals a partition by itself, with nobody declared dead in the end', async () => {
+  it('recovers from a partition with all members alive', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.01 })
     const nodes = await cluster(net, 8)
     const heal = net.partition(nodes.slice(0, 4), nodes.slice(4))
@@ -65,10 +66,10 @@ describe('a virtual network', () => {
     heal()
     const all = (): boolean =>
       nodes.every((node) => Object.values(statuses(node)).every((status) => status === 'alive'))
-    expect(await net.until(all, 120_000)).toBeDefined()
+    await net.until(all, 120_000)
   })
 
-  it('does not blame others after a pause', async () => {
+  it('does not declare other members failed after a pause', async () => {
     const net = virtualNetwork()
     const nodes = await cluster(net, 4)
     const fails: string[] = []
@@ -83,19 +84,19 @@ describe('a virtual network', () => {
     expect(nodes[1]?.health).toBe(0)
   })
 
-  it('settles joins, refused ones too, and aborts', async () => {
+  it('settles successful, failed and aborted joins', async () => {
     const net = virtualNetwork()
     const a = await net.createNode()
     const b = await net.createNode()
     expect(await net.settle(b.join('node-1'))).toEqual({ joined: [a.address], failed: [] })
-    expect((await net.settle(b.join('nobody'))).failed[0]?.reason).toMatch(/no node of this network/)
+    expect((await net.settle(b.join('unknown'))).failed[0]?.reason).toMatch(/no node named unknown/)
     const abort = new AbortController()
     const joining = b.join('10.9.9.9:1', { signal: abort.signal })
     abort.abort()
     await expect(joining).rejects.toMatchObject({ code: 'ERR_ABORTED' })
   })
 
-  it('warns of a name that two nodes claim once a minute, however often it hears of it', async () => {
+  it('warns about a name conflict at most once a minute', async () => {
     const net = virtualNetwork()
     const a = await net.createNode({ name: 'twin' })
     await net.createNode({ name: 'other', join: 'twin' })
@@ -109,19 +110,44 @@ describe('a virtual network', () => {
     expect(warnings).toHaveLength(1)
   })
 
-  it('advances by whole microseconds, whatever binary fractions say', async () => {
+  it('advances in whole microseconds without floating-point drift', async () => {
     const net = virtualNetwork()
     for (const ms of [0.1, 0.2, 1.7, 0.0001]) await net.advance(ms)
     expect(net.now).toBe(2)
   })
 
-  it('rejects what a real node rejects', async () => {
+  it('validates options like a real node', async () => {
     const net = virtualNetwork()
     await expect(net.createNode({ name: '' })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     await expect(net.createNode({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
   })
 
-  it('gives the same run for the same seed', async () => {
+  it('rejects until() and settle() with ERR_TIMEOUT at the limit', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const waiting = net.until(() => node.isClosed, 100)
+    await expect(waiting).rejects.toBeInstanceOf(HearsayError)
+    await expect(waiting).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    await expect(waiting).rejects.toThrow(/not met within 100 ms of virtual time: .*node\.isClosed/)
+    expect(net.now).toBe(100)
+    await expect(net.settle(new Promise(() => {}), 50)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    expect(await net.until(() => net.now >= 200, 50)).toBe(50)
+  })
+
+  it('counts the packets and bytes that each node sends', async () => {
+    const net = virtualNetwork({ latency: 0 })
+    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    await net.advance(10_000)
+    const before = a.stats()
+    expect(before.packetsSent).toBeGreaterThan(10)
+    expect(before.packetsSent).toBeLessThanOrEqual(b.stats().packetsReceived)
+    expect(before.bytesSent / b.stats().bytesReceived).toBeCloseTo(1, 1)
+    await net.settle(a.broadcast(new Uint8Array(20_000)))
+    expect(a.stats().bytesSent - before.bytesSent).toBeGreaterThan(20_000)
+    expect(b.stats().bytesSent).toBeLessThan(20_000)
+  })
+
+  it('produces the same run for the same seed', async () => {
     const hashes = new Set<string>()
     for (let i = 0; i < 2; i++) {
       const net = virtualNetwork({ seed: 11, loss: 0.05, jitterMs: 3 })

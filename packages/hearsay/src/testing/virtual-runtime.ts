@@ -1,56 +1,70 @@
 import { parseIp } from '../base/ip.ts'
 import type { AddressBook } from '../core/address-book.ts'
-import type { Env, PeerId } from '../core/env.ts'
-import type { Event } from '../core/event.ts'
+import type { Channel, Env, PeerId } from '../core/env.ts'
+import type { LayerEvent } from '../core/event.ts'
 import type { Layer } from '../core/layer.ts'
 import type { Message } from '../core/message.ts'
-import { NO_DURATIONS } from '../node/durations.ts'
-import { FactQueue } from '../node/fact-queue.ts'
+import { EMPTY_DURATION_STATS } from '../node/duration-histogram.ts'
+import { LayerEventQueue } from '../node/layer-event-queue.ts'
 import type { Runtime, RuntimeListener, Traffic } from '../node/runtime.ts'
 import type { SimNode, Simulation } from '../sim/index.ts'
 
-/** What a virtual runtime shares with its network. */
+/** The state that a virtual runtime shares with its network. */
 export interface VirtualWorld {
   readonly sim: Simulation
   readonly book: AddressBook
-  /** Node names as hosts. */
+  /** Peers by node name. Names act as host names. */
   readonly peers: ReadonlyMap<string, PeerId>
-  /** Somebody's promise may go on: let it before more virtual time passes. */
-  touch(): void
-  /** Virtual time stands still until this is done, and what was begun before it. */
-  outside<T>(work: Promise<T>): Promise<T>
+  /** Signals that a promise may have settled, so that its callbacks run before virtual time advances further. */
+  requestFlush(): void
+  /** Keeps virtual time from advancing until this work, and all work registered before it, has settled. */
+  trackExternal<T>(work: Promise<T>): Promise<T>
 }
 
-/** A node's life in a simulation: the same node, another clock and another network. */
+/** Runs a node on the simulator's clock and network. */
 export class VirtualRuntime implements Runtime, Layer {
   readonly env: Env
   readonly #world: VirtualWorld
-  readonly #facts = new FactQueue()
+  readonly #events = new LayerEventQueue()
+  readonly #counts = { packetsSent: 0, packetsReceived: 0, bytesSent: 0, bytesReceived: 0 }
   #simNode: SimNode | undefined
   #stack: Layer | undefined
   #listener: RuntimeListener | undefined
-  #packetsReceived = 0
+  #isClosed = false
 
   constructor(world: VirtualWorld, env: Env) {
     this.#world = world
-    this.env = env
+    this.env = {
+      self: env.self,
+      packetBudget: env.packetBudget,
+      now: () => env.now(),
+      random: () => env.random(),
+      sizeOf: (message) => env.sizeOf(message),
+      send: (to, message, channel) => {
+        this.#countSent(message, channel)
+        env.send(to, message, channel)
+      },
+      setTimer: (delayMs, kind, key) => env.setTimer(delayMs, kind, key),
+      clearTimer: (timer) => env.clearTimer(timer),
+      emit: (event) => env.emit(event),
+    }
   }
 
   get book(): AddressBook {
     return this.#world.book
   }
 
-  /** Ties the runtime to its place in the simulation. */
+  /** Links the runtime to its simulated machine. */
   attach(simNode: SimNode): void {
     this.#simNode = simNode
   }
 
-  /** An event that left the top of the stack. */
-  receive(event: Event): void {
-    this.#facts.add(event)
+  /** Queues an event that the stack emitted. */
+  receive(event: LayerEvent): void {
+    this.#events.add(event)
   }
 
-  // Runtime, for the node
+  // Runtime implementation, called by the node
 
   wallClock(): number {
     return this.#world.sim.now
@@ -59,7 +73,7 @@ export class VirtualRuntime implements Runtime, Layer {
   start(stack: Layer, listener?: RuntimeListener): void
   start(): void
   start(stack?: Layer, listener?: RuntimeListener): void {
-    if (stack === undefined) return // the simulation starts its places; our stack comes with the node
+    if (stack === undefined) return // called by the simulation; the node passes its stack later
     this.#stack = stack
     this.#listener = listener
     this.run(() => stack.start())
@@ -67,63 +81,63 @@ export class VirtualRuntime implements Runtime, Layer {
 
   run<T>(action: () => T): T {
     const result = action()
-    this.#tellFacts()
+    this.#flushEvents()
     return result
   }
 
   later(delayMs: number, action: () => void): () => void {
-    let isCancelled = false
+    let isCanceled = false
     this.#world.sim.at(this.#world.sim.now + delayMs, () => {
-      if (isCancelled) return
+      if (isCanceled) return
       action()
-      this.#world.touch()
+      this.#world.requestFlush()
     })
     return () => {
-      isCancelled = true
+      isCanceled = true
     }
   }
 
   resolve(host: string, port: number): Promise<readonly PeerId[]> {
     const ip = parseIp(host)
     const peer = ip === undefined ? this.#world.peers.get(host) : this.book.intern(ip, port)
-    this.#world.touch()
-    if (peer === undefined) return Promise.reject(new Error(`no node of this network is called ${host}`))
+    this.#world.requestFlush()
+    if (peer === undefined) return Promise.reject(new Error(`this network has no node named ${host}`))
     return Promise.resolve([peer])
   }
 
-  /** Only what the node has read: what is sent is counted by the simulation, and nothing is dropped here. */
+  /** Counts packets and bytes. The counters for sockets, connections and message types stay at zero. */
   traffic(): Traffic {
-    const noLinks = { linkPacketsSent: 0, linkPacketsReceived: 0 }
-    const noStreams = { streamsOpened: 0, streamsAccepted: 0, streamsRefused: 0 }
-    const nothing = { ...noLinks, ...noStreams, packetsSent: 0, bytesSent: 0, bytesReceived: 0 }
+    const noConnections = { connectionPacketsSent: 0, connectionPacketsReceived: 0 }
+    const noStreams = { streamsOpened: 0, streamsAccepted: 0, streamsRejected: 0 }
     const noMessages = { messagesSent: {}, messagesReceived: {} }
-    const exchanges = { answered: NO_DURATIONS, failed: NO_DURATIONS }
-    const packetsReceived = this.#packetsReceived
-    return { ...nothing, ...noMessages, exchanges, packetsReceived, dropped: {}, eventLoopLagMs: 0 }
+    const exchanges = { answered: EMPTY_DURATION_STATS, failed: EMPTY_DURATION_STATS }
+    return { ...noConnections, ...noStreams, ...noMessages, ...this.#counts, exchanges, dropped: {}, eventLoopLagMs: 0 }
   }
 
-  /** A simulated link has room for everything. */
+  /** Simulated connections have unlimited buffers. */
   drained(): Promise<void> {
-    this.#world.touch()
+    this.#world.requestFlush()
     return Promise.resolve()
   }
 
-  sealFor(): void {}
+  setPeerCipher(): void {}
 
-  outside<T>(work: Promise<T>): Promise<T> {
-    return this.#world.outside(work)
+  trackExternal<T>(work: Promise<T>): Promise<T> {
+    return this.#world.trackExternal(work)
   }
 
   close(): Promise<void> {
+    this.#isClosed = true
     this.#simNode?.crash()
-    this.#world.touch()
+    this.#world.requestFlush()
     return Promise.resolve()
   }
 
-  // Layer, for the simulation
+  // Layer implementation, called by the simulation
 
   onMessage(from: PeerId, message: Message): void {
-    this.#packetsReceived++
+    this.#counts.packetsReceived++
+    this.#counts.bytesReceived += this.env.sizeOf(message)
     this.run(() => this.#stack?.onMessage(from, message))
   }
 
@@ -131,14 +145,21 @@ export class VirtualRuntime implements Runtime, Layer {
     this.run(() => this.#stack?.onTimer(kind, key))
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     this.run(() => this.#stack?.onEvent(event))
   }
 
-  #tellFacts(): void {
-    this.#facts.tell((fact) => {
-      this.#world.touch()
-      this.#listener?.onEvent(fact)
+  /** As on real sockets, a stream message counts toward the bytes but is not a packet. */
+  #countSent(message: Message, channel: Channel): void {
+    if (this.#isClosed) return
+    if (channel !== 'stream') this.#counts.packetsSent++
+    this.#counts.bytesSent += this.env.sizeOf(message)
+  }
+
+  #flushEvents(): void {
+    this.#events.flush((event) => {
+      this.#world.requestFlush()
+      this.#listener?.onEvent(event)
     })
   }
 }

@@ -1,76 +1,79 @@
 import type { Figure } from './figure.ts'
 
-/** A number that was measured, with what chance leaves open. */
+/** A measured value and its uncertainty. */
 export interface Measurement {
   readonly value: number
-  /** 95 % confidence interval; left out where nothing is random. */
+  /** The lower end of the 95 % confidence interval. Absent for deterministic values. */
   readonly low?: number
   readonly high?: number
-  /** Independent runs behind it. */
+  /** The number of independent samples. */
   readonly n?: number
-  /** Whether it is the least or the greatest of what happened, for a bound that must never be passed; else a mean. */
-  readonly extreme?: 'least' | 'greatest'
+  /**
+   * Set if the value is a minimum or maximum rather than a mean, for claims about a bound that must never be crossed.
+   */
+  readonly extreme?: 'min' | 'max'
 }
 
-/** Everything that a run measured, by name: claims speak of these names. */
+/** All measurements of a run, by name. Claims refer to these names. */
 export type Measurements = Readonly<Record<string, Measurement>>
 
 /**
- * Where a published figure comes from: read in the source itself, worked out by a formula, found by a pilot of our own,
- * or only remembered. What is only remembered is shown as such, and never decides anything.
+ * The origin of a published value: read in the source, derived from a formula, found in a pilot run, or recalled from
+ * memory. A value recalled from memory is marked as such and never passes or fails.
  */
 export type Provenance = 'source' | 'formula' | 'pilot' | 'memory'
 
-/** Where a measured number must lie, both ends included. */
+/** The accepted range of a measured value. Both ends are inclusive. */
 export interface Band {
-  readonly least?: number
-  readonly most?: number
+  readonly min?: number
+  readonly max?: number
 }
 
-/** One statement of a paper, and what must come out for it to hold here. */
+/** A statement from a paper, and the range that a measurement must fall in for it to pass. */
 export interface Claim {
   /** Unique within its experiment, kebab-case. */
   readonly id: string
   readonly text: string
-  /** The measurement that it speaks of. */
+  /** The name of the measurement to check. */
   readonly measure: string
-  /** The figure as published; left out where the source gives a bound or an order only. */
+  /** The published value. Absent if the source gives only a bound or an ordering. */
   readonly published?: number
   readonly unit?: string
   readonly provenance: Provenance
   readonly band: Band
-  /** Why it decides nothing although it is not only remembered: a definition that the paper leaves open, say. */
+  /** If set, the reason why the claim neither passes nor fails, such as a definition that the paper leaves open. */
   readonly informative?: string
 }
 
-/** What a run is given. Everything random follows from the seed. */
+/** The inputs of an experiment run. All randomness derives from the seed. */
 export interface RunContext {
   readonly seed: number
   /**
-   * How much of the full size to do, above 0 and at most 1. Bands are made for 1; the small forms of tests use less, and
-   * check that a run works, not that claims hold.
+   * The fraction of the full size to run, above 0 and at most 1. Bands assume 1. Tests use smaller values to check that
+   * an experiment runs, not that its claims pass.
    */
   readonly scale: number
   readonly signal: AbortSignal
-  /** Told how far it is, from 0 to 1. */
+  /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
 }
 
-/** A published result: how to measure it again, and what is claimed of it. */
+/** A published result: its claims, and the code that reproduces it. */
 export interface Experiment {
-  /** Kebab-case, unique: "demers-rumor-tables". */
+  /** A unique kebab-case id, such as `demers-rumor-tables`. */
   readonly id: string
   readonly title: string
   /** Authors, title, year, section. */
   readonly source: string
-  /** The set-up in words and numbers, for the reader. */
+  /** The setup, for display. */
   readonly parameters: Readonly<Record<string, number | string>>
   readonly claims: readonly Claim[]
-  /** Curves for the report, where several measurements belong together. */
+  /** Plots for the report. */
   readonly figures?: readonly Figure[]
   /**
-   * Measures. Runs for seconds, not minutes, at full scale where it can; lets other things run now and then.
-   * @throws the signal's reason when it is aborted
+   * Takes the measurements. Should finish within seconds at full scale, and yield to the event loop regularly.
+   *
+   * @throws The signal's reason if it aborts.
    */
   run(context: RunContext): Promise<Measurements>
 }

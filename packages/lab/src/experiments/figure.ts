@@ -1,24 +1,24 @@
-/** A point of a curve: a value that was measured, by its name, or one that a formula gives. */
+/** A point of a curve: either a reference to a measurement or a computed value. */
 export interface FigurePoint {
   readonly x: number
   /** The name of a measurement. */
   readonly measure?: string
-  /** The value, where it is worked out and not measured. */
+  /** The value, if it is computed rather than measured. */
   readonly value?: number
 }
 
-/** One curve with the name by which the legend calls it. */
+/** A curve and its legend label. */
 export interface FigureSeries {
   readonly label: string
   readonly points: readonly FigurePoint[]
 }
 
-/** A picture of several claims at once, for the report: what was measured beside what theory or a paper has. */
+/** A plot in the report that compares measurements with theoretical or published values. */
 export interface Figure {
   readonly title: string
   readonly xLabel: string
   readonly yLabel: string
-  /** Whether y goes by powers of ten; what is not above 0 is then left out of the plot, not of the table. */
+  /** Whether the y axis is logarithmic. If so, values of 0 or less appear in the table but not in the plot. */
   readonly isLogarithmic?: boolean
   readonly series: readonly FigureSeries[]
 }

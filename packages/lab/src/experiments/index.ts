@@ -18,7 +18,7 @@ import { rapidConflicts } from './rapid-conflicts/rapid-conflicts.ts'
 import { reconcileExperiments } from './reconcile/index.ts'
 import { scuttlebutt } from './scuttlebutt/scuttlebutt.ts'
 import { demersLayer } from './rumor/demers-layer.ts'
-import { fewestTellings } from './rumor/fewest-tellings.ts'
+import { fewestTransmissions } from './rumor/fewest-transmissions.ts'
 import { infectAndDieLayer } from './rumor/infect-and-die-layer.ts'
 import { medianCounterLayer } from './rumor/median-counter-layer.ts'
 import { roundsLayer } from './rumor/rounds-layer.ts'
@@ -36,12 +36,12 @@ export {
   type ExperimentResult,
   type ExperimentRun,
   type FinishedExperiment,
-  isSound,
+  allPassed,
   type RunProgress,
   runExperiments,
 } from './run.ts'
 
-/** Every experiment, in the order in which they are listed and run. */
+/** All experiments, in the order in which they are listed and run. */
 export const experiments: readonly Experiment[] = [
   demersRumor,
   spreadingRounds,
@@ -53,7 +53,7 @@ export const experiments: readonly Experiment[] = [
   roundsLayer,
   medianCounterLayer,
   infectAndDieLayer,
-  fewestTellings,
+  fewestTransmissions,
   swim,
   lifeguard,
   lifeguardCpu,

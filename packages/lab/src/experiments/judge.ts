@@ -1,26 +1,27 @@
 import type { Band, Claim, Experiment, Measurement, Measurements } from './experiment.ts'
 
 /**
- * `holds` and `fails` decide. `unverified figure` and `informative` do not: the figure is only remembered, or the
- * source leaves open what exactly it measured.
+ * The outcome of a claim. Only `passes` and `fails` affect the result of a run. `unverified figure` means that the
+ * published value is recalled from memory; `informative` means that the source does not define exactly what it
+ * measured.
  */
-export type Verdict = 'holds' | 'fails' | 'unverified figure' | 'informative'
+export type Verdict = 'passes' | 'fails' | 'unverified figure' | 'informative'
 
-/** A claim and what became of it. */
+/** A claim with its measurement and verdict. */
 export interface JudgedClaim {
   readonly claim: Claim
   readonly measured: Measurement
   readonly verdict: Verdict
-  /** Whether the measured number lies in the band, whatever the verdict. */
+  /** Whether the measured value is in the band, regardless of the verdict. */
   readonly isInBand: boolean
 }
 
-/** Holds every claim of an experiment against what was measured. @throws Error if a claim speaks of no measurement */
+/** Checks every claim of an experiment against the measurements. @throws Error if a measurement is missing */
 export function judge(experiment: Experiment, measurements: Measurements): JudgedClaim[] {
   return experiment.claims.map((claim) => {
     const measured = measurements[claim.measure]
-    if (measured === undefined) throw new Error(`${experiment.id}: nothing was measured as "${claim.measure}"`)
-    const isInBand = isIn(claim.band, measured.value)
+    if (measured === undefined) throw new Error(`${experiment.id}: missing measurement "${claim.measure}"`)
+    const isInBand = contains(claim.band, measured.value)
     return { claim, measured, isInBand, verdict: verdictOf(claim, isInBand) }
   })
 }
@@ -28,9 +29,9 @@ export function judge(experiment: Experiment, measurements: Measurements): Judge
 function verdictOf({ provenance, informative }: Claim, isInBand: boolean): Verdict {
   if (provenance === 'memory') return 'unverified figure'
   if (informative !== undefined) return 'informative'
-  return isInBand ? 'holds' : 'fails'
+  return isInBand ? 'passes' : 'fails'
 }
 
-function isIn({ least = Number.NEGATIVE_INFINITY, most = Number.POSITIVE_INFINITY }: Band, value: number): boolean {
-  return value >= least && value <= most
+function contains({ min = Number.NEGATIVE_INFINITY, max = Number.POSITIVE_INFINITY }: Band, value: number): boolean {
+  return value >= min && value <= max
 }

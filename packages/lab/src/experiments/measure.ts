@@ -1,7 +1,7 @@
-import { wilsonInterval, Z95 } from '../../../hearsay/src/base/wilson.ts'
+import { wilsonInterval, Z95 } from 'hearsay/internal/base'
 import type { Measurement } from './experiment.ts'
 
-/** The mean of independent runs, with the normal approximation's 95 % interval. */
+/** Returns the mean of independent samples, with a 95 % confidence interval from the normal approximation. */
 export function meanOf(values: readonly number[]): Measurement {
   const n = values.length
   const mean = values.reduce((sum, value) => sum + value, 0) / n
@@ -11,29 +11,36 @@ export function meanOf(values: readonly number[]): Measurement {
   return { value: mean, low: mean - half, high: mean + half, n }
 }
 
-/** A share of independent trials, with Wilson's 95 % interval, which is sound near 0 and 1 too. */
-export function shareOf(hits: number, trials: number): Measurement {
+/** Returns the proportion of successful trials, with a 95 % Wilson interval, which stays accurate near 0 and 1. */
+export function proportionOf(hits: number, trials: number): Measurement {
   return { value: hits / trials, ...wilsonInterval(hits, trials), n: trials }
 }
 
-/** The least value that at least `share` of the values do not exceed. The list must not be empty. */
-export function quantile(values: readonly number[], share: number): number {
+/**
+ * Returns the nearest-rank quantile for a `fraction` from 0 to 1, or NaN if the list is empty.
+ *
+ * @param tie - Which value to return when the quantile falls exactly between two, as the median of an even number of
+ *   values does.
+ */
+export function quantile(values: readonly number[], fraction: number, tie: 'lower' | 'upper' = 'lower'): number {
   const sorted = values.toSorted((a, b) => a - b)
-  return sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(share * sorted.length) - 1))] as number
+  const position = fraction * sorted.length
+  const index = tie === 'lower' ? Math.ceil(position) - 1 : Math.floor(position)
+  return sorted[Math.min(sorted.length - 1, Math.max(0, index))] ?? Number.NaN
 }
 
-/** The least of what happened: several runs together have the least of all. The list must not be empty. */
+/** Returns the minimum of a non-empty list, marked so that repeated runs combine by their minimum. */
 export function minOf(values: readonly number[]): Measurement {
-  return { value: Math.min(...values), n: values.length, extreme: 'least' }
+  return { value: Math.min(...values), n: values.length, extreme: 'min' }
 }
 
-/** The greatest of what happened: several runs together have the greatest of all. The list must not be empty. */
+/** Returns the maximum of a non-empty list, marked so that repeated runs combine by their maximum. */
 export function maxOf(values: readonly number[]): Measurement {
-  return { value: Math.max(...values), n: values.length, extreme: 'greatest' }
+  return { value: Math.max(...values), n: values.length, extreme: 'max' }
 }
 
-/** Lets other things run, and ends if that was asked for. @throws the signal's reason */
-export async function breathe(signal: AbortSignal): Promise<void> {
+/** Yields to the event loop. @throws The signal's reason if it has aborted */
+export async function yieldToEventLoop(signal: AbortSignal): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve))
   signal.throwIfAborted()
 }

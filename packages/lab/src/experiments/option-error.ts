@@ -1,4 +1,4 @@
-/** Something that was asked for cannot be: the message names the place, the field and what may be. */
+/** An invalid option. The message names the location, the field and the allowed values. */
 export class ExperimentOptionError extends Error {
   readonly code = 'ERR_BAD_OPTION'
 

@@ -1,140 +1,142 @@
-import { deriveSeed } from '../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import { combine } from './combine.ts'
 import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { type JudgedClaim, judge } from './judge.ts'
-import { breathe } from './measure.ts'
+import { yieldToEventLoop } from './measure.ts'
 
 /**
- * Runs one experiment once, here or elsewhere, and tells 0 when it begins. It may be asked for many at once, and sees to
- * it that no more are under way than there is room for.
+ * Runs one experiment once, in this thread or another, and reports progress 0 when it starts. May be called
+ * concurrently; the implementation limits the concurrency.
  */
-export type Measure = (experiment: Experiment, context: RunContext) => Promise<Measurements>
+export type ExperimentRunner = (experiment: Experiment, context: RunContext) => Promise<Measurements>
 
-/** How experiments are run. */
-export interface RunOptions {
+/** Options of {@link runExperiments}. */
+export interface RunExperimentsOptions {
   readonly seed: number
-  /** How much of the full size, above 0 and at most 1; bands are made for 1. */
+  /** The fraction of the full size, above 0 and at most 1. Bands assume 1. */
   readonly scale: number
-  /** How often each experiment is repeated, with a seed of its own each time. */
+  /** How many times each experiment is repeated, each time with a different seed. */
   readonly runs: number
-  /** Ends the run; what is finished by then stays. */
+  /** Cancels the run. The results of finished experiments are kept. */
   readonly signal: AbortSignal
-  /** Told how far each experiment is that is under way: 1 when it is over. */
+  /** Receives the progress of each running experiment, and `done: 1` when it ends. */
   readonly onProgress?: (progress: RunProgress) => void
-  /** Default here, one after the other. */
-  readonly measure?: Measure
+  /** Defaults to running the experiments sequentially in this thread. */
+  readonly measure?: ExperimentRunner
 }
 
-/** How far an experiment is. */
+/** The progress of one experiment. */
 export interface RunProgress {
   readonly experiment: Experiment
-  /** Its place among those that are run. */
+  /** The experiment's position among the `count` selected experiments. */
   readonly index: number
   readonly count: number
-  /** How much of this experiment is done, from 0 to 1. */
+  /** The completed fraction, from 0 to 1. */
   readonly done: number
   readonly seconds: number
 }
 
-/** What became of one experiment. */
+/** The result of one experiment. */
 export type ExperimentResult = FinishedExperiment | FailedExperiment
 
-type MeasuredOptions = RunOptions & { readonly measure: Measure }
+type ResolvedOptions = RunExperimentsOptions & { readonly measure: ExperimentRunner }
 
-/** What every result says. */
 interface ResultBase {
   readonly experiment: Experiment
   readonly seconds: number
 }
 
-/** An experiment that measured what it should, whatever came out. */
+/** An experiment that ran to completion. Its claims may still fail. */
 export interface FinishedExperiment extends ResultBase {
   readonly outcome: 'finished'
   readonly measurements: Measurements
   readonly claims: readonly JudgedClaim[]
 }
 
-/** An experiment that could not measure. */
+/** An experiment that threw an error. */
 export interface FailedExperiment extends ResultBase {
   readonly outcome: 'failed'
   readonly error: string
 }
 
-/** What became of a run of experiments. */
+/** The result of {@link runExperiments}. */
 export interface ExperimentRun {
   readonly seed: number
   readonly scale: number
   readonly runs: number
   readonly seconds: number
-  /** Whether it was ended before all was done. */
+  /** Whether the run was cancelled before all experiments finished. */
   readonly isCancelled: boolean
-  /** In the order of the run; what was cancelled is not among them. */
+  /** In the requested order, without the cancelled experiments. */
   readonly results: readonly ExperimentResult[]
 }
 
-/** Runs experiments. One that fails is told, and the others go on. */
-export async function runExperiments(chosen: readonly Experiment[], options: RunOptions): Promise<ExperimentRun> {
-  const { seed, scale, runs, measure = oneAfterTheOther() } = options
+/** Runs experiments and checks their claims. If one throws, its error is recorded and the others continue. */
+export async function runExperiments(
+  selected: readonly Experiment[],
+  options: RunExperimentsOptions,
+): Promise<ExperimentRun> {
+  const { seed, scale, runs, measure = sequentialMeasure() } = options
   const startedAt = performance.now()
-  const count = chosen.length
-  const all = chosen.map((experiment, index) => runOne(experiment, { ...options, measure }, { index, count }))
+  const count = selected.length
+  const all = selected.map((experiment, index) => runOne(experiment, { ...options, measure }, { index, count }))
   const results = (await Promise.all(all)).filter((result) => result !== undefined)
   return { seed, scale, runs, seconds: secondsSince(startedAt), isCancelled: results.length < count, results }
 }
 
-/** Whether nothing failed: no experiment, and no claim that decides. */
-export function isSound({ results }: ExperimentRun): boolean {
+/** Returns whether every experiment finished and no claim failed. */
+export function allPassed({ results }: ExperimentRun): boolean {
   return results.every(
     (result) => result.outcome === 'finished' && result.claims.every(({ verdict }) => verdict !== 'fails'),
   )
 }
 
-/** Measures here. What is asked for at once is done in its turn. */
-function oneAfterTheOther(): Measure {
-  let before: Promise<unknown> = Promise.resolve()
+/** Returns a `Measure` that runs experiments one at a time in this thread. */
+function sequentialMeasure(): ExperimentRunner {
+  let previous: Promise<unknown> = Promise.resolve()
   return (experiment, context) => {
-    const measured = before.then(async () => {
-      await breathe(context.signal) // what was measured before is taken in first
+    const measured = previous.then(async () => {
+      await yieldToEventLoop(context.signal) // let the previous result be processed first
       context.progress(0)
       return await experiment.run(context)
     })
-    before = measured.catch(() => {})
+    previous = measured.catch(() => {})
     return measured
   }
 }
 
-/** @returns undefined if it was cancelled */
+/** Returns `undefined` if the experiment was cancelled. */
 async function runOne(
   experiment: Experiment,
-  options: MeasuredOptions,
-  place: { readonly index: number; readonly count: number },
+  options: ResolvedOptions,
+  position: { readonly index: number; readonly count: number },
 ): Promise<ExperimentResult | undefined> {
-  let startedAt: number | undefined // others may come first
+  let startedAt: number | undefined // set on the first progress report, because the experiment may be queued
   const seconds = (): number => secondsSince((startedAt ??= performance.now()))
-  const tell = (done: number): void => options.onProgress?.({ experiment, ...place, done, seconds: seconds() })
+  const report = (done: number): void => options.onProgress?.({ experiment, ...position, done, seconds: seconds() })
   try {
-    const measurements = combine(await repeat(experiment, options, tell))
+    const measurements = combine(await repeat(experiment, options, report))
     const claims = judge(experiment, measurements)
     return { outcome: 'finished', experiment, seconds: seconds(), measurements, claims }
   } catch (error) {
     if (options.signal.aborted) return undefined
-    return { outcome: 'failed', experiment, seconds: seconds(), error: describe(error) }
+    return { outcome: 'failed', experiment, seconds: seconds(), error: errorMessage(error) }
   } finally {
-    tell(1)
+    report(1)
   }
 }
 
-/** All runs of one experiment. @throws what the first that fails throws, when all have ended */
+/** Runs all repetitions of one experiment. Waits for all of them to settle before throwing the first error. */
 async function repeat(
   experiment: Experiment,
-  { seed, scale, runs, signal, measure }: MeasuredOptions,
-  tell: (done: number) => void,
+  { seed, scale, runs, signal, measure }: ResolvedOptions,
+  report: (done: number) => void,
 ): Promise<Measurements[]> {
   const done = new Array<number>(runs).fill(0)
   const all = done.map(async (_, run) => {
-    const progress = (share: number): void => {
-      done[run] = share
-      tell(done.reduce((sum, one) => sum + one, 0) / runs)
+    const progress = (fraction: number): void => {
+      done[run] = fraction
+      report(done.reduce((sum, fraction) => sum + fraction, 0) / runs)
     }
     const measured = await measure(experiment, { seed: seedOf(seed, run), scale, signal, progress })
     done[run] = 1
@@ -145,7 +147,7 @@ async function repeat(
   return await Promise.all(all)
 }
 
-/** The first run has the seed as given, so that it can be had alone. */
+/** The first repetition uses the seed unchanged, so that it can be reproduced alone. */
 function seedOf(seed: number, run: number): number {
   return run === 0 ? seed : deriveSeed(seed, run)
 }
@@ -154,6 +156,6 @@ function secondsSince(startedAt: number): number {
   return (performance.now() - startedAt) / 1000
 }
 
-function describe(error: unknown): string {
+function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

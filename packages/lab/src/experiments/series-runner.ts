@@ -1,44 +1,46 @@
-import { deriveSeed } from '../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { RunContext } from './experiment.ts'
-import { breathe } from './measure.ts'
+import { yieldToEventLoop } from './measure.ts'
 
-/** Often enough for a page to stay alive, seldom enough to cost nothing. */
-const BREATH_MS = 50
+/** Frequent enough to keep the process responsive, and rare enough to cost nothing. */
+const YIELD_INTERVAL_MS = 50
 
-/** Runs series of something, each run with a seed of its own, and tells how far it is. */
+/** Runs several series of trials, each trial with its own seed, and reports the progress. */
 export class SeriesRunner {
   readonly #context: RunContext
   readonly #series: number
   #done = 0
-  #lastBreath = performance.now()
+  #lastYieldAt = performance.now()
 
-  /** @param series how many series there will be */
+  /** @param series - The total number of series, for progress reports. */
   constructor(context: RunContext, series: number) {
     this.#context = context
     this.#series = series
   }
 
   /**
-   * The results of one series.
-   * @param runs how many at full scale. @param least how many at any scale
-   * @throws the signal's reason when it is aborted
+   * Runs one series and returns its results.
+   *
+   * @param runs - The number of trials at full scale.
+   * @param minRuns - The minimum number of trials at any scale.
+   * @throws The signal's reason if it aborts.
    */
-  async run<T>(runs: number, least: number, one: (run: number, seed: number) => T): Promise<T[]> {
+  async run<T>(runs: number, minRuns: number, runTrial: (run: number, seed: number) => T): Promise<T[]> {
     const { seed, scale } = this.#context
-    const count = Math.max(least, Math.round(runs * scale))
+    const count = Math.max(minRuns, Math.round(runs * scale))
     const results: T[] = []
     for (let run = 0; run < count; run++) {
-      results.push(one(run, deriveSeed(seed, this.#done, run)))
-      await this.#breathe((this.#done + run / count) / this.#series)
+      results.push(runTrial(run, deriveSeed(seed, this.#done, run)))
+      await this.#yieldIfDue((this.#done + run / count) / this.#series)
     }
     this.#done++
     return results
   }
 
-  async #breathe(done: number): Promise<void> {
-    if (performance.now() - this.#lastBreath < BREATH_MS) return
+  async #yieldIfDue(done: number): Promise<void> {
+    if (performance.now() - this.#lastYieldAt < YIELD_INTERVAL_MS) return
     this.#context.progress(Math.min(1, done))
-    await breathe(this.#context.signal)
-    this.#lastBreath = performance.now()
+    await yieldToEventLoop(this.#context.signal)
+    this.#lastYieldAt = performance.now()
   }
 }

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import type { Json } from './json.ts'
 
-/** Characters that a line may have. Our choice: reads of 100,000 values fit. */
+/** The maximum line length in characters, chosen so that a read of 100,000 values fits. */
 export const MAX_LINE_LENGTH: number = 16 * 1024 * 1024
 
 const MAX_ID_LENGTH = 256
@@ -13,10 +13,10 @@ const envelope = v.object({
   dest: v.nullish(identity),
   body: v.looseObject({ type: v.string(), msg_id: v.optional(messageId), in_reply_to: v.optional(messageId) }),
 })
-/** As much as an answer needs. */
-const answerable = v.object({ src: identity, dest: v.nullish(identity), body: v.object({ msg_id: messageId }) })
+/** The minimum needed to send a reply. */
+const replyable = v.object({ src: identity, dest: v.nullish(identity), body: v.object({ msg_id: messageId }) })
 
-/** What a message says: its type, its number if an answer is wanted, and whatever the type has besides. */
+/** A message body: its type, its id if a reply is expected, and the fields specific to the type. */
 export interface Body {
   readonly type: string
   readonly msg_id?: number
@@ -24,36 +24,36 @@ export interface Body {
   readonly [field: string]: Json | undefined
 }
 
-/** One line of Maelstrom's protocol. Who does not know its own name yet has none. */
+/** One line of Maelstrom's protocol. `src` and `dest` may be absent before a node knows its name. */
 export interface Envelope {
   readonly src: string | undefined
   readonly dest: string | undefined
   readonly body: Body
 }
 
-/** A line that is no message, and whom to tell, if that can be told. */
-export interface Unreadable {
+/** A line that is not a valid message, with the address for an error reply if one could be parsed. */
+export interface MalformedLine {
   readonly reason: string
-  readonly answerTo?: { readonly src: string; readonly dest: string | undefined; readonly msgId: number }
+  readonly replyTo?: { readonly src: string; readonly dest: string | undefined; readonly msgId: number }
 }
 
-/** Reads a line. Never throws. */
-export function readEnvelope(line: string): Envelope | Unreadable {
+/** Parses a line. Never throws. */
+export function readEnvelope(line: string): Envelope | MalformedLine {
   const value = parseJson(line)
-  if (value === undefined) return { reason: 'no JSON' }
+  if (value === undefined) return { reason: 'invalid JSON' }
   const read = v.safeParse(envelope, value)
-  if (!read.success) return { reason: describe(read.issues[0]), ...answerTo(value) }
+  if (!read.success) return { reason: describeIssue(read.issues[0]), ...replyTo(value) }
   const { src, dest, body } = read.output
   return { src: src ?? undefined, dest: dest ?? undefined, body: body as unknown as Body }
 }
 
-/** Writes a line, without its end. */
+/** Serializes a message, without a trailing newline. */
 export function writeEnvelope(src: string, dest: string, body: Body): string {
   return JSON.stringify({ src, dest, body })
 }
 
-/** "body.delta: Expected number but received undefined", for people. */
-export function describe(issue: v.BaseIssue<unknown>): string {
+/** Formats a validation issue, such as "body.delta: Expected number but received undefined". */
+export function describeIssue(issue: v.BaseIssue<unknown>): string {
   const path = v.getDotPath(issue)
   return path === null ? issue.message : `${path}: ${issue.message}`
 }
@@ -66,9 +66,9 @@ function parseJson(line: string): Json | undefined {
   }
 }
 
-function answerTo(value: unknown): Pick<Unreadable, 'answerTo'> {
-  const read = v.safeParse(answerable, value)
+function replyTo(value: unknown): Pick<MalformedLine, 'replyTo'> {
+  const read = v.safeParse(replyable, value)
   if (!read.success) return {}
   const { src, dest, body } = read.output
-  return { answerTo: { src, dest: dest ?? undefined, msgId: body.msg_id } }
+  return { replyTo: { src, dest: dest ?? undefined, msgId: body.msg_id } }
 }

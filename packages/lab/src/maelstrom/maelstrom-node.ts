@@ -1,38 +1,35 @@
-import { unit53 } from '../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId } from '../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../hearsay/src/core/layer.ts'
-import type { Message } from '../../../hearsay/src/core/message.ts'
+import { randomFloat53 } from 'hearsay/internal/base'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/protocols'
 import type { Body } from './envelope.ts'
 import { GossipNode } from './gossip-node.ts'
 import type { NodeOptions } from './options.ts'
 import type { Reply, Workload } from './workload.ts'
 import { WORKLOADS, type WorkloadName } from './workloads/index.ts'
 
-/** A node of a test: what it does for clients, over what it knows by gossip. The same class runs in the simulator. */
+/** A Maelstrom node: a workload on top of gossip. The same class also runs in the simulator. */
 export class MaelstromNode implements Layer {
   readonly #workload: Workload
   readonly #gossip: GossipNode | undefined
 
   /**
-   * @param names everybody's, sorted alike everywhere; a peer's id is its place among them
-   * @throws OptionError
+   * @param names - All node names, in the same order on every node. A peer's id is its index.
+   * @throws OptionError for invalid options.
    */
   constructor(env: Env, names: readonly string[], workload: WorkloadName, options: Partial<NodeOptions> = {}) {
-    const { make, gossips } = WORKLOADS[workload]
+    const { create, gossips } = WORKLOADS[workload]
     this.#gossip = gossips
-      ? new GossipNode(env, names, workload, (news) => this.#workload.onNews(news), options)
+      ? new GossipNode(env, names, workload, (update) => this.#workload.onUpdate(update), options)
       : undefined
-    const life = `${names[env.self]}-${Math.floor(unit53(() => env.random()) * Number.MAX_SAFE_INTEGER).toString(36)}`
-    this.#workload = make({ life, tell: (news) => this.#gossip?.publish(news) })
+    const instanceId = `${names[env.self]}-${Math.floor(randomFloat53(() => env.random()) * Number.MAX_SAFE_INTEGER).toString(36)}`
+    this.#workload = create({ instanceId, publish: (update) => this.#gossip?.publish(update) })
   }
 
-  /** The spreading of news; undefined for workloads that need none. */
+  /** The gossip layer, or `undefined` if the workload needs none. */
   get gossip(): GossipNode | undefined {
     return this.#gossip
   }
 
-  /** Does what a client asks for. @throws RpcError */
+  /** Handles a client request. @throws RpcError */
   request(body: Body): Reply {
     return this.#workload.request(body)
   }
@@ -49,7 +46,7 @@ export class MaelstromNode implements Layer {
     this.#gossip?.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     this.#gossip?.onEvent(event)
   }
 }

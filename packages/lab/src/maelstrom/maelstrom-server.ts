@@ -1,36 +1,36 @@
 import * as v from 'valibot'
-import type { Env, PeerId } from '../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../hearsay/src/core/event.ts'
-import type { Message } from '../../../hearsay/src/core/message.ts'
-import { type Body, type Envelope, readEnvelope, type Unreadable, writeEnvelope } from './envelope.ts'
+import type { Env, LayerEvent, Message, PeerId } from 'hearsay/protocols'
+import { type Body, type Envelope, readEnvelope, type MalformedLine, writeEnvelope } from './envelope.ts'
 import { MaelstromNode } from './maelstrom-node.ts'
 import { type NodeOptions, nodeOptions } from './options.ts'
 import { readPeerMessage, writePeerMessage } from './peer-wire.ts'
 import { RpcError } from './rpc-error.ts'
-import { fieldsOf } from './workload.ts'
+import { parseFields } from './workload.ts'
 import type { WorkloadName } from './workloads/index.ts'
 
-/** Nodes of one test at most: everybody knows everybody. Our choice. */
+/** An arbitrary limit on the cluster size; every node knows every other node. */
 const MAX_NODES = 1000
 
 const nodeId = v.pipe(v.string(), v.minLength(1), v.maxLength(256))
 const initRequest = v.pipe(
   v.object({ node_id: nodeId, node_ids: v.pipe(v.array(nodeId), v.minLength(1), v.maxLength(MAX_NODES)) }),
-  v.check(({ node_id, node_ids }) => node_ids.includes(node_id), 'node_id is not among node_ids'),
-  v.check(({ node_ids }) => new Set(node_ids).size === node_ids.length, 'node_ids has a name twice'),
+  v.check(({ node_id, node_ids }) => node_ids.includes(node_id), 'node_id is not in node_ids'),
+  v.check(({ node_ids }) => new Set(node_ids).size === node_ids.length, 'node_ids contains a duplicate'),
 )
 
-/** What node and world say to one another. */
-export interface Surroundings {
-  /** Makes the node's environment: it is told how to send, and must call {@link MaelstromServer.onTimer}. */
+/** The I/O that a {@link MaelstromServer} depends on. */
+export interface ServerIo {
+  /**
+   * Creates the node's `Env`. It must send through `send`, and call {@link MaelstromServer.onTimer} when a timer fires.
+   */
   environment(self: PeerId, send: (to: PeerId, message: Message) => void): Env
   /** Writes a line to standard output. */
   write(line: string): void
-  /** Tells people what was wrong with a line. */
-  complain(text: string): void
+  /** Logs a problem with an input line. */
+  warn(text: string): void
 }
 
-/** A node, its name and everybody's. */
+/** The state of an initialized server. */
 interface Running {
   readonly name: string
   readonly names: readonly string[]
@@ -38,27 +38,27 @@ interface Running {
 }
 
 /**
- * Speaks Maelstrom's protocol (its doc/protocol.md): one JSON object a line, requests of clients answered, news of nodes
- * passed on in messages of the type `gossip`. What cannot be read is answered with an error where that can be, and never
- * ends the node.
+ * Implements Maelstrom's protocol (its doc/protocol.md): one JSON object per line. Replies to client requests, and
+ * exchanges updates with other nodes in messages of type `gossip`. Malformed input gets an error reply where possible,
+ * and never stops the node.
  */
 export class MaelstromServer {
   readonly #workload: WorkloadName
   readonly #options: NodeOptions
-  readonly #surroundings: Surroundings
+  readonly #io: ServerIo
   #running: Running | undefined
 
   /** @throws OptionError */
-  constructor(workload: WorkloadName, surroundings: Surroundings, options: Partial<NodeOptions> = {}) {
+  constructor(workload: WorkloadName, io: ServerIo, options: Partial<NodeOptions> = {}) {
     this.#workload = workload
-    this.#surroundings = surroundings
+    this.#io = io
     this.#options = nodeOptions(options)
   }
 
-  /** A line has come. */
+  /** Handles one input line. */
   onLine(line: string): void {
     const read = readEnvelope(line)
-    if ('reason' in read) this.#onUnreadable(read)
+    if ('reason' in read) this.#onMalformedLine(read)
     else this.#onMessage(read)
   }
 
@@ -66,22 +66,22 @@ export class MaelstromServer {
     this.#running?.node.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     this.#running?.node.onEvent(event)
   }
 
-  #onUnreadable({ reason, answerTo }: Unreadable): void {
-    this.#surroundings.complain(`a line that is no message: ${reason}`)
-    if (answerTo === undefined) return
-    const { src, dest, msgId } = answerTo
-    this.#answer(src, dest, msgId, errorBody(new RpcError('malformed-request', reason)))
+  #onMalformedLine({ reason, replyTo }: MalformedLine): void {
+    this.#io.warn(`ignored a malformed line: ${reason}`)
+    if (replyTo === undefined) return
+    const { src, dest, msgId } = replyTo
+    this.#sendReply(src, dest, msgId, errorBody(new RpcError('malformed-request', reason)))
   }
 
   #onMessage({ src, dest, body }: Envelope): void {
-    if (src === undefined || body.in_reply_to !== undefined) return // this node asks nobody
+    if (src === undefined || body.in_reply_to !== undefined) return // this node sends no requests, so it expects no replies
     if (body.type === 'gossip') return this.#onGossip(src, body['message'])
     const reply = this.#reply(body)
-    if (body.msg_id !== undefined) this.#answer(src, dest, body.msg_id, reply)
+    if (body.msg_id !== undefined) this.#sendReply(src, dest, body.msg_id, reply)
   }
 
   #reply(body: Body): Body {
@@ -96,11 +96,11 @@ export class MaelstromServer {
   }
 
   #init(body: Body): Body {
-    const { node_id: name, node_ids } = fieldsOf(initRequest, body)
-    if (this.#running !== undefined) throw new RpcError('precondition-failed', 'this node was initialized before')
+    const { node_id: name, node_ids } = parseFields(initRequest, body)
+    if (this.#running !== undefined) throw new RpcError('precondition-failed', 'this node is already initialized')
     const names = node_ids.toSorted()
     const self = names.indexOf(name) as PeerId
-    const env = this.#surroundings.environment(self, (to, message) => this.#sendToPeer(to, message))
+    const env = this.#io.environment(self, (to, message) => this.#sendToPeer(to, message))
     const node = new MaelstromNode(env, names, this.#workload, this.#options)
     this.#running = { name, names, node }
     node.start()
@@ -110,7 +110,7 @@ export class MaelstromServer {
   #onGossip(src: string, json: unknown): void {
     const from = this.#running?.names.indexOf(src) ?? -1
     const message = readPeerMessage(json)
-    if (from === -1 || message === undefined) this.#surroundings.complain(`gossip of ${src} that cannot be read`)
+    if (from === -1 || message === undefined) this.#io.warn(`ignored invalid gossip from ${src}`)
     else this.#running?.node.onMessage(from as PeerId, message)
   }
 
@@ -118,16 +118,19 @@ export class MaelstromServer {
     const { name, names } = this.#running as Running
     const [src, dest] = [JSON.stringify(name), JSON.stringify(names[to])]
     const body = `{"type":"gossip","message":${writePeerMessage(message)}}`
-    this.#surroundings.write(`{"src":${src},"dest":${dest},"body":${body}}`)
+    this.#io.write(`{"src":${src},"dest":${dest},"body":${body}}`)
   }
 
-  #answer(src: string, dest: string | undefined, msgId: number, reply: Body): void {
+  #sendReply(src: string, dest: string | undefined, msgId: number, reply: Body): void {
     const name = this.#running?.name ?? dest
-    if (name !== undefined) this.#surroundings.write(writeEnvelope(name, src, { ...reply, in_reply_to: msgId }))
+    if (name !== undefined) this.#io.write(writeEnvelope(name, src, { ...reply, in_reply_to: msgId }))
   }
 }
 
-/** What is none of Maelstrom's errors is a mistake of ours: it may have happened in the middle of the request. */
+/**
+ * Any error but an `RpcError` is a bug. It maps to the indefinite `crash`, because the request may have partly
+ * executed.
+ */
 function errorBody(error: unknown): Body {
   if (error instanceof RpcError) return { type: 'error', code: error.code, text: error.message }
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)

@@ -1,17 +1,17 @@
-import { checkedNumbers } from '../../../hearsay/src/base/checked-numbers.ts'
+import { resolveNumericOptions } from 'hearsay/internal/base'
 
-/** Settings of a node under Maelstrom. */
+/** Options of a Maelstrom node. */
 export interface NodeOptions {
   /**
-   * How long what goes to one peer waits for more, ms, at each of two hops. Default 5 (our choice: hardly later, and
-   * an eighth fewer messages at 50 posts a second).
+   * How long messages to the same peer are batched, in milliseconds, at each of the two hops. Defaults to 5, which adds
+   * little latency and saves an eighth of the messages at 50 broadcasts per second.
    */
   readonly batchMs: number
 }
 
 const NODE_DEFAULTS: NodeOptions = { batchMs: 5 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function nodeOptions(given: Partial<NodeOptions> = {}): NodeOptions {
-  return checkedNumbers('maelstrom', NODE_DEFAULTS, { batchMs: { least: 0, most: 60_000 } }, given)
+/** Applies the defaults and validates the options. @throws OptionError for an invalid or unknown option */
+export function nodeOptions(overrides: Partial<NodeOptions> = {}): NodeOptions {
+  return resolveNumericOptions('maelstrom', NODE_DEFAULTS, { batchMs: { min: 0, max: 60_000 } }, overrides)
 }

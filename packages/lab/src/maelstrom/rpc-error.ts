@@ -1,4 +1,4 @@
-/** Maelstrom's errors (its doc/protocol.md): the name of each, and its code. */
+/** Maelstrom's error codes by name (its doc/protocol.md). */
 export const ERROR_CODES = {
   timeout: 0,
   'node-not-found': 1,
@@ -13,20 +13,20 @@ export const ERROR_CODES = {
   'txn-conflict': 30,
 } as const
 
-/** An error of Maelstrom. */
+/** The name of a Maelstrom error. */
 export type ErrorName = keyof typeof ERROR_CODES
 
-/** After these the operation may have happened all the same. */
+/** Errors after which the operation may or may not have taken effect. */
 const INDEFINITE: ReadonlySet<number> = new Set([ERROR_CODES.timeout, ERROR_CODES.crash])
-/** From here on codes are free for own ones; what they mean for the operation is not known. */
+/** Codes from here up are user-defined, and are treated as indefinite. */
 const FIRST_CUSTOM = 1000
 
-/** Whether an operation that was answered with this code surely did not happen. */
+/** Returns whether an error code guarantees that the operation did not take effect. */
 export function isDefinite(code: number): boolean {
   return code < FIRST_CUSTOM && !INDEFINITE.has(code)
 }
 
-/** A request cannot be done: the node answers it with this error. */
+/** An error that is sent to the client as the reply to its request. */
 export class RpcError extends Error {
   readonly code: number
 

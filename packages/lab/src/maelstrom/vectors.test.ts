@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { checkMaelstromVectors } from '../../../../test/vectors/check-maelstrom-vectors.ts'
 
 describe('the protocol', () => {
-  it('is as Maelstrom documents it, in every case', () => {
-    const { checked, refused, failures } = checkMaelstromVectors()
+  it('matches every example in the Maelstrom documentation', () => {
+    const { checked, unsupported, failures } = checkMaelstromVectors()
     expect(failures).toEqual([])
     expect(Object.fromEntries(checked)).toEqual({
       'error-code': 11,
@@ -12,6 +12,6 @@ describe('the protocol', () => {
       body: 3,
       schema: 15,
     })
-    expect(refused).toBe(10)
+    expect(unsupported).toBe(10)
   })
 })

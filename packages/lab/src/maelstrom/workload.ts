@@ -1,43 +1,44 @@
 import * as v from 'valibot'
-import { type Body, describe } from './envelope.ts'
+import { type Body, describeIssue } from './envelope.ts'
 import type { Json } from './json.ts'
 import { RpcError } from './rpc-error.ts'
 
-/** An answer: its type, and what belongs to it. */
+/** The body of a reply. */
 export interface Reply {
   readonly type: string
   readonly [field: string]: Json
 }
 
-/** What a workload may use. */
+/** The services available to a workload. */
 export interface WorkloadContext {
-  /** This life of this node: a name that no other has, nor the same node after a restart. */
-  readonly life: string
+  /** An id that is unique to this instance of the node, even across restarts. */
+  readonly instanceId: string
   /**
-   * Tells every node, this one before the call returns: each one's {@link Workload.onNews} hears it once, in any order.
+   * Delivers an update to {@link Workload.onUpdate} on every node, exactly once and in any order. Local delivery is
+   * synchronous.
    */
-  readonly tell: (news: Json) => void
+  readonly publish: (update: Json) => void
 }
 
-/** What a node does for clients. Everything is answered at once, out of what this node knows. */
+/** Handles client requests. Every request is served immediately from local state. */
 export interface Workload {
-  /** @throws RpcError which is the answer then */
+  /** Returns the reply to a request. @throws RpcError, which is sent as the reply */
   request(body: Body): Reply
-  /** What a node has told, this one included. What is no news of this workload is left alone. */
-  onNews(news: unknown): void
+  /** Applies an update from any node, including this one. Malformed updates are ignored. */
+  onUpdate(update: unknown): void
 }
 
-/** Reads the fields of a request. @throws RpcError 12, naming the first that is wrong */
-export function fieldsOf<T extends v.GenericSchema>(schema: T, body: Body): v.InferOutput<T> {
+/** Validates and returns the fields of a request. @throws RpcError 12, naming the first invalid field */
+export function parseFields<T extends v.GenericSchema>(schema: T, body: Body): v.InferOutput<T> {
   const read = v.safeParse(schema, body)
   if (read.success) return read.output
-  throw new RpcError('malformed-request', describe(read.issues[0]))
+  throw new RpcError('malformed-request', describeIssue(read.issues[0]))
 }
 
-/** There is no such request. */
+/** Creates the error for an unknown request type. */
 export function notSupported({ type }: Body): RpcError {
-  return new RpcError('not-supported', `there is no request of the type "${type}" in this workload`)
+  return new RpcError('not-supported', `this workload does not support requests of type "${type}"`)
 }
 
-/** Any value, which must be there. */
+/** A schema for a required value of any type. */
 export const anyValue: v.GenericSchema<unknown, Json> = v.custom<Json>((value) => value !== undefined, 'is missing')

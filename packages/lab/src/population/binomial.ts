@@ -1,28 +1,33 @@
-import { exp } from '../../../hearsay/src/base/exponential.ts'
-import { ln, ln1p } from '../../../hearsay/src/base/logarithm.ts'
-import { unit53 } from '../../../hearsay/src/base/rng.ts'
+import { exp, ln, ln1p, randomFloat53 } from 'hearsay/internal/base'
 
 /**
- * How many of `trials` succeed, each with chance `p`: an exact draw in a time that hardly depends on `trials`, which
- * may go to 10^15.
+ * Samples the binomial distribution exactly, in nearly constant time.
  *
- * Few expected successes: inversion (Kachitvichyanukul and Schmeiser, "Binomial random variate generation", CACM 1988,
- * algorithm BINV). Many: transformed rejection with squeeze (Hörmann, "The generation of binomial random variates",
- * JSCS 1993, algorithm BTRS). BTRS compares with a ratio of probabilities; that is worked out as in Loader, "Fast and
- * accurate computation of binomial probabilities" (2000), because at 10^12 trials the usual differences of logarithms
- * of factorials have no digits left.
- * @throws RangeError if p is NaN, or `trials` is above 0 and no whole number
+ * With fewer than 10 expected successes it uses inversion (Kachitvichyanukul and Schmeiser, "Binomial random variate
+ * generation", CACM 1988, algorithm BINV). Otherwise it uses transformed rejection with a squeeze (Hörmann, "The
+ * generation of binomial random variates", JSCS 1993, algorithm BTRS). The probability ratio in BTRS follows Loader,
+ * "Fast and accurate computation of binomial probabilities" (2000), because differences of log-factorials lose all
+ * precision at 10^12 trials.
+ *
+ * @param random - Returns a uniformly random unsigned 32-bit integer.
+ * @param trials - The number of trials, up to 10^15.
+ * @param p - The success probability of each trial.
+ * @returns The number of successes.
+ * @throws RangeError if `p` is NaN, or `trials` is positive but not an integer.
+ * @example
+ * const random = () => Math.floor(Math.random() * 2 ** 32)
+ * binomial(random, 1e12, 0.25) // about 2.5e11
  */
 export function binomial(random: () => number, trials: number, p: number): number {
   if (trials <= 0 || p <= 0) return 0
-  if (Number.isNaN(p)) throw new RangeError('a chance must be a number')
+  if (Number.isNaN(p)) throw new RangeError('p must be a number, not NaN')
   if (!Number.isInteger(trials)) throw new RangeError(`trials must be a whole number: ${trials}`)
   if (p >= 1) return trials
   if (p > 0.5) return trials - binomial(random, trials, 1 - p)
   return trials * p < INVERSION_BELOW ? byInversion(random, trials, p) : byRejection(random, trials, p)
 }
 
-/** BTRS wants at least 10 expected successes. */
+/** BTRS requires at least 10 expected successes. */
 const INVERSION_BELOW = 10
 const LN_2PI = 1.8378770664093453
 
@@ -30,12 +35,12 @@ function byInversion(random: () => number, trials: number, p: number): number {
   const odds = p / (1 - p)
   const none = exp(trials * ln1p(-p))
   for (;;) {
-    let left = unit53(random)
-    let chance = none
+    let left = randomFloat53(random)
+    let probability = none
     for (let k = 0; k <= trials && k < 200; k++) {
-      if (left < chance) return k
-      left -= chance
-      chance *= ((trials - k) / (k + 1)) * odds
+      if (left < probability) return k
+      left -= probability
+      probability *= ((trials - k) / (k + 1)) * odds
     }
   }
 }
@@ -48,8 +53,8 @@ function byRejection(random: () => number, trials: number, p: number): number {
   const squeeze = 0.92 - 4.2 / b
   const atMode = lnProbability(Math.floor((trials + 1) * p), trials, p)
   for (;;) {
-    const u = unit53(random) - 0.5
-    const v = unit53(random)
+    const u = randomFloat53(random) - 0.5
+    const v = randomFloat53(random)
     const us = 0.5 - Math.abs(u)
     const k = Math.floor(((2 * a) / us + b) * u + trials * p + 0.5)
     if (us >= 0.07 && v <= squeeze) return k
@@ -58,7 +63,7 @@ function byRejection(random: () => number, trials: number, p: number): number {
   }
 }
 
-/** ln P(k successes), Loader's saddle-point form. */
+/** Returns ln P(k successes), in Loader's saddle-point form. */
 export function lnProbability(k: number, trials: number, p: number): number {
   if (k === 0) return trials * ln1p(-p)
   if (k === trials) return trials * ln(p)
@@ -90,7 +95,7 @@ function stirlingError(n: number): number {
   return (1 / 12 - (1 / 360 - (1 / 1260 - 1 / 1680 / square) / square) / square) / n
 }
 
-/** For small n from the definition; the entry of 0 is never used. */
+/** Computed from the definition for small n. The entry for 0 is never used. */
 const SMALL_STIRLING: readonly number[] = Array.from({ length: 32 }, (_, n) => {
   let lnFactorial = 0
   for (let i = 2; i <= n; i++) lnFactorial += ln(i)

@@ -1,31 +1,33 @@
 /**
- * The inner loops of the engine `blocks`. Each works on one block of bits, so that all it touches stays in the cache. A
- * call does one block's work and no more, because V8 leaves a loop that it entered slowly in slower code.
+ * The inner loops of the `blocks` engine. Each call processes one block of bits, which keeps its data in the cache.
+ * Short calls also matter because V8 optimizes a loop that is already running less well.
  *
- * They draw from xoshiro128+ (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018), written out
- * in place: a call per word would cost more than the word. Its lowest bit is a linear recurrence of 128 bits; a node
- * uses some ten draws in a row of it, and places are taken from the upper bits.
+ * The generator is xoshiro128+ (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018), inlined
+ * because a call per word would cost more than the word. Its lowest bit is a 128-bit linear recurrence, which is
+ * harmless here: a node uses only about ten consecutive outputs, and positions come from the upper bits.
  */
 export class BlockKernels {
   /** The generator's state. */
   readonly #state: Int32Array
 
-  /** @param words four words, not all zero */
+  /** @param words - The generator's seed: four words, not all zero. */
   constructor(words: Int32Array) {
     this.#state = words
   }
 
   /**
-   * Bernoulli bits: sets in `out` each bit that is clear in `known` with the chance whose binary digits are `digits`,
-   * most significant first, as masks 0 or -1. 32 nodes at a time: node by node, a random number is below the chance if
-   * at the first digit that differs it has the 0, and one word of random bits serves 32 nodes for one digit. Two words
-   * go together, because nobody can foresee after which digit a word is done, and a processor's wrong guess costs more
-   * than some draws too many.
-   * @returns how many bits were set
+   * Samples Bernoulli bits: for each bit that is clear in `known`, sets the bit in `out` with a given probability.
+   *
+   * A uniform number is below the probability if it has a 0 at the first binary digit where they differ, so one random
+   * word compares one digit for 32 nodes. Two words are processed together, because the loop's exit is unpredictable
+   * and a branch misprediction costs more than a few extra samples.
+   *
+   * @param digits - The probability's binary digits, most significant first, as masks (0 or -1).
+   * @returns The number of bits set.
    */
-  sprinkle(out: Int32Array, known: Int32Array, from: number, to: number, digits: Int32Array): number {
+  sampleBits(out: Int32Array, known: Int32Array, from: number, to: number, digits: Int32Array): number {
     const state = this.#state
-    const most = digits.length
+    const max = digits.length
     let a = state[0] as number
     let b = state[1] as number
     let c = state[2] as number
@@ -36,7 +38,7 @@ export class BlockKernels {
       let open2 = i + 1 < to ? ~(known[i + 1] as number) : 0
       let below = 0
       let below2 = 0
-      for (let j = 0; j < most && (open | open2) !== 0; j++) {
+      for (let j = 0; j < max && (open | open2) !== 0; j++) {
         const digit = digits[j] as number
         const bits = (a + d) | 0
         let t = b << 9
@@ -78,9 +80,10 @@ export class BlockKernels {
   }
 
   /**
-   * Throws `balls` at the `size` bits from word `from` on.
-   * @param size at most 2^22
-   * @returns how many bits were newly set
+   * Throws `balls` balls uniformly at the `size` bits that start at word `from`, and sets the bits that are hit.
+   *
+   * @param size - At most 2^22.
+   * @returns The number of newly set bits.
    */
   throwAt(bits: Int32Array, from: number, size: number, balls: number): number {
     const state = this.#state
@@ -113,7 +116,7 @@ export class BlockKernels {
   }
 }
 
-/** Adds the bits of a block to those from word `at` on; answers how many were not there. */
+/** ORs a block into `into`, starting at word `at`. Returns the number of newly set bits. */
 export function merge(into: Int32Array, at: number, block: Int32Array, words: number): number {
   let count = 0
   for (let i = 0; i < words; i++) {

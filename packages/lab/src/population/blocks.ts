@@ -1,89 +1,96 @@
-import { deriveSeed, Rng } from '../../../hearsay/src/base/rng.ts'
+import { deriveSeed, Rng } from 'hearsay/internal/base'
 import { binomial } from './binomial.ts'
 import { BlockKernels, merge } from './block-kernels.ts'
-import { cautiousMean, PoissonLoad } from './occupancy.ts'
-import { type SpreadPlan, wholePlan, type WholePlan } from './plan.ts'
+import { safePoissonMean, PoissonLoad } from './occupancy.ts'
+import { type SpreadOptions, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'
 import { SpreadRecorder, type SpreadResult } from './result.ts'
 
 /**
- * Engine `blocks`: every node has its bit, and a round is done block by block, so that a block stays in the cache. Nodes
- * are not visited: those of a block that are answered are drawn as Bernoulli bits, 32 at a time, and the pushes into a
- * block as hits of thrown balls. Equal in distribution to `contacts`, not alike run by run.
- * @throws RangeError for plans other than the all-knowing end with any number of answers
+ * The `blocks` engine: stores one bit per node, and processes each round in cache-sized blocks.
+ *
+ * It never visits individual nodes. Successful pulls are sampled as Bernoulli bits, 32 at a time, and pushes as balls
+ * thrown into bins. Results have the same distribution as those of `contacts`, but differ for a given seed.
+ *
+ * @throws RangeError unless the stop rule is `all-informed`, incoming calls are unlimited and there are at most 2^30
+ *   nodes.
  */
-export function spreadByBlocks(plan: SpreadPlan): SpreadResult {
-  const whole = wholePlan(plan)
-  if (!isBlockable(whole)) throw new RangeError('the block engine cannot run this plan; the engine "contacts" can')
-  return new BlockRun(whole).run()
+export function spreadByBlocks(options: SpreadOptions): SpreadResult {
+  const resolved = resolveSpreadOptions(options)
+  if (!isBlockable(resolved))
+    throw new RangeError('the "blocks" engine does not support these options; use the "contacts" engine')
+  return new BlockRun(resolved).run()
 }
 
 /** 2^30 nodes take 128 MiB. */
 const MAX_NODES = 0x40000000
-/** Words of a block: 16 KiB, half of a usual first-level cache. */
+/** The words per block: 16 KiB, half of a typical L1 cache. */
 const BLOCK_WORDS = 4096
 const BLOCK_NODES = BLOCK_WORDS * 32
-/** From this chance of being reached on, bits are drawn for all nodes; below it, those that are reached one by one. */
+/**
+ * From this probability of being reached upward, bits are sampled for all nodes. Below it, reached nodes are sampled
+ * individually.
+ */
 const DENSE = 1 / 8
 /** A double in [1/32, 1) has no more binary digits. */
 const DIGITS = 58
 const STREAM = 0x626c6f63
 
-function isBlockable({ stop, answerLimit, nodes }: WholePlan): boolean {
-  return stop.kind === 'all-knowing' && answerLimit === Number.POSITIVE_INFINITY && nodes <= MAX_NODES
+function isBlockable({ stop, maxIncomingCalls, nodes }: ResolvedSpreadOptions): boolean {
+  return stop.kind === 'all-informed' && maxIncomingCalls === Number.POSITIVE_INFINITY && nodes <= MAX_NODES
 }
 
-/** The chances of one round, the same for every block. */
+/** The probabilities of one round, which are the same for every block. */
 interface Round {
-  /** That a call is answered. */
+  /** The probability that one pull gets a response. */
   readonly answer: number
-  /** That a caller is answered at all. */
+  /** The probability that a caller gets at least one response. */
   readonly pull: number
-  /** What is drawn for every node at once; undefined while few are reached. */
+  /** The parameters for sampling all nodes at once, or `undefined` while few nodes are reached. */
   readonly dense: Dense | undefined
 }
 
 interface Dense {
-  /** A Poisson number of pushes per node, which in a block hardly ever sums up to more than fall there. */
+  /** The Poisson number of pushes per node. Its sum over a block almost never exceeds the block's actual pushes. */
   readonly pushes: PoissonLoad
-  /** That a node is answered or hit. */
+  /** The probability that a node gets a response or a push. */
   readonly reached: number
   readonly digits: Int32Array
 }
 
 class BlockRun {
-  readonly #plan: WholePlan
+  readonly #options: ResolvedSpreadOptions
   readonly #record: SpreadRecorder
   readonly #random: () => number
   readonly #kernels: BlockKernels
-  /** A bit per node; those who know at the start are the last ones, and stand outside: nobody needs to reach them. */
+  /** One bit per initially uninformed node. The initially informed nodes need none. */
   readonly #bits: Int32Array
   readonly #outside: number
   readonly #scratch: Int32Array = new Int32Array(BLOCK_WORDS)
-  /** How many know, per block. */
+  /** The number of informed nodes in each block. */
   readonly #known: Int32Array
   #informed: number
 
-  constructor(plan: WholePlan) {
-    const rng = new Rng(deriveSeed(plan.seed, STREAM))
-    this.#plan = plan
+  constructor(options: ResolvedSpreadOptions) {
+    const rng = new Rng(deriveSeed(options.seed, STREAM))
+    this.#options = options
     this.#random = () => rng.next()
     this.#kernels = new BlockKernels(Int32Array.from({ length: 4 }, () => rng.next()))
-    this.#outside = plan.nodes - plan.informed
+    this.#outside = options.nodes - options.informed
     this.#bits = new Int32Array(Math.ceil(this.#outside / 32))
     if (this.#outside % 32 !== 0) this.#bits[this.#bits.length - 1] = -1 << (this.#outside % 32)
     this.#known = new Int32Array(Math.ceil(this.#outside / BLOCK_NODES))
-    this.#informed = plan.informed
-    this.#record = new SpreadRecorder(plan.nodes, plan.informed)
+    this.#informed = options.informed
+    this.#record = new SpreadRecorder(options.nodes, options.informed)
   }
 
   run(): SpreadResult {
-    while (this.#informed < this.#plan.nodes && this.#record.rounds < this.#plan.maxRounds) this.#round()
+    while (this.#informed < this.#options.nodes && this.#record.rounds < this.#options.maxRounds) this.#round()
     return this.#record.result()
   }
 
   #round(): void {
-    const { nodes, fanout, loss, mode } = this.#plan
-    const round = this.#chances()
+    const { nodes, fanout, loss, mode } = this.#options
+    const round = this.#probabilities()
     const pushes = mode === 'pull' ? 0 : this.#informed * fanout
     this.#record.pushes += pushes
     if (mode !== 'push') this.#record.pulls += (nodes - this.#informed) * fanout
@@ -100,21 +107,21 @@ class BlockRun {
   }
 
   /**
-   * A caller never calls itself. Whoever knows calls one of the nodes - 1 others; as a call to somebody who knows
-   * changes nothing, it may as well be one of the nodes - 1 that are not the first to have known.
+   * A node calls one of the `nodes - 1` others. A call to an informed node has no effect, so every informed caller can
+   * be treated as choosing from the same `nodes - 1` nodes: all but the first informed one.
    */
-  #chances(): Round {
-    const { nodes, fanout, loss, mode } = this.#plan
+  #probabilities(): Round {
+    const { nodes, fanout, loss, mode } = this.#options
     const answer = mode === 'push' ? 0 : ((1 - loss) * this.#informed) / (nodes - 1)
     const load = mode === 'pull' ? 0 : ((1 - loss) * this.#informed * fanout) / (nodes - 1)
-    const pull = chanceOfAny(answer, fanout)
+    const pull = probabilityOfAny(answer, fanout)
     return { answer, pull, dense: Math.max(pull, load) < DENSE ? undefined : this.#dense(pull, load) }
   }
 
   #dense(pull: number, load: number): Dense {
     const size = Math.min(BLOCK_NODES, this.#outside)
-    const pushes = new PoissonLoad(cautiousMean(load * size) / size)
-    const reached = pull + (1 - pull) * pushes.hitChance
+    const pushes = new PoissonLoad(safePoissonMean(load * size) / size)
+    const reached = pull + (1 - pull) * pushes.hitProbability
     return { pushes, reached, digits: digitsOf(reached) }
   }
 
@@ -128,14 +135,14 @@ class BlockRun {
     this.#informed += fresh
   }
 
-  /** Those that are answered and those that are hit are drawn one by one. */
+  /** Samples the nodes that get a response or a push individually. */
   #fewReached({ pull, answer }: Round, { from, words, size, balls }: Target): number {
     const pulled = this.#scatter(from, words, size, binomial(this.#random, size, pull))
-    this.#record.answers += this.#answersTo(pulled, answer)
+    this.#record.responses += this.#responsesTo(pulled, answer)
     return pulled + this.#kernels.throwAt(this.#bits, from, size, balls)
   }
 
-  /** Sets that many different bits at random: those that are answered if all of the block asked. */
+  /** Picks `count` distinct random nodes: those that would get a response if every node in the block pulled. */
   #scatter(from: number, words: number, size: number, count: number): number {
     if (count === 0) return 0
     this.#scratch.fill(0, 0, words)
@@ -144,53 +151,53 @@ class BlockRun {
   }
 
   /**
-   * As in `distinctHits`: each node gets a Poisson number of pushes, the draw is repeated if they are too many, and
-   * what is left is thrown. One bit says whether a node is answered or hit; how many were which follows by numbers
-   * only. Who knows already needs no bit, only to be counted.
+   * Works like `distinctHits`: each node gets a Poisson number of pushes, the sample is rejected if their sum is too
+   * large, and the remaining pushes are thrown individually. One bit records whether a node got a response or a push;
+   * the split between the two is sampled from counts. Informed nodes are only counted.
    */
   #manyReached({ pull, answer }: Round, { pushes, reached, digits }: Dense, target: Target): number {
     const { from, words, size, balls, known } = target
     for (;;) {
-      const fresh = this.#kernels.sprinkle(this.#scratch, this.#bits, from, from + words, digits)
-      const hit = binomial(this.#random, fresh, pushes.hitChance / reached)
-      const thrown = pushes.ballsIn(this.#random, hit + binomial(this.#random, known, pushes.hitChance))
+      const fresh = this.#kernels.sampleBits(this.#scratch, this.#bits, from, from + words, digits)
+      const hit = binomial(this.#random, fresh, pushes.hitProbability / reached)
+      const thrown = pushes.ballsIn(this.#random, hit + binomial(this.#random, known, pushes.hitProbability))
       if (thrown > balls) continue
       const pulled = fresh - hit + binomial(this.#random, hit, pull)
-      this.#record.answers += this.#answersTo(pulled, answer)
+      this.#record.responses += this.#responsesTo(pulled, answer)
       merge(this.#bits, from, this.#scratch, words)
       return fresh + this.#kernels.throwAt(this.#bits, from, size, balls - thrown)
     }
   }
 
-  /** All answers to callers of whom it is known that they got one. */
-  #answersTo(pulled: number, answer: number): number {
-    const { fanout } = this.#plan
-    let answers = pulled
+  /** Samples the total number of responses to callers that are known to have received at least one. */
+  #responsesTo(pulled: number, answer: number): number {
+    const { fanout } = this.#options
+    let responses = pulled
     let waiting = pulled
-    // The first answer came at some call; every later call is answered or not as any other.
+    // After a caller's first response, each of its later calls succeeds independently.
     for (let call = 1; call < fanout && waiting > 0; call++) {
-      const first = binomial(this.#random, waiting, answer / chanceOfAny(answer, fanout - call + 1))
+      const first = binomial(this.#random, waiting, answer / probabilityOfAny(answer, fanout - call + 1))
       waiting -= first
-      answers += binomial(this.#random, first * (fanout - call), answer)
+      responses += binomial(this.#random, first * (fanout - call), answer)
     }
-    return answers
+    return responses
   }
 }
 
-/** A block, and what falls into it. */
+/** A block, and the pushes that it receives. */
 interface Target {
   readonly from: number
   readonly words: number
   readonly size: number
-  /** Pushes to its nodes, known or not. */
+  /** Pushes to the block's nodes, informed or not. */
   readonly balls: number
   readonly known: number
 }
 
-/** The binary digits of a chance in [1/32, 1) as masks, most significant first, without trailing zeros. */
-function digitsOf(chance: number): Int32Array {
+/** Returns the binary digits of a probability in [1/32, 1) as masks, most significant first, without trailing zeros. */
+function digitsOf(probability: number): Int32Array {
   const digits = new Int32Array(DIGITS)
-  let left = chance
+  let left = probability
   let used = 0
   for (let j = 0; j < DIGITS; j++) {
     left *= 2
@@ -202,9 +209,9 @@ function digitsOf(chance: number): Int32Array {
   return digits.subarray(0, used)
 }
 
-/** That at least one of some independent tries succeeds. */
-function chanceOfAny(chance: number, tries: number): number {
+/** Returns the probability that at least one of several independent tries succeeds. */
+function probabilityOfAny(probability: number, tries: number): number {
   let none = 1
-  for (let i = 0; i < tries; i++) none *= 1 - chance
-  return tries === 1 ? chance : 1 - none
+  for (let i = 0; i < tries; i++) none *= 1 - probability
+  return tries === 1 ? probability : 1 - none
 }

@@ -3,7 +3,7 @@ import {
   finalResidue,
   infectAndDieCoverage,
   pushRoundsBounds,
-  reachAllChance,
+  reachAllProbability,
   roundsEstimate,
   rumorResidue,
 } from './closed-forms.ts'
@@ -23,16 +23,18 @@ describe('closed forms', () => {
     expect([finalResidue(1), finalResidue(0.3)]).toEqual([1, 1])
   })
 
-  it('give the coverage of infect-and-die and its chance to reach all', () => {
+  it('give the coverage of infect-and-die and its probability of reaching all nodes', () => {
     const coverages = [2, 3, 4, 5, 6].map((fanout) => Number(infectAndDieCoverage(fanout).toFixed(4)))
     expect(coverages).toEqual([0.7968, 0.9405, 0.9802, 0.993, 0.9975])
-    expect([6, 8, 12].map((fanout) => Number(reachAllChance(1000, fanout).toFixed(3)))).toEqual([0.084, 0.715, 0.994])
+    expect([6, 8, 12].map((fanout) => Number(reachAllProbability(1000, fanout).toFixed(3)))).toEqual([
+      0.084, 0.715, 0.994,
+    ])
   })
 
   it('bound the rounds of push by whole powers of two', () => {
-    expect(pushRoundsBounds(1024).least).toBeCloseTo(10 + Math.log(1024) - 1.116, 12)
-    expect(pushRoundsBounds(1000).least).toBeCloseTo(9 + Math.log(1000) - 1.116, 12)
-    expect(pushRoundsBounds(1025).most).toBeCloseTo(11 + Math.log(1025) + 2.765, 12)
+    expect(pushRoundsBounds(1024).min).toBeCloseTo(10 + Math.log(1024) - 1.116, 12)
+    expect(pushRoundsBounds(1000).min).toBeCloseTo(9 + Math.log(1000) - 1.116, 12)
+    expect(pushRoundsBounds(1025).max).toBeCloseTo(11 + Math.log(1025) + 2.765, 12)
   })
 
   it('estimate rounds', () => {

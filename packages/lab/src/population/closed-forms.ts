@@ -1,18 +1,27 @@
-import { exp } from '../../../hearsay/src/base/exponential.ts'
-import { ceilLog2, ln } from '../../../hearsay/src/base/logarithm.ts'
+import { ceilLog2, exp, ln } from 'hearsay/internal/base'
 
 /**
- * The residue s of rumour mongering in the limit of many nodes, s = e^{-(k+1)(1-s)}: with a chance of 1/k to stop after
- * each needless contact (Demers et al. 1987, section 1.4).
+ * Returns the fraction of a large population that rumor mongering never reaches, if a node stops with probability 1/k
+ * after each unnecessary contact. It solves s = e^{-(k+1)(1-s)} (Demers et al. 1987, section 1.4).
+ *
+ * @example
+ * rumorResidue(1) // 0.2032
  */
 export function rumorResidue(k: number): number {
   return finalResidue(k + 1)
 }
 
-/** The root s < 1 of s = e^{-r(1-s)}: the share that an epidemic of reproduction number r never reaches; 1 if r ≤ 1. */
+/**
+ * Returns the fraction that an epidemic with reproduction number `r` never reaches: the root s < 1 of s = e^{-r(1-s)},
+ * or 1 if r ≤ 1.
+ *
+ * @example
+ * finalResidue(3) // 0.0595
+ */
 export function finalResidue(r: number): number {
   if (r <= 1) return 1
-  // Starts left of the root, where s - e^{-r(1-s)} is negative and concave: Newton's steps then climb to it.
+  // Start left of the root, where s - e^{-r(1-s)} is negative and concave, so that Newton's method converges
+  // monotonically.
   let s = exp(-r)
   for (let step = 0; step < 100; step++) {
     const e = exp(-r * (1 - s))
@@ -24,39 +33,57 @@ export function finalResidue(r: number): number {
 }
 
 /**
- * The share that hears news of which everybody tells `fanout` others once, if it gets going at all: x = 1 - e^{-fx}
- * (Kermarrec, Massoulié, Ganesh, "Probabilistic reliable dissemination in large-scale systems", TPDS 2003).
- * @param fanout times the share of calls that arrive, if some are lost
+ * Returns the fraction of nodes reached if every node forwards a message once to `fanout` peers, provided that it does
+ * not die out early. It solves x = 1 - e^{-fx} (Kermarrec, Massoulié, Ganesh, "Probabilistic reliable dissemination in
+ * large-scale systems", TPDS 2003).
+ *
+ * @param fanout - With packet loss, multiply it by the fraction of calls that arrive.
+ * @example
+ * infectAndDieCoverage(3) // 0.9405
  */
 export function infectAndDieCoverage(fanout: number): number {
   return 1 - finalResidue(fanout)
 }
 
-/** The chance that news of which everybody tells `fanout` others once reaches all: e^{-n e^{-f}} (the same paper). */
-export function reachAllChance(nodes: number, fanout: number): number {
+/**
+ * Returns the probability that a message reaches all nodes if every node forwards it once to `fanout` peers: e^{-n
+ * e^{-f}} (Kermarrec, Massoulié, Ganesh, TPDS 2003).
+ *
+ * @example
+ * reachAllProbability(1000, 8) // 0.715
+ */
+export function reachAllProbability(nodes: number, fanout: number): number {
   return exp(-nodes * exp(-fanout))
 }
 
-/** Bounds of an expectation, o(1) left out. */
+/** Lower and upper bounds on an expected value, omitting o(1) terms. */
 export interface Bounds {
-  readonly least: number
-  readonly most: number
+  readonly min: number
+  readonly max: number
 }
 
 /**
- * Mean rounds of push from one node of n: floor(log2 n) + ln n - 1.116 to ceil(log2 n) + ln n + 2.765 + o(1) (Doerr and
- * Künnemann, "Tight analysis of randomized rumor spreading in complete graphs", ANALCO 2014).
+ * Returns bounds on the mean number of rounds that push gossip needs to reach n nodes from one: floor(log2 n) + ln n -
+ * 1.116 to ceil(log2 n) + ln n + 2.765 + o(1) (Doerr and Künnemann, "Tight analysis of randomized rumor spreading in
+ * complete graphs", ANALCO 2014).
+ *
+ * @example
+ * pushRoundsBounds(1024) // { min: 15.8, max: 19.7 }
  */
 export function pushRoundsBounds(nodes: number): Bounds {
   const ceil = ceilLog2(nodes)
   const floor = ceilLog2(nodes + 1) - 1
-  return { least: floor + ln(nodes) - 1.116, most: ceil + ln(nodes) + 2.765 }
+  return { min: floor + ln(nodes) - 1.116, max: ceil + ln(nodes) + 2.765 }
 }
 
 /**
- * Mean rounds from one node of n but for a constant: push log2 n + ln n (Pittel, "On spreading a rumor", 1987), pull
- * log2 n + log2 ln n, push-pull log3 n + log2 ln n (Karp et al. 2000: its first phase triples, its last squares the
- * share that does not know).
+ * Estimates the mean number of rounds needed to reach n nodes from one, up to an additive constant.
+ *
+ * Push takes log2 n + ln n (Pittel, "On spreading a rumor", 1987), pull log2 n + log2 ln n, and push-pull log3 n + log2
+ * ln n (Karp et al. 2000: early rounds triple the informed nodes, and late rounds square the uninformed fraction).
+ *
+ * @example
+ * roundsEstimate('push', 1000) // 16.9
  */
 export function roundsEstimate(mode: 'push' | 'pull' | 'push-pull', nodes: number): number {
   const last = mode === 'push' ? ln(nodes) : ln(ln(nodes)) / ln(2)

@@ -1,136 +1,141 @@
-import { below, deriveSeed, Rng, unit } from '../../../hearsay/src/base/rng.ts'
-import { Crowd, type Interest } from './crowd.ts'
-import { interestOf } from './interest.ts'
-import { PartnerDraws } from './partner-draws.ts'
-import { type SpreadPlan, wholePlan, type WholePlan } from './plan.ts'
+import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
+import { Population, type StopPolicy } from './population.ts'
+import { createStopPolicy } from './stop-policy.ts'
+import { PeerBatchSampler } from './peer-batch-sampler.ts'
+import { type SpreadOptions, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'
 import { SpreadRecorder, type SpreadResult } from './result.ts'
 
 /**
- * Engine `contacts`: every call is made. It knows every rule, and is what the others are measured against. A contact is
- * judged by what both sides knew at the start of the round.
- * @throws RangeError for more nodes than it has room for
+ * The `contacts` engine: simulates every call. It supports all stop rules, and is the reference for the other engines.
+ * A call's effect depends on what both nodes knew at the start of the round.
+ *
+ * @throws RangeError for more than 2^21 nodes.
  */
-export function spreadByContacts(plan: SpreadPlan): SpreadResult {
-  const whole = wholePlan(plan)
-  if (whole.nodes > MAX_NODES) throw new RangeError(`"contacts" runs up to ${MAX_NODES} nodes: ${whole.nodes}`)
-  return new ContactRun(whole).run()
+export function spreadByContacts(options: SpreadOptions): SpreadResult {
+  const resolved = resolveSpreadOptions(options)
+  if (resolved.nodes > MAX_NODES)
+    throw new RangeError(`the "contacts" engine supports up to ${MAX_NODES} nodes: ${resolved.nodes}`)
+  return new ContactRun(resolved).run()
 }
 
-/** What partners can be drawn for. */
+/** The limit of `PeerBatchSampler`. */
 const MAX_NODES = 0x200000
 const STREAM = 0x636f6e74
-/** In place of a partner: the call failed. */
+/** Replaces the peer of a failed call. */
 const LOST = -1
 
 class ContactRun {
-  readonly #plan: WholePlan
-  readonly #crowd: Crowd
-  readonly #interest: Interest
+  readonly #options: ResolvedSpreadOptions
+  readonly #population: Population
+  readonly #stopPolicy: StopPolicy
   readonly #record: SpreadRecorder
   readonly #random: () => number
   readonly #pushes: boolean
   readonly #pulls: boolean
-  readonly #isAllKnowing: boolean
-  readonly #draws: PartnerDraws
+  readonly #runsUntilAllInformed: boolean
+  readonly #sampler: PeerBatchSampler
   /** The calls of one round. */
   readonly #callers: Int32Array
-  readonly #partners: Int32Array
+  readonly #peers: Int32Array
   #calls = 0
 
-  constructor(plan: WholePlan) {
-    const rng = new Rng(deriveSeed(plan.seed, STREAM))
-    this.#plan = plan
+  constructor(options: ResolvedSpreadOptions) {
+    const rng = new Rng(deriveSeed(options.seed, STREAM))
+    this.#options = options
     this.#random = () => rng.next()
-    this.#crowd = new Crowd(plan.nodes)
-    this.#interest = interestOf(plan.stop, plan.nodes, this.#random)
-    this.#record = new SpreadRecorder(plan.nodes, plan.informed)
-    this.#pushes = plan.mode !== 'pull'
-    this.#pulls = plan.mode !== 'push'
-    this.#isAllKnowing = plan.stop.kind === 'all-knowing'
-    this.#draws = new PartnerDraws(Int32Array.from({ length: 4 }, this.#random), plan.nodes)
-    this.#callers = new Int32Array(plan.nodes * plan.fanout)
-    this.#partners = new Int32Array(plan.nodes * plan.fanout)
+    this.#population = new Population(options.nodes)
+    this.#stopPolicy = createStopPolicy(options.stop, options.nodes, this.#random)
+    this.#record = new SpreadRecorder(options.nodes, options.informed)
+    this.#pushes = options.mode !== 'pull'
+    this.#pulls = options.mode !== 'push'
+    this.#runsUntilAllInformed = options.stop.kind === 'all-informed'
+    this.#sampler = new PeerBatchSampler(Int32Array.from({ length: 4 }, this.#random), options.nodes)
+    this.#callers = new Int32Array(options.nodes * options.fanout)
+    this.#peers = new Int32Array(options.nodes * options.fanout)
   }
 
   run(): SpreadResult {
-    for (let node = 0; node < this.#plan.informed; node++) this.#crowd.tell(node, 0)
-    this.#crowd.endRound(this.#interest)
+    for (let node = 0; node < this.#options.informed; node++) this.#population.inform(node, 0)
+    this.#population.endRound(this.#stopPolicy)
     while (!this.#isOver()) this.#round(this.#record.rounds + 1)
     return this.#record.result()
   }
 
   #isOver(): boolean {
-    const { stop, nodes, maxRounds } = this.#plan
-    if (this.#crowd.speakers === 0 || this.#record.rounds >= maxRounds) return true
+    const { stop, nodes, maxRounds } = this.#options
+    if (this.#population.activeCount === 0 || this.#record.rounds >= maxRounds) return true
     if (stop.kind === 'median-counter' && this.#record.rounds >= stop.cutOff) return true
-    return this.#isAllKnowing && this.#crowd.informed === nodes
+    return this.#runsUntilAllInformed && this.#population.informed === nodes
   }
 
   #round(round: number): void {
-    this.#draw(round)
-    if (this.#plan.answerLimit === 1) this.#turnAway()
-    for (let i = 0; i < this.#calls; i++) this.#call(this.#callers[i] as number, this.#partners[i] as number, round)
-    this.#crowd.endRound(this.#interest)
-    this.#record.round(this.#crowd.informed)
+    this.#sampleCalls(round)
+    if (this.#options.maxIncomingCalls === 1) this.#limitIncomingCalls()
+    for (let i = 0; i < this.#calls; i++) this.#call(this.#callers[i] as number, this.#peers[i] as number, round)
+    this.#population.endRound(this.#stopPolicy)
+    this.#record.round(this.#population.informed)
   }
 
-  /** Who only pushes calls if it speaks. Who pulls does not know whether there is news, so everybody calls. */
-  #draw(round: number): void {
-    const { fanout, loss } = this.#plan
-    const crowd = this.#crowd
+  /**
+   * With push only, just the active nodes call. With pull, every node calls, because it cannot know whether there is an
+   * update.
+   */
+  #sampleCalls(round: number): void {
+    const { fanout, loss } = this.#options
+    const population = this.#population
     this.#calls = 0
-    const everybody = this.#pulls
-    const count = everybody ? crowd.nodes : crowd.speakers
+    const allCall = this.#pulls
+    const count = allCall ? population.nodes : population.activeCount
     for (let i = 0; i < count; i++) {
-      const caller = everybody ? i : (crowd.speakerAt[i] as number)
-      if (!this.#hasReason(caller, round)) continue
+      const caller = allCall ? i : (population.activeNodes[i] as number)
+      if (!this.#shouldCall(caller, round)) continue
       for (let call = 0; call < fanout; call++) this.#callers[this.#calls++] = caller
     }
-    this.#draws.draw(this.#callers, this.#partners, this.#calls)
-    if (loss > 0) this.#lose()
+    this.#sampler.sample(this.#callers, this.#peers, this.#calls)
+    if (loss > 0) this.#applyLoss()
   }
 
-  /** With the all-knowing end, those that know do not ask either. */
-  #hasReason(caller: number, round: number): boolean {
-    return this.#pushes || !this.#isAllKnowing || !this.#crowd.knew(caller, round)
+  /** With the `all-informed` rule, informed nodes do not pull. */
+  #shouldCall(caller: number, round: number): boolean {
+    return this.#pushes || !this.#runsUntilAllInformed || !this.#population.wasInformed(caller, round)
   }
 
-  #lose(): void {
-    const { loss } = this.#plan
-    for (let i = 0; i < this.#calls; i++) if (unit(this.#random) < loss) this.#partners[i] = LOST
+  #applyLoss(): void {
+    const { loss } = this.#options
+    for (let i = 0; i < this.#calls; i++) if (randomFloat(this.#random) < loss) this.#peers[i] = LOST
   }
 
-  /** Of the calls that reach a node in one round, it takes one at random. */
-  #turnAway(): void {
-    const came = new Int32Array(this.#plan.nodes)
-    const taken = new Int32Array(this.#plan.nodes)
+  /** Each node accepts one of its incoming calls in a round, chosen at random. */
+  #limitIncomingCalls(): void {
+    const came = new Int32Array(this.#options.nodes)
+    const taken = new Int32Array(this.#options.nodes)
     for (let call = 0; call < this.#calls; call++) {
-      const partner = this.#partners[call] as number
-      if (partner === LOST) continue
-      const earlier = came[partner] as number
-      came[partner] = earlier + 1
-      const isTaken = earlier === 0 || below(this.#random, earlier + 1) === 0
-      if (isTaken && earlier > 0) this.#partners[taken[partner] as number] = LOST
-      if (isTaken) taken[partner] = call
-      else this.#partners[call] = LOST
+      const peer = this.#peers[call] as number
+      if (peer === LOST) continue
+      const earlier = came[peer] as number
+      came[peer] = earlier + 1
+      const isTaken = earlier === 0 || randomInt(this.#random, earlier + 1) === 0
+      if (isTaken && earlier > 0) this.#peers[taken[peer] as number] = LOST
+      if (isTaken) taken[peer] = call
+      else this.#peers[call] = LOST
     }
   }
 
-  #call(caller: number, partner: number, round: number): void {
-    if (this.#pushes && this.#crowd.speaks(caller)) {
+  #call(caller: number, peer: number, round: number): void {
+    if (this.#pushes && this.#population.isActive(caller)) {
       this.#record.pushes++
-      if (partner !== LOST) this.#hand(caller, partner, round)
+      if (peer !== LOST) this.#deliver(caller, peer, round)
     }
-    if (!this.#pulls || (this.#isAllKnowing && this.#crowd.knew(caller, round))) return
+    if (!this.#pulls || (this.#runsUntilAllInformed && this.#population.wasInformed(caller, round))) return
     this.#record.pulls++
-    if (partner === LOST || !this.#crowd.speaks(partner)) return
-    this.#record.answers++
-    this.#hand(partner, caller, round)
+    if (peer === LOST || !this.#population.isActive(peer)) return
+    this.#record.responses++
+    this.#deliver(peer, caller, round)
   }
 
-  #hand(from: number, to: number, round: number): void {
-    const isNeeded = !this.#crowd.knew(to, round)
-    this.#interest.sent(from, to, isNeeded)
-    if (isNeeded) this.#crowd.tell(to, round)
+  #deliver(from: number, to: number, round: number): void {
+    const isNeeded = !this.#population.wasInformed(to, round)
+    this.#stopPolicy.sent(from, to, isNeeded)
+    if (isNeeded) this.#population.inform(to, round)
   }
 }

@@ -1,44 +1,49 @@
-import { deriveSeed, Rng } from '../../../hearsay/src/base/rng.ts'
+import { deriveSeed, Rng } from 'hearsay/internal/base'
 import { binomial } from './binomial.ts'
 import { distinctHits } from './occupancy.ts'
-import { type SpreadPlan, type StopRule, wholePlan, type WholePlan } from './plan.ts'
+import { type SpreadOptions, type StopRule, resolveSpreadOptions, type ResolvedSpreadOptions } from './options.ts'
 import { SpreadRecorder, type SpreadResult } from './result.ts'
 
-/** Whether the count chain can run a plan: what matters to it must be exchangeable among those of one counter value. */
-export function isCountable(plan: SpreadPlan): boolean {
-  const { mode, fanout, stop, answerLimit } = wholePlan(plan)
-  if (answerLimit !== Number.POSITIVE_INFINITY || stop.kind === 'median-counter') return false
-  if (stop.kind === 'all-knowing') return true
+/**
+ * Returns whether the `counts` engine supports these options: nodes with the same counter value must be exchangeable.
+ */
+export function isCountable(options: SpreadOptions): boolean {
+  const { mode, fanout, stop, maxIncomingCalls } = resolveSpreadOptions(options)
+  if (maxIncomingCalls !== Number.POSITIVE_INFINITY || stop.kind === 'median-counter') return false
+  if (stop.kind === 'all-informed') return true
   return mode === 'push' && (fanout === 1 || stop.kind.startsWith('blind'))
 }
 
 /**
- * Engine `counts`: on a complete graph nodes are exchangeable, so how many know it is a Markov chain, and a round costs
- * some binomial draws whatever the number of nodes. Equal in distribution to `contacts`, not alike run by run.
- * @throws RangeError if the plan is not countable
+ * The `counts` engine. On a complete graph nodes are exchangeable, so the number of informed nodes is a Markov chain,
+ * and a round costs a few binomial samples for any population size. Results have the same distribution as those of
+ * `contacts`, but differ for a given seed.
+ *
+ * @throws RangeError if {@link isCountable} is false.
  */
-export function spreadByCounts(plan: SpreadPlan): SpreadResult {
-  if (!isCountable(plan)) throw new RangeError('the count chain cannot run this plan; the engine "contacts" can')
-  return new CountChain(wholePlan(plan)).run()
+export function spreadByCounts(options: SpreadOptions): SpreadResult {
+  if (!isCountable(options))
+    throw new RangeError('the "counts" engine does not support these options; use the "contacts" engine')
+  return new CountChain(resolveSpreadOptions(options)).run()
 }
 
 const STREAM = 0x636f756e
 
 class CountChain {
-  readonly #plan: WholePlan
+  readonly #options: ResolvedSpreadOptions
   readonly #record: SpreadRecorder
   readonly #random: () => number
   #informed: number
-  /** How many speak, by the value of their counter. */
-  #speaking: number[]
+  /** The number of active nodes for each counter value. */
+  #activeByCounter: number[]
 
-  constructor(plan: WholePlan) {
-    const rng = new Rng(deriveSeed(plan.seed, STREAM))
-    this.#plan = plan
+  constructor(options: ResolvedSpreadOptions) {
+    const rng = new Rng(deriveSeed(options.seed, STREAM))
+    this.#options = options
     this.#random = () => rng.next()
-    this.#informed = plan.informed
-    this.#speaking = [plan.informed]
-    this.#record = new SpreadRecorder(plan.nodes, plan.informed)
+    this.#informed = options.informed
+    this.#activeByCounter = [options.informed]
+    this.#record = new SpreadRecorder(options.nodes, options.informed)
   }
 
   run(): SpreadResult {
@@ -47,33 +52,34 @@ class CountChain {
   }
 
   #isOver(): boolean {
-    const { stop, nodes, maxRounds } = this.#plan
-    const isDone = stop.kind === 'all-knowing' ? this.#informed === nodes : this.#speaking.every((count) => count === 0)
+    const { stop, nodes, maxRounds } = this.#options
+    const isDone =
+      stop.kind === 'all-informed' ? this.#informed === nodes : this.#activeByCounter.every((count) => count === 0)
     return isDone || this.#record.rounds >= maxRounds
   }
 
   #round(): void {
-    const { mode, nodes } = this.#plan
+    const { mode, nodes } = this.#options
     const pulled = mode === 'push' ? 0 : this.#pull()
     const unaware = nodes - this.#informed - pulled
     const pushed = mode === 'pull' ? 0 : this.#push(unaware)
     this.#informed += pulled + pushed
-    this.#speaking[0] = (this.#speaking[0] ?? 0) + pulled + pushed
+    this.#activeByCounter[0] = (this.#activeByCounter[0] ?? 0) + pulled + pushed
     this.#record.round(this.#informed)
   }
 
-  /** Those that do not know ask; who asks several times may be answered several times. */
+  /** Uninformed nodes pull. A node that calls several peers may get several responses. */
   #pull(): number {
-    const { nodes, fanout, loss } = this.#plan
+    const { nodes, fanout, loss } = this.#options
     const asking = nodes - this.#informed
-    const chance = ((1 - loss) * this.#informed) / (nodes - 1)
+    const probability = ((1 - loss) * this.#informed) / (nodes - 1)
     let answered = 0
     let unanswered = asking
     for (let call = 0; call < fanout; call++) {
-      // Each of these calls is answered or not by itself, whatever became of the caller's others.
-      const again = binomial(this.#random, answered, chance)
-      const first = binomial(this.#random, unanswered, chance)
-      this.#record.answers += again + first
+      // Each call succeeds independently of the caller's other calls.
+      const again = binomial(this.#random, answered, probability)
+      const first = binomial(this.#random, unanswered, probability)
+      this.#record.responses += again + first
       answered += first
       unanswered -= first
     }
@@ -81,47 +87,47 @@ class CountChain {
     return answered
   }
 
-  /** @param unaware those that are still to be told: pushes to anybody else change nothing */
+  /** @param unaware - The number of nodes that are still uninformed. Pushes to other nodes have no effect. */
   #push(unaware: number): number {
-    const { nodes, fanout, loss } = this.#plan
+    const { nodes, fanout, loss } = this.#options
     const useful = ((1 - loss) * unaware) / (nodes - 1)
     const next: number[] = []
     let landed = 0
-    this.#speaking.forEach((speakers, counter) => {
-      this.#record.pushes += speakers * fanout
-      const hits = binomial(this.#random, speakers * fanout, useful)
+    this.#activeByCounter.forEach((activeCount, counter) => {
+      this.#record.pushes += activeCount * fanout
+      const hits = binomial(this.#random, activeCount * fanout, useful)
       landed += hits
-      this.#age(next, { speakers, counter, hits, useless: 1 - loss - useful })
+      this.#age(next, { activeCount, counter, hits, useless: 1 - loss - useful })
     })
-    this.#speaking = next
+    this.#activeByCounter = next
     return distinctHits(this.#random, landed, unaware)
   }
 
-  #age(next: number[], { speakers, counter, hits, useless }: Cohort): void {
-    const { stop, loss } = this.#plan
+  #age(next: number[], { activeCount, counter, hits, useless }: Cohort): void {
+    const { stop, loss } = this.#options
     const isFeedback = stop.kind.startsWith('feedback')
-    const told = isFeedback ? binomial(this.#random, speakers - hits, useless / (useless + loss)) : speakers
+    const counted = isFeedback ? binomial(this.#random, activeCount - hits, useless / (useless + loss)) : activeCount
     const move = (count: number, to: number): void => {
       if (to < limitOf(stop)) next[to] = (next[to] ?? 0) + count
     }
     if (stop.kind === 'feedback-counter') {
       move(hits, 0)
-      move(speakers - hits - told, counter)
+      move(activeCount - hits - counted, counter)
     } else if (stop.kind !== 'blind-counter') {
-      return move(speakers - binomial(this.#random, told, coinOf(stop)), counter)
+      return move(activeCount - binomial(this.#random, counted, coinOf(stop)), counter)
     }
-    move(told, counter + 1)
+    move(counted, counter + 1)
     for (let i = 0; i < next.length; i++) next[i] ??= 0
   }
 }
 
-/** Speakers with the same counter, and what became of their calls. */
+/** The active nodes with one counter value, and the outcome of their calls. */
 interface Cohort {
-  readonly speakers: number
+  readonly activeCount: number
   readonly counter: number
-  /** Calls that reached somebody in need. */
+  /** Calls that reached an uninformed node. */
   readonly hits: number
-  /** The chance that a call reaches somebody who needs nothing. */
+  /** The probability that a call reaches an informed node. */
   readonly useless: number
 }
 

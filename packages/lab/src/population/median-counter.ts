@@ -1,46 +1,46 @@
-import type { Interest } from './crowd.ts'
+import type { StopPolicy } from './population.ts'
 
 /**
- * Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS 2000, section 3: the median counter
- * algorithm. A node that knows is in state B-1, B-2, …, then C, then D.
+ * The median-counter algorithm (Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS 2000, section
+ * 3). An informed node goes through the states B-1, B-2, …, then C, then D.
  *
- * - B-m becomes B-(m+1) after a round in which it met more nodes in B-m' with m' ≥ m, or in C, than others: those that
- *   did not know, were in B-m' with m' < m, or in D. Beyond B-ctrMax it is C.
- * - C speaks for ctrMax + 1 rounds more, then is D and silent.
- * - Who hears from nodes in B begins in B-1; who hears from nodes in C only begins in C.
+ * - B-m becomes B-(m+1) after a round in which most of its peers were in C or in B-m' with m' ≥ m. After B-ctrMax comes
+ *   C.
+ * - A node in C stays active for ctrMax + 1 more rounds, then enters D and stops.
+ * - A node informed by a node in B starts in B-1. A node informed only by nodes in C starts in C.
  */
-export class MedianCounter implements Interest {
+export class MedianCounter implements StopPolicy {
   readonly #ctrMax: number
-  /** 0: does not know; 1 … ctrMax: B; above: C, by how many rounds it has spoken; SILENT: D. */
+  /** 0: uninformed. 1 … ctrMax: B. Above that: C, counting its rounds. `SILENT`: D. */
   readonly #state: Uint8Array
-  /** Partners of this round that are as far or further, minus those that are not. */
+  /** This round's peers that are at least as advanced, minus those that are not. */
   readonly #ahead: Int32Array
-  /** Whether somebody in B told a node that does not know. */
-  readonly #heardB: Uint8Array
-  /** Whether a round is over: who began before knows from the start, and was told by nobody. */
+  /** Whether an uninformed node received the rumor from a node in B. */
+  readonly #informedByB: Uint8Array
+  /** Whether a round has ended. Nodes activated before that are the initial ones, which start in B-1. */
   #hasBegun = false
 
   constructor(ctrMax: number, nodes: number) {
     this.#ctrMax = ctrMax
     this.#state = new Uint8Array(nodes)
     this.#ahead = new Int32Array(nodes)
-    this.#heardB = new Uint8Array(nodes)
+    this.#informedByB = new Uint8Array(nodes)
   }
 
   sent(from: number, to: number): void {
     const own = this.#state[from] as number
     const other = this.#state[to] as number
     if (own > this.#ctrMax) return
-    if (other === 0) this.#heardB[to] = 1
+    if (other === 0) this.#informedByB[to] = 1
     const isAhead = other >= own && other !== SILENT
     this.#ahead[from] = (this.#ahead[from] as number) + (isAhead ? 1 : -1)
   }
 
-  begins(node: number): void {
-    this.#state[node] = this.#heardB[node] === 1 || !this.#hasBegun ? 1 : this.#ctrMax + 1
+  activate(node: number): void {
+    this.#state[node] = this.#informedByB[node] === 1 || !this.#hasBegun ? 1 : this.#ctrMax + 1
   }
 
-  goesOn(node: number): boolean {
+  staysActive(node: number): boolean {
     this.#hasBegun = true
     const state = this.#state[node] as number
     const rises = state > this.#ctrMax || (this.#ahead[node] as number) > 0

@@ -9,20 +9,20 @@ const hitsOf = (balls: number, bins: number, count: number): number[] => {
 
 const meanOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length
 
-describe('the bins that thrown balls hit', () => {
-  it('are none without balls, one with one, and never more than there are', () => {
+describe('distinctHits', () => {
+  it('returns 0 for no balls, 1 for one ball, and never more than the number of bins', () => {
     expect(hitsOf(0, 5, 3)).toEqual([0, 0, 0])
     expect(hitsOf(1, 5, 3)).toEqual([1, 1, 1])
     expect(hitsOf(1000, 1, 3)).toEqual([1, 1, 1])
     expect(Math.max(...hitsOf(500, 10, 1000))).toBe(10)
   })
 
-  it('have the exact chances of few balls', () => {
+  it('matches the exact distribution for few balls', () => {
     // Six balls, four bins: S(6, m) · 4!/(4-m)! / 4^6 with Stirling's numbers 1, 31, 90, 65.
     const due = [0, 4, 372, 2160, 1560].map((ways) => ways / 4096)
     const hits = hitsOf(6, 4, 100_000)
-    due.forEach((chance, m) => {
-      expect(hits.filter((hit) => hit === m).length / hits.length).toBeCloseTo(chance, 2)
+    due.forEach((probability, m) => {
+      expect(hits.filter((hit) => hit === m).length / hits.length).toBeCloseTo(probability, 2)
     })
   })
 
@@ -31,7 +31,7 @@ describe('the bins that thrown balls hit', () => {
     [300, 1000],
     [100_000, 30_000],
     [1e12, 1e12],
-  ])('have mean and spread of the formula for %d balls and %d bins', (balls, bins) => {
+  ])('has the theoretical mean and variance for %d balls and %d bins', (balls, bins) => {
     const missed = Math.exp(balls * Math.log1p(-1 / bins))
     const bothMissed = Math.exp(balls * Math.log1p(-2 / bins))
     const mean = bins * (1 - missed)
@@ -46,10 +46,10 @@ describe('the bins that thrown balls hit', () => {
 })
 
 describe('a Poisson load', () => {
-  it('gives the mean of bins that are known to be hit', () => {
+  it('has the correct mean for non-empty bins', () => {
     const rng = new Rng(5)
     const load = new PoissonLoad(1.5)
-    expect(load.hitChance).toBeCloseTo(1 - Math.exp(-1.5), 14)
+    expect(load.hitProbability).toBeCloseTo(1 - Math.exp(-1.5), 14)
     expect(load.ballsIn(() => rng.next(), 1e10) / 1e10).toBeCloseTo(1.5 / (1 - Math.exp(-1.5)), 3)
   })
 })

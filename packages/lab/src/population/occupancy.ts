@@ -1,13 +1,17 @@
-import { exp } from '../../../hearsay/src/base/exponential.ts'
-import { unit53 } from '../../../hearsay/src/base/rng.ts'
+import { exp, randomFloat53 } from 'hearsay/internal/base'
 import { binomial } from './binomial.ts'
 
 /**
- * How many of `bins` are hit by `balls` thrown at random: an exact draw by a short recursion.
+ * Samples exactly how many distinct bins are hit when `balls` balls are thrown uniformly into `bins` bins.
  *
- * If every bin gets an independent Poisson number of balls, then, given their sum N, they lie as N thrown balls do. So:
- * draw the bins hit (a binomial) and N at a mean somewhat below `balls`, draw anew if N is too great, and throw the
- * balls that are left. Of these some hit bins that are hit already; the others are a smaller problem of the same kind.
+ * Independent Poisson loads, conditioned on their sum N, are distributed like N thrown balls. The function samples the
+ * hit bins and N with a mean slightly below `balls`, and rejects the sample if N is too large. The remaining balls that
+ * miss the hit bins form a smaller instance of the same problem.
+ *
+ * @param random - Returns a uniformly random unsigned 32-bit integer.
+ * @example
+ * const random = () => Math.floor(Math.random() * 2 ** 32)
+ * distinctHits(random, 1e9, 1e9) // about 6.32e8
  */
 export function distinctHits(random: () => number, balls: number, bins: number): number {
   let hit = 0
@@ -21,50 +25,50 @@ export function distinctHits(random: () => number, balls: number, bins: number):
   return hit + oneByOne(random, left, bins - hit)
 }
 
-/** Below this many balls each is thrown by itself. */
+/** Up to this many balls are thrown individually. */
 const FEW = 24
-/** Balls per bin that are drawn at once: with so many every bin is hit, and e^-100 is still far from the least double. */
+/** The maximum mean load per step. At this load every bin is hit, and e^-100 is still far from underflow. */
 const MAX_LOAD = 100
 
 function oneByOne(random: () => number, balls: number, bins: number): number {
   let hit = 0
-  for (let i = 0; i < balls && hit < bins; i++) if (unit53(random) * bins >= hit) hit++
+  for (let i = 0; i < balls && hit < bins; i++) if (randomFloat53(random) * bins >= hit) hit++
   return hit
 }
 
 function poissonHits(random: () => number, balls: number, bins: number): [hit: number, thrown: number] {
-  const load = new PoissonLoad(Math.min(MAX_LOAD, cautiousMean(balls) / bins))
+  const load = new PoissonLoad(Math.min(MAX_LOAD, safePoissonMean(balls) / bins))
   for (;;) {
-    const hit = binomial(random, bins, load.hitChance)
+    const hit = binomial(random, bins, load.hitProbability)
     const thrown = load.ballsIn(random, hit)
     if (thrown <= balls) return [hit, thrown]
   }
 }
 
-/** A Poisson mean whose draw hardly ever exceeds `balls`. Any mean gives the right distribution; this one is quick. */
-export function cautiousMean(balls: number): number {
+/** Returns a Poisson mean whose samples rarely exceed `balls`. Any mean is correct; this one avoids rejections. */
+export function safePoissonMean(balls: number): number {
   return Math.max(0.5 * balls, balls - 4 * Math.sqrt(balls))
 }
 
 /** Bins that each hold a Poisson number of balls. */
 export class PoissonLoad {
-  /** The chance that a bin holds at least one. */
-  readonly hitChance: number
-  /** The chance of at least j + 2 balls given at least j + 1. */
+  /** The probability that a bin holds at least one ball. */
+  readonly hitProbability: number
+  /** At index j, the probability of at least j + 2 balls, given at least j + 1. */
   readonly #more: number[] = []
 
   constructor(mean: number) {
     const tails = poissonTails(mean)
-    this.hitChance = tails[1] as number
+    this.hitProbability = tails[1] as number
     for (let j = 1; j + 1 < tails.length; j++) this.#more.push((tails[j + 1] as number) / (tails[j] as number))
   }
 
-  /** How many balls lie in bins that are known to be hit. */
+  /** Samples the total number of balls in `hit` bins that are known to be non-empty. */
   ballsIn(random: () => number, hit: number): number {
     let balls = hit
     let atLeast = hit
-    for (const chance of this.#more) {
-      atLeast = binomial(random, atLeast, chance)
+    for (const probability of this.#more) {
+      atLeast = binomial(random, atLeast, probability)
       balls += atLeast
       if (atLeast === 0) break
     }
@@ -72,15 +76,16 @@ export class PoissonLoad {
   }
 }
 
-/** P(at least j) for j = 0, 1, … until it is negligible; summed from the small end, so each has all its digits. */
+/** Returns P(X ≥ j) for j = 0, 1, … until it is negligible. Sums from the smallest term to preserve precision. */
 function poissonTails(mean: number): number[] {
-  const chances = [exp(-mean)]
-  for (let j = 1; j <= mean || (chances[j - 1] as number) > NEGLIGIBLE; j++) {
-    chances.push(((chances[j - 1] as number) * mean) / j)
+  const probabilities = [exp(-mean)]
+  for (let j = 1; j <= mean || (probabilities[j - 1] as number) > NEGLIGIBLE; j++) {
+    probabilities.push(((probabilities[j - 1] as number) * mean) / j)
   }
-  for (let j = chances.length - 2; j >= 0; j--) chances[j] = (chances[j] as number) + (chances[j + 1] as number)
-  return chances
+  for (let j = probabilities.length - 2; j >= 0; j--)
+    probabilities[j] = (probabilities[j] as number) + (probabilities[j + 1] as number)
+  return probabilities
 }
 
-/** 10^15 bins hold such a load once in 10^15 rounds. */
+/** Even with 10^15 bins, such a load occurs once in 10^15 rounds. */
 const NEGLIGIBLE = 1e-30

@@ -1,35 +1,35 @@
-/** What was sent, in one run. */
+/** The messages sent in one run. */
 export interface SpreadMessages {
-  /** The news, sent by its caller, needed or not, lost or not. */
+  /** Rumors sent by callers, including redundant and lost ones. */
   readonly pushes: number
-  /** Calls that ask for news, answered or not. */
+  /** Pull requests, whether or not they got a response. */
   readonly pulls: number
-  /** The news, sent to a caller that asked. With the all-knowing end, only those that lack it ask. */
-  readonly answers: number
+  /** Rumors sent in response to pulls. With the `all-informed` rule, only uninformed nodes pull. */
+  readonly responses: number
 }
 
-/** How the news spread. */
+/** The result of spreading a rumor. */
 export interface SpreadResult {
-  /** Rounds until everybody knew, or until nobody spoke any more. */
+  /** The number of rounds until all nodes were informed, all nodes had stopped, or `maxRounds` was reached. */
   readonly rounds: number
-  /** How many knew after each round; the first entry is the start. */
+  /** The number of informed nodes after each round. Index 0 is the initial state. */
   readonly informedByRound: readonly number[]
   readonly messages: SpreadMessages
-  /** The share that knows at the end. */
+  /** The fraction of nodes informed at the end. */
   readonly coverage: number
-  /** The share that never hears it: 1 - coverage, without cancellation. */
+  /** The fraction of nodes never informed: 1 - `coverage`, computed without loss of precision. */
   readonly residue: number
-  /** Mean round in which those heard it who did not know at the start; 0 if nobody did. */
+  /** The mean round in which initially uninformed nodes were informed, or 0 if none was. Demers' t_ave. */
   readonly tAve: number
-  /** The last round in which anybody heard it. */
+  /** The last round in which a node was informed. Demers' t_last. */
   readonly tLast: number
 }
 
-/** Collects a result round by round. */
+/** Builds a {@link SpreadResult} round by round. */
 export class SpreadRecorder {
   pushes = 0
   pulls = 0
-  answers = 0
+  responses = 0
   readonly #nodes: number
   readonly #informedByRound: number[]
 
@@ -38,24 +38,23 @@ export class SpreadRecorder {
     this.#informedByRound = [informed]
   }
 
-  /** Ends a round. */
+  /** Records the end of a round. */
   round(informed: number): void {
     this.#informedByRound.push(informed)
   }
 
-  /** How many rounds have ended. */
+  /** The number of completed rounds. */
   get rounds(): number {
     return this.#informedByRound.length - 1
   }
 
-  /** The result so far. */
   result(): SpreadResult {
     const curve = this.#informedByRound
     const informed = curve.at(-1) as number
     return {
       rounds: this.rounds,
       informedByRound: curve,
-      messages: { pushes: this.pushes, pulls: this.pulls, answers: this.answers },
+      messages: { pushes: this.pushes, pulls: this.pulls, responses: this.responses },
       coverage: informed / this.#nodes,
       residue: (this.#nodes - informed) / this.#nodes,
       ...receiptTimes(curve),
@@ -64,14 +63,14 @@ export class SpreadRecorder {
 }
 
 function receiptTimes(curve: readonly number[]): { tAve: number; tLast: number } {
-  let heard = 0
+  let newlyInformed = 0
   let weighted = 0
   let tLast = 0
   for (let round = 1; round < curve.length; round++) {
     const fresh = (curve[round] as number) - (curve[round - 1] as number)
-    heard += fresh
+    newlyInformed += fresh
     weighted += fresh * round
     if (fresh > 0) tLast = round
   }
-  return { tAve: heard === 0 ? 0 : weighted / heard, tLast }
+  return { tAve: newlyInformed === 0 ? 0 : weighted / newlyInformed, tLast }
 }

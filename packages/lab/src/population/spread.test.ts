@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { SpreadPlan } from './plan.ts'
+import type { SpreadOptions } from './options.ts'
 import { spread, type SpreadEngine } from './spread.ts'
 
 const ENGINES: readonly SpreadEngine[] = ['contacts', 'blocks', 'counts']
 
-const plans: fc.Arbitrary<SpreadPlan> = fc.record({
+const plans: fc.Arbitrary<SpreadOptions> = fc.record({
   nodes: fc.integer({ min: 2, max: 400 }),
   mode: fc.constantFrom('push', 'pull', 'push-pull'),
   fanout: fc.integer({ min: 1, max: 4 }),
@@ -15,53 +15,55 @@ const plans: fc.Arbitrary<SpreadPlan> = fc.record({
 })
 
 describe.each(ENGINES)('the engine %s', (engine) => {
-  it('reaches everybody, by a curve that only rises', () => {
+  it('informs all nodes, with a non-decreasing curve', () => {
     fc.assert(
-      fc.property(plans, (plan) => {
-        const { informedByRound: curve, rounds, coverage, residue, tLast } = spread(plan, engine)
-        expect([curve[0], curve.at(-1), coverage, residue]).toEqual([plan.informed, plan.nodes, 1, 0])
+      fc.property(plans, (options) => {
+        const { informedByRound: curve, rounds, coverage, residue, tLast } = spread(options, engine)
+        expect([curve[0], curve.at(-1), coverage, residue]).toEqual([options.informed, options.nodes, 1, 0])
         expect([curve.length - 1, tLast]).toEqual([rounds, rounds])
         expect(curve.every((count, i) => i === 0 || count >= (curve[i - 1] as number))).toBe(true)
       }),
     )
   })
 
-  it('sends at least one message to each node that hears it, and counts pushes and pulls by who calls', () => {
+  it('sends at least one message per informed node, and counts pushes and pulls per caller', () => {
     fc.assert(
-      fc.property(plans, (plan) => {
-        const { messages, informedByRound } = spread(plan, engine)
-        const calls = informedByRound.slice(0, -1).map((count) => count * (plan.fanout as number))
+      fc.property(plans, (options) => {
+        const { messages, informedByRound } = spread(options, engine)
+        const calls = informedByRound.slice(0, -1).map((count) => count * (options.fanout as number))
         const speaking = calls.reduce((sum, count) => sum + count, 0)
-        const asking = plan.nodes * (plan.fanout as number) * calls.length - speaking
-        expect(messages.pushes).toBe(plan.mode === 'pull' ? 0 : speaking)
-        expect(messages.pulls).toBe(plan.mode === 'push' ? 0 : asking)
-        expect(messages.pushes + messages.answers).toBeGreaterThanOrEqual(plan.nodes - (plan.informed as number))
-        expect(messages.answers).toBeLessThanOrEqual(messages.pulls)
+        const asking = options.nodes * (options.fanout as number) * calls.length - speaking
+        expect(messages.pushes).toBe(options.mode === 'pull' ? 0 : speaking)
+        expect(messages.pulls).toBe(options.mode === 'push' ? 0 : asking)
+        expect(messages.pushes + messages.responses).toBeGreaterThanOrEqual(
+          options.nodes - (options.informed as number),
+        )
+        expect(messages.responses).toBeLessThanOrEqual(messages.pulls)
       }),
     )
   })
 
-  it('replays from its seed, and differs with another', () => {
-    const plan: SpreadPlan = { nodes: 5000, mode: 'push', seed: 1 }
-    expect(spread(plan, engine)).toEqual(spread(plan, engine))
-    expect(spread(plan, engine)).not.toEqual(spread({ ...plan, seed: 2 }, engine))
+  it('is deterministic for a seed, and differs between seeds', () => {
+    const options: SpreadOptions = { nodes: 5000, mode: 'push', seed: 1 }
+    expect(spread(options, engine)).toEqual(spread(options, engine))
+    expect(spread(options, engine)).not.toEqual(spread({ ...options, seed: 2 }, engine))
   })
 
-  it('ends after the most rounds that it may take', () => {
+  it('stops after maxRounds', () => {
     const { rounds, residue } = spread({ nodes: 1000, mode: 'pull', seed: 1, maxRounds: 3 }, engine)
     expect([rounds, residue > 0.9]).toEqual([3, true])
   })
 
-  it('is done at once where everybody knows', () => {
+  it('finishes immediately if all nodes start informed', () => {
     const { rounds, messages, tAve } = spread({ nodes: 40, mode: 'push-pull', seed: 1, informed: 40 }, engine)
-    expect([rounds, messages, tAve]).toEqual([0, { pushes: 0, pulls: 0, answers: 0 }, 0])
+    expect([rounds, messages, tAve]).toEqual([0, { pushes: 0, pulls: 0, responses: 0 }, 0])
   })
 
-  it('refuses what makes no sense', () => {
-    const plan: SpreadPlan = { nodes: 100, mode: 'push', seed: 1 }
-    const wrong: Record<string, unknown>[] = [
+  it('rejects invalid options', () => {
+    const options: SpreadOptions = { nodes: 100, mode: 'push', seed: 1 }
+    const invalid: Record<string, unknown>[] = [
       { mode: 'pull-push' },
-      { answerLimit: 2 },
+      { maxIncomingCalls: 2 },
       { nodes: 1 },
       { nodes: 2.5 },
       { fanout: 0 },
@@ -74,28 +76,28 @@ describe.each(ENGINES)('the engine %s', (engine) => {
       { stop: { kind: 'feedback-counter', k: 1.5 } },
       { stop: { kind: 'median-counter', ctrMax: 0, cutOff: 5 } },
     ]
-    for (const change of wrong) expect(() => spread({ ...plan, ...change }, engine)).toThrow(RangeError)
+    for (const change of invalid) expect(() => spread({ ...options, ...change }, engine)).toThrow(RangeError)
   })
 })
 
 describe('an engine', () => {
-  it('is chosen by what the plan needs', () => {
-    const plan: SpreadPlan = { nodes: 300, mode: 'pull', seed: 4 }
-    const rule = { ...plan, stop: { kind: 'feedback-counter', k: 1 } } as const
-    expect(spread(plan)).toEqual(spread(plan, 'counts'))
+  it('is chosen according to the options', () => {
+    const options: SpreadOptions = { nodes: 300, mode: 'pull', seed: 4 }
+    const rule = { ...options, stop: { kind: 'feedback-counter', k: 1 } } as const
+    expect(spread(options)).toEqual(spread(options, 'counts'))
     expect(spread(rule)).toEqual(spread(rule, 'contacts'))
   })
 
-  it('that there is not is refused', () => {
-    const plan: SpreadPlan = { nodes: 300, mode: 'push', seed: 4 }
-    expect(() => spread(plan, 'toString' as SpreadEngine)).toThrow('engine must be one of contacts, blocks, counts')
+  it('with an unknown name is rejected', () => {
+    const options: SpreadOptions = { nodes: 300, mode: 'push', seed: 4 }
+    expect(() => spread(options, 'toString' as SpreadEngine)).toThrow('engine must be one of contacts, blocks, counts')
   })
 
-  it('refuses a plan that is not its own', () => {
+  it('rejects options that it does not support', () => {
     const median = { kind: 'median-counter', ctrMax: 2, cutOff: 50 } as const
-    const plan: SpreadPlan = { nodes: 300, mode: 'push-pull', seed: 4, stop: median }
-    expect(() => spread(plan, 'counts')).toThrow('the engine "contacts" can')
-    expect(() => spread(plan, 'blocks')).toThrow('the engine "contacts" can')
+    const options: SpreadOptions = { nodes: 300, mode: 'push-pull', seed: 4, stop: median }
+    expect(() => spread(options, 'counts')).toThrow('use the "contacts" engine')
+    expect(() => spread(options, 'blocks')).toThrow('use the "contacts" engine')
     expect(() => spread({ nodes: 1e9, mode: 'push', seed: 1 }, 'contacts')).toThrow('up to')
   })
 })

@@ -1,35 +1,39 @@
 import { spreadByBlocks } from './blocks.ts'
 import { spreadByContacts } from './contacts.ts'
 import { isCountable, spreadByCounts } from './counts.ts'
-import type { SpreadPlan } from './plan.ts'
+import type { SpreadOptions } from './options.ts'
 import type { SpreadResult } from './result.ts'
 
 /**
- * How a plan is run. All have the same distribution.
+ * The algorithm that `spread` uses. All engines produce the same distribution of results.
  *
- * - `contacts`: every call is made; every rule; to 2 million nodes.
- * - `blocks`: a bit per node, block by block; all-knowing end only; to 10^9 nodes.
- * - `counts`: a Markov chain of numbers; what is exchangeable; to 10^15 nodes.
+ * - `contacts`: simulates every call. Supports all options, and up to 2 million nodes.
+ * - `blocks`: stores one bit per node. Supports only the `all-informed` rule, and up to 10^9 nodes.
+ * - `counts`: a Markov chain over node counts, for up to 10^15 nodes. Supports `all-informed`, blind rules with push,
+ *   and feedback rules with push and a fanout of 1.
  */
 export type SpreadEngine = 'contacts' | 'blocks' | 'counts'
 
-const ENGINES: Readonly<Record<SpreadEngine, (plan: SpreadPlan) => SpreadResult>> = {
+const ENGINES: Readonly<Record<SpreadEngine, (options: SpreadOptions) => SpreadResult>> = {
   contacts: spreadByContacts,
   blocks: spreadByBlocks,
   counts: spreadByCounts,
 }
 
 /**
- * Spreads one piece of news through a population.
- * @param engine default: `counts` where it can, else `contacts`
- * @throws RangeError if the plan makes no sense, the engine cannot run it, or there is no such engine
+ * Simulates the spread of one rumor through a population.
+ *
+ * @param engine - Defaults to `counts` if it supports the options, and otherwise to `contacts`.
+ * @throws RangeError if an option is invalid, or the engine is unknown or does not support the options.
+ * @example
+ * const { rounds, coverage } = spread({ nodes: 1e9, mode: 'push-pull', seed: 1 })
  */
 export function spread(
-  plan: SpreadPlan,
-  engine: SpreadEngine = isCountable(plan) ? 'counts' : 'contacts',
+  options: SpreadOptions,
+  engine: SpreadEngine = isCountable(options) ? 'counts' : 'contacts',
 ): SpreadResult {
   if (!Object.hasOwn(ENGINES, engine)) {
     throw new RangeError(`engine must be one of ${Object.keys(ENGINES).join(', ')}: ${engine}`)
   }
-  return ENGINES[engine](plan)
+  return ENGINES[engine](options)
 }

@@ -1,10 +1,10 @@
-/** Grids of measurements over worker threads, and over machines. */
+/** Parameter sweeps on worker threads or on several machines. */
 export { readSweepFile } from './plan/sweep-file.ts'
 export { SweepError } from './plan/sweep-error.ts'
 export { pointCount, shardRange } from './plan/sweep-plan.ts'
 export { QueueBackend } from './queue/queue-backend.ts'
-export { QueueUnreachableError } from './queue/redis-link.ts'
-export { serveQueue, type Served } from './queue/serve-queue.ts'
+export { QueueUnreachableError } from './queue/redis-connections.ts'
+export { serveQueue, type WorkerTotals } from './queue/serve-queue.ts'
 export { runSweep, type RunSweepOptions, type SweepProgress } from './run/run-sweep.ts'
 export { tasks } from './tasks/index.ts'
 export type { SweepTask } from './tasks/task.ts'

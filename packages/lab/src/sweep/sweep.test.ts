@@ -10,20 +10,23 @@ import { measure, type Parameters } from './tasks/task.ts'
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-sweep-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Measures here: a thread needs compiled code. test/verify/sweep.ts has threads and queues. */
-const here: Backend = {
-  depth: 4,
+/**
+ * Measures in this thread, because worker threads need compiled code. The `sweep` verification covers threads and
+ * queues.
+ */
+const inThreadBackend: Backend = {
+  maxInFlight: 4,
   batchMs: 0,
   measure: (task, points) => Promise.resolve(measurePoints(task, points)),
   close: () => Promise.resolve(),
 }
 
-describe('a sweep from a file to a file', () => {
+describe('a sweep file run end to end', () => {
   for (const task of tasks) {
-    it(`can be measured again from each of its lines: ${task.name}`, async () => {
+    it(`writes lines that each reproduce their result: ${task.name}`, async () => {
       const [sweep, resultFile] = [join(folder, `${task.name}.yaml`), join(folder, `${task.name}.jsonl`)]
       writeFileSync(sweep, `task: ${task.name}\ngrid: { nodes: [4, 6], loss: [0, 0.1] }\nseeds: [5]\n`)
-      const progress = await runSweep(readSweepFile(sweep), { backend: here, resultFile })
+      const progress = await runSweep(readSweepFile(sweep), { backend: inThreadBackend, resultFile })
       expect(progress).toEqual({ done: 4, points: 4, resumed: 0 })
       const lines = readFileSync(resultFile, 'utf8').trimEnd().split('\n')
       for (const line of lines) {
@@ -37,7 +40,7 @@ describe('a sweep from a file to a file', () => {
     })
   }
 
-  it('says which file cannot be read', () => {
+  it('names a file that cannot be read', () => {
     expect(() => readSweepFile(join(folder, 'none.yaml'))).toThrow(/none\.yaml: cannot be read: ENOENT/)
   })
 })

@@ -1,31 +1,31 @@
 import { Option } from 'commander'
-import { flagOf, type Setting, SETTINGS, variableOf } from '../../config/settings.ts'
+import { flagName, type Setting, SETTINGS, variableName } from '../../config/settings.ts'
 
-/** What commander collected: for each flag that was given, all that it was given. */
+/** The values that commander collected for each flag on the command line. */
 export type CollectedFlags = Readonly<Record<string, readonly string[] | undefined>>
 
-/** One option for each setting of the agent. */
+/** Returns one commander option for each agent setting. */
 export function settingOptions(): Option[] {
   return SETTINGS.map((setting) => {
     const { kind, placeholder, help } = setting
     const value = kind === 'switch' ? '[YES|NO]' : `<${placeholder}>`
     const alias = setting.alias === undefined ? '' : `--${setting.alias}, `
-    const option = new Option(`${alias}--${flagOf(setting)} ${value}`, `${help} [${variableOf(setting)}]`)
+    const option = new Option(`${alias}--${flagName(setting)} ${value}`, `${help} [${variableName(setting)}]`)
     return option
       .preset('yes')
-      .argParser((text: string, before: readonly string[] | undefined) => [...(before ?? []), text])
+      .argParser((text: string, previous: readonly string[] | undefined) => [...(previous ?? []), text])
   })
 }
 
-/** The flags that were given, by their setting's key. */
-export function givenFlags(collected: CollectedFlags): Record<string, readonly string[]> {
-  const given = SETTINGS.map((setting): [string, readonly string[] | undefined] => [
+/** Returns the values of the flags on the command line, by setting key. */
+export function flagsBySetting(collected: CollectedFlags): Record<string, readonly string[]> {
+  const entries = SETTINGS.map((setting): [string, readonly string[] | undefined] => [
     setting.key,
-    collected[attributeOf(setting)],
+    collected[attributeName(setting)],
   ])
-  return Object.fromEntries(given.filter((entry): entry is [string, readonly string[]] => entry[1] !== undefined))
+  return Object.fromEntries(entries.filter((entry): entry is [string, readonly string[]] => entry[1] !== undefined))
 }
 
-function attributeOf(setting: Setting): string {
-  return new Option(`--${flagOf(setting)}`).attributeName()
+function attributeName(setting: Setting): string {
+  return new Option(`--${flagName(setting)}`).attributeName()
 }

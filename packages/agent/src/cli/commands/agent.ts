@@ -2,11 +2,11 @@ import { Command } from 'commander'
 import { examples } from '../help.ts'
 import { type CollectedFlags, settingOptions } from './agent-flags.ts'
 
-/** `hearsay agent`. What it runs is loaded only then, so that the other commands answer at once. */
+/** `hearsay agent`. The agent itself is imported only when the command runs, to keep `--help` fast. */
 export function agentCommand(): Command {
   const command = new Command('agent')
-    .description('runs an agent: a member of the cluster that other programs can ask')
-    .option('--config <FILE>', 'YAML or JSON with the same settings, or a folder of such files [HEARSAY_CONFIG]')
+    .description('run an agent: a cluster member with an HTTP API')
+    .option('--config <FILE>', 'YAML or JSON configuration file, or a directory of such files [HEARSAY_CONFIG]')
   for (const option of settingOptions()) command.addOption(option)
   command.action(async ({ config, ...flags }: { config?: string } & CollectedFlags) => {
     const { runAgent } = await import('./run-agent.ts')

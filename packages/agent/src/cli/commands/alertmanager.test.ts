@@ -6,7 +6,7 @@ import type { Dialect } from '../../../../hearsay/src/node/api.ts'
 
 let agent: Agent | undefined
 
-async function ask(dialect: Dialect, ...args: string[]): ReturnType<typeof runCli> {
+async function run(dialect: Dialect, ...args: string[]): ReturnType<typeof runCli> {
   agent = await createAgent({ name: 'a', bind: '127.0.0.1:0', http: '127.0.0.1:0', dialect })
   agent.node.alertmanager?.share({ key: 'sil', data: silenceData({ id: 'x', updatedAt: 5, comment: 'new disks' }) })
   return runCli(['alertmanager', ...args, '--http', agent.httpAddress ?? ''])
@@ -15,8 +15,8 @@ async function ask(dialect: Dialect, ...args: string[]): ReturnType<typeof runCl
 afterEach(() => agent?.close())
 
 describe('hearsay alertmanager', () => {
-  it('prints a row a silence, of the status that is asked for', async () => {
-    const { stdout } = await ask('alertmanager', 'silences')
+  it('prints one row per silence, filtered by status', async () => {
+    const { stdout } = await run('alertmanager', 'silences')
     expect(stdout).toBe('x\tactive\tjob!~"web.*"\t2100-01-01T00:00:00.000Z\tada\tnew disks\n')
     const { stdout: none } = await runCli([
       ...['alertmanager', 'silences', '--status', 'expired', '--json'],
@@ -25,11 +25,11 @@ describe('hearsay alertmanager', () => {
     expect(JSON.parse(none)).toEqual({ schema: 1, silences: [] })
   })
 
-  it('says what to do where the agent is among no Alertmanagers', async () => {
-    const { code, stderr } = await ask('memberlist', 'alerts')
+  it('explains that the alertmanager dialect is required', async () => {
+    const { code, stderr } = await run('memberlist', 'alerts')
     expect([code, stderr]).toEqual([
       1,
-      'hearsay: the agent is among no Alertmanagers: give it the dialect alertmanager\n',
+      'hearsay: the agent is not in an Alertmanager cluster: start it with --dialect alertmanager\n',
     ])
   })
 })

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
-import type { Silence } from '../../../../hearsay/src/node/alertmanager/alertmanager-api.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import type { Silence } from 'hearsay'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { dateAndTime } from '../store/stored-cells.ts'
 
@@ -13,21 +13,21 @@ const STATUSES = ['active', 'pending', 'expired']
 /** `hearsay alertmanager`. */
 export function alertmanagerCommand(): Command {
   const command = new Command('alertmanager').description(
-    'what the Alertmanagers have in common with whom the agent is in a cluster',
+    'show the silences and notifications of an Alertmanager cluster',
   )
   command.addCommand(silencesCommand())
   command.addCommand(alertsCommand())
   return examples(command, [
     'hearsay agent --dialect alertmanager --bind 127.0.0.1:9095 --join 127.0.0.1:9094',
     'hearsay alertmanager silences',
-    'hearsay alertmanager alerts       what was notified last',
+    'hearsay alertmanager alerts       show the latest notifications',
   ])
 }
 
 function silencesCommand(): Command {
   const command = new Command('silences')
-    .description('the silences of the cluster, the last changed first')
-    .addOption(new Option('--status <STATUS>', 'only silences of this status').choices(STATUSES))
+    .description('list the silences, most recently updated first')
+    .addOption(new Option('--status <STATUS>', 'show only silences with this status').choices(STATUSES))
     .action(printSilences)
   return examples(addClientOptions(command), [
     'hearsay alertmanager silences --status active',
@@ -37,7 +37,7 @@ function silencesCommand(): Command {
 
 function alertsCommand(): Command {
   const command = new Command('alerts')
-    .description('the notification log: what was notified last of each group of alerts, the latest first')
+    .description('list the last notification for each alert group, newest first')
     .action(printAlerts)
   return examples(addClientOptions(command), [
     'hearsay alertmanager alerts',
@@ -46,10 +46,10 @@ function alertsCommand(): Command {
 }
 
 async function printSilences({ status: wanted, ...options }: SilencesOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.silences()
-  const silences = answer.silences.filter(({ status }) => wanted === undefined || status === wanted)
-  if (output.mode === 'json') return output.json({ ...answer, silences })
+  const { client, output } = createContext(options)
+  const response = await client.silences()
+  const silences = response.silences.filter(({ status }) => wanted === undefined || status === wanted)
+  if (output.mode === 'json') return output.json({ ...response, silences })
   const cells = silences.map((silence) => {
     const { id, status, endsAt, createdBy, comment } = silence
     return [id, status, describeMatchers(silence), dateAndTime(endsAt), createdBy, comment]
@@ -58,16 +58,16 @@ async function printSilences({ status: wanted, ...options }: SilencesOptions): P
 }
 
 async function printAlerts(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.alerts()
-  if (output.mode === 'json') return output.json(answer)
-  const cells = answer.alerts.map(({ receiver, group, notifiedAt, firing, resolved }) => {
+  const { client, output } = createContext(options)
+  const response = await client.alerts()
+  if (output.mode === 'json') return output.json(response)
+  const cells = response.alerts.map(({ receiver, group, notifiedAt, firing, resolved }) => {
     return [receiver, group, dateAndTime(notifiedAt), String(firing), String(resolved)]
   })
   output.rows(['RECEIVER', 'GROUP', 'NOTIFIED', 'FIRING', 'RESOLVED'], cells)
 }
 
-/** As amtool takes them: `alertname="Down" job=~"web.*"`. */
+/** Formats matchers in amtool syntax: `alertname="Down" job=~"web.*"`. */
 function describeMatchers({ matchers }: Silence): string {
   return matchers.map(({ name, operator, value }) => `${name}${operator}${JSON.stringify(value)}`).join(' ')
 }

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
-import { type ProgramEnd, runProgram } from '../../../../../test/support/run-program.ts'
+import { type ProgramResult, runProgram } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { type Agent, createAgent, type DebugAnswer, type DoctorAnswer } from '../../index.ts'
+import { type Agent, createAgent, type DebugResponse, type DoctorResponse } from '../../index.ts'
 import type { Load } from '../top/load.ts'
 
 const KEY = Buffer.alloc(32, 5).toString('base64')
@@ -29,64 +29,64 @@ afterAll(async () => {
   await Promise.all(agents.map((agent) => agent.close()))
 })
 
-function ask(...args: string[]): Promise<ProgramEnd> {
+function run(...args: string[]): Promise<ProgramResult> {
   return runCli([...args, '--http', agents[0]?.httpAddress ?? ''])
 }
 
-describe('commands that find out what happened', () => {
-  it('why: says how a member stands, what to do, and what was seen of it; nobody is called so', async () => {
-    const { code, stdout } = await ask('why', 'b', '--all-views')
-    expect([code, stdout]).toEqual([0, expect.stringMatching(/^why\tb is alive[^]*^do\t[^]*\tis there, with inc/m)])
+describe('diagnostic commands', () => {
+  it('why: prints the status, advice and history of a member, and rejects an unknown name', async () => {
+    const { code, stdout } = await run('why', 'b', '--all-views')
+    expect([code, stdout]).toEqual([0, expect.stringMatching(/^why\tb is alive[^]*^advice\t[^]*\tjoined with inc/m)])
     expect(stdout).toMatch(/^view of b\talive/m)
-    expect(await ask('why', 'nobody')).toEqual({
+    expect(await run('why', 'unknown')).toEqual({
       code: 3,
       stdout: '',
-      stderr: 'hearsay: no member is called nobody, and none was\n',
+      stderr: 'hearsay: no current or former member is named unknown\n',
     })
   })
 
-  it('diff-views and reach: end well if all agree and answer', async () => {
-    const compared = '2 members were compared: all believe the same\n'
-    expect(await ask('diff-views')).toEqual({ code: 0, stdout: '', stderr: compared })
-    const { code, stdout, stderr } = await ask('reach')
-    expect([code, stderr]).toEqual([0, 'all 2 members that are there have answered\n'])
+  it('diff-views and reach: succeed if all members agree and respond', async () => {
+    const compared = 'compared 2 members: all views agree\n'
+    expect(await run('diff-views')).toEqual({ code: 0, stdout: '', stderr: compared })
+    const { code, stdout, stderr } = await run('reach')
+    expect([code, stderr]).toEqual([0, 'all 2 live members responded\n'])
     expect(stdout).toMatch(/^a\t\d+\.\d ms\nb\t\d+\.\d ms\n$/)
   })
 
-  it('doctor: has a verdict on every check, and ends by the worst', async () => {
-    const { code, stdout } = await ask('doctor', '--json')
-    const { checks } = JSON.parse(stdout) as DoctorAnswer
-    const isIll = checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed')
-    expect(code).toBe(isIll ? 4 : 0)
+  it('doctor: reports a verdict for every check, and exits according to the worst', async () => {
+    const { code, stdout } = await run('doctor', '--json')
+    const { checks } = JSON.parse(stdout) as DoctorResponse
+    const hasProblems = checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed')
+    expect(code).toBe(hasProblems ? 4 : 0)
     const verdicts = new Map(checks.map(({ check, verdict }) => [check, verdict]))
     expect(['members', 'streams (TCP)', 'keys', 'versions'].map((check) => verdicts.get(check))).toEqual(
       Array(4).fill('ok'),
     )
   })
 
-  it('top: a line a second with what has happened in it', async () => {
-    const { stdout } = await ask('top', '--json', '--count', '1')
+  it('top: prints one line of load figures per second', async () => {
+    const { stdout } = await run('top', '--json', '--count', '1')
     const load = JSON.parse(stdout) as Load
     expect(load).toMatchObject({ type: 'load', liveMembers: 2, members: [{ name: 'b', status: 'alive' }] })
     expect(load.packetsSent).toBeGreaterThan(0)
-    expect((await ask('top')).stderr).toBe('hearsay: top needs a terminal, or --json\n')
+    expect((await run('top')).stderr).toBe('hearsay: top needs a terminal, or --json\n')
   })
 
-  it('debug: packs everything but keys, environment and command line', async () => {
+  it('debug: writes an archive without keys, environment variables or the command line', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'hearsay-test-'))
-    process.env['HEARSAY_TEST_SECRET'] = 'not to be told'
+    process.env['HEARSAY_TEST_SECRET'] = 'must not leak'
     try {
       const file = join(folder, 'x.tgz')
-      expect(await ask('debug', '-o', file)).toMatchObject({ code: 0, stdout: `${file}\n` })
+      expect(await run('debug', '-o', file)).toMatchObject({ code: 0, stdout: `${file}\n` })
       const { stdout: listed } = await runProgram('tar', ['-tzf', file])
       expect(listed.split('\n')).toEqual(
         expect.arrayContaining(['hearsay-debug/doctor.json', 'hearsay-debug/view-1.json']),
       )
       const { stdout: all } = await runProgram('tar', ['-xzOf', file])
       expect(all).not.toContain(KEY)
-      expect(all).not.toContain('not to be told')
+      expect(all).not.toContain('must not leak')
       const { stdout } = await runProgram('tar', ['-xzOf', file, 'hearsay-debug/settings-and-process.json'])
-      const { settings, report } = JSON.parse(stdout) as DebugAnswer
+      const { settings, report } = JSON.parse(stdout) as DebugResponse
       expect(settings).toMatchObject({ name: 'a', encrypted: true })
       expect(report).toHaveProperty('javascriptHeap')
       expect(report).not.toHaveProperty('header.commandLine')

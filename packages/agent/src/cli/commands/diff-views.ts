@@ -1,15 +1,15 @@
 import { Command } from 'commander'
-import type { Disagreement, ViewsAnswer } from '../../index.ts'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { escapeForTerminal } from 'hearsay/internal/base'
+import type { Disagreement, ViewsResponse } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { colourStatus } from '../output/describe.ts'
+import { colorStatus } from '../output/describe.ts'
 
 /** `hearsay diff-views`. */
 export function diffViewsCommand(): Command {
   const command = new Command('diff-views')
-    .description('asks every member for its view of the cluster, and shows in what they disagree')
+    .description('compare the membership views of all members and show the differences')
     .action(run)
   return examples(addClientOptions(command), ['hearsay diff-views', 'hearsay diff-views || echo "they disagree"'])
 }
@@ -17,35 +17,35 @@ export function diffViewsCommand(): Command {
 const STATUS_COLUMN = 1
 
 async function run(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.views()
-  const { disagreements, silent } = answer
-  if (output.mode === 'json') output.json(answer)
+  const { client, output } = createContext(options)
+  const response = await client.views()
+  const { disagreements, silent } = response
+  if (output.mode === 'json') output.json(response)
   else {
     if (disagreements.length > 0) {
-      const style = (column: number, text: string): string => (column === STATUS_COLUMN ? colourStatus(text) : text)
-      output.rows(['MEMBER', 'STATUS', 'INCARNATION', 'SAYS'], disagreements.flatMap(rowsOf), style)
+      const style = (column: number, text: string): string => (column === STATUS_COLUMN ? colorStatus(text) : text)
+      output.rows(['MEMBER', 'STATUS', 'INCARNATION', 'REPORTED BY'], disagreements.flatMap(toRows), style)
     }
-    for (const remark of remarksOn(answer)) process.stderr.write(`${visible(remark)}\n`)
+    for (const note of describeComparison(response)) process.stderr.write(`${escapeForTerminal(note)}\n`)
   }
   if (disagreements.length + silent.length > 0) process.exitCode = EXIT.partial
 }
 
-function rowsOf({ member, beliefs }: Disagreement): string[][] {
-  return beliefs.map(({ status, incarnation, by }) => [member, status, String(incarnation), by.join(', ')])
+function toRows({ member, variants }: Disagreement): string[][] {
+  return variants.map(({ status, incarnation, by }) => [member, status, String(incarnation), by.join(', ')])
 }
 
-function remarksOn({ compared, disagreements, silent, strangers, failed }: ViewsAnswer): string[] {
-  const verdict = disagreements.length === 0 ? 'all believe the same' : `they disagree on ${disagreements.length}`
+function describeComparison({ compared, disagreements, silent, unsupported, failed }: ViewsResponse): string[] {
+  const verdict = disagreements.length === 0 ? 'all views agree' : `views differ for ${disagreements.length}`
   return [
-    `${compared.length} members were compared: ${verdict}`,
-    ...(disagreements.length === 0 ? [] : ['if it is so again in a minute, ask "hearsay why" of those members']),
-    ...(silent.length === 0 ? [] : [`no answer came from ${silent.join(', ')}`]),
-    ...(strangers.length === 0
+    `compared ${compared.length} members: ${verdict}`,
+    ...(disagreements.length === 0 ? [] : ['if this persists for a minute, run "hearsay why" for those members']),
+    ...(silent.length === 0 ? [] : [`no response from ${silent.join(', ')}`]),
+    ...(unsupported.length === 0
       ? []
-      : [`not asked, since Serf's agents do not tell their view: ${strangers.join(', ')}`]),
+      : [`skipped, because Serf agents do not report their view: ${unsupported.join(', ')}`]),
     ...(failed.length === 0
       ? []
-      : [`held for dead here, hence not asked: ${failed.join(', ')}; if they run, they may see it otherwise`]),
+      : [`skipped, because they are marked failed: ${failed.join(', ')}; if they are running, their views may differ`]),
   ]
 }

@@ -1,20 +1,18 @@
 import { Command } from 'commander'
 import pc from 'picocolors'
-import type { Diagnosed, Verdict } from '../../index.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import type { CheckResult, Verdict } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 
 /** `hearsay doctor`. */
 export function doctorCommand(): Command {
-  const command = new Command('doctor')
-    .description('looks at everything that is known to go wrong, and says what to do')
-    .action(run)
+  const command = new Command('doctor').description('check for known problems and suggest fixes').action(run)
   return examples(addClientOptions(command), ['hearsay doctor', 'hearsay doctor --json | jq .checks'])
 }
 
 const VERDICT_COLUMN = 0
-const COLOURS: Readonly<Record<Verdict, (text: string) => string>> = {
+const COLORS: Readonly<Record<Verdict, (text: string) => string>> = {
   ok: pc.green,
   warning: pc.yellow,
   failed: pc.red,
@@ -22,19 +20,19 @@ const COLOURS: Readonly<Record<Verdict, (text: string) => string>> = {
 }
 
 async function run(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.doctor()
-  if (output.mode === 'json') output.json(answer)
+  const { client, output } = createContext(options)
+  const response = await client.doctor()
+  if (output.mode === 'json') output.json(response)
   else {
     const style = (column: number, text: string): string =>
-      column === VERDICT_COLUMN ? (COLOURS[text as Verdict] ?? pc.white)(text) : text
-    output.rows(['VERDICT', 'CHECK', 'FOUND'], answer.checks.flatMap(rowsOf), style)
+      column === VERDICT_COLUMN ? (COLORS[text as Verdict] ?? pc.white)(text) : text
+    output.rows(['VERDICT', 'CHECK', 'DETAILS'], response.checks.flatMap(toRows), style)
   }
-  const isIll = answer.checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed')
-  if (isIll) process.exitCode = EXIT.partial
+  const hasProblems = response.checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed')
+  if (hasProblems) process.exitCode = EXIT.partial
 }
 
-/** What to do stands below what was found. */
-function rowsOf({ verdict, check, says, advice }: Diagnosed): string[][] {
-  return [[verdict, check, says], ...(advice === null ? [] : [['', '', `→ ${advice}`]])]
+/** Returns a row for the finding, followed by a row for its advice. */
+function toRows({ verdict, check, message, advice }: CheckResult): string[][] {
+  return [[verdict, check, message], ...(advice === null ? [] : [['', '', `→ ${advice}`]])]
 }

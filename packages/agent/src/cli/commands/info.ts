@@ -1,44 +1,47 @@
 import { Command } from 'commander'
-import type { HandlerStats, InfoAnswer } from '../../index.ts'
-import type { BroadcastStats } from '../../../../hearsay/src/node/topic-api.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import type { BroadcastStats } from 'hearsay'
+import type { HandlerStats, InfoResponse } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { describeAggregate, describeTags } from '../output/describe.ts'
 
 /** `hearsay info`. */
 export function infoCommand(): Command {
-  const command = new Command('info').description('what the agent is, and what it has counted').action(run)
+  const command = new Command('info').description('show the agent’s configuration and counters').action(run)
   return examples(addClientOptions(command), ['hearsay info', 'hearsay info --json | jq .stats.bytesSent'])
 }
 
 async function run(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.info()
-  if (output.mode === 'json') output.json(answer)
-  else output.rows([], factsOf(answer))
+  const { client, output } = createContext(options)
+  const response = await client.info()
+  if (output.mode === 'json') output.json(response)
+  else output.rows([], infoRows(response))
 }
 
-function topicFacts(stats: BroadcastStats | undefined): string[][] {
-  if (stats === undefined) return [['topics', 'takes no part']]
-  const { neighbours, delivered, repaired, lost, waiting, missed, blocking, blocked } = stats
+function topicRows(stats: BroadcastStats | undefined): string[][] {
+  if (stats === undefined) return [['topics', 'disabled']]
+  const { neighbors, delivered, repaired, lost, buffered, missed, blockingSubscribers, blockedPublishes } = stats
   return [
-    ['topics', `${neighbours} neighbours, ${delivered} messages, ${repaired} of them repaired, ${lost} lost`],
-    ['slow readers here', `${waiting} messages wait, ${missed} missed, ${blocking} readers block`],
-    ['held back by slow readers', `${blocked} messages`],
+    ['topics', `${neighbors} neighbors, ${delivered} messages delivered, ${repaired} repaired, ${lost} lost`],
+    [
+      'slow local subscribers',
+      `${buffered} messages queued, ${missed} missed, ${blockingSubscribers} subscribers blocking`,
+    ],
+    ['blocked by slow subscribers', `${blockedPublishes} messages`],
   ]
 }
 
 function describeHandler({ on, runs, failures, timeouts, waiting }: HandlerStats): string {
-  return `${on}: ${runs} runs, ${failures} failed, ${timeouts} of them took too long, ${waiting} wait`
+  return `${on}: ${runs} runs, ${failures} failed, ${timeouts} timed out, ${waiting} queued`
 }
 
-function describeRpc(rpc: InfoAnswer['rpc']): string {
+function describeRpc(rpc: InfoResponse['rpc']): string {
   if (rpc === null) return 'off'
-  const { address, clients, refused, lost } = rpc
-  return `${address}, ${clients} clients, ${refused} sent away, ${lost} records lost by slow ones`
+  const { address, clients, rejected, lost } = rpc
+  return `${address}, ${clients} clients, ${rejected} rejected, ${lost} records dropped for slow clients`
 }
 
-function factsOf(info: InfoAnswer): string[][] {
+function infoRows(info: InfoResponse): string[][] {
   const { stats } = info
   const dropped = Object.entries(stats.dropped).map(([reason, count]) => `${reason} ${count}`)
   return [
@@ -59,14 +62,14 @@ function factsOf(info: InfoAnswer): string[][] {
     ['event loop lag', `${stats.eventLoopLagMs.toFixed(1)} ms`],
     ['packets', `${stats.packetsSent} sent, ${stats.packetsReceived} received`],
     ['bytes', `${stats.bytesSent} sent, ${stats.bytesReceived} received`],
-    ['streams', `${stats.streamsOpened} opened, ${stats.streamsAccepted} accepted, ${stats.streamsRefused} refused`],
-    ['packets over links', `${stats.linkPacketsSent} sent, ${stats.linkPacketsReceived} received`],
+    ['streams', `${stats.streamsOpened} opened, ${stats.streamsAccepted} accepted, ${stats.streamsRejected} rejected`],
+    ['packets over TCP', `${stats.connectionPacketsSent} sent, ${stats.connectionPacketsReceived} received`],
     ['queued broadcasts', String(stats.queuedBroadcasts)],
-    ...topicFacts(stats.broadcasts),
+    ...topicRows(stats.broadcasts),
     ...Object.entries(info.aggregates).map(([name, aggregate]) => [`mean ${name}`, describeAggregate(aggregate)]),
     ...info.handlers.map((handler) => [`handler ${handler.program}`, describeHandler(handler)]),
     ['suspicions', String(stats.suspicions)],
     ['refutations', String(stats.refutations)],
-    ['dropped', dropped.length === 0 ? 'nothing' : dropped.join(', ')],
+    ['dropped', dropped.length === 0 ? 'none' : dropped.join(', ')],
   ]
 }

@@ -7,8 +7,8 @@ import { rotateCommand } from '../keys/rotate.ts'
 
 /** `hearsay keys`. */
 export function keysCommand(): Command {
-  const command = new Command('keys').description('lists and changes the keys by which the cluster is encrypted')
-  const subs = [
+  const command = new Command('keys').description('list, rotate and change the cluster’s encryption keys')
+  const subcommands = [
     listCommand(),
     verifyCommand(),
     rotateCommand(),
@@ -17,9 +17,9 @@ export function keysCommand(): Command {
     removeCommand(),
     generateCommand(),
   ]
-  for (const sub of subs) command.addCommand(sub)
+  for (const subcommand of subcommands) command.addCommand(subcommand)
   return examples(command, [
-    'hearsay keys list                 which keys the members have',
-    'hearsay keys rotate               a new key for all',
+    'hearsay keys list                 list the keys installed on the members',
+    'hearsay keys rotate               switch all members to a new key',
   ])
 }

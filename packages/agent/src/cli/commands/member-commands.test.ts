@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import type { InfoAnswer, StatusAnswer } from '../../index.ts'
+import type { InfoResponse, StatusResponse } from '../../index.ts'
 import type { Member } from '../../../../hearsay/src/node/api.ts'
 import { a, b, start, ask, NOWHERE } from '../../../../../test/support/two-agents.ts'
 
 describe('hearsay members', () => {
-  it('prints a row a member: tabs without a header, tags by key, nothing of a name that breaks a row', async () => {
+  it('prints one tab-separated row per member, with sorted tags and escaped names', async () => {
     expect(await ask('members')).toEqual({
       code: 0,
       stdout: `a\t${a.node.address}\talive\trole=web, zone=x\ntab\\u0009name\t${b.node.address}\talive\trole=db\n`,
@@ -14,7 +14,7 @@ describe('hearsay members', () => {
     })
   })
 
-  it('prints incarnation and versions too, if asked', async () => {
+  it('adds the incarnation and versions with --long', async () => {
     const [first = ''] = (await ask('members', '--long', '--tag', 'role=web')).stdout.split('\n')
     expect(first.split('\t').slice(4)).toEqual([String(a.node.incarnation), '1.110.2.2.5.5'])
   })
@@ -28,7 +28,7 @@ describe('hearsay members', () => {
     expect(header.indexOf('STATUS')).toBe(first.indexOf('alive'))
   })
 
-  it('takes those of a status and of every tag that is named', async () => {
+  it('filters by status and by all given tags', async () => {
     const names = async (...filter: string[]): Promise<string[]> => {
       const { stdout } = await ask('members', '--json', ...filter)
       return (JSON.parse(stdout) as { members: Member[] }).members.map(({ name }) => name)
@@ -41,7 +41,7 @@ describe('hearsay members', () => {
     expect(await names('--status', 'failed')).toEqual([])
   })
 
-  it('refuses a tag without a value, a status that is none, and to watch without a terminal', async () => {
+  it('rejects a tag without a value, an unknown status, and --watch without a terminal', async () => {
     expect(await ask('members', '--tag', 'role')).toEqual({
       code: 2,
       stdout: '',
@@ -56,19 +56,19 @@ describe('hearsay members', () => {
 })
 
 describe('hearsay info', () => {
-  it('prints facts in pairs, or all of them as JSON', async () => {
+  it('prints key-value rows, or JSON', async () => {
     const { code, stdout } = await ask('info')
-    const facts = new Map(stdout.split('\n').map((line) => line.split('\t') as [string, string]))
+    const rows = new Map(stdout.split('\n').map((line) => line.split('\t') as [string, string]))
     expect(code).toBe(0)
     const expected = { name: 'a', address: a.node.address, http: a.httpAddress, encrypted: 'no', label: 'none' }
-    expect(Object.fromEntries(facts)).toMatchObject({ ...expected, dropped: 'nothing' })
-    const info = JSON.parse((await ask('info', '--json')).stdout) as InfoAnswer
+    expect(Object.fromEntries(rows)).toMatchObject({ ...expected, dropped: 'none' })
+    const info = JSON.parse((await ask('info', '--json')).stdout) as InfoResponse
     expect(info).toMatchObject({ schema: 1, name: 'a', tags: { role: 'web', zone: 'x' }, stats: { liveMembers: 2 } })
   })
 })
 
 describe('hearsay log-level and config reload', () => {
-  it('change how much is logged, and say that a program’s agent has no configuration', async () => {
+  it('change the log level, and report that an embedded agent has no configuration to reload', async () => {
     const at = (): void => {}
     const logger = { level: 'info', debug: at, info: at, warn: at, error: at }
     const http = (await start('c', { logger })).httpAddress ?? ''
@@ -79,13 +79,13 @@ describe('hearsay log-level and config reload', () => {
     expect(await ask('log-level')).toMatchObject({ code: 1, stderr: expect.stringContaining('no log') as string })
     expect(await ask('config', 'reload')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('a program') as string,
+      stderr: expect.stringContaining('no configuration to reload') as string,
     })
   })
 })
 
 describe('hearsay status', () => {
-  it('says in one screen how members, partition and stores stand, and what was warned of', async () => {
+  it('summarizes members, partition, stores and warnings', async () => {
     const other = await start('of another cluster', { label: 'blue' })
     await other.node.join(a.node.address)
     await waitUntil('a warns', () => a.status().warnings.length > 0)
@@ -95,19 +95,17 @@ describe('hearsay status', () => {
     const { code, stdout, stderr } = await ask('status')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(/^node\ta on 127\.0\.0\.1:\d+, up (?:\d+ min )?\d+ s\nhealth\t\d/)
-    expect(stdout).toContain('\nmembers\t2 alive\npartition\tforming: too few have come yet; may write\n')
-    expect(stdout).toMatch(
-      /^store inventory\t0 keys, digest [0-9a-f]{12}, others that have it: 1, equal to that of tab/m,
-    )
+    expect(stdout).toContain('\nmembers\t2 alive\npartition\tforming: too few members have joined; may write\n')
+    expect(stdout).toMatch(/^store inventory\t0 keys, digest [0-9a-f]{12}, peers: 1, in sync with tab/m)
     expect(stdout).toMatch(/^warning\t\d\d:\d\d:\d\d\.\d{3} ERR_FOREIGN_LABEL: /m)
-    const status = JSON.parse((await ask('status', '--json')).stdout) as StatusAnswer
-    const stores = [{ name: 'inventory', size: 0, partners: ['tab\tname'], differing: [] }]
+    const status = JSON.parse((await ask('status', '--json')).stdout) as StatusResponse
+    const stores = [{ name: 'inventory', size: 0, peers: ['tab\tname'], divergent: [] }]
     expect(status).toMatchObject({ schema: 1, name: 'a', members: { alive: ['a', 'tab\tname'] }, stores })
   })
 })
 
 describe('hearsay join', () => {
-  it('ends with what became of it: all, some or none', async () => {
+  it('exits according to whether all, some or none of the joins succeeded', async () => {
     expect(await ask('join', b.node.address)).toEqual({ code: 0, stdout: `${b.node.address}\tjoined\n`, stderr: '' })
     const some = await ask('join', b.node.address, NOWHERE)
     expect([some.code, some.stdout]).toEqual([
@@ -119,17 +117,17 @@ describe('hearsay join', () => {
     expect(JSON.parse(none.stdout)).toMatchObject({ schema: 1, joined: [], failed: [{ address: NOWHERE }] })
   })
 
-  it('tells an address that is none from one where nobody answers', async () => {
+  it('distinguishes an invalid address from an unreachable one', async () => {
     expect(await ask('join', 'a b')).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('"a b" is not an address'),
+      stderr: expect.stringContaining('invalid address "a b"'),
     })
     expect((await ask('join')).code).toBe(2)
   })
 })
 
 describe('hearsay tags', () => {
-  it('shows the agent’s own, changes those that are named, and leaves the others', async () => {
+  it('shows the agent’s tags, and changes only the named ones', async () => {
     const rows = 'role\tweb\nzone\tx\n'
     expect(await ask('tags')).toEqual({ code: 0, stdout: rows, stderr: '' })
     expect((await ask('tags', '--set', 'canary=a=b', '--delete', 'zone')).stdout).toBe('canary\ta=b\nrole\tweb\n')
@@ -144,20 +142,20 @@ describe('hearsay tags', () => {
 })
 
 describe('hearsay remove', () => {
-  it('is silent when it is done, and says by its end why it is not', async () => {
-    expect(await ask('remove', 'nobody')).toEqual({
+  it('prints nothing on success, and exits with a specific code on failure', async () => {
+    expect(await ask('remove', 'unknown')).toEqual({
       code: 3,
       stdout: '',
-      stderr: 'hearsay: there is no member "nobody"\n',
+      stderr: 'hearsay: there is no member "unknown"\n',
     })
     expect(await ask('remove', 'tab\tname')).toMatchObject({
       code: 6,
-      stderr: expect.stringMatching(/is alive: let it/),
+      stderr: expect.stringMatching(/is alive: make it leave/),
     })
     const gone = await start('gone', { join: a.node.address })
     await waitUntil('a sees it', () => a.node.member('gone')?.status === 'alive')
     await gone.leave()
-    // whoever has not heard of the leave itself would date the removal before it
+    // A member that has not seen the leave would give the removal an earlier Lamport time.
     await waitUntil('all know that it has left, and when', () => {
       const [here, there] = [a, b].map(({ node }) => node.member('gone'))
       return here?.status === 'left' && there?.status === 'left' && here.statusLtime === there.statusLtime
@@ -168,7 +166,7 @@ describe('hearsay remove', () => {
 })
 
 describe('hearsay leave', () => {
-  it('makes the agent leave and end, and says so beside the data', async () => {
+  it('makes the agent leave and stop, and prints data only with --json', async () => {
     for (const [name, flags, stdout] of [
       ['l1', [], ''],
       ['l2', ['--json'], '{"schema":1,"left":true}\n'],
@@ -177,14 +175,14 @@ describe('hearsay leave', () => {
       await agent.node.join(a.node.address)
       const end = await runCli(['leave', ...flags, '--http', agent.httpAddress ?? ''])
       expect([end.code, end.stdout]).toEqual([0, stdout])
-      await agent.ended
+      await agent.closed
       await waitUntil('a sees it left', () => a.node.member(name)?.status === 'left')
     }
   })
 })
 
-describe('a command that asks an agent', () => {
-  it('says where it looked when there is none', async () => {
+describe('every client command', () => {
+  it('reports the address when no agent is listening', async () => {
     for (const args of [
       ['members'],
       ['info'],
@@ -209,7 +207,7 @@ describe('a command that asks an agent', () => {
     ]) {
       const { code, stdout, stderr } = await runCli([...args, '--http', NOWHERE])
       expect([code, stdout]).toEqual([5, ''])
-      expect(stderr).toMatch(/^hearsay: no agent answers on 127\.0\.0\.1:1: start one with "hearsay agent"/)
+      expect(stderr).toMatch(/^hearsay: cannot reach an agent on 127\.0\.0\.1:1: start one with "hearsay agent"/)
     }
   })
 })

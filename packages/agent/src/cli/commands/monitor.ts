@@ -1,11 +1,11 @@
 import { Command } from 'commander'
 import pc from 'picocolors'
 import type { EventLine } from '../../index.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { follow } from '../follow.ts'
 import { examples } from '../help.ts'
 import { describeEvent, timeOfDay } from '../output/describe.ts'
-import { timerSeconds } from '../numbers.ts'
+import { durationHelp, timerSeconds } from '../numbers.ts'
 
 interface MonitorOptions extends ClientOptions {
   readonly type: readonly string[]
@@ -15,9 +15,13 @@ interface MonitorOptions extends ClientOptions {
 /** `hearsay monitor`. */
 export function monitorCommand(): Command {
   const command = new Command('monitor')
-    .description('shows what happens in the cluster, as the agent hears of it')
-    .option('--type <TYPE...>', 'only these: join, leave, fail, update, suspect, refute, reap, event…', [])
-    .option('--seconds <S>', 'end after so many seconds', timerSeconds)
+    .description('stream the agent’s cluster events')
+    .option(
+      '--type <TYPE...>',
+      'show only these event types: join, leave, fail, update, suspect, refute, reap, event…',
+      [],
+    )
+    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay monitor',
@@ -27,7 +31,7 @@ export function monitorCommand(): Command {
 }
 
 async function run(options: MonitorOptions): Promise<void> {
-  const { client, output } = contextOf(options)
+  const { client, output } = createContext(options)
   const events = (limit?: AbortSignal): AsyncIterable<EventLine> => client.events(options.type, limit)
   await follow(client, events, options, (event) => {
     if (output.mode === 'json') output.json(event)

@@ -2,12 +2,12 @@ import { ConfigError, loadConfig } from '../../index.ts'
 import type { SettingValue } from '../../config/values.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
-import { type CollectedFlags, givenFlags } from './agent-flags.ts'
+import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
 
-/** What is shown of a secret. */
+/** The placeholder for secrets. */
 const HIDDEN = '(hidden)'
 
-/** Prints the settings that are given, with or without where they stand. @throws CliError */
+/** Prints the configured settings, optionally with their origins. @throws {CliError} */
 export async function printConfig({
   config,
   origins = false,
@@ -16,14 +16,18 @@ export async function printConfig({
 }: { config?: string; origins?: boolean; json?: boolean } & CollectedFlags): Promise<void> {
   const output = new Output(outputMode(json))
   const { settings, warnings } = await loadConfig({
-    flags: givenFlags(flags),
+    flags: flagsBySetting(flags),
     environment: process.env,
     file: config,
   }).catch((error: unknown) => {
     throw error instanceof ConfigError ? new CliError(EXIT.usage, error.message, { cause: error }) : error
   })
   for (const warning of warnings) process.stderr.write(`hearsay: ${warning}\n`)
-  const shown = [...settings].map(([key, { value, where }]) => ({ key, value: key === 'key' ? HIDDEN : value, where }))
+  const shown = [...settings].map(([key, { value, origin }]) => ({
+    key,
+    value: key === 'key' ? HIDDEN : value,
+    where: origin,
+  }))
   shown.sort((a, b) => (a.key < b.key ? -1 : 1))
   if (output.mode === 'json') return output.json({ schema: 1, settings: shown })
   const header = ['SETTING', 'VALUE', ...(origins ? ['ORIGIN'] : [])]

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { readPayload } from '../read-payload.ts'
 
@@ -10,10 +10,10 @@ interface PublishCommandOptions extends ClientOptions {
 /** `hearsay publish`. */
 export function publishCommand(): Command {
   const command = new Command('publish')
-    .description('publishes a message: every member that has the topic gets it once')
-    .argument('<TOPIC>', 'on which topic')
-    .argument('[PAYLOAD]', 'what it carries; "-" reads standard input')
-    .option('--best-effort', 'whoever misses it does not get it later: for values that the next one replaces')
+    .description('publish a message to a topic')
+    .argument('<TOPIC>', 'topic name')
+    .argument('[PAYLOAD]', 'message payload; "-" reads standard input')
+    .option('--best-effort', 'do not recover the message if it is lost; for values that the next message replaces')
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay publish orders "order 1"',
@@ -22,12 +22,12 @@ export function publishCommand(): Command {
 }
 
 async function run(topic: string, payload: string | undefined, options: PublishCommandOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.publish(
+  const { client, output } = createContext(options)
+  const response = await client.publish(
     topic,
     await readPayload(payload),
     options.bestEffort === true ? 'best-effort' : 'repaired',
   )
-  if (output.mode === 'json') output.json(answer)
-  else output.rows(['ID', 'SEQUENCE', 'SENT TO'], [[answer.id, String(answer.sequence), String(answer.sentTo)]])
+  if (output.mode === 'json') output.json(response)
+  else output.rows(['ID', 'SEQUENCE', 'SENT TO'], [[response.id, String(response.sequence), String(response.sentTo)]])
 }

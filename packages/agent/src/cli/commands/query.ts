@@ -1,15 +1,15 @@
 import { Command } from 'commander'
 import pc from 'picocolors'
-import type { QueryAnswerLine } from '../../index.ts'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import type { QuerySummary } from '../../../../hearsay/src/node/queries/query-api.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import type { QuerySummary } from 'hearsay'
+import { escapeForTerminal } from 'hearsay/internal/base'
+import type { QueryResponseLine } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { countUpTo, timerMs, timerSeconds } from '../numbers.ts'
+import { countUpTo, durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import type { Output } from '../output/output.ts'
 import { readPayload } from '../read-payload.ts'
-import { collect, tagPairs } from '../repeated.ts'
+import { collect, tagPairs } from '../repeatable-options.ts'
 
 interface QueryCommandOptions extends ClientOptions {
   readonly node: readonly string[]
@@ -23,15 +23,15 @@ interface QueryCommandOptions extends ClientOptions {
 /** `hearsay query`. */
 export function queryCommand(): Command {
   const command = new Command('query')
-    .description('asks every member, or some, and shows their answers as they come')
-    .argument('<NAME>', 'what is asked')
-    .argument('[PAYLOAD]', 'what the question carries; "-" reads standard input')
-    .option('--node <NAME>', 'only this member; may be repeated', collect, [])
-    .option('--tag <KEY=EXPR>', 'only members in whose tag the expression matches; may be repeated', collect, [])
-    .option('--no-ack', 'members that do not answer need not say that they have the question')
-    .option('--relay <N>', 'each answer comes through so many other members as well', countUpTo(255))
-    .option('--timeout <S>', 'how long members may take to answer; default 3.2 up to nine members', timerSeconds)
-    .option('--min <N>', 'how many answers are a success', countUpTo(Number.MAX_SAFE_INTEGER))
+    .description('send a query to the members and print their responses')
+    .argument('<NAME>', 'query name')
+    .argument('[PAYLOAD]', 'query payload; "-" reads standard input')
+    .option('--node <NAME>', 'query only this member; repeatable', collect, [])
+    .option('--tag <KEY=EXPR>', 'query only members whose tag matches this regular expression; repeatable', collect, [])
+    .option('--no-ack', 'do not request acknowledgments')
+    .option('--relay <N>', 'also relay each response through this many other members', countUpTo(255))
+    .option('--timeout <DURATION>', durationHelp('response timeout, by default 3.2s for up to 9 members'), timerSeconds)
+    .option('--min <N>', 'fail unless at least this many members respond', countUpTo(Number.MAX_SAFE_INTEGER))
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay query uptime',
@@ -44,28 +44,28 @@ async function run(
   payload: string | undefined,
   { node, tag, ack, relay, timeout, min = 0, ...options }: QueryCommandOptions,
 ): Promise<void> {
-  const { client, output } = contextOf(options)
-  const whom = { ...(node.length === 0 ? {} : { nodes: node }), tags: Object.fromEntries(tagPairs(tag)) }
-  const how = {
+  const { client, output } = createContext(options)
+  const filter = { ...(node.length === 0 ? {} : { nodes: node }), tags: Object.fromEntries(tagPairs(tag)) }
+  const queryOptions = {
     ack,
     ...(relay === undefined ? {} : { relay }),
     ...(timeout === undefined ? {} : { timeoutMs: timerMs(timeout) }),
   }
-  for await (const line of client.query(name, await readPayload(payload), { ...whom, ...how })) {
+  for await (const line of client.query(name, await readPayload(payload), { ...filter, ...queryOptions })) {
     print(output, line)
     if (line.type !== 'summary') continue
     if (line.responded.length >= min) return
-    throw new CliError(EXIT.partial, `${line.responded.length} members answered, not ${min}`)
+    throw new CliError(EXIT.partial, `${line.responded.length} members responded, expected at least ${min}`)
   }
-  throw new CliError(EXIT.unreachable, `the agent on ${client.address} has ended`)
+  throw new CliError(EXIT.unreachable, `the agent on ${client.address} has stopped`)
 }
 
-/** Data is the answers alone; who has not answered is said beside. */
-function print(output: Output, line: QueryAnswerLine): void {
+/** Prints responses to standard output, and the summary to standard error. */
+function print(output: Output, line: QueryResponseLine): void {
   if (output.mode === 'json') output.json(line)
   else if (line.type === 'summary') process.stderr.write(`${describeSummary(line)}\n`)
   else if (line.type === 'response') {
-    const [from = '', text = ''] = [line.from, line.text ?? `(${line.payload})`].map(visible)
+    const [from = '', text = ''] = [line.from, line.text ?? `(${line.payload})`].map(escapeForTerminal)
     output.line(
       output.mode === 'tsv' ? `${from}\t${text}` : `${pc.dim(`${line.afterMs.toFixed(1)} ms`)} ${from}: ${text}`,
     )
@@ -74,11 +74,11 @@ function print(output: Output, line: QueryAnswerLine): void {
 
 function describeSummary({ asked, responded, acked, silent }: QuerySummary): string {
   const others = [
-    ['have it and said nothing', acked],
-    ['did not answer', silent],
+    ['only acknowledged', acked],
+    ['did not respond', silent],
   ] as const
   const rest = others
     .filter(([, names]) => names.length > 0)
-    .map(([what, names]) => `; ${names.length} ${what}: ${names.map(visible).join(', ')}`)
-  return `${responded.length} of ${asked.length} answered${rest.join('')}`
+    .map(([outcome, names]) => `; ${names.length} ${outcome}: ${names.map(escapeForTerminal).join(', ')}`)
+  return `${responded.length} of ${asked.length} responded${rest.join('')}`
 }

@@ -1,11 +1,11 @@
 import { Command } from 'commander'
-import type { QueryAnswerLine } from '../../index.ts'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import type { QuerySummary } from '../../../../hearsay/src/node/queries/query-api.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import type { QuerySummary } from 'hearsay'
+import { escapeForTerminal } from 'hearsay/internal/base'
+import type { QueryResponseLine } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { timerMs, timerSeconds } from '../numbers.ts'
+import { durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import type { Output } from '../output/output.ts'
 
 interface ReachOptions extends ClientOptions {
@@ -15,56 +15,60 @@ interface ReachOptions extends ClientOptions {
 /** `hearsay reach`. */
 export function reachCommand(): Command {
   const command = new Command('reach')
-    .description(
-      'asks all members whether they are there, as "serf reachability", and says what it means if some are not',
-    )
-    .option('--timeout <S>', 'how long they may take; default 3.2 up to nine members', timerSeconds)
+    .description('test that all members are reachable, like "serf reachability", and explain failures')
+    .option('--timeout <DURATION>', durationHelp('response timeout, by default 3.2s for up to 9 members'), timerSeconds)
     .action(run)
-  return examples(addClientOptions(command), ['hearsay reach', 'hearsay reach --timeout 1 --json'])
+  return examples(addClientOptions(command), ['hearsay reach', 'hearsay reach --timeout 1s --json'])
 }
 
 async function run({ timeout, ...options }: ReachOptions): Promise<void> {
-  const { client, output } = contextOf(options)
+  const { client, output } = createContext(options)
   const { members } = await client.members()
-  const how = timeout === undefined ? {} : { timeoutMs: timerMs(timeout) }
-  const answers = new Map<string, number>()
-  for await (const line of client.query('_serf_ping', new Uint8Array(0), how)) {
+  const timing = timeout === undefined ? {} : { timeoutMs: timerMs(timeout) }
+  const latencies = new Map<string, number>()
+  for await (const line of client.query('_serf_ping', new Uint8Array(0), timing)) {
     if (output.mode === 'json') output.json(line)
     if (line.type === 'summary') {
       const known = members.map(({ name }) => name)
-      return judge(output, line, answers, known)
+      return report(output, line, latencies, known)
     }
-    answers.set(line.from, line.afterMs)
+    latencies.set(line.from, line.afterMs)
   }
-  throw new CliError(EXIT.unreachable, `the agent on ${client.address} has ended`)
+  throw new CliError(EXIT.unreachable, `the agent on ${client.address} has stopped`)
 }
 
-/** @throws CliError unless all have answered */
-function judge(
+/** Prints the results. @throws {CliError} If a member did not respond. */
+function report(
   output: Output,
-  { asked, silent }: Pick<Extract<QueryAnswerLine, { type: 'summary' }>, keyof QuerySummary>,
-  answers: ReadonlyMap<string, number>,
+  { asked, silent }: Pick<Extract<QueryResponseLine, { type: 'summary' }>, keyof QuerySummary>,
+  latencies: ReadonlyMap<string, number>,
   known: readonly string[],
 ): void {
   if (output.mode !== 'json') {
-    const rows = asked.map((name) => [name, answers.has(name) ? `${answers.get(name)?.toFixed(1)} ms` : 'no answer'])
+    const rows = asked.map((name) => [
+      name,
+      latencies.has(name) ? `${latencies.get(name)?.toFixed(1)} ms` : 'no response',
+    ])
     output.rows(['MEMBER', 'AFTER'], rows)
   }
-  const strangers = asked.filter((name) => !known.includes(name))
-  if (strangers.length > 0) {
-    const why = 'they have come this moment, or this agent does not hear of them'
-    process.stderr.write(`${visible(strangers.join(', '))} answered, but are no members here: ${why}\n`)
+  const unlisted = asked.filter((name) => !known.includes(name))
+  if (unlisted.length > 0) {
+    const reason = 'they have just joined, or this agent is missing membership updates'
+    process.stderr.write(
+      `${escapeForTerminal(unlisted.join(', '))} responded, but are not in the member list: ${reason}\n`,
+    )
   }
-  if (silent.length > 0) throw new CliError(EXIT.partial, describeSilence(asked.length, silent.map(visible)))
-  process.stderr.write(`all ${asked.length} members that are there have answered\n`)
+  if (silent.length > 0)
+    throw new CliError(EXIT.partial, explainMissingResponses(asked.length, silent.map(escapeForTerminal)))
+  process.stderr.write(`all ${asked.length} live members responded\n`)
 }
 
-/** What it means depends on how many are silent. */
-function describeSilence(asked: number, silent: readonly string[]): string {
-  const found = `${asked - silent.length} of ${asked} answered; nothing came from ${silent.join(', ')}`
-  const meaning =
+/** Describes the likely cause, which depends on how many members did not respond. */
+function explainMissingResponses(asked: number, silent: readonly string[]): string {
+  const summary = `${asked - silent.length} of ${asked} responded; no response from ${silent.join(', ')}`
+  const explanation =
     silent.length === asked - 1
-      ? 'only this node itself answers: its address may not be the one that others reach it at, or UDP is blocked on this host'
-      : 'the question spreads through others, but answers come straight: those members are gone, or UDP from them to this node is blocked (firewall, NAT, a wrong advertise address)'
-  return `${found}\n${meaning}\nsee "hearsay why ${silent[0]}" and "hearsay doctor"`
+      ? 'only this node responded: its advertised address may be wrong, or UDP is blocked on this host'
+      : 'queries spread by gossip, but responses are sent directly: those members are down, or UDP from them to this node is blocked (firewall, NAT, a wrong advertise address)'
+  return `${summary}\n${explanation}\nsee "hearsay why ${silent[0]}" and "hearsay doctor"`
 }

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 
 interface RemoveCommandOptions extends ClientOptions {
@@ -10,16 +10,16 @@ interface RemoveCommandOptions extends ClientOptions {
 /** `hearsay remove`. */
 export function removeCommand(): Command {
   const command = new Command('remove')
-    .description('tells the cluster that a failed member will not come back; ends when that is told')
-    .argument('<NODE>', 'its name')
-    .option('--prune', 'every member forgets it at once')
-    .option('--force', 'even if it seems to be alive; if it is, it stays')
+    .description('remove a failed member that will not return, and wait until that has been broadcast')
+    .argument('<NODE>', 'member name')
+    .option('--prune', 'delete the member from all member lists immediately')
+    .option('--force', 'proceed even if the member appears alive; a live member refutes the removal')
     .action(run)
   return examples(addClientOptions(command), ['hearsay remove web-3', 'hearsay remove web-3 --prune'])
 }
 
 async function run(name: string, { prune = false, force = false, ...options }: RemoveCommandOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.remove(name, { prune, force })
-  if (output.mode === 'json') output.json(answer)
+  const { client, output } = createContext(options)
+  const response = await client.remove(name, { prune, force })
+  if (output.mode === 'json') output.json(response)
 }

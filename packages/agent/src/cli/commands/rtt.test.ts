@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
-import type { ProgramEnd } from '../../../../../test/support/run-program.ts'
+import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { type Agent, type CoordinatesAnswer, createAgent, type RttAnswer } from '../../index.ts'
+import { type Agent, type CoordinatesResponse, createAgent, type RttResponse } from '../../index.ts'
 
 const agents: Agent[] = []
 
@@ -23,43 +23,43 @@ afterAll(async () => {
   await Promise.all(agents.map((agent) => agent.close()))
 })
 
-function ask(args: readonly string[], isTerminal = false): Promise<ProgramEnd> {
+function rtt(args: readonly string[], isTerminal = false): Promise<ProgramResult> {
   return runCli(['rtt', ...args, '--http', agents[0]?.httpAddress ?? ''], { isTerminal })
 }
 
 describe('hearsay rtt', () => {
-  it('prints the estimate between two members, or one and the agent', async () => {
-    expect(await ask(['b', 'c'])).toMatchObject({
+  it('prints the estimate between two members, or between a member and the agent', async () => {
+    expect(await rtt(['b', 'c'])).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/^b\tc\t\d+\.\d{3}\n$/),
       stderr: '',
     })
-    expect((await ask(['b'])).stdout).toMatch(/^b\ta\t\d+\.\d{3}\n$/)
-    expect((await ask(['b', 'c'], true)).stdout).toMatch(/^b +c +\d+\.\d{3} ms$/m)
-    const answer = JSON.parse((await ask(['b', '--json'])).stdout) as RttAnswer
-    expect(answer).toEqual({ schema: 1, a: 'b', b: 'a', rttMs: expect.any(Number) })
+    expect((await rtt(['b'])).stdout).toMatch(/^b\ta\t\d+\.\d{3}\n$/)
+    expect((await rtt(['b', 'c'], true)).stdout).toMatch(/^b +c +\d+\.\d{3} ms$/m)
+    const response = JSON.parse((await rtt(['b', '--json'])).stdout) as RttResponse
+    expect(response).toEqual({ schema: 1, a: 'b', b: 'a', rttMs: expect.any(Number) })
   })
 
-  it('prints every pair: a matrix on a terminal, else a row each', async () => {
-    const rows = (await ask(['--all'])).stdout.trim().split('\n')
+  it('prints all pairs: as a matrix on a terminal, otherwise as rows', async () => {
+    const rows = (await rtt(['--all'])).stdout.trim().split('\n')
     expect(rows.map((row) => row.split('\t').slice(0, 2).join(''))).toEqual(['ab', 'ac', 'bc'])
-    const [header, first] = (await ask(['--all'], true)).stdout.split('\n')
+    const [header, first] = (await rtt(['--all'], true)).stdout.split('\n')
     expect(header).toMatch(/^MS +a +b +c$/)
     expect(first).toMatch(/^a +\d+\.\d +\d+\.\d$/)
-    const { pairs } = JSON.parse((await ask(['--all', '--json'])).stdout) as { pairs: RttAnswer[] }
+    const { pairs } = JSON.parse((await rtt(['--all', '--json'])).stdout) as { pairs: RttResponse[] }
     expect(pairs).toHaveLength(3)
   })
 
-  it('says whose coordinate is not known, and what it wants', async () => {
-    const unknown = await ask(['b', 'nobody'])
+  it('reports an unknown coordinate and invalid arguments', async () => {
+    const unknown = await rtt(['b', 'x'])
     expect([unknown.code, unknown.stdout]).toEqual([3, ''])
-    expect(unknown.stderr).toContain('no coordinate of nobody is known')
-    for (const wrong of [[], ['a', '--all']]) expect((await ask(wrong)).code).toBe(2)
+    expect(unknown.stderr).toContain('no coordinate is known for x')
+    for (const invalid of [[], ['a', '--all']]) expect((await rtt(invalid)).code).toBe(2)
   })
 
-  it('has the coordinates from the agent', async () => {
-    const answer = await fetch(`http://${agents[0]?.httpAddress}/v1/hearsay/coordinates`)
-    const { coordinates } = (await answer.json()) as CoordinatesAnswer
+  it('gets the coordinates from the agent', async () => {
+    const response = await fetch(`http://${agents[0]?.httpAddress}/v1/hearsay/coordinates`)
+    const { coordinates } = (await response.json()) as CoordinatesResponse
     expect(coordinates.map(({ name, vec }) => [name, vec.length])).toEqual([
       ['a', 8],
       ['b', 8],

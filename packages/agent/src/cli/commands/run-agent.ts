@@ -1,3 +1,5 @@
+import { HearsayError } from 'hearsay'
+import { OptionError } from 'hearsay/internal/base'
 import {
   type AdjustableLogger,
   type Agent,
@@ -9,20 +11,18 @@ import {
   logOptions,
   openLog,
 } from '../../index.ts'
-import { OptionError } from '../../../../hearsay/src/base/option-error.ts'
-import { HearsayError } from '../../../../hearsay/src/node/errors.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
-import { tellServiceManager } from '../service-manager.ts'
-import { type CollectedFlags, givenFlags } from './agent-flags.ts'
+import { notifyServiceManager } from '../service-manager.ts'
+import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
 
-/** A leave that takes longer is not waited for, ms. */
-const LEAVE_LIMIT_MS = 10_000
+/** The process exits if a graceful leave takes longer than this, in milliseconds. */
+const LEAVE_TIMEOUT_MS = 10_000
 
-/** Runs an agent until somebody ends it. @throws CliError */
+/** Runs an agent until it is stopped. @throws {CliError} */
 export async function runAgent(file: string | undefined, collected: CollectedFlags): Promise<void> {
   const { options, logger } = await configure(file, collected)
   const starting = startAgent(options)
-  endOnSignals(starting, logger)
+  leaveOnSignals(starting, logger)
   const agent = await starting
   const { node } = agent
   logger.info(
@@ -30,11 +30,11 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
     'agent started',
   )
   process.send?.({ address: node.address, http: agent.httpAddress ?? '' })
-  endWithParent(agent)
+  stopWithParent(agent)
   reloadOnSignal(agent, logger)
-  tellSystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
-  await agent.ended
-  logger.info({ member: node.name }, 'agent ended')
+  notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
+  await agent.closed
+  logger.info({ member: node.name }, 'agent stopped')
 }
 
 async function configure(
@@ -42,7 +42,7 @@ async function configure(
   collected: CollectedFlags,
 ): Promise<{ options: AgentOptions; logger: AdjustableLogger }> {
   try {
-    const sources = { flags: givenFlags(collected), environment: process.env, file }
+    const sources = { flags: flagsBySetting(collected), environment: process.env, file }
     const { config, settings, warnings } = await LiveConfig.load(sources)
     const options = agentOptions(settings)
     const logger = openLog(logOptions(settings))
@@ -59,40 +59,40 @@ async function startAgent(options: AgentOptions): Promise<Agent> {
     return await createAgent(options)
   } catch (error) {
     if (error instanceof OptionError) throw new CliError(EXIT.usage, error.message, { cause: error })
-    if (error instanceof HearsayError) throw new CliError(EXITS[error.code] ?? EXIT.usage, error.message)
+    if (error instanceof HearsayError) throw new CliError(EXIT_CODES[error.code] ?? EXIT.usage, error.message)
     throw error
   }
 }
 
-/** What is not the command line's fault. */
-const EXITS: Readonly<Record<string, number>> = {
+/** Exit codes of startup errors that are not usage errors. */
+const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_PORT_IN_USE: EXIT.failed,
   ERR_NO_ADVERTISE: EXIT.failed,
   ERR_INSECURE_BIND: EXIT.refused,
 }
 
-/** A parent that gave us a channel (as `hearsay up` does) takes us with it, whatever ends it. */
-function endWithParent(agent: Agent): void {
+/** Stops the agent when a parent with an IPC channel, such as `hearsay up`, exits for any reason. */
+function stopWithParent(agent: Agent): void {
   if (process.channel === undefined) return
   process.channel?.unref()
   process.once('disconnect', () => void agent.close())
 }
 
 /**
- * The first signal leaves the cluster, so that nobody takes it for a failure; the second does not wait. Others may know the
- * agent before it is done with starting, so signals are heeded from then on.
+ * Leaves the cluster gracefully on the first signal, and exits immediately on the second. Peers may learn of the agent
+ * before startup completes, so the handlers are installed before then.
  */
-function endOnSignals(starting: Promise<Agent>, logger: AdjustableLogger): void {
+function leaveOnSignals(starting: Promise<Agent>, logger: AdjustableLogger): void {
   let isLeaving = false
   const onSignal = (signal: NodeJS.Signals): void => {
     if (isLeaving) process.exit(EXIT.interrupted)
     isLeaving = true
     logger.info({ signal }, 'leaving the cluster')
-    tellSystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
-    setTimeout(() => process.exit(EXIT.failed), LEAVE_LIMIT_MS).unref()
+    notifySystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
+    setTimeout(() => process.exit(EXIT.failed), LEAVE_TIMEOUT_MS).unref()
     void starting.then(
       (agent) => agent.leave(),
-      () => {}, // told by who waits for it
+      () => {}, // reported by runAgent()
     )
   }
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, onSignal)
@@ -101,12 +101,12 @@ function endOnSignals(starting: Promise<Agent>, logger: AdjustableLogger): void 
 function reloadOnSignal(agent: Agent, logger: AdjustableLogger): void {
   process.on('SIGHUP', () => {
     agent.reload().then(
-      (reloaded) => logger.info(reloaded, 'the configuration was read again'),
-      (error: Error) => logger.error({ reason: error.message }, 'the new configuration was refused, the old one holds'),
+      (reloaded) => logger.info(reloaded, 'configuration reloaded'),
+      (error: Error) => logger.error({ reason: error.message }, 'reload failed, keeping the previous configuration'),
     )
   })
 }
 
-function tellSystemd(logger: AdjustableLogger, ...states: readonly string[]): void {
-  tellServiceManager(states, (reason) => logger.warn({ reason }, 'systemd could not be told'))
+function notifySystemd(logger: AdjustableLogger, ...states: readonly string[]): void {
+  notifyServiceManager(states, (reason) => logger.warn({ reason }, 'could not notify systemd'))
 }

@@ -1,89 +1,89 @@
 import { Command } from 'commander'
-import type { StatusAnswer, StoreLine } from '../../index.ts'
-import { durationText } from '../../../../hearsay/src/base/duration-text.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { formatDurationUnits } from 'hearsay/internal/base'
+import type { StatusResponse, StoreLine } from '../../index.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { timeOfDay } from '../output/describe.ts'
-import { describeLink, describeStanding } from '../output/describe-partition.ts'
+import { describeLink, describeQuorum } from '../output/describe-partition.ts'
 
 /** `hearsay status`. */
 export function statusCommand(): Command {
   const command = new Command('status')
-    .description('how the cluster and its stores stand: members, partitions, differences, warnings')
+    .description('summarize the cluster: members, partitions, keys, stores and warnings')
     .action(run)
-  return examples(addClientOptions(command), ['hearsay status', 'hearsay status --json | jq .partition.standing'])
+  return examples(addClientOptions(command), ['hearsay status', 'hearsay status --json | jq .partition.quorumStatus'])
 }
 
 async function run(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.status()
-  if (output.mode === 'json') output.json(answer)
-  else output.rows([], factsOf(answer))
+  const { client, output } = createContext(options)
+  const response = await client.status()
+  if (output.mode === 'json') output.json(response)
+  else output.rows([], statusRows(response))
 }
 
-function factsOf(status: StatusAnswer): string[][] {
+function statusRows(status: StatusResponse): string[][] {
   return [
-    ['node', `${status.name} on ${status.address}, up ${durationText(status.uptimeMs)}`],
-    ['health', status.health === 0 ? '0 (well)' : `${status.health} (doubts itself)`],
+    ['node', `${status.name} on ${status.address}, up ${formatDurationUnits(status.uptimeMs)}`],
+    ['health', status.health === 0 ? '0 (healthy)' : `${status.health} (degraded)`],
     ['members', describeMembers(status)],
     ['partition', describePartition(status)],
-    ...(status.partition?.cuts ?? []).map((link) => ['cut link', describeLink(link)]),
-    ...keyFacts(status.keys),
-    ...status.stores.flatMap(storeFacts),
+    ...(status.partition?.brokenLinks ?? []).map((link) => ['broken link', describeLink(link)]),
+    ...keyRows(status.keys),
+    ...status.stores.flatMap(storeRows),
     ...status.warnings.map((warning) => ['warning', describeWarning(warning)]),
   ]
 }
 
-/** "4 alive, 1 failed: web-3". */
-function describeMembers({ members: { alive = [], ...others } }: StatusAnswer): string {
+/** Returns, for example, "4 alive, 1 failed: web-3". */
+function describeMembers({ members: { alive = [], ...others } }: StatusResponse): string {
   const rest = Object.entries(others).map(([status, names]) => `${names.length} ${status}: ${names.join(' ')}`)
   return [`${alive.length} alive`, ...rest].join(', ')
 }
 
-function describePartition({ partition }: StatusAnswer): string {
-  if (partition === null) return 'not watched'
-  return `${describeStanding(partition)}; ${partition.mayWrite ? 'may write' : 'read-only'}`
+function describePartition({ partition }: StatusResponse): string {
+  if (partition === null) return 'detection disabled'
+  return `${describeQuorum(partition)}; ${partition.mayWrite ? 'may write' : 'read-only'}`
 }
 
-/** An agent of before has none of this. */
-function keyFacts({ ring, retiring }: StatusAnswer['keys'] = { ring: [], retiring: null }): string[][] {
+/** Older agents omit `keys`. */
+function keyRows({ ring, retiring }: StatusResponse['keys'] = { ring: [], retiring: null }): string[][] {
   const [primary, ...others] = ring
   if (primary === undefined) return [['keys', 'none: not encrypted']]
-  const also = others.length === 0 ? '' : `, others that can be read: ${others.join(' ')}`
+  const also = others.length === 0 ? '' : `, also accepted: ${others.join(' ')}`
   if (retiring === null) return [['keys', `${primary}${also}`]]
   const names = Object.keys(retiring.awaited)
-  const until = names.length === 0 ? 'all have answered' : `these have the new one: ${names.join(' ')}`
+  const until = names.length === 0 ? 'all members have responded' : `these members have the new key: ${names.join(' ')}`
   return [
     ['keys', `${primary}${also}`],
     ['old keys', `${retiring.keys.join(' ')} will be removed when ${until}`],
   ]
 }
 
-/** Whose key is not known, for example, is said by the peer alone. */
-function describeWarning({ at, code, message, peer }: StatusAnswer['warnings'][number]): string {
+/** Appends the peer unless the message already names it. */
+function describeWarning({ at, code, message, peer }: StatusResponse['warnings'][number]): string {
   const from = peer === undefined || message.includes(peer) ? '' : ` (${peer})`
   return `${timeOfDay(at)} ${code}: ${message}${from}`
 }
 
-function storeFacts({ name, size, digest, partners, comparison, differing }: StoreLine): string[][] {
-  const facts = [
+function storeRows({ name, size, digest, peers, comparison, divergent }: StoreLine): string[][] {
+  const summary = [
     `${size} keys`,
     `digest ${digest.slice(0, DIGEST_DIGITS)}`,
-    `others that have it: ${partners.length}`,
+    `peers: ${peers.length}`,
     describeComparison(comparison),
   ]
-  const differences = differing.map(
-    ({ with: member, missingHere, missingThere, since }) =>
-      `differs from ${member} in ${missingHere + missingThere} records since ${timeOfDay(since)}`,
+  const differences = divergent.map(
+    ({ with: member, missingLocally, missingRemotely, since }) =>
+      `differs from ${member} in ${missingLocally + missingRemotely} records since ${timeOfDay(since)}`,
   )
-  return [facts.join(', '), ...differences].map((fact) => [`store ${name}`, fact])
+  return [summary.join(', '), ...differences].map((text) => [`store ${name}`, text])
 }
 
 function describeComparison(comparison: StoreLine['comparison']): string {
   if (comparison === null) return 'not compared yet'
-  const { with: member, at, missingHere, missingThere } = comparison
-  return `${missingHere + missingThere === 0 ? 'equal to' : 'not equal to'} that of ${member} at ${timeOfDay(at)}`
+  const { with: member, at, missingLocally, missingRemotely } = comparison
+  return `${missingLocally + missingRemotely === 0 ? 'in sync with' : 'out of sync with'} ${member} at ${timeOfDay(at)}`
 }
 
-/** Enough to tell two copies apart by eye. */
+/** Enough digits to compare two digests by eye. */
 const DIGEST_DIGITS = 12

@@ -9,8 +9,8 @@ import { deleteCommand, setCommand } from '../store/write.ts'
 
 /** `hearsay store`. */
 export function storeCommand(): Command {
-  const command = new Command('store').description('reads and writes a replicated store, and compares its copies')
-  const subs = [
+  const command = new Command('store').description('read, write and compare replicated key-value stores')
+  const subcommands = [
     getCommand(),
     setCommand(),
     deleteCommand(),
@@ -19,11 +19,11 @@ export function storeCommand(): Command {
     diffCommand(),
     repairCommand(),
   ]
-  for (const sub of subs) command.addCommand(sub)
+  for (const subcommand of subcommands) command.addCommand(subcommand)
   return examples(command, [
     'hearsay store set stock/apples 12',
     'hearsay store get stock/apples',
     'hearsay store ls stock/',
-    'hearsay store diff web-2          in which keys its copy differs',
+    'hearsay store diff web-2          list the keys that differ on web-2',
   ])
 }

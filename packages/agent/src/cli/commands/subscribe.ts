@@ -1,35 +1,39 @@
 import { Command, Option } from 'commander'
 import pc from 'picocolors'
+import type { OrderName, OverflowPolicy } from 'hearsay'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import type { TopicLine } from '../../index.ts'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import { type OrderName, ORDERS, SLOW_POLICIES, type SlowPolicy } from '../../../../hearsay/src/node/topic-api.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { follow } from '../follow.ts'
 import { examples } from '../help.ts'
-import { countUpTo, timerSeconds } from '../numbers.ts'
+import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
 import type { Output } from '../output/output.ts'
 
 interface SubscribeOptions extends ClientOptions {
   readonly order: OrderName
-  readonly slow: SlowPolicy
+  readonly overflow: OverflowPolicy
   readonly count?: number
   readonly seconds?: number
 }
 
+// Repeated here, because importing the library's lists would load the whole library.
+const ORDERS: readonly OrderName[] = ['none', 'sender', 'causal']
+const OVERFLOW_POLICIES: readonly OverflowPolicy[] = ['drop', 'block']
+
 /** `hearsay subscribe`. */
 export function subscribeCommand(): Command {
   const command = new Command('subscribe')
-    .description('shows what is published on a topic, from now on')
-    .argument('<TOPIC>', 'which topic')
-    .addOption(new Option('--order <ORDER>', 'in which messages come').choices(ORDERS).default('sender'))
+    .description('print the messages published to a topic from now on')
+    .argument('<TOPIC>', 'topic name')
+    .addOption(new Option('--order <ORDER>', 'delivery order').choices(ORDERS).default('sender'))
     .addOption(
-      new Option('--slow <POLICY>', 'if you read too slowly: lose messages, or block who publishes them')
-        .choices(SLOW_POLICIES)
-        .default('lose'),
+      new Option('--overflow <POLICY>', 'when this subscriber falls behind: drop messages, or block the publishers')
+        .choices(OVERFLOW_POLICIES)
+        .default('drop'),
     )
-    .option('--count <N>', 'end after so many messages', countUpTo(Number.MAX_SAFE_INTEGER))
-    .option('--seconds <S>', 'end after so many seconds', timerSeconds)
+    .option('--count <N>', 'exit after this many messages', countUpTo(Number.MAX_SAFE_INTEGER))
+    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay subscribe orders',
@@ -38,27 +42,28 @@ export function subscribeCommand(): Command {
   ])
 }
 
-async function run(topic: string, { order, slow, count, seconds, ...options }: SubscribeOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const messages = (limit?: AbortSignal): AsyncIterable<TopicLine> => client.subscribe({ topic, order, slow }, limit)
+async function run(topic: string, { order, overflow, count, seconds, ...options }: SubscribeOptions): Promise<void> {
+  const { client, output } = createContext(options)
+  const messages = (limit?: AbortSignal): AsyncIterable<TopicLine> =>
+    client.subscribe({ topic, order, overflow }, limit)
   await follow(client, messages, { count, seconds }, (line) => {
     print(output, line)
     return line.type === 'message'
   })
 }
 
-/** Data is the messages alone; what is missing among them is said beside. */
+/** Prints messages to standard output, and gaps to standard error. */
 function print(output: Output, line: TopicLine): void {
   if (output.mode === 'json') output.json(line)
   else if (line.type === 'gap') process.stderr.write(`${describeGap(line.gap)}\n`)
   else {
     const { id, from, text, payload } = line.message
-    const cells = [id, from, text ?? `(${payload})`].map(visible)
+    const cells = [id, from, text ?? `(${payload})`].map(escapeForTerminal)
     output.line(output.mode === 'tsv' ? cells.join('\t') : `${pc.dim(timeOfDay(line.at))} ${cells[1]}: ${cells[2]}`)
   }
 }
 
 function describeGap({ from, missed, reason }: Extract<TopicLine, { readonly type: 'gap' }>['gap']): string {
-  const whose = from === null || from === '' ? '' : ` of ${visible(from)}`
-  return `${missed} messages${whose} were missed: ${reason === 'slow' ? 'they came too fast' : 'nobody has them any more'}`
+  const origin = from === null || from === '' ? '' : ` from ${escapeForTerminal(from)}`
+  return `missed ${missed} messages${origin}: ${reason === 'slow' ? 'the subscriber was too slow' : 'no peer retains them'}`
 }

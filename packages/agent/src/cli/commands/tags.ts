@@ -1,7 +1,7 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { collect, tagPairs } from '../repeated.ts'
+import { collect, tagPairs } from '../repeatable-options.ts'
 
 interface TagsOptions extends ClientOptions {
   readonly set: readonly string[]
@@ -11,18 +11,18 @@ interface TagsOptions extends ClientOptions {
 /** `hearsay tags`. */
 export function tagsCommand(): Command {
   const command = new Command('tags')
-    .description('the agent’s own tags; changes them, and tells the cluster')
-    .option('--set <KEY=VALUE>', 'sets a tag, and leaves the others; may be repeated', collect, [])
-    .option('--delete <KEY>', 'deletes a tag, if it is there; may be repeated', collect, [])
+    .description('show or change the agent’s tags')
+    .option('--set <KEY=VALUE>', 'set a tag and keep the others; repeatable', collect, [])
+    .option('--delete <KEY>', 'delete a tag if it exists; repeatable', collect, [])
     .action(run)
   return examples(addClientOptions(command), ['hearsay tags', 'hearsay tags --set role=web --delete canary'])
 }
 
 async function run({ set, delete: unwanted, ...options }: TagsOptions): Promise<void> {
-  const { client, output } = contextOf(options)
+  const { client, output } = createContext(options)
   const changes = { set: Object.fromEntries(tagPairs(set, '--set')), delete: unwanted }
-  const answer = await (set.length + unwanted.length === 0 ? client.tags() : client.changeTags(changes))
-  if (output.mode === 'json') return output.json(answer)
-  const rows = Object.entries(answer.tags).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  const response = await (set.length + unwanted.length === 0 ? client.tags() : client.changeTags(changes))
+  if (output.mode === 'json') return output.json(response)
+  const rows = Object.entries(response.tags).toSorted(([a], [b]) => (a < b ? -1 : 1))
   output.rows(['TAG', 'VALUE'], rows)
 }

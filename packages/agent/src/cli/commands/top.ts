@@ -1,15 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command, Option } from 'commander'
 import type { AgentClient } from '../agent-client.ts'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { countUpTo } from '../numbers.ts'
-import { createScreen } from '../output/screen.ts'
 import { terminalSize } from '../output/terminal-size.ts'
-import { type Load, loadBetween, type Reading, type Sort, SORTS } from '../top/load.ts'
+import { type Load, loadBetween, type StatsSample, type Sort, SORTS } from '../top/load.ts'
 import { renderTop } from '../top/top-view.ts'
-import { readKeys } from '../up/steering.ts'
+import { readKeys } from '../up/keyboard-controls.ts'
 
 interface TopOptions extends ClientOptions {
   readonly sort: Sort
@@ -21,15 +20,15 @@ const INTERVAL_MS = 1000
 /** `hearsay top`. */
 export function topCommand(): Command {
   const command = new Command('top')
-    .description('how busy the agent is, and who answers it slowly, live')
-    .addOption(new Option('--sort <BY>', 'which members come first').choices(SORTS).default('rtt'))
-    .option('--count <N>', 'end after so many seconds', countUpTo(Number.MAX_SAFE_INTEGER))
+    .description('show the agent’s load and probe times, live')
+    .addOption(new Option('--sort <BY>', 'sort order of the members').choices(SORTS).default('rtt'))
+    .option('--count <N>', 'exit after this many updates, one per second', countUpTo(Number.MAX_SAFE_INTEGER))
     .action(run)
   return examples(addClientOptions(command), ['hearsay top', 'hearsay top --json --count 10 | jq .packetsSent'])
 }
 
 async function run({ sort, count = Infinity, ...options }: TopOptions): Promise<void> {
-  const { client, output } = contextOf(options)
+  const { client, output } = createContext(options)
   if (output.mode === 'json')
     return watch(
       client,
@@ -38,25 +37,26 @@ async function run({ sort, count = Infinity, ...options }: TopOptions): Promise<
       (load) => output.json(load),
     )
   if (output.mode === 'tsv') throw new CliError(EXIT.usage, 'top needs a terminal, or --json')
+  const { createScreen } = await import('../output/screen.ts')
   const screen = createScreen(process.stdout)
-  const end = new AbortController()
-  let by = sort
+  const quit = new AbortController()
+  let sortKey = sort
   const stopKeys = process.stdin.isTTY
     ? readKeys(({ name = '', ctrl = false }) => {
-        if (name === 'q' || (ctrl && name === 'c')) end.abort()
-        by = SORTS.find((one) => one.startsWith(name) && name !== '') ?? by
+        if (name === 'q' || (ctrl && name === 'c')) quit.abort()
+        sortKey = SORTS.find((key) => key.startsWith(name) && name !== '') ?? sortKey
       })
     : () => {}
   try {
-    const draw = (load: Load): void => screen(renderTop(load, by, terminalSize(process.stdout).rows))
-    await watch(client, count, () => by, draw, end.signal)
+    const draw = (load: Load): void => screen(renderTop(load, sortKey, terminalSize(process.stdout).rows))
+    await watch(client, count, () => sortKey, draw, quit.signal)
   } finally {
     stopKeys()
     screen.done()
   }
 }
 
-/** Reads the agent each second and shows what has happened since, until the count or the signal. */
+/** Polls the agent every second and shows the load, until `count` is reached or the signal aborts. */
 async function watch(
   client: AgentClient,
   count: number,
@@ -74,7 +74,7 @@ async function watch(
   }
 }
 
-async function read(client: AgentClient): Promise<Reading> {
+async function read(client: AgentClient): Promise<StatsSample> {
   const [stats, { members }] = await Promise.all([client.stats(), client.probes()])
   return { atMs: performance.now(), stats, probes: members }
 }

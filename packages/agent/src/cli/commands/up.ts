@@ -1,21 +1,19 @@
 import { randomBytes } from 'node:crypto'
 import { Command, Option } from 'commander'
 import pc from 'picocolors'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import { PROFILES } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { onEndSignals } from '../end-signals.ts'
+import { escapeForTerminal } from 'hearsay/internal/base'
+import { onTerminationSignals } from '../termination-signals.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { countUpTo, timerMs, timerSeconds } from '../numbers.ts'
+import { countUpTo, durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
-import { createScreen } from '../output/screen.ts'
 import { terminalSize } from '../output/terminal-size.ts'
 import { renderView } from '../up/live-view.ts'
 import { LocalCluster } from '../up/local-cluster.ts'
 import { RecentEvents } from '../up/recent-events.ts'
-import { readKeys, Steering } from '../up/steering.ts'
+import { readKeys, KeyboardControls } from '../up/keyboard-controls.ts'
 import { describeLine } from '../up/up-line.ts'
-import { Warden } from '../up/warden.ts'
+import { AgentSupervisor } from '../up/supervisor.ts'
 
 interface UpOptions {
   readonly nodes: number
@@ -26,37 +24,39 @@ interface UpOptions {
   readonly json?: boolean
 }
 
+// Repeated here, because importing the library's list would load the whole library.
+const PROFILE_NAMES = ['lan', 'wan', 'local']
 const MAX_NODES = 50
-const REDRAW_MS = 200
-const STATE_MS = 1000
-/** A drill takes about this long in the lan profile, ms; with less time it is not begun. */
+const REDRAW_INTERVAL_MS = 200
+const STATE_INTERVAL_MS = 1000
+/** A drill takes about this long with the lan profile, in milliseconds. Shorter runs skip the drill. */
 const DRILL_MS = 15_000
 
 /** `hearsay up`. */
 export function upCommand(): Command {
   const command = new Command('up')
-    .description('runs a cluster of real agents on this machine and shows it as it lives')
-    .option('--nodes <N>', 'how many agents', countUpTo(MAX_NODES), 5)
-    .option('--seconds <S>', 'end after so many seconds', timerSeconds)
-    .addOption(new Option('--profile <NAME>', 'timing').choices(Object.keys(PROFILES)).default('lan'))
-    .option('--encrypt', 'with a random key')
-    .option('--no-drill', 'without a terminal: do not kill and restart an agent to show what happens')
-    .option('--json', 'one JSON object a line, for programs')
+    .description('run a local cluster of agent processes with a live view')
+    .option('--nodes <N>', 'number of agents', countUpTo(MAX_NODES), 5)
+    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
+    .addOption(new Option('--profile <NAME>', 'timing profile').choices(PROFILE_NAMES).default('lan'))
+    .option('--encrypt', 'encrypt traffic with a random key')
+    .option('--no-drill', 'without a terminal, skip the demonstration that kills and restarts an agent')
+    .option('--json', 'print one JSON object per line')
     .action(run)
   return examples(command, ['hearsay up', 'hearsay up --nodes 9 --encrypt', 'hearsay up --seconds 20 --json'])
 }
 
 async function run(options: UpOptions): Promise<void> {
-  const end = new AbortController()
-  const stop = (): void => end.abort()
-  const stopListening = onEndSignals(stop)
-  const limit = options.seconds === undefined ? undefined : setTimeout(stop, timerMs(options.seconds))
+  const quit = new AbortController()
+  const stop = (): void => quit.abort()
+  const stopListening = onTerminationSignals(stop)
+  const timeout = options.seconds === undefined ? undefined : setTimeout(stop, timerMs(options.seconds))
   const isLive = options.json !== true && process.stdout.isTTY && process.stdin.isTTY
   const cluster = new LocalCluster({ nodes: options.nodes, args: agentArguments(options) })
   try {
-    await (isLive ? runLive(cluster, end) : runUnattended(cluster, options, end))
+    await (isLive ? runLive(cluster, quit) : runUnattended(cluster, options, quit))
   } finally {
-    clearTimeout(limit)
+    clearTimeout(timeout)
     await cluster[Symbol.asyncDispose]()
     stopListening()
   }
@@ -67,26 +67,27 @@ function agentArguments({ profile, encrypt }: UpOptions): string[] {
   return ['--profile', profile, ...key]
 }
 
-/** In a terminal: a picture that keeps up, and keys. */
-async function runLive(cluster: LocalCluster, end: AbortController): Promise<void> {
+/** Shows the interactive view and handles key presses. */
+async function runLive(cluster: LocalCluster, quit: AbortController): Promise<void> {
+  const { createScreen } = await import('../output/screen.ts')
   const screen = createScreen(process.stdout)
   const recent = new RecentEvents()
-  const steering = new Steering(cluster, () => end.abort())
+  const controls = new KeyboardControls(cluster, () => quit.abort())
   const startedAt = performance.now()
   const draw = (): void => {
     const { rows: height, columns: width } = terminalSize(process.stdout)
     const elapsedMs = performance.now() - startedAt
-    screen(renderView({ members: cluster.state(), chosen: steering.chosen, recent, elapsedMs, height, width }))
+    screen(renderView({ members: cluster.state(), selected: controls.selected, recent, elapsedMs, height, width }))
   }
   cluster.on('line', (line) => recent.add(line))
   const stopKeys = readKeys((key) => {
-    steering.onKey(key)
+    controls.onKey(key)
     draw()
   })
-  const redraw = setInterval(draw, REDRAW_MS)
+  const redraw = setInterval(draw, REDRAW_INTERVAL_MS)
   try {
-    await startUnlessEnded(cluster, end.signal)
-    await ended(end.signal)
+    await startUnlessAborted(cluster, quit.signal)
+    await aborted(quit.signal)
   } finally {
     clearInterval(redraw)
     stopKeys()
@@ -94,44 +95,44 @@ async function runLive(cluster: LocalCluster, end: AbortController): Promise<voi
   }
 }
 
-/** Without a terminal: lines, and a drill, so that there is something to read. */
-async function runUnattended(cluster: LocalCluster, options: UpOptions, end: AbortController): Promise<void> {
+/** Prints one line per event, and runs a failure drill as a demonstration. Used when there is no terminal. */
+async function runUnattended(cluster: LocalCluster, options: UpOptions, quit: AbortController): Promise<void> {
   const isJson = options.json === true
   cluster.on('line', (line) => {
     if (isJson) process.stdout.write(`${JSON.stringify(line)}\n`)
     else if (line.type !== 'state')
-      process.stdout.write(`${pc.dim(timeOfDay(line.at))} ${visible(describeLine(line))}\n`)
+      process.stdout.write(`${pc.dim(timeOfDay(line.at))} ${escapeForTerminal(describeLine(line))}\n`)
   })
-  const states = isJson ? setInterval(() => cluster.tellState(), STATE_MS) : undefined
+  const states = isJson ? setInterval(() => cluster.emitState(), STATE_INTERVAL_MS) : undefined
   try {
-    await startUnlessEnded(cluster, end.signal)
-    const warden = new Warden(cluster, end.signal)
+    await startUnlessAborted(cluster, quit.signal)
+    const supervisor = new AgentSupervisor(cluster, quit.signal)
     const hasTime = options.seconds === undefined || options.seconds * 1000 >= DRILL_MS
-    if (options.drill && hasTime && options.nodes > 1) await drill(warden, options, end.signal)
-    await ended(end.signal)
+    if (options.drill && hasTime && options.nodes > 1) await drill(supervisor, options, quit.signal)
+    await aborted(quit.signal)
   } finally {
     clearInterval(states)
   }
 }
 
-async function drill(warden: Warden, { seconds }: UpOptions, signal: AbortSignal): Promise<void> {
+async function drill(supervisor: AgentSupervisor, { seconds }: UpOptions, signal: AbortSignal): Promise<void> {
   try {
-    await warden.drill()
+    await supervisor.drill()
   } catch (error) {
     if (!signal.aborted) throw error
-    if (seconds !== undefined) throw new CliError(EXIT.failed, `the drill did not end within ${seconds} s`)
+    if (seconds !== undefined) throw new CliError(EXIT.failed, `the drill did not finish within ${seconds} s`)
   }
 }
 
-/** @throws Error if an agent does not start, unless the end came first */
-async function startUnlessEnded(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
+/** @throws {Error} If an agent fails to start before the signal aborts. */
+async function startUnlessAborted(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
   const starting = cluster.start().catch((error: unknown) => {
     if (!signal.aborted) throw error
   })
-  await Promise.race([starting, ended(signal)])
+  await Promise.race([starting, aborted(signal)])
 }
 
-function ended(signal: AbortSignal): Promise<void> {
+function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
 }

@@ -6,28 +6,28 @@ import { Output, outputMode } from '../output/output.ts'
 /** `hearsay validate`. */
 export function validateCommand(): Command {
   const command = new Command('validate')
-    .description('says whether an agent could begin with a configuration file, and if not, why')
-    .argument('<FILE...>', 'YAML or JSON, or a folder of such files')
-    .option('--json', 'one JSON object, for programs')
+    .description('check configuration files without starting an agent')
+    .argument('<FILE...>', 'YAML or JSON configuration files, or directories of such files')
+    .option('--json', 'print JSON')
     .action(run)
   return examples(command, ['hearsay validate hearsay.yaml', 'hearsay validate /etc/hearsay'])
 }
 
 async function run(files: readonly string[], { json = false }: { readonly json?: boolean }): Promise<void> {
   const output = new Output(outputMode(json))
-  const judged = await Promise.all(files.map(async (file) => ({ file, fault: await faultOf(file) })))
-  if (output.mode === 'json') output.json({ schema: 1, files: judged })
+  const results = await Promise.all(files.map(async (file) => ({ file, error: await findError(file) })))
+  if (output.mode === 'json') output.json({ schema: 1, files: results })
   else
     output.rows(
       ['FILE', 'VERDICT'],
-      judged.map(({ file, fault }) => [file, fault ?? 'valid']),
+      results.map(({ file, error }) => [file, error ?? 'valid']),
     )
-  const wrong = judged.filter(({ fault }) => fault !== null).length
-  if (wrong > 0) throw new CliError(EXIT.usage, `${wrong} of ${files.length} cannot be used`)
+  const invalid = results.filter(({ error }) => error !== null).length
+  if (invalid > 0) throw new CliError(EXIT.usage, `${invalid} of ${files.length} files are invalid`)
 }
 
-/** Each file by itself: neither flags nor variables are looked at. */
-async function faultOf(file: string): Promise<string | null> {
+/** Returns a file's error message, or null if it is valid. Flags and environment variables are ignored. */
+async function findError(file: string): Promise<string | null> {
   const { checkConfig, ConfigError, loadConfig } = await import('../../index.ts')
   try {
     const { settings } = await loadConfig({ flags: {}, environment: {}, file })

@@ -6,10 +6,10 @@ import { runCli } from '../../../../../test/support/run-cli.ts'
 import { runProgram } from '../../../../../test/support/run-program.ts'
 import { type Shell, SHELLS } from './scripts.ts'
 
-/** A name that no shell may run. */
+/** A member name that creates the file "run" if the shell evaluates it. */
 const EVIL = '$(touch run)`touch run`'
 
-/** What a shell is told so that it prints what it would offer after a line, which ends with a space. */
+/** For each shell, the code that prints the completions of a line followed by a space. */
 const DRIVERS: Readonly<Record<Shell, { readonly flags: readonly string[]; readonly ask: (line: string) => string }>> =
   {
     bash: {
@@ -25,7 +25,10 @@ const DRIVERS: Readonly<Record<Shell, { readonly flags: readonly string[]; reado
     fish: { flags: ['--no-config'], ask: (line) => `echo (complete -C '${line} ' | string join ' ')` },
   }
 
-/** What a shell offers after each of the lines, with an agent that knows two members; undefined if it is not installed. */
+/**
+ * Returns a shell's completions for each line, with a fake `hearsay` that lists two members. Returns undefined if the
+ * shell is not installed.
+ */
 async function completed(shell: Shell, ...lines: readonly string[]): Promise<readonly string[][] | undefined> {
   const { flags, ask } = DRIVERS[shell]
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-completion-'))
@@ -38,9 +41,9 @@ async function completed(shell: Shell, ...lines: readonly string[]): Promise<rea
     const env = { PATH: `${folder}${delimiter}${process.env['PATH']}`, HOME: folder }
     const end = await runProgram(shell, [...flags, '-c', program], { cwd: folder, env }).catch(() => undefined)
     if (end === undefined) return undefined
-    const answers = end.stdout.trimEnd().split('\n')
-    expect(answers.slice(lines.length)).not.toContain('run') // which is what the name would have made
-    return answers.slice(0, lines.length).map((answer) => answer.split(' '))
+    const completions = end.stdout.trimEnd().split('\n')
+    expect(completions.slice(lines.length)).not.toContain('run') // created if the name was evaluated
+    return completions.slice(0, lines.length).map((line) => line.split(' '))
   } finally {
     rmSync(folder, { recursive: true })
   }
@@ -48,12 +51,12 @@ async function completed(shell: Shell, ...lines: readonly string[]): Promise<rea
 
 describe('completion', () => {
   for (const shell of SHELLS) {
-    it(`offers commands, flags, their values and members in ${shell}, and runs nothing that a member is called`, async () => {
+    it(`completes commands, flags, values and members in ${shell}, without evaluating member names`, async () => {
       const lines = ['hearsay', 'hearsay store', 'hearsay members --status', 'hearsay why', 'hearsay query x --node']
-      const answers = await completed(shell, ...lines)
-      if (shell === 'bash') expect(answers).toBeDefined()
-      const [all, store, status, why, node] = answers ?? []
-      if (answers === undefined) return // the shell is not installed
+      const completions = await completed(shell, ...lines)
+      if (shell === 'bash') expect(completions).toBeDefined()
+      const [all, store, status, why, node] = completions ?? []
+      if (completions === undefined) return // the shell is not installed
       expect(all).toEqual(expect.arrayContaining(['members', 'why', 'completion', '--help']))
       expect(store).toEqual(expect.arrayContaining(['get', 'diff', '--help']))
       expect(store).not.toContain('members')
@@ -64,7 +67,7 @@ describe('completion', () => {
     })
   }
 
-  it('is there for no other shell', async () => {
+  it('rejects an unsupported shell', async () => {
     expect((await runCli(['completion', 'cmd'])).code).toBe(2)
   })
 })

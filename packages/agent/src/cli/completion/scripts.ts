@@ -1,14 +1,15 @@
 import type { Candidates, CommandCompletions } from './completions.ts'
 
-/** The shells for which there is completion. */
+/** The supported shells. */
 export const SHELLS = ['bash', 'zsh', 'fish'] as const
 
 /** One of {@link SHELLS}. */
 export type Shell = (typeof SHELLS)[number]
 
 /**
- * The script with which a shell completes `hearsay`. Names of members come from the agent, hence from the network: no shell
- * may take them for anything but text.
+ * Returns the completion script for a shell.
+ *
+ * Member names come from the network and are untrusted, so the scripts must never let the shell evaluate them.
  */
 export function completionScript(shell: Shell, commands: readonly CommandCompletions[]): string {
   return SCRIPTS[shell](commands)
@@ -16,12 +17,12 @@ export function completionScript(shell: Shell, commands: readonly CommandComplet
 
 const SCRIPTS: Readonly<Record<Shell, (commands: readonly CommandCompletions[]) => string>> = { bash, zsh, fish }
 
-/** Every path but that of `hearsay` itself, as patterns for `case`. */
+/** Returns the subcommand paths as a `case` pattern. */
 function paths(commands: readonly CommandCompletions[]): string {
   return commands.flatMap(({ path }) => (path === '' ? [] : [`'${path}'`])).join('|')
 }
 
-/** One branch of a `case` for each command, and before it for each of its flags that take a value. */
+/** Returns the `case` branches: first those for flags that take a value, then one per command. */
 function branches(
   commands: readonly CommandCompletions[],
   branch: (pattern: string, candidates: Candidates) => string,
@@ -30,10 +31,10 @@ function branches(
     [...values].map(([flag, candidates]) => branch(`'${path} ${flag}'`, candidates)),
   )
   const others = commands.map(({ path, ...candidates }) => branch(`'${path} '*`, candidates))
-  return [...flags, ...others.toReversed()].join('\n') // 'store get ' stands before 'store '
+  return [...flags, ...others.toReversed()].join('\n') // 'store get ' must precede 'store '
 }
 
-/** `compgen -W` would run what stands in a name: the words are compared one by one. */
+/** Compares the words one by one, because `compgen -W` would evaluate substitutions in member names. */
 function bash(commands: readonly CommandCompletions[]): string {
   return `# hearsay: completion for bash. Use it with: source <(hearsay completion bash)
 _hearsay() {

@@ -12,7 +12,7 @@ beforeAll(async () => {
 
 afterAll(() => agent.close())
 
-it('a bundle has what the agent knows of itself and of others, and no key', async () => {
+it('the debug archive includes the agent’s state and member list, but no keys', async () => {
   const parts = await bundleParts(new AgentClient(agent.httpAddress ?? ''))
   const read = new Map<string, string>()
   for (const part of parts) read.set(part.file, JSON.stringify(await part.read()))

@@ -1,22 +1,22 @@
 import type { AgentClient } from '../agent-client.ts'
 
-/** A file of a bundle: its name, and what goes into it. */
+/** A file in the debug archive. */
 export interface BundlePart {
   readonly file: string
   read(): Promise<unknown>
 }
 
-/** Besides that of the agent itself. */
-const VIEWPOINTS = 3
+/** The number of other members whose views are included. */
+const MAX_VIEWS = 3
 
-/** Everything that helps to find out what happened. */
+/** Returns the files of the debug archive. */
 export async function bundleParts(client: AgentClient): Promise<readonly BundlePart[]> {
   const compared = await client.views().then(
-    (answer) => answer.compared,
+    (response) => response.compared,
     () => [],
   )
   const { name } = await client.info()
-  const others = compared.filter((other) => other !== name).slice(0, VIEWPOINTS)
+  const others = compared.filter((other) => other !== name).slice(0, MAX_VIEWS)
   return [
     { file: 'info.json', read: () => client.info() },
     { file: 'status.json', read: () => client.status() },

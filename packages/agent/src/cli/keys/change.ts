@@ -1,38 +1,42 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { readPayload } from '../read-payload.ts'
-import { assertAll } from './show-report.ts'
+import { assertAllSucceeded } from './print-report.ts'
 
 /** `hearsay keys add`. */
 export function addCommand(): Command {
-  const command = changeCommand('add', 'install', 'lets all members read what a key seals; nobody uses it yet')
+  const command = changeCommand('add', 'install', 'install a key on all members, for decryption only')
   return examples(command, ['hearsay keys add - < new-key'])
 }
 
 /** `hearsay keys use`. */
 export function useCommand(): Command {
-  const command = changeCommand('use', 'use', 'makes all members seal with a key that they have')
+  const command = changeCommand('use', 'use', 'make all members encrypt with an installed key')
   return examples(command, ['hearsay keys use 3fa9c1d2'])
 }
 
 /** `hearsay keys remove`. */
 export function removeCommand(): Command {
-  const command = changeCommand('remove', 'remove', 'takes a key that nobody seals with from all members')
+  const command = changeCommand(
+    'remove',
+    'remove',
+    'remove a key that is no longer used for encryption from all members',
+  )
   return examples(command, ['hearsay keys remove 3fa9c1d2'])
 }
 
-function changeCommand(name: string, deed: 'install' | 'use' | 'remove', description: string): Command {
-  const what = deed === 'install' ? 'base64' : 'its fingerprint, or base64'
+function changeCommand(name: string, action: 'install' | 'use' | 'remove', description: string): Command {
+  const format = action === 'install' ? 'the key in base64' : 'the key’s fingerprint, or the key in base64'
   const command = new Command(name)
     .description(description)
-    .argument('<KEY>', `${what}; "-" reads standard input, which others cannot see in the process list`)
+    .argument('<KEY>', `${format}; "-" reads standard input, which keeps the key out of the process list`)
     .action(async (key: string, options: ClientOptions) => {
-      const { client, output } = contextOf(options)
-      const answer = await client.changeKeys(deed, (await readPayload(key)).toString().trim())
-      if (output.mode === 'json') output.json(answer)
-      else output.rows(['ANSWERED', 'OF'], [[String(answer.answered), String(answer.expected)]])
-      assertAll(answer)
+      const { client, output } = createContext(options)
+      const response = await client.changeKeys(action, (await readPayload(key)).toString().trim())
+      if (output.mode === 'json') output.json(response)
+      else output.rows(['RESPONDED', 'OF'], [[String(response.answered), String(response.expected)]])
+      assertAllSucceeded(response)
     })
   return addClientOptions(command)
 }

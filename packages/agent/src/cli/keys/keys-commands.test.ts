@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
-import type { ProgramEnd } from '../../../../../test/support/run-program.ts'
+import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type Agent, createAgent } from '../../index.ts'
 import { fingerprint, parseKey } from '../../../../hearsay/src/node/keyring.ts'
@@ -20,18 +20,18 @@ beforeAll(async () => {
 
 afterAll(() => Promise.all([a, b].map((agent) => agent.close())))
 
-/** Asks the first agent. */
-function keys(...args: string[]): Promise<ProgramEnd> {
+/** Runs `hearsay keys` against the first agent. */
+function keys(...args: string[]): Promise<ProgramResult> {
   return runCli(['keys', ...args, '--http', a.httpAddress ?? ''])
 }
 
 describe('hearsay keys', () => {
-  it('show fingerprints, and the keys themselves only if told to', async () => {
+  it('prints fingerprints, and the keys themselves only with --reveal', async () => {
     expect(await keys('list')).toMatchObject({ code: 0, stdout: `${oldName}\t2\t2\n` })
     expect((await keys('list', '--reveal')).stdout).toContain(OLD)
   })
 
-  it('bring a new key to all members, one step after the other, and take the old one away', async () => {
+  it('rotates a key step by step with add, use and remove', async () => {
     const key = (await runCli(['keys', 'generate'])).stdout.trim()
     const name = fingerprint(parseKey(key))
     expect(await keys('remove', oldName)).toMatchObject({ code: 6, stdout: '' })
@@ -43,7 +43,7 @@ describe('hearsay keys', () => {
     expect(await keys('verify')).toMatchObject({ code: 0, stdout: `${name}\t2\t2\n` })
   })
 
-  it('do the same at once', async () => {
+  it('rotates a key in one command', async () => {
     const { code, stdout } = await keys('rotate', '--json')
     const phases = stdout
       .trim()

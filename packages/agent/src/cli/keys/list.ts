@@ -1,8 +1,8 @@
 import { Command } from 'commander'
-import { addClientOptions, type ClientOptions, contextOf } from '../command-context.ts'
+import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { assertAll, showKeys } from './show-report.ts'
+import { assertAllSucceeded, printKeys } from './print-report.ts'
 
 interface ListOptions extends ClientOptions {
   readonly reveal?: boolean
@@ -11,8 +11,8 @@ interface ListOptions extends ClientOptions {
 /** `hearsay keys list`. */
 export function listCommand(): Command {
   const command = new Command('list')
-    .description('which keys the members have, by fingerprint')
-    .option('--reveal', 'show the keys themselves: secrets')
+    .description('list the fingerprints of the keys installed on the members')
+    .option('--reveal', 'print the secret keys instead of their fingerprints')
     .action(list)
   return examples(addClientOptions(command), ['hearsay keys list', 'hearsay keys list --reveal --json'])
 }
@@ -20,25 +20,25 @@ export function listCommand(): Command {
 /** `hearsay keys verify`. */
 export function verifyCommand(): Command {
   const command = new Command('verify')
-    .description('whether all members answer, and have one key, the same')
+    .description('check that all members respond and have the same single key')
     .action(verify)
   return examples(addClientOptions(command), ['hearsay keys verify && echo good'])
 }
 
 async function list({ reveal = false, ...options }: ListOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.keys(reveal)
-  showKeys(output, answer)
-  assertAll(answer)
+  const { client, output } = createContext(options)
+  const response = await client.keys(reveal)
+  printKeys(output, response)
+  assertAllSucceeded(response)
 }
 
 async function verify(options: ClientOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const answer = await client.keys(false)
-  showKeys(output, answer)
-  assertAll(answer)
-  const [count, ...others] = Object.values(answer.keys)
-  if (others.length === 0 && count === answer.expected) return
-  const advice = 'a change of keys is under way, or was not brought to its end'
-  throw new CliError(EXIT.failed, `the members do not have one key, the same: ${advice}; see "hearsay status"`)
+  const { client, output } = createContext(options)
+  const response = await client.keys(false)
+  printKeys(output, response)
+  assertAllSucceeded(response)
+  const [count, ...others] = Object.values(response.keys)
+  if (others.length === 0 && count === response.expected) return
+  const advice = 'a key rotation is in progress or did not finish'
+  throw new CliError(EXIT.failed, `the members do not all have the same single key: ${advice}; see "hearsay status"`)
 }

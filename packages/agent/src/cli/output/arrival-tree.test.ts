@@ -10,13 +10,13 @@ function drawn(...arrivals: ArrivalLine[]): string[] {
   return arrivalTree(arrivals).map(({ label }) => label)
 }
 
-describe('the tree of arrivals', () => {
-  it('has each member below the one that brought it the message', () => {
+describe('arrivalTree', () => {
+  it('places each member below the peer that it received the message from', () => {
     const [a, b, c, d] = [arrival('a', null), arrival('b', 'a'), arrival('c', 'a'), arrival('d', 'b')]
     expect(drawn(a, b, c, d, arrival('e', 'd'))).toEqual(['a', '├─ b', '│  └─ d', '│     └─ e', '└─ c'])
   })
 
-  it('has a root more for each whose bringer is not known', () => {
+  it('starts a new root for each member whose sender is unknown', () => {
     expect(drawn(arrival('b', 'a'), arrival('c', 'b'), arrival('d', 'x'))).toEqual(['b', '└─ c', 'd'])
   })
 })

@@ -1,39 +1,41 @@
 import type { ArrivalLine } from '../../index.ts'
 
-/** An arrival with its place in the tree by which a message has spread, drawn before its name. */
-export interface Branch {
+/** A row of the propagation tree. The label is the member's name with its tree-drawing prefix. */
+export interface TreeRow {
   readonly label: string
   readonly arrival: ArrivalLine
 }
 
-interface Twig {
+interface TreeNode {
   readonly arrival: ArrivalLine
-  /** What stands before it, and before those to whom it has passed the message on. */
-  readonly lead: string
+  /** The prefix of this row. `indent` is the prefix of its children. */
+  readonly prefix: string
   readonly indent: string
 }
 
-/** Who has it from whom: each member stands below the one that brought it the message, the soonest first. */
-export function arrivalTree(arrivals: readonly ArrivalLine[]): Branch[] {
-  const passedOn = new Map<string, ArrivalLine[]>(arrivals.map(({ member }) => [member, []]))
-  const twigs: Twig[] = []
+/**
+ * Lays out the propagation tree: each member appears below the peer that it received the message from, earliest first.
+ */
+export function arrivalTree(arrivals: readonly ArrivalLine[]): TreeRow[] {
+  const children = new Map<string, ArrivalLine[]>(arrivals.map(({ member }) => [member, []]))
+  const pending: TreeNode[] = []
   for (const arrival of arrivals) {
-    const others = arrival.via === null ? undefined : passedOn.get(arrival.via)
-    if (others === undefined) twigs.push({ arrival, lead: '', indent: '' })
-    else others.push(arrival)
+    const siblings = arrival.via === null ? undefined : children.get(arrival.via)
+    if (siblings === undefined) pending.push({ arrival, prefix: '', indent: '' })
+    else siblings.push(arrival)
   }
-  const branches: Branch[] = []
-  for (let twig = twigs.shift(); twig !== undefined; twig = twigs.shift()) {
-    const { arrival, lead, indent } = twig
-    branches.push({ label: `${lead}${arrival.member}`, arrival })
-    twigs.unshift(...twigsOf(passedOn.get(arrival.member) ?? [], indent))
+  const rows: TreeRow[] = []
+  for (let node = pending.shift(); node !== undefined; node = pending.shift()) {
+    const { arrival, prefix, indent } = node
+    rows.push({ label: `${prefix}${arrival.member}`, arrival })
+    pending.unshift(...childNodes(children.get(arrival.member) ?? [], indent))
   }
-  return branches
+  return rows
 }
 
-function twigsOf(arrivals: readonly ArrivalLine[], indent: string): Twig[] {
+function childNodes(arrivals: readonly ArrivalLine[], indent: string): TreeNode[] {
   return arrivals.map((arrival, i) => {
     const isLast = i === arrivals.length - 1
-    return { arrival, lead: `${indent}${isLast ? '└─ ' : '├─ '}`, indent: `${indent}${isLast ? '   ' : '│  '}` }
+    return { arrival, prefix: `${indent}${isLast ? '└─ ' : '├─ '}`, indent: `${indent}${isLast ? '   ' : '│  '}` }
   })
 }

@@ -1,33 +1,34 @@
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import type { CutLink, PartitionNodeEvent, PartitionView } from '../../../../hearsay/src/node/partition-api.ts'
+import type { BrokenLink, PartitionView } from 'hearsay'
+import type { PartitionNodeEvent } from 'hearsay/internal'
+import { escapeForTerminal } from 'hearsay/internal/base'
 
-/** What is told of partitions, in one line. */
+/** Formats a partition event as one line. */
 export function describePartition(event: PartitionNodeEvent): string {
   switch (event.type) {
     case 'partition':
-      return `standing ${describeStanding(event.view)}`
-    case 'linkCut':
-      return `link     ${describeLink(event.link)} ${event.isCut ? 'is cut' : 'works again'}`
+      return `quorum   ${describeQuorum(event.view)}`
+    case 'linkBroken':
+      return `link     ${describeLink(event.link)} ${event.isBroken ? 'is down' : 'is restored'}`
     case 'healing': {
       const { phase, done, total } = event.progress
       return `healing  ${phase}: ${done} of ${total}`
     }
     case 'healed': {
-      const { returned, missedMs, isComplete } = event.report
-      const seconds = (missedMs / 1000).toFixed(0)
-      return `healed   ${visible(returned.join(', '))} had been missing for ${seconds} s${isComplete ? '' : '; not all is well'}`
+      const { returned, missingMs, isComplete } = event.report
+      const seconds = (missingMs / 1000).toFixed(0)
+      return `healed   ${escapeForTerminal(returned.join(', '))} returned after ${seconds} s${isComplete ? '' : '; recovery is incomplete'}`
     }
   }
 }
 
-/** "web-1 → web-2", or "↔" if neither reaches the other. */
-export function describeLink({ from, to, isOneWay }: CutLink): string {
-  return `${visible(from)} ${isOneWay ? '→' : '↔'} ${visible(to)}`
+/** Returns "web-1 → web-2", or "web-1 ↔ web-2" if both directions are down. */
+export function describeLink({ from, to, isOneWay }: BrokenLink): string {
+  return `${escapeForTerminal(from)} ${isOneWay ? '→' : '↔'} ${escapeForTerminal(to)}`
 }
 
-/** "majority of 5 members, missing: web-1". */
-export function describeStanding({ standing, members, missing }: PartitionView): string {
-  if (standing === 'forming') return 'forming: too few have come yet'
-  const who = missing.length === 0 ? 'nobody is missing' : `missing: ${visible(missing.join(', '))}`
-  return `${standing} of ${members} members, ${who}`
+/** Returns, for example, "majority of 5 members, missing: web-1". */
+export function describeQuorum({ quorumStatus, members, missing }: PartitionView): string {
+  if (quorumStatus === 'forming') return 'forming: too few members have joined'
+  const detail = missing.length === 0 ? 'none missing' : `missing: ${escapeForTerminal(missing.join(', '))}`
+  return `${quorumStatus} of ${members} members, ${detail}`
 }

@@ -8,12 +8,11 @@ import { Output, outputMode } from './output.ts'
 import { createScreen } from './screen.ts'
 import { terminalSize } from './terminal-size.ts'
 import { wrapText } from './wrap-text.ts'
-import { describeProgress } from './progress-line.ts'
 
 function written(mode: 'human' | 'tsv' | 'json', act: (output: Output) => void): string {
   let text = ''
   act(new Output(mode, (more) => (text += more)))
-  return stripVTControlCharacters(text) // colours depend on where the test runs
+  return stripVTControlCharacters(text) // color support depends on the environment
 }
 
 const HEADER = ['NAME', 'TAGS']
@@ -22,19 +21,19 @@ const ROWS = [
   ['longer\tname', ''],
 ]
 
-describe('the output of a command', () => {
-  it('is a table with a header on a terminal', () => {
+describe('Output', () => {
+  it('writes a table with a header on a terminal', () => {
     const lines = written('human', (output) => output.rows(HEADER, ROWS)).split('\n')
     expect(lines[0]).toMatch(/NAME {2,}.*TAGS/)
     expect(lines[1]).toMatch(/^a {2,}role=web$/)
     expect(lines).toHaveLength(4)
   })
 
-  it('is tabs without a header elsewhere, and a tab in a name stays inside its cell', () => {
+  it('writes tab-separated rows without a header elsewhere, and escapes tabs in cells', () => {
     expect(written('tsv', (output) => output.rows(HEADER, ROWS))).toBe('a\trole=web\nlonger\\u0009name\t\n')
   })
 
-  it('is JSON where it was asked for, whatever the terminal', () => {
+  it('writes JSON when requested, with or without a terminal', () => {
     expect([outputMode(true, true), outputMode(false, true), outputMode(false, false)]).toEqual([
       'json',
       'human',
@@ -44,82 +43,74 @@ describe('the output of a command', () => {
   })
 })
 
-describe('words for people', () => {
+describe('text formatters', () => {
   it('sort tags by key', () => {
     expect(describeTags({ zone: 'a', role: 'web' })).toBe('role=web, zone=a')
   })
 
-  it('say what happened, and let nothing act on the terminal', () => {
+  it('describe events, and escape terminal control characters', () => {
     const member = { name: 'web\u001b[1m', address: '10.0.0.1:7946' } as Member
     const event = { name: 'deploy', ltime: 1, coalesce: false, payload: 'djE=', text: 'v1' }
     expect(describeEvent({ type: 'fail', at: 0, member })).toBe('fail     web\\u001b[1m (10.0.0.1:7946)')
     expect(describeEvent({ type: 'event', at: 0, event })).toBe('event    deploy v1')
     expect(describeEvent({ type: 'event', at: 0, event: { ...event, text: null } })).toBe('event    deploy (djE=)')
     expect(describeEvent({ type: 'gap', at: 0, missed: 3 })).toBe('gap      3 events were missed')
-    const unheardOf = { type: 'moved', at: 0 } as unknown as EventLine // of a newer agent
-    expect(describeEvent(unheardOf)).toBe('moved')
+    const unknownType = { type: 'moved', at: 0 } as unknown as EventLine // from a newer agent
+    expect(describeEvent(unknownType)).toBe('moved')
   })
 
-  it('say how the cluster stands, which links are cut, and how it heals', () => {
-    const view = { standing: 'minority' as const, members: 5, missing: ['b', 'c\u001b[1m'], cuts: [] }
+  it('describe quorum status, broken links and healing', () => {
+    const view = { quorumStatus: 'minority' as const, members: 5, missing: ['b', 'c\u001b[1m'], brokenLinks: [] }
     const link = { from: 'a', to: 'b', isOneWay: true }
-    const report = { returned: ['b'], missedMs: 17_300, phases: [], isComplete: false }
+    const report = { returned: ['b'], missingMs: 17_300, phases: [], isComplete: false }
     const events: readonly EventLine[] = [
       { type: 'partition', at: 0, view },
-      { type: 'partition', at: 0, view: { ...view, standing: 'majority', missing: [] } },
-      { type: 'partition', at: 0, view: { ...view, standing: 'forming' } },
-      { type: 'linkCut', at: 0, link, isCut: true },
-      { type: 'linkCut', at: 0, link: { ...link, isOneWay: false }, isCut: false },
+      { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority', missing: [] } },
+      { type: 'partition', at: 0, view: { ...view, quorumStatus: 'forming' } },
+      { type: 'linkBroken', at: 0, link, isBroken: true },
+      { type: 'linkBroken', at: 0, link: { ...link, isOneWay: false }, isBroken: false },
       { type: 'healing', at: 0, progress: { phase: 'membership', done: 3, total: 5 } },
       { type: 'healed', at: 0, report },
     ]
     expect(events.map(describeEvent)).toEqual([
-      'standing minority of 5 members, missing: b, c\\u001b[1m',
-      'standing majority of 5 members, nobody is missing',
-      'standing forming: too few have come yet',
-      'link     a → b is cut',
-      'link     a ↔ b works again',
+      'quorum   minority of 5 members, missing: b, c\\u001b[1m',
+      'quorum   majority of 5 members, none missing',
+      'quorum   forming: too few members have joined',
+      'link     a → b is down',
+      'link     a ↔ b is restored',
       'healing  membership: 3 of 5',
-      'healed   b had been missing for 17 s; not all is well',
+      'healed   b returned after 17 s; recovery is incomplete',
     ])
   })
 
-  it('say what all nodes have together', () => {
+  it('describe an aggregate', () => {
     const about = (value: number): { value: number; error: number } => ({ value, error: 0 })
     const estimates = { nodes: about(14.0001), contributors: about(12), mean: about(0.123456) }
-    expect(describeAggregate({ ...estimates, least: 0, greatest: 2.5 })).toBe('0.1235, from 0 to 2.5 on 12 of 14 nodes')
+    expect(describeAggregate({ ...estimates, min: 0, max: 2.5 })).toBe('0.1235, from 0 to 2.5 on 12 of 14 nodes')
   })
 
-  it('tell the time to the millisecond', () => {
+  it('format the time to the millisecond', () => {
     expect(timeOfDay(Date.now())).toMatch(/^\d\d:\d\d:\d\d\.\d{3}$/)
-  })
-
-  it('say how far something is, and how long it will take', () => {
-    expect(describeProgress({ done: 60, points: 100, resumed: 20 }, 4000)).toBe(
-      '60 of 100 points, 60 %, 10/s, 4 s to go',
-    )
-    expect(describeProgress({ done: 0, points: 100, resumed: 0 }, 0)).toBe('0 of 100 points, 0 %')
-    expect(describeProgress({ done: 0, points: 0, resumed: 0 }, 0)).toBe('0 of 0 points, 100 %')
   })
 })
 
-describe('the size of a terminal', () => {
-  it('is what it tells, or the usual one where it tells nothing', () => {
+describe('terminalSize', () => {
+  it('returns the reported size, or the default if none is reported', () => {
     expect(terminalSize({ rows: 50, columns: 132 })).toEqual({ rows: 50, columns: 132 })
     expect(terminalSize({ rows: 0, columns: 0 })).toEqual({ rows: 24, columns: 80 })
     expect(terminalSize({})).toEqual({ rows: 24, columns: 80 })
   })
 })
 
-describe('a screen', () => {
-  it('shows what is drawn though the terminal tells that it has no rows and columns', () => {
+describe('createScreen', () => {
+  it('draws on a terminal that reports a size of zero', () => {
     const terminal = Object.assign(new PassThrough({ encoding: 'utf8' }), { rows: 0, columns: 0 })
     createScreen(terminal)('five agents run')
     expect(terminal.read()).toContain('five agents run')
   })
 })
 
-describe('wrapped text', () => {
+describe('wrapText', () => {
   it('breaks between words, never within one', () => {
     expect(wrapText('one two three', 8)).toEqual(['one two', 'three'])
     expect(wrapText('a incomprehensible b', 5)).toEqual(['a', 'incomprehensible', 'b'])

@@ -1,36 +1,34 @@
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import { table } from './table.ts'
 
-/** For people at a terminal, for `cut` and `awk`, or for programs. */
+/** The output format: a table for terminals, tab-separated values for pipes, or JSON. */
 export type OutputMode = 'human' | 'tsv' | 'json'
 
-/** Where a command's data goes: standard output, in the form that its reader wants. */
+/** Writes a command's data to standard output in the selected format. */
 export class Output {
   readonly mode: OutputMode
   readonly #write: (text: string) => void
 
-  /** @param write where text goes; tests give their own */
   constructor(mode: OutputMode, write: (text: string) => void = (text) => process.stdout.write(text)) {
     this.mode = mode
     this.#write = write
   }
 
-  /** One object. */
+  /** Writes a value as one line of JSON. */
   json(value: unknown): void {
     this.#write(`${JSON.stringify(value)}\n`)
   }
 
-  /** One line of text. */
   line(text: string): void {
     this.#write(`${text}\n`)
   }
 
   /**
-   * Rows below a header for people; without a header and with tabs for programs.
-   * @param style what people get to see of a cell: colours, say
+   * Writes a table with a header, or tab-separated rows without one. Control characters in cells are escaped.
+   * @param style - Decorates cells, for example with colors. Applies to tables only.
    */
   rows(header: readonly string[], rows: readonly (readonly string[])[], style: CellStyle = plain): void {
-    const safe = rows.map((row) => row.map(visible))
+    const safe = rows.map((row) => row.map(escapeForTerminal))
     if (this.mode === 'tsv') for (const row of safe) this.line(row.join('\t'))
     else
       this.line(
@@ -42,14 +40,14 @@ export class Output {
   }
 }
 
-/** Turns a cell's text into what a terminal shows. */
+/** Decorates a table cell for display on a terminal. */
 export type CellStyle = (column: number, text: string) => string
 
 function plain(_column: number, text: string): string {
   return text
 }
 
-/** JSON where it was asked for, tables on a terminal, tabs elsewhere. */
+/** Selects JSON if requested, otherwise a table on a terminal and tab-separated values elsewhere. */
 export function outputMode(isJson: boolean, isTerminal: boolean = process.stdout.isTTY): OutputMode {
   if (isJson) return 'json'
   return isTerminal ? 'human' : 'tsv'

@@ -2,10 +2,10 @@ import { createLogUpdate } from 'log-update'
 import { type TerminalSize, terminalSize } from './terminal-size.ts'
 
 /**
- * The lines of a terminal that are drawn over again and again.
+ * Creates a terminal region that can be redrawn in place.
  *
- * A terminal that tells no size is given the usual one, since the library draws nothing on 0 rows. When its window
- * changes Node writes the true size over it.
+ * A terminal that reports no size gets the default size, because log-update draws nothing on 0 rows. Node.js overwrites
+ * it with the real size when the window is resized.
  */
 export function createScreen(
   terminal: NodeJS.WritableStream & Partial<TerminalSize>,

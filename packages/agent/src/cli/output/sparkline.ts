@@ -1,7 +1,7 @@
 const BARS = '▁▂▃▄▅▆▇█'
 
-/** Values as bars of one character each, the greatest of them or `least` as the highest one. */
-export function sparkline(values: readonly number[], least = 1): string {
-  const most = Math.max(least, ...values)
-  return values.map((value) => BARS[Math.round((Math.max(0, value) / most) * (BARS.length - 1))]).join('')
+/** Draws one bar character per value. A full bar is the largest value, or `minScale` if that is larger. */
+export function sparkline(values: readonly number[], minScale = 1): string {
+  const scale = Math.max(minScale, ...values)
+  return values.map((value) => BARS[Math.round((Math.max(0, value) / scale) * (BARS.length - 1))]).join('')
 }

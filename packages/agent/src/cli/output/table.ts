@@ -1,10 +1,14 @@
-import Table from 'cli-table3'
+import { createRequire } from 'node:module'
+import type CliTable from 'cli-table3'
 import pc from 'picocolors'
 
-/** Columns without lines, two spaces apart. Cells may hold colours; an empty header is left out. */
+const require = createRequire(import.meta.url)
+
+/** Formats borderless columns, two spaces apart. Cells may contain colors. An empty header is omitted. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const Table = require('cli-table3') as typeof CliTable // on first use: piped and JSON output never need it
   const lines = new Table({
-    chars: NO_LINES,
+    chars: NO_BORDERS,
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
   })
   if (header.length > 0) lines.push(header.map((title) => pc.bold(title)))
@@ -16,7 +20,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
     .join('\n')
 }
 
-const NO_LINES = {
+const NO_BORDERS = {
   top: '',
   'top-mid': '',
   'top-left': '',

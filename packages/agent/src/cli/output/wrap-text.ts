@@ -1,4 +1,4 @@
-/** Breaks text between words into lines of at most `width` characters; a longer word has a line of its own. */
+/** Wraps text at spaces into lines of at most `width` characters. A longer word gets its own line. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = []
   let line = ''

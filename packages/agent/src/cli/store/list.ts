@@ -1,30 +1,30 @@
 import { Command } from 'commander'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import { contextOf } from '../command-context.ts'
+import { escapeForTerminal } from 'hearsay/internal/base'
+import { createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { addStoreOptions, storeOf, type StoreOptions } from './store-options.ts'
+import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
 import { dateAndTime, valueCell } from './stored-cells.ts'
 
-interface ListOptions extends StoreOptions {
+interface ListOptions extends StoreCommandOptions {
   readonly keys?: boolean
 }
 
 /** `hearsay store ls`. */
 export function listCommand(): Command {
   const command = new Command('ls')
-    .description('lists keys in order, when they were written, and their values')
-    .argument('[PREFIX]', 'how the keys begin', '')
-    .option('--keys', 'the keys alone')
+    .description('list keys in sorted order, with their write times and values')
+    .argument('[PREFIX]', 'list only keys with this prefix', '')
+    .option('--keys', 'print only the keys')
     .action(run)
   return examples(addStoreOptions(command), ['hearsay store ls stock/', 'hearsay store ls --keys | wc -l'])
 }
 
-/** A line at a time: there may be a million. */
+/** Prints entries as they arrive, because a store may have millions. */
 async function run(prefix: string, { keys, ...options }: ListOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  for await (const entry of client.storeEntries({ ...storeOf(options), prefix })) {
+  const { client, output } = createContext(options)
+  for await (const entry of client.storeEntries({ ...storeParameter(options), prefix })) {
     const cells = [entry.key, ...(keys === true ? [] : [dateAndTime(entry.writtenAt), valueCell(entry)])]
     if (output.mode === 'json') output.json(keys === true ? { key: entry.key } : entry)
-    else output.line(cells.map(visible).join(output.mode === 'tsv' ? '\t' : '  '))
+    else output.line(cells.map(escapeForTerminal).join(output.mode === 'tsv' ? '\t' : '  '))
   }
 }

@@ -1,101 +1,102 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Command } from 'commander'
 import type { AgentClient } from '../agent-client.ts'
-import { contextOf } from '../command-context.ts'
+import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { timerMs, timerSeconds } from '../numbers.ts'
-import { showStatus } from '../output/status-line.ts'
-import { addStoreOptions, storeOf, type StoreOptions } from './store-options.ts'
+import { durationHelp, timerMs, timerSeconds } from '../numbers.ts'
+import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
 
-interface RepairOptions extends StoreOptions {
+interface RepairOptions extends StoreCommandOptions {
   readonly seconds: number
 }
 
-/** How far a repair is. */
-interface Progress {
-  /** Records that were missing on the agent. */
+interface RepairProgress {
+  /** The number of records that the agent was missing. */
   fetched: number
-  /** With how many of the members the copy was equal in this round. */
+  /** The number of members that were in sync in the current round. */
   equal: number
   members: number
 }
 
-/** Others need a moment to fetch what was missing there, ms. */
-const ROUND_MS = 500
+/** The pause between rounds, in milliseconds, during which peers fetch the records they are missing. */
+const ROUND_INTERVAL_MS = 500
 
 /** `hearsay store repair`. */
 export function repairCommand(): Command {
   const command = new Command('repair')
-    .description('compares with other members at once, and again until all copies are equal')
-    .argument('[NODE]', 'only with this member (default: with all that have the store open)')
-    .option('--seconds <S>', 'how long that may take', timerSeconds, 30)
+    .description('sync with other members now, and repeat until all replicas are equal')
+    .argument('[NODE]', 'sync only with this member (default: all members that have the store open)')
+    .option('--seconds <DURATION>', durationHelp('timeout'), timerSeconds, 30)
     .action(run)
-  return examples(addStoreOptions(command), ['hearsay store repair', 'hearsay store repair web-2 --seconds 5'])
+  return examples(addStoreOptions(command), ['hearsay store repair', 'hearsay store repair web-2 --seconds 5s'])
 }
 
 async function run(member: string | undefined, { seconds, ...options }: RepairOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const limit = AbortSignal.timeout(timerMs(seconds))
-  const { name, partners } = await storeAndPartners(client, options)
-  const members = member === undefined ? partners : [member]
+  const { client, output } = createContext(options)
+  const timeout = AbortSignal.timeout(timerMs(seconds))
+  const { name, peers } = await findStore(client, options)
+  const members = member === undefined ? peers : [member]
   if (members.length === 0) throw new CliError(EXIT.notFound, `no other member is known to have store "${name}" open`)
   const progress = { fetched: 0, equal: 0, members: members.length }
-  const isEqual = await repair(client, { store: name, members, limit }, progress)
-  showStatus('')
+  const isEqual = await repair(client, { store: name, members, timeout }, progress)
   if (output.mode === 'json') output.json({ schema: 1, store: name, ...progress })
-  else output.rows(['STORE', 'FETCHED', 'EQUAL WITH', 'OF'], [[name, ...Object.values(progress).map(String)]])
-  if (!isEqual) throw new CliError(EXIT.timeout, `not all copies were equal within ${seconds} s`)
+  else output.rows(['STORE', 'FETCHED', 'IN SYNC', 'OF'], [[name, ...Object.values(progress).map(String)]])
+  if (!isEqual) throw new CliError(EXIT.timeout, `the replicas did not converge within ${seconds} s`)
 }
 
-async function storeAndPartners(
+async function findStore(
   client: AgentClient,
-  options: StoreOptions,
-): Promise<{ readonly name: string; readonly partners: readonly string[] }> {
-  const { usual, stores } = await client.stores()
-  const { store: name = usual } = storeOf(options)
-  const store = stores.find((one) => one.name === name)
+  options: StoreCommandOptions,
+): Promise<{ readonly name: string; readonly peers: readonly string[] }> {
+  const { defaultStore, stores } = await client.stores()
+  const { store: name = defaultStore } = storeParameter(options)
+  const store = stores.find((candidate) => candidate.name === name)
   if (store === undefined) throw new CliError(EXIT.notFound, `the agent has no store "${name}" open`)
   return store
 }
 
-/** @returns whether all copies were equal in one round, before the limit */
+/** Returns whether all replicas were equal in one round before the timeout. */
 async function repair(
   client: AgentClient,
   {
     members,
-    limit,
+    timeout,
     store,
-  }: { readonly members: readonly string[]; readonly limit: AbortSignal; readonly store: string },
-  progress: Progress,
+  }: { readonly members: readonly string[]; readonly timeout: AbortSignal; readonly store: string },
+  progress: RepairProgress,
 ): Promise<boolean> {
+  const { ProgressBar } = await import('../output/progress.ts')
+  const bar = new ProgressBar()
   try {
     for (;;) {
       progress.equal = 0
       for (const member of members) {
-        const missing = await missingBeside(client, { store, with: member }, limit)
+        const missing = await countMissing(client, { store, with: member }, timeout)
         progress.fetched += missing.here
         progress.equal += Number(missing.here + missing.there === 0)
-        showStatus(`${progress.fetched} records fetched, equal with ${progress.equal} of ${members.length}`)
+        bar.update(`${progress.fetched} records fetched, in sync with ${progress.equal} of ${members.length}`)
       }
       if (progress.equal === members.length) return true
-      await sleep(ROUND_MS, undefined, { signal: limit })
+      await sleep(ROUND_INTERVAL_MS, undefined, { signal: timeout })
     }
   } catch (error) {
-    if (limit.aborted) return false
+    if (timeout.aborted) return false
     throw error
+  } finally {
+    bar[Symbol.dispose]()
   }
 }
 
-/** Who does not answer has something else, for all we know. */
-async function missingBeside(
+/** Counts the records missing on each side. A member that does not respond counts as out of sync. */
+async function countMissing(
   client: AgentClient,
   query: { readonly store: string; readonly with: string },
-  limit: AbortSignal,
+  timeout: AbortSignal,
 ): Promise<{ readonly here: number; readonly there: number }> {
   try {
-    const { missingHere, missingThere } = await client.compareStore(query, limit)
-    return { here: missingHere, there: missingThere }
+    const { missingLocally, missingRemotely } = await client.compareStore(query, timeout)
+    return { here: missingLocally, there: missingRemotely }
   } catch (error) {
     if (error instanceof CliError && error.exitCode === EXIT.partial) return { here: 0, there: Infinity }
     throw error

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
-import type { ProgramEnd } from '../../../../../test/support/run-program.ts'
+import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { type Agent, type ChangeLine, createAgent, type DifferenceAnswer, type StoredLine } from '../../index.ts'
+import { type Agent, type ChangeLine, createAgent, type DifferenceResponse, type EntryLine } from '../../index.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-store-'))
-/** Copies hear of one another only when somebody asks for it. */
+/** Disables automatic sync, so that replicas are compared only on request. */
 const quiet = { periodMs: 86_400_000, fanout: 0 }
 const stores = { quiet, tiny: { maxValueBytes: 3 }, carts: { conflicts: { '': 'all' as const } } }
 let a: Agent
@@ -19,7 +19,7 @@ beforeAll(async () => {
   a = await createAgent({ ...options, name: 'a' })
   b = await createAgent({ ...options, name: 'b', join: a.node.address })
   await waitUntil('they know of each other’s stores', () =>
-    [a, b].every(({ node }) => node.stores().every(({ partners }) => partners.length === 1)),
+    [a, b].every(({ node }) => node.stores().every(({ peers }) => peers.length === 1)),
   )
   await Promise.all([a, b].flatMap((agent) => Object.keys(stores).map((name) => agent.store(name))))
 }, 60_000)
@@ -29,107 +29,110 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-/** Asks an agent for a store, the usual one unless it is named. */
-function ask(agent: Agent, ...args: string[]): Promise<ProgramEnd> {
+/** Runs `hearsay store` against an agent. */
+function runStore(agent: Agent, ...args: string[]): Promise<ProgramResult> {
   return runCli(['store', ...args, '--http', agent.httpAddress ?? ''])
 }
 
 const DONE = { code: 0, stdout: '', stderr: '' }
 
 describe('hearsay store get, set and del', () => {
-  it('write on one agent what is read on another one, byte for byte', async () => {
-    expect(await ask(a, 'set', 'stock/apples', '12')).toEqual(DONE)
-    await waitUntil('b has it', async () => (await ask(b, 'get', 'stock/apples')).stdout === '12')
-    expect(await ask(b, 'del', 'stock/apples')).toEqual(DONE)
-    await waitUntil('a has heard', async () => (await ask(a, 'get', 'stock/apples')).code === 3)
-    expect((await ask(a, 'get', 'stock/apples')).stderr).toBe(
-      'hearsay: store "default" has no key "stock/apples" here\n',
+  it('write a value on one agent and read it unchanged on another', async () => {
+    expect(await runStore(a, 'set', 'stock/apples', '12')).toEqual(DONE)
+    await waitUntil('b has it', async () => (await runStore(b, 'get', 'stock/apples')).stdout === '12')
+    expect(await runStore(b, 'del', 'stock/apples')).toEqual(DONE)
+    await waitUntil('a has the deletion', async () => (await runStore(a, 'get', 'stock/apples')).code === 3)
+    expect((await runStore(a, 'get', 'stock/apples')).stderr).toBe(
+      'hearsay: key "stock/apples" not found in store "default"\n',
     )
   })
 
-  it('take a value from standard input or a file, and show it as it is or as JSON', async () => {
+  it('read a value from standard input or a file, and print it raw or as JSON', async () => {
     const input = [Buffer.from('two\nlines'), Buffer.from('\u001b[2J')]
     await runCli(['store', 'set', 'text', '-', '--http', a.httpAddress ?? ''], { input })
     const { stdout } = await runCli(['store', 'get', 'text', '--http', a.httpAddress ?? ''], { isTerminal: true })
     expect(stdout).toBe('two\nlines\\u001b[2J\n')
     writeFileSync(join(folder, 'value'), Buffer.alloc(1_000_000, 255))
-    expect(await ask(a, 'set', 'bytes', `@${join(folder, 'value')}`)).toEqual(DONE)
-    const entry = JSON.parse((await ask(a, 'get', 'bytes', '--json')).stdout) as StoredLine
+    expect(await runStore(a, 'set', 'bytes', `@${join(folder, 'value')}`)).toEqual(DONE)
+    const entry = JSON.parse((await runStore(a, 'get', 'bytes', '--json')).stdout) as EntryLine
     expect([entry.text, Buffer.from(entry.payload, 'base64').length]).toEqual([null, 1_000_000])
     expect(entry.writtenAt).toBeGreaterThan(Date.now() - 600_000)
-    expect(await ask(a, 'set', 'bytes', '@/no/such/file')).toMatchObject({ code: 2, stdout: '' })
+    expect(await runStore(a, 'set', 'bytes', '@/no/such/file')).toMatchObject({ code: 2, stdout: '' })
   })
 
-  it('let a value expire', async () => {
-    await ask(a, 'set', 'short', '1', '--ttl', '0.05')
-    await waitUntil('it is gone', async () => (await ask(a, 'get', 'short')).code === 3)
+  it('expire a value after --ttl', async () => {
+    await runStore(a, 'set', 'short', '1', '--ttl', '50ms')
+    await waitUntil('it is gone', async () => (await runStore(a, 'get', 'short')).code === 3)
   })
 
-  it('say of which other values a reader should know', async () => {
+  it('report concurrent values', async () => {
     const [one, two] = await Promise.all([a.store('carts'), b.store('carts')])
     await Promise.all([one.set('7', 'tea'), two.set('7', 'milk')])
     await waitUntil('both are there', () => one.get('7')?.values.length === 2)
-    expect(await ask(a, 'get', '7', '--store', 'carts')).toMatchObject({
+    expect(await runStore(a, 'get', '7', '--store', 'carts')).toMatchObject({
       stdout: expect.stringMatching(/^(?:tea|milk)$/) as string,
-      stderr: '1 other values did not know of this one: --json shows them\n',
+      stderr: 'this key has 1 other concurrent values: --json shows them\n',
     })
   })
 
-  it('end with the code of what is refused', async () => {
-    expect(await ask(a, 'set', 'x', 'long', '--store', 'tiny')).toMatchObject({
+  it('exit with the code of a rejected write', async () => {
+    expect(await runStore(a, 'set', 'x', 'long', '--store', 'tiny')).toMatchObject({
       code: 1,
       stderr: 'hearsay: x: the value has 4 bytes, but at most 3 are allowed\n',
     })
-    expect(await ask(a, 'set', '', '1')).toMatchObject({ code: 2, stderr: expect.stringMatching(/1 to 512 bytes/) })
+    expect(await runStore(a, 'set', '', '1')).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/1 to 512 bytes/),
+    })
   })
 })
 
 describe('hearsay store ls and watch', () => {
-  it('list keys in order, and tell of changes from a version on', async () => {
+  it('list keys in order, and report changes since a version', async () => {
     const store = await a.store('listed')
     const { version } = store
     await store.batch(['b/2', 'a', 'b/1'].map((key) => ({ key, value: `v\t${key}` })))
-    const { stdout } = await ask(a, 'ls', 'b/', '--store', 'listed')
+    const { stdout } = await runStore(a, 'ls', 'b/', '--store', 'listed')
     expect(stdout).toMatch(/^b\/1\t\d{4}-\d\d-\d\dT[\d:.]+Z\tv\\u0009b\/1\nb\/2\t.*\n$/)
-    expect((await ask(a, 'ls', '--keys', '--store', 'listed')).stdout).toBe('a\nb/1\nb/2\n')
-    const entries = (await ask(a, 'ls', '--json', '--store', 'listed')).stdout.trimEnd().split('\n')
-    expect(entries.map((line) => (JSON.parse(line) as StoredLine).key)).toEqual(['a', 'b/1', 'b/2'])
+    expect((await runStore(a, 'ls', '--keys', '--store', 'listed')).stdout).toBe('a\nb/1\nb/2\n')
+    const entries = (await runStore(a, 'ls', '--json', '--store', 'listed')).stdout.trimEnd().split('\n')
+    expect(entries.map((line) => (JSON.parse(line) as EntryLine).key)).toEqual(['a', 'b/1', 'b/2'])
     await store.delete('b/1')
     const watch = ['watch', 'b/', '--store', 'listed', '--since', String(version), '--count', '2']
-    expect((await ask(a, ...watch)).stdout).toMatch(/^\d+\tb\/2\tset\tv\\u0009b\/2\n\d+\tb\/1\tdeleted\t\n$/)
-    const [first = ''] = (await ask(a, ...watch, '--json')).stdout.split('\n')
+    expect((await runStore(a, ...watch)).stdout).toMatch(/^\d+\tb\/2\tset\tv\\u0009b\/2\n\d+\tb\/1\tdeleted\t\n$/)
+    const [first = ''] = (await runStore(a, ...watch, '--json')).stdout.split('\n')
     expect(JSON.parse(first) as ChangeLine).toMatchObject({ type: 'change', key: 'b/2', entry: { text: 'v\tb/2' } })
-    expect(await ask(a, 'watch', 'c', '--store', 'listed', '--seconds', '0.1')).toEqual(DONE)
+    expect(await runStore(a, 'watch', 'c', '--store', 'listed', '--seconds', '0.1')).toEqual(DONE)
   })
 })
 
 describe('hearsay store diff and repair', () => {
-  it('tell in which keys two copies differ, and end when they are equal', async () => {
+  it('list the keys that differ, and sync until the replicas are equal', async () => {
     const [one, two] = await Promise.all([a.store('quiet'), b.store('quiet')])
     await one.set('here', '1')
     await two.delete('there')
     const args = ['diff', 'b', '--store', 'quiet']
-    const { code, stdout } = await ask(a, ...args)
+    const { code, stdout } = await runStore(a, ...args)
     expect([code, stdout]).toEqual([1, expect.stringMatching(/^here\t\S+Z\t\nthere\t\t\S+Z deleted\n$/)])
-    const { keys } = JSON.parse((await ask(a, ...args, '--json')).stdout) as DifferenceAnswer
+    const { keys } = JSON.parse((await runStore(a, ...args, '--json')).stdout) as DifferenceResponse
     expect(keys).toEqual([
-      { key: 'here', here: { writtenAt: expect.any(Number) as number, isDeletion: false }, there: null },
+      { key: 'here', local: { writtenAt: expect.any(Number) as number, isDeletion: false }, remote: null },
     ])
-    const late = await ask(a, 'repair', 'b', '--store', 'quiet', '--seconds', '0.7')
-    expect([late.code, late.stdout]).toEqual([124, 'quiet\t0\t0\t1\n']) // b does not ask by itself
-    expect(await ask(b, 'repair', '--store', 'quiet')).toEqual({ ...DONE, stdout: 'quiet\t1\t1\t1\n' })
-    expect([await ask(a, ...args), two.get('here')?.text]).toEqual([DONE, '1'])
+    const late = await runStore(a, 'repair', 'b', '--store', 'quiet', '--seconds', '0.7')
+    expect([late.code, late.stdout]).toEqual([124, 'quiet\t0\t0\t1\n']) // b does not sync on its own
+    expect(await runStore(b, 'repair', '--store', 'quiet')).toEqual({ ...DONE, stdout: 'quiet\t1\t1\t1\n' })
+    expect([await runStore(a, ...args), two.get('here')?.text]).toEqual([DONE, '1'])
   })
 
-  it('say who cannot be compared with', async () => {
-    expect((await ask(a, 'diff', 'nobody')).stderr).toBe('hearsay: no other member is called "nobody"\n')
+  it('report members and stores that cannot be compared', async () => {
+    expect((await runStore(a, 'diff', 'unknown')).stderr).toBe('hearsay: no other member is named "unknown"\n')
     await a.store('lonely')
-    expect(await ask(a, 'diff', 'b', '--store', 'lonely')).toMatchObject({
+    expect(await runStore(a, 'diff', 'b', '--store', 'lonely')).toMatchObject({
       code: 4,
-      stderr: expect.stringMatching(/^hearsay: member "b" does not answer for store "lonely"/) as string,
+      stderr: expect.stringMatching(/^hearsay: member "b" did not respond for store "lonely"/) as string,
     })
-    expect((await ask(a, 'repair', '--store', 'lonely')).code).toBe(3)
-    expect(await ask(a, 'repair', '--store', 'closed')).toMatchObject({
+    expect((await runStore(a, 'repair', '--store', 'lonely')).code).toBe(3)
+    expect(await runStore(a, 'repair', '--store', 'closed')).toMatchObject({
       code: 3,
       stderr: 'hearsay: the agent has no store "closed" open\n',
     })

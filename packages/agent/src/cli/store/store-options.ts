@@ -2,19 +2,19 @@ import type { Command } from 'commander'
 import { addClientOptions, type ClientOptions } from '../command-context.ts'
 
 /** The options that {@link addStoreOptions} adds. */
-export interface StoreOptions extends ClientOptions {
+export interface StoreCommandOptions extends ClientOptions {
   readonly store?: string
 }
 
-/** Adds the options of every command that asks for a store. */
+/** Adds the options shared by all store commands. */
 export function addStoreOptions(command: Command): Command {
   return addClientOptions(command).option(
     '--store <NAME>',
-    'which store (default: the only one that the agent has open, else "default")',
+    'store name (default: the agent’s only open store, otherwise "default")',
   )
 }
 
-/** What a request says of the store that is meant. */
-export function storeOf({ store }: StoreOptions): { readonly store?: string } {
+/** Returns the `store` request parameter, if the option is set. */
+export function storeParameter({ store }: StoreCommandOptions): { readonly store?: string } {
   return store === undefined ? {} : { store }
 }

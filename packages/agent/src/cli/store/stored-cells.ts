@@ -1,11 +1,11 @@
-import type { StoredLine } from '../../index.ts'
+import type { EntryLine } from '../../index.ts'
 
-/** A time of day may be of any day. */
+/** Formats a timestamp in ISO 8601. */
 export function dateAndTime(at: number): string {
   return new Date(at).toISOString()
 }
 
-/** A value in one line; bytes that are no text as base64 in brackets. */
-export function valueCell({ text, payload }: Pick<StoredLine, 'text' | 'payload'>): string {
+/** Returns a value as text, or as base64 in parentheses if it is not valid UTF-8. */
+export function valueCell({ text, payload }: Pick<EntryLine, 'text' | 'payload'>): string {
   return text ?? `(${payload})`
 }

@@ -1,31 +1,31 @@
 import { Command, InvalidArgumentError } from 'commander'
 import pc from 'picocolors'
+import { escapeForTerminal } from 'hearsay/internal/base'
 import type { ChangeLine } from '../../index.ts'
-import { visible } from '../../../../hearsay/src/base/visible-text.ts'
-import { contextOf } from '../command-context.ts'
+import { createContext } from '../command-context.ts'
 import { follow, type FollowOptions } from '../follow.ts'
 import { examples } from '../help.ts'
-import { countUpTo, timerSeconds } from '../numbers.ts'
+import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import type { Output } from '../output/output.ts'
-import { addStoreOptions, storeOf, type StoreOptions } from './store-options.ts'
+import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
 import { valueCell } from './stored-cells.ts'
 
-interface WatchOptions extends StoreOptions, FollowOptions {
+interface WatchOptions extends StoreCommandOptions, FollowOptions {
   readonly since?: string
 }
 
 /** `hearsay store watch`. */
 export function watchCommand(): Command {
   const command = new Command('watch')
-    .description('shows changes as they come to the agent')
-    .argument('[PREFIX]', 'how the keys begin', '')
+    .description('print changes as the agent receives them')
+    .argument('[PREFIX]', 'watch only keys with this prefix', '')
     .option(
       '--since <VERSION>',
-      'also what has changed after it, as an earlier watch or set told it; 0 is all',
+      'start after this version, from an earlier watch or set; 0 includes all entries',
       version,
     )
-    .option('--count <N>', 'end after so many changes', countUpTo(Number.MAX_SAFE_INTEGER))
-    .option('--seconds <S>', 'end after so many seconds', timerSeconds)
+    .option('--count <N>', 'exit after this many changes', countUpTo(Number.MAX_SAFE_INTEGER))
+    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addStoreOptions(command), [
     'hearsay store watch stock/',
@@ -34,8 +34,8 @@ export function watchCommand(): Command {
 }
 
 async function run(prefix: string, { since, count, seconds, ...options }: WatchOptions): Promise<void> {
-  const { client, output } = contextOf(options)
-  const query = { ...storeOf(options), prefix, ...(since === undefined ? {} : { since }) }
+  const { client, output } = createContext(options)
+  const query = { ...storeParameter(options), prefix, ...(since === undefined ? {} : { since }) }
   const changes = (limit?: AbortSignal): AsyncIterable<ChangeLine> => client.watchStore(query, limit)
   await follow(client, changes, { count, seconds }, (change) => {
     print(output, change)
@@ -46,8 +46,8 @@ async function run(prefix: string, { since, count, seconds, ...options }: WatchO
 function print(output: Output, change: ChangeLine): void {
   if (output.mode === 'json') return output.json(change)
   const { version: at, key, entry } = change
-  const what = entry === null ? ['deleted', ''] : ['set', valueCell(entry)]
-  const cells = [String(at), key, ...what].map(visible)
+  const action = entry === null ? ['deleted', ''] : ['set', valueCell(entry)]
+  const cells = [String(at), key, ...action].map(escapeForTerminal)
   output.line(output.mode === 'tsv' ? cells.join('\t') : `${cells[1]} ${pc.dim(cells[2] ?? '')} ${cells[3]}`.trimEnd())
 }
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { loadBetween, type Reading } from './load.ts'
+import { loadBetween, type StatsSample } from './load.ts'
 import { renderTop } from './top-view.ts'
 
 const STATS = { queuedBroadcasts: 3, eventLoopLagMs: 4, health: 0, liveMembers: 3, knownMembers: 4 }
 
-function reading(atMs: number, packets: number): Reading {
+function reading(atMs: number, packets: number): StatsSample {
   const counts = {
     packetsSent: packets,
     packetsReceived: 0,
@@ -13,16 +13,16 @@ function reading(atMs: number, packets: number): Reading {
     probes: 2,
     failedProbes: 0,
   }
-  const answered = (rttMs: number): { at: number; rttMs: number } => ({ at: 5000 - rttMs, rttMs })
+  const lastAck = (rttMs: number): { at: number; rttMs: number } => ({ at: 5000 - rttMs, rttMs })
   const probes = [
-    { name: 'b', status: 'alive', answered: answered(2), phi: null },
-    { name: 'c', status: 'alive', answered: answered(9), phi: null },
-    { name: 'd', status: 'failed', answered: null, phi: null },
+    { name: 'b', status: 'alive', lastAck: lastAck(2), phi: null },
+    { name: 'c', status: 'alive', lastAck: lastAck(9), phi: null },
+    { name: 'd', status: 'failed', lastAck: null, phi: null },
   ] as const
-  return { atMs, stats: { ...STATS, ...counts } as Reading['stats'], probes }
+  return { atMs, stats: { ...STATS, ...counts } as StatsSample['stats'], probes }
 }
 
-it('says what has happened a second, the slowest member first, and who is not known last', () => {
+it('computes per-second rates, and sorts the slowest member first and unknown values last', () => {
   const load = loadBetween(reading(0, 100), reading(2000, 150), 5000, 'rtt')
   expect([load.packetsSent, load.probes, load.queuedBroadcasts]).toEqual([25, 0, 3])
   expect(load.members.map(({ name, silentMs }) => [name, silentMs])).toEqual([

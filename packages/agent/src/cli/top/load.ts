@@ -1,13 +1,13 @@
-import type { ProbesAnswer, StatsAnswer } from '../../index.ts'
+import type { ProbesResponse, StatsResponse } from '../../index.ts'
 
-/** What an agent says at one moment. */
-export interface Reading {
+/** A sample of an agent's counters. */
+export interface StatsSample {
   readonly atMs: number
-  readonly stats: StatsAnswer
-  readonly probes: ProbesAnswer['members']
+  readonly stats: StatsResponse
+  readonly probes: ProbesResponse['members']
 }
 
-/** How busy an agent is, and who answers it how quickly. Rates are per second. */
+/** An agent's load and its probe results. Rates are per second. */
 export interface Load {
   readonly type: 'load'
   readonly packetsSent: number
@@ -24,35 +24,35 @@ export interface Load {
   readonly members: readonly MemberLoad[]
 }
 
-/** How a member answers. Null for what is not known. */
+/** Probe results for one member. Unknown values are null. */
 interface MemberLoad {
   readonly name: string
   readonly status: string
-  /** Of the last probe that it has answered straight away. */
+  /** The round-trip time of the last direct probe that was acknowledged, in milliseconds. */
   readonly rttMs: number | null
-  /** Since then, ms. */
+  /** The time since that acknowledgment, in milliseconds. */
   readonly silentMs: number | null
-  /** How suspicious its silence is, where heartbeats are heard. */
+  /** The phi accrual suspicion level, if heartbeats are enabled. */
   readonly phi: number | null
 }
 
-/** By what members are sorted, the worst first; names as in the alphabet. */
+/** The sort orders of members: worst first, or alphabetical for `name`. */
 export const SORTS = ['rtt', 'silence', 'phi', 'name'] as const
 /** One of {@link SORTS}. */
 export type Sort = (typeof SORTS)[number]
 
 const COUNTERS = ['packetsSent', 'packetsReceived', 'bytesSent', 'bytesReceived', 'probes', 'failedProbes'] as const
 
-/** What has happened between two readings, a second. */
-export function loadBetween(before: Reading, after: Reading, now: number, sort: Sort): Load {
+/** Computes the per-second rates between two samples. */
+export function loadBetween(before: StatsSample, after: StatsSample, now: number, sort: Sort): Load {
   const seconds = Math.max(after.atMs - before.atMs, 1) / 1000
   const rates = COUNTERS.map((name) => [name, Math.max(0, after.stats[name] - before.stats[name]) / seconds])
   const { queuedBroadcasts, eventLoopLagMs, health, liveMembers, knownMembers } = after.stats
-  const members = after.probes.map(({ name, status, answered, phi }) => ({
+  const members = after.probes.map(({ name, status, lastAck, phi }) => ({
     name,
     status,
-    rttMs: answered?.rttMs ?? null,
-    silentMs: answered === null ? null : Math.max(0, now - answered.at),
+    rttMs: lastAck?.rttMs ?? null,
+    silentMs: lastAck === null ? null : Math.max(0, now - lastAck.at),
     phi,
   }))
   return {
@@ -63,18 +63,18 @@ export function loadBetween(before: Reading, after: Reading, now: number, sort: 
     health,
     liveMembers,
     knownMembers,
-    members: members.toSorted(ORDERS[sort]),
+    members: members.toSorted(COMPARATORS[sort]),
   }
 }
 
-const ORDERS: Readonly<Record<Sort, (a: MemberLoad, b: MemberLoad) => number>> = {
+const COMPARATORS: Readonly<Record<Sort, (a: MemberLoad, b: MemberLoad) => number>> = {
   rtt: (a, b) => worstFirst(a.rttMs, b.rttMs) || byName(a, b),
   silence: (a, b) => worstFirst(a.silentMs, b.silentMs) || byName(a, b),
   phi: (a, b) => worstFirst(a.phi, b.phi) || byName(a, b),
   name: byName,
 }
 
-/** What is not known comes last. */
+/** Sorts in descending order, with unknown values last. */
 function worstFirst(a: number | null, b: number | null): number {
   return (b ?? -1) - (a ?? -1)
 }

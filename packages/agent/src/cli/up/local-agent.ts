@@ -1,34 +1,34 @@
+import type { Member, NodeStats } from 'hearsay'
 import type { EventLine } from '../../index.ts'
-import type { Member, NodeStats } from '../../../../hearsay/src/node/api.ts'
 import { AgentClient } from '../agent-client.ts'
-import { type AgentPlace, type AgentProcess, spawnAgent } from './spawn-agent.ts'
+import { type AgentAddresses, type AgentProcess, spawnAgent } from './spawn-agent.ts'
 
-/** What an agent's process is doing. */
+/** The state of an agent's process. */
 export type ProcessState = 'starting' | 'running' | 'paused' | 'down'
 
-/** What an agent's owner is told. */
+/** Callbacks for a local agent's events and exit. */
 export interface LocalAgentListener {
   onEvent(agent: LocalAgent, event: EventLine): void
   onExit(agent: LocalAgent): void
 }
 
-/** A request that takes longer is given up, ms: a paused agent does not answer. */
-const ASK_LIMIT_MS = 1000
+/** The polling timeout, in milliseconds. A paused agent never responds. */
+const POLL_TIMEOUT_MS = 1000
 
-/** One agent on loopback, as a process that we start, stop and ask. */
+/** An agent that runs as a child process on the loopback interface. */
 export class LocalAgent {
   readonly name: string
-  /** What it sees. */
+  /** The agent's member list at the last poll. */
   members: readonly Member[] = []
   stats: NodeStats | undefined
   readonly #args: readonly string[]
   readonly #listener: LocalAgentListener
-  readonly #rates = new Rates()
+  readonly #rates = new PacketRates()
   #state: ProcessState = 'down'
-  #place: AgentPlace | undefined
+  #addresses: AgentAddresses | undefined
   #process: AgentProcess | undefined
 
-  /** @param args of `hearsay agent`, its ports left out */
+  /** @param args - Arguments for `hearsay agent`, without the addresses. */
   constructor(name: string, args: readonly string[], listener: LocalAgentListener) {
     this.name = name
     this.#args = args
@@ -43,28 +43,28 @@ export class LocalAgent {
     return this.#process?.child.pid
   }
 
-  /** "host:port" of gossip; empty until it has started once. */
+  /** The gossip `host:port`. Empty until the first start. */
   get address(): string {
-    return this.#place?.address ?? ''
+    return this.#addresses?.address ?? ''
   }
 
-  /** "host:port" of HTTP. */
+  /** The HTTP `host:port`. */
   get http(): string {
-    return this.#place?.http ?? ''
+    return this.#addresses?.http ?? ''
   }
 
-  /** Packets a second, sent and received, over the last look. */
+  /** Packets sent and received per second, over the last sampling period. */
   get rates(): { readonly sent: number; readonly received: number } {
     return this.#rates
   }
 
   /**
-   * Starts its process, under the ports that it had before.
-   * @throws Error with what it said if it ends before it listens
+   * Starts the process, reusing its previous ports.
+   * @throws {Error} With the agent's standard error output, if it exits before listening.
    */
   async start(seeds: readonly string[]): Promise<void> {
     this.#state = 'starting'
-    const { address = ANY_PORT, http = ANY_PORT } = this.#place ?? {}
+    const { address = ANY_PORT, http = ANY_PORT } = this.#addresses ?? {}
     const joins = seeds.flatMap((seed) => ['--join', seed])
     const args = [
       '--name',
@@ -81,42 +81,41 @@ export class LocalAgent {
     const process = spawnAgent(args)
     this.#process = process
     void process.exited.then(() => this.#onExit(process))
-    this.#place = await process.started
+    this.#addresses = await process.started
     this.#state = 'running'
     void this.#follow(process)
   }
 
-  /** Ends it as a power cut would. */
+  /** Kills the process with SIGKILL, to simulate a crash. */
   async kill(): Promise<void> {
     this.#process?.child.kill('SIGKILL')
     await this.#process?.exited
   }
 
-  /** Stops it, so that it neither hears nor answers. */
+  /** Suspends the process with SIGSTOP. */
   pause(): void {
     if (this.#state === 'running' && this.#process?.child.kill('SIGSTOP') === true) this.#state = 'paused'
   }
 
-  /** Lets it go on. */
   resume(): void {
     if (this.#state === 'paused' && this.#process?.child.kill('SIGCONT') === true) this.#state = 'running'
   }
 
-  async fire(name: string, payload: string): Promise<void> {
+  async sendEvent(name: string, payload: string): Promise<void> {
     await this.#client().event(name, Buffer.from(payload), false)
   }
 
-  /** Asks what it sees; what it does not answer in time stays as it was. */
+  /** Polls the member list and counters. Keeps the previous values on timeout. */
   async refresh(): Promise<void> {
     if (this.#state !== 'running') return
-    const limit = AbortSignal.timeout(ASK_LIMIT_MS)
+    const timeout = AbortSignal.timeout(POLL_TIMEOUT_MS)
     try {
-      const [{ members }, stats] = await Promise.all([this.#client().members(limit), this.#client().stats(limit)])
+      const [{ members }, stats] = await Promise.all([this.#client().members(timeout), this.#client().stats(timeout)])
       this.members = members
       this.stats = stats
-      this.#rates.take(stats)
+      this.#rates.update(stats)
     } catch {
-      // it is being paused or has ended; the next look will tell
+      // The agent was paused or has exited. The next poll will show which.
     }
   }
 
@@ -130,7 +129,7 @@ export class LocalAgent {
         if (this.#process === process) this.#listener.onEvent(this, event)
       }
     } catch {
-      // its end is told by onExit
+      // #onExit reports the exit.
     }
   }
 
@@ -146,13 +145,13 @@ export class LocalAgent {
 
 const ANY_PORT = '127.0.0.1:0'
 
-/** Counters become rates. */
-class Rates {
+/** Converts packet counters to rates. */
+class PacketRates {
   sent = 0
   received = 0
   #last: { readonly at: number; readonly sent: number; readonly received: number } | undefined
 
-  take({ packetsSent: sent, packetsReceived: received }: NodeStats): void {
+  update({ packetsSent: sent, packetsReceived: received }: NodeStats): void {
     const at = performance.now()
     const last = this.#last
     if (last !== undefined && at - last.at < MIN_SPAN_MS) return
@@ -170,5 +169,5 @@ class Rates {
   }
 }
 
-/** Over less, a few packets would make the figure jump. */
+/** Over a shorter period, a few packets would make the rate fluctuate. */
 const MIN_SPAN_MS = 900

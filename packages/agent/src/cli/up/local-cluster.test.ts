@@ -5,16 +5,15 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { Member } from '../../../../hearsay/src/node/api.ts'
 import type { LocalAgent } from './local-agent.ts'
 import { LocalCluster } from './local-cluster.ts'
-import { type AgentPlace, type AgentProcess, spawnAgent } from './spawn-agent.ts'
+import { type AgentAddresses, type AgentProcess, spawnAgent } from './spawn-agent.ts'
 import type { UpLine } from './up-line.ts'
 
 vi.mock('./spawn-agent.ts', () => ({ spawnAgent: vi.fn() }))
 
-/** A process that exists in a test only. */
 class FakeProcess implements AgentProcess {
   readonly args: readonly string[]
   readonly child: ChildProcess
-  readonly started: Promise<AgentPlace>
+  readonly started: Promise<AgentAddresses>
   readonly exited: Promise<void>
   readonly signals: string[] = []
   listen!: () => void
@@ -36,7 +35,7 @@ class FakeProcess implements AgentProcess {
     this.child = Object.assign(new EventEmitter(), { pid, kill }) as unknown as ChildProcess
   }
 
-  /** What follows a flag, every time that it is given. */
+  /** Returns every value of a repeated flag. */
   all(flag: string): string[] {
     return this.args.flatMap((arg, i) => (arg === flag ? [this.args[i + 1] as string] : []))
   }
@@ -56,22 +55,22 @@ beforeEach(() => {
   })
 })
 
-const made: LocalCluster[] = []
+const clusters: LocalCluster[] = []
 afterEach(async () => {
-  for (const cluster of made.splice(0)) await cluster[Symbol.asyncDispose]()
+  for (const cluster of clusters.splice(0)) await cluster[Symbol.asyncDispose]()
 })
 
-function clusterOf(nodes: number): { cluster: LocalCluster; lines: UpLine[]; types: () => string[] } {
+function createCluster(nodes: number): { cluster: LocalCluster; lines: UpLine[]; types: () => string[] } {
   const cluster = new LocalCluster({ nodes, args: ['--profile', 'lan'] })
-  made.push(cluster)
+  clusters.push(cluster)
   const lines: UpLine[] = []
   cluster.on('line', (line) => lines.push(line))
   return { cluster, lines, types: () => lines.map(({ type }) => type) }
 }
 
-describe('a local cluster', () => {
+describe('LocalCluster', () => {
   it('starts one agent, then the others, which join it', async () => {
-    const { cluster, types } = clusterOf(4)
+    const { cluster, types } = createCluster(4)
     await cluster.start()
     const first = ['127.0.0.1:7001']
     expect(spawned.map((process) => process.all('--name'))).toEqual([['n1'], ['n2'], ['n3'], ['n4']])
@@ -83,8 +82,8 @@ describe('a local cluster', () => {
     )
   })
 
-  it('stops an agent and lets it go on, and tells only what it did', async () => {
-    const { cluster, types } = clusterOf(1)
+  it('pauses and resumes an agent, and emits only actual changes', async () => {
+    const { cluster, types } = createCluster(1)
     await cluster.start()
     const [agent] = cluster.agents
     if (agent === undefined) throw new Error('there is no agent')
@@ -97,8 +96,8 @@ describe('a local cluster', () => {
     expect(types().filter((type) => /paused|resumed/.test(type))).toHaveLength(3)
   })
 
-  it('starts an agent again under its old address, with living members to join', async () => {
-    const { cluster } = clusterOf(3)
+  it('restarts an agent at its previous address, with running agents as seeds', async () => {
+    const { cluster } = createCluster(3)
     await cluster.start()
     const last = cluster.agents.at(-1)
     if (last === undefined) throw new Error('there is no agent')
@@ -108,8 +107,8 @@ describe('a local cluster', () => {
     expect(spawned[3]?.all('--join')).toEqual(['127.0.0.1:7001', '127.0.0.1:7002'])
   })
 
-  it('tells when all survivors see a killed agent failed, but not of one that is back', async () => {
-    const { cluster, lines } = clusterOf(3)
+  it('reports when all survivors see a killed agent as failed, unless it has restarted', async () => {
+    const { cluster, lines } = createCluster(3)
     await cluster.start()
     const [n1, n2, n3] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent]
     await cluster.restart(n3)
@@ -121,8 +120,8 @@ describe('a local cluster', () => {
     expect(failed()).toMatchObject([{ name: 'n2', by: ['n1', 'n3'] }])
   })
 
-  it('kills whatever runs in the end, and says that it has ended', async () => {
-    const { cluster, types } = clusterOf(2)
+  it('kills all agents on disposal, and emits "ended"', async () => {
+    const { cluster, types } = createCluster(2)
     await cluster.start()
     await cluster[Symbol.asyncDispose]()
     expect(spawned.map(({ signals }) => signals)).toEqual([['SIGKILL'], ['SIGKILL']])
@@ -133,9 +132,9 @@ describe('a local cluster', () => {
     ])
   })
 
-  it('starts nothing any more once the end has begun, even where an agent listens at the last moment', async () => {
+  it('starts no more agents after disposal has begun, even if the first one comes up at that moment', async () => {
     listensAtOnce = false
-    const { cluster } = clusterOf(3)
+    const { cluster } = createCluster(3)
     const starting = cluster.start()
     const ending = cluster[Symbol.asyncDispose]()
     spawned[0]?.listen()

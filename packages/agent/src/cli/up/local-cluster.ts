@@ -2,35 +2,34 @@ import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { EventLine } from '../../index.ts'
 import { LocalAgent } from './local-agent.ts'
-import { allSeeAllAlive, memberState, whoSeesFailed } from './member-state.ts'
-import type { MemberLine, UpFact, UpLine } from './up-line.ts'
+import { allSeeAllAlive, memberState, agentsSeeingFailure } from './member-state.ts'
+import type { MemberLine, UpEvent, UpLine } from './up-line.ts'
 
-/** How to make a local cluster. */
+/** Options for a {@link LocalCluster}. */
 export interface LocalClusterOptions {
   readonly nodes: number
-  /** Arguments of `hearsay agent` that all get. */
+  /** Arguments passed to every `hearsay agent`. */
   readonly args: readonly string[]
 }
 
-/** How often every agent is asked what it sees, ms. */
-const LOOK_MS = 200
+const POLL_INTERVAL_MS = 200
 const ZONES = ['a', 'b', 'c']
-/** One event of ours in the cluster. */
-interface Fired {
+/** A user event sent by `hearsay up`. */
+interface SentEvent {
   readonly id: string
   readonly at: number
 }
 
-/** Several agents on loopback, and what they know of each other. Emits every fact as a `line`. */
+/** Runs several agents on the loopback interface and tracks their views of each other. Emits each event as a `line`. */
 export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> implements AsyncDisposable {
   readonly agents: readonly LocalAgent[]
   readonly #startedAt = performance.now()
   readonly #killedAt = new Map<string, number>()
   readonly #stop = new AbortController()
-  #fired: Fired | undefined
-  #fires = 0
-  #isWhole = false
-  #brokenAt = performance.now()
+  #lastEvent: SentEvent | undefined
+  #eventCount = 0
+  #isConverged = false
+  #divergedAt = performance.now()
 
   constructor({ nodes, args }: LocalClusterOptions) {
     super()
@@ -44,38 +43,38 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     })
   }
 
-  /** Whether every agent sees every one alive. */
-  get isWhole(): boolean {
-    return this.#isWhole
+  /** Whether every agent sees all agents as alive. */
+  get isConverged(): boolean {
+    return this.#isConverged
   }
 
-  /** Starts the first agent, then the others, which join it. @throws Error if one does not start */
+  /** Starts the first agent, then the others, which join it. @throws {Error} If an agent fails to start. */
   async start(): Promise<void> {
     const [first, ...others] = this.agents as [LocalAgent, ...LocalAgent[]]
     await this.#startAgent(first, [])
-    void this.#look()
+    void this.#poll()
     await Promise.all(others.map((agent) => this.#startAgent(agent, [first.address])))
   }
 
-  /** Ends an agent as a power cut would. */
+  /** Kills an agent, to simulate a crash. */
   async kill(agent: LocalAgent): Promise<void> {
     if (agent.state === 'down') return
-    this.#tell({ type: 'agent-killed', name: agent.name })
+    this.#emitLine({ type: 'agent-killed', name: agent.name })
     await agent.kill()
   }
 
   pause(agent: LocalAgent): void {
     agent.pause()
-    if (agent.state === 'paused') this.#tell({ type: 'agent-paused', name: agent.name })
+    if (agent.state === 'paused') this.#emitLine({ type: 'agent-paused', name: agent.name })
   }
 
   resume(agent: LocalAgent): void {
     const isPaused = agent.state === 'paused'
     agent.resume()
-    if (isPaused) this.#tell({ type: 'agent-resumed', name: agent.name })
+    if (isPaused) this.#emitLine({ type: 'agent-resumed', name: agent.name })
   }
 
-  /** Ends an agent if it runs, and starts it again under its old address. */
+  /** Kills an agent if it is running, and starts it again at the same address. */
   async restart(agent: LocalAgent): Promise<void> {
     await this.kill(agent)
     const seeds = this.agents.filter((other) => other !== agent && other.state === 'running')
@@ -85,31 +84,34 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     )
   }
 
-  /** Fires an event from an agent; its arrivals are told one by one. */
-  async fire(agent: LocalAgent): Promise<void> {
+  /** Sends a user event from an agent. Each arrival is emitted as a line. */
+  async sendEvent(agent: LocalAgent): Promise<void> {
     if (agent.state !== 'running') return
-    const id = `up-${++this.#fires}`
-    this.#fired = { id, at: Date.now() }
-    this.#tell({ type: 'event-fired', id, by: agent.name })
-    await agent.fire(id, 'hello').catch((error: unknown) => this.problem(`event ${id} was not sent`, error))
+    const id = `up-${++this.#eventCount}`
+    this.#lastEvent = { id, at: Date.now() }
+    this.#emitLine({ type: 'event-sent', id, by: agent.name })
+    await agent.sendEvent(id, 'hello').catch((error: unknown) => this.reportProblem(`event ${id} was not sent`, error))
   }
 
-  /** Says that something did not work. */
-  problem(what: string, error: unknown): void {
-    this.#tell({ type: 'problem', message: `${what}: ${error instanceof Error ? error.message : String(error)}` })
+  /** Emits a `problem` line. */
+  reportProblem(context: string, error: unknown): void {
+    this.#emitLine({
+      type: 'problem',
+      message: `${context}: ${error instanceof Error ? error.message : String(error)}`,
+    })
   }
 
-  /** Resolves when it is so. @throws the signal's reason */
-  async until(isSo: () => boolean, signal: AbortSignal): Promise<void> {
-    while (!isSo()) await sleep(LOOK_MS / 2, undefined, { signal })
+  /** Polls until the condition is true. Rejects if the signal aborts. */
+  async until(condition: () => boolean, signal: AbortSignal): Promise<void> {
+    while (!condition()) await sleep(POLL_INTERVAL_MS / 2, undefined, { signal })
   }
 
-  /** Tells every member's state as a line. */
-  tellState(): void {
-    this.#tell({ type: 'state', members: this.state() })
+  /** Emits a `state` line with the state of every member. */
+  emitState(): void {
+    this.#emitLine({ type: 'state', members: this.state() })
   }
 
-  /** Every member as most others see it. */
+  /** Returns the state of every member, with its status according to the majority of the others. */
   state(): MemberLine[] {
     return this.agents.map((agent) => ({
       name: agent.name,
@@ -126,71 +128,71 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     }))
   }
 
-  /** Kills whatever still runs. */
+  /** Kills all agents. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.agents.map((agent) => agent.kill()))
-    this.#tell({ type: 'ended', afterMs: Math.round(performance.now() - this.#startedAt) })
+    this.#emitLine({ type: 'ended', afterMs: Math.round(performance.now() - this.#startedAt) })
   }
 
-  /** Once the end has begun nothing is started any more: nobody would end it. */
+  /** Starts nothing after disposal has begun, because the process would never be killed. */
   async #startAgent(agent: LocalAgent, seeds: readonly string[]): Promise<void> {
     if (this.#stop.signal.aborted) return
-    this.#killedAt.delete(agent.name) // from here on, what the others say of it is of its new life
+    this.#killedAt.delete(agent.name) // from now on, reports refer to the new instance
     await agent.start(seeds)
     const { name, pid = 0, address, http } = agent
-    this.#tell({ type: 'agent-started', name, pid, address, http })
+    this.#emitLine({ type: 'agent-started', name, pid, address, http })
   }
 
-  /** Asks everybody again and again, and tells when the whole picture changes. */
-  async #look(): Promise<void> {
+  /** Polls all agents until disposal, and emits convergence and failure detection. */
+  async #poll(): Promise<void> {
     while (!this.#stop.signal.aborted) {
       await Promise.all(this.agents.map((agent) => agent.refresh()))
-      this.#judgeWhole()
-      this.#judgeFailed()
-      await sleep(LOOK_MS, undefined, { signal: this.#stop.signal }).catch(() => {})
+      this.#checkConvergence()
+      this.#checkFailures()
+      await sleep(POLL_INTERVAL_MS, undefined, { signal: this.#stop.signal }).catch(() => {})
     }
   }
 
-  #judgeWhole(): void {
-    const isWhole = allSeeAllAlive(this.agents)
-    if (isWhole === this.#isWhole) return
-    this.#isWhole = isWhole
-    if (!isWhole) this.#brokenAt = performance.now()
+  #checkConvergence(): void {
+    const isConverged = allSeeAllAlive(this.agents)
+    if (isConverged === this.#isConverged) return
+    this.#isConverged = isConverged
+    if (!isConverged) this.#divergedAt = performance.now()
     else {
-      const afterMs = Math.round(performance.now() - this.#brokenAt)
-      this.#tell({ type: 'all-alive', members: this.agents.length, afterMs })
+      const afterMs = Math.round(performance.now() - this.#divergedAt)
+      this.#emitLine({ type: 'all-alive', members: this.agents.length, afterMs })
     }
   }
 
-  #judgeFailed(): void {
+  #checkFailures(): void {
     for (const [name, at] of this.#killedAt) {
       const survivors = this.agents.filter((agent) => agent.name !== name && agent.state === 'running')
-      const by = whoSeesFailed(name, this.agents)
+      const by = agentsSeeingFailure(name, this.agents)
       if (by.length < survivors.length || by.length === 0) continue
       this.#killedAt.delete(name)
       const afterMs = Math.round(performance.now() - at)
-      this.#tell({ type: 'failed-everywhere', name, by: by.map((agent) => agent.name), afterMs })
+      this.#emitLine({ type: 'failed-everywhere', name, by: by.map((agent) => agent.name), afterMs })
     }
   }
 
   #onEvent(agent: LocalAgent, event: EventLine): void {
     if (event.type === 'event') {
-      if (event.event.name !== this.#fired?.id) return
-      const afterMs = Math.max(0, Math.round(event.at - this.#fired.at))
-      this.#tell({ type: 'event-arrived', id: this.#fired.id, by: agent.name, afterMs })
+      if (event.event.name !== this.#lastEvent?.id) return
+      const afterMs = Math.max(0, Math.round(event.at - this.#lastEvent.at))
+      this.#emitLine({ type: 'event-arrived', id: this.#lastEvent.id, by: agent.name, afterMs })
     } else if ('member' in event) {
-      this.#tell({ type: 'told', by: agent.name, what: event.type, member: event.member.name })
+      this.#emitLine({ type: 'member-event', by: agent.name, event: event.type, member: event.member.name })
     }
   }
 
   #onExit(agent: LocalAgent): void {
     if (this.#stop.signal.aborted) return
     this.#killedAt.set(agent.name, performance.now())
-    this.#tell({ type: 'agent-ended', name: agent.name })
+    this.#emitLine({ type: 'agent-exited', name: agent.name })
   }
 
-  #tell(fact: UpFact): void {
-    this.emit('line', { schema: 1, at: Date.now(), ...fact })
+  #emitLine(event: UpEvent): void {
+    this.emit('line', { schema: 1, at: Date.now(), ...event })
   }
 }

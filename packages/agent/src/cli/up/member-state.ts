@@ -1,24 +1,24 @@
-import type { MemberStatus } from '../../../../hearsay/src/node/api.ts'
+import type { MemberStatus } from 'hearsay'
 import type { LocalAgent } from './local-agent.ts'
 
-/** How the others see one member. */
+/** A member's status according to the other agents. */
 export interface MemberState {
-  /** What most of them say; of a tie the worse. */
+  /** The most common status. In a tie, the worst one. */
   readonly status: MemberStatus | 'unknown'
-  /** How many say so. */
+  /** The number of agents that report this status. */
   readonly agree: number
-  /** How many were asked: the others whose process runs. */
+  /** The number of other agents that are running. */
   readonly asked: number
 }
 
 const WORST_FIRST: readonly (MemberStatus | 'unknown')[] = ['failed', 'left', 'leaving', 'suspect', 'unknown', 'alive']
 
-/** A member's state as most others see it. */
+/** Returns a member's status according to the majority of the other running agents. */
 export function memberState(name: string, agents: readonly LocalAgent[]): MemberState {
   const others = agents.filter((agent) => agent.name !== name && agent.state === 'running')
   const votes = new Map<MemberStatus | 'unknown', number>()
   for (const agent of others) {
-    const status = statusOf(name, agent)
+    const status = statusSeenBy(name, agent)
     votes.set(status, (votes.get(status) ?? 0) + 1)
   }
   const ranked = WORST_FIRST.toSorted((a, b) => (votes.get(b) ?? 0) - (votes.get(a) ?? 0))
@@ -26,20 +26,20 @@ export function memberState(name: string, agents: readonly LocalAgent[]): Member
   return { status, agree: votes.get(status) ?? 0, asked: others.length }
 }
 
-/** Whether every running agent sees every one of them alive. */
+/** Returns whether all agents are running and see each other as alive. */
 export function allSeeAllAlive(agents: readonly LocalAgent[]): boolean {
   return agents.every(
-    (agent) => agent.state === 'running' && agents.every(({ name }) => statusOf(name, agent) === 'alive'),
+    (agent) => agent.state === 'running' && agents.every(({ name }) => statusSeenBy(name, agent) === 'alive'),
   )
 }
 
-/** Who of the running others shows the member as failed. */
-export function whoSeesFailed(name: string, agents: readonly LocalAgent[]): LocalAgent[] {
+/** Returns the other running agents that see the member as failed. */
+export function agentsSeeingFailure(name: string, agents: readonly LocalAgent[]): LocalAgent[] {
   return agents.filter(
-    (agent) => agent.name !== name && agent.state === 'running' && statusOf(name, agent) === 'failed',
+    (agent) => agent.name !== name && agent.state === 'running' && statusSeenBy(name, agent) === 'failed',
   )
 }
 
-function statusOf(name: string, agent: LocalAgent): MemberStatus | 'unknown' {
+function statusSeenBy(name: string, agent: LocalAgent): MemberStatus | 'unknown' {
   return agent.members.find((member) => member.name === name)?.status ?? 'unknown'
 }

@@ -1,53 +1,53 @@
 import { describeLine, type UpLine } from './up-line.ts'
 
-/** The last event that was fired from here, and who has it. */
-export interface FiredEvent {
+/** The last user event sent by `hearsay up`, and its arrivals. */
+export interface TrackedEvent {
   readonly id: string
   readonly by: string
-  /** Milliseconds after it was fired, by name, in the order of arrival. */
+  /** Milliseconds from sending to arrival, by agent name, in order of arrival. */
   readonly arrivals: ReadonlyMap<string, number>
 }
 
 interface Group {
   readonly key: string
   readonly at: number
-  readonly tellers: string[]
+  readonly reporters: string[]
   text: string
 }
 
-/** What several tell of one member within this time is one line, ms. */
-const GROUP_MS = 15_000
+/** Identical reports about a member within this window are merged into one line, in milliseconds. */
+const MERGE_WINDOW_MS = 15_000
 const MAX_LINES = 200
 
-/** Keeps what the live view shows of the past. What all survivors tell of one member becomes one line. */
+/** The event log of the live view. Merges identical reports from several agents into one line. */
 export class RecentEvents {
   readonly #groups: Group[] = []
-  #fired: { readonly id: string; readonly by: string; readonly arrivals: Map<string, number> } | undefined
+  #lastEvent: { readonly id: string; readonly by: string; readonly arrivals: Map<string, number> } | undefined
 
   /** Oldest first. */
   get lines(): readonly { readonly at: number; readonly text: string }[] {
     return this.#groups
   }
 
-  get fired(): FiredEvent | undefined {
-    return this.#fired
+  get lastEvent(): TrackedEvent | undefined {
+    return this.#lastEvent
   }
 
   add(line: UpLine): void {
     if (line.type === 'state') return
-    if (line.type === 'event-fired') this.#fired = { id: line.id, by: line.by, arrivals: new Map() }
-    if (line.type === 'event-arrived') this.#fired?.arrivals.set(line.by, line.afterMs)
-    else if (line.type === 'told') this.#addTold(line.at, line.what, line.member, line.by)
-    else this.#push({ key: '', at: line.at, tellers: [], text: describeLine(line) })
+    if (line.type === 'event-sent') this.#lastEvent = { id: line.id, by: line.by, arrivals: new Map() }
+    if (line.type === 'event-arrived') this.#lastEvent?.arrivals.set(line.by, line.afterMs)
+    else if (line.type === 'member-event') this.#addReport(line.at, line.event, line.member, line.by)
+    else this.#push({ key: '', at: line.at, reporters: [], text: describeLine(line) })
   }
 
-  #addTold(at: number, what: string, member: string, by: string): void {
-    const key = `${what} ${member}`
+  #addReport(at: number, event: string, member: string, by: string): void {
+    const key = `${event} ${member}`
     const group = this.#groups.findLast((candidate) => candidate.key === key)
-    if (group !== undefined && at - group.at < GROUP_MS && !group.tellers.includes(by)) {
-      group.tellers.push(by)
-      group.text = toldText(what, member, group.tellers)
-    } else this.#push({ key, at, tellers: [by], text: toldText(what, member, [by]) })
+    if (group !== undefined && at - group.at < MERGE_WINDOW_MS && !group.reporters.includes(by)) {
+      group.reporters.push(by)
+      group.text = describeReport(event, member, group.reporters)
+    } else this.#push({ key, at, reporters: [by], text: describeReport(event, member, [by]) })
   }
 
   #push(group: Group): void {
@@ -56,6 +56,6 @@ export class RecentEvents {
   }
 }
 
-function toldText(what: string, member: string, tellers: readonly string[]): string {
-  return `${what} ${member}, told by ${tellers.join(', ')}`
+function describeReport(event: string, member: string, reporters: readonly string[]): string {
+  return `${event} ${member}, reported by ${reporters.join(', ')}`
 }

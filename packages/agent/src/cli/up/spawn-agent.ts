@@ -1,49 +1,49 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url))
+const MAIN = fileURLToPath(new URL('./main.js', import.meta.url))
 
-/** Where an agent of ours listens; it tells its parent as soon as it does. */
-export interface AgentPlace {
+/** The addresses that a spawned agent reports over IPC once it is listening. */
+export interface AgentAddresses {
   readonly address: string
   readonly http: string
 }
 
-/** A process under our hand. */
+/** A spawned agent. */
 export interface AgentProcess {
   readonly child: ChildProcess
-  /** Resolves when it listens; rejects with what it said when it ended before. */
-  readonly started: Promise<AgentPlace>
-  /** Resolves when it is gone. */
+  /** Resolves when the agent is listening. Rejects with its standard error output if it exits first. */
+  readonly started: Promise<AgentAddresses>
+  /** Resolves when the process has exited. */
   readonly exited: Promise<void>
 }
 
 /**
- * Starts an agent that cannot outlive this process, whatever ends us: it ends when the channel to us closes, and where
- * the system can do that (Linux), it is killed with us even while it is stopped.
+ * Spawns an agent that cannot outlive this process. The agent exits when the IPC channel closes. On Linux, the kernel
+ * also kills it with its parent, which covers a paused agent.
  */
 export function spawnAgent(args: readonly string[]): AgentProcess {
-  const command = [...deathWrapper(), process.execPath, MAIN, 'agent', ...args]
+  const command = [...parentDeathWrapper(), process.execPath, MAIN, 'agent', ...args]
   const child = spawn(command[0] as string, command.slice(1), {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: cleanEnvironment(),
   })
-  let said = ''
-  child.stderr?.on('data', (chunk: Buffer) => (said = (said + chunk.toString()).slice(-2000)))
+  let stderr = ''
+  child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-2000)))
   const exited = new Promise<void>((resolve) => {
     child.once('error', () => resolve())
     child.once('close', () => resolve())
   })
-  const started = new Promise<AgentPlace>((resolve, reject) => {
-    child.once('message', (message) => resolve(message as AgentPlace))
-    void exited.then(() => reject(new Error(`the agent ended before it listened: ${said.trim() || 'without a word'}`)))
+  const started = new Promise<AgentAddresses>((resolve, reject) => {
+    child.once('message', (message) => resolve(message as AgentAddresses))
+    void exited.then(() => reject(new Error(`the agent exited during startup: ${stderr.trim() || 'no output'}`)))
   })
-  started.catch(() => {}) // whoever waits is told
+  started.catch(() => {}) // callers that await it still see the rejection
   return { child, started, exited }
 }
 
-/** What runs a program so that the kernel kills it with its parent. Empty where there is no such thing. */
-function deathWrapper(): readonly string[] {
+/** Returns a command prefix that makes the kernel kill the child with its parent. Empty if `setpriv` is unavailable. */
+function parentDeathWrapper(): readonly string[] {
   wrapper ??= spawnSync('setpriv', ['--pdeathsig', 'KILL', 'true']).status === 0 ? WRAPPER : []
   return wrapper
 }
@@ -51,7 +51,7 @@ function deathWrapper(): readonly string[] {
 let wrapper: readonly string[] | undefined
 const WRAPPER = ['setpriv', '--pdeathsig', 'KILL', '--']
 
-/** Settings meant for somebody's own agent must not reach all of ours. */
+/** Removes the HEARSAY_* variables, which are meant for the user's own agent. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('HEARSAY_')))
 }

@@ -1,13 +1,12 @@
-import { text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import type { Command } from '../command.ts'
+import { struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface Auth {
   AuthKey: string
 }
 
-/** Shows that the client has the agent's key, where that has one. */
-export const auth: Command<Auth> = {
+/** Authenticates the client with the agent's RPC key. */
+export const auth: RpcCommand<Auth> = {
   request: struct<Auth>([['AuthKey', text]]),
   run: ({ access }, { AuthKey }) => ({ error: access.authenticate(AuthKey) ? '' : 'Invalid authentication token' }),
 }

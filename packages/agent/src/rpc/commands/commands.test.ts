@@ -11,24 +11,24 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((agent) => agent.close()))
 })
 
-/** An agent, and a client of it. */
-interface Served {
+/** An agent and an RPC client connected to it. */
+interface AgentWithClient {
   readonly agent: Agent
   readonly ipc: SerfIpc
 }
 
-async function start(name: string, options: AgentOptions = {}): Promise<Served> {
+async function start(name: string, options: AgentOptions = {}): Promise<AgentWithClient> {
   const serf = { leavePropagateMs: 20 }
-  const places = { bind: '127.0.0.1:0', http: false, rpc: '127.0.0.1:0' } as const
-  const agent = await createAgent({ name, ...places, serf, tags: { role: name }, ...options })
+  const addresses = { bind: '127.0.0.1:0', http: false, rpc: '127.0.0.1:0' } as const
+  const agent = await createAgent({ name, ...addresses, serf, tags: { role: name }, ...options })
   running.push(agent)
   const ipc = await SerfIpc.open(Number(agent.rpcAddress?.split(':').at(-1)))
   clients.push(ipc)
   return { agent, ipc }
 }
 
-/** Two agents, the second of which has joined the first by RPC. */
-async function pair(options: AgentOptions = {}): Promise<{ readonly a: Served; readonly b: Served }> {
+/** Starts two agents, and joins the second to the first over RPC. */
+async function pair(options: AgentOptions = {}): Promise<{ readonly a: AgentWithClient; readonly b: AgentWithClient }> {
   const [a, b] = [await start('a', options), await start('b', options)]
   const joined = await b.ipc.call('join', { Existing: [a.agent.node.address], Replay: false }, true)
   expect(joined).toEqual({ Num: 1 })
@@ -36,8 +36,8 @@ async function pair(options: AgentOptions = {}): Promise<{ readonly a: Served; r
   return { a, b }
 }
 
-describe('the commands of Serf’s clients', () => {
-  it('tell who is there, all or some', async () => {
+describe('Serf RPC commands', () => {
+  it('list members, with or without a filter', async () => {
     const { a } = await pair()
     const [first, second] = await a.ipc.members()
     expect(first).toMatchObject({
@@ -53,14 +53,14 @@ describe('the commands of Serf’s clients', () => {
     await expect(a.ipc.call('members-filtered', { Tags: {}, Status: '', Name: '(' }, true)).rejects.toThrow()
   })
 
-  it('say why nobody could be joined, and count those who could', async () => {
+  it('report failed joins, and count successful ones', async () => {
     const [a, b] = [await start('a'), await start('b')]
     const join = (...Existing: string[]): Promise<unknown> => a.ipc.call('join', { Existing, Replay: true }, true)
     await expect(join('127.0.0.1:1', 'no address')).rejects.toThrow(/^2 errors occurred:\n\t\* Failed to join /)
     expect(await join('127.0.0.1:1', b.agent.node.address)).toEqual({ Num: 1 })
   })
 
-  it('change single tags', async () => {
+  it('change individual tags', async () => {
     const { agent, ipc } = await start('a')
     await ipc.call('tags', { Tags: { zone: '1', role: 'db' }, DeleteTags: ['role', 'nothing'] }, false)
     expect(agent.node.tags).toEqual({ role: 'db', zone: '1' })
@@ -69,7 +69,7 @@ describe('the commands of Serf’s clients', () => {
     await expect(ipc.call('tags', { Tags: { a: 'x'.repeat(600) }, DeleteTags: null }, false)).rejects.toThrow(/512/)
   })
 
-  it('tell events as they happen, until they are stopped, and let queries be answered', async () => {
+  it('stream events, and accept responses to queries', async () => {
     const { a, b } = await pair()
     const records: SerfIpcRecord[] = []
     await a.ipc.stream('member-update,user:deploy,query', (record) => {
@@ -80,7 +80,7 @@ describe('the commands of Serf’s clients', () => {
     await b.ipc.event('other', Uint8Array.of(1))
     await b.ipc.event('deploy', Uint8Array.of(2))
     b.agent.node.setTags({ role: 'c' })
-    await waitUntil('both are told', () => records.length === 2)
+    await waitUntil('both events are received', () => records.length === 2)
     expect(records).toContainEqual({
       Event: 'user',
       LTime: 2,
@@ -95,20 +95,20 @@ describe('the commands of Serf’s clients', () => {
     await expect(a.ipc.call('stream', { Type: 'join' }, false)).rejects.toThrow('Invalid event filter')
   })
 
-  it('show the log, what was written before too, once at a time', async () => {
+  it('stream the log, including recent lines, with one monitor per client', async () => {
     const { agent, ipc } = await start('a')
-    const told: string[] = []
+    const lines: string[] = []
     agent.node.setTags({ role: 'b' })
-    const listen = (record: SerfIpcRecord): void => void told.push((record as { Log?: string }).Log ?? '')
+    const listen = (record: SerfIpcRecord): void => void lines.push((record as { Log?: string }).Log ?? '')
     await ipc.monitor('debug', listen)
     await expect(ipc.monitor('debug', listen)).rejects.toThrow('Monitor already exists')
     await expect(ipc.monitor('loud', listen)).rejects.toThrow('Unknown log level: LOUD')
     agent.node.sendEvent('deploy')
-    await waitUntil('the event is logged', () => told.some((line) => line.includes('event=deploy')))
-    expect(told.at(-1)).toMatch(/^\d{4}(\/\d\d){2} \d\d(:\d\d){2} \[DEBUG\] user event event=deploy ltime=1$/)
+    await waitUntil('the event is logged', () => lines.some((line) => line.includes('event=deploy')))
+    expect(lines.at(-1)).toMatch(/^\d{4}(\/\d\d){2} \d\d(:\d\d){2} \[DEBUG\] user event event=deploy ltime=1$/)
   })
 
-  it('tell how the agent stands, all as text', async () => {
+  it('return statistics as strings', async () => {
     const { a } = await pair()
     expect(await a.ipc.call('stats', undefined, true)).toMatchObject({
       agent: { name: 'a' },
@@ -118,14 +118,14 @@ describe('the commands of Serf’s clients', () => {
     })
   })
 
-  it('let the agent leave, answer before it ends, and have it forgotten', async () => {
+  it('leave, respond before stopping, and force-leave a departed member', async () => {
     const { a, b } = await pair()
     expect(await b.ipc.call('leave', undefined, false)).toBeUndefined()
-    await b.agent.ended
+    await b.agent.closed
     await waitUntil('the other knows', () => a.agent.node.member('b')?.status === 'left')
     await a.ipc.call('force-leave', { Node: 'b', Prune: true }, false)
     expect(a.agent.node.members()).toHaveLength(1)
-    await a.ipc.call('force-leave', { Node: 'nobody', Prune: false }, false)
+    await a.ipc.call('force-leave', { Node: 'unknown', Prune: false }, false)
   })
 
   it('change the keys of the whole cluster', async () => {
@@ -137,10 +137,10 @@ describe('the commands of Serf’s clients', () => {
     await a.ipc.call('use-key', { Key: second }, true)
     await a.ipc.call('remove-key', { Key: first }, true)
     expect(await a.ipc.call('list-keys', undefined, true)).toEqual({ ...all, Keys: { [second]: 2 } })
-    await expect(a.ipc.call('remove-key', { Key: second }, true)).rejects.toThrow(/use another one first/)
+    await expect(a.ipc.call('remove-key', { Key: second }, true)).rejects.toThrow(/switch to another key first/)
   })
 
-  it('say for each member that there are no keys in a cluster without encryption', async () => {
+  it('report a failure for each member of an unencrypted cluster', async () => {
     const { ipc } = await start('a')
     const Key = Buffer.alloc(32).toString('base64')
     await expect(ipc.call('list-keys', undefined, true)).rejects.toThrow('1/1 nodes reported failure')

@@ -1,6 +1,5 @@
-import { blob, bool, text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import type { Command } from '../command.ts'
+import { blob, bool, struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface EventRequest {
   Name: string
@@ -8,8 +7,8 @@ interface EventRequest {
   Coalesce: boolean
 }
 
-/** Fires a user event. */
-export const event: Command<EventRequest> = {
+/** Sends a user event. */
+export const event: RpcCommand<EventRequest> = {
   request: struct<EventRequest>([
     ['Name', text],
     ['Payload', blob],

@@ -1,15 +1,14 @@
-import { bool, text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import { HearsayError } from '../../../../hearsay/src/node/errors.ts'
-import type { Command } from '../command.ts'
+import { HearsayError } from 'hearsay'
+import { bool, struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface ForceLeaveRequest {
   Node: string
   Prune: boolean
 }
 
-/** Takes a failed member for left. That there is none of the name is no error: it may be forgotten already. */
-export const forceLeave: Command<ForceLeaveRequest> = {
+/** Marks a failed member as left. An unknown name is not an error, because the member may have been reaped. */
+export const forceLeave: RpcCommand<ForceLeaveRequest> = {
   request: struct<ForceLeaveRequest>([
     ['Node', text],
     ['Prune', bool],

@@ -1,28 +1,25 @@
-import { bool, text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import { COORDINATE, type CoordinateBody } from '../../../../hearsay/src/codec/serf/bodies.ts'
-import { coordinateBody } from '../../../../hearsay/src/codec/serf/coordinates.ts'
-import type { Command } from '../command.ts'
+import { bool, COORDINATE, coordinateBody, type CoordinateBody, struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface CoordinateRequest {
   Node: string
 }
 
-interface CoordinateAnswer {
+interface CoordinateResponse {
   Coord: CoordinateBody
-  /** Whether it is known. */
+  /** Whether the coordinate is known. */
   Ok: boolean
 }
 
-/** Where a member is in the space of round trips. */
-export const getCoordinate: Command<CoordinateRequest, CoordinateAnswer> = {
+/** Returns a member's network coordinate. */
+export const getCoordinate: RpcCommand<CoordinateRequest, CoordinateResponse> = {
   request: struct<CoordinateRequest>([['Node', text]]),
-  body: struct<CoordinateAnswer>([
+  body: struct<CoordinateResponse>([
     ['Coord', COORDINATE],
     ['Ok', bool],
   ]),
   run: ({ agent }, { Node }) => {
-    const place = agent.node.coordinate(Node)
-    return place === undefined ? {} : { body: { Coord: coordinateBody(place), Ok: true } }
+    const coordinate = agent.node.coordinate(Node)
+    return coordinate === undefined ? {} : { body: { Coord: coordinateBody(coordinate), Ok: true } }
   },
 }

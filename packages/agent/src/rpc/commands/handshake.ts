@@ -1,13 +1,12 @@
-import { int } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import type { Command } from '../command.ts'
+import { int, struct } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface Handshake {
   Version: number
 }
 
-/** Comes before every other command. */
-export const handshake: Command<Handshake> = {
+/** Negotiates the protocol version. Must be the first command. */
+export const handshake: RpcCommand<Handshake> = {
   request: struct<Handshake>([['Version', int]]),
-  run: ({ access }, { Version }) => ({ error: access.greet(Version) ?? '' }),
+  run: ({ access }, { Version }) => ({ error: access.handshake(Version) ?? '' }),
 }

@@ -1,9 +1,6 @@
-import { list } from '../../../../hearsay/src/codec/msgpack/containers.ts'
-import { bool, int, text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import type { JoinResult } from '../../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../../hearsay/src/node/hearsay-node.ts'
-import type { Command } from '../command.ts'
+import type { HearsayNode, JoinResult } from 'hearsay'
+import { bool, int, listOf, struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface JoinRequest {
   Existing: readonly string[]
@@ -11,14 +8,14 @@ interface JoinRequest {
 }
 
 interface JoinBody {
-  /** How many have answered. */
+  /** The number of addresses that were joined. */
   Num: number
 }
 
-/** Joins the cluster of others. It counts as done if one of them has answered. */
-export const join: Command<JoinRequest, JoinBody> = {
+/** Joins a cluster. Succeeds if at least one address responds. */
+export const join: RpcCommand<JoinRequest, JoinBody> = {
   request: struct<JoinRequest>([
-    ['Existing', list(text)],
+    ['Existing', listOf(text)],
     ['Replay', bool],
   ]),
   body: struct<JoinBody>([['Num', int]]),
@@ -30,7 +27,7 @@ export const join: Command<JoinRequest, JoinBody> = {
   },
 }
 
-/** What cannot be read as an address has failed like one where nobody answers. */
+/** Reports an invalid address as a failed join instead of throwing. */
 async function joinOne(node: HearsayNode, address: string, replay: boolean): Promise<JoinResult> {
   try {
     return await node.join(address, { replay })
@@ -39,7 +36,7 @@ async function joinOne(node: HearsayNode, address: string, replay: boolean): Pro
   }
 }
 
-/** In the form that Serf's agents give to several errors. */
+/** Formats the failures as Serf agents do. */
 function describe(failed: JoinResult['failed']): string {
   const count = failed.length === 1 ? '1 error' : `${failed.length} errors`
   const lines = failed.map(({ address, reason }) => `\t* Failed to join ${address}: ${reason}\n`)

@@ -1,7 +1,7 @@
-import type { Command } from '../command.ts'
+import type { RpcCommand } from '../command.ts'
 
-/** Leaves the cluster on purpose; the agent ends once this is answered. */
-export const leave: Command = {
+/** Leaves the cluster gracefully. The agent stops after responding. */
+export const leave: RpcCommand = {
   run: async ({ agent }) => {
     await agent.leave()
     return {}

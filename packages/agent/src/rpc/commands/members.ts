@@ -1,8 +1,6 @@
-import { list, mapOf } from '../../../../hearsay/src/codec/msgpack/containers.ts'
-import { text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct, type Struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
+import { listOf, mapOf, struct, type Struct, text } from 'hearsay/internal'
 import { MEMBER, type MemberBody } from '../bodies.ts'
-import type { Command } from '../command.ts'
+import type { RpcCommand } from '../command.ts'
 import { memberBody } from '../member-body.ts'
 import { memberFilter, type MemberFilter } from '../member-filter.ts'
 
@@ -10,16 +8,16 @@ interface MembersBody {
   Members: readonly MemberBody[]
 }
 
-const MEMBERS: Struct<MembersBody> = struct<MembersBody>([['Members', list(MEMBER)]])
+const MEMBERS: Struct<MembersBody> = struct<MembersBody>([['Members', listOf(MEMBER)]])
 
-/** Who is there. */
-export const members: Command<object, MembersBody> = {
+/** Lists the members. */
+export const members: RpcCommand<object, MembersBody> = {
   body: MEMBERS,
   run: ({ agent }) => ({ body: { Members: agent.node.members().map(memberBody) } }),
 }
 
-/** Who is there, of those whom some expressions match. */
-export const membersFiltered: Command<MemberFilter, MembersBody> = {
+/** Lists the members that match a filter. */
+export const membersFiltered: RpcCommand<MemberFilter, MembersBody> = {
   request: struct<MemberFilter>([
     ['Tags', mapOf(text)],
     ['Status', text],

@@ -1,29 +1,27 @@
 import { availableParallelism, cpus } from 'node:os'
-import { mapOf } from '../../../../hearsay/src/codec/msgpack/containers.ts'
-import { type Kind, text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import type { NodeStats } from '../../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../../hearsay/src/node/hearsay-node.ts'
-import type { Command } from '../command.ts'
+import type { HearsayNode, NodeStats } from 'hearsay'
+import { type GoCodec, mapOf, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
-type Facts = ReadonlyMap<string, string>
+type StatsSection = ReadonlyMap<string, string>
 
-/** Groups of facts, as Serf's clients expect a map of maps. */
-const STATS: Kind<ReadonlyMap<string, Facts>> = mapOf(mapOf(text))
+/** Statistics by section. Serf clients expect a map of maps. */
+const STATS: GoCodec<ReadonlyMap<string, StatsSection>> = mapOf(mapOf(text))
 
-/** Go's names, which Serf's agents tell, for what Node has names of its own for. */
+/** Go's names for platforms and architectures, where they differ from those of Node.js. */
 const PLATFORMS: Readonly<Record<string, string>> = { win32: 'windows', x64: 'amd64', ia32: '386' }
 
-/** What the agent is, and how it stands: Serf's names for all that it has too. Everything is text. */
-export const stats: Command<object, ReadonlyMap<string, Facts>> = {
+/** Returns the agent's statistics as strings, under Serf's names. */
+export const stats: RpcCommand<object, ReadonlyMap<string, StatsSection>> = {
   body: STATS,
   run: ({ agent }) => {
-    const { name, tags, stats: counted, encrypted } = agent.info()
-    const body = new Map<string, Facts>([
-      ['agent', facts({ name })],
-      ['runtime', facts(runtime())],
-      ['serf', facts({ ...standing(agent.node, counted), encrypted })],
-      ['tags', facts(tags)],
-      ['event_handlers', facts({})],
+    const { name, tags, stats: nodeStats, encrypted } = agent.info()
+    const body = new Map<string, StatsSection>([
+      ['agent', section({ name })],
+      ['runtime', section(runtime())],
+      ['serf', section({ ...serfStats(agent.node, nodeStats), encrypted })],
+      ['tags', section(tags)],
+      ['event_handlers', section({})],
     ])
     return { body }
   },
@@ -39,7 +37,7 @@ function runtime(): Record<string, string | number> {
   }
 }
 
-function standing(node: HearsayNode, { health, clocks, queues, coordinateResets }: NodeStats): Record<string, number> {
+function serfStats(node: HearsayNode, { health, clocks, queues, coordinateResets }: NodeStats): Record<string, number> {
   const members = node.members()
   return {
     members: members.length,
@@ -56,6 +54,6 @@ function standing(node: HearsayNode, { health, clocks, queues, coordinateResets 
   }
 }
 
-function facts(values: Readonly<Record<string, string | number | boolean>>): Facts {
+function section(values: Readonly<Record<string, string | number | boolean>>): StatsSection {
   return new Map(Object.entries(values).map(([name, value]) => [name, String(value)]))
 }

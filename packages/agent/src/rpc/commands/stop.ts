@@ -1,14 +1,13 @@
-import { lamport } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import type { Command } from '../command.ts'
+import { lamport, struct } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 
 interface StopRequest {
-  /** The number of the request that began the stream. */
+  /** The sequence number of the request that started the stream. */
   Stop: number
 }
 
-/** Ends a stream of events or of the log; that there is none is no error. */
-export const stop: Command<StopRequest> = {
+/** Stops an event or log stream. An unknown sequence number is not an error. */
+export const stop: RpcCommand<StopRequest> = {
   request: struct<StopRequest>([['Stop', lamport]]),
   run: ({ streams }, { Stop }) => {
     streams.stop(Stop)

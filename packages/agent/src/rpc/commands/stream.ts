@@ -1,8 +1,6 @@
-import { text } from '../../../../hearsay/src/codec/msgpack/kinds.ts'
-import { struct } from '../../../../hearsay/src/codec/msgpack/struct.ts'
-import { coalesce } from '../../../../hearsay/src/node/coalesce.ts'
-import type { CoalescedEvent } from '../../../../hearsay/src/node/coalescer.ts'
-import type { Command } from '../command.ts'
+import { coalesce, type CoalescedEvent } from 'hearsay'
+import { struct, text } from 'hearsay/internal'
+import type { RpcCommand } from '../command.ts'
 import { eventFilter } from '../event-filter.ts'
 import { eventRecord } from '../event-record.ts'
 
@@ -10,23 +8,23 @@ interface StreamRequest {
   Type: string
 }
 
-/** Events that may wait for one stream: as many as with Serf's agents. Beyond, the oldest give way. */
-const MAX_WAITING = 512
+/** The number of events buffered per stream, as in Serf. Beyond it, the oldest are dropped. */
+const MAX_BUFFERED = 512
 
-/** Tells the client what happens from now on, merged as Serf's agent does it. */
-export const stream: Command<StreamRequest> = {
+/** Streams events to the client, coalesced as Serf agents do. */
+export const stream: RpcCommand<StreamRequest> = {
   request: struct<StreamRequest>([['Type', text]]),
   run: ({ agent, streams, queries }, { Type }, seq) => {
     const filter = eventFilter(Type)
     if (filter === undefined) return { error: 'Invalid event filter' }
     if (streams.has(seq)) return { error: 'Stream with given sequence exists' }
-    streams.assertRoom()
+    streams.assertCapacity()
     const { types } = filter
     const events = (signal: AbortSignal): AsyncIterable<CoalescedEvent> =>
-      coalesce(agent.node.events({ types, signal, limit: MAX_WAITING }))
-    const toRecord = (happened: CoalescedEvent): Uint8Array | undefined => {
-      if (happened.type === 'gap') streams.countLost(happened.missed)
-      return filter.matches(happened) ? eventRecord(seq, happened, queries) : undefined
+      coalesce(agent.node.events({ types, signal, limit: MAX_BUFFERED }))
+    const toRecord = (event: CoalescedEvent): Uint8Array | undefined => {
+      if (event.type === 'gap') streams.countLost(event.missed)
+      return filter.matches(event) ? eventRecord(seq, event, queries) : undefined
     }
     return { after: () => streams.follow(seq, events, toRecord) }
   },

@@ -1,2 +1,2 @@
-/** hearsay/yjs: documents of Yjs as replicated values. Needs the package `yjs`. */
+/** hearsay/yjs: replicates Yjs documents as CRDTs. Requires `npm install yjs`. */
 export { YjsDocument } from './yjs-document.ts'

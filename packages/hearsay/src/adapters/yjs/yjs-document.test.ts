@@ -1,55 +1,57 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { clusterOf } from '../../../../../test/support/virtual-cluster.ts'
-import { DecodeError, HybridClock, Replica } from '../../protocols/state/index.ts'
+import { DecodeError, HybridClock, CrdtReplica } from '../../protocols/state/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { YjsDocument } from './yjs-document.ts'
 
 const clock = new HybridClock(() => 0, { node: 1 })
 
-/** Three copies, of which some have heard of some changes. */
-function play(steps: readonly (readonly [who: number, from: number, at: number])[]): Replica<never, YjsDocument>[] {
-  const copies = ['a', 'b', 'c'].map((replica) => new Replica(YjsDocument, { replica, clock }))
-  for (const [who, from, at] of steps) {
-    const copy = copies[who] as (typeof copies)[number]
+/** Returns three replicas after a sequence of edits and partial syncs. */
+function play(
+  steps: readonly (readonly [index: number, from: number, at: number])[],
+): CrdtReplica<never, YjsDocument>[] {
+  const copies = ['a', 'b', 'c'].map((replica) => new CrdtReplica(YjsDocument, { replica, clock }))
+  for (const [index, from, at] of steps) {
+    const copy = copies[index] as (typeof copies)[number]
     const text = copy.value.doc.getText('t')
     const other = copies[from]
     if (other !== undefined) copy.receive(other.encode())
-    else if (from < 6) text.insert(at % (text.length + 1), `${who}${at}`)
+    else if (from < 6) text.insert(at % (text.length + 1), `${index}${at}`)
     else text.delete(0, Math.min(at, text.length))
   }
-  return copies as unknown as Replica<never, YjsDocument>[]
+  return copies as unknown as CrdtReplica<never, YjsDocument>[]
 }
 
 const histories = fc.array(fc.tuple(fc.nat(2), fc.nat(7), fc.nat(9)), { maxLength: 25 })
-const textOf = ({ value }: Pick<Replica<never, YjsDocument>, 'value'>): string => value.doc.getText('t').toJSON()
+const textOf = ({ value }: Pick<CrdtReplica<never, YjsDocument>, 'value'>): string => value.doc.getText('t').toJSON()
 
-describe('a document of Yjs', () => {
-  it('becomes the same by outlines and what they lack; then outlines are the same too', () => {
+describe('YjsDocument', () => {
+  it('converges by exchanging summaries and deltas, after which the summaries are equal', () => {
     fc.assert(
       fc.property(histories, (steps) => {
-        const [a, b] = play(steps) as [Replica<never, YjsDocument>, Replica<never, YjsDocument>]
-        const [forA, forB] = [b.since(a.outline()), a.since(b.outline())]
+        const [a, b] = play(steps) as [CrdtReplica<never, YjsDocument>, CrdtReplica<never, YjsDocument>]
+        const [forA, forB] = [b.since(a.summary()), a.since(b.summary())]
         if (forA !== undefined) a.receive(forA)
         if (forB !== undefined) b.receive(forB)
-        expect([textOf(a), a.outline()]).toEqual([textOf(b), b.outline()])
+        expect([textOf(a), a.summary()]).toEqual([textOf(b), b.summary()])
         expect(a.receive(b.encode())).toBe(false)
       }),
       { numRuns: 25 },
     )
   })
 
-  it('refuses bytes that make no sense', () => {
+  it('throws only DecodeError for corrupt input', () => {
     fc.assert(
       fc.property(histories, fc.nat(), fc.nat(255), (steps, at, byte) => {
-        const [a, b] = play(steps) as [Replica<never, YjsDocument>, Replica<never, YjsDocument>]
+        const [a, b] = play(steps) as [CrdtReplica<never, YjsDocument>, CrdtReplica<never, YjsDocument>]
         const bytes = a.encode()
-        for (const act of [
+        for (const action of [
           () => b.receive(bytes.with(at % bytes.length, byte)),
           () => b.since(bytes.with(at % bytes.length, byte)),
         ]) {
           try {
-            act()
+            action()
           } catch (error) {
             expect(error).toBeInstanceOf(DecodeError)
           }
@@ -59,7 +61,7 @@ describe('a document of Yjs', () => {
     )
   })
 
-  it('is edited on several nodes at once, and on both sides of a cut', async () => {
+  it('merges concurrent edits from both sides of a partition', async () => {
     const net = virtualNetwork({ seed: 5, loss: 0.05 })
     const nodes = await clusterOf(net, 4)
     const notes = nodes.map((node) => node.crdt('notes', YjsDocument))
@@ -72,10 +74,10 @@ describe('a document of Yjs', () => {
     texts[3]?.insert(0, 'H')
     await net.advance(10_000)
     heal()
-    expect(await net.until(() => texts.every((text) => text.toJSON() === 'Hello, dear world'))).toBeDefined()
+    await net.until(() => texts.every((text) => text.toJSON() === 'Hello, dear world'))
   })
 
-  it('may be open twice in a node; whoever has closed it edits no more', async () => {
+  it('can be opened twice on one node, and rejects edits through a closed handle', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'x' })
     const [first, second] = [node.crdt('notes', YjsDocument), node.crdt('notes', YjsDocument)]

@@ -1,51 +1,60 @@
 import * as Y from 'yjs'
 import { safely } from '../../node/safely.ts'
-import type { Cell } from '../../protocols/state/index.ts'
+import type { ReplicaContext } from '../../protocols/state/index.ts'
 import { YjsState } from './yjs-state.ts'
 
-/** Marks what comes from others, or from elsewhere in this node. */
-const OTHERS = Symbol('others')
+/** Transaction origin of updates that come from a peer or from another handle on this node. */
+const REMOTE_ORIGIN = Symbol('others')
 
 /**
- * Text and other things that several people edit at once: a document of Yjs (Nicolaescu, Jahns, Derntl, Klamma, "Near
- * real-time peer-to-peer shared editing on extensible data types", GROUP 2016), kept the same by hearsay.
+ * A Yjs document for collaborative editing, replicated by hearsay.
+ *
+ * Source: Nicolaescu, Jahns, Derntl, Klamma, "Near real-time peer-to-peer shared editing on extensible data types",
+ * GROUP 2016.
+ *
+ * @example
+ * const notes = node.crdt('notes', YjsDocument)
+ * notes.value.doc.getText('page').insert(0, 'hello')
  */
 export class YjsDocument {
   static readonly kind = 'yjs'
   static readonly State: typeof YjsState = YjsState
-  readonly #cell: Cell<YjsState>
+  readonly #context: ReplicaContext<YjsState>
   readonly #shared: Y.Doc
   #doc: Y.Doc | undefined
 
-  constructor(cell: Cell<YjsState>) {
-    this.#cell = cell
-    this.#shared = cell.state.doc
+  constructor(context: ReplicaContext<YjsState>) {
+    this.#context = context
+    this.#shared = context.state.doc
   }
 
-  /** The document, to edit, and to bind to editors. */
+  /** The `Y.Doc` to edit or to bind to an editor. */
   get doc(): Y.Doc {
     this.#doc ??= this.#mirror()
     return this.#doc
   }
 
-  /** A document of its own, so that one part of a program can close its value while another goes on. */
+  /** Gives each handle its own copy of the shared document, so that one handle can close while others stay open. */
   #mirror(): Y.Doc {
     const doc = new Y.Doc()
-    Y.applyUpdate(doc, Y.encodeStateAsUpdate(this.#shared), OTHERS)
+    Y.applyUpdate(doc, Y.encodeStateAsUpdate(this.#shared), REMOTE_ORIGIN)
     follow(this.#shared, new WeakRef(doc))
     doc.on('update', (update: Uint8Array, origin: unknown) => {
-      if (origin !== OTHERS) this.#cell.apply(YjsState.of(update))
+      if (origin !== REMOTE_ORIGIN) this.#context.apply(YjsState.of(update))
     })
     return doc
   }
 }
 
-/** Brings what changes in one document into another, as long as anybody has that: nobody says when a value is closed. */
+/**
+ * Forwards updates to `follower` until it is garbage collected, because the adapter is not notified when a handle
+ * closes.
+ */
 function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
     if (doc === undefined) shared.off('update', onUpdate)
-    else safely(() => Y.applyUpdate(doc, update, OTHERS))
+    else safely(() => Y.applyUpdate(doc, update, REMOTE_ORIGIN))
   }
   shared.on('update', onUpdate)
 }

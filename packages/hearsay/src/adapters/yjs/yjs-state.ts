@@ -1,49 +1,49 @@
 import * as Y from 'yjs'
-import { type ByteReader, type ByteWriter, DecodeError, type State } from '../../protocols/state/index.ts'
+import { type ByteReader, type ByteWriter, DecodeError, type CrdtState } from '../../protocols/state/index.ts'
 
-/** What an update says that says nothing. */
-const NOTHING = Uint8Array.of(0, 0)
+/** The encoding of an empty Yjs update. */
+const EMPTY_UPDATE = Uint8Array.of(0, 0)
 
 /**
- * What is known of a Yjs document. Yjs numbers the changes of each client and keeps the numbers of what was deleted: the
- * two together are the outline. A change, which needs what came before it, stays an update until somebody wants a document.
+ * The CRDT state of a Yjs document. Its summary is a Yjs snapshot: the state vector plus the delete set. A delta
+ * depends on earlier updates, so it stays in encoded form until a document is needed.
  */
-export class YjsState implements State<YjsState> {
-  #updates: Uint8Array = NOTHING
+export class YjsState implements CrdtState<YjsState> {
+  #updates: Uint8Array = EMPTY_UPDATE
   #doc: Y.Doc | undefined
 
-  /** The state that an update of Yjs (version 1) is. */
+  /** Wraps a Yjs update (version 1 encoding) as a state. */
   static of(update: Uint8Array): YjsState {
     const state = new YjsState()
     state.#updates = update
     return state
   }
 
-  /** All that is known, as a document. Nobody edits it but `merge`. */
+  /** The state as a `Y.Doc`. Only `merge` may modify it. */
   get doc(): Y.Doc {
     if (this.#doc === undefined) {
       this.#doc = new Y.Doc()
       Y.applyUpdate(this.#doc, this.#updates)
-      this.#updates = NOTHING
+      this.#updates = EMPTY_UPDATE
     }
     return this.#doc
   }
 
-  /** @throws DecodeError if Yjs finds that an update makes no sense; what it has read by then remains */
+  /** @throws {DecodeError} If Yjs rejects the update. The part that was applied before the error remains. */
   merge(other: YjsState): boolean {
     const update = other.#encode()
     if (this.#doc !== undefined) return hasChanged(this.#doc, () => Y.applyUpdate(this.doc, update))
-    if (isNothing(update)) return false
-    this.#updates = isNothing(this.#updates) ? update : Y.mergeUpdates([this.#updates, update])
+    if (isEmptyUpdate(update)) return false
+    this.#updates = isEmptyUpdate(this.#updates) ? update : Y.mergeUpdates([this.#updates, update])
     return true
   }
 
-  writeOutline(into: ByteWriter): void {
+  writeSummary(into: ByteWriter): void {
     into.bytes(Y.encodeSnapshot(Y.snapshot(this.doc)))
   }
 
-  since(outline: ByteReader): YjsState {
-    const snapshot = readBy(outline, 'an outline of Yjs', Y.decodeSnapshot)
+  since(summary: ByteReader): YjsState {
+    const snapshot = decodeWith(summary, 'a Yjs snapshot', Y.decodeSnapshot)
     return YjsState.of(Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(snapshot.sv)))
   }
 
@@ -54,8 +54,8 @@ export class YjsState implements State<YjsState> {
   /** @throws DecodeError */
   static read(from: ByteReader): YjsState {
     return YjsState.of(
-      readBy(from, 'an update of Yjs', (update) => {
-        Y.decodeUpdate(update) // throws before anything is merged
+      decodeWith(from, 'a Yjs update', (update) => {
+        Y.decodeUpdate(update) // validates the update before anything is merged
         return update
       }),
     )
@@ -66,34 +66,36 @@ export class YjsState implements State<YjsState> {
   }
 }
 
-function isNothing(update: Uint8Array): boolean {
+function isEmptyUpdate(update: Uint8Array): boolean {
   return update.length === 2 && update[0] === 0 && update[1] === 0
 }
 
-/** What needs changes that are missing waits for them, and counts as a change: it is a reason to ask. */
-function hasChanged(doc: Y.Doc, act: () => void): boolean {
+/**
+ * An update with missing dependencies stays pending in Yjs. It counts as a change, so that it triggers anti-entropy.
+ */
+function hasChanged(doc: Y.Doc, action: () => void): boolean {
   let isNew = false
   const onUpdate = (): void => {
     isNew = true
   }
   doc.on('update', onUpdate)
   try {
-    act()
+    action()
   } catch (error) {
-    throw new DecodeError(`an update of Yjs makes no sense: ${messageOf(error)}`, 0)
+    throw new DecodeError(`invalid Yjs update: ${messageOf(error)}`, 0)
   } finally {
     doc.off('update', onUpdate)
   }
   return isNew || doc.store.pendingStructs !== null
 }
 
-/** Yjs has no error of its own for bytes that make no sense. */
-function readBy<T>(from: ByteReader, what: string, decode: (bytes: Uint8Array) => T): T {
-  const bytes = from.bytes(what)
+/** Converts the generic errors that Yjs throws for malformed input into a DecodeError. */
+function decodeWith<T>(from: ByteReader, label: string, decode: (bytes: Uint8Array) => T): T {
+  const bytes = from.bytes(label)
   try {
     return decode(bytes)
   } catch (error) {
-    return from.refuse(`${what} cannot be read: ${messageOf(error)}`)
+    return from.fail(`cannot decode ${label}: ${messageOf(error)}`)
   }
 }
 

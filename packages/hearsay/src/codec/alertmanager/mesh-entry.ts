@@ -1,18 +1,19 @@
+import { WireType } from '@bufbuild/protobuf/wire'
 import type { Timestamp } from '../../protocols/membership/alertmanager/state-entry.ts'
-import { ProtobufReader, WIRE } from '../protobuf/protobuf-reader.ts'
-import { NEVER, readTimestamp } from './timestamp.ts'
+import { ProtobufFields } from '../protobuf.ts'
+import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 
 /**
- * Reads what silences and notifications are wrapped in: the entry, and from when on nobody keeps it. Fields that are not
- * known are passed over.
- * @param items messages within it at most
- * @returns when it expires. @throws WireError
+ * Reads the envelope of a silence or notification, which holds the entry and its expiry time. Skips unknown fields.
+ * @param items - The maximum number of nested messages.
+ * @returns The expiry time.
+ * @throws WireError
  */
-export function readMeshEntry(wire: Uint8Array, items: number, readEntry: (reader: ProtobufReader) => void): Timestamp {
-  let expiresAt = NEVER
-  const reader = new ProtobufReader(wire, { items })
+export function readMeshEntry(wire: Uint8Array, items: number, readEntry: (reader: ProtobufFields) => void): Timestamp {
+  let expiresAt = ZERO_TIME
+  const reader = new ProtobufFields(wire, { items })
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === 1) readEntry(reader.message())
     else if (field === 2) expiresAt = readTimestamp(reader.message())
     else reader.skip()

@@ -1,46 +1,50 @@
+import { WireType } from '@bufbuild/protobuf/wire'
 import type { Timestamp } from '../../protocols/membership/alertmanager/state-entry.ts'
-import { type ProtobufReader, WIRE } from '../protobuf/protobuf-reader.ts'
+import type { ProtobufFields } from '../protobuf.ts'
 import { readMeshEntry } from './mesh-entry.ts'
-import { NEVER, readTimestamp } from './timestamp.ts'
+import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 
-/** What an Alertmanager has notified of one group of alerts, as gossip has it. */
+/** A notification log entry: the last notification that an Alertmanager sent for one alert group. */
 export interface NotificationRecord {
-  /** The route and the labels by which the alerts are grouped. */
+  /** The route and the labels that identify the alert group. */
   readonly groupKey: string
-  /** "name/integration/index". */
+  /** Formatted as "name/integration/index". */
   readonly receiver: string
   readonly notifiedAt: Timestamp
-  /** How many alerts it told of as firing. */
+  /** The number of alerts reported as firing. */
   readonly firing: number
   readonly resolved: number
-  /** From when on nobody keeps it. */
+  /** When the entry is garbage collected. */
   readonly expiresAt: Timestamp
 }
 
 type Draft = { -readonly [K in keyof NotificationRecord]: NotificationRecord[K] }
 
-/** Messages within one entry: it has five. */
+/** The maximum number of nested messages in one entry. A normal entry has five. */
 const MAX_ITEMS = 100
 
-/** Reads a MeshEntry; fields that are not known are passed over. @throws WireError */
+/**
+ * Decodes a `MeshEntry`, skipping unknown fields.
+ * @throws WireError
+ */
 export function readNotification(wire: Uint8Array): NotificationRecord {
   const draft: Draft = {
     groupKey: '',
     receiver: '//0',
-    notifiedAt: NEVER,
+    notifiedAt: ZERO_TIME,
     firing: 0,
     resolved: 0,
-    expiresAt: NEVER,
+    expiresAt: ZERO_TIME,
   }
   draft.expiresAt = readMeshEntry(wire, MAX_ITEMS, (reader) => readInto(draft, reader))
   return draft
 }
 
-function readInto(draft: Draft, reader: ProtobufReader): void {
+function readInto(draft: Draft, reader: ProtobufFields): void {
   for (let field = reader.next(); field !== 0; field = reader.next()) {
     if (field === 6) draft.firing += countNumbers(reader)
     else if (field === 7) draft.resolved += countNumbers(reader)
-    else if (reader.wireType !== WIRE.bytes) reader.skip()
+    else if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === 1) draft.groupKey = reader.text()
     else if (field === 2) draft.receiver = readReceiver(reader.message())
     else if (field === 5) draft.notifiedAt = readTimestamp(reader.message())
@@ -48,9 +52,9 @@ function readInto(draft: Draft, reader: ProtobufReader): void {
   }
 }
 
-/** Repeated numbers stand in one field, packed, or in one field each. */
-function countNumbers(reader: ProtobufReader): number {
-  if (reader.wireType !== WIRE.bytes) {
+/** Counts the values of a repeated integer field, which may be packed or unpacked. */
+function countNumbers(reader: ProtobufFields): number {
+  if (reader.wireType !== WireType.LengthDelimited) {
     reader.skip()
     return 1
   }
@@ -59,12 +63,12 @@ function countNumbers(reader: ProtobufReader): number {
   return count
 }
 
-function readReceiver(reader: ProtobufReader): string {
+function readReceiver(reader: ProtobufFields): string {
   let [group, integration, index] = ['', '', 0]
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1 && reader.wireType === WIRE.bytes) group = reader.text()
-    else if (field === 2 && reader.wireType === WIRE.bytes) integration = reader.text()
-    else if (field === 3 && reader.wireType === WIRE.varint) index = reader.varint()
+    if (field === 1 && reader.wireType === WireType.LengthDelimited) group = reader.text()
+    else if (field === 2 && reader.wireType === WireType.LengthDelimited) integration = reader.text()
+    else if (field === 3 && reader.wireType === WireType.Varint) index = reader.varint()
     else reader.skip()
   }
   return `${group}/${integration}/${index}`

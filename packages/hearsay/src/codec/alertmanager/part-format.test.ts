@@ -1,11 +1,12 @@
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { describe, expect, it } from 'vitest'
 import { silenceData } from '../../../../../test/support/silence-part.ts'
 import { fromHex } from '../../../../../test/vectors/vector-files.ts'
 import { readVectors } from '../../../../../test/vectors/read-vectors.ts'
 import type { StateEntry, StatePart } from '../../protocols/membership/alertmanager/state-entry.ts'
-import { ProtobufWriter } from '../protobuf/protobuf-writer.ts'
+import { writeBytesField, writeMessageField, writeTextField, writeVarintField } from '../protobuf.ts'
 import { readNotification } from './notification.ts'
-import { ALERTMANAGER_PARTS, dataOf } from './part-format.ts'
+import { ALERTMANAGER_PARTS, encodePartData } from './part-format.ts'
 import { readSilence } from './silence.ts'
 
 const { readPart, readState, writePart, writeState } = ALERTMANAGER_PARTS
@@ -14,7 +15,7 @@ interface Recorded {
   readonly decoded: unknown
 }
 
-/** Every user message and user state that two Alertmanagers were heard to send, in hexadecimal. */
+/** Returns every user message or user state recorded between two Alertmanagers, in hexadecimal. */
 function recorded(field: 'payload' | 'userState'): string[] {
   const found = new Set<string>()
   JSON.stringify(readVectors<readonly Recorded[]>('memberlist/captured-alertmanager.json'), (key, value: unknown) => {
@@ -33,8 +34,8 @@ function entriesOf(part: StatePart | undefined): readonly StateEntry[] {
   return part !== undefined && 'entries' in part ? part.entries : []
 }
 
-describe('the state of Alertmanagers', () => {
-  it('is written as it was read, byte for byte, whatever two real ones have sent', () => {
+describe('Alertmanager state', () => {
+  it('re-encodes all recorded traffic to the same bytes', () => {
     const messages = recorded('payload')
     const states = recorded('userState')
     expect([messages.length, states.length]).toEqual([3, 2])
@@ -47,7 +48,7 @@ describe('the state of Alertmanagers', () => {
     }
   })
 
-  it('tells what a silence is for, until when, and whose it is', () => {
+  it('decodes a silence’s matchers, expiry and creator', () => {
     const [hex = ''] = recorded('payload')
     const [entry = fail('no entry')] = entriesOf(readPart(fromHex(hex), fail)[0])
     const silence = readSilence(entry.wire)
@@ -60,20 +61,20 @@ describe('the state of Alertmanagers', () => {
     expect(silence.expiresAt.seconds - silence.endsAt.seconds).toBe(5 * 86_400)
   })
 
-  it('tells what was notified of a group of alerts, however its numbers are written', () => {
-    const writer = new ProtobufWriter()
-    writer.messageField(1, () => {
-      writer.textField(1, '{}:{alertname="Down"}')
-      writer.messageField(2, () => {
-        writer.textField(1, 'team')
-        writer.textField(2, 'webhook')
-        writer.varintField(3, 1)
+  it('decodes a notification with packed and unpacked alert lists', () => {
+    const writer = new BinaryWriter()
+    writeMessageField(writer, 1, () => {
+      writeTextField(writer, 1, '{}:{alertname="Down"}')
+      writeMessageField(writer, 2, () => {
+        writeTextField(writer, 1, 'team')
+        writeTextField(writer, 2, 'webhook')
+        writeVarintField(writer, 3, 1)
       })
-      writer.messageField(5, () => writer.varintField(1, 1700))
-      writer.bytesField(6, Uint8Array.of(0xff, 0x01, 0x05, 0x80, 0x01)) // three numbers, packed
-      writer.varintField(7, 300)
+      writeMessageField(writer, 5, () => writeVarintField(writer, 1, 1700))
+      writeBytesField(writer, 6, Uint8Array.of(0xff, 0x01, 0x05, 0x80, 0x01)) // three numbers, packed
+      writeVarintField(writer, 7, 300)
     })
-    writer.messageField(2, () => writer.varintField(1, 1800))
+    writeMessageField(writer, 2, () => writeVarintField(writer, 1, 1800))
     expect(readNotification(writer.finish())).toEqual({
       groupKey: '{}:{alertname="Down"}',
       receiver: 'team/webhook/1',
@@ -84,7 +85,7 @@ describe('the state of Alertmanagers', () => {
     })
   })
 
-  it('keeps fields of later versions, and keys that nobody knows', () => {
+  it('preserves unknown fields and unknown keys', () => {
     const silences = silenceData({ id: 'a', updatedAt: 5 }, { id: 'b', updatedAt: 6 })
     const parts = readState(
       writeState([
@@ -95,19 +96,19 @@ describe('the state of Alertmanagers', () => {
     )
     const [first, second] = parts
     expect(entriesOf(first).map(({ id }) => id)).toEqual(['a', 'b'])
-    expect(dataOf(entriesOf(first))).toEqual(silences)
+    expect(encodePartData(entriesOf(first))).toEqual(silences)
     expect(second).toEqual({ key: 'new', data: Uint8Array.of(1, 2, 3) })
   })
 
-  it('does without a part that cannot be read, and says why', () => {
+  it('skips a malformed part and reports the reason', () => {
     const reasons: string[] = []
-    const torn = writeState([
+    const malformed = writeState([
       { key: 'nfl', data: Uint8Array.of(9, 1) },
       { key: 'sil', data: silenceData({ id: 'a', updatedAt: 5 }) },
     ])
-    const parts = readState(torn, (reason) => reasons.push(reason))
+    const parts = readState(malformed, (reason) => reasons.push(reason))
     expect(parts.map(({ key }) => key)).toEqual(['sil'])
-    expect(reasons).toEqual(['9 bytes are not there'])
+    expect(reasons).toEqual(['field of 9 bytes is truncated'])
     expect(readPart(Uint8Array.of(0x0a), (reason) => reasons.push(reason))).toEqual([])
     expect(reasons).toHaveLength(2)
   })

@@ -1,22 +1,25 @@
+import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import type { PartFormat, StateEntry, StatePart } from '../../protocols/membership/alertmanager/state-entry.ts'
-import { ProtobufReader, WIRE } from '../protobuf/protobuf-reader.ts'
-import { ProtobufWriter } from '../protobuf/protobuf-writer.ts'
+import { ProtobufFields, writeBytesField, writeMessageField, writeTextField } from '../protobuf.ts'
 import { WireError } from '../wire-error.ts'
 import { readNotification } from './notification.ts'
 import { readSilence } from './silence.ts'
 
-/** The keys under which Alertmanagers keep what they have in common. */
+/** The keys of the states that Alertmanagers share. */
 export const PART_KEYS = { notifications: 'nfl', silences: 'sil' } as const
 
 const PART = { key: 1, data: 2 } as const
 const STATE = { parts: 1 } as const
-/** Parts of one state, and entries of one part; an exchange has room for no more than 20 MiB. Our choice. */
+/**
+ * Limits on the parts per state and the entries per part. They are not from Alertmanager; a push/pull is also limited
+ * to 20 MiB.
+ */
 const MAX_PARTS = 1024
 const MAX_ENTRIES = 262_144
 
 type EntryReader = (wire: Uint8Array) => StateEntry
 
-/** What the entries of a key are ordered by: as Alertmanager's own merge has it. */
+/** For each key, extracts the id and timestamps that Alertmanager's merge uses to order entries. */
 const ENTRY_READERS: ReadonlyMap<string, EntryReader> = new Map<string, EntryReader>([
   [
     PART_KEYS.notifications,
@@ -35,28 +38,28 @@ const ENTRY_READERS: ReadonlyMap<string, EntryReader> = new Map<string, EntryRea
 ])
 
 /**
- * Alertmanager's protobufs (cluster.proto, nflog.proto, silence.proto): a part is a key and bytes; under the keys that
- * are known the bytes are messages in a row, each behind its length.
+ * The codec for Alertmanager's protobuf messages (cluster.proto, nflog.proto, silence.proto). A part is a key and a
+ * byte string. For the known keys, the byte string is a sequence of length-prefixed messages.
  */
 export const ALERTMANAGER_PARTS: PartFormat = {
   readPart(bytes, onUnreadable) {
-    const part = unlessUnreadable(() => readPart(new ProtobufReader(bytes, { items: 0 })), onUnreadable)
+    const part = tryRead(() => readPart(new ProtobufFields(bytes, { items: 0 })), onUnreadable)
     return part === undefined ? [] : [part]
   },
   writePart(part) {
-    const writer = new ProtobufWriter()
+    const writer = new BinaryWriter()
     writePart(writer, part)
     return writer.finish()
   },
   readState(bytes, onUnreadable) {
     const parts: StatePart[] = []
-    const reader = new ProtobufReader(bytes, { items: MAX_PARTS })
-    unlessUnreadable(() => {
+    const reader = new ProtobufFields(bytes, { items: MAX_PARTS })
+    tryRead(() => {
       for (let field = reader.next(); field !== 0; field = reader.next()) {
-        if (field !== STATE.parts || reader.wireType !== WIRE.bytes) reader.skip()
+        if (field !== STATE.parts || reader.wireType !== WireType.LengthDelimited) reader.skip()
         else {
           const inner = reader.message()
-          const part = unlessUnreadable(() => readPart(inner), onUnreadable)
+          const part = tryRead(() => readPart(inner), onUnreadable)
           if (part !== undefined) parts.push(part)
         }
       }
@@ -64,25 +67,25 @@ export const ALERTMANAGER_PARTS: PartFormat = {
     return parts
   },
   writeState(parts) {
-    const writer = new ProtobufWriter()
-    for (const part of parts) writer.messageField(STATE.parts, () => writePart(writer, part))
+    const writer = new BinaryWriter()
+    for (const part of parts) writeMessageField(writer, STATE.parts, () => writePart(writer, part))
     return writer.finish()
   },
 }
 
-/** The data of a part that has these entries: messages in a row, each behind its length. */
-export function dataOf(entries: readonly StateEntry[]): Uint8Array {
-  const writer = new ProtobufWriter()
+/** Encodes entries as the data of a part: a sequence of length-prefixed messages. */
+export function encodePartData(entries: readonly StateEntry[]): Uint8Array {
+  const writer = new BinaryWriter()
   for (const { wire } of entries) writer.bytes(wire)
   return writer.finish()
 }
 
-function readPart(reader: ProtobufReader): StatePart {
+function readPart(reader: ProtobufFields): StatePart {
   let [key, data] = ['', new Uint8Array(0)]
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === PART.key) key = reader.text()
-    else if (field === PART.data) data = new Uint8Array(reader.bytes())
+    else if (field === PART.data) data = reader.bytes()
     else reader.skip()
   }
   const readEntry = ENTRY_READERS.get(key)
@@ -91,7 +94,7 @@ function readPart(reader: ProtobufReader): StatePart {
 
 function readEntries(data: Uint8Array, readEntry: EntryReader): StateEntry[] {
   const entries: StateEntry[] = []
-  const reader = new ProtobufReader(data, { items: MAX_ENTRIES })
+  const reader = new ProtobufFields(data, { items: MAX_ENTRIES })
   while (!reader.isAtEnd) {
     reader.count()
     entries.push(readEntry(reader.bytes()))
@@ -99,14 +102,14 @@ function readEntries(data: Uint8Array, readEntry: EntryReader): StateEntry[] {
   return entries
 }
 
-/** What is empty is left out, as Go has it. */
-function writePart(writer: ProtobufWriter, part: StatePart): void {
-  const data = 'data' in part ? part.data : dataOf(part.entries)
-  writer.textField(PART.key, part.key === '' ? undefined : part.key)
-  writer.bytesField(PART.data, data.length === 0 ? undefined : data)
+/** Omits empty fields, as Go does. */
+function writePart(writer: BinaryWriter, part: StatePart): void {
+  const data = 'data' in part ? part.data : encodePartData(part.entries)
+  writeTextField(writer, PART.key, part.key === '' ? undefined : part.key)
+  writeBytesField(writer, PART.data, data.length === 0 ? undefined : data)
 }
 
-function unlessUnreadable<T>(read: () => T, onUnreadable: (reason: string) => void): T | undefined {
+function tryRead<T>(read: () => T, onUnreadable: (reason: string) => void): T | undefined {
   try {
     return read()
   } catch (error) {

@@ -1,19 +1,20 @@
+import { WireType } from '@bufbuild/protobuf/wire'
 import type { Timestamp } from '../../protocols/membership/alertmanager/state-entry.ts'
-import { type ProtobufReader, WIRE } from '../protobuf/protobuf-reader.ts'
+import type { ProtobufFields } from '../protobuf.ts'
 import { readMeshEntry } from './mesh-entry.ts'
-import { NEVER, readTimestamp } from './timestamp.ts'
+import { ZERO_TIME, readTimestamp } from './timestamp.ts'
 
-/** How a matcher compares; those with a tilde by an expression. */
+/** The comparison that a silence matcher performs. `=~` and `!~` match a regular expression. */
 export type MatcherOperator = '=' | '=~' | '!=' | '!~'
 
-/** Which alerts a silence is for: those whose label fits. */
+/** A condition on one alert label. A silence applies to the alerts that satisfy all its matchers. */
 export interface SilenceMatcher {
   readonly name: string
   readonly operator: MatcherOperator
   readonly value: string
 }
 
-/** A silence as gossip has it. */
+/** A silence as it is gossiped between Alertmanagers. */
 export interface SilenceRecord {
   readonly id: string
   readonly matchers: readonly SilenceMatcher[]
@@ -22,28 +23,31 @@ export interface SilenceRecord {
   readonly updatedAt: Timestamp
   readonly createdBy: string
   readonly comment: string
-  /** From when on nobody keeps it. */
+  /** When the silence is garbage collected. */
   readonly expiresAt: Timestamp
 }
 
 type Draft = { -readonly [K in keyof SilenceRecord]: SilenceRecord[K] } & { matchers: SilenceMatcher[] }
 
-/** Alertmanager's numbers. */
+/** Indexed by Alertmanager's enum values. */
 const OPERATORS: readonly MatcherOperator[] = ['=', '=~', '!=', '!~']
-/** Messages within one silence; nobody writes so many matchers. */
+/** The maximum number of nested messages in one silence, far above any realistic number of matchers. */
 const MAX_ITEMS = 10_000
 
-/** Reads a MeshSilence; fields that are not known are passed over. @throws WireError */
+/**
+ * Decodes a `MeshSilence`, skipping unknown fields.
+ * @throws WireError
+ */
 export function readSilence(wire: Uint8Array): SilenceRecord {
-  const moments = { startsAt: NEVER, endsAt: NEVER, updatedAt: NEVER, expiresAt: NEVER }
+  const moments = { startsAt: ZERO_TIME, endsAt: ZERO_TIME, updatedAt: ZERO_TIME, expiresAt: ZERO_TIME }
   const draft: Draft = { id: '', matchers: [], createdBy: '', comment: '', ...moments }
   draft.expiresAt = readMeshEntry(wire, MAX_ITEMS, (reader) => readInto(draft, reader))
   return draft
 }
 
-function readInto(draft: Draft, reader: ProtobufReader): void {
+function readInto(draft: Draft, reader: ProtobufFields): void {
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === 1) draft.id = reader.text()
     else if (field === 2) draft.matchers.push(readMatcher(reader.message()))
     else if (field === 3) draft.startsAt = readTimestamp(reader.message())
@@ -55,12 +59,12 @@ function readInto(draft: Draft, reader: ProtobufReader): void {
   }
 }
 
-function readMatcher(reader: ProtobufReader): SilenceMatcher {
+function readMatcher(reader: ProtobufFields): SilenceMatcher {
   let [operator, name, value]: [MatcherOperator, string, string] = ['=', '', '']
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1 && reader.wireType === WIRE.varint) operator = OPERATORS[reader.varint()] ?? operator
-    else if (field === 2 && reader.wireType === WIRE.bytes) name = reader.text()
-    else if (field === 3 && reader.wireType === WIRE.bytes) value = reader.text()
+    if (field === 1 && reader.wireType === WireType.Varint) operator = OPERATORS[reader.varint()] ?? operator
+    else if (field === 2 && reader.wireType === WireType.LengthDelimited) name = reader.text()
+    else if (field === 3 && reader.wireType === WireType.LengthDelimited) value = reader.text()
     else reader.skip()
   }
   return { name, operator, value }

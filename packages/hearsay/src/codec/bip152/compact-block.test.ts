@@ -13,7 +13,7 @@ import {
 const indexLists = fc
   .uniqueArray(fc.integer({ min: 0, max: 65_535 }), { maxLength: 50 })
   .map((list) => list.sort((a, b) => a - b))
-/** Of one byte, which says how many others follow. */
+/** Items whose first byte gives the number of bytes that follow. */
 const items = fc.uint8Array({ maxLength: 200 }).map((rest) => Uint8Array.of(rest.length, ...rest))
 const itemBytes = (rest: Uint8Array): number => 1 + (rest[0] ?? 0)
 const forms = fc
@@ -24,10 +24,10 @@ const forms = fc
     places: indexLists,
     item: items,
   })
-  .map(({ places, item, ...form }) => ({ ...form, prefilled: places.map((index) => ({ index, item })) }))
+  .map(({ places: indexes, item, ...form }) => ({ ...form, prefilled: indexes.map((index) => ({ index, item })) }))
 
 describe('a compact block', () => {
-  it('is read as it was written, and is as long as it says', () => {
+  it('round-trips and has the reported size', () => {
     fc.assert(
       fc.property(forms, (form) => {
         const bytes = encodeCompactBlock(form)
@@ -37,18 +37,18 @@ describe('a compact block', () => {
     )
   })
 
-  it('is refused, and nothing else happens, whatever the bytes are', () => {
+  it('decodes corrupted input or throws a WireError', () => {
     fc.assert(
       fc.property(forms, fc.nat(), fc.nat(255), fc.nat(), (form, at, byte, cut) => {
         const bytes = encodeCompactBlock(form)
         bytes[at % bytes.length] = byte
-        const wrong = bytes.subarray(0, cut % (bytes.length + 1))
-        expectReadOrRefused(() => decodeCompactBlock(wrong, itemBytes))
+        const corrupted = bytes.subarray(0, cut % (bytes.length + 1))
+        expectDecodedOrWireError(() => decodeCompactBlock(corrupted, itemBytes))
       }),
     )
   })
 
-  it('is refused with more short ids than it has bytes for', () => {
+  it('is rejected if the short id count exceeds the data', () => {
     const bytes = new Uint8Array(91)
     bytes.set([0xfd, 0xff, 0xff], 88)
     expect(() => decodeCompactBlock(bytes, itemBytes)).toThrow(WireError)
@@ -56,7 +56,7 @@ describe('a compact block', () => {
 })
 
 describe('a list of indexes', () => {
-  it('is read as it was written, and is as long as it says', () => {
+  it('round-trips and has the reported size', () => {
     fc.assert(
       fc.property(indexLists, (indexes) => {
         const bytes = encodeIndexes(indexes)
@@ -66,22 +66,24 @@ describe('a list of indexes', () => {
     )
   })
 
-  it('is refused or read, whatever the bytes are', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => expectReadOrRefused(() => decodeIndexes(bytes))))
+  it('decodes arbitrary bytes or throws a WireError', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => expectDecodedOrWireError(() => decodeIndexes(bytes))),
+    )
   })
 
   it.each([
     ['an index that is not in its shortest form', [1, 0xfd, 5, 0]],
     ['an index beyond 16 bits', [2, 0xfd, 0xff, 0xff, 0]],
-    ['fewer indexes than it says', [3, 0]],
-    ['bytes behind it', [1, 0, 0]],
-    ['nothing in it', []],
-  ])('is refused with %s', (_, bytes) => {
+    ['fewer indexes than its count', [3, 0]],
+    ['trailing bytes', [1, 0, 0]],
+    ['empty input', []],
+  ])('is rejected for %s', (_, bytes) => {
     expect(() => decodeIndexes(Uint8Array.from(bytes))).toThrow(WireError)
   })
 })
 
-function expectReadOrRefused(read: () => unknown): void {
+function expectDecodedOrWireError(read: () => unknown): void {
   try {
     read()
   } catch (error) {

@@ -1,25 +1,28 @@
-import type { CompactForm, PlacedItem } from '../../protocols/dissemination/index.ts'
+import type { CompactForm, PrefilledItem } from '../../protocols/dissemination/index.ts'
 import { WireError } from '../wire-error.ts'
 import { BytesReader, compactSizeBytes, writeCompactSize } from './compact-size.ts'
 
-/** A block's header. */
+/** The size of a block header. */
 const HEADER_BYTES = 80
 const SHORT_ID_BYTES = 6
 /** Indexes have 16 bits. */
 const MAX_ITEMS = 65_536
 
-/** Bytes of BIP152's cmpctblock for a batch, whatever the size of its header. */
+/** Returns the encoded size of a BIP152 `cmpctblock`. The header may have any size. */
 export function compactBlockBytes({ header, shortIds, prefilled }: CompactForm): number {
   const count = shortIds.length / SHORT_ID_BYTES
   const items = prefilled.reduce((sum, { item }) => sum + item.length, 0)
-  const indexes = steps(prefilled.map(({ index }) => index)).reduce((sum, step) => sum + compactSizeBytes(step), 0)
+  const indexes = differentials(prefilled.map(({ index }) => index)).reduce(
+    (sum, differential) => sum + compactSizeBytes(differential),
+    0,
+  )
   const counts = compactSizeBytes(count) + compactSizeBytes(prefilled.length)
   return header.length + 8 + counts + shortIds.length + indexes + items
 }
 
 /**
- * BIP152's cmpctblock: header, nonce, short ids, and transactions that are sent whole, at places that are told as steps
- * from one to the next. Transactions know their own length, so none is written.
+ * Encodes a BIP152 `cmpctblock`: header, nonce, short ids and prefilled transactions with differentially encoded
+ * indexes. Transactions are self-delimiting, so they have no length prefix.
  */
 export function encodeCompactBlock(form: CompactForm): Uint8Array {
   const { header, nonce, shortIds, prefilled } = form
@@ -29,9 +32,9 @@ export function encodeCompactBlock(form: CompactForm): Uint8Array {
   let at = writeCompactSize(bytes, header.length + 8, shortIds.length / SHORT_ID_BYTES)
   bytes.set(shortIds, at)
   at = writeCompactSize(bytes, at + shortIds.length, prefilled.length)
-  for (const [i, step] of steps(prefilled.map(({ index }) => index)).entries()) {
-    const { item } = prefilled[i] as PlacedItem
-    at = writeCompactSize(bytes, at, step)
+  for (const [i, differential] of differentials(prefilled.map(({ index }) => index)).entries()) {
+    const { item } = prefilled[i] as PrefilledItem
+    at = writeCompactSize(bytes, at, differential)
     bytes.set(item, at)
     at += item.length
   }
@@ -39,8 +42,8 @@ export function encodeCompactBlock(form: CompactForm): Uint8Array {
 }
 
 /**
- * Reads a cmpctblock.
- * @param itemBytes how long the transaction is with which the given bytes begin
+ * Decodes a `cmpctblock`.
+ * @param itemBytes - Returns the length of the transaction at the start of the given bytes.
  * @throws WireError
  */
 export function decodeCompactBlock(bytes: Uint8Array, itemBytes: (rest: Uint8Array) => number): CompactForm {
@@ -48,47 +51,55 @@ export function decodeCompactBlock(bytes: Uint8Array, itemBytes: (rest: Uint8Arr
   const [header, nonce] = [reader.take(HEADER_BYTES), reader.uint64()]
   const shortIds = reader.take(reader.compactSize(MAX_ITEMS) * SHORT_ID_BYTES)
   const count = reader.compactSize(MAX_ITEMS - shortIds.length / SHORT_ID_BYTES)
-  const prefilled: PlacedItem[] = []
+  const prefilled: PrefilledItem[] = []
   for (let last = -1; prefilled.length < count; ) {
     last = nextIndex(reader, last)
     const item = reader.take(itemBytes(bytes.subarray(reader.at)))
     prefilled.push({ index: last, item })
   }
-  if (reader.left > 0) throw new WireError('ERR_BAD_PACKET', `${reader.left} bytes follow the last transaction`)
+  if (reader.remaining > 0)
+    throw new WireError('ERR_BAD_PACKET', `${reader.remaining} bytes follow the last transaction`)
   return { header, nonce, shortIds, prefilled }
 }
 
-/** The list of places in BIP152's getblocktxn: their number, then steps. */
+/** Encodes the index list of a BIP152 `getblocktxn`: a count followed by differentially encoded indexes. */
 export function encodeIndexes(indexes: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(indexesBytes(indexes))
   let at = writeCompactSize(bytes, 0, indexes.length)
-  for (const step of steps(indexes)) at = writeCompactSize(bytes, at, step)
+  for (const differential of differentials(indexes)) at = writeCompactSize(bytes, at, differential)
   return bytes
 }
 
-/** Bytes of {@link encodeIndexes}. */
+/** Returns the size of the output of {@link encodeIndexes}. */
 export function indexesBytes(indexes: readonly number[]): number {
-  return steps(indexes).reduce((sum, step) => sum + compactSizeBytes(step), compactSizeBytes(indexes.length))
+  return differentials(indexes).reduce(
+    (sum, differential) => sum + compactSizeBytes(differential),
+    compactSizeBytes(indexes.length),
+  )
 }
 
-/** @throws WireError for what is no rising list of 16-bit numbers */
+/**
+ * Decodes the output of {@link encodeIndexes}.
+ * @throws WireError unless the input is an increasing list of 16-bit numbers
+ */
 export function decodeIndexes(bytes: Uint8Array): number[] {
   const reader = new BytesReader(bytes)
   const count = reader.compactSize(MAX_ITEMS)
-  if (count > reader.left) throw new WireError('ERR_TRUNCATED', `${count} indexes do not fit into ${reader.left} bytes`)
+  if (count > reader.remaining)
+    throw new WireError('ERR_TRUNCATED', `${count} indexes do not fit into ${reader.remaining} bytes`)
   const indexes: number[] = []
   for (let last = -1; indexes.length < count; indexes.push(last)) last = nextIndex(reader, last)
-  if (reader.left > 0) throw new WireError('ERR_BAD_PACKET', `${reader.left} bytes follow the last index`)
+  if (reader.remaining > 0) throw new WireError('ERR_BAD_PACKET', `${reader.remaining} bytes follow the last index`)
   return indexes
 }
 
-/** How many places each lies beyond the one that would come next. */
-function steps(indexes: readonly number[]): number[] {
+/** Applies BIP152's differential encoding: each index minus the previous index, minus one. */
+function differentials(indexes: readonly number[]): number[] {
   return indexes.map((index, i) => index - (indexes[i - 1] ?? -1) - 1)
 }
 
 function nextIndex(reader: BytesReader, last: number): number {
   const index = last + 1 + reader.compactSize(MAX_ITEMS)
-  if (index >= MAX_ITEMS) throw new WireError('ERR_OUT_OF_RANGE', `there is no index ${index}`)
+  if (index >= MAX_ITEMS) throw new WireError('ERR_OUT_OF_RANGE', `index ${index} is out of range`)
   return index
 }

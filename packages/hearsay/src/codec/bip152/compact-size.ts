@@ -1,16 +1,16 @@
 import { WireError } from '../wire-error.ts'
 
-/** By its first byte, less 0xfc: bytes of a CompactSize. */
+/** The length of a CompactSize, indexed by its first byte minus 0xfc. */
 const LENGTHS = [1, 3, 5, 9] as const
 
-/** Bytes that a CompactSize, Bitcoin's variable-length integer, takes. */
+/** Returns the encoded size of a CompactSize, Bitcoin's variable-length integer. */
 export function compactSizeBytes(value: number): number {
   if (value < 0xfd) return 1
   if (value <= 0xffff) return 3
   return value <= 0xffffffff ? 5 : 9
 }
 
-/** Writes a CompactSize. @returns where it ends */
+/** Writes a CompactSize and returns the offset just past it. */
 export function writeCompactSize(bytes: Uint8Array, at: number, value: number): number {
   const size = compactSizeBytes(value)
   const view = new DataView(bytes.buffer, bytes.byteOffset)
@@ -22,7 +22,7 @@ export function writeCompactSize(bytes: Uint8Array, at: number, value: number): 
   return at + size
 }
 
-/** Reads bytes one after the other, and never beyond their end. */
+/** A sequential, bounds-checked byte reader. */
 export class BytesReader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
@@ -33,45 +33,52 @@ export class BytesReader {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
-  /** Bytes that are left. */
-  get left(): number {
+  /** The number of unread bytes. */
+  get remaining(): number {
     return this.#bytes.length - this.at
   }
 
-  /** @throws WireError if there are not so many */
+  /**
+   * Returns a copy of the next `count` bytes.
+   * @throws WireError if fewer remain
+   */
   take(count: number): Uint8Array {
     const start = this.#advance(count)
     return this.#bytes.slice(start, this.at)
   }
 
-  /** A 64-bit integer, the lowest byte first. @throws WireError */
+  /**
+   * Reads a little-endian 64-bit integer.
+   * @throws WireError
+   */
   uint64(): bigint {
     return this.#view.getBigUint64(this.#advance(8), true)
   }
 
   /**
-   * A CompactSize, in its shortest form.
-   * @param most what is above is refused
+   * Reads a CompactSize, which must be in its shortest form.
+   * @param max - The largest accepted value.
    * @throws WireError
    */
-  compactSize(most: number): number {
+  compactSize(max: number): number {
     const first = this.#view.getUint8(this.#advance(1))
-    const value = first < 0xfd ? first : this.#longer(first)
-    if (value > most) throw new WireError('ERR_TOO_LARGE', `${value} is more than ${most}`)
+    const value = first < 0xfd ? first : this.#readWide(first)
+    if (value > max) throw new WireError('ERR_TOO_LARGE', `${value} is more than ${max}`)
     if (compactSizeBytes(value) !== LENGTHS[Math.max(0, first - 0xfc)]) {
       throw new WireError('ERR_BAD_VALUE', `${value} is not in its shortest form`)
     }
     return value
   }
 
-  #longer(first: number): number {
+  #readWide(first: number): number {
     if (first === 0xfd) return this.#view.getUint16(this.#advance(2), true)
     if (first === 0xfe) return this.#view.getUint32(this.#advance(4), true)
     return Number(this.uint64())
   }
 
   #advance(count: number): number {
-    if (count > this.left) throw new WireError('ERR_TRUNCATED', `${count} bytes are wanted, ${this.left} are left`)
+    if (count > this.remaining)
+      throw new WireError('ERR_TRUNCATED', `expected ${count} bytes, but only ${this.remaining} remain`)
     this.at += count
     return this.at - count
   }

@@ -1,27 +1,27 @@
-import type { Reader } from '../msgpack/reader.ts'
+import type { MsgpackReader } from '../msgpack/reader.ts'
 import { WireError } from '../wire-error.ts'
 import { crc32 } from './crc32.ts'
 
-/** The message number of a checksum header: `0c`, CRC-32, the message (wire facts, section 4.3). */
+/** The message type of the checksum header, which is `0c` followed by a CRC-32 and the message. */
 export const CHECKSUM = 12
 
-/** Bytes that the header takes. */
+/** The size of the header in bytes. */
 export const CHECKSUM_SIZE = 5
 
 /**
- * Passes a checksum header that the reader stands at, if there is one.
- * @throws WireError `ERR_CHECKSUM` if it does not fit, `ERR_TRUNCATED` if it is cut or nothing follows
+ * Verifies and skips the checksum header at the reader's position, if there is one.
+ * @throws WireError `ERR_CHECKSUM` on a mismatch; `ERR_TRUNCATED` if the header is incomplete or nothing follows it
  */
-export function skipChecksum(reader: Reader): void {
+export function skipChecksum(reader: MsgpackReader): void {
   const { bytes, at, end } = reader
   if (bytes[at] !== CHECKSUM) return
-  if (end - at <= CHECKSUM_SIZE) throw new WireError('ERR_TRUNCATED', 'a checksum of nothing')
-  const given =
+  if (end - at <= CHECKSUM_SIZE) throw new WireError('ERR_TRUNCATED', 'no message follows the checksum header')
+  const expected =
     (((bytes[at + 1] as number) << 24) |
       ((bytes[at + 2] as number) << 16) |
       ((bytes[at + 3] as number) << 8) |
       (bytes[at + 4] as number)) >>>
     0
-  if (given !== crc32(bytes, at + CHECKSUM_SIZE, end)) throw new WireError('ERR_CHECKSUM', 'the checksum does not fit')
+  if (expected !== crc32(bytes, at + CHECKSUM_SIZE, end)) throw new WireError('ERR_CHECKSUM', 'checksum mismatch')
   reader.at = at + CHECKSUM_SIZE
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Reader } from '../msgpack/reader.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import type { WireError } from '../wire-error.ts'
 import { type CompoundParts, readCompound } from './compound.ts'
 
@@ -10,7 +10,7 @@ function compound(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 function read(bytes: Uint8Array): CompoundParts {
-  return readCompound(new Reader().reset(bytes))
+  return readCompound(new MsgpackReader().reset(bytes))
 }
 
 function slices(bytes: Uint8Array): Uint8Array[] {
@@ -21,7 +21,7 @@ function slices(bytes: Uint8Array): Uint8Array[] {
 const partLists = fc.array(fc.uint8Array({ maxLength: 20 }), { maxLength: 255 })
 
 describe('a compound', () => {
-  it('gives its parts, up to 255 of them, and ignores what follows', () => {
+  it('yields up to 255 parts and ignores trailing bytes', () => {
     fc.assert(
       fc.property(partLists, fc.uint8Array({ maxLength: 9 }), (parts, rest) => {
         const bytes = Uint8Array.of(...compound(parts), ...rest)
@@ -31,12 +31,12 @@ describe('a compound', () => {
     )
   })
 
-  it('knows parts of more than 255 bytes', () => {
+  it('supports parts over 255 bytes', () => {
     const parts = [new Uint8Array(300).fill(1), new Uint8Array(40_000).fill(2), Uint8Array.of(3)]
     expect(slices(compound(parts))).toEqual(parts)
   })
 
-  it('loses only the parts that a cut hits, and counts them', () => {
+  it('loses only the truncated parts, and counts them', () => {
     const parts = [Uint8Array.of(1, 1), Uint8Array.of(2, 2, 2), Uint8Array.of(3)]
     const whole = compound(parts)
     const cut = (by: number): [number, number] => {
@@ -53,7 +53,7 @@ describe('a compound', () => {
     ])
   })
 
-  it('is refused if its count or its table is cut', () => {
+  it('is rejected if its count or length table is truncated', () => {
     const codeOf = (bytes: Uint8Array): string => {
       try {
         read(bytes)

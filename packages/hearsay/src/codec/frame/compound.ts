@@ -1,27 +1,27 @@
-import { type Reader, truncated } from '../msgpack/reader.ts'
+import { type MsgpackReader, truncated } from '../msgpack/reader.ts'
 
-/** The message number of several messages in one. */
+/** The message type of a compound, which holds several messages. */
 export const COMPOUND = 7
 
-/** memberlist 0.2.2 misreads compounds of 128 parts or more (wire facts, section 4.2). */
+/** memberlist 0.2.2 misreads compounds with 128 or more parts. */
 export const MAX_PARTS = 127
 
-/** Where the parts of a compound are. */
+/** The offsets of a compound's parts. */
 export interface CompoundParts {
-  /** Start of each part that is all there. */
+  /** The start offset of each complete part. */
   readonly starts: readonly number[]
-  /** End of each part that is all there. */
+  /** The end offset of each complete part. */
   readonly ends: readonly number[]
-  /** How many parts the sender announced that are cut or missing. */
+  /** The number of declared parts that are truncated or missing. */
   readonly truncated: number
 }
 
 /**
- * Reads what follows the message number 7: a count, the lengths, then the parts back to back. A cut at the end costs
- * only the parts that it hits; bytes after the last part are ignored.
+ * Reads the body of a compound (type 7): a count, the lengths, and then the parts. Truncation loses only the affected
+ * parts, and trailing bytes are ignored.
  * @throws WireError `ERR_TRUNCATED` if the count or a length is missing
  */
-export function readCompound(reader: Reader): CompoundParts {
+export function readCompound(reader: MsgpackReader): CompoundParts {
   const { bytes, end } = reader
   if (reader.remaining < 1) throw truncated()
   const count = bytes[reader.at++] as number

@@ -1,29 +1,29 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Reader } from '../msgpack/reader.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import type { WireError } from '../wire-error.ts'
-import { COMPRESS, COMPRESS_BODY, compress, inflate as read, shrink } from './compression.ts'
+import { COMPRESS, COMPRESS_BODY, compress, inflate as read, compressIfSmaller } from './compression.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 
-function writerOf(bytes: Uint8Array): Writer {
-  const writer = new Writer()
+function writerOf(bytes: Uint8Array): MsgpackWriter {
+  const writer = new MsgpackWriter()
   writer.raw(bytes)
   return writer
 }
 
-/** What comes out of a compressed message, or the code of the refusal. */
+/** Returns the decompressed message, or the error code if it is rejected. */
 function inflate(bytes: Uint8Array, limit = 1_000_000): Uint8Array | string {
   try {
-    return read(new Reader().reset(bytes, 1), limit)
+    return read(new MsgpackReader().reset(bytes, 1), limit)
   } catch (error) {
     return (error as WireError).code
   }
 }
 
 describe('a compressed message', () => {
-  it('gives back what was written, of any length, and leaves alone what came before', () => {
+  it('round-trips at any length and leaves preceding bytes unchanged', () => {
     const repetitive = fc.tuple(fc.uint8Array({ minLength: 1, maxLength: 30 }), fc.integer({ min: 1, max: 300 }))
     fc.assert(
       fc.property(repetitive, ([unit, times]) => {
@@ -36,12 +36,12 @@ describe('a compressed message', () => {
     )
   })
 
-  it('is kept only if it is shorter', () => {
+  it('is used only if it is shorter', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, isFlat) => {
         const message = isFlat ? bytes.fill(7) : bytes
         const writer = writerOf(message)
-        if (shrink(writer, 0)) {
+        if (compressIfSmaller(writer, 0)) {
           expect(writer.length).toBeLessThan(message.length)
           expect(inflate(writer.copy())).toEqual(message)
         } else {
@@ -53,25 +53,25 @@ describe('a compressed message', () => {
     )
   })
 
-  it('is refused for another algorithm', () => {
+  it('is rejected for an unknown algorithm', () => {
     const Buf = new LzwEncoder().encode(Uint8Array.of(1)).slice()
     expect(inflate(Uint8Array.of(COMPRESS, ...encodeValue(COMPRESS_BODY, { Algo: 1, Buf })))).toBe('ERR_BAD_PACKET')
   })
 
-  it('is refused if nothing comes out', () => {
+  it('is rejected if it decompresses to nothing', () => {
     const Buf = new LzwEncoder().encode(new Uint8Array(0)).slice()
     expect(inflate(Uint8Array.of(COMPRESS, ...encodeValue(COMPRESS_BODY, { Algo: 0, Buf })))).toBe('ERR_BAD_PACKET')
     expect(inflate(Uint8Array.of(COMPRESS, 0xc0))).toBe('ERR_BAD_PACKET')
   })
 
-  it('is refused above the limit', () => {
+  it('is rejected above the size limit', () => {
     const writer = writerOf(new Uint8Array(5000))
     compress(writer, 0)
     expect(inflate(writer.copy(), 5000)).toHaveLength(5000)
     expect(inflate(writer.copy(), 4999)).toBe('ERR_TOO_LARGE')
   })
 
-  it('is refused if it is cut', () => {
+  it('is rejected if truncated', () => {
     const writer = writerOf(new Uint8Array(50))
     compress(writer, 0)
     expect(inflate(writer.copy().subarray(0, writer.length - 1))).toBe('ERR_TRUNCATED')

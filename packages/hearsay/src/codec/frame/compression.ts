@@ -1,38 +1,38 @@
-import { blob, type Kind, text, u8 } from '../msgpack/kinds.ts'
-import type { Reader } from '../msgpack/reader.ts'
+import { blob, type GoCodec, text, u8 } from '../msgpack/go-codecs.ts'
+import type { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue, struct } from '../msgpack/struct.ts'
-import type { Writer } from '../msgpack/writer.ts'
+import type { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { LzwDecoder } from './lzw-decoder.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 
-/** The message number of compressed data. */
+/** The message type of compressed data. */
 export const COMPRESS = 9
 
-/** The most that may come out of a datagram; far above the 64 KiB that fit into one. */
+/** The maximum decompressed size of a datagram, far above the 64 KiB that a datagram can carry. */
 export const PACKET_INFLATED_LIMIT = 1_048_576
-/** The most that may come out of a stream; memberlist has the same limit. */
+/** The maximum decompressed size of a stream. memberlist uses the same limit. */
 export const STREAM_INFLATED_LIMIT = 41_943_040
 
-/** Compressed data (wire facts, section 4.4). */
+/** memberlist's wrapper for compressed data. */
 export interface CompressBody {
-  /** 0 is LZW; there is no other. */
+  /** 0 is LZW, the only algorithm. */
   readonly Algo: number
   readonly Buf: Uint8Array
 }
 
-/** The struct after the message number 9. */
-export const COMPRESS_BODY: Kind<CompressBody> = struct<CompressBody>([
+/** The body of message type 9. */
+export const COMPRESS_BODY: GoCodec<CompressBody> = struct<CompressBody>([
   ['Algo', u8],
   ['Buf', blob],
 ])
 
-/** Their tables hold nothing between two calls, so many nodes in one process need them once. */
+/** Shared by all nodes in the process, because their tables carry no state between calls. */
 const encoder = new LzwEncoder()
 const decoder = new LzwDecoder()
 
-/** Replaces what was written from `start` on by its compressed form, if that is shorter. @returns whether it was */
-export function shrink(writer: Writer, start: number): boolean {
+/** Compresses the writer's contents from `start` in place if that saves space. Returns whether it did. */
+export function compressIfSmaller(writer: MsgpackWriter, start: number): boolean {
   const message = writer.view(start)
   const packed = encoder.encode(message)
   if (OVERHEAD + rawSize(packed.length) >= message.length) return false
@@ -41,29 +41,30 @@ export function shrink(writer: Writer, start: number): boolean {
   return true
 }
 
-/** Replaces what was written from `start` on by its compressed form, as memberlist does on streams. */
-export function compress(writer: Writer, start: number): void {
+/** Compresses the writer's contents from `start` in place unconditionally, as memberlist does on streams. */
+export function compress(writer: MsgpackWriter, start: number): void {
   const packed = encoder.encode(writer.view(start))
   writer.truncate(start)
   writePacked(writer, packed)
 }
 
 /**
- * Reads what follows the message number 9.
- * @throws WireError, also if nothing comes out: an empty message crashes some peers, and no honest one sends it
+ * Decompresses the body of message type 9.
+ * @throws WireError if it is malformed or decompresses to nothing (an empty message crashes some peers and is never
+ *   legitimate)
  */
-export function inflate(reader: Reader, limit: number): Uint8Array {
+export function inflate(reader: MsgpackReader, limit: number): Uint8Array {
   const body = COMPRESS_BODY.read(reader)
-  if (body.Algo !== 0) throw new WireError('ERR_BAD_PACKET', `the compression ${body.Algo} is unknown`)
+  if (body.Algo !== 0) throw new WireError('ERR_BAD_PACKET', `unknown compression algorithm ${body.Algo}`)
   const message = decoder.decode(body.Buf, limit)
-  if (message.length === 0) throw new WireError('ERR_BAD_PACKET', 'compressed data of nothing')
+  if (message.length === 0) throw new WireError('ERR_BAD_PACKET', 'compressed message is empty')
   return message
 }
 
-/** The message number, and the struct without the value of Buf. */
+/** The size of the type byte and the struct, excluding the value of `Buf`. */
 const OVERHEAD: number = 2 + encodeValue(text, 'Algo').length + 1 + encodeValue(text, 'Buf').length
 
-function writePacked(writer: Writer, packed: Uint8Array): void {
+function writePacked(writer: MsgpackWriter, packed: Uint8Array): void {
   writer.byte(COMPRESS)
   COMPRESS_BODY.write(writer, { Algo: 0, Buf: packed })
 }

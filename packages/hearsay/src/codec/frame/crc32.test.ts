@@ -1,7 +1,7 @@
 import { crc32 as zlibCrc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Reader } from '../msgpack/reader.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import { WireError } from '../wire-error.ts'
 import { CHECKSUM, CHECKSUM_SIZE, skipChecksum } from './checksum.ts'
 import { crc32 } from './crc32.ts'
@@ -11,7 +11,7 @@ function withChecksum(message: Uint8Array, crc = crc32(message)): Uint8Array {
 }
 
 function outcome(bytes: Uint8Array): string | number {
-  const reader = new Reader().reset(bytes)
+  const reader = new MsgpackReader().reset(bytes)
   try {
     skipChecksum(reader)
     return reader.at
@@ -21,12 +21,12 @@ function outcome(bytes: Uint8Array): string | number {
 }
 
 describe('CRC-32', () => {
-  it('has the check value of the catalogues', () => {
+  it('produces the standard check value', () => {
     expect(crc32(Buffer.from('123456789'))).toBe(0xcbf43926)
     expect(crc32(new Uint8Array(0))).toBe(0)
   })
 
-  it('is that of zlib, over any part of the bytes', () => {
+  it('matches zlib on any range of bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
         const start = Math.min(a, b, bytes.length)
@@ -38,7 +38,7 @@ describe('CRC-32', () => {
 })
 
 describe('the checksum header', () => {
-  it('is passed if it fits', () => {
+  it('is skipped if it matches', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 50 }), (message) => {
         expect(outcome(withChecksum(message))).toBe(CHECKSUM_SIZE)
@@ -46,7 +46,7 @@ describe('the checksum header', () => {
     )
   })
 
-  it('is refused if a single bit is wrong', () => {
+  it('is rejected if any single bit is flipped', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 50 }), fc.nat(), (message, place) => {
         const bytes = withChecksum(message)
@@ -57,11 +57,11 @@ describe('the checksum header', () => {
     )
   })
 
-  it('need not be there', () => {
+  it('is optional', () => {
     expect(outcome(Uint8Array.of(0, 0x80))).toBe(0)
   })
 
-  it('is refused over nothing, which crashes some peers, and where it is cut', () => {
+  it('is rejected if truncated or followed by nothing, which crashes some peers', () => {
     expect(outcome(withChecksum(new Uint8Array(0)))).toBe('ERR_TRUNCATED')
     for (let length = 1; length <= CHECKSUM_SIZE; length++)
       expect(outcome(withChecksum(Uint8Array.of(8, 1)).subarray(0, length))).toBe('ERR_TRUNCATED')

@@ -1,29 +1,32 @@
-/** CRC-32 of all bytes, as a uint32. */
+/** A function that returns the CRC-32 of its input as a uint32. */
 export type Crc32 = (bytes: Uint8Array) => number
 
-let lent: Crc32 | undefined
+let native: Crc32 | undefined
 
-/** CRC-32 (IEEE 802.3, as zlib has it) of `bytes[start, end)`, as a uint32: by the platform if it has lent its own. */
+/**
+ * Returns the CRC-32 (IEEE 802.3, as in zlib) of `bytes[start, end)` as a uint32. Uses the native implementation if one
+ * is installed.
+ */
 export function crc32(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
-  return lent === undefined || end - start < MIN_LENT
-    ? plainCrc32(bytes, start, end)
-    : lent(bytes.subarray(start, end))
+  return native === undefined || end - start < MIN_NATIVE_BYTES
+    ? portableCrc32(bytes, start, end)
+    : native(bytes.subarray(start, end))
 }
 
-/** From now on all code of this process uses a faster one. It says the same, so no run depends on it. */
-export function lendCrc32(faster: Crc32): void {
-  lent = faster
+/** Installs a faster implementation for the whole process. Checksums are identical, so results are not affected. */
+export function setCrc32(faster: Crc32): void {
+  native = faster
 }
 
-/** Below, the way to the platform takes as long as the work. */
-const MIN_LENT = 200
+/** For shorter input, the native call costs as much as computing the checksum in JavaScript. */
+const MIN_NATIVE_BYTES = 200
 
-/** The same where there is no other. */
-export function plainCrc32(bytes: Uint8Array, start: number, end: number): number {
+/** The portable JavaScript implementation. */
+function portableCrc32(bytes: Uint8Array, start: number, end: number): number {
   let crc = -1
   let at = start
   for (; at + 4 <= end; at += 4) {
-    // "Slicing by four" (Kounavis and Berry, 2005): four table look-ups that do not wait for one another.
+    // Slicing-by-4 (Kounavis and Berry, 2005): four independent table lookups per word.
     crc ^=
       (bytes[at] as number) |
       ((bytes[at + 1] as number) << 8) |
@@ -39,7 +42,7 @@ export function plainCrc32(bytes: Uint8Array, start: number, end: number): numbe
   return ~crc >>> 0
 }
 
-/** Four tables of 256: table k advances a byte by k more bytes of zeros. */
+/** Four tables of 256 entries. Table k gives the CRC of a byte followed by k zero bytes. */
 const TABLES: Int32Array = makeTables()
 
 function makeTables(): Int32Array {

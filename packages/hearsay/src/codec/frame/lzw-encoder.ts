@@ -1,12 +1,12 @@
 import { CLEAR, CODES, END, MIN_WIDTH } from './lzw.ts'
 
-const SLOTS = 16384 // four times the codes, so that chains stay short
-const KEPT = 131072
-const GENERATIONS = 4096 // what fits above the 20 bits of a key
+const SLOTS = 16384 // four times the number of codes, to keep probe sequences short
+const MAX_RETAINED_BYTES = 131072
+const GENERATIONS = 4096 // 12 bits, above the 20 bits of a key
 
 /**
- * Compresses as Go does, byte for byte. The dictionary is a hash table from (prefix code, next byte) to code in typed
- * arrays; instead of being wiped between messages, its keys carry the number of the generation they belong to.
+ * Produces the same bytes as Go's compress/lzw. The dictionary is a hash table in typed arrays that maps (prefix code,
+ * next byte) to a code. Keys include a generation number, so the table need not be cleared between messages.
  */
 export class LzwEncoder {
   readonly #keys = new Uint32Array(SLOTS)
@@ -17,10 +17,10 @@ export class LzwEncoder {
   #bits = 0
   #bitCount = 0
   #width = MIN_WIDTH
-  /** The code that the next entry gets, less one: 257 after a clear. */
+  /** The most recently assigned code, which is 257 after a clear. */
   #last = END
 
-  /** The compressed form of `data`; valid until the next call. */
+  /** Compresses `data`. The result is valid until the next call. */
   encode(data: Uint8Array): Uint8Array {
     this.#start(data.length)
     this.#emit(CLEAR)
@@ -31,9 +31,9 @@ export class LzwEncoder {
   }
 
   #start(length: number): void {
-    const most = length * 2 + 16 // 12 bits a byte, and the clears
-    const isWasteful = this.#out.length > KEPT && most <= KEPT // one large message shall not hold memory for ever
-    if (this.#out.length < most || isWasteful) this.#out = new Uint8Array(most)
+    const maxLength = length * 2 + 16 // worst case: 12 bits per byte, plus clear codes
+    const isWasteful = this.#out.length > MAX_RETAINED_BYTES && maxLength <= MAX_RETAINED_BYTES // release the memory used by an unusually large message
+    if (this.#out.length < maxLength || isWasteful) this.#out = new Uint8Array(maxLength)
     this.#length = 0
     this.#bits = 0
     this.#bitCount = 0
@@ -58,7 +58,7 @@ export class LzwEncoder {
     this.#count()
   }
 
-  /** Counts a code that was emitted; clears a full table. @returns whether there is room for an entry */
+  /** Accounts for an emitted code and clears the table if it is full. Returns whether an entry can be added. */
   #count(): boolean {
     this.#last++
     if (this.#last === CODES - 1) {
@@ -84,7 +84,7 @@ export class LzwEncoder {
     return ((this.#generation << 20) | (prefix << 8) | byte) >>> 0
   }
 
-  /** The slot of the key, or the one where it belongs: a slot of another generation is free. */
+  /** Returns the key's slot, or the slot to insert it into. Slots from other generations count as free. */
   #find(key: number): number {
     let slot = (Math.imul(key, 0x9e3779b1) >>> 18) & (SLOTS - 1)
     while (this.#keys[slot] !== key && (this.#keys[slot] as number) >>> 20 === this.#generation)

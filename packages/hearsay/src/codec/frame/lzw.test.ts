@@ -8,7 +8,7 @@ import { CLEAR, END, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
 const NO_LIMIT = 1 << 24
 
-/** Packs codes as a stream has them, the widths being those that its reader expects. */
+/** Packs codes into bytes, using the code widths that a decoder expects. */
 class CodeWriter {
   readonly bytes: number[] = []
   #bits = 0
@@ -36,8 +36,8 @@ class CodeWriter {
   }
 }
 
-/** The encoder as the description of the format has it: a map from strings to codes. */
-function plainEncode(data: Uint8Array): Uint8Array {
+/** A naive reference encoder that follows the format description, using a map from strings to codes. */
+function referenceEncode(data: Uint8Array): Uint8Array {
   const codes = new CodeWriter().add(CLEAR)
   let known = new Map<string, number>()
   let count = 0
@@ -78,7 +78,7 @@ function codeOf(data: Uint8Array, limit = NO_LIMIT): string {
   }
 }
 
-/** Random bytes out of so many different ones: the fewer there are, the longer the strings of the dictionary. */
+/** Returns random bytes from an alphabet of the given size. A smaller alphabet produces longer dictionary strings. */
 function noise(length: number, alphabet: number, seed = 1): Uint8Array {
   const rng = new Rng(seed)
   return Uint8Array.from({ length }, () => rng.next() % alphabet)
@@ -90,7 +90,7 @@ const texts = fc.oneof(
 )
 
 describe('LZW', () => {
-  it('gives back what it was given', () => {
+  it('round-trips any data', () => {
     const [encoder, decoder] = [new LzwEncoder(), new LzwDecoder()]
     fc.assert(
       fc.property(texts, (data) => {
@@ -99,41 +99,41 @@ describe('LZW', () => {
     )
   })
 
-  it('writes the very codes of the description', () => {
+  it('produces the same codes as the reference encoder', () => {
     const encoder = new LzwEncoder()
     fc.assert(
       fc.property(texts, (data) => {
-        expect(encoder.encode(data)).toEqual(plainEncode(data))
+        expect(encoder.encode(data)).toEqual(referenceEncode(data))
       }),
     )
   })
 
-  it('clears a full dictionary and goes on', () => {
+  it('clears a full dictionary and continues', () => {
     for (const alphabet of [2, 16, 256]) {
       const data = noise(60_000, alphabet)
       const packed = new LzwEncoder().encode(data)
-      expect(packed).toEqual(plainEncode(data))
+      expect(packed).toEqual(referenceEncode(data))
       expect(new LzwDecoder().decode(packed, NO_LIMIT)).toEqual(data)
     }
   })
 
-  it('writes a clear and the end where the data ends as the dictionary becomes full', () => {
+  it('writes clear and end codes when the data ends just as the dictionary fills', () => {
     for (let length = 3830; length < 3845; length++) {
       const data = Uint8Array.from({ length }, (_, i) => ((i * i) >> 3) ^ i)
       const packed = new LzwEncoder().encode(data)
-      expect(packed).toEqual(plainEncode(data))
+      expect(packed).toEqual(referenceEncode(data))
       expect(new LzwDecoder().decode(packed, NO_LIMIT)).toEqual(data)
     }
   })
 
-  it('starts every message afresh, thousands of them', () => {
+  it('starts each of thousands of messages with an empty dictionary', () => {
     const [encoder, data] = [new LzwEncoder(), noise(40, 3)]
-    const expected = plainEncode(data)
+    const expected = referenceEncode(data)
     const rounds = Array.from({ length: 9000 }, () => encoder.encode(data).join())
     expect(new Set(rounds)).toEqual(new Set([expected.join()]))
   })
 
-  it('packs a large message after a small one, and the other way round', () => {
+  it('handles a large message between two small ones', () => {
     const encoder = new LzwEncoder()
     for (const length of [10, 300_000, 10]) {
       const data = noise(length, 7)
@@ -143,11 +143,11 @@ describe('LZW', () => {
 })
 
 describe('the LZW encoder', () => {
-  it('writes a clear and an end for nothing', () => {
+  it('writes only clear and end codes for empty input', () => {
     expect([...new LzwEncoder().encode(new Uint8Array(0))]).toEqual([0x00, 0x03, 0x02])
   })
 
-  it('writes the bytes that Go writes', () => {
+  it('produces the same bytes as Go', () => {
     const hex = (text: string): string => Buffer.from(new LzwEncoder().encode(Buffer.from(text))).toString('hex')
     expect(hex('A')).toBe('00830404')
     expect(hex('BB')).toBe('0085080908')
@@ -156,61 +156,61 @@ describe('the LZW encoder', () => {
 })
 
 describe('the LZW decoder', () => {
-  it('reads nothing out of a clear and an end, or out of the end alone', () => {
+  it('returns empty output for a clear and an end code, or an end code alone', () => {
     expect(decode(Uint8Array.of(0x00, 0x03, 0x02))).toEqual([])
     expect(decode(new CodeWriter().add(END).finish())).toEqual([])
   })
 
-  it('reads a code that its own string makes (KwKwK)', () => {
+  it('decodes a code that refers to the entry being defined (KwKwK)', () => {
     const packed = new CodeWriter().add(CLEAR, 7, 258, 259, END).finish()
     expect(decode(packed)).toEqual([7, 7, 7, 7, 7, 7])
   })
 
-  it('reads data that never clears', () => {
+  it('decodes data without a clear code', () => {
     expect(decode(new CodeWriter().add(1, 2, 258, END).finish())).toEqual([1, 2, 1, 2])
   })
 
-  it('goes on with a full dictionary, without new entries', () => {
+  it('continues without adding entries once the dictionary is full', () => {
     const codes = Array.from({ length: 5000 }, (_, i) => i % 256)
     const packed = new CodeWriter().add(CLEAR, ...codes, 258, 4095, END).finish()
     expect(decode(packed)).toEqual([...codes, 0, 1, codes[3837], codes[3838]])
   })
 
-  it('ignores what follows the end', () => {
+  it('ignores data after the end code', () => {
     expect(decode(Uint8Array.of(...new CodeWriter().add(CLEAR, 65, END).finish(), 1, 2, 3))).toEqual([65])
   })
 
-  it('refuses a missing end', () => {
+  it('rejects data without an end code', () => {
     expect(codeOf(new Uint8Array(0))).toBe('ERR_BAD_PACKET')
     expect(codeOf(new CodeWriter().add(CLEAR, 65, 66).finish())).toBe('ERR_BAD_PACKET')
   })
 
-  it('refuses codes that cannot be yet', () => {
+  it('rejects codes that are not defined yet', () => {
     expect(codeOf(new CodeWriter().add(CLEAR, 258, END).finish())).toBe('ERR_BAD_PACKET')
     expect(codeOf(new CodeWriter().add(CLEAR, 65, 259, END).finish())).toBe('ERR_BAD_PACKET')
     expect(codeOf(new CodeWriter().add(CLEAR, 65, 66, CLEAR, 258, END).finish())).toBe('ERR_BAD_PACKET')
   })
 
-  it('stops at the limit, and not before', () => {
+  it('enforces the size limit exactly', () => {
     const packed = new LzwEncoder().encode(noise(1000, 2)).slice()
     expect(decode(packed, 1000)).toHaveLength(1000)
     expect(codeOf(packed, 999)).toBe('ERR_TOO_LARGE')
     expect(codeOf(packed, 0)).toBe('ERR_TOO_LARGE')
   })
 
-  it('stops a bomb before it is written out', () => {
+  it('rejects a decompression bomb without expanding it', () => {
     const bomb = new LzwEncoder().encode(new Uint8Array(4_000_000)).slice()
     expect(bomb.length).toBeLessThan(4_000_000 / 300)
     expect(codeOf(bomb, 65_536)).toBe('ERR_TOO_LARGE')
   })
 
-  it('is as good as new after a refusal', () => {
+  it('still works after rejecting input', () => {
     const decoder = new LzwDecoder()
     expect(() => decoder.decode(new CodeWriter().add(CLEAR, 65, 259).finish(), 100)).toThrow(WireError)
     expect([...decoder.decode(new CodeWriter().add(CLEAR, 66, END).finish(), 100)]).toEqual([66])
   })
 
-  it('returns bytes of their own', () => {
+  it('returns a new array for each call', () => {
     const decoder = new LzwDecoder()
     const first = decoder.decode(new CodeWriter().add(CLEAR, 65, END).finish(), 100)
     decoder.decode(new CodeWriter().add(CLEAR, 66, END).finish(), 100)

@@ -1,14 +1,14 @@
-/** LZW as Go's compress/lzw has it: 8-bit literals, least significant bit first (wire facts, section 4.4). */
+/** Constants for LZW as in Go's compress/lzw: 8-bit literals, least significant bit first. */
 
-/** Starts the dictionary afresh. */
+/** The code that resets the dictionary. */
 export const CLEAR = 256
-/** Ends the data. */
+/** The code that marks the end of the data. */
 export const END = 257
-/** The first code of the dictionary. */
+/** The first dictionary code. */
 export const FIRST_ENTRY = 258
-/** Codes have 9 bits at first… */
+/** The initial code width in bits. */
 export const MIN_WIDTH = 9
-/** …and 12 at most. */
+/** The maximum code width in bits. */
 export const MAX_WIDTH = 12
-/** One above the greatest code. */
+/** The number of possible codes. */
 export const CODES = 4096

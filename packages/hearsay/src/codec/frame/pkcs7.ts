@@ -1,10 +1,11 @@
 const BLOCK = 16
 
 /**
- * Takes PKCS#7 padding off the plain text of a version 0 box (wire facts, section 4.5). Only the last byte counts, as
- * in memberlist, which does not look at the rest of the padding; unlike there, a padding of no bytes, of more than a
- * block, or of more than there is, is refused (section 18: it may crash a real peer).
- * @returns a view without the padding, or undefined if the padding is broken
+ * Removes the PKCS#7 padding from the plaintext of encryption version 0.
+ *
+ * As in memberlist, only the last byte is checked. Unlike memberlist, a padding length of zero, over one block or over
+ * the data length is rejected; such input can crash a memberlist peer.
+ * @returns A view without the padding, or `undefined` if the padding is invalid.
  */
 export function unpadPkcs7(padded: Uint8Array): Uint8Array | undefined {
   const padding = padded[padded.length - 1]
@@ -13,7 +14,10 @@ export function unpadPkcs7(padded: Uint8Array): Uint8Array | undefined {
   return padded.subarray(0, padded.length - padding)
 }
 
-/** Pads to whole blocks of 16; what is already whole gets a block more. Only a node that speaks protocol 1 sends this. */
+/**
+ * Pads to a multiple of 16 bytes, adding a full block if the input already is one. Only protocol version 1 sends
+ * padding.
+ */
 export function padPkcs7(plain: Uint8Array): Uint8Array {
   const padding = BLOCK - (plain.length % BLOCK)
   const padded = new Uint8Array(plain.length + padding).fill(padding, plain.length)

@@ -1,10 +1,10 @@
+import { varintLength } from '../../base/varint.ts'
 import type { Rpc } from '../../protocols/dissemination/pubsub/messages.ts'
 import { WireError } from '../wire-error.ts'
-import { varintLength } from '../protobuf/protobuf-writer.ts'
 import { decodeRpc, RPC_LIMITS, type RpcLimits } from './rpc-reader.ts'
 import { encodeRpc } from './rpc-writer.ts'
 
-/** A message as it goes over a stream of the protocols /meshsub/…: its length as a varint, then itself. */
+/** Encodes an RPC for a /meshsub/… stream, with a varint length prefix. */
 export function frameRpc(rpc: Rpc): Uint8Array {
   const body = encodeRpc(rpc)
   const prefix = varintLength(body.length)
@@ -18,7 +18,7 @@ export function frameRpc(rpc: Rpc): Uint8Array {
   return frame
 }
 
-/** Reads the messages of one stream. What has come of an unfinished one is kept, never more than it may have. */
+/** Reads length-prefixed RPCs from one stream. An incomplete RPC is buffered, up to the size limit. */
 export class RpcFrameReader {
   readonly #limits: RpcLimits
   #pending = new Uint8Array(0)
@@ -28,14 +28,14 @@ export class RpcFrameReader {
     this.#limits = limits
   }
 
-  /** Bytes that wait for the rest of their message. */
+  /** The number of buffered bytes of an incomplete RPC. */
   get pending(): number {
     return this.#length
   }
 
   /**
-   * @returns the messages that the chunk completes
-   * @throws WireError; the stream cannot be read on then
+   * Consumes a chunk and returns the RPCs that it completes.
+   * @throws WireError, after which the stream cannot be read further
    */
   push(chunk: Uint8Array): Rpc[] {
     this.#append(chunk)
@@ -52,24 +52,27 @@ export class RpcFrameReader {
     return rpcs
   }
 
-  /** The stream is over. @throws WireError if a message was cut short */
+  /**
+   * Signals the end of the stream.
+   * @throws WireError if an RPC is incomplete
+   */
   end(): void {
-    if (this.#length > 0) throw new WireError('ERR_TRUNCATED', 'a stream that ends within a message')
+    if (this.#length > 0) throw new WireError('ERR_TRUNCATED', 'the stream ended in the middle of a message')
   }
 
   #append(chunk: Uint8Array): void {
     const needed = this.#length + chunk.length
     if (needed > this.#pending.length) {
-      const wider = new Uint8Array(Math.max(needed, 2 * this.#length))
-      wider.set(this.#pending.subarray(0, this.#length))
-      this.#pending = wider
+      const grown = new Uint8Array(Math.max(needed, 2 * this.#length))
+      grown.set(this.#pending.subarray(0, this.#length))
+      this.#pending = grown
     }
     this.#pending.set(chunk, this.#length)
     this.#length = needed
   }
 }
 
-/** Where a frame's body begins and how long it is; undefined if that has not come yet. */
+/** Returns the offset and length of a frame's body, or `undefined` if the prefix is incomplete. */
 function frameHead(
   bytes: Uint8Array,
   at: number,
@@ -82,13 +85,13 @@ function frameHead(
     const byte = bytes[i] as number
     length += (byte & 0x7f) * scale
     if (length > maxBytes)
-      throw new WireError('ERR_TOO_LARGE', `a message of ${length} bytes or more: maxBytes is ${maxBytes}`)
+      throw new WireError('ERR_TOO_LARGE', `message of at least ${length} bytes is too large: maxBytes is ${maxBytes}`)
     if (byte < 0x80) return { start: i + 1, length }
     scale *= 128
   }
-  if (end - at >= MAX_PREFIX) throw new WireError('ERR_BAD_STREAM', 'a length of more than 5 bytes')
+  if (end - at >= MAX_PREFIX) throw new WireError('ERR_BAD_STREAM', 'the length prefix has more than 5 bytes')
   return undefined
 }
 
-/** Bytes of a length. */
+/** The maximum size of a length prefix in bytes. */
 const MAX_PREFIX = 5

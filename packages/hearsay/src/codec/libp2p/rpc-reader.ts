@@ -1,3 +1,4 @@
+import { WireType } from '@bufbuild/protobuf/wire'
 import { PUBSUB_TAGS } from '../../core/tags.ts'
 import type {
   Control,
@@ -8,34 +9,43 @@ import type {
   Prune,
   Rpc,
   Subscription,
-  TopicMessage,
+  PubSubMessage,
 } from '../../protocols/dissemination/pubsub/messages.ts'
 import { WireError } from '../wire-error.ts'
-import { ProtobufReader, WIRE } from '../protobuf/protobuf-reader.ts'
+import { ProtobufFields } from '../protobuf.ts'
 import { CONTROL, ID_LIST, IHAVE, MESSAGE, PEER_INFO, PRUNE, RPC, SUBSCRIPTION } from './rpc-fields.ts'
 
-/** What one message of GossipSub may be. */
+/** Limits on one GossipSub RPC. */
 export interface RpcLimits {
-  /** Bytes of the message. Default 4 MiB, js-libp2p's. */
+  /** The maximum size in bytes. Default 4 MiB, as in js-libp2p. */
   readonly maxBytes: number
-  /** Subscriptions, messages, entries and ids in it, together. Default 65536, our choice: 13 full announcements. */
+  /**
+   * The maximum total number of subscriptions, messages, control entries and ids. Default 65536, which is not from
+   * libp2p; it allows 13 full IHAVE announcements.
+   */
   readonly maxItems: number
 }
 
 /** The defaults of {@link RpcLimits}. */
 export const RPC_LIMITS: RpcLimits = { maxBytes: 4 * 1024 * 1024, maxItems: 65_536 }
 
-/** Reads one message of GossipSub v1.2; unknown fields are skipped, as protobuf has it. @throws WireError */
+/**
+ * Decodes a GossipSub v1.2 RPC, skipping unknown fields.
+ * @throws WireError
+ */
 export function decodeRpc(bytes: Uint8Array, limits: RpcLimits = RPC_LIMITS): Rpc {
   if (bytes.length > limits.maxBytes) {
-    throw new WireError('ERR_TOO_LARGE', `a message of ${bytes.length} bytes: maxBytes is ${limits.maxBytes}`)
+    throw new WireError(
+      'ERR_TOO_LARGE',
+      `message of ${bytes.length} bytes is too large: maxBytes is ${limits.maxBytes}`,
+    )
   }
-  const reader = new ProtobufReader(bytes, { items: limits.maxItems })
+  const reader = new ProtobufFields(bytes, { items: limits.maxItems })
   const subscriptions: Subscription[] = []
-  const publish: TopicMessage[] = []
+  const publish: PubSubMessage[] = []
   let control: Lists | undefined
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === RPC.subscriptions) subscriptions.push(readSubscription(reader.message()))
     else if (field === RPC.messages) publish.push(readMessage(reader.message()))
     else if (field === RPC.control) readControl(reader.message(), (control ??= emptyLists()))
@@ -71,20 +81,20 @@ function withoutEmpty({ ihave, iwant, graft, prune, dontWant }: Lists): Control 
   }
 }
 
-function readSubscription(reader: ProtobufReader): Subscription {
+function readSubscription(reader: ProtobufFields): Subscription {
   const read: { isOn?: boolean; topic?: string } = {}
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === SUBSCRIPTION.subscribe && reader.wireType === WIRE.varint) read.isOn = reader.varint() !== 0
-    else if (field === SUBSCRIPTION.topic && reader.wireType === WIRE.bytes) read.topic = reader.text()
+    if (field === SUBSCRIPTION.subscribe && reader.wireType === WireType.Varint) read.isOn = reader.varint() !== 0
+    else if (field === SUBSCRIPTION.topic && reader.wireType === WireType.LengthDelimited) read.topic = reader.text()
     else reader.skip()
   }
   return read
 }
 
-function readMessage(reader: ProtobufReader): TopicMessage {
-  const read: { -readonly [K in keyof TopicMessage]: TopicMessage[K] } = {}
+function readMessage(reader: ProtobufFields): PubSubMessage {
+  const read: { -readonly [K in keyof PubSubMessage]: PubSubMessage[K] } = {}
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === MESSAGE.from) read.from = reader.bytes()
     else if (field === MESSAGE.data) read.data = reader.bytes()
     else if (field === MESSAGE.seqno) read.seqno = reader.bytes()
@@ -96,10 +106,10 @@ function readMessage(reader: ProtobufReader): TopicMessage {
   return read
 }
 
-/** A control part that comes twice is one, as protobuf has it. */
-function readControl(reader: ProtobufReader, into: Lists): void {
+/** Repeated control fields are merged, as protobuf specifies. */
+function readControl(reader: ProtobufFields, into: Lists): void {
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === CONTROL.ihave) into.ihave.push(readIHave(reader.message()))
     else if (field === CONTROL.iwant) into.iwant.push(readIds(reader.message()))
     else if (field === CONTROL.graft) into.graft.push(readGraft(reader.message()))
@@ -109,10 +119,10 @@ function readControl(reader: ProtobufReader, into: Lists): void {
   }
 }
 
-function readIHave(reader: ProtobufReader): IHave {
+function readIHave(reader: ProtobufFields): IHave {
   const read: { topic?: string; readonly ids: string[] } = { ids: [] }
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === IHAVE.topic) read.topic = reader.text()
     else if (field === IHAVE.ids) readId(reader, read.ids)
     else reader.skip()
@@ -120,34 +130,34 @@ function readIHave(reader: ProtobufReader): IHave {
   return read
 }
 
-function readIds(reader: ProtobufReader): IdList {
+function readIds(reader: ProtobufFields): IdList {
   const ids: string[] = []
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === ID_LIST.ids && reader.wireType === WIRE.bytes) readId(reader, ids)
+    if (field === ID_LIST.ids && reader.wireType === WireType.LengthDelimited) readId(reader, ids)
     else reader.skip()
   }
   return { ids }
 }
 
-function readId(reader: ProtobufReader, into: string[]): void {
+function readId(reader: ProtobufFields, into: string[]): void {
   reader.count()
   into.push(reader.binary())
 }
 
-function readGraft(reader: ProtobufReader): Graft {
+function readGraft(reader: ProtobufFields): Graft {
   const read: { topic?: string } = {}
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === PRUNE.topic && reader.wireType === WIRE.bytes) read.topic = reader.text()
+    if (field === PRUNE.topic && reader.wireType === WireType.LengthDelimited) read.topic = reader.text()
     else reader.skip()
   }
   return read
 }
 
-function readPrune(reader: ProtobufReader): Prune {
+function readPrune(reader: ProtobufFields): Prune {
   const read: { topic?: string; readonly peers: PeerInfo[]; backoffS?: number } = { peers: [] }
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === PRUNE.backoff && reader.wireType === WIRE.varint) read.backoffS = reader.varint()
-    else if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (field === PRUNE.backoff && reader.wireType === WireType.Varint) read.backoffS = reader.varint()
+    else if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === PRUNE.topic) read.topic = reader.text()
     else if (field === PRUNE.peers) read.peers.push(readPeer(reader.message()))
     else reader.skip()
@@ -155,10 +165,10 @@ function readPrune(reader: ProtobufReader): Prune {
   return read
 }
 
-function readPeer(reader: ProtobufReader): PeerInfo {
+function readPeer(reader: ProtobufFields): PeerInfo {
   const read: { id?: Uint8Array; record?: Uint8Array } = {}
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (reader.wireType !== WIRE.bytes) reader.skip()
+    if (reader.wireType !== WireType.LengthDelimited) reader.skip()
     else if (field === PEER_INFO.id) read.id = reader.bytes()
     else if (field === PEER_INFO.record) read.record = reader.bytes()
     else reader.skip()

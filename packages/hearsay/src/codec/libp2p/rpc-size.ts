@@ -1,8 +1,8 @@
+import { varintLength } from '../../base/varint.ts'
 import { utf8Length } from '../../base/utf8.ts'
-import type { Control, Rpc, TopicMessage } from '../../protocols/dissemination/pubsub/messages.ts'
-import { varintLength } from '../protobuf/protobuf-writer.ts'
+import type { Control, Rpc, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
 
-/** How many bytes `encodeRpc` makes of a message, without making them. */
+/** Returns the size of `encodeRpc(rpc)` without encoding it. */
 export function sizeOfRpc({ subscriptions = [], publish = [], control }: Rpc): number {
   let size = 0
   for (const { isOn, topic } of subscriptions) size += field((isOn === undefined ? 0 : 2) + text(topic))
@@ -10,7 +10,7 @@ export function sizeOfRpc({ subscriptions = [], publish = [], control }: Rpc): n
   return control === undefined ? size : size + field(sizeOfControl(control))
 }
 
-function sizeOfMessage({ from, data, seqno, topic, signature, key }: TopicMessage): number {
+function sizeOfMessage({ from, data, seqno, topic, signature, key }: PubSubMessage): number {
   return bytes(from) + bytes(data) + bytes(seqno) + text(topic) + bytes(signature) + bytes(key)
 }
 
@@ -33,7 +33,7 @@ function sizeOfIds(ids: readonly string[]): number {
   return size
 }
 
-/** Every field number is below 16, so that its key is one byte. */
+/** Every field number is below 16, so each tag is one byte. */
 function field(length: number): number {
   return 1 + varintLength(length) + length
 }

@@ -1,66 +1,67 @@
-import type { Control, IdList, Prune, Rpc, TopicMessage } from '../../protocols/dissemination/pubsub/messages.ts'
-import { ProtobufWriter } from '../protobuf/protobuf-writer.ts'
+import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import type { Control, IdList, Prune, Rpc, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
+import { writeBinaryField, writeBytesField, writeMessageField, writeTextField, writeVarintField } from '../protobuf.ts'
 import { CONTROL, ID_LIST, IHAVE, MESSAGE, PEER_INFO, PRUNE, RPC, SUBSCRIPTION } from './rpc-fields.ts'
 
-/** Writes one message of GossipSub v1.2. What libp2p has no field for (hops, chokes) is left out. */
+/** Encodes a GossipSub v1.2 RPC. Data that libp2p has no field for (hop counts, chokes) is omitted. */
 export function encodeRpc(rpc: Rpc): Uint8Array {
-  const writer = new ProtobufWriter()
+  const writer = new BinaryWriter()
   for (const { isOn, topic } of rpc.subscriptions ?? []) {
-    writer.messageField(RPC.subscriptions, () => {
-      writer.varintField(SUBSCRIPTION.subscribe, isOn === undefined ? undefined : Number(isOn))
-      writer.textField(SUBSCRIPTION.topic, topic)
+    writeMessageField(writer, RPC.subscriptions, () => {
+      writeVarintField(writer, SUBSCRIPTION.subscribe, isOn === undefined ? undefined : Number(isOn))
+      writeTextField(writer, SUBSCRIPTION.topic, topic)
     })
   }
-  for (const message of rpc.publish ?? []) writer.messageField(RPC.messages, () => writeMessage(writer, message))
+  for (const message of rpc.publish ?? []) writeMessageField(writer, RPC.messages, () => writeMessage(writer, message))
   const { control } = rpc
-  if (control !== undefined) writer.messageField(RPC.control, () => writeControl(writer, control))
+  if (control !== undefined) writeMessageField(writer, RPC.control, () => writeControl(writer, control))
   return writer.finish()
 }
 
-/** A message alone, as signatures cover it: without signature and key if those are left out. */
-export function encodeMessage(message: TopicMessage): Uint8Array {
-  const writer = new ProtobufWriter()
+/** Encodes a single published message. For signing, pass it without its signature and key. */
+export function encodeMessage(message: PubSubMessage): Uint8Array {
+  const writer = new BinaryWriter()
   writeMessage(writer, message)
   return writer.finish()
 }
 
-function writeMessage(writer: ProtobufWriter, message: TopicMessage): void {
-  writer.bytesField(MESSAGE.from, message.from)
-  writer.bytesField(MESSAGE.data, message.data)
-  writer.bytesField(MESSAGE.seqno, message.seqno)
-  writer.textField(MESSAGE.topic, message.topic)
-  writer.bytesField(MESSAGE.signature, message.signature)
-  writer.bytesField(MESSAGE.key, message.key)
+function writeMessage(writer: BinaryWriter, message: PubSubMessage): void {
+  writeBytesField(writer, MESSAGE.from, message.from)
+  writeBytesField(writer, MESSAGE.data, message.data)
+  writeBytesField(writer, MESSAGE.seqno, message.seqno)
+  writeTextField(writer, MESSAGE.topic, message.topic)
+  writeBytesField(writer, MESSAGE.signature, message.signature)
+  writeBytesField(writer, MESSAGE.key, message.key)
 }
 
-function writeControl(writer: ProtobufWriter, control: Control): void {
+function writeControl(writer: BinaryWriter, control: Control): void {
   for (const { topic, ids } of control.ihave ?? []) {
-    writer.messageField(CONTROL.ihave, () => {
-      writer.textField(IHAVE.topic, topic)
-      for (const id of ids) writer.binaryField(IHAVE.ids, id)
+    writeMessageField(writer, CONTROL.ihave, () => {
+      writeTextField(writer, IHAVE.topic, topic)
+      for (const id of ids) writeBinaryField(writer, IHAVE.ids, id)
     })
   }
   for (const list of control.iwant ?? []) writeIds(writer, CONTROL.iwant, list)
   for (const { topic } of control.graft ?? []) {
-    writer.messageField(CONTROL.graft, () => writer.textField(PRUNE.topic, topic))
+    writeMessageField(writer, CONTROL.graft, () => writeTextField(writer, PRUNE.topic, topic))
   }
-  for (const prune of control.prune ?? []) writer.messageField(CONTROL.prune, () => writePrune(writer, prune))
+  for (const prune of control.prune ?? []) writeMessageField(writer, CONTROL.prune, () => writePrune(writer, prune))
   for (const list of control.dontWant ?? []) writeIds(writer, CONTROL.dontWant, list)
 }
 
-function writeIds(writer: ProtobufWriter, field: number, { ids }: IdList): void {
-  writer.messageField(field, () => {
-    for (const id of ids) writer.binaryField(ID_LIST.ids, id)
+function writeIds(writer: BinaryWriter, field: number, { ids }: IdList): void {
+  writeMessageField(writer, field, () => {
+    for (const id of ids) writeBinaryField(writer, ID_LIST.ids, id)
   })
 }
 
-function writePrune(writer: ProtobufWriter, { topic, peers, backoffS }: Prune): void {
-  writer.textField(PRUNE.topic, topic)
+function writePrune(writer: BinaryWriter, { topic, peers, backoffS }: Prune): void {
+  writeTextField(writer, PRUNE.topic, topic)
   for (const { id, record } of peers) {
-    writer.messageField(PRUNE.peers, () => {
-      writer.bytesField(PEER_INFO.id, id)
-      writer.bytesField(PEER_INFO.record, record)
+    writeMessageField(writer, PRUNE.peers, () => {
+      writeBytesField(writer, PEER_INFO.id, id)
+      writeBytesField(writer, PEER_INFO.record, record)
     })
   }
-  writer.varintField(PRUNE.backoff, backoffS)
+  writeVarintField(writer, PRUNE.backoff, backoffS)
 }

@@ -13,8 +13,8 @@ const topic = fc.string({ unit: 'binary', maxLength: 30 })
 const id = fc.uint8Array({ maxLength: 40 }).map((raw) => Buffer.from(raw).toString('latin1'))
 const ids = fc.array(id, { maxLength: 5 })
 
-/** Fields that may be left out. */
-function some<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<Partial<T>> {
+/** Returns an arbitrary for a record whose fields are all optional. */
+function optionalFields<T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<Partial<T>> {
   return fc.record(fields, { requiredKeys: [] }) as fc.Arbitrary<Partial<T>>
 }
 
@@ -23,24 +23,27 @@ function lists<T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> {
 }
 
 const prune = fc
-  .tuple(some({ topic, backoffS: fc.maxSafeNat() }), fc.array(some({ id: bytes, record: bytes }), { maxLength: 3 }))
+  .tuple(
+    optionalFields({ topic, backoffS: fc.maxSafeNat() }),
+    fc.array(optionalFields({ id: bytes, record: bytes }), { maxLength: 3 }),
+  )
   .map(([fields, peers]) => ({ ...fields, peers }))
-const control = some({
-  ihave: lists(fc.tuple(some({ topic }), ids).map(([fields, all]) => ({ ...fields, ids: all }))),
+const control = optionalFields({
+  ihave: lists(fc.tuple(optionalFields({ topic }), ids).map(([fields, all]) => ({ ...fields, ids: all }))),
   iwant: lists(fc.record({ ids })),
-  graft: lists(some({ topic })),
+  graft: lists(optionalFields({ topic })),
   prune: lists(prune),
   dontWant: lists(fc.record({ ids })),
 })
-const message = some({ topic, data: bytes, from: bytes, seqno: bytes, signature: bytes, key: bytes })
-const rpc = some({
-  subscriptions: lists(some({ isOn: fc.boolean(), topic })),
+const message = optionalFields({ topic, data: bytes, from: bytes, seqno: bytes, signature: bytes, key: bytes })
+const rpc = optionalFields({
+  subscriptions: lists(optionalFields({ isOn: fc.boolean(), topic })),
   publish: lists(message),
   control,
 }).map((fields) => ({ tag: PUBSUB_TAGS.rpc, ...fields }))
 
-describe('a message of GossipSub', () => {
-  it('comes back as it was, whatever it is', () => {
+describe('a GossipSub RPC', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(rpc, (sent) => {
         expect(decodeRpc(encodeRpc(sent))).toEqual(sent)
@@ -48,7 +51,7 @@ describe('a message of GossipSub', () => {
     )
   })
 
-  it('has the size that was said before', () => {
+  it('has the size that sizeOfRpc reports', () => {
     fc.assert(
       fc.property(rpc, (sent) => {
         expect(sizeOfRpc(sent)).toBe(encodeRpc(sent).length)
@@ -56,18 +59,18 @@ describe('a message of GossipSub', () => {
     )
   })
 
-  it('is read though there are fields in it that nobody knows', () => {
-    const unknown = [0x7a, 2, 1, 2, 0x78, 5, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7d, 1, 2, 3, 4] // bytes, a number, 8 and 4 bytes
+  it('is decoded despite unknown fields', () => {
+    const unknown = [0x7a, 2, 1, 2, 0x78, 5, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7d, 1, 2, 3, 4] // wire types: length-delimited, varint, fixed64, fixed32
     const group = [0x7b, 0x08, 1, 0x83, 1, 0x84, 1, 0x7c]
     fc.assert(
       fc.property(rpc, (sent) => {
-        const strange = Uint8Array.from([...unknown, ...encodeRpc(sent), ...group, ...unknown])
-        expect(decodeRpc(strange)).toEqual(sent)
+        const withUnknownFields = Uint8Array.from([...unknown, ...encodeRpc(sent), ...group, ...unknown])
+        expect(decodeRpc(withUnknownFields)).toEqual(sent)
       }),
     )
   })
 
-  it('of any bytes is read or refused with a WireError', () => {
+  it('decodes arbitrary bytes or throws a WireError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (any) => {
         try {
@@ -80,7 +83,7 @@ describe('a message of GossipSub', () => {
     )
   })
 
-  it('that is too long is refused, and the limit named', () => {
+  it('is rejected if too large, with the limit in the error', () => {
     const long = encodeRpc({ tag: PUBSUB_TAGS.rpc, publish: [{ topic: 't', data: new Uint8Array(5000) }] })
     expect(() => decodeRpc(long, { ...RPC_LIMITS, maxBytes: 4096 })).toThrow(
       expect.objectContaining({
@@ -90,20 +93,20 @@ describe('a message of GossipSub', () => {
     )
   })
 
-  it('of very many tiny items is refused before they are there', () => {
+  it('is rejected if it has too many items, before they are all allocated', () => {
     const flood = new Uint8Array(400_000)
     for (let i = 0; i < flood.length; i += 2) flood[i] = 0x0a
     expect(() => decodeRpc(flood)).toThrow(expect.objectContaining({ code: 'ERR_TOO_LARGE' }))
   })
 
-  it('does not keep what it was read from', () => {
+  it('does not retain the input buffer', () => {
     const encoded = encodeRpc({ tag: PUBSUB_TAGS.rpc, publish: [{ topic: 't', data: Uint8Array.of(1, 2, 3) }] })
     expect(decodeRpc(encoded).publish?.[0]?.data?.buffer.byteLength).toBe(3)
   })
 })
 
 describe('frames', () => {
-  it('come out of a stream as they went in, however it is cut', () => {
+  it('round-trip through a stream split into chunks of any size', () => {
     fc.assert(
       fc.property(fc.array(rpc, { maxLength: 6 }), fc.integer({ min: 1, max: 50 }), (sent, piece) => {
         const stream = Buffer.concat(sent.map(frameRpc))
@@ -116,7 +119,7 @@ describe('frames', () => {
     )
   })
 
-  it('that end too early are told', () => {
+  it('cause an error if the stream ends early', () => {
     const reader = new RpcFrameReader()
     reader.push(frameRpc({ tag: PUBSUB_TAGS.rpc, control: {} }).subarray(0, 2))
     expect(() => reader.end()).toThrow(expect.objectContaining({ code: 'ERR_TRUNCATED' }))
@@ -124,7 +127,7 @@ describe('frames', () => {
     reader.end()
   })
 
-  it('that announce too much are refused at once: a topic of 10 MB never gets here', () => {
+  it('are rejected as soon as the length prefix exceeds the limit', () => {
     const reader = new RpcFrameReader()
     const length = Uint8Array.of(0x80, 0xad, 0xe2, 0x04) // 10,000,000
     expect(() => reader.push(length)).toThrow(

@@ -1,20 +1,24 @@
-import { idFromAuthor, idFromBytes, type MessagePolicy } from '../../protocols/dissemination/pubsub/message-policies.ts'
-import type { MessageId, TopicMessage } from '../../protocols/dissemination/pubsub/messages.ts'
+import {
+  idFromPublisher,
+  idFromBytes,
+  type MessagePolicy,
+} from '../../protocols/dissemination/pubsub/message-policies.ts'
+import type { MessageId, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
 import { decodePublicKey, keyInPeerId, peerIdOf, type PublicKey } from './peer-identity.ts'
 import { encodeMessage } from './rpc-writer.ts'
 
-/** Keys and signatures: the runtime's. */
+/** Signing and verification, supplied by the runtime. */
 export interface Signer {
-  /** The protobuf of this node's public key. */
+  /** This node's protobuf-encoded public key. */
   readonly publicKey: Uint8Array
   sign(bytes: Uint8Array): Uint8Array
   verify(key: PublicKey, bytes: Uint8Array, signature: Uint8Array): boolean
 }
 
 /**
- * Messages that their author has signed: libp2p's policy StrictSign.
- * @param ids what names a message: the author's key and his number, js-libp2p's default, or his peer id and number, the
- *   specification's and go's
+ * Returns libp2p's StrictSign policy, under which every message is signed by its publisher.
+ * @param ids - How message ids are derived. `'js'` uses the publisher's key and sequence number, js-libp2p's default.
+ *   `'specification'` uses its peer id and sequence number, as in the specification and go-libp2p.
  */
 export function signed(signer: Signer, ids: 'js' | 'specification' = 'specification'): MessagePolicy {
   const from = peerIdOf(signer.publicKey)
@@ -25,13 +29,13 @@ export function signed(signer: Signer, ids: 'js' | 'specification' = 'specificat
       const signature = signer.sign(signedBytes(message))
       return { ...message, signature, ...(isKeyKnown ? {} : { key: signer.publicKey }) }
     },
-    idOf: ids === 'js' ? idFromKey : idFromAuthor,
-    flawOf: (message) => signedFlaw(message, signer),
+    messageId: ids === 'js' ? idFromKey : idFromPublisher,
+    validate: (message) => validateSigned(message, signer),
   }
 }
 
-/** What a signature covers; an empty topic is none there, as js-libp2p has it. */
-export function signedBytes({ from, data, seqno, topic }: TopicMessage): Uint8Array {
+/** Returns the bytes that a signature covers. As in js-libp2p, an empty topic is omitted. */
+export function signedBytes({ from, data, seqno, topic }: PubSubMessage): Uint8Array {
   const body = encodeMessage({
     ...(from && { from }),
     ...(data && { data }),
@@ -44,31 +48,31 @@ export function signedBytes({ from, data, seqno, topic }: TopicMessage): Uint8Ar
   return bytes
 }
 
-/** Why a message cannot be believed, in js-libp2p's words; undefined if it can. */
-export function signedFlaw(message: TopicMessage, { verify }: Pick<Signer, 'verify'>): string | undefined {
+/** Returns js-libp2p's error string for an invalid signed message, or `undefined` if it is valid. */
+export function validateSigned(message: PubSubMessage, { verify }: Pick<Signer, 'verify'>): string | undefined {
   const { from, seqno, signature } = message
   if (signature === undefined) return 'invalid_signature'
   if (seqno?.length !== 8) return 'invalid_seqno'
   if (from === undefined) return 'invalid_peerid'
-  const key = keyOf(from, message.key)
+  const key = publisherKey(from, message.key)
   if (key === undefined) return 'invalid_peerid'
   return verify(key, signedBytes(message), signature) ? undefined : 'invalid_signature'
 }
 
-/** The key that an author must have signed with; undefined if none can be his. */
-function keyOf(from: Uint8Array, given: Uint8Array | undefined): PublicKey | undefined {
+/** Returns the publisher's public key, or `undefined` if it is missing or does not match the peer id. */
+function publisherKey(from: Uint8Array, suppliedKey: Uint8Array | undefined): PublicKey | undefined {
   try {
-    const key = given ?? keyInPeerId(from)
+    const key = suppliedKey ?? keyInPeerId(from)
     if (key === undefined || !isEqual(peerIdOf(key), from)) return undefined
     return decodePublicKey(key)
   } catch {
-    return undefined // neither key nor peer id can be read: there is no more to be said
+    return undefined // malformed key or peer id
   }
 }
 
-function idFromKey({ from, key, seqno }: TopicMessage): MessageId {
-  const author = key ?? (from && keyInPeerId(from)) ?? EMPTY
-  return idFromBytes(author) + idFromBytes(seqno ?? EMPTY)
+function idFromKey({ from, key, seqno }: PubSubMessage): MessageId {
+  const publisher = key ?? (from && keyInPeerId(from)) ?? EMPTY
+  return idFromBytes(publisher) + idFromBytes(seqno ?? EMPTY)
 }
 
 function isEqual(a: Uint8Array, b: Uint8Array): boolean {

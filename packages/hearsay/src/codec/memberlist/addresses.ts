@@ -2,7 +2,7 @@ import type { Address, AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import { WireError } from '../wire-error.ts'
 
-/** Translates between addresses on the wire and peers. */
+/** Converts between wire addresses and peer ids. */
 export class Addresses {
   readonly #book: AddressBook
   readonly #bindPort: () => number
@@ -12,23 +12,24 @@ export class Addresses {
     this.#bindPort = bindPort
   }
 
-  /** Whether it is an address at all: 4 or 16 bytes. memberlist stores any, and then cannot send to it. */
+  /** Returns whether `ip` is 4 or 16 bytes long. memberlist stores any length and then fails to send to it. */
   isAddress(ip: Uint8Array): boolean {
     return ip.length === 4 || ip.length === 16
   }
 
   /**
-   * The peer at an address; port 0 means our own port, as in memberlist.
-   * @throws WireError `ERR_BAD_VALUE` if the address has neither 4 nor 16 bytes
+   * Returns the peer id for an address. As in memberlist, port 0 means this node's own port.
+   * @throws WireError `ERR_BAD_VALUE` if the address is not 4 or 16 bytes long
    */
   peerAt(ip: Uint8Array, port: number): PeerId {
-    if (!this.isAddress(ip)) throw new WireError('ERR_BAD_VALUE', `an address of ${ip.length} bytes`)
+    if (!this.isAddress(ip)) throw new WireError('ERR_BAD_VALUE', `invalid IP address of ${ip.length} bytes`)
     return this.#book.intern(ip, port === 0 ? this.#bindPort() : port)
   }
 
   /**
-   * Who asked to be answered, if the message says so: without address or port the answer goes where it came from.
-   * @throws WireError `ERR_BAD_VALUE` if the address has neither 4 nor 16 bytes
+   * Returns the peer id for a message's reply address, or `undefined` if the address or port is missing and the reply
+   * goes to the sender.
+   * @throws WireError `ERR_BAD_VALUE` if the address is not 4 or 16 bytes long
    */
   sourceAt(ip: Uint8Array, port: number): PeerId | undefined {
     return ip.length === 0 || port === 0 ? undefined : this.peerAt(ip, port)
@@ -40,8 +41,8 @@ export class Addresses {
   }
 
   /**
-   * Translates many rows so that no peer's number is handed on before the last row is done: a member table may have
-   * more rows than the book keeps transient addresses.
+   * Converts rows while pinning their peer ids until the last row is done. A member table may have more rows than the
+   * address book's transient capacity.
    */
   translateAll<R, T>(rows: readonly R[], translate: (row: R) => T & { readonly peer: PeerId }): T[] {
     const pinned: PeerId[] = []

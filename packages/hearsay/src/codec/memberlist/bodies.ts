@@ -1,12 +1,12 @@
-import { blob, bool, int, text, u16, u32 } from '../msgpack/kinds.ts'
+import { blob, bool, int, text, u16, u32 } from '../msgpack/go-codecs.ts'
 import { struct, type Struct } from '../msgpack/struct.ts'
 
 /**
- * memberlist's structs as they are on the wire (wire facts, section 3): names as in Go, fields in order of declaration.
- * Absent and nil byte strings are empty. The heartbeat is ours, and has the form of the others.
+ * memberlist's wire structs, with Go's field names in declaration order. Absent and nil byte strings decode as empty.
+ * The heartbeat is a hearsay extension in the same style.
  */
 
-/** Message 0. */
+/** The body of a ping (type 0). */
 export interface PingBody {
   SeqNo: number
   Node: string
@@ -15,7 +15,7 @@ export interface PingBody {
   SourceNode: string
 }
 
-/** Message 0: "are you there?" */
+/** The codec for a ping. */
 export const PING: Struct<PingBody> = struct<PingBody>([
   ['SeqNo', u32],
   ['Node', text],
@@ -24,7 +24,7 @@ export const PING: Struct<PingBody> = struct<PingBody>([
   ['SourceNode', text, 'omit-empty'],
 ])
 
-/** Message 1. */
+/** The body of an indirect ping (type 1), which asks the receiver to ping a target on the sender's behalf. */
 export interface IndirectPingBody {
   SeqNo: number
   Target: Uint8Array
@@ -36,7 +36,7 @@ export interface IndirectPingBody {
   SourceNode: string
 }
 
-/** Message 1: "ping that one for me". */
+/** The codec for an indirect ping. */
 export const INDIRECT_PING: Struct<IndirectPingBody> = struct<IndirectPingBody>([
   ['SeqNo', u32],
   ['Target', blob],
@@ -48,47 +48,47 @@ export const INDIRECT_PING: Struct<IndirectPingBody> = struct<IndirectPingBody>(
   ['SourceNode', text, 'omit-empty'],
 ])
 
-/** Message 2. */
+/** The body of an ack (type 2). */
 export interface AckBody {
   SeqNo: number
   Payload: Uint8Array
 }
 
-/** Message 2: "I am here". */
+/** The codec for an ack. */
 export const ACK: Struct<AckBody> = struct<AckBody>([
   ['SeqNo', u32],
   ['Payload', blob],
 ])
 
-/** Message 11. */
+/** The body of a nack (type 11), which reports that the target of an indirect ping did not respond. */
 export interface NackBody {
   SeqNo: number
 }
 
-/** Message 11: "I am here, your target did not answer me". */
+/** The codec for a nack. */
 export const NACK: Struct<NackBody> = struct<NackBody>([['SeqNo', u32]])
 
-/** Message 13. */
+/** The body of an error response on a stream (type 13). */
 export interface ErrBody {
   Error: string
 }
 
-/** Message 13: why a stream has no other answer. */
+/** The codec for an error response. */
 export const ERR: Struct<ErrBody> = struct<ErrBody>([['Error', text]])
 
-/** Messages 3 and 5, which are alike. */
+/** The fields common to suspect (type 3) and dead (type 5) messages. */
 export interface AccusationBody {
   Incarnation: number
   Node: string
   From: string
 }
 
-/** Message 3: an accusation, with what is ours and left out where it is false. */
+/** The body of a suspect message. `Refused` is a hearsay extension and is omitted when false. */
 export interface SuspectBody extends AccusationBody {
   Refused: boolean
 }
 
-/** Message 3. memberlist passes over `Refused`, as over every key that it does not know. */
+/** The codec for a suspect message. memberlist ignores `Refused`, like any unknown key. */
 export const SUSPECT: Struct<SuspectBody> = struct<SuspectBody>([
   ['Incarnation', u32],
   ['Node', text],
@@ -96,14 +96,14 @@ export const SUSPECT: Struct<SuspectBody> = struct<SuspectBody>([
   ['Refused', bool, 'omit-empty'],
 ])
 
-/** Message 5 (dead). */
+/** The codec for a dead message. */
 export const ACCUSATION: Struct<AccusationBody> = struct<AccusationBody>([
   ['Incarnation', u32],
   ['Node', text],
   ['From', text],
 ])
 
-/** Message 4. */
+/** The body of an alive message (type 4): a member's address, metadata and protocol versions. */
 export interface AliveBody {
   Incarnation: number
   Node: string
@@ -113,7 +113,7 @@ export interface AliveBody {
   Vsn: Uint8Array
 }
 
-/** Message 4: a member and what it says of itself. */
+/** The codec for an alive message. */
 export const ALIVE: Struct<AliveBody> = struct<AliveBody>([
   ['Incarnation', u32],
   ['Node', text],
@@ -123,21 +123,21 @@ export const ALIVE: Struct<AliveBody> = struct<AliveBody>([
   ['Vsn', blob],
 ])
 
-/** What begins a push/pull. */
+/** The header of a push/pull (type 6). */
 export interface PushPullHeader {
   Nodes: number
   UserStateLen: number
   Join: boolean
 }
 
-/** What begins a push/pull (message 6). */
+/** The codec for a push/pull header. */
 export const PUSH_PULL_HEADER: Struct<PushPullHeader> = struct<PushPullHeader>([
   ['Nodes', int],
   ['UserStateLen', int],
   ['Join', bool],
 ])
 
-/** One row of a push/pull. */
+/** One member in a push/pull. */
 export interface PushPullNode {
   Name: string
   Addr: Uint8Array
@@ -148,7 +148,7 @@ export interface PushPullNode {
   Vsn: Uint8Array
 }
 
-/** One row of a push/pull. */
+/** The codec for one member in a push/pull. */
 export const PUSH_PULL_NODE: Struct<PushPullNode> = struct<PushPullNode>([
   ['Name', text],
   ['Addr', blob],
@@ -159,21 +159,21 @@ export const PUSH_PULL_NODE: Struct<PushPullNode> = struct<PushPullNode>([
   ['Vsn', blob],
 ])
 
-/** What begins a user message on a stream. */
+/** The header of a user message (type 8) on a stream. In a datagram there is no header. */
 export interface UserHeader {
   UserMsgLen: number
 }
 
-/** What begins a user message (8) on a stream; in a datagram the bytes follow at once. */
+/** The codec for a user message header. */
 export const USER_HEADER: Struct<UserHeader> = struct<UserHeader>([['UserMsgLen', int]])
 
-/** Message 0x68, ours. */
+/** The body of a heartbeat (type 0x68), a hearsay extension. `Life` is the sender's instance id. */
 export interface HeartbeatBody {
   Life: number
   SeqNo: number
 }
 
-/** Message 0x68, ours: "I live". */
+/** The codec for a heartbeat. */
 export const HEARTBEAT: Struct<HeartbeatBody> = struct<HeartbeatBody>([
   ['Life', u32],
   ['SeqNo', u32],

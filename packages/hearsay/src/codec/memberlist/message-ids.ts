@@ -1,7 +1,8 @@
 /**
- * The first byte of each message (wire facts, section 3). Compound, compress and checksum are in frame/. `heartbeat` ("h",
- * as a link begins) and `native` ("n") are ours, far from the numbers that memberlist gives out one after another; they
- * go to those only who have said that they read them (docs/reference/wire.md).
+ * The type byte of each message. The compound, compress and checksum types are in frame/.
+ *
+ * `heartbeat` ("h", also the first byte of a persistent connection) and `native` ("n") are hearsay extensions, far
+ * above memberlist's sequential numbers. They are sent only to members that advertise support (docs/reference/wire.md).
  */
 export const WIRE_IDS = {
   ping: 0,

@@ -17,7 +17,7 @@ import {
   type Suspect,
   type UserData,
 } from '../../protocols/membership/swim/messages.ts'
-import { Reader } from '../msgpack/reader.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import { readNative } from '../native/native-messages.ts'
 import { SERF_IDS } from '../serf/bodies.ts'
 import { readSerfMessage, readSerfState } from '../serf/to-message.ts'
@@ -40,23 +40,23 @@ import { WIRE_IDS } from './message-ids.ts'
 import { VersionsReader } from './versions.ts'
 
 /**
- * Turns memberlist's structs into messages (wire facts, section 3). Nothing that it returns shares memory with what it
- * reads, but for the bytes of applications in hearsay's own messages. Every method throws WireError.
+ * Decodes memberlist's structs into messages. Results do not share memory with the input, except for application
+ * payloads in hearsay's native messages. Every method throws `WireError` on invalid input.
  */
 export class MessageReader {
   readonly addresses: Addresses
   readonly #readsSerf: boolean
   readonly #versions = new VersionsReader()
-  /** For the inside of user messages: the caller's reader keeps its place. */
-  readonly #inner = new Reader()
+  /** A separate reader for user message contents, so that the caller's reader keeps its position. */
+  readonly #inner = new MsgpackReader()
 
   constructor(options: WireOptions) {
     this.addresses = new Addresses(options.book, options.bindPort)
     this.#readsSerf = options.dialect !== 'memberlist'
   }
 
-  /** One message of a datagram, from its number to the reader's end. */
-  readDatagram(reader: Reader): Message {
+  /** Reads one datagram message, from its type byte to the end of the reader. */
+  readDatagram(reader: MsgpackReader): Message {
     const id = reader.peek()
     reader.at++
     switch (id) {
@@ -81,22 +81,22 @@ export class MessageReader {
       case WIRE_IDS.user:
         return this.readUser(reader.take(reader.remaining))
       default:
-        throw new WireError('ERR_UNKNOWN_MESSAGE', `the message ${id} does not belong into a datagram`)
+        throw new WireError('ERR_UNKNOWN_MESSAGE', `message type ${id} is not allowed in a datagram`)
     }
   }
 
-  /** A ping on a stream, behind its number. */
-  readStreamPing(reader: Reader): StreamPing {
+  /** Reads a stream ping, after its type byte. */
+  readStreamPing(reader: MsgpackReader): StreamPing {
     return { ...this.#ping(reader), tag: SWIM_TAGS.streamPing }
   }
 
-  /** The payload of a user message: Serf's where it is readable as such, else as it is. */
+  /** Decodes a user message as a Serf message if possible, or as opaque bytes otherwise. */
   readUser(payload: Uint8Array): Message {
-    const wire = new Uint8Array(payload) // a copy even of a Buffer, whose slice is none
+    const wire = new Uint8Array(payload) // copies even a Buffer, whose slice() would not
     return (this.#readsSerf && wire.length > 0 ? this.#serf(wire) : undefined) ?? userData(wire)
   }
 
-  /** The application's part of a push/pull: Serf's where it is readable as such, else as it is. */
+  /** Decodes the user state of a push/pull as Serf's if possible, or as opaque bytes otherwise. */
   readState(bytes: Uint8Array): Message | undefined {
     if (bytes.length === 0) return undefined
     const state = new Uint8Array(bytes)
@@ -109,15 +109,15 @@ export class MessageReader {
   }
 
   /**
-   * Whether a row of a push/pull is one that memberlist would act on: it ignores unknown states. A row with an address
-   * that is none is left out too; one such member, which memberlist stores and passes on, shall not spoil every
-   * exchange for ever.
+   * Returns whether a push/pull row should be merged. memberlist ignores rows with an unknown state. Rows with an
+   * invalid address are also skipped: memberlist stores and forwards them, so one such member would otherwise make
+   * every exchange fail.
    */
   isUsable(node: PushPullNode): boolean {
     return this.addresses.isAddress(node.Addr) && MEMBER_STATES[node.State] !== undefined
   }
 
-  /** A row of a push/pull that {@link isUsable}. */
+  /** Converts a push/pull row for which {@link isUsable} is true. */
   toRecord(node: PushPullNode): MemberRecord {
     return {
       node: node.Name,
@@ -129,18 +129,18 @@ export class MessageReader {
     }
   }
 
-  #ping(reader: Reader): Ping {
+  #ping(reader: MsgpackReader): Ping {
     const body = PING.read(reader)
     return {
       tag: SWIM_TAGS.ping,
       sequence: body.SeqNo,
       node: body.Node,
       source: this.addresses.sourceAt(body.SourceAddr, body.SourcePort),
-      sourceNode: known(body.SourceNode),
+      sourceNode: nonEmpty(body.SourceNode),
     }
   }
 
-  #indirectPing(reader: Reader): IndirectPing {
+  #indirectPing(reader: MsgpackReader): IndirectPing {
     const body = INDIRECT_PING.read(reader)
     return {
       tag: SWIM_TAGS.indirectPing,
@@ -149,11 +149,11 @@ export class MessageReader {
       node: body.Node,
       nack: body.Nack,
       source: this.addresses.sourceAt(body.SourceAddr, body.SourcePort),
-      sourceNode: known(body.SourceNode),
+      sourceNode: nonEmpty(body.SourceNode),
     }
   }
 
-  #alive(reader: Reader): Alive {
+  #alive(reader: MsgpackReader): Alive {
     const body = ALIVE.read(reader)
     return {
       tag: SWIM_TAGS.alive,
@@ -165,13 +165,16 @@ export class MessageReader {
     }
   }
 
-  /** Undefined if it is not Serf's; a Lamport time that would poison a clock is refused, not handed on. */
+  /**
+   * Returns `undefined` if the data is not a Serf message. An out-of-range Lamport time throws instead of being passed
+   * on.
+   */
   #serf(wire: Uint8Array): Message | undefined {
     return attempt(() => readSerfMessage(this.#inner.reset(wire), wire, this.addresses), 'ERR_OUT_OF_RANGE')
   }
 }
 
-/** The result, or undefined if it is malformed in another way than `fatal`. */
+/** Returns the result of `read`, or `undefined` if it throws a WireError with a code other than `fatal`. */
 function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   try {
     return read()
@@ -181,43 +184,43 @@ function attempt<T>(read: () => T, fatal?: WireError['code']): T | undefined {
   }
 }
 
-/** An ack on a stream, behind its number; its payload is always empty. */
-export function readStreamAck(reader: Reader): StreamAck {
+/** Reads a stream ack, after its type byte. Its payload is always empty. */
+export function readStreamAck(reader: MsgpackReader): StreamAck {
   return { tag: SWIM_TAGS.streamAck, sequence: ACK.read(reader).SeqNo }
 }
 
-/** An error on a stream, behind its number. */
-export function readRefusal(reader: Reader): Refusal {
+/** Reads a stream error response, after its type byte. */
+export function readRefusal(reader: MsgpackReader): Refusal {
   return { tag: SWIM_TAGS.refusal, reason: ERR.read(reader).Error }
 }
 
-function toAck(reader: Reader): Ack {
+function toAck(reader: MsgpackReader): Ack {
   const body = ACK.read(reader)
   return { tag: SWIM_TAGS.ack, sequence: body.SeqNo, payload: body.Payload }
 }
 
-function toNack(reader: Reader): Nack {
+function toNack(reader: MsgpackReader): Nack {
   return { tag: SWIM_TAGS.nack, sequence: NACK.read(reader).SeqNo }
 }
 
-function toSuspect(reader: Reader): Suspect {
+function toSuspect(reader: MsgpackReader): Suspect {
   const body = SUSPECT.read(reader)
   const suspect: Suspect = { tag: SWIM_TAGS.suspect, incarnation: body.Incarnation, node: body.Node, from: body.From }
   return body.Refused ? { ...suspect, refused: true } : suspect
 }
 
-function toDead(reader: Reader): Dead {
+function toDead(reader: MsgpackReader): Dead {
   const body = ACCUSATION.read(reader)
   return { tag: SWIM_TAGS.dead, incarnation: body.Incarnation, node: body.Node, from: body.From }
 }
 
-function toHeartbeat(reader: Reader): Heartbeat {
+function toHeartbeat(reader: MsgpackReader): Heartbeat {
   const body = HEARTBEAT.read(reader)
-  return { tag: HEARTBEAT_TAGS.heartbeat, life: body.Life, sequence: body.SeqNo }
+  return { tag: HEARTBEAT_TAGS.heartbeat, instanceId: body.Life, sequence: body.SeqNo }
 }
 
-/** What a sender did not say is an empty text on the wire. */
-function known(text: string): string | undefined {
+/** An absent string is encoded as an empty one. */
+function nonEmpty(text: string): string | undefined {
   return text === '' ? undefined : text
 }
 

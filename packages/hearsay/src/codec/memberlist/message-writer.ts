@@ -19,7 +19,7 @@ import {
 import { isNative, writeNative } from '../native/native-messages.ts'
 import { NO_BYTES } from '../msgpack/reader.ts'
 import type { Sink } from '../msgpack/sink.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import {
   writeJoin,
   writeLeave,
@@ -47,19 +47,19 @@ import {
 import { WIRE_IDS } from './message-ids.ts'
 import { versionBytes } from './versions.ts'
 
-/** Turns messages into memberlist's structs (wire facts, section 3), byte for byte as Go writes them. */
+/** Encodes messages as memberlist's structs, producing the same bytes as Go. */
 export class MessageWriter {
   readonly #addresses: Addresses
-  /** For what must be measured before it can be written. */
-  readonly #inner = new Writer()
+  /** A buffer for content whose length must be written before it. */
+  readonly #inner = new MsgpackWriter()
 
   constructor(addresses: Addresses) {
     this.#addresses = addresses
   }
 
   /**
-   * Writes one message of a datagram, its number included.
-   * @throws RangeError if it does not travel in datagrams or breaks a rule that keeps peers alive
+   * Writes one datagram message, including its type byte.
+   * @throws RangeError if the message is not allowed in a datagram, or has values that would crash a peer
    */
   writeDatagram(sink: Sink, message: Message): void {
     const known = message as SwimMessage | SerfMessage | Heartbeat
@@ -82,17 +82,17 @@ export class MessageWriter {
         return this.#alive(sink, known)
       case HEARTBEAT_TAGS.heartbeat:
         sink.byte(WIRE_IDS.heartbeat)
-        return HEARTBEAT.write(sink, { Life: known.life, SeqNo: known.sequence })
+        return HEARTBEAT.write(sink, { Life: known.instanceId, SeqNo: known.sequence })
       default:
         return this.#other(sink, known)
     }
   }
 
   /**
-   * Writes the message of a stream, its number included (wire facts, section 5).
-   * @throws RangeError if it does not travel on streams or breaks a rule that keeps peers alive
+   * Writes one stream message, including its type byte.
+   * @throws RangeError if the message is not allowed on a stream, or has values that would crash a peer
    */
-  writeStream(writer: Writer, message: Message): void {
+  writeStream(writer: MsgpackWriter, message: Message): void {
     const known = message as SwimMessage | SerfMessage
     switch (known.tag) {
       case SWIM_TAGS.streamPing:
@@ -154,7 +154,7 @@ export class MessageWriter {
   }
 
   #sourceOf({ source }: Pick<Ping, 'source'>): Pick<Address, 'ip' | 'port'> {
-    return source === undefined ? NOWHERE : this.#addresses.addressOf(source)
+    return source === undefined ? NO_ADDRESS : this.#addresses.addressOf(source)
   }
 
   #alive(sink: Sink, message: Alive): void {
@@ -170,7 +170,7 @@ export class MessageWriter {
     })
   }
 
-  #pushPull(writer: Writer, message: PushPull | PushPullReply): void {
+  #pushPull(writer: MsgpackWriter, message: PushPull | PushPullReply): void {
     this.#inner.truncate(0)
     if (message.state !== undefined) writeState(this.#inner, message.state)
     writer.byte(WIRE_IDS.pushPull)
@@ -183,7 +183,7 @@ export class MessageWriter {
     writer.raw(this.#inner.view())
   }
 
-  #member(writer: Writer, member: MemberRecord): void {
+  #member(writer: MsgpackWriter, member: MemberRecord): void {
     const { ip, port } = this.#addresses.addressOf(member.peer)
     PUSH_PULL_NODE.write(writer, {
       Name: member.node,
@@ -197,8 +197,8 @@ export class MessageWriter {
   }
 }
 
-/** Left out on the wire. */
-const NOWHERE = { ip: NO_BYTES, port: 0 }
+/** An empty address, which is omitted on the wire. */
+const NO_ADDRESS = { ip: NO_BYTES, port: 0 }
 
 function writeSuspect(sink: Sink, { incarnation, node, from, refused = false }: Suspect): void {
   sink.byte(WIRE_IDS.suspect)
@@ -210,7 +210,7 @@ function writeDead(sink: Sink, { incarnation, node, from }: Dead): void {
   ACCUSATION.write(sink, { Incarnation: incarnation, Node: node, From: from })
 }
 
-/** Writes what follows the number 8; @returns false if the message is none of the application's */
+/** Writes the payload of a user message (type 8). Returns `false` if the message is not a user message. */
 function writeUserPayload(sink: Sink, message: SwimMessage | SerfMessage, addresses: Addresses): boolean {
   switch (message.tag) {
     case SWIM_TAGS.userData:
@@ -243,13 +243,13 @@ function writeUserPayload(sink: Sink, message: SwimMessage | SerfMessage, addres
   }
 }
 
-function writeState(writer: Writer, message: Message): void {
+function writeState(writer: MsgpackWriter, message: Message): void {
   const state = message as SwimMessage | SerfMessage
   if (state.tag === SERF_TAGS.state) writeSerfState(writer, state)
   else if (state.tag === SWIM_TAGS.foreignState) writer.raw(state.payload)
-  else throw new RangeError(`the message ${message.tag} is no application state`)
+  else throw new RangeError(`message ${message.tag} is not application state`)
 }
 
 function misplaced(message: Message, channel: string): RangeError {
-  return new RangeError(`the message ${message.tag} does not travel in a ${channel}`)
+  return new RangeError(`message ${message.tag} is not allowed in a ${channel}`)
 }

@@ -3,14 +3,19 @@ import type { Versions } from '../../protocols/membership/swim/messages.ts'
 
 const COUNT = 6
 
-/** The versions of a member that did not say. */
+/** The versions of a member that sent none. */
 const NO_VERSIONS: Versions = Object.freeze([])
 
-/** Reads version vectors; equal ones that follow one another share an array, as most members have the same. */
+/**
+ * Decodes protocol version lists. Consecutive equal lists share one array, because most members have the same versions.
+ */
 export class VersionsReader {
   #last: Versions = NO_VERSIONS
 
-  /** The first six numbers; none if there are fewer (one to five crash a real peer: never to be passed on). */
+  /**
+   * Returns the first six numbers, or an empty list if there are fewer. A list of one to five crashes memberlist and
+   * must never be forwarded.
+   */
   read(bytes: Uint8Array): Versions {
     if (bytes.length < COUNT) return NO_VERSIONS
     if (isSame(this.#last, bytes)) return this.#last
@@ -25,14 +30,15 @@ function isSame(versions: Versions, bytes: Uint8Array): boolean {
 }
 
 /**
- * Version numbers as bytes; nil if there are none.
- * @throws RangeError unless there are exactly six or none, each in 0…255: anything else crashes real peers (wire facts, section 18)
+ * Encodes protocol versions as bytes, or as nil if the list is empty.
+ * @throws RangeError unless there are exactly six or none, each from 0 to 255; anything else crashes memberlist peers
  */
 export function versionBytes(versions: Versions): Uint8Array {
   if (versions.length === 0) return NO_BYTES
-  if (versions.length !== COUNT) throw new RangeError(`a member has ${COUNT} version numbers, not ${versions.length}`)
+  if (versions.length !== COUNT) throw new RangeError(`expected ${COUNT} protocol versions, got ${versions.length}`)
   for (const version of versions) {
-    if (!Number.isInteger(version) || version < 0 || version > 255) throw new RangeError(`${version} is no version`)
+    if (!Number.isInteger(version) || version < 0 || version > 255)
+      throw new RangeError(`invalid protocol version ${version}`)
   }
   return Uint8Array.from(versions)
 }

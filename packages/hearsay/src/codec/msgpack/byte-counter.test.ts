@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { ByteCounter } from './byte-counter.ts'
 import { NO_BYTES } from './reader.ts'
 import type { Sink } from './sink.ts'
-import { Writer } from './writer.ts'
+import { MsgpackWriter } from './writer.ts'
 
 const EDGES = [0, 31, 32, 127, 128, 255, 256, 65535, 65536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1]
 const INTEGER = fc.oneof(fc.maxSafeInteger(), fc.constantFrom(...EDGES, ...EDGES.map((edge) => -edge)))
@@ -25,11 +25,11 @@ const CALL: fc.Arbitrary<(sink: Sink) => void> = fc.oneof(
   ),
 )
 
-describe('a byte counter', () => {
-  it('counts what a writer writes, whatever is written', () => {
+describe('ByteCounter', () => {
+  it('counts exactly the bytes that a writer produces', () => {
     fc.assert(
       fc.property(fc.array(CALL, { maxLength: 20 }), (calls) => {
-        const [counter, writer] = [new ByteCounter(), new Writer()]
+        const [counter, writer] = [new ByteCounter(), new MsgpackWriter()]
         for (const call of calls) {
           call(counter)
           call(writer)
@@ -39,7 +39,7 @@ describe('a byte counter', () => {
     )
   })
 
-  it('forgets what is taken back', () => {
+  it('resets its count on truncate', () => {
     const counter = new ByteCounter()
     counter.text('member')
     counter.truncate(0)

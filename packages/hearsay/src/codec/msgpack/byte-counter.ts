@@ -2,12 +2,14 @@ import { utf8Length } from '../../base/utf8.ts'
 import { NO_BYTES } from './reader.ts'
 import type { Sink } from './sink.ts'
 
-/** Counts what a {@link Writer} would write. A simulator asks for the size of every message, and needs no bytes. */
+/**
+ * Counts the bytes that a {@link MsgpackWriter} would write. The simulator needs the size of every message but not its bytes.
+ */
 export class ByteCounter implements Sink {
-  /** Bytes so far. */
+  /** The number of bytes counted. */
   length = 0
 
-  /** Forgets what was counted from `length` on. */
+  /** Resets the count to `length`. */
   truncate(length: number): void {
     this.length = length
   }
@@ -58,7 +60,7 @@ export class ByteCounter implements Sink {
   }
 }
 
-/** The dialect has no header with a length of one byte. */
+/** This msgpack dialect has no header with a one-byte length (str8). */
 function headerSize(length: number, short: number): number {
   if (length < short) return 1
   return length < 0x10000 ? 3 : 5

@@ -1,7 +1,7 @@
 import { decode } from '@msgpack/msgpack'
 import { describe, expect, it } from 'vitest'
 import { NewSpecWriter } from './new-spec-writer.ts'
-import { NO_BYTES, Reader } from './reader.ts'
+import { NO_BYTES, MsgpackReader } from './reader.ts'
 
 function written(write: (writer: NewSpecWriter) => void): Uint8Array {
   const writer = new NewSpecWriter()
@@ -9,21 +9,21 @@ function written(write: (writer: NewSpecWriter) => void): Uint8Array {
   return writer.copy()
 }
 
-describe('msgpack by its present specification', () => {
-  it('gives text of every length back, to others and to our own reader', () => {
+describe('NewSpecWriter', () => {
+  it('writes strings of any length that both an independent decoder and our reader accept', () => {
     for (const length of [0, 31, 32, 255, 256, 65_536]) {
       const text = 'é'.repeat(length / 2) + 'x'.repeat(length % 2)
       const bytes = written((writer) => writer.text(text))
-      expect([decode(bytes), new Reader().reset(bytes).text()]).toEqual([text, text])
+      expect([decode(bytes), new MsgpackReader().reset(bytes).text()]).toEqual([text, text])
     }
     expect([...written((writer) => writer.text('x'.repeat(32))).subarray(0, 2)]).toEqual([0xd9, 32])
   })
 
-  it('gives bytes of every length back as bytes', () => {
+  it('writes byte strings of any length as bin', () => {
     for (const length of [0, 31, 255, 256, 65_536]) {
       const blob = new Uint8Array(length).fill(7)
       const bytes = written((writer) => writer.blob(blob))
-      const read = [decode(bytes) as Uint8Array, new Reader().reset(bytes).blob()]
+      const read = [decode(bytes) as Uint8Array, new MsgpackReader().reset(bytes).blob()]
       expect(read.map((one) => Buffer.compare(one, blob))).toEqual([0, 0])
     }
     expect([...written((writer) => writer.blob(NO_BYTES))]).toEqual([0xc0])

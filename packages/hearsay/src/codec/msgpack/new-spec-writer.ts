@@ -1,12 +1,12 @@
 import { encodeUtf8, utf8Length } from '../../base/utf8.ts'
 import { NO_BYTES } from './reader.ts'
-import { Writer } from './writer.ts'
+import { MsgpackWriter } from './writer.ts'
 
 /**
- * Writes msgpack by its present specification, as Serf's agents do towards their clients: text of 32 to 255 bytes has a
- * header of two bytes, and bytes are a family of their own.
+ * Writes the current msgpack specification, which Serf agents use for their RPC clients. Unlike the old dialect, it has
+ * str8 for strings of 32 to 255 bytes and separate bin types for bytes.
  */
-export class NewSpecWriter extends Writer {
+export class NewSpecWriter extends MsgpackWriter {
   override text(text: string): void {
     const length = utf8Length(text)
     if (length < 32 || length > 0xff) return super.text(text)

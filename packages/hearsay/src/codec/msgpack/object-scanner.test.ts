@@ -3,18 +3,21 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { WireError } from '../wire-error.ts'
 import { ObjectScanner } from './object-scanner.ts'
-import { Reader } from './reader.ts'
+import { MsgpackReader } from './reader.ts'
 
-/** Where the value ends according to the scanner, which sees the bytes up to each of `ends` in turn; −1 if nowhere. */
+/**
+ * Feeds the scanner the bytes up to each of `ends` in turn, and returns where the value ends, or −1 if it is
+ * incomplete.
+ */
 function scan(bytes: Uint8Array, ends: readonly number[], start = 0): number {
   const scanner = new ObjectScanner(start)
   for (const end of ends) if (scanner.scan(bytes, end)) return scanner.at
   return -1
 }
 
-/** Where the reader says that it ends. */
+/** Returns where the value ends according to the reader. */
 function skip(bytes: Uint8Array): number {
-  const reader = new Reader().reset(bytes)
+  const reader = new MsgpackReader().reset(bytes)
   try {
     reader.skip()
     return reader.at
@@ -29,8 +32,8 @@ function everyEnd(bytes: Uint8Array): number[] {
 
 const values = fc.jsonValue({ maxDepth: 5 })
 
-describe('the object scanner', () => {
-  it('finds the end of a value, byte by byte or at once, whatever follows', () => {
+describe('ObjectScanner', () => {
+  it('finds the end of a value, fed byte by byte or all at once, regardless of trailing bytes', () => {
     fc.assert(
       fc.property(values, fc.uint8Array({ maxLength: 9 }), (value, rest) => {
         const own = encode(value)
@@ -42,7 +45,7 @@ describe('the object scanner', () => {
     )
   })
 
-  it('agrees with the reader about any bytes but the reserved one', () => {
+  it('agrees with the reader on any input without the reserved byte', () => {
     const heads = fc.integer({ min: 0xc0, max: 0xdf }).filter((byte) => byte !== 0xc1)
     const bytes = fc.tuple(heads, fc.uint8Array({ maxLength: 30 })).map(([head, rest]) => Uint8Array.of(head, ...rest))
     fc.assert(
@@ -56,11 +59,11 @@ describe('the object scanner', () => {
     )
   })
 
-  it('begins where it is told', () => {
+  it('starts at the given offset', () => {
     expect(scan(Uint8Array.of(0x92, 0xa1, 0x61, 7), [4], 1)).toBe(3)
   })
 
-  it('waits for as much as was announced, and no more than that is looked at', () => {
+  it('waits for the declared length without reading past the available bytes', () => {
     const scanner = new ObjectScanner(0)
     const bytes = Uint8Array.of(0xdb, 0xff, 0xff, 0xff, 0xff, 1, 2, 3)
     expect(scanner.scan(bytes, bytes.length)).toBe(false)

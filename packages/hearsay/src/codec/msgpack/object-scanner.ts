@@ -1,25 +1,25 @@
 /**
- * Finds the end of one msgpack value while its bytes are still arriving. It remembers where it stands, so that every
- * byte is looked at once, however small the pieces are that a slow (or hostile) peer sends.
+ * Finds the end of one msgpack value incrementally. It keeps its position between calls, so each byte is scanned once
+ * even if a slow or hostile peer sends tiny chunks.
  */
 export class ObjectScanner {
-  /** Values that are still to come. */
+  /** The number of values still to scan. */
   #pending = 1
-  /** Bytes of the present value that are still to come. */
+  /** The number of bytes remaining in the current value. */
   #skipping = 0
 
-  /** How far it has looked, as given by the last {@link scan}. */
+  /** The offset that the last {@link scan} reached. */
   at: number
 
-  /** @param start where the value begins */
+  /** @param start - The offset of the value. */
   constructor(start: number) {
     this.at = start
   }
 
   /**
-   * Looks at the bytes up to `end` that it has not seen yet.
-   * @param bytes the same bytes as before, and what came since
-   * @returns whether the value is complete; it ends at {@link at}
+   * Scans the new bytes up to `end`.
+   * @param bytes - The previously scanned bytes, followed by any new ones.
+   * @returns Whether the value is complete. If so, it ends at {@link at}.
    */
   scan(bytes: Uint8Array, end: number): boolean {
     for (;;) {
@@ -32,7 +32,7 @@ export class ObjectScanner {
     }
   }
 
-  /** Passes the header of the next value; @returns false if it is not all there */
+  /** Consumes the next value's header. Returns `false` if the header is incomplete. */
   #enter(bytes: Uint8Array, end: number): boolean {
     if (this.at >= end) return false
     const lead = bytes[this.at] as number
@@ -49,11 +49,11 @@ export class ObjectScanner {
   }
 }
 
-/** By lead byte: bytes of a length or count that follow. */
+/** By lead byte: the size of the length or count field that follows. */
 const SIZE_BYTES: Uint8Array = new Uint8Array(256)
-/** By lead byte: the length or count that the lead byte itself tells. */
+/** By lead byte: the length or count that the lead byte itself implies. */
 const FIXED_SIZE: Uint8Array = new Uint8Array(256)
-/** By lead byte: 1 for arrays, 2 for maps, 0 for what holds bytes or nothing. */
+/** By lead byte: 1 for arrays, 2 for maps and 0 for all other types. */
 const VALUES_PER_UNIT: Uint8Array = new Uint8Array(256)
 
 fillTables()

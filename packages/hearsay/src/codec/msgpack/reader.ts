@@ -2,30 +2,33 @@ import { decodeUtf8 } from '../../base/utf8.ts'
 import { WireError } from '../wire-error.ts'
 import { TextCache } from './text-cache.ts'
 
-/** What an absent or nil byte string decodes to. It is written as nil; any other empty array as an empty string. */
+/**
+ * The decoded value of an absent or nil byte string. It is encoded as nil, whereas any other empty array is encoded as
+ * an empty string.
+ */
 export const NO_BYTES: Uint8Array = new Uint8Array(0)
 
-/** The byte that is nil. */
+/** The msgpack encoding of nil. */
 export const NIL = 0xc0
 const TWO_32 = 0x100000000
-/** All readers of a process come upon the same names. */
+/** Shared by all readers in the process, because they see the same names. */
 const texts = new TextCache()
 
 /**
- * Reads msgpack as memberlist and Serf accept it (wire facts, section 2.2): raw, str and bin are one family, nil is a
- * zero of any type, integers may be wider than needed. Everything throws WireError: `ERR_TRUNCATED` if the bytes end
- * too early, `ERR_BAD_VALUE` if a value is of another type than asked for.
+ * Reads msgpack as leniently as memberlist and Serf do: raw, str and bin are interchangeable, nil is the zero value of
+ * any type, and integers may be wider than necessary. Methods throw `WireError` with `ERR_TRUNCATED` if the input ends
+ * early, or `ERR_BAD_VALUE` if a value has the wrong type.
  *
- * It never recurses and never allocates by an announced length, so that depth and size need no limits of their own.
+ * The reader never recurses and never allocates based on an unchecked length, so it needs no depth or size limits.
  */
-export class Reader {
+export class MsgpackReader {
   bytes: Uint8Array = NO_BYTES
-  /** The next byte to read. */
+  /** The offset of the next byte to read. */
   at = 0
-  /** The first byte that is not to be read. */
+  /** The offset at which the input ends. */
   end = 0
 
-  /** Starts over with other bytes. */
+  /** Starts reading new input. */
   reset(bytes: Uint8Array, at = 0, end: number = bytes.length): this {
     this.bytes = bytes
     this.at = at
@@ -37,36 +40,36 @@ export class Reader {
     return this.end - this.at
   }
 
-  /** Whether the next value is nil; if so, it is read. */
+  /** Consumes the next value if it is nil, and returns whether it was. */
   nil(): boolean {
     if (this.at >= this.end || this.bytes[this.at] !== NIL) return false
     this.at++
     return true
   }
 
-  /** The next byte, still unread; throws if there is none. */
+  /** Returns the next byte without consuming it. Throws at the end of the input. */
   peek(): number {
     if (this.at >= this.end) throw truncated()
     return this.bytes[this.at] as number
   }
 
-  /** An integer in [0, max]. nil is 0. */
+  /** Reads an integer in [0, max]. nil is 0. */
   uint(max: number): number {
     const lead = this.peek()
     if (lead < 0x80) {
       this.at++
-      if (lead > max) throw badValue('an integer is too great for its field')
+      if (lead > max) throw badValue('integer is too large for its field')
       return lead
     }
     const value = this.#wideUint(lead)
-    if (value < 0) throw badValue('a negative integer where none can be')
-    if (value > max) throw badValue('an integer is too great for its field')
+    if (value < 0) throw badValue('negative integer in an unsigned field')
+    if (value > max) throw badValue('integer is too large for its field')
     return value
   }
 
   /**
-   * A signed 64-bit integer. Unsigned values above 2^63 − 1 wrap to negative ones, as in Go; beyond 2^53 the result is
-   * the nearest double.
+   * Reads a signed 64-bit integer. As in Go, unsigned values above 2^63 − 1 wrap to negative. Values beyond 2^53 are
+   * rounded to the nearest double.
    */
   int(): number {
     const lead = this.peek()
@@ -75,14 +78,14 @@ export class Reader {
     return high * TWO_32 + this.#u32(this.at - 4)
   }
 
-  /** A Lamport time. nil is 0. Throws `ERR_OUT_OF_RANGE` above 2^53 − 1. */
+  /** Reads a Lamport time. nil is 0. Throws `ERR_OUT_OF_RANGE` above 2^53 − 1. */
   lamport(): number {
     const value = this.uint(Number.POSITIVE_INFINITY)
-    if (value > Number.MAX_SAFE_INTEGER) throw new WireError('ERR_OUT_OF_RANGE', 'a Lamport time above 2^53 - 1')
+    if (value > Number.MAX_SAFE_INTEGER) throw new WireError('ERR_OUT_OF_RANGE', 'Lamport time exceeds 2^53 - 1')
     return value
   }
 
-  /** true, false, the fixints 0 and 1, or nil. */
+  /** Reads a boolean. Also accepts the fixints 0 and 1, and nil. */
   bool(): boolean {
     const lead = this.peek()
     if (lead !== 0xc2 && lead !== 0xc3 && lead !== 0 && lead !== 1 && lead !== NIL) throw badValue('not a boolean')
@@ -90,7 +93,7 @@ export class Reader {
     return lead === 0xc3 || lead === 1
   }
 
-  /** A float of either width, or any integer. nil is 0. */
+  /** Reads a float32, a float64 or any integer. nil is 0. */
   float(): number {
     const lead = this.peek()
     if (lead !== 0xca && lead !== 0xcb) return this.#integer(lead)
@@ -101,7 +104,10 @@ export class Reader {
     return size === 4 ? FLOAT.getFloat32(0) : FLOAT.getFloat64(0)
   }
 
-  /** Text of any raw, str or bin form, or an array of byte values; nil is ''. Invalid UTF-8 survives (base/utf8). */
+  /**
+   * Reads a string from any raw, str or bin form, or from an array of byte values. nil is ''. Invalid UTF-8 is
+   * preserved (see base/utf8.ts).
+   */
   text(): string {
     if (this.nil()) return ''
     const lead = this.peek()
@@ -112,7 +118,10 @@ export class Reader {
     return texts.get(this.bytes, start, length)
   }
 
-  /** Bytes of their own, of any raw, str or bin form, or an array (or map) of byte values; nil is {@link NO_BYTES}. */
+  /**
+   * Reads a copy of a byte string from any raw, str or bin form, or from an array or map of byte values. nil is
+   * {@link NO_BYTES}.
+   */
   blob(): Uint8Array {
     if (this.nil()) return NO_BYTES
     const lead = this.peek()
@@ -124,14 +133,14 @@ export class Reader {
     return copyOf(this.bytes, start, length)
   }
 
-  /** The next `length` bytes as a view. */
+  /** Returns a view of the next `length` bytes. */
   take(length: number): Uint8Array {
     const start = this.at
     this.#advance(length)
     return this.bytes.subarray(start, start + length)
   }
 
-  /** The byte length of a raw, str or bin value, whose bytes come next. */
+  /** Reads the header of a raw, str or bin value and returns its length in bytes. */
   rawHeader(): number {
     const lead = this.peek()
     if (lead >= 0xa0 && lead < 0xc0) {
@@ -141,10 +150,10 @@ export class Reader {
     if (lead === 0xd9 || lead === 0xc4) return this.#fixed(1, 1)
     if (lead === 0xda || lead === 0xc5) return this.#fixed(2, 2)
     if (lead === 0xdb || lead === 0xc6) return this.#fixed(4, 4)
-    throw badValue('neither text nor bytes')
+    throw badValue('not a string or byte string')
   }
 
-  /** How many elements the array has that comes next. */
+  /** Reads an array header and returns the number of elements. */
   arrayHeader(): number {
     const lead = this.peek()
     if (lead >= 0x90 && lead < 0xa0) {
@@ -156,7 +165,7 @@ export class Reader {
     throw badValue('not an array')
   }
 
-  /** How many pairs the map has that comes next. */
+  /** Reads a map header and returns the number of pairs. */
   mapHeader(): number {
     const lead = this.peek()
     if (lead >= 0x80 && lead < 0x90) {
@@ -168,13 +177,13 @@ export class Reader {
     throw badValue('not a map')
   }
 
-  /** Passes over one value, however nested. */
+  /** Skips one value, including any nested values. */
   skip(): void {
     let pending = 1
     while (pending > 0) pending += this.#skipOne() - 1
   }
 
-  /** @returns how many values belong to the one that was passed over */
+  /** Skips a scalar or a container header, and returns the number of nested values that follow. */
   #skipOne(): number {
     const lead = this.peek()
     if (lead < 0x80 || lead >= 0xe0 || lead === 0xc2 || lead === 0xc3 || lead === NIL) this.at++
@@ -202,7 +211,7 @@ export class Reader {
     return this.#wideUint(lead)
   }
 
-  /** Any integer but a positive fixint. */
+  /** Reads any integer other than a positive fixint. */
   #wideUint(lead: number): number {
     switch (lead) {
       case NIL:
@@ -231,7 +240,7 @@ export class Reader {
     }
   }
 
-  /** Passes a lead byte and `size` bytes, of which the first `use` make the number that is returned. */
+  /** Consumes a lead byte and `size` bytes, and returns the first `use` of those as a big-endian number. */
   #fixed(size: number, use: number): number {
     const start = this.at + 1
     if (start + size > this.end) throw truncated()
@@ -249,7 +258,7 @@ export class Reader {
   }
 
   #byteItems(count: number): Uint8Array {
-    if (count > this.remaining) throw truncated() // every item takes a byte: nothing is allocated on someone's word
+    if (count > this.remaining) throw truncated() // each item needs at least one byte, so check before allocating
     const bytes = new Uint8Array(count)
     for (let i = 0; i < count; i++) bytes[i] = this.uint(255)
     return bytes
@@ -261,11 +270,14 @@ export class Reader {
   }
 }
 
-/** By lead byte: bytes that follow it in a number; 0 where it is none. */
+/** By lead byte: the payload size of a numeric type, or 0 for other types. */
 const FIXED: Uint8Array = new Uint8Array(256)
 FIXED.set([4, 8, 1, 2, 4, 8, 1, 2, 4, 8], 0xca)
 
-/** A loop copies an address or a few tags in a third of the time. It is no `slice`: that of a Buffer is only a view. */
+/**
+ * Copies bytes. A loop is three times faster for short values such as addresses. `slice` is avoided because on a Buffer
+ * it returns a view.
+ */
 function copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
   if (length > 32) return new Uint8Array(bytes.subarray(start, start + length))
   const copy = new Uint8Array(length)
@@ -273,25 +285,27 @@ function copyOf(bytes: Uint8Array, start: number, length: number): Uint8Array {
   return copy
 }
 
-/** Whether an array begins with this byte. */
+/** Returns whether this byte starts an array. */
 export function isArray(lead: number): boolean {
   return (lead >= 0x90 && lead < 0xa0) || lead === 0xdc || lead === 0xdd
 }
 
-/** Whether a map begins with this byte. */
+/** Returns whether this byte starts a map. */
 export function isMap(lead: number): boolean {
   return (lead >= 0x80 && lead < 0x90) || lead === 0xde || lead === 0xdf
 }
 
-/** The bytes end in the middle of something. */
+/** Creates the error for input that ends early. */
 export function truncated(): WireError {
-  return new WireError('ERR_TRUNCATED', 'the bytes end too early')
+  return new WireError('ERR_TRUNCATED', 'unexpected end of input')
 }
 
-/** A value does not fit the field that it is for. */
+/** Creates the error for a value that is invalid for its field. */
 export function badValue(message: string): WireError {
   return new WireError('ERR_BAD_VALUE', message)
 }
 
-/** Where a float and its bytes meet: each ack has a dozen, and a view for each would be garbage. */
+/**
+ * A reusable buffer for float conversion. Each ack has about a dozen floats, and a view for each would create garbage.
+ */
 const FLOAT = new DataView(new ArrayBuffer(8))

@@ -1,17 +1,17 @@
-/** What values of the dialect can be written to: bytes, or only their number. */
+/** A destination for msgpack values, which either stores the bytes or only counts them. */
 export interface Sink {
-  /** One byte as it is. */
+  /** Writes one raw byte. */
   byte(value: number): void
-  /** Bytes as they are. */
+  /** Writes raw bytes. */
   raw(bytes: Uint8Array): void
   nil(): void
   bool(value: boolean): void
-  /** An integer in [−2^63, 2^64), as short as can be. */
+  /** Writes an integer in [−2^63, 2^64) in its shortest form. */
   int(value: number): void
-  /** A float of 8 bytes. */
+  /** Writes a float64. */
   float(value: number): void
   text(text: string): void
-  /** A byte string; `NO_BYTES` is nil. */
+  /** Writes a byte string, or nil for `NO_BYTES`. */
   blob(bytes: Uint8Array): void
   arrayHeader(count: number): void
   mapHeader(count: number): void

@@ -2,9 +2,9 @@ import { decode, encode } from '@msgpack/msgpack'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { WireError } from '../wire-error.ts'
-import { list, mapOf, NO_ENTRIES, NO_ITEMS, nullable } from './containers.ts'
-import { blob, bool, float, int, type Kind, lamport, text, u16, u32, u8 } from './kinds.ts'
-import { NO_BYTES, Reader } from './reader.ts'
+import { listOf, mapOf, NO_ENTRIES, NO_ITEMS, nullable } from './containers.ts'
+import { blob, bool, float, int, type GoCodec, lamport, text, u16, u32, u8 } from './go-codecs.ts'
+import { NO_BYTES, MsgpackReader } from './reader.ts'
 import { encodeValue, struct } from './struct.ts'
 
 interface Part {
@@ -37,7 +37,7 @@ const SAMPLE = struct<Sample>([
   ['Time', lamport],
   ['Byte', u8],
   ['Port', u16, 'omit-empty'],
-  ['Parts', list(nullable(PART))],
+  ['Parts', listOf(nullable(PART))],
   ['Table', mapOf(lamport)],
 ])
 
@@ -57,26 +57,26 @@ const samples: fc.Arbitrary<Sample> = fc.record({
   Table: fc.uniqueArray(fc.tuple(texts, fc.maxSafeNat()), { selector: ([key]) => key }).map((pairs) => new Map(pairs)),
 })
 
-function read<T>(kind: Kind<T>, bytes: Uint8Array): T {
-  return kind.read(new Reader().reset(bytes))
+function read<T>(codec: GoCodec<T>, bytes: Uint8Array): T {
+  return codec.read(new MsgpackReader().reset(bytes))
 }
 
-function codeOf(kind: Kind<unknown>, bytes: readonly number[]): string {
+function codeOf(codec: GoCodec<unknown>, bytes: readonly number[]): string {
   try {
-    read(kind, Uint8Array.from(bytes))
+    read(codec, Uint8Array.from(bytes))
     return 'accepted'
   } catch (error) {
     return (error as WireError).code
   }
 }
 
-/** A header that announces so many items, or pairs. */
+/** Returns a header that declares `count` items or pairs. */
 function header(lead: number, count: number): number[] {
   return [lead, count >>> 24, (count >>> 16) & 255, (count >>> 8) & 255, count & 255]
 }
 
 describe('a struct', () => {
-  it('encodes and decodes to itself', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(samples, (sample) => {
         expect(read(SAMPLE, encodeValue(SAMPLE, sample))).toEqual(sample)
@@ -90,25 +90,25 @@ describe('a struct', () => {
     expect(keys).toHaveLength(11)
   })
 
-  it('leaves out empty values of omit-empty fields, and no others', () => {
+  it('omits empty values only in omit-empty fields', () => {
     const keys = Object.keys(decode(encodeValue(SAMPLE, SAMPLE.zero)) as object)
     expect(keys).toHaveLength(10)
     expect(keys).not.toContain('Port')
   })
 
-  it('reads what another encoder writes, its keys in any order', () => {
+  it('decodes another encoder’s output with keys in any order', () => {
     fc.assert(
-      fc.property(samples, fc.nat(), (sample, turn) => {
-        const { Parts: _parts, Table: _table, ...plain } = { ...sample, Rate: sample.Rate || 0 } // it writes -0 as 0
+      fc.property(samples, fc.nat(), (sample, rotation) => {
+        const { Parts: _parts, Table: _table, ...plain } = { ...sample, Rate: sample.Rate || 0 } // that encoder writes -0 as 0
         const entries = Object.entries(plain)
-        const turned = [...entries.slice(turn % entries.length), ...entries.slice(0, turn % entries.length)]
-        const bytes = encode(Object.fromEntries(turned))
+        const rotated = [...entries.slice(rotation % entries.length), ...entries.slice(0, rotation % entries.length)]
+        const bytes = encode(Object.fromEntries(rotated))
         expect(read(SAMPLE, bytes)).toEqual({ ...plain, Parts: NO_ITEMS, Table: NO_ENTRIES })
       }),
     )
   })
 
-  it('passes over unknown keys, whatever they hold', () => {
+  it('skips unknown keys with any value', () => {
     const unknown = fc.anything({ withNullPrototype: false, withBigInt: false, maxDepth: 4 }).filter(isEncodable)
     fc.assert(
       fc.property(unknown, u32s, (extra, Alpha) => {
@@ -117,26 +117,26 @@ describe('a struct', () => {
     )
   })
 
-  it('goes on behind an unknown key with a short text', () => {
+  it('continues after an unknown key with a short string value', () => {
     expect(read(PART, encode({ Hint: 'x', Id: 7 }))).toEqual({ Id: 7 })
   })
 
-  it('gives the last of several values of one key', () => {
+  it('uses the last value of a duplicated key', () => {
     const bytes = [0x82, 0xa2, 0x49, 0x64, 1, 0xa2, 0x49, 0x64, 2]
     expect(read(PART, Uint8Array.from(bytes))).toEqual({ Id: 2 })
   })
 
-  it('knows a key with a wider header than it needs', () => {
+  it('recognizes a key with a wider header than necessary', () => {
     expect(read(PART, Uint8Array.of(0x81, 0xda, 0, 2, 0x49, 0x64, 5))).toEqual({ Id: 5 })
     expect(read(PART, Uint8Array.of(0xde, 0, 1, 0xd9, 2, 0x49, 0x64, 5))).toEqual({ Id: 5 })
     expect(read(PART, Uint8Array.of(0xdf, 0, 0, 0, 1, 0xa2, 0x49, 0x64, 5))).toEqual({ Id: 5 })
   })
 
-  it('refuses keys that are no text', () => {
+  it('rejects keys that are not strings', () => {
     for (const key of [0xc0, 0x01, 0xc2, 0x80]) expect(codeOf(PART, [0x81, key, 5])).toBe('ERR_BAD_VALUE')
   })
 
-  it('is read from an array in order of declaration, shorter or longer than the struct', () => {
+  it('decodes from an array of any length in declaration order', () => {
     expect(read(SAMPLE, encode(['z', -3, 7]))).toEqual({ ...SAMPLE.zero, Zone: 'z', Count: -3, Alpha: 7 })
     expect(read(PART, encode([5, 'more', { of: ['it'] }]))).toEqual({ Id: 5 })
     expect(read(PART, Uint8Array.of(0x90))).toEqual({ Id: 0 })
@@ -144,16 +144,16 @@ describe('a struct', () => {
     expect(read(PART, Uint8Array.from([...header(0xdd, 1), 5]))).toEqual({ Id: 5 })
   })
 
-  it('is zero if it is nil', () => {
+  it('decodes nil as the zero struct', () => {
     expect(read(SAMPLE, Uint8Array.of(0xc0))).toEqual(SAMPLE.zero)
     expect(read(SAMPLE, Uint8Array.of(0xc0))).not.toBe(SAMPLE.zero)
   })
 
-  it('is neither a number nor a text', () => {
+  it('rejects scalar values', () => {
     for (const lead of [0x07, 0xa0, 0xc3, 0xff]) expect(codeOf(PART, [lead])).toBe('ERR_BAD_VALUE')
   })
 
-  it('is refused wherever it is cut', () => {
+  it('is rejected if truncated anywhere', () => {
     const bytes = [
       ...encodeValue(SAMPLE, { ...SAMPLE.zero, Port: 300, Parts: [{ Id: 1 }], Table: new Map([['a', 1]]) }),
     ]
@@ -178,9 +178,9 @@ describe('a struct', () => {
 })
 
 describe('lists and maps', () => {
-  const NUMBERS = list(u32)
+  const NUMBERS = listOf(u32)
 
-  it('are nil only if they were', () => {
+  it('preserve the difference between nil and empty', () => {
     expect(encodeValue(NUMBERS, NO_ITEMS)).toEqual(Uint8Array.of(0xc0))
     expect(encodeValue(NUMBERS, [])).toEqual(Uint8Array.of(0x90))
     expect(encodeValue(mapOf(u32), NO_ENTRIES)).toEqual(Uint8Array.of(0xc0))
@@ -189,22 +189,22 @@ describe('lists and maps', () => {
     expect(read(mapOf(u32), Uint8Array.of(0xc0))).toBe(NO_ENTRIES)
   })
 
-  it('read a map where a list should be as its keys and values, as Go does', () => {
+  it('decode a map in a list field as its keys and values, as Go does', () => {
     expect(read(NUMBERS, Uint8Array.of(0x82, 1, 2, 3, 4))).toEqual([1, 2, 3, 4])
   })
 
-  it('take the last of several values of a key', () => {
+  it('use the last value of a duplicated key', () => {
     expect(read(mapOf(u32), Uint8Array.of(0x82, 0xa1, 0x61, 1, 0xa1, 0x61, 2))).toEqual(new Map([['a', 2]]))
   })
 
-  it('never make room for items that are not there', () => {
+  it('do not allocate for items that are missing from the input', () => {
     for (const count of [2, 1000, 1_048_576]) {
       expect(codeOf(NUMBERS, [...header(0xdd, count), 1])).toBe('ERR_TRUNCATED')
       expect(codeOf(mapOf(u32), [...header(0xdf, count), 0xa1, 0x61, 1])).toBe('ERR_TRUNCATED')
     }
   })
 
-  it('have 1,048,576 items at most', () => {
+  it('are limited to 1,048,576 items', () => {
     for (const count of [1_048_577, 0xffffffff]) {
       expect(codeOf(NUMBERS, [...header(0xdd, count), 1])).toBe('ERR_TOO_LARGE')
       expect(codeOf(mapOf(u32), [...header(0xdf, count), 1])).toBe('ERR_TOO_LARGE')
@@ -213,9 +213,9 @@ describe('lists and maps', () => {
   })
 })
 
-describe('kinds', () => {
-  it('share their zeros, which are empty', () => {
-    const kinds = [
+describe('Go codecs', () => {
+  it('have shared zero values that count as empty', () => {
+    const codecs = [
       u8,
       u16,
       u32,
@@ -225,11 +225,11 @@ describe('kinds', () => {
       float,
       text,
       blob,
-      list(u8),
+      listOf(u8),
       mapOf(u8),
       nullable(PART),
-    ] as Kind<unknown>[]
-    expect(kinds.map((kind) => kind.isEmpty(kind.zero))).toEqual(kinds.map(() => true))
+    ] as GoCodec<unknown>[]
+    expect(codecs.map((codec) => codec.isEmpty(codec.zero))).toEqual(codecs.map(() => true))
     expect(blob.zero).toBe(NO_BYTES)
     expect(PART.isEmpty(PART.zero)).toBe(false)
   })

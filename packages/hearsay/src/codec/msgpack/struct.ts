@@ -1,35 +1,39 @@
-import type { Kind } from './kinds.ts'
-import { badValue, isArray, NIL, type Reader } from './reader.ts'
-import { Writer } from './writer.ts'
+import type { GoCodec } from './go-codecs.ts'
+import { badValue, isArray, NIL, type MsgpackReader } from './reader.ts'
+import { MsgpackWriter } from './writer.ts'
 
-/** One field of a Go struct: its name on the wire and in the object, its type, and whether an empty value is left out. */
-export type Field<T> = {
-  [K in keyof T & string]: readonly [name: K, kind: Kind<T[K]>, omit?: 'omit-empty']
+/**
+ * One field of a Go struct: its name (on the wire and in the object), its codec, and whether it is omitted when empty.
+ */
+export type StructField<T> = {
+  [K in keyof T & string]: readonly [name: K, kind: GoCodec<T[K]>, omit?: 'omit-empty']
 }[keyof T & string]
 
-/** A Go struct: a kind of its own, so that structs nest. */
-export type Struct<T> = Kind<T>
+/** The codec for a Go struct. It is a {@link GoCodec} itself, so structs can be nested. */
+export type Struct<T> = GoCodec<T>
 
 interface Slot<T, V> {
   readonly name: string
-  /** The key as the canonical encoding has it, its header included: most peers send exactly this. */
+  /** The canonical encoding of the key, including its header. Most peers send exactly these bytes. */
   readonly key: Uint8Array
-  readonly kind: Kind<V>
+  readonly codec: GoCodec<V>
   readonly omitEmpty: boolean
   readonly get: (from: T) => V
   readonly set: (into: T, value: V) => void
 }
 
 /**
- * Makes a struct of its fields in Go's order of declaration (wire facts, sections 2 and 3). It is written as a map in
- * bytewise order of the names. It is read from a map in any order, unknown keys passed over and a later duplicate
- * winning, or from an array in order of declaration, shorter or longer than the struct; nil is the zero struct.
+ * Creates the codec for a Go struct from its fields in declaration order.
+ *
+ * A struct is encoded as a map with its keys in bytewise order. It can be decoded from a map in any order (unknown keys
+ * are skipped and the last duplicate wins), from an array of any length in declaration order, or from nil, which yields
+ * the zero struct.
  */
-export function struct<T extends object>(fields: readonly Field<T>[]): Struct<T> {
+export function struct<T extends object>(fields: readonly StructField<T>[]): Struct<T> {
   const declared: readonly Slot<T, unknown>[] = fields.map((field) => slotOf(field))
   const sorted = [...declared].sort((a, b) => (a.name < b.name ? -1 : 1))
   const omissible = sorted.filter(({ omitEmpty }) => omitEmpty)
-  const zero = Object.freeze(Object.fromEntries(declared.map((slot) => [slot.name, slot.kind.zero]))) as T
+  const zero = Object.freeze(Object.fromEntries(declared.map((slot) => [slot.name, slot.codec.zero]))) as T
   return {
     zero,
     read: (reader) => readStruct(reader, zero, declared, sorted),
@@ -38,29 +42,29 @@ export function struct<T extends object>(fields: readonly Field<T>[]): Struct<T>
       for (let i = 0; i < sorted.length; i++) {
         const slot = sorted[i] as Slot<T, unknown>
         const member = slot.get(value)
-        if (slot.omitEmpty && slot.kind.isEmpty(member)) continue
+        if (slot.omitEmpty && slot.codec.isEmpty(member)) continue
         sink.raw(slot.key)
-        slot.kind.write(sink, member)
+        slot.codec.write(sink, member)
       }
     },
     isEmpty: () => false,
   }
 }
 
-/** The bytes of one value. */
-export function encodeValue<T>(kind: Kind<T>, value: T): Uint8Array {
-  const writer = new Writer()
-  kind.write(writer, value)
+/** Encodes one value into a new byte array. */
+export function encodeValue<T>(codec: GoCodec<T>, value: T): Uint8Array {
+  const writer = new MsgpackWriter()
+  codec.write(writer, value)
   return writer.copy()
 }
 
-function slotOf<T>([name, kind, omit]: Field<T>): Slot<T, unknown> {
-  const writer = new Writer()
+function slotOf<T>([name, codec, omit]: StructField<T>): Slot<T, unknown> {
+  const writer = new MsgpackWriter()
   writer.text(name)
   return {
     name,
     key: writer.copy(),
-    kind,
+    codec,
     omitEmpty: omit !== undefined,
     get: (from) => from[name],
     set: (into, value) => {
@@ -71,12 +75,12 @@ function slotOf<T>([name, kind, omit]: Field<T>): Slot<T, unknown> {
 
 function countAbsent<T>(omissible: readonly Slot<T, unknown>[], value: T): number {
   let count = 0
-  for (const { kind, get } of omissible) if (kind.isEmpty(get(value))) count++
+  for (const { codec, get } of omissible) if (codec.isEmpty(get(value))) count++
   return count
 }
 
 function readStruct<T extends object>(
-  reader: Reader,
+  reader: MsgpackReader,
   zero: T,
   declared: readonly Slot<T, unknown>[],
   sorted: readonly Slot<T, unknown>[],
@@ -88,16 +92,16 @@ function readStruct<T extends object>(
   return value
 }
 
-function readArray<T>(reader: Reader, value: T, declared: readonly Slot<T, unknown>[]): void {
+function readArray<T>(reader: MsgpackReader, value: T, declared: readonly Slot<T, unknown>[]): void {
   const count = reader.arrayHeader()
   for (let i = 0; i < count; i++) {
     const slot = declared[i]
     if (slot === undefined) reader.skip()
-    else slot.set(value, slot.kind.read(reader))
+    else slot.set(value, slot.codec.read(reader))
   }
 }
 
-function readMap<T>(reader: Reader, value: T, sorted: readonly Slot<T, unknown>[]): void {
+function readMap<T>(reader: MsgpackReader, value: T, sorted: readonly Slot<T, unknown>[]): void {
   const count = reader.mapHeader()
   let expected = 0
   for (let i = 0; i < count; i++) {
@@ -105,14 +109,16 @@ function readMap<T>(reader: Reader, value: T, sorted: readonly Slot<T, unknown>[
     const slot = sorted[index]
     if (slot === undefined) reader.skip()
     else {
-      slot.set(value, slot.kind.read(reader))
+      slot.set(value, slot.codec.read(reader))
       expected = index + 1
     }
   }
 }
 
-/** Reads a key; @returns the index of its slot, or −1. Canonical keys in canonical order are found at first try. */
-function findKey<T>(reader: Reader, sorted: readonly Slot<T, unknown>[], expected: number): number {
+/**
+ * Reads a key and returns the index of its slot, or −1. Canonical keys in canonical order match on the first attempt.
+ */
+function findKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[], expected: number): number {
   const { length } = sorted
   for (let tried = 0; tried < length; tried++) {
     const index = (expected + tried) % length
@@ -122,17 +128,17 @@ function findKey<T>(reader: Reader, sorted: readonly Slot<T, unknown>[], expecte
       return index
     }
   }
-  return findOddKey(reader, sorted)
+  return findNonCanonicalKey(reader, sorted)
 }
 
-/** A key that is unknown, or written with a wider header than it needs. */
-function findOddKey<T>(reader: Reader, sorted: readonly Slot<T, unknown>[]): number {
-  if (reader.peek() === NIL) throw badValue('a key that is nil')
+/** The slow path for a key that is unknown or has a wider header than necessary. */
+function findNonCanonicalKey<T>(reader: MsgpackReader, sorted: readonly Slot<T, unknown>[]): number {
+  if (reader.peek() === NIL) throw badValue('map key is nil')
   const name = reader.text()
   return sorted.findIndex((slot) => slot.name === name)
 }
 
-function startsWith(reader: Reader, key: Uint8Array): boolean {
+function startsWith(reader: MsgpackReader, key: Uint8Array): boolean {
   const { bytes, at } = reader
   if (reader.end - at < key.length) return false
   for (let i = 0; i < key.length; i++) if (bytes[at + i] !== key[i]) return false

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import { TextCache } from './text-cache.ts'
 
-describe('the text cache', () => {
-  it('gives the text of any bytes, seen before or not', () => {
+describe('TextCache', () => {
+  it('decodes any bytes correctly on both a miss and a hit', () => {
     const cache = new TextCache()
     const ascii = fc.string({ maxLength: 60 }).map(encodeUtf8)
     fc.assert(
@@ -17,13 +17,13 @@ describe('the text cache', () => {
     )
   })
 
-  it('keeps apart what shares a slot', () => {
+  it('distinguishes strings that share a slot', () => {
     const cache = new TextCache()
     const names = Array.from({ length: 5000 }, (_, i) => `node-${i}`)
     for (const name of [...names, ...names]) expect(cache.get(encodeUtf8(name), 0, name.length)).toBe(name)
   })
 
-  it('is not fooled by lengths', () => {
+  it('distinguishes prefixes of different lengths', () => {
     const cache = new TextCache()
     const bytes = encodeUtf8('aaaa')
     expect([1, 2, 3, 4, 0].map((length) => cache.get(bytes, 0, length))).toEqual(['a', 'aa', 'aaa', 'aaaa', ''])

@@ -1,31 +1,31 @@
 import { decodeUtf8 } from '../../base/utf8.ts'
 
 const SLOTS = 1024
-const LONGEST = 48
+const MAX_LENGTH = 48
 
 /**
- * Remembers short ASCII strings by their bytes. The same node names come with every message, so most lookups save the
- * making of a string, and equal names become the same object, which maps find faster. It holds at most 1024 strings of
- * 48 characters; a name that shares the slot of another one is merely slower.
+ * Interns short ASCII strings by their bytes. The same node names appear in every message, so most lookups avoid an
+ * allocation, and interned strings are faster as map keys. Holds at most 1024 strings of up to 48 characters. A slot
+ * collision only costs time.
  */
 export class TextCache {
   readonly #slots: string[] = new Array<string>(SLOTS).fill('')
 
-  /** The text of `length` bytes at `start`. */
+  /** Decodes the `length` bytes at `start`. */
   get(bytes: Uint8Array, start: number, length: number): string {
     if (length === 0) return ''
-    if (length > LONGEST) return decodeUtf8(bytes, start, start + length)
+    if (length > MAX_LENGTH) return decodeUtf8(bytes, start, start + length)
     const slot = hashAscii(bytes, start, length)
     if (slot < 0) return decodeUtf8(bytes, start, start + length)
-    const held = this.#slots[slot] as string
-    if (isSame(held, bytes, start, length)) return held
+    const cached = this.#slots[slot] as string
+    if (isSame(cached, bytes, start, length)) return cached
     const text = String.fromCharCode(...bytes.subarray(start, start + length))
     this.#slots[slot] = text
     return text
   }
 }
 
-/** A slot number, or −1 if a byte is not ASCII. */
+/** Returns a slot index, or −1 if any byte is not ASCII. */
 function hashAscii(bytes: Uint8Array, start: number, length: number): number {
   let hash = length
   let all = 0

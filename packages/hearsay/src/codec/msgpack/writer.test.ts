@@ -1,21 +1,21 @@
 import { decode } from '@msgpack/msgpack'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { NO_BYTES, Reader } from './reader.ts'
-import { Writer } from './writer.ts'
+import { NO_BYTES, MsgpackReader } from './reader.ts'
+import { MsgpackWriter } from './writer.ts'
 
-function written(write: (writer: Writer) => void): Uint8Array {
-  const writer = new Writer()
+function written(write: (writer: MsgpackWriter) => void): Uint8Array {
+  const writer = new MsgpackWriter()
   write(writer)
   return writer.copy()
 }
 
-function hex(write: (writer: Writer) => void): string {
+function hex(write: (writer: MsgpackWriter) => void): string {
   return Buffer.from(written(write)).toString('hex')
 }
 
-/** What a decoder that is not ours makes of it. */
-function foreign(write: (writer: Writer) => void): unknown {
+/** Decodes the output with an independent msgpack library. */
+function foreign(write: (writer: MsgpackWriter) => void): unknown {
   return decode(written(write), { useBigInt64: true })
 }
 
@@ -28,16 +28,16 @@ const integers = fc.oneof(
 )
 
 describe('the writer', () => {
-  it('writes integers that any msgpack decoder reads, and ours', () => {
+  it('writes integers that both an independent decoder and our reader accept', () => {
     fc.assert(
       fc.property(integers, (value) => {
         expect(Number(foreign((writer) => writer.int(value)))).toBe(value)
-        expect(new Reader().reset(written((writer) => writer.int(value))).int()).toBe(value)
+        expect(new MsgpackReader().reset(written((writer) => writer.int(value))).int()).toBe(value)
       }),
     )
   })
 
-  it('writes integers as short as can be, and what is not negative as unsigned', () => {
+  it('writes integers in their shortest form, and non-negative ones as unsigned', () => {
     const forms = [
       [0, '00'],
       [127, '7f'],
@@ -60,12 +60,12 @@ describe('the writer', () => {
     for (const [value, bytes] of forms) expect(hex((writer) => writer.int(value))).toBe(bytes)
   })
 
-  it('refuses to write what is no integer', () => {
+  it('rejects non-integers', () => {
     for (const value of [0.5, -1.5, Number.NaN, Number.POSITIVE_INFINITY])
-      expect(() => new Writer().int(value)).toThrow(RangeError)
+      expect(() => new MsgpackWriter().int(value)).toThrow(RangeError)
   })
 
-  it('writes floats of eight bytes that any decoder reads', () => {
+  it('writes float64 values that an independent decoder accepts', () => {
     fc.assert(
       fc.property(fc.double(), (value) => {
         expect(written((writer) => writer.float(value))).toHaveLength(9)
@@ -74,16 +74,16 @@ describe('the writer', () => {
     )
   })
 
-  it('writes texts that any decoder reads', () => {
+  it('writes strings that an independent decoder accepts', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 300 }), (text) => {
         expect(foreign((writer) => writer.text(text))).toBe(text)
-        expect(new Reader().reset(written((writer) => writer.text(text))).text()).toBe(text)
+        expect(new MsgpackReader().reset(written((writer) => writer.text(text))).text()).toBe(text)
       }),
     )
   })
 
-  it('writes text and bytes alike, never as str8 or bin, which old peers do not know', () => {
+  it('writes strings and bytes as raw, never as str8 or bin, which old peers do not support', () => {
     const leads = [
       [0, 'a0'],
       [31, 'bf'],
@@ -101,7 +101,7 @@ describe('the writer', () => {
     expect(hex((writer) => writer.blob(NO_BYTES))).toBe('c0')
   })
 
-  it('writes arrays and maps of every size that any decoder reads', () => {
+  it('writes arrays and maps of every size that an independent decoder accepts', () => {
     for (const count of [0, 15, 16, 65_535, 65_536]) {
       const array = foreign((writer) => {
         writer.arrayHeader(count)
@@ -119,22 +119,22 @@ describe('the writer', () => {
     }
   })
 
-  it('grows with what it holds, and keeps what is there', () => {
+  it('preserves its contents as it grows', () => {
     const pieces = fc.array(fc.uint8Array({ maxLength: 1500 }), { maxLength: 12 })
     fc.assert(
       fc.property(pieces, (parts) => {
-        const writer = new Writer()
+        const writer = new MsgpackWriter()
         for (const part of parts) writer.raw(part)
         expect(writer.copy()).toEqual(Uint8Array.from(parts.flatMap((part) => [...part])))
       }),
     )
-    const writer = new Writer()
+    const writer = new MsgpackWriter()
     for (let i = 0; i < 5000; i++) writer.byte(i)
     expect(writer.copy()).toEqual(Uint8Array.from({ length: 5000 }, (_, i) => i))
   })
 
-  it('takes back what is cut off, and overwrites what is patched', () => {
-    const writer = new Writer()
+  it('supports truncating and patching', () => {
+    const writer = new MsgpackWriter()
     writer.u16(0x0102)
     writer.u32(0xdeadbeef)
     writer.truncate(4)

@@ -5,40 +5,40 @@ import type { Sink } from './sink.ts'
 const TWO_32 = 0x100000000
 
 /**
- * Writes the old msgpack dialect that Go's memberlist writes (wire facts, section 2.1): text and bytes are one "raw"
- * family without str8 and bin, integers are as short as can be. One scratch buffer grows with the longest message.
+ * Writes the old msgpack dialect that memberlist uses: strings and bytes share the "raw" type (no str8 or bin), and
+ * integers use their shortest form. The internal buffer grows to fit the longest message.
  */
-export class Writer implements Sink {
+export class MsgpackWriter implements Sink {
   #bytes: Uint8Array = new Uint8Array(256)
   #at = 0
 
-  /** How many bytes have been written. */
+  /** The number of bytes written. */
   get length(): number {
     return this.#at
   }
 
-  /** Takes back what was written from `length` on. */
+  /** Discards everything from offset `length` onward. */
   truncate(length: number): void {
     this.#at = length
   }
 
-  /** A copy of what was written from `start` on. */
+  /** Returns a copy of the output from `start` onward. */
   copy(start = 0): Uint8Array {
     return this.#bytes.slice(start, this.#at)
   }
 
-  /** What was written from `start` on, valid until the next write. */
+  /** Returns a view of the output from `start` onward, valid until the next write. */
   view(start = 0): Uint8Array {
     return this.#bytes.subarray(start, this.#at)
   }
 
-  /** One byte as it is. */
+  /** Writes one raw byte. */
   byte(value: number): void {
     if (this.#at === this.#bytes.length) this.#reserve(1)
     this.#bytes[this.#at++] = value
   }
 
-  /** Bytes as they are. */
+  /** Writes raw bytes. */
   raw(bytes: Uint8Array): void {
     const { length } = bytes
     this.#reserve(length)
@@ -47,25 +47,25 @@ export class Writer implements Sink {
     this.#at += length
   }
 
-  /** A big-endian u16. */
+  /** Writes a big-endian u16. */
   u16(value: number): void {
     this.byte(value >>> 8)
     this.byte(value)
   }
 
-  /** A big-endian u32. */
+  /** Writes a big-endian u32. */
   u32(value: number): void {
     this.u16(value >>> 16)
     this.u16(value)
   }
 
-  /** Overwrites two bytes that are already there. */
+  /** Overwrites two previously written bytes. */
   patchU16(at: number, value: number): void {
     this.#bytes[at] = value >>> 8
     this.#bytes[at + 1] = value
   }
 
-  /** Overwrites four bytes that are already there. */
+  /** Overwrites four previously written bytes. */
   patchU32(at: number, value: number): void {
     this.patchU16(at, value >>> 16)
     this.patchU16(at + 2, value)
@@ -80,9 +80,9 @@ export class Writer implements Sink {
   }
 
   /**
-   * An integer in [−2^63, 2^64) as short as can be; what is not negative is written as unsigned, which both
-   * generations of Go read into signed fields too.
-   * @throws RangeError if it is not an integer: a mistake of ours must not go out as garbage
+   * Writes an integer in [−2^63, 2^64) in its shortest form. Non-negative values are written as unsigned, which both
+   * versions of the Go codec accept for signed fields.
+   * @throws RangeError if the value is not an integer, so that a bug does not produce corrupt output
    */
   int(value: number): void {
     if (value >= 0 && value < 0x80 && Number.isInteger(value)) this.byte(value)
@@ -98,7 +98,7 @@ export class Writer implements Sink {
     } else this.#wide(0xcf, value)
   }
 
-  /** A float of 8 bytes. */
+  /** Writes a float64. */
   float(value: number): void {
     this.#reserve(9)
     this.#bytes[this.#at] = 0xcb
@@ -114,7 +114,7 @@ export class Writer implements Sink {
     this.#at = writeUtf8(text, this.#bytes, this.#at)
   }
 
-  /** A byte string; {@link NO_BYTES} is nil. */
+  /** Writes a byte string, or nil for {@link NO_BYTES}. */
   blob(bytes: Uint8Array): void {
     if (bytes === NO_BYTES) this.nil()
     else {
@@ -179,11 +179,13 @@ export class Writer implements Sink {
   #reserve(length: number): void {
     const needed = this.#at + length
     if (needed <= this.#bytes.length) return
-    const wider = new Uint8Array(Math.max(needed, this.#bytes.length * 2))
-    wider.set(this.#bytes.subarray(0, this.#at))
-    this.#bytes = wider
+    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2))
+    grown.set(this.#bytes.subarray(0, this.#at))
+    this.#bytes = grown
   }
 }
 
-/** Where a float and its bytes meet: each ack has a dozen, and a view for each would be garbage. */
+/**
+ * A reusable buffer for float conversion. Each ack has about a dozen floats, and a view for each would create garbage.
+ */
 const FLOAT = new DataView(new ArrayBuffer(8))

@@ -3,20 +3,20 @@ import { describe, expect, it } from 'vitest'
 import { VarintReader } from '../../base/varint.ts'
 import { AddressBook } from '../../core/address-book.ts'
 import { Addresses } from '../memberlist/addresses.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { type Field, list, repeatedText, TEXT } from './fields.ts'
 
 const addresses = new Addresses(new AddressBook(), () => 7946)
 
 function bytesOf<T>(field: Field<T>, value: T): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   field.write(writer, value, addresses)
   return writer.copy()
 }
 
-describe('text that repeats itself', () => {
-  it('is written and read as any text, whatever came before', () => {
+describe('repeatedText', () => {
+  it('encodes and decodes like TEXT regardless of the previous value', () => {
     const repeated = list(repeatedText(), 100)
     fc.assert(
       fc.property(fc.array(fc.constantFrom('', 'a', 'ab', 'ac', 'ä')), (texts) => {
@@ -27,7 +27,7 @@ describe('text that repeats itself', () => {
     )
   })
 
-  it('is refused when it is cut short, though the rest of it lies behind the end', () => {
+  it('rejects a truncated value even if the remaining bytes lie past the end offset', () => {
     const field = repeatedText()
     const bytes = bytesOf(field, 'orders')
     expect(field.read(new VarintReader(bytes), addresses)).toBe('orders')

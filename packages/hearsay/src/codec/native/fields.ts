@@ -7,21 +7,21 @@ import { truncated } from '../msgpack/reader.ts'
 import type { Sink } from '../msgpack/sink.ts'
 import { WireError } from '../wire-error.ts'
 
-/** How one kind of value is written and read. Reading throws WireError. */
+/** Encodes and decodes one type of value in hearsay's native format. `read` throws `WireError`. */
 export interface Field<T> {
   write(sink: Sink, value: T, addresses: Addresses): void
   read(reader: VarintReader, addresses: Addresses): T
 }
 
-/** What each message of a layer has beside its tag. */
+/** Maps each of a layer's message tags to the codec for the rest of that message. */
 export type Bodies<M extends Message> = { readonly [T in M['tag']]: Field<Omit<Tagged<M, T>, 'tag'>> }
-/** Of several messages that with this tag; one may have several tags. */
+/** Selects the member of a message union that has this tag. One member may have several tags. */
 type Tagged<M extends Message, T> = M extends unknown ? (T extends M['tag'] ? M : never) : never
 
-/** An integer in [0, 2^53), as a varint. The last million of them are not read. */
+/** An integer in [0, 2^53), as a varint. The top 2^20 values are rejected when reading. */
 export const UINT: Field<number> = { write: writeUint, read: readUint }
 
-/** An integer in (−2^52, 2^52): 0, −1, 1, −2… are the varints 0, 1, 2, 3… */
+/** An integer in (−2^52, 2^52), zigzag encoded: 0, −1, 1, −2… become the varints 0, 1, 2, 3… */
 export const INT: Field<number> = {
   write: (sink, value) => writeUint(sink, value < 0 ? -2 * value - 1 : 2 * value),
   read(reader) {
@@ -30,7 +30,7 @@ export const INT: Field<number> = {
   },
 }
 
-/** Any number: 8 bytes of IEEE 754, the greatest first. */
+/** A big-endian IEEE 754 double. */
 export const FLOAT: Field<number> = {
   write(sink, value) {
     const bytes = new Uint8Array(8)
@@ -38,18 +38,18 @@ export const FLOAT: Field<number> = {
     sink.raw(bytes)
   },
   read(reader) {
-    const { buffer, byteOffset } = taken(reader, 8)
+    const { buffer, byteOffset } = takeBytes(reader, 8)
     return new DataView(buffer, byteOffset).getFloat64(0)
   },
 }
 
-/** Yes or no, a byte. */
+/** A boolean, as one byte. */
 export const FLAG: Field<boolean> = {
   write: (sink, value) => sink.byte(value ? 1 : 0),
   read: (reader) => readUint(reader) !== 0,
 }
 
-/** An address: the number of its bytes, 4 or 16, they, the port. */
+/** A peer address: a length-prefixed IP address (4 or 16 bytes) followed by the port. */
 export const PEER: Field<PeerId> = {
   write(sink, peer, addresses) {
     const { ip, port } = addresses.addressOf(peer)
@@ -59,32 +59,34 @@ export const PEER: Field<PeerId> = {
   read(reader, addresses) {
     const ip = readBytes(reader)
     const port = readUint(reader)
-    if (port > 0xffff) throw new WireError('ERR_BAD_VALUE', `a port of ${port}`)
+    if (port > 0xffff) throw new WireError('ERR_BAD_VALUE', `invalid port ${port}`)
     return addresses.peerAt(ip, port)
   },
 }
 
-/** Bytes behind their number. What is read is a view: packets have memory of their own, which nobody writes to again. */
+/** A length-prefixed byte string. Reading returns a view, which is safe because packet buffers are never reused. */
 export const BYTES: Field<Uint8Array> = { write: writeBytes, read: readBytes }
 
-/** A hash of 32 bytes, which is all that stands there. What is read is a view. */
+/** A 32-byte hash without a length prefix. Reading returns a view. */
 export const HASH: Field<Uint8Array> = {
   write(sink, hash) {
-    if (hash.length !== HASH_BYTES) throw new RangeError(`a hash of ${hash.length} bytes, not ${HASH_BYTES}`)
+    if (hash.length !== HASH_BYTES) throw new RangeError(`a hash must be ${HASH_BYTES} bytes long, got ${hash.length}`)
     sink.raw(hash)
   },
-  read: (reader) => taken(reader, HASH_BYTES),
+  read: (reader) => takeBytes(reader, HASH_BYTES),
 }
 
 const HASH_BYTES = 32
 
-/** Text as UTF-8, behind the number of its bytes. */
+/** A length-prefixed UTF-8 string. */
 export const TEXT: Field<string> = {
   write: (sink, value) => writeBytes(sink, encodeUtf8(value)),
   read: (reader) => decodeUtf8(readBytes(reader)),
 }
 
-/** {@link TEXT} that is mostly the same as the one before, as the topics of a digest are: it is converted once. */
+/**
+ * Like {@link TEXT}, but caches the last value. Use it for strings that usually repeat, such as the topics in a digest.
+ */
 export function repeatedText(): Field<string> {
   let written = { text: '', bytes: encodeUtf8('') }
   let read = written
@@ -96,42 +98,48 @@ export function repeatedText(): Field<string> {
     read(reader) {
       const length = readUint(reader)
       if (length === read.bytes.length && reader.skipIf(read.bytes)) return read.text
-      const bytes = taken(reader, length).slice() // a view would hold its packet
+      const bytes = takeBytes(reader, length).slice() // copy, because a view would keep the whole packet alive
       read = { text: decodeUtf8(bytes), bytes }
       return read.text
     },
   }
 }
 
-/** Several, behind their number. @param most more are no honest message's */
-export function list<T>(of: Field<T>, most: number): Field<readonly T[]> {
+/**
+ * A count-prefixed list.
+ * @param max - The maximum number of items accepted when reading.
+ */
+export function list<T>(item: Field<T>, max: number): Field<readonly T[]> {
   return {
     write(sink, values, addresses) {
       writeUint(sink, values.length)
-      for (const value of values) of.write(sink, value, addresses)
+      for (const value of values) item.write(sink, value, addresses)
     },
     read(reader, addresses) {
       const count = readUint(reader)
-      if (count > most) throw new WireError('ERR_TOO_LARGE', `${count} items where ${most} are the most`)
+      if (count > max) throw new WireError('ERR_TOO_LARGE', `list of ${count} items exceeds the limit of ${max}`)
       const values: T[] = []
-      while (values.length < count) values.push(of.read(reader, addresses))
+      while (values.length < count) values.push(item.read(reader, addresses))
       return values
     },
   }
 }
 
-/** What may be left out: behind a byte that says whether it is there. */
-export function optional<T>(of: Field<T>): Field<T | undefined> {
+/** An optional value, preceded by a presence byte. */
+export function optional<T>(item: Field<T>): Field<T | undefined> {
   return {
     write(sink, value, addresses) {
       FLAG.write(sink, value !== undefined, addresses)
-      if (value !== undefined) of.write(sink, value, addresses)
+      if (value !== undefined) item.write(sink, value, addresses)
     },
-    read: (reader, addresses) => (FLAG.read(reader, addresses) ? of.read(reader, addresses) : undefined),
+    read: (reader, addresses) => (FLAG.read(reader, addresses) ? item.read(reader, addresses) : undefined),
   }
 }
 
-/** A record: its fields one after the other, without names. What is undefined is left out when it is read. */
+/**
+ * A record, encoded as its fields in order without names. Fields that decode as `undefined` are omitted from the
+ * result.
+ */
 export function record<T extends object>(fields: { readonly [K in keyof T]-?: Field<T[K]> }): Field<T> {
   const names = Object.keys(fields) as (keyof T)[]
   const entries = names.map((name) => ({ name, field: fields[name] as Field<unknown> }))
@@ -151,22 +159,22 @@ export function record<T extends object>(fields: { readonly [K in keyof T]-?: Fi
 }
 
 function writeUint(sink: Sink, value: number): void {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is no integer in [0, 2^53)`)
+  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an integer in [0, 2^53)`)
   let rest = value
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) sink.byte((rest % 0x80) | 0x80)
   sink.byte(rest)
 }
 
 /**
- * No greater one is believed: whoever counts on from a number that he was sent would soon have one that cannot be written.
- * What is drawn at random is as good as never so great.
+ * The largest accepted integer. A node that increments a received number needs headroom below the largest encodable
+ * value. Random ids almost never fall in the excluded range.
  */
-const GREATEST = Number.MAX_SAFE_INTEGER - 0x100000
+const MAX_UINT = Number.MAX_SAFE_INTEGER - 0x100000
 
 function readUint(reader: VarintReader): number {
   const value = reader.next()
   if (Number.isNaN(value)) throw truncated()
-  if (value > GREATEST) throw new WireError('ERR_OUT_OF_RANGE', `${value} leaves no room to count on`)
+  if (value > MAX_UINT) throw new WireError('ERR_OUT_OF_RANGE', `${value} is too close to the maximum integer`)
   return value
 }
 
@@ -176,10 +184,10 @@ function writeBytes(sink: Sink, bytes: Uint8Array): void {
 }
 
 function readBytes(reader: VarintReader): Uint8Array {
-  return taken(reader, readUint(reader))
+  return takeBytes(reader, readUint(reader))
 }
 
-function taken(reader: VarintReader, length: number): Uint8Array {
+function takeBytes(reader: VarintReader, length: number): Uint8Array {
   const bytes = reader.take(length)
   if (bytes === undefined) throw truncated()
   return bytes

@@ -1,16 +1,16 @@
 import type { AddressBook } from '../../core/address-book.ts'
-import type { MessageBytes } from '../../protocols/state/index.ts'
+import type { StoreMessageCodec } from '../../protocols/state/index.ts'
 import { Addresses } from '../memberlist/addresses.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { readNative, writeNative } from './native-messages.ts'
 
-/** Hearsay's own messages as bytes, for layers that send what is too large for a packet in parts. */
-export function nativeBytes(book: AddressBook): MessageBytes {
+/** Returns a serializer for native messages, for layers that fragment messages too large for one packet. */
+export function nativeBytes(book: AddressBook): StoreMessageCodec {
   const addresses = new Addresses(book, () => 0)
   return {
     write(message) {
-      const writer = new Writer() // of its own: a large message shall not hold memory for ever
+      const writer = new MsgpackWriter() // not reused, so that a large message does not pin memory
       writeNative(writer, message, addresses)
       return writer.copy()
     },

@@ -6,7 +6,7 @@ import type { Message } from '../../core/message.ts'
 import { HYPARVIEW_TAGS, PLUMTREE_TAGS } from '../../core/tags.ts'
 import type { PlumtreeMessage } from '../../protocols/dissemination/index.ts'
 import { Addresses } from '../memberlist/addresses.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { isNative, readNative, writeNative } from './native-messages.ts'
 
@@ -14,13 +14,13 @@ const addresses = new Addresses(ARBITRARY_BOOK, () => 7946)
 const messages = nativeMessages(fc.constantFrom(...ARBITRARY_PEERS))
 
 function encode(message: Message): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writeNative(writer, message, addresses)
   return writer.copy()
 }
 
 describe('native messages', () => {
-  it('are what they were after they have been bytes', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(messages, (message) => {
         expect(isNative(message)).toBe(true)
@@ -29,7 +29,7 @@ describe('native messages', () => {
     )
   })
 
-  it('are refused if they are cut, have more bytes, or other ones', () => {
+  it('are rejected if truncated or followed by extra bytes, and survive corruption', () => {
     fc.assert(
       fc.property(messages, fc.nat(), fc.nat(255), (message, at, byte) => {
         const bytes = encode(message)
@@ -41,32 +41,32 @@ describe('native messages', () => {
     )
   })
 
-  it('are written as the page of the wire says', () => {
+  it('are encoded as documented in the wire reference', () => {
     const graft: PlumtreeMessage = { tag: PLUMTREE_TAGS.graft, id: 300 }
     const prune: PlumtreeMessage = { tag: PLUMTREE_TAGS.prune }
     expect([[...encode(graft)], [...encode(prune)]]).toEqual([[0x2e, 1, 0xac, 2], [0x2f]])
   })
 
-  it('have a bound for every list, whatever length is announced', () => {
+  it('enforce a limit on every list, whatever count is declared', () => {
     for (const bytes of [
       [HYPARVIEW_TAGS.shuffleReply, 0x81, 2],
       [PLUMTREE_TAGS.ihave, 65],
       [PLUMTREE_TAGS.ihave, 0xff, 0xff, 0xff, 0xff, 0x7f],
     ]) {
-      expect(() => readNative(Uint8Array.from(bytes), addresses)).toThrow('are the most')
+      expect(() => readNative(Uint8Array.from(bytes), addresses)).toThrow('exceeds the limit')
     }
   })
 
-  it('with numbers from which nobody could count on are refused: whoever passes a message on adds one to its hops', () => {
+  it('are rejected if a number is too large to increment, as forwarding does with hop counts', () => {
     const bytes = encode({ tag: PLUMTREE_TAGS.graft, id: Number.MAX_SAFE_INTEGER } as PlumtreeMessage)
-    expect(() => readNative(bytes, addresses)).toThrow('leaves no room to count on')
+    expect(() => readNative(bytes, addresses)).toThrow('too close to the maximum integer')
   })
 
-  it('with a number that is unknown, or an address that is none, are refused', () => {
-    expect(() => readNative(Uint8Array.of(5), addresses)).toThrow('unknown: 5')
+  it('are rejected for an unknown type or an invalid address', () => {
+    expect(() => readNative(Uint8Array.of(5), addresses)).toThrow('unknown hearsay message type 5')
     expect(() => readNative(Uint8Array.of(HYPARVIEW_TAGS.shuffleReply, 1, 3, 1, 2, 3, 9), addresses)).toThrow('3 bytes')
     const farPort = [HYPARVIEW_TAGS.shuffleReply, 1, 4, 10, 0, 0, 1, 0x80, 0x80, 4]
-    expect(() => readNative(Uint8Array.from(farPort), addresses)).toThrow('a port of 65536')
+    expect(() => readNative(Uint8Array.from(farPort), addresses)).toThrow('invalid port 65536')
   })
 })
 

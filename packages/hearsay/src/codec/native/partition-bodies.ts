@@ -2,28 +2,28 @@ import { PARTITION_TAGS } from '../../core/tags.ts'
 import type { PartitionMessage } from '../../protocols/guard/index.ts'
 import { type Bodies, FLAG, FLOAT, list, optional, PEER, record, UINT } from './fields.ts'
 
-/** Ended processes, votes, links, proposals: of each a row or a message has so many at most. */
-const FEW = 8
-const NUMBERS = list(UINT, FEW)
+/** The maximum number of ended instances, votes, links or proposals in one record or message. */
+const MAX_LIST_ITEMS = 8
+const NUMBERS = list(UINT, MAX_LIST_ITEMS)
 const ROW = record({
-  life: UINT,
+  instanceId: UINT,
   peer: PEER,
   beat: UINT,
   ended: NUMBERS,
   agreed: UINT,
   highest: UINT,
   votes: NUMBERS,
-  links: list(record({ life: UINT, isHeard: FLAG }), FEW),
+  links: list(record({ instanceId: UINT, isHeard: FLAG }), MAX_LIST_ITEMS),
   data: optional(record({ unrepaired: UINT, digest: UINT })),
 })
-const SIGHTINGS = record({ from: UINT, sightings: list(record({ row: ROW, ageMs: FLOAT }), 16) })
-/** Each member takes seven bytes, and all must fit into one packet of a link. */
+const SIGHTINGS = record({ from: UINT, sightings: list(record({ record: ROW, ageMs: FLOAT }), 16) })
+/** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */
 const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
 
-/** The bodies of the partition guard's messages. */
+/** The codecs for the partition guard's messages. */
 export const PARTITION_BODIES: Bodies<PartitionMessage> = {
-  [PARTITION_TAGS.ask]: SIGHTINGS,
-  [PARTITION_TAGS.answer]: SIGHTINGS,
+  [PARTITION_TAGS.request]: SIGHTINGS,
+  [PARTITION_TAGS.response]: SIGHTINGS,
   [PARTITION_TAGS.more]: SIGHTINGS,
-  [PARTITION_TAGS.configurations]: record({ agreed: CONFIGURATION, proposed: list(CONFIGURATION, FEW) }),
+  [PARTITION_TAGS.configurations]: record({ agreed: CONFIGURATION, proposed: list(CONFIGURATION, MAX_LIST_ITEMS) }),
 }

@@ -1,10 +1,10 @@
-import { mapOf, nullable, list } from '../msgpack/containers.ts'
-import { blob, bool, float, int, type Kind, lamport, text, u16, u32, u8 } from '../msgpack/kinds.ts'
+import { mapOf, nullable, listOf } from '../msgpack/containers.ts'
+import { blob, bool, float, int, type GoCodec, lamport, text, u16, u32, u8 } from '../msgpack/go-codecs.ts'
 import { struct, type Struct } from '../msgpack/struct.ts'
 
-/** Serf's structs as they are on the wire (wire facts, section 12), behind the type byte of {@link SERF_IDS}. */
+/** Serf's wire structs. Each follows a type byte from {@link SERF_IDS}. */
 
-/** The first byte of a Serf message. */
+/** The type byte of each Serf message. */
 export const SERF_IDS = {
   leave: 0,
   join: 1,
@@ -18,45 +18,45 @@ export const SERF_IDS = {
   relay: 9,
 } as const
 
-/** Type 0. */
+/** The body of a leave intent (type 0), sent by the leaving node or forced by an operator. */
 export interface LeaveBody {
   LTime: number
   Node: string
   Prune: boolean
 }
 
-/** Type 0: a node leaves, or an operator says so. */
+/** The codec for a leave intent. */
 export const LEAVE: Struct<LeaveBody> = struct<LeaveBody>([
   ['LTime', lamport],
   ['Node', text],
   ['Prune', bool],
 ])
 
-/** Type 1. */
+/** The body of a join intent (type 1). */
 export interface JoinBody {
   LTime: number
   Node: string
 }
 
-/** Type 1: a node joins. */
+/** The codec for a join intent. */
 export const JOIN: Struct<JoinBody> = struct<JoinBody>([
   ['LTime', lamport],
   ['Node', text],
 ])
 
-/** One event of a push/pull. */
+/** One user event in a push/pull. */
 export interface SlotEventBody {
   Name: string
   Payload: Uint8Array
 }
 
-/** The events of one Lamport time. */
+/** The user events that share one Lamport time. */
 export interface EventSlotBody {
   LTime: number
   Events: readonly SlotEventBody[]
 }
 
-/** Type 2. */
+/** Serf's state in a push/pull (type 2). */
 export interface StateBody {
   LTime: number
   StatusLTimes: ReadonlyMap<string, number>
@@ -66,27 +66,27 @@ export interface StateBody {
   QueryLTime: number
 }
 
-const SLOT_EVENT: Kind<SlotEventBody> = struct<SlotEventBody>([
+const SLOT_EVENT: GoCodec<SlotEventBody> = struct<SlotEventBody>([
   ['Name', text],
   ['Payload', blob],
 ])
 
-const EVENT_SLOT: Kind<EventSlotBody> = struct<EventSlotBody>([
+const EVENT_SLOT: GoCodec<EventSlotBody> = struct<EventSlotBody>([
   ['LTime', lamport],
-  ['Events', list(SLOT_EVENT)],
+  ['Events', listOf(SLOT_EVENT)],
 ])
 
-/** Type 2: Serf's part of a push/pull. */
+/** The codec for Serf's push/pull state. */
 export const STATE: Struct<StateBody> = struct<StateBody>([
   ['LTime', lamport],
   ['StatusLTimes', mapOf(lamport)],
-  ['LeftMembers', list(text)],
+  ['LeftMembers', listOf(text)],
   ['EventLTime', lamport],
-  ['Events', list(nullable(EVENT_SLOT))],
+  ['Events', listOf(nullable(EVENT_SLOT))],
   ['QueryLTime', lamport],
 ])
 
-/** Type 3. */
+/** The body of a user event (type 3). */
 export interface UserEventBody {
   LTime: number
   Name: string
@@ -94,7 +94,7 @@ export interface UserEventBody {
   CC: boolean
 }
 
-/** Type 3: an event of the application. */
+/** The codec for a user event. */
 export const USER_EVENT: Struct<UserEventBody> = struct<UserEventBody>([
   ['LTime', lamport],
   ['Name', text],
@@ -102,7 +102,7 @@ export const USER_EVENT: Struct<UserEventBody> = struct<UserEventBody>([
   ['CC', bool],
 ])
 
-/** Type 4. */
+/** The body of a query (type 4). */
 export interface QueryBody {
   LTime: number
   ID: number
@@ -118,14 +118,14 @@ export interface QueryBody {
   Payload: Uint8Array
 }
 
-/** Type 4: a question to many. */
+/** The codec for a query. */
 export const QUERY: Struct<QueryBody> = struct<QueryBody>([
   ['LTime', lamport],
   ['ID', u32],
   ['Addr', blob],
   ['Port', u16],
   ['SourceNode', text],
-  ['Filters', list(blob)],
+  ['Filters', listOf(blob)],
   ['Flags', u32],
   ['RelayFactor', u8],
   ['Timeout', int],
@@ -133,7 +133,7 @@ export const QUERY: Struct<QueryBody> = struct<QueryBody>([
   ['Payload', blob],
 ])
 
-/** Type 5. */
+/** The body of a query response (type 5). If bit 0 of `Flags` is set, it is only an ack. */
 export interface QueryResponseBody {
   LTime: number
   ID: number
@@ -142,7 +142,7 @@ export interface QueryResponseBody {
   Payload: Uint8Array
 }
 
-/** Type 5: an answer to a query, or only the receipt for it (flag bit 0). */
+/** The codec for a query response. */
 export const QUERY_RESPONSE: Struct<QueryResponseBody> = struct<QueryResponseBody>([
   ['LTime', lamport],
   ['ID', u32],
@@ -151,7 +151,7 @@ export const QUERY_RESPONSE: Struct<QueryResponseBody> = struct<QueryResponseBod
   ['Payload', blob],
 ])
 
-/** Type 6. */
+/** The body of a conflict response (type 6): the member that holds the contested name. */
 export interface MemberBody {
   Name: string
   Addr: Uint8Array
@@ -166,8 +166,8 @@ export interface MemberBody {
   DelegateCur: number
 }
 
-/** Type 6: who has the contested name; undefined (nil) if the answering node knows none. */
-export const CONFLICT_RESPONSE: Kind<MemberBody | undefined> = nullable(
+/** The codec for a conflict response. The value is `undefined` (nil) if the responder knows no such member. */
+export const CONFLICT_RESPONSE: GoCodec<MemberBody | undefined> = nullable(
   struct<MemberBody>([
     ['Name', text],
     ['Addr', blob],
@@ -183,15 +183,15 @@ export const CONFLICT_RESPONSE: Kind<MemberBody | undefined> = nullable(
   ]),
 )
 
-/** Type 7. */
+/** The body of a key request (type 7): the key to install, use or remove, or an empty key to list keys. */
 export interface KeyRequestBody {
   Key: Uint8Array
 }
 
-/** Type 7: a key to install, use or remove; empty to list them. */
+/** The codec for a key request. */
 export const KEY_REQUEST: Struct<KeyRequestBody> = struct<KeyRequestBody>([['Key', blob]])
 
-/** Type 8. */
+/** The body of a key response (type 8). */
 export interface KeyResponseBody {
   Result: boolean
   Message: string
@@ -201,40 +201,40 @@ export interface KeyResponseBody {
   PrimaryKey: string
 }
 
-/** Type 8: the answer to a key request. */
+/** The codec for a key response. */
 export const KEY_RESPONSE: Struct<KeyResponseBody> = struct<KeyResponseBody>([
   ['Result', bool],
   ['Message', text],
-  ['Keys', list(text)],
+  ['Keys', listOf(text)],
   ['PrimaryKey', text],
 ])
 
-/** An address as Go's net.UDPAddr has it. */
+/** Go's `net.UDPAddr`. */
 export interface UdpAddrBody {
   IP: Uint8Array
   Port: number
   Zone: string
 }
 
-/** What begins a relayed message. */
+/** The header of a relayed message (type 9), which names the final destination. */
 export interface RelayHeader {
   DestAddr: UdpAddrBody
   DestName: string
 }
 
-const UDP_ADDR: Kind<UdpAddrBody> = struct<UdpAddrBody>([
+const UDP_ADDR: GoCodec<UdpAddrBody> = struct<UdpAddrBody>([
   ['IP', blob],
   ['Port', int],
   ['Zone', text],
 ])
 
-/** Type 9: whom to hand the message on to; the message (its type byte and struct) follows. */
+/** The codec for a relay header. The relayed message (its type byte and struct) follows it. */
 export const RELAY_HEADER: Struct<RelayHeader> = struct<RelayHeader>([
   ['DestAddr', UDP_ADDR],
   ['DestName', text],
 ])
 
-/** A network coordinate. */
+/** A network coordinate. Distances are in seconds. */
 export interface CoordinateBody {
   Vec: readonly number[]
   Error: number
@@ -242,9 +242,9 @@ export interface CoordinateBody {
   Height: number
 }
 
-/** What Serf adds to acks, behind the version byte 1 (wire facts, section 14). Seconds. */
+/** The codec for the coordinate that Serf adds to acks, after a version byte of 1. */
 export const COORDINATE: Struct<CoordinateBody> = struct<CoordinateBody>([
-  ['Vec', list(float)],
+  ['Vec', listOf(float)],
   ['Error', float],
   ['Adjustment', float],
   ['Height', float],

@@ -6,14 +6,14 @@ import { WireError } from '../wire-error.ts'
 import { coordinateCodec, decodeCoordinate, encodeCoordinate } from './coordinates.ts'
 
 describe('a coordinate on the wire', () => {
-  it('has the bytes that Serf agents send', () => {
+  it('matches the bytes that Serf agents send', () => {
     const { checked, failures } = checkCoordinateBytes()
     expect(failures).toEqual([])
     expect(checked).toBeGreaterThan(1)
     expect(encodeCoordinate(origin())).toHaveLength(130)
   })
 
-  it('is none in another version, cut short, or as anything else', () => {
+  it('is rejected for another version or truncated input, and survives arbitrary bytes', () => {
     const bytes = encodeCoordinate(origin())
     for (const bad of [bytes.with(0, 2), bytes.slice(0, 129), new Uint8Array(0)]) {
       expect(() => decodeCoordinate(bad)).toThrow(WireError)

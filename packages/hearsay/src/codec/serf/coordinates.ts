@@ -1,17 +1,17 @@
 import type { Coordinate } from '../../protocols/membership/coordinates/coordinate.ts'
 import type { CoordinateCodec } from '../../protocols/membership/coordinates/coordinates.ts'
-import { Reader } from '../msgpack/reader.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { COORDINATE, type CoordinateBody } from './bodies.ts'
 
-/** The first byte of the payload of an ack. */
+/** The first byte of an ack's payload. */
 const VERSION = 1
 
-/** For all nodes of the process: one is written for each ping. */
-const writer = new Writer()
+/** Shared by all nodes in the process, because a coordinate is encoded for every ping. */
+const writer = new MsgpackWriter()
 
-/** A coordinate as the payload of an ack (wire facts, section 14): 130 bytes with eight dimensions. */
+/** Encodes a coordinate as an ack payload, which is 130 bytes for eight dimensions. */
 export function encodeCoordinate(coordinate: Coordinate): Uint8Array {
   writer.truncate(0)
   writer.byte(VERSION)
@@ -19,19 +19,23 @@ export function encodeCoordinate(coordinate: Coordinate): Uint8Array {
   return writer.copy()
 }
 
-/** A coordinate in Serf's words. */
+/** Converts a coordinate to Serf's wire struct. */
 export function coordinateBody({ vec, error, adjustment, height }: Coordinate): CoordinateBody {
   return { Vec: vec, Error: error, Adjustment: adjustment, Height: height }
 }
 
-/** @throws WireError if it is no coordinate, or one of another version */
+/**
+ * Decodes an ack payload.
+ * @throws WireError if it is malformed or has an unsupported version
+ */
 export function decodeCoordinate(payload: Uint8Array): Coordinate {
-  if (payload[0] !== VERSION) throw new WireError('ERR_BAD_VALUE', `a coordinate of version ${payload[0] ?? 'none'}`)
-  const { Vec, Error, Adjustment, Height } = COORDINATE.read(new Reader().reset(payload, 1))
+  if (payload[0] !== VERSION)
+    throw new WireError('ERR_BAD_VALUE', `unsupported coordinate version ${payload[0] ?? 'none'}`)
+  const { Vec, Error, Adjustment, Height } = COORDINATE.read(new MsgpackReader().reset(payload, 1))
   return { vec: Vec, error: Error, adjustment: Adjustment, height: Height }
 }
 
-/** The same for the layer, which does not mind why it is none. */
+/** The codec used by the coordinates layer. It returns `undefined` for invalid input instead of throwing. */
 export const coordinateCodec: CoordinateCodec = {
   encode: encodeCoordinate,
   decode: (payload) => {

@@ -27,28 +27,28 @@ import { encodeFilter } from './query-filters.ts'
 /** Go's durations are in nanoseconds. */
 export const NS_PER_MS = 1e6
 
-/** Writes a join intent, its type byte included. */
+/** Writes a join intent, including its type byte. */
 export function writeJoin(sink: Sink, message: JoinIntent): void {
   sink.byte(SERF_IDS.join)
   JOIN.write(sink, { LTime: message.ltime, Node: message.node })
 }
 
-/** Writes a leave intent, its type byte included. */
+/** Writes a leave intent, including its type byte. */
 export function writeLeave(sink: Sink, message: LeaveIntent): void {
   sink.byte(SERF_IDS.leave)
   LEAVE.write(sink, { LTime: message.ltime, Node: message.node, Prune: message.prune })
 }
 
-/** Writes a user event, its type byte included. */
+/** Writes a user event, including its type byte. */
 export function writeUserEvent(sink: Sink, message: UserEvent): void {
   sink.byte(SERF_IDS.userEvent)
   const { ltime, name, payload, coalesce } = message
   USER_EVENT.write(sink, { LTime: ltime, Name: name, Payload: payload, CC: coalesce })
 }
 
-/** Writes a query, its type byte included. */
+/** Writes a query, including its type byte. */
 export function writeQuery(sink: Sink, query: Query, addresses: Addresses): void {
-  const { ip, port } = query.source === undefined ? NOWHERE : addresses.addressOf(query.source)
+  const { ip, port } = query.source === undefined ? NO_ADDRESS : addresses.addressOf(query.source)
   sink.byte(SERF_IDS.query)
   QUERY.write(sink, {
     LTime: query.ltime,
@@ -65,14 +65,14 @@ export function writeQuery(sink: Sink, query: Query, addresses: Addresses): void
   })
 }
 
-/** Writes an answer to a query, its type byte included. */
+/** Writes a query response, including its type byte. */
 export function writeQueryResponse(sink: Sink, { ltime, id, from, flags, payload, wire }: QueryResponse): void {
   if (wire !== undefined) return sink.raw(wire)
   sink.byte(SERF_IDS.queryResponse)
   QUERY_RESPONSE.write(sink, { LTime: ltime, ID: id, From: from, Flags: flags, Payload: orNil(payload) })
 }
 
-/** Writes an answer that is to be handed on, its type byte included. */
+/** Writes a query response wrapped for relaying, including its type byte. */
 export function writeRelay(sink: Sink, { destination, node, response }: Relay, addresses: Addresses): void {
   const { ip, port } = addresses.addressOf(destination)
   sink.byte(SERF_IDS.relay)
@@ -80,7 +80,7 @@ export function writeRelay(sink: Sink, { destination, node, response }: Relay, a
   writeQueryResponse(sink, response)
 }
 
-/** Writes Serf's part of a push/pull, its type byte included. */
+/** Writes Serf's push/pull state, including its type byte. */
 export function writeSerfState(sink: Sink, state: SerfState): void {
   sink.byte(SERF_IDS.pushPull)
   STATE.write(sink, {
@@ -93,12 +93,12 @@ export function writeSerfState(sink: Sink, state: SerfState): void {
   })
 }
 
-/** Serf has nil where there is nothing to say. */
+/** Serf encodes an empty payload as nil. */
 function orNil(payload: Uint8Array): Uint8Array {
   return payload.length === 0 ? NO_BYTES : payload
 }
 
-const NOWHERE = { ip: NO_BYTES, port: 0 }
+const NO_ADDRESS = { ip: NO_BYTES, port: 0 }
 
 function toBody(slot: NonNullable<SerfState['events'][number]>): EventSlotBody {
   return { LTime: slot.ltime, Events: slot.events.map(({ name, payload }) => ({ Name: name, Payload: payload })) }

@@ -1,37 +1,37 @@
-import { Reader } from '../msgpack/reader.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { WireError } from '../wire-error.ts'
 import { CONFLICT_RESPONSE, SERF_IDS } from './bodies.ts'
 
-/** Who has a name, as a member answers it to the query `_serf_conflict`. */
+/** The member that holds a name, as reported in response to the `_serf_conflict` query. */
 export interface NameHolder {
   readonly name: string
   readonly ip: Uint8Array
   readonly port: number
   readonly tags: Readonly<Record<string, string>>
   readonly status: 'alive' | 'leaving' | 'left' | 'failed'
-  /** memberlist's least, greatest and spoken version, then Serf's. */
+  /** memberlist's minimum, maximum and current protocol versions, followed by Serf's. */
   readonly versions: readonly number[]
 }
 
-/** Serf's numbers; 0 is none. */
+/** Indexed by Serf's status codes, where 0 means none. */
 const STATUSES = [undefined, 'alive', 'leaving', 'left', 'failed'] as const
 
-/** The payload of the answer (wire facts, section 12, type 6); undefined says that nobody is known by the name. */
+/** Encodes the payload of a conflict response (type 6). Pass `undefined` if no member has the name. */
 export function encodeNameHolder(holder: NameHolder | undefined): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writer.byte(SERF_IDS.conflictResponse)
   CONFLICT_RESPONSE.write(writer, holder && toBody(holder))
   return writer.copy()
 }
 
 /**
- * Where the answering member knows the holder of the name; undefined if it knows nobody.
- * @throws WireError if it is no such answer
+ * Returns the address of the name's holder according to the responder, or `undefined` if it knows no such member.
+ * @throws WireError if the payload is not a conflict response
  */
 export function decodeNameHolder(payload: Uint8Array): Pick<NameHolder, 'ip' | 'port'> | undefined {
-  if (payload[0] !== SERF_IDS.conflictResponse) throw new WireError('ERR_BAD_VALUE', 'no answer to a name conflict')
-  const body = CONFLICT_RESPONSE.read(new Reader().reset(payload, 1))
+  if (payload[0] !== SERF_IDS.conflictResponse) throw new WireError('ERR_BAD_VALUE', 'not a name conflict response')
+  const body = CONFLICT_RESPONSE.read(new MsgpackReader().reset(payload, 1))
   return body && { ip: body.Addr, port: body.Port }
 }
 

@@ -7,23 +7,23 @@ import type { Message } from '../../core/message.ts'
 import type { Relay } from '../../protocols/membership/serf/messages.ts'
 import { PacketCodec } from '../packet-codec.ts'
 import { WireError } from '../wire-error.ts'
-import { decodeKeyAnswer, decodeKeyRequest, encodeKeyAnswer, encodeKeyRequest } from './key-messages.ts'
+import { decodeKeyResponse, decodeKeyRequest, encodeKeyResponse, encodeKeyRequest } from './key-messages.ts'
 import { decodeNameHolder, encodeNameHolder } from './name-holder.ts'
 
 const vectors = readVectors<Vector[]>('memberlist/serf-messages.json')
 const book = new AddressBook()
 const codec = new PacketCodec({ book, bindPort: () => 7946, compress: false })
 
-/** The message as a node that makes it would have it. */
+/** Drops the retained wire bytes, so that the message looks locally created. */
 function withoutWire({ wire: _wire, ...message }: Message & { readonly wire?: Uint8Array | undefined }): Message {
   const { response } = message as unknown as Relay
   return response === undefined ? message : ({ ...message, response: withoutWire(response) } as Message)
 }
 
-describe('queries as Serf was recorded to send them', () => {
+describe('recorded Serf queries', () => {
   const recorded = vectors.filter(({ decoded }) => [4, 5, 9].includes(decoded['id'] as number))
 
-  it('cover filters, relays, acks and Serf’s own', () => {
+  it('cover filters, relays, acks and internal queries', () => {
     expect(recorded.map(({ name }) => name).toSorted()).toEqual([
       'query-ack',
       'query-conflict',
@@ -36,13 +36,13 @@ describe('queries as Serf was recorded to send them', () => {
   })
 
   for (const { name, hex } of recorded) {
-    it(`are the same bytes when this node makes them: ${name}`, () => {
+    it(`re-encode to the same bytes: ${name}`, () => {
       const message = codec.decode(Uint8Array.of(8, ...fromHex(hex)))
       expect(toHex(codec.encode(withoutWire(message)))).toBe(`08${hex}`)
     })
   }
 
-  it('say whom they ask', () => {
+  it('decode their source and filters', () => {
     const { hex = '' } = recorded.find(({ name }) => name === 'query-filters-relay') ?? {}
     expect(codec.decode(Uint8Array.of(8, ...fromHex(hex)))).toMatchObject({
       source: book.internText('127.0.0.1', 7946),
@@ -57,8 +57,8 @@ describe('queries as Serf was recorded to send them', () => {
   })
 })
 
-describe('who has a name', () => {
-  it('is told in Serf’s bytes, and that nobody has it too', () => {
+describe('conflict responses', () => {
+  it('match Serf’s bytes for a known and an unknown name', () => {
     const hexOf = (wanted: string): string => vectors.find(({ name }) => name === wanted)?.hex ?? ''
     const ip = Uint8Array.of(127, 0, 0, 1)
     const alpha = { name: 'alpha', ip, port: 7946, tags: { role: 'x' }, versions: [1, 5, 2, 2, 5, 5] }
@@ -70,31 +70,33 @@ describe('who has a name', () => {
   })
 })
 
-describe('what is asked and told about keys', () => {
+describe('key requests and responses', () => {
   const hexOf = (wanted: string): string => vectors.find(({ name }) => name === wanted)?.hex ?? ''
 
-  it('is in Serf’s bytes', () => {
+  it('match Serf’s bytes', () => {
     for (const name of ['key-request', 'key-request-list']) {
       expect(toHex(encodeKeyRequest(decodeKeyRequest(fromHex(hexOf(name)))))).toBe(hexOf(name))
     }
-    const answer = decodeKeyAnswer(fromHex(hexOf('key-response')))
-    expect(answer).toMatchObject({ isDone: true, message: '', primaryKey: answer.keys[0] })
-    expect([answer.keys.length, toHex(encodeKeyAnswer(answer))]).toEqual([2, hexOf('key-response')])
-    const refusal = {
-      isDone: false,
+    const response = decodeKeyResponse(fromHex(hexOf('key-response')))
+    expect(response).toMatchObject({ isSuccess: true, message: '', primaryKey: response.keys[0] })
+    expect([response.keys.length, toHex(encodeKeyResponse(response))]).toEqual([2, hexOf('key-response')])
+    const failure = {
+      isSuccess: false,
       message: 'No keyring to modify (encryption not enabled)',
       keys: [],
       primaryKey: '',
     }
-    expect(decodeKeyAnswer(fromHex(hexOf('key-response-fail')))).toEqual(refusal)
+    expect(decodeKeyResponse(fromHex(hexOf('key-response-fail')))).toEqual(failure)
   })
 
-  it('decodes from any bytes, or throws a WireError', () => {
+  it('decode arbitrary bytes or throw a WireError', () => {
     const anything = fc.uint8Array({ maxLength: 64 })
-    const spoilt = fc.tuple(fc.nat(140), fc.nat(255)).map(([at, byte]) => fromHex(hexOf('key-response')).with(at, byte))
+    const corrupted = fc
+      .tuple(fc.nat(140), fc.nat(255))
+      .map(([at, byte]) => fromHex(hexOf('key-response')).with(at, byte))
     fc.assert(
-      fc.property(fc.oneof(anything, spoilt), (bytes) => {
-        for (const decode of [decodeKeyRequest, decodeKeyAnswer]) {
+      fc.property(fc.oneof(anything, corrupted), (bytes) => {
+        for (const decode of [decodeKeyRequest, decodeKeyResponse]) {
           try {
             decode(bytes)
           } catch (error) {

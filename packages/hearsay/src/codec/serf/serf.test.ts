@@ -13,9 +13,9 @@ import type { Message } from '../../core/message.ts'
 import { SERF_TAGS } from '../../core/tags.ts'
 import type { Query, SerfState } from '../../protocols/membership/serf/messages.ts'
 import { Addresses } from '../memberlist/addresses.ts'
-import { Reader } from '../msgpack/reader.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'
-import { Writer } from '../msgpack/writer.ts'
+import { MsgpackWriter } from '../msgpack/writer.ts'
 import { PacketCodec } from '../packet-codec.ts'
 import { WireError } from '../wire-error.ts'
 import { QUERY, SERF_IDS } from './bodies.ts'
@@ -25,17 +25,17 @@ import { readSerfMessage, readSerfState } from './to-message.ts'
 const codec = new PacketCodec(optionsWith({ compress: false }))
 
 function readWire(wire: Uint8Array): Message | undefined {
-  return readSerfMessage(new Reader().reset(wire), wire, new Addresses(ARBITRARY_BOOK, () => 7946))
+  return readSerfMessage(new MsgpackReader().reset(wire), wire, new Addresses(ARBITRARY_BOOK, () => 7946))
 }
 
 function writeState(state: Message): Uint8Array {
-  const writer = new Writer()
+  const writer = new MsgpackWriter()
   writeSerfState(writer, state as SerfState)
   return writer.copy()
 }
 
 describe('Serf’s messages', () => {
-  it('encode and decode to themselves, and keep the bytes of the wire', () => {
+  it('round-trip and retain their wire bytes', () => {
     fc.assert(
       fc.property(serfDatagrams, (message) => {
         const bytes = codec.encode(message)
@@ -45,7 +45,7 @@ describe('Serf’s messages', () => {
     )
   })
 
-  it('are passed on byte for byte, with fields that we do not know', () => {
+  it('are forwarded byte for byte, including unknown fields', () => {
     const map = { LTime: 3, Node: 'a', Novelty: ['x', { y: 'z' }] }
     const wire = Uint8Array.of(SERF_IDS.join, ...encodeMsgpack(map))
     const message = codec.decode(Uint8Array.of(8, ...wire))
@@ -53,7 +53,7 @@ describe('Serf’s messages', () => {
     expect(codec.encode(message)).toEqual(Uint8Array.of(8, ...wire))
   })
 
-  it('carry a query on untouched, with filters of a later version or broken ones', () => {
+  it('forward a query unchanged if it has unknown or malformed filters', () => {
     const filters = [Uint8Array.of(0, 0x90), Uint8Array.of(7, 1), Uint8Array.of(1, 0x81), Uint8Array.of()]
     const body = { ...QUERY.zero, LTime: 9, ID: 77, Flags: 3, Name: 'uptime', Filters: filters }
     const wire = Uint8Array.of(SERF_IDS.query, ...encodeValue(QUERY, body))
@@ -64,7 +64,7 @@ describe('Serf’s messages', () => {
     expect(codec.encode(query)).toEqual(Uint8Array.of(8, ...wire))
   })
 
-  it('hand an answer on inside another message, and nothing else', () => {
+  it('relay only query responses', () => {
     fc.assert(
       fc.property(queryResponses, fc.constantFrom(...ARBITRARY_PEERS), fc.string(), (response, destination, node) => {
         const relay = { tag: SERF_TAGS.relay, destination, node, response }
@@ -77,7 +77,7 @@ describe('Serf’s messages', () => {
     )
   })
 
-  it('of types without a message here are left to others', () => {
+  it('are not decoded if their type is handled elsewhere', () => {
     for (const id of [SERF_IDS.pushPull, SERF_IDS.conflictResponse, SERF_IDS.keyRequest, 10, 255])
       expect(readWire(Uint8Array.of(id, 0x80))).toBeUndefined()
   })
@@ -97,22 +97,22 @@ describe('Serf’s messages', () => {
 })
 
 describe('Serf’s state', () => {
-  it('encodes and decodes to itself', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(serfStates, (state) => {
         const bytes = writeState(state)
         expect(bytes[0]).toBe(SERF_IDS.pushPull)
-        expect(readSerfState(new Reader().reset(bytes, 1))).toEqual(state)
+        expect(readSerfState(new MsgpackReader().reset(bytes, 1))).toEqual(state)
       }),
     )
   })
 
-  it('is refused wherever it is cut', () => {
+  it('is rejected if truncated anywhere', () => {
     fc.assert(
       fc.property(serfStates, fc.nat(), (state, cut) => {
         const bytes = writeState(state)
         const end = 1 + (cut % (bytes.length - 1))
-        expect(() => readSerfState(new Reader().reset(bytes, 1, end))).toThrow(WireError)
+        expect(() => readSerfState(new MsgpackReader().reset(bytes, 1, end))).toThrow(WireError)
       }),
     )
   })

@@ -1,17 +1,17 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import { mapOf } from '../msgpack/containers.ts'
-import { text } from '../msgpack/kinds.ts'
-import { Reader } from '../msgpack/reader.ts'
+import { text } from '../msgpack/go-codecs.ts'
+import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'
 
-/** What begins tags in a member's meta; anything else is an old node's role. */
+/** The first byte of metadata that contains tags. Any other metadata is an old node's role. */
 const MAGIC = 0xff
 
 const TAGS = mapOf(text)
 
 /**
- * A member's tags as its meta (wire facts, section 12): `ff`, then a map in order of the keys' UTF-8 bytes, so that
- * equal tags give equal bytes. Meta has at most 512 bytes on the wire; the caller checks.
+ * Encodes tags as member metadata: `ff` followed by a map sorted by the keys' UTF-8 bytes, so that equal tags give
+ * equal bytes. The caller must check the limit of 512 bytes.
  */
 export function encodeTags(tags: Readonly<Record<string, string>>): Uint8Array {
   const entries = Object.entries(tags).sort(([a], [b]) => compareBytes(encodeUtf8(a), encodeUtf8(b)))
@@ -23,16 +23,16 @@ export function encodeTags(tags: Readonly<Record<string, string>>): Uint8Array {
 }
 
 /**
- * A member's tags from its meta. Meta that does not begin with `ff` is the role of a node before protocol 3; no meta at
- * all, as a bare memberlist member has it, is no tags (Serf would show an empty role).
- * @returns an object without a prototype: a tag may be called "__proto__"
- * @throws WireError if the map is broken
+ * Decodes tags from member metadata. Metadata that does not start with `ff` is the role of a node older than protocol
+ * 3. Empty metadata, as from a plain memberlist member, yields no tags (Serf would show an empty role).
+ * @returns An object without a prototype, because a tag may be named "__proto__".
+ * @throws WireError if the map is malformed
  */
 export function decodeTags(meta: Uint8Array): Record<string, string> {
   const tags = Object.create(null) as Record<string, string>
   if (meta.length === 0) return tags
   if (meta[0] !== MAGIC) tags['role'] = decodeUtf8(meta)
-  else for (const [key, value] of TAGS.read(new Reader().reset(meta, 1))) tags[key] = value
+  else for (const [key, value] of TAGS.read(new MsgpackReader().reset(meta, 1))) tags[key] = value
   return tags
 }
 

@@ -10,18 +10,18 @@ import type {
   UserEvent,
 } from '../../protocols/membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
-import type { Reader } from '../msgpack/reader.ts'
+import type { MsgpackReader } from '../msgpack/reader.ts'
 import { JOIN, LEAVE, QUERY, QUERY_RESPONSE, RELAY_HEADER, SERF_IDS, STATE, USER_EVENT } from './bodies.ts'
 import { NS_PER_MS } from './from-message.ts'
 import { decodeFilter } from './query-filters.ts'
 
 /**
- * Reads a user message (without the byte 8) as Serf's.
- * @param wire a copy of what the reader holds, which the message keeps for those that pass it on
- * @returns undefined for a type that has no message here
+ * Decodes a user message (without its leading byte 8) as a Serf message.
+ * @param wire - A copy of the reader's input, which the message retains so that it can be forwarded unchanged.
+ * @returns The message, or `undefined` for a type that is not decoded here.
  * @throws WireError
  */
-export function readSerfMessage(reader: Reader, wire: Uint8Array, addresses: Addresses): Message | undefined {
+export function readSerfMessage(reader: MsgpackReader, wire: Uint8Array, addresses: Addresses): Message | undefined {
   reader.at++
   switch (wire[0]) {
     case SERF_IDS.leave:
@@ -42,10 +42,10 @@ export function readSerfMessage(reader: Reader, wire: Uint8Array, addresses: Add
 }
 
 /**
- * Reads Serf's part of a push/pull, behind its type byte.
+ * Reads Serf's push/pull state, after its type byte.
  * @throws WireError
  */
-export function readSerfState(reader: Reader): SerfState {
+export function readSerfState(reader: MsgpackReader): SerfState {
   const body = STATE.read(reader)
   return {
     tag: SERF_TAGS.state,
@@ -61,23 +61,23 @@ export function readSerfState(reader: Reader): SerfState {
   }
 }
 
-function toLeave(reader: Reader, wire: Uint8Array): LeaveIntent {
+function toLeave(reader: MsgpackReader, wire: Uint8Array): LeaveIntent {
   const body = LEAVE.read(reader)
   return { tag: SERF_TAGS.leaveIntent, ltime: body.LTime, node: body.Node, prune: body.Prune, wire }
 }
 
-function toJoin(reader: Reader, wire: Uint8Array): JoinIntent {
+function toJoin(reader: MsgpackReader, wire: Uint8Array): JoinIntent {
   const body = JOIN.read(reader)
   return { tag: SERF_TAGS.joinIntent, ltime: body.LTime, node: body.Node, wire }
 }
 
-function toUserEvent(reader: Reader, wire: Uint8Array): UserEvent {
+function toUserEvent(reader: MsgpackReader, wire: Uint8Array): UserEvent {
   const body = USER_EVENT.read(reader)
   const { LTime: ltime, Name: name, Payload: payload, CC: coalesce } = body
   return { tag: SERF_TAGS.userEvent, ltime, name, payload, coalesce, wire }
 }
 
-function toQuery(reader: Reader, wire: Uint8Array, addresses: Addresses): Query {
+function toQuery(reader: MsgpackReader, wire: Uint8Array, addresses: Addresses): Query {
   const body = QUERY.read(reader)
   return {
     tag: SERF_TAGS.query,
@@ -95,13 +95,13 @@ function toQuery(reader: Reader, wire: Uint8Array, addresses: Addresses): Query 
   }
 }
 
-function toQueryResponse(reader: Reader, wire: Uint8Array): QueryResponse {
+function toQueryResponse(reader: MsgpackReader, wire: Uint8Array): QueryResponse {
   const { LTime: ltime, ID: id, From: from, Flags: flags, Payload: payload } = QUERY_RESPONSE.read(reader)
   return { tag: SERF_TAGS.queryResponse, ltime, id, from, flags, payload, wire }
 }
 
-/** Undefined if what is to be handed on is no answer to a query: Serf relays nothing else. */
-function toRelay(reader: Reader, wire: Uint8Array, addresses: Addresses): Relay | undefined {
+/** Returns `undefined` unless the relayed message is a query response, the only type that Serf relays. */
+function toRelay(reader: MsgpackReader, wire: Uint8Array, addresses: Addresses): Relay | undefined {
   const { DestAddr, DestName } = RELAY_HEADER.read(reader)
   const inner = wire.slice(reader.at)
   if (inner[0] !== SERF_IDS.queryResponse) return undefined

@@ -10,28 +10,31 @@ import {
 } from '../memberlist/bodies.ts'
 import type { MessageReader } from '../memberlist/message-reader.ts'
 import { MAX_ITEMS } from '../msgpack/containers.ts'
-import type { Reader } from '../msgpack/reader.ts'
+import type { MsgpackReader } from '../msgpack/reader.ts'
 import { WireError } from '../wire-error.ts'
-import { NextObject } from './next-object.ts'
+import { ValueReader } from './value-reader.ts'
 import type { StreamBuffer } from './stream-buffer.ts'
 
-/** The most that user state, a user message or a compressed message may have (wire facts, section 5). */
+/** The maximum size of user state, a user message or a compressed message, in bytes. */
 export const MAX_USER_BYTES = 20_971_520
 
-/** A message whose bytes are arriving. */
+/** An incremental parser for one stream message. */
 export interface BodyParser {
-  /** The message once its last byte has arrived. @throws WireError */
+  /**
+   * Parses the available bytes and returns the message once it is complete.
+   * @throws WireError
+   */
   advance(): Message | undefined
 }
 
-/** A message that is one struct. */
+/** Parses a message that consists of a single struct. */
 export class StructParser implements BodyParser {
-  readonly #next: NextObject
-  readonly #read: (reader: Reader) => Message
+  readonly #next: ValueReader
+  readonly #read: (reader: MsgpackReader) => Message
   readonly #limit: number | undefined
 
-  constructor(source: StreamBuffer, read: (reader: Reader) => Message, limit?: number) {
-    this.#next = new NextObject(source)
+  constructor(source: StreamBuffer, read: (reader: MsgpackReader) => Message, limit?: number) {
+    this.#next = new ValueReader(source)
     this.#read = read
     this.#limit = limit
   }
@@ -41,17 +44,17 @@ export class StructParser implements BodyParser {
   }
 }
 
-/** A user message: a header that says how many bytes follow (wire facts, section 5.4). */
+/** Parses a user message: a header with a length, followed by that many bytes. */
 export class UserParser implements BodyParser {
   readonly #source: StreamBuffer
   readonly #messages: MessageReader
-  readonly #next: NextObject
+  readonly #next: ValueReader
   #length: number | undefined
 
   constructor(source: StreamBuffer, messages: MessageReader) {
     this.#source = source
     this.#messages = messages
-    this.#next = new NextObject(source)
+    this.#next = new ValueReader(source)
   }
 
   advance(): Message | undefined {
@@ -66,22 +69,22 @@ export class UserParser implements BodyParser {
   }
 }
 
-/** A push/pull: a header, rows, and the application's bytes (wire facts, section 5.3). */
+/** Parses a push/pull: a header, the member rows and the user state. */
 export class PushPullParser implements BodyParser {
   readonly #source: StreamBuffer
   readonly #messages: MessageReader
   readonly #tag: PushPull['tag'] | PushPullReply['tag']
-  readonly #next: NextObject
+  readonly #next: ValueReader
   readonly #nodes: PushPullNode[] = []
   #header: PushPullHeader | undefined
   #nodesLeft = 0
 
-  /** @param isReply whether it answers a push/pull of ours */
+  /** @param isReply - Whether this is the response to a push/pull that this node sent. */
   constructor(source: StreamBuffer, messages: MessageReader, isReply: boolean) {
     this.#source = source
     this.#messages = messages
     this.#tag = isReply ? SWIM_TAGS.pushPullReply : SWIM_TAGS.pushPull
-    this.#next = new NextObject(source)
+    this.#next = new ValueReader(source)
   }
 
   advance(): Message | undefined {
@@ -101,7 +104,7 @@ export class PushPullParser implements BodyParser {
     return header
   }
 
-  /** @returns whether all rows have been read */
+  /** Reads the available rows and returns whether all rows have been read. */
   #readNodes(): boolean {
     while (this.#nodesLeft > 0) {
       const node = this.#next.read(PUSH_PULL_NODE)
@@ -118,7 +121,7 @@ export class PushPullParser implements BodyParser {
 }
 
 function checkCount(count: number, limit: number, what: string): number {
-  if (count < 0) throw new WireError('ERR_BAD_VALUE', `${count} ${what}`)
-  if (count > limit) throw new WireError('ERR_TOO_LARGE', `${count} ${what}`)
+  if (count < 0) throw new WireError('ERR_BAD_VALUE', `invalid count: ${count} ${what}`)
+  if (count > limit) throw new WireError('ERR_TOO_LARGE', `${count} ${what} exceeds the limit of ${limit}`)
   return count
 }

@@ -2,41 +2,41 @@ import type { Message } from '../../core/message.ts'
 import { COMPRESS, inflate, STREAM_INFLATED_LIMIT } from '../frame/compression.ts'
 import { type MessageReader, readRefusal, readStreamAck } from '../memberlist/message-reader.ts'
 import { WIRE_IDS } from '../memberlist/message-ids.ts'
-import { type Reader, truncated } from '../msgpack/reader.ts'
+import { type MsgpackReader, truncated } from '../msgpack/reader.ts'
 import { WireError } from '../wire-error.ts'
 import { type BodyParser, MAX_USER_BYTES, PushPullParser, StructParser, UserParser } from './body-parser.ts'
 import { StreamBuffer } from './stream-buffer.ts'
 
-/** Which end of a connection: who dialled asks, who accepted answers. */
-export type StreamRole = 'dialler' | 'acceptor'
+/** The end of a stream: the dialer sends the request and the acceptor responds. */
+export type StreamRole = 'dialer' | 'acceptor'
 
-/** What parsers of one stream share. */
+/** The state shared by the parsers of one stream. */
 export interface StreamContext {
-  /** Whose side reads. */
+  /** The side that is reading. */
   readonly role: StreamRole
   readonly messages: MessageReader
 }
 
 /**
- * The parser for what follows the message number `id` of a stream (wire facts, section 5.1). Only who
- * accepted is asked, and only who dialled is answered: an ack from anybody else could pass for that of a suspect.
- * @param mayCompress whether the message may be a compressed one: not inside of another
- * @throws WireError `ERR_UNKNOWN_MESSAGE` for a number that does not belong here
+ * Returns the parser for the stream message of type `id`. Only an acceptor takes requests and only a dialer takes
+ * responses; otherwise an ack from any peer could be mistaken for one from a suspected member.
+ * @param mayCompress - Whether a compressed message is allowed. Compressed messages cannot be nested.
+ * @throws WireError `ERR_UNKNOWN_MESSAGE` for a type that is not allowed here
  */
 export function parserFor(id: number, source: StreamBuffer, context: StreamContext, mayCompress: boolean): BodyParser {
   const { messages, role } = context
   if (role === 'acceptor' && id === WIRE_IDS.ping)
     return new StructParser(source, (reader) => messages.readStreamPing(reader))
   if (role === 'acceptor' && id === WIRE_IDS.user) return new UserParser(source, messages)
-  if (id === WIRE_IDS.pushPull) return new PushPullParser(source, messages, role === 'dialler')
-  if (role === 'dialler' && id === WIRE_IDS.ack) return new StructParser(source, readStreamAck)
-  if (role === 'dialler' && id === WIRE_IDS.err) return new StructParser(source, readRefusal)
+  if (id === WIRE_IDS.pushPull) return new PushPullParser(source, messages, role === 'dialer')
+  if (role === 'dialer' && id === WIRE_IDS.ack) return new StructParser(source, readStreamAck)
+  if (role === 'dialer' && id === WIRE_IDS.err) return new StructParser(source, readRefusal)
   if (id === COMPRESS && mayCompress) return compressed(source, context)
-  throw new WireError('ERR_UNKNOWN_MESSAGE', `the message ${id} does not belong on a stream, or not in this direction`)
+  throw new WireError('ERR_UNKNOWN_MESSAGE', `message type ${id} is not allowed on a stream in this direction`)
 }
 
 /**
- * The message of bytes that are all there.
+ * Parses a message that is fully buffered.
  * @throws WireError
  */
 export function parseWhole(bytes: Uint8Array, context: StreamContext, mayCompress: boolean): Message {
@@ -49,6 +49,6 @@ export function parseWhole(bytes: Uint8Array, context: StreamContext, mayCompres
 }
 
 function compressed(source: StreamBuffer, context: StreamContext): BodyParser {
-  const read = (reader: Reader): Message => parseWhole(inflate(reader, STREAM_INFLATED_LIMIT), context, false)
+  const read = (reader: MsgpackReader): Message => parseWhole(inflate(reader, STREAM_INFLATED_LIMIT), context, false)
   return new StructParser(source, read, MAX_USER_BYTES)
 }

@@ -1,17 +1,17 @@
 import { WireError } from '../wire-error.ts'
 
-/** More than any honest exchange: the limit on what compressed data may become. */
+/** The maximum size of a stream, equal to the limit on decompressed data. */
 export const MAX_STREAM = 41_943_040
 
-/** What has arrived of a stream. It grows with what is there, never by what was announced. */
+/** The bytes received on a stream. The buffer grows with the data that arrives, never by a declared length. */
 export class StreamBuffer {
   /** Valid up to {@link length}. */
   bytes: Uint8Array
   length: number
-  /** The first byte that nobody has read yet. */
+  /** The offset of the first unread byte. */
   at = 0
 
-  /** @param whole what there is to read if it is all there already; it is not copied */
+  /** @param whole - The complete input, if it is already available. It is not copied. */
   constructor(whole?: Uint8Array) {
     this.bytes = whole ?? new Uint8Array(0)
     this.length = this.bytes.length
@@ -20,22 +20,22 @@ export class StreamBuffer {
   /** @throws WireError `ERR_TOO_LARGE` beyond {@link MAX_STREAM} */
   append(chunk: Uint8Array): void {
     const needed = this.length + chunk.length
-    if (needed > MAX_STREAM) throw new WireError('ERR_TOO_LARGE', `a stream of more than ${MAX_STREAM} bytes`)
+    if (needed > MAX_STREAM) throw new WireError('ERR_TOO_LARGE', `stream exceeds the limit of ${MAX_STREAM} bytes`)
     if (needed > this.bytes.length) {
-      const wider = new Uint8Array(Math.max(needed, this.bytes.length * 2, 256))
-      wider.set(this.bytes.subarray(0, this.length))
-      this.bytes = wider
+      const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2, 256))
+      grown.set(this.bytes.subarray(0, this.length))
+      this.bytes = grown
     }
     this.bytes.set(chunk, this.length)
     this.length = needed
   }
 
-  /** Bytes that have arrived and are not read. */
+  /** The number of bytes received but not yet read. */
   get available(): number {
     return this.length - this.at
   }
 
-  /** The next `length` bytes as a view; the caller has seen that they are there. */
+  /** Returns a view of the next `length` bytes. The caller must check that they are available. */
   take(length: number): Uint8Array {
     const start = this.at
     this.at += length

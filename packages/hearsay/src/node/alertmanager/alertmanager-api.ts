@@ -1,9 +1,15 @@
 import type { SilenceMatcher } from '../../codec/index.ts'
 
-/** A silence of an Alertmanager cluster: alerts whose labels fit are not notified. Times are ms since 1970. */
+/**
+ * An Alertmanager silence: alerts that match all of its matchers are muted. Times are in milliseconds since the Unix
+ * epoch.
+ */
 export interface Silence {
   readonly id: string
-  /** By this node's clock. An expired one is kept for some days, five unless the Alertmanagers say otherwise. */
+  /**
+   * The status according to this node's clock. Expired silences are retained for five days unless the Alertmanagers are
+   * configured otherwise.
+   */
   readonly status: 'active' | 'pending' | 'expired'
   readonly matchers: readonly SilenceMatcher[]
   readonly startsAt: number
@@ -13,23 +19,30 @@ export interface Silence {
   readonly comment: string
 }
 
-/** What an Alertmanager has notified last of one group of alerts, through one receiver. */
+/** An entry of Alertmanager's notification log: the latest notification for one alert group and one receiver. */
 export interface AlertNotification {
-  /** "name/integration/index". */
+  /** The receiver, as `name/integration/index`. */
   readonly receiver: string
-  /** The route, and the labels that the alerts have in common: `{}:{alertname="Down"}`. */
+  /** The group key: the route followed by the group's labels, such as `{}:{alertname="Down"}`. */
   readonly group: string
-  /** Ms since 1970. */
+  /** When the notification was sent, in milliseconds since the Unix epoch. */
   readonly notifiedAt: number
-  /** How many alerts it told of as firing. */
+  /** The number of firing alerts in the notification. */
   readonly firing: number
+  /** The number of resolved alerts in the notification. */
   readonly resolved: number
 }
 
-/** State of an Alertmanager cluster as it travels. */
+/** One part of an Alertmanager cluster's state, in its wire format. */
 export interface StateData {
-  /** `sil` for silences, `nfl` for the notification log; others are kept without being read. */
+  /**
+   * `sil` for silences or `nfl` for the notification log. Parts with other keys are stored and forwarded without being
+   * parsed.
+   */
   readonly key: string
-  /** For the two keys: messages in a row, each behind its length. An Alertmanager's files in its storage path are the same. */
+  /**
+   * For `sil` and `nfl`, a sequence of length-prefixed protobuf messages. The files in Alertmanager's storage path have
+   * the same format.
+   */
   readonly data: Uint8Array
 }

@@ -12,7 +12,7 @@ interface Member {
 async function join(net: VirtualNetwork, name: string, ...seeds: string[]): Promise<Member> {
   const node = await net.createNode({ name, dialect: 'alertmanager', join: seeds })
   await net.settle(node.ready)
-  return { node, state: node.alertmanager ?? fail('it is among no Alertmanagers') }
+  return { node, state: node.alertmanager ?? fail('the node does not use the alertmanager dialect') }
 }
 
 function fail(reason: string): never {
@@ -27,11 +27,11 @@ function comments({ state }: Member): string[] {
   return state.silences().map(({ id, comment }) => `${id} ${comment}`)
 }
 
-/** Long before the next exchange of states. */
+/** Much shorter than the push-pull interval. */
 const SOON_MS = 3000
 
-describe('a member of an Alertmanager cluster', () => {
-  it('gossips what is news, and keeps the last that was written of each id, to the nanosecond', async () => {
+describe('Alertmanager', () => {
+  it('gossips updates and keeps the latest version of each silence, with nanosecond precision', async () => {
     const net = virtualNetwork({ seed: 1 })
     const a = await join(net, 'a')
     const b = await join(net, 'b', 'a')
@@ -39,9 +39,9 @@ describe('a member of an Alertmanager cluster', () => {
     await net.advance(SOON_MS)
     expect(put(a, { id: 'x', updatedAt: 5, nanos: 2, comment: 'second' })).toBe(true)
     expect(put(a, { id: 'x', updatedAt: 5, nanos: 1, comment: 'first' })).toBe(false)
-    expect(await net.until(() => comments(b).length + comments(c).length === 2, SOON_MS)).toBeDefined()
+    await net.until(() => comments(b).length + comments(c).length === 2, SOON_MS)
     put(c, { id: 'x', updatedAt: 5, nanos: 3, comment: 'third' })
-    expect(await net.until(() => [a, b].every((one) => comments(one)[0] === 'x third'), SOON_MS)).toBeDefined()
+    await net.until(() => [a, b].every((one) => comments(one)[0] === 'x third'), SOON_MS)
     expect(a.state.silences()[0]).toMatchObject({
       status: 'pending',
       matchers: [{ name: 'job', operator: '!~', value: 'web.*' }],
@@ -52,7 +52,7 @@ describe('a member of an Alertmanager cluster', () => {
     expect(a.state.silences()[0]?.status).toBe('active')
   })
 
-  it('sends what is too long for gossip to each member over a stream', async () => {
+  it('sends state that is too large for gossip to each member over a stream', async () => {
     const net = virtualNetwork({ seed: 2 })
     const a = await join(net, 'a')
     const others = [await join(net, 'b', 'a'), await join(net, 'c', 'a')]
@@ -60,10 +60,10 @@ describe('a member of an Alertmanager cluster', () => {
     put(a, { id: 'x', updatedAt: 5, comment: 'long '.repeat(1000) })
     const waiting = a.node.stats().queuedBroadcasts
     expect(waiting).toBe(0)
-    expect(await net.until(() => others.every((one) => comments(one).length === 1), SOON_MS)).toBeDefined()
+    await net.until(() => others.every((one) => comments(one).length === 1), SOON_MS)
   })
 
-  it('gives all it has to who comes later, unknown keys and fields too, byte for byte', async () => {
+  it('passes its full state to new members byte for byte, including unknown keys and fields', async () => {
     const net = virtualNetwork({ seed: 3 })
     const a = await join(net, 'a')
     put(a, { id: 'x', updatedAt: 5 }, { id: 'y', updatedAt: 6, comment: 'long '.repeat(1000) })
@@ -77,7 +77,7 @@ describe('a member of an Alertmanager cluster', () => {
     expect(c.state.state().map(({ key }) => key)).toEqual(['sil', 'new', 'new'])
   })
 
-  it('neither takes nor keeps what has expired', async () => {
+  it('ignores and discards expired entries', async () => {
     const net = virtualNetwork({ seed: 4 })
     const a = await join(net, 'a')
     expect(put(a, { id: 'x', updatedAt: 0, expiresAt: 10 })).toBe(true)
@@ -87,10 +87,12 @@ describe('a member of an Alertmanager cluster', () => {
     expect(a.state.state()).toEqual([{ key: 'sil', data: new Uint8Array(0) }])
   })
 
-  it('refuses state that is none, and says so', async () => {
+  it('rejects invalid or oversized state', async () => {
     const net = virtualNetwork({ seed: 5 })
     const { state } = await join(net, 'a')
-    expect(() => state.share({ key: 'sil', data: Uint8Array.of(9) })).toThrow(/no state of the key "sil": 9 bytes/)
+    expect(() => state.share({ key: 'sil', data: Uint8Array.of(9) })).toThrow(
+      /invalid state for key "sil": field of 9 bytes/,
+    )
     expect(() => state.share({ key: 'x', data: new Uint8Array(5_000_000) })).toThrow(/the limit is 4194304/)
     expect((await net.createNode({ name: 'bare', dialect: 'memberlist' })).alertmanager).toBeUndefined()
   })

@@ -1,6 +1,6 @@
 import {
   ALERTMANAGER_PARTS,
-  dataOf,
+  encodePartData,
   PART_KEYS,
   readNotification,
   readSilence,
@@ -8,37 +8,55 @@ import {
 } from '../../codec/index.ts'
 import type { Membership } from '../../core/ports.ts'
 import type { Stack } from '../../core/stack.ts'
-import { SharedState } from '../../protocols/membership/alertmanager/shared-state.ts'
+import { AlertmanagerState } from '../../protocols/membership/alertmanager/alertmanager-state.ts'
 import { toMs } from '../../protocols/membership/alertmanager/state-entry.ts'
 import { HearsayError } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
 import type { AlertNotification, Silence, StateData } from './alertmanager-api.ts'
 
-/** An exchange of states takes 20 MiB in all. */
+/** Leaves headroom under the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
 
-/** What a node knows as a member of an Alertmanager cluster. */
+/**
+ * The silences and notification log of the Alertmanager cluster that this node belongs to. Available as
+ * `node.alertmanager`.
+ *
+ * @example
+ * const node = await createNode({ dialect: 'alertmanager', join: 'alertmanager-0:9094' })
+ * await node.ready
+ * console.log(node.alertmanager?.silences())
+ */
 export class Alertmanager {
   readonly #runtime: Runtime
-  readonly #state: SharedState
+  readonly #state: AlertmanagerState
 
-  /** @internal use the dialect `alertmanager` of `createNode` */
+  /** @internal Use `createNode({ dialect: 'alertmanager' })`. */
   constructor(stack: Stack, membership: Membership, runtime: Runtime) {
     this.#runtime = runtime
     this.#state = stack.add(
       {},
-      (env) => new SharedState(env, membership, ALERTMANAGER_PARTS, () => runtime.wallClock()),
+      (env) => new AlertmanagerState(env, membership, ALERTMANAGER_PARTS, () => runtime.wallClock()),
     )
   }
 
-  /** The silences of the cluster, the last changed first. */
+  /**
+   * Returns the cluster's silences, most recently updated first.
+   *
+   * @example
+   * const active = node.alertmanager?.silences().filter(({ status }) => status === 'active')
+   */
   silences(): readonly Silence[] {
     const now = this.#runtime.wallClock()
     const silences = this.#state.entries(PART_KEYS.silences).map(({ wire }) => toSilence(readSilence(wire), now))
     return silences.toSorted((a, b) => b.updatedAt - a.updatedAt)
   }
 
-  /** The notification log: what was notified last of each group of alerts, the latest first. */
+  /**
+   * Returns the notification log: the latest notification for each alert group and receiver, newest first.
+   *
+   * @example
+   * const latest = node.alertmanager?.notifications()[0]
+   */
   notifications(): readonly AlertNotification[] {
     const notifications = this.#state.entries(PART_KEYS.notifications).map(({ wire }): AlertNotification => {
       const { groupKey: group, receiver, notifiedAt, firing, resolved } = readNotification(wire)
@@ -47,30 +65,40 @@ export class Alertmanager {
     return notifications.toSorted((a, b) => b.notifiedAt - a.notifiedAt)
   }
 
-  /** All that the cluster has in common, as it travels: to be put aside, and given to {@link share} one day. */
+  /**
+   * Returns the full cluster state in its wire format. Use it as a backup, and restore it with {@link share}.
+   *
+   * @example
+   * for (const { key, data } of node.alertmanager?.state() ?? []) await writeFile(`backup.${key}`, data)
+   */
   state(): readonly StateData[] {
-    return this.#state.parts().map((part) => ('data' in part ? part : { key: part.key, data: dataOf(part.entries) }))
+    return this.#state
+      .parts()
+      .map((part) => ('data' in part ? part : { key: part.key, data: encodePartData(part.entries) }))
   }
 
   /**
-   * Merges state into that of the cluster: what is newer than what is there counts. Up to 700 bytes are gossiped, more is
-   * sent to every member over a stream, as Alertmanager has it.
-   * @returns whether anything of it was news
-   * @throws HearsayError ERR_BAD_OPTION for data that cannot be read, ERR_TOO_LARGE over 4 MiB
+   * Merges state into the cluster's state. For each entry, the newer version wins. As in Alertmanager, up to 700 bytes
+   * are gossiped, and larger state is sent to every member over a stream.
+   *
+   * @returns Whether the local state changed.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB.
+   * @example
+   * node.alertmanager?.share({ key: 'sil', data: await readFile('backup.sil') })
    */
   share({ key, data }: StateData): boolean {
     if (data.length > MAX_SHARED_BYTES) {
-      throw new HearsayError('ERR_TOO_LARGE', `${data.length} bytes of state, the limit is ${MAX_SHARED_BYTES}`)
+      throw new HearsayError('ERR_TOO_LARGE', `the state is ${data.length} bytes, the limit is ${MAX_SHARED_BYTES}`)
     }
     const [part] = ALERTMANAGER_PARTS.readPart(ALERTMANAGER_PARTS.writePart({ key, data }), (reason) => {
-      throw new HearsayError('ERR_BAD_OPTION', `this is no state of the key "${key}": ${reason}`)
+      throw new HearsayError('ERR_BAD_OPTION', `invalid state for key "${key}": ${reason}`)
     })
     return part !== undefined && this.#runtime.run(() => this.#state.share(part))
   }
 }
 
-function toSilence({ id, matchers, createdBy, comment, ...moments }: SilenceRecord, now: number): Silence {
-  const [startsAt, endsAt, updatedAt] = [toMs(moments.startsAt), toMs(moments.endsAt), toMs(moments.updatedAt)]
+function toSilence({ id, matchers, createdBy, comment, ...times }: SilenceRecord, now: number): Silence {
+  const [startsAt, endsAt, updatedAt] = [toMs(times.startsAt), toMs(times.endsAt), toMs(times.updatedAt)]
   const status = endsAt <= now ? 'expired' : startsAt > now ? 'pending' : 'active'
   return { id, status, matchers, startsAt, endsAt, updatedAt, createdBy, comment }
 }

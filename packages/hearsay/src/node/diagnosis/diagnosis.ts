@@ -1,9 +1,9 @@
 import type { PeerId } from '../../core/env.ts'
-import type { Event } from '../../core/event.ts'
+import type { LayerEvent } from '../../core/event.ts'
 import type { MembershipEvent } from '../../core/ports.ts'
 import type { Heartbeats } from '../../protocols/detection/phi/heartbeats/heartbeats.ts'
 import type { AccrualEvent } from '../../protocols/detection/phi/heartbeats/events.ts'
-import type { DetectionFact } from '../../protocols/membership/swim/detection-facts.ts'
+import type { DetectionEvent } from '../../protocols/membership/swim/detection-events.ts'
 import { isHost } from '../discovery/parse-seed.ts'
 import type { Seed } from '../discovery/seed-source.ts'
 import { HearsayError } from '../errors.ts'
@@ -11,28 +11,28 @@ import type { PinnedPeers } from '../pinned-peers.ts'
 import type { NodeQueries } from '../queries/node-queries.ts'
 import type { QueryOptions } from '../queries/query-api.ts'
 import type { RunningQuery } from '../queries/running-query.ts'
-import type { OPINION, Self, SURVEY, VIEW } from './answers.ts'
-import type { MemberHistory } from './chronicle-api.ts'
+import type { OPINION, DiagnosticContext, SURVEY, VIEW } from './responders.ts'
+import type { MemberHistory } from './history-api.ts'
 
-/** Whether a seed can be found, and whether it is in the cluster. */
+/** Whether a seed resolves and is in the cluster. */
 export interface SeedState {
-  /** "host:port", as it was given. */
+  /** The seed as configured: `host:port` or a discovery source. */
   readonly seed: string
-  /** How many addresses there are behind it; this node's own counts. */
+  /** The number of addresses that the seed resolves to, including this node's own. */
   readonly addresses: number
-  /** Whether any of them is this node or a member that is there. */
+  /** Whether any of those addresses belongs to a live member, including this node. */
   readonly isMember: boolean
 }
 
-/** What a node needs to look into itself. */
-export interface DiagnosisParts extends Self {
+/** The components of a node that diagnostics depend on. */
+export interface DiagnosisParts extends DiagnosticContext {
   readonly queries: NodeQueries
   readonly pinned: PinnedPeers
-  /** Undefined if it sends and hears none. */
+  /** Undefined without the `accrual` option. */
   readonly heartbeats: Heartbeats | undefined
 }
 
-/** What a node can say about how it came to its beliefs, and what others believe. Commands and agents ask it. */
+/** Diagnostics behind the `hearsay why` and `hearsay doctor` commands. Available as `node.diagnosis`. */
 export class Diagnosis {
   readonly #parts: DiagnosisParts
 
@@ -41,41 +41,56 @@ export class Diagnosis {
     this.#parts = parts
   }
 
-  /** Milliseconds since 1970, by the node's clock. */
+  /** The node's current time, in milliseconds since the Unix epoch. */
   get now(): number {
     return this.#parts.runtime.wallClock()
   }
 
-  /** Whether the others can be asked: a bare memberlist cluster has no questions. */
+  /** Whether {@link ask} is available. It requires the `serf` dialect. */
   get canAsk(): boolean {
     return this.#parts.options.dialect === 'serf'
   }
 
-  /** Members of whom the node remembers something. */
-  get remembered(): readonly string[] {
-    return this.#parts.chronicle.names
-  }
-
-  /** What the node remembers of a member; nothing if it does not know it. */
-  history(name: string): MemberHistory {
-    return this.#parts.chronicle.of(name)
+  /** The names of the members that have a history on this node. */
+  get knownMembers(): readonly string[] {
+    return this.#parts.history.names
   }
 
   /**
-   * Asks other nodes of hearsay, and this one, what no application is asked. Serf's agents have the question and say nothing.
-   * @throws HearsayError ERR_UNSUPPORTED in the bare memberlist dialect, ERR_CLOSED
+   * Returns this node's history of a member. The history of an unknown member is empty.
+   *
+   * @example
+   * for (const { at, type } of node.diagnosis.history('web-3').entries) console.log(new Date(at), type)
    */
-  ask(what: typeof SURVEY | typeof VIEW | typeof OPINION, payload: Uint8Array, options: QueryOptions): RunningQuery {
-    const { queries, node } = this.#parts
-    if (this.canAsk) return queries.askAny(what, payload, options)
-    const advice = 'only Serf’s dialect has queries'
-    throw new HearsayError('ERR_UNSUPPORTED', `${node.name} cannot ask the others: ${advice}`)
+  history(name: string): MemberHistory {
+    return this.#parts.history.get(name)
   }
 
-  /** Looks the node's seeds up, as it does itself now and then. */
+  /**
+   * Sends a built-in diagnostic query to all hearsay nodes, including this one. It is not emitted to applications. Serf
+   * agents receive it but do not respond.
+   *
+   * @returns An async iterator of responses with JSON payloads.
+   * @throws {HearsayError} `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   * @example
+   * for await (const { from } of node.diagnosis.ask('_hearsay_survey', new Uint8Array(), { ack: false })) console.log(from)
+   */
+  ask(query: typeof SURVEY | typeof VIEW | typeof OPINION, payload: Uint8Array, options: QueryOptions): RunningQuery {
+    const { queries, node } = this.#parts
+    if (this.canAsk) return queries.sendUnchecked(query, payload, options)
+    const advice = 'queries require the serf dialect'
+    throw new HearsayError('ERR_UNSUPPORTED', `${node.name} cannot query other members: ${advice}`)
+  }
+
+  /**
+   * Resolves each configured seed and reports whether it is in the cluster.
+   *
+   * @example
+   * const unjoined = (await node.diagnosis.seeds()).filter((seed) => !seed.isMember)
+   */
   seeds(): Promise<readonly SeedState[]> {
     const { runtime, options, node } = this.#parts
-    const there = new Set(
+    const liveAddresses = new Set(
       node
         .members()
         .filter(({ status }) => status === 'alive' || status === 'suspect')
@@ -83,46 +98,46 @@ export class Diagnosis {
     )
     return Promise.all(
       options.seeds.map(async (seed) => {
-        const peers = await this.#peersOf(seed)
-        const isMember = peers.some((peer) => there.has(runtime.book.describe(peer)))
+        const peers = await this.#resolveSeed(seed)
+        const isMember = peers.some((peer) => liveAddresses.has(runtime.book.describe(peer)))
         return { seed: isHost(seed) ? `${seed.host}:${seed.port}` : seed.text, addresses: peers.length, isMember }
       }),
     )
   }
 
-  async #peersOf(seed: Seed): Promise<readonly PeerId[]> {
+  async #resolveSeed(seed: Seed): Promise<readonly PeerId[]> {
     const { runtime } = this.#parts
     const hosts = isHost(seed) ? [seed] : await seed.find().catch(() => [])
     const found = hosts.map(({ host, port }) => runtime.resolve(host, port).catch(() => [] as readonly PeerId[]))
     return (await Promise.all(found)).flat()
   }
 
-  /** @internal why members are suspected */
-  onDetection(fact: DetectionFact): void {
-    this.#parts.chronicle.onDetection(fact)
-    if (fact.type === 'probe-failed') this.#sample()
+  /** @internal Records a failure detector event. */
+  onDetection(detail: DetectionEvent): void {
+    this.#parts.history.onDetection(detail)
+    if (detail.type === 'probe-failed') this.#sample()
   }
 
-  /** @internal a fact of the stack that users are not told */
-  onFact(event: Event): void {
-    const fact = event as MembershipEvent | AccrualEvent
-    if (fact.type === 'probed') {
-      this.#parts.chronicle.onProbed(fact)
+  /** @internal Records a layer event that has no public counterpart. */
+  onLayerEvent(event: LayerEvent): void {
+    const detail = event as MembershipEvent | AccrualEvent
+    if (detail.type === 'probed') {
+      this.#parts.history.onProbed(detail)
       this.#sample()
-    } else if (fact.type === 'accrual-suspect') {
-      const name = this.#parts.pinned.names().get(fact.peer)
-      if (name !== undefined) this.#parts.chronicle.onSilence(name, fact.phi, fact.threshold)
+    } else if (detail.type === 'accrual-suspect') {
+      const name = this.#parts.pinned.names().get(detail.peer)
+      if (name !== undefined) this.#parts.history.onSilence(name, detail.phi, detail.threshold)
     }
   }
 
-  /** Each probe is the beat of the curves: they need no timer of their own. */
+  /** Samples phi on each probe, which avoids a separate timer. */
   #sample(): void {
-    const { heartbeats, pinned, chronicle } = this.#parts
+    const { heartbeats, pinned, history } = this.#parts
     if (heartbeats === undefined) return
     const names = pinned.names()
     for (const peer of heartbeats.watched()) {
       const name = names.get(peer)
-      if (name !== undefined) chronicle.onPhi(name, heartbeats.phi(peer) ?? 0)
+      if (name !== undefined) history.onPhi(name, heartbeats.phi(peer) ?? 0)
     }
   }
 }

@@ -3,35 +3,39 @@ import { crc32 } from '../../codec/index.ts'
 import type { Member, MemberStatus } from '../api.ts'
 import { sha256 } from '../payloads/chunk-hashes.ts'
 
-/** Into so many groups members are divided by their names, so that only those need be told that differ. */
+/** The number of groups that members are hashed into, so that only differing groups need to be transferred. */
 export const GROUPS = 32
-/** Of each group's digest; two of all the groups of a cluster are equal by chance once in some 10^8 comparisons. */
+/** The digest size per group. Across all groups, about one comparison in 10^8 has a collision. */
 const DIGEST_BYTES = 4
 
-/** Whether a member is one that takes part. Who is gone is forgotten sooner here and later there, and new members never knew it. */
-export function isThere(status: MemberStatus): boolean {
+/**
+ * Returns whether a member is still running. Other members are excluded from comparisons, because nodes reap them at
+ * different times and new nodes never learn of them.
+ */
+export function isRunning(status: MemberStatus): boolean {
   return status === 'alive' || status === 'suspect' || status === 'leaving'
 }
 
-/** The group of a member. */
+/** Returns the digest group for a member name. */
 export function groupOf(name: string): number {
   return crc32(encodeUtf8(name)) % GROUPS
 }
 
 /**
- * What a node believes of the members that are there, as short as it can be compared: their names, statuses and incarnations.
- * @returns a digest for each group, as base64
+ * Hashes the names, statuses and incarnations of the running members.
+ *
+ * @returns The concatenated group digests, as base64.
  */
 export function viewDigest(members: readonly Member[]): string {
   const groups = Array.from({ length: GROUPS }, (): string[] => [])
   for (const { name, status, incarnation } of members) {
-    if (isThere(status)) groups[groupOf(name)]?.push(JSON.stringify([name, status, incarnation]))
+    if (isRunning(status)) groups[groupOf(name)]?.push(JSON.stringify([name, status, incarnation]))
   }
   const digests = groups.map((lines) => sha256(encodeUtf8(lines.toSorted().join('\n'))).subarray(0, DIGEST_BYTES))
   return Buffer.concat(digests).toString('base64')
 }
 
-/** The groups in which some of the digests differ. */
+/** Returns the groups in which the digests are not all equal. */
 export function differingGroups(digests: readonly string[]): number[] {
   const parts = digests.map((digest) => Buffer.from(digest, 'base64'))
   const partOf = (digest: Buffer, group: number): string =>

@@ -1,7 +1,7 @@
 import { HearsayError } from '../errors.ts'
 
-/** Says which source of seeds has failed, and why. */
+/** Creates an `ERR_DISCOVERY` error that names the failed seed source, the cause and a remedy. */
 export function discoveryError(source: string, error: unknown, advice: string): HearsayError {
-  const why = error instanceof Error ? error.message : String(error)
-  return new HearsayError('ERR_DISCOVERY', `${source} names no members to join: ${why}; ${advice}`, { cause: error })
+  const reason = error instanceof Error ? error.message : String(error)
+  return new HearsayError('ERR_DISCOVERY', `discovery from ${source} failed: ${reason}; ${advice}`, { cause: error })
 }

@@ -7,7 +7,7 @@ import type { HostPort } from '../address.ts'
 import type { NodeWarning } from '../api.ts'
 import { findSeeds } from './find-seeds.ts'
 import { isHost, parseSeed } from './parse-seed.ts'
-import { ProgramSource } from './program-source.ts'
+import { ProgramSeedSource } from './program-seed-source.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-discovery-'))
 const path = join(folder, 'seeds')
@@ -20,15 +20,15 @@ async function find(...seeds: string[]): Promise<{ found: readonly HostPort[]; w
   return { found: await findSeeds(parsed, warn), warnings }
 }
 
-describe('a seed', () => {
-  it('is an address, or somewhere to look; a host may have the name of either', () => {
+describe('seed discovery', () => {
+  it('distinguishes addresses from sources, even when a host is named like a prefix', () => {
     for (const text of ['10.0.0.1', 'file:7946', 'exec:80', 'a/srv:1']) expect(isHost(parseSeed(text, 1))).toBe(true)
     for (const text of ['srv:_a._tcp.b', 'file:/a', 'exec:a b']) expect(isHost(parseSeed(text, 1))).toBe(false)
-    expect(() => parseSeed('fiel:/etc/members', 1)).toThrow('is not an address')
-    expect(() => parseSeed('exec:a | b', 1)).toThrow('is for a shell')
+    expect(() => parseSeed('fiel:/etc/members', 1)).toThrow('invalid address')
+    expect(() => parseSeed('exec:a | b', 1)).toThrow('requires a shell')
   })
 
-  it('in a file is read each time', async () => {
+  it('reads a seed file on every lookup', async () => {
     writeFileSync(path, '# ours\n10.0.0.1\n\n  web-2:7000 # the other one\n')
     const { found } = await find('10.0.0.9', `file:${path}`)
     expect(found).toEqual([
@@ -40,14 +40,14 @@ describe('a seed', () => {
     expect((await find(`file:${path}`)).found).toEqual([])
   })
 
-  it('may be named by a program', async () => {
+  it('reads seeds from the output of a program', async () => {
     expect((await find(`exec:printf '10.0.0.1\\n10.0.0.2:%s\\n' 80`)).found).toEqual([
       { host: '10.0.0.1', port: 7946 },
       { host: '10.0.0.2', port: 80 },
     ])
   })
 
-  it('that cannot be found is told with what to do, and does not keep others from being found', async () => {
+  it('warns about failed sources and still returns the other seeds', async () => {
     writeFileSync(path, '10.0.0.1\nnot an address')
     const bad = [
       `file:${path}`,
@@ -60,17 +60,17 @@ describe('a seed', () => {
     expect(found).toEqual([{ host: '10.0.0.9', port: 7946 }])
     expect(warnings.toSorted()).toEqual([
       expect.stringMatching(
-        /^exec:\/no\/such names no members to join: no-start.*ENOENT.*; it must print one HOST:PORT/,
+        /^discovery from exec:\/no\/such failed: no-start.*ENOENT.*; the program must print one HOST:PORT/,
       ),
-      'exec:sh names no members to join: exit, exit code 3: why; it must print one HOST:PORT a line, and exit with 0',
-      expect.stringMatching(/^file: names no members to join: it is no file; write one HOST:PORT a line$/),
-      expect.stringMatching(/^file:\/no\/such names no members to join: ENOENT/),
-      expect.stringMatching(/^file:\/seeds names no members to join: "not an address" is not an address/),
+      'discovery from exec:sh failed: exit, exit code 3: why; the program must print one HOST:PORT per line and exit with code 0',
+      expect.stringMatching(/^discovery from file: failed: not a regular file; write one HOST:PORT per line$/),
+      expect.stringMatching(/^discovery from file:\/no\/such failed: ENOENT/),
+      expect.stringMatching(/^discovery from file:\/seeds failed: invalid address "not an address"/),
     ])
-    await expect(new ProgramSource('sleep 60', 1, 50).find()).rejects.toThrow('it took more than 50 ms')
+    await expect(new ProgramSeedSource('sleep 60', 1, 50).find()).rejects.toThrow('timed out after 50 ms')
   })
 
-  it('is looked for again until there is one', async () => {
+  it('retries until a source returns a seed', async () => {
     const net = virtualNetwork()
     const first = await net.createNode({ name: 'first' })
     const node = await net.createNode({ name: 'node', join: `file:${path}.later` })

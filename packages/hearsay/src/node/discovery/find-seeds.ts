@@ -4,10 +4,10 @@ import { HearsayError } from '../errors.ts'
 import { isHost } from './parse-seed.ts'
 import type { Seed } from './seed-source.ts'
 
-/** Of one source: whoever is joined tells of the others. Our choice. */
+/** The limit per source. A few seeds are enough, because each one returns the full member list. */
 const MAX_SEEDS = 100
 
-/** Where the seeds are now. A source that fails is told by a warning, and stands for nobody. */
+/** Resolves seeds to addresses. A source that fails produces a warning and no addresses. */
 export async function findSeeds(
   seeds: readonly Seed[],
   warn: (warning: NodeWarning) => void,

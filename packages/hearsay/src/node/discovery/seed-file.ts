@@ -1,13 +1,13 @@
 import { readFile, stat } from 'node:fs/promises'
 import type { HostPort } from '../address.ts'
-import { addressLines } from './address-lines.ts'
+import { parseAddressLines } from './address-lines.ts'
 import { discoveryError } from './discovery-error.ts'
 import type { SeedSource } from './seed-source.ts'
 
-/** Some thousand addresses. A wrong path must not fill the memory. */
+/** Enough for a few thousand addresses, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 1 << 16
 
-/** Members that stand in a file, one a line. */
+/** Reads seeds from a file, one per line. */
 export class SeedFile implements SeedSource {
   readonly text: string
   readonly #path: string
@@ -21,12 +21,12 @@ export class SeedFile implements SeedSource {
 
   async find(): Promise<readonly HostPort[]> {
     try {
-      const about = await stat(this.#path)
-      if (!about.isFile()) throw new Error('it is no file')
-      if (about.size > MAX_BYTES) throw new Error(`it has ${about.size} bytes, the most is ${MAX_BYTES}`)
-      return addressLines(await readFile(this.#path, 'utf8'), this.#defaultPort)
+      const stats = await stat(this.#path)
+      if (!stats.isFile()) throw new Error('not a regular file')
+      if (stats.size > MAX_BYTES) throw new Error(`the file is ${stats.size} bytes, the limit is ${MAX_BYTES}`)
+      return parseAddressLines(await readFile(this.#path, 'utf8'), this.#defaultPort)
     } catch (error) {
-      throw discoveryError(this.text, error, 'write one HOST:PORT a line')
+      throw discoveryError(this.text, error, 'write one HOST:PORT per line')
     }
   }
 }

@@ -1,15 +1,20 @@
 import type { HostPort } from '../address.ts'
 
-/** Somewhere that says where members are. It is asked again whenever the node looks at its seeds. */
+/** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
 export interface SeedSource {
-  /** As it was written among the seeds. */
+  /** The source as written in the `join` option. */
   readonly text: string
-  /** @throws HearsayError ERR_DISCOVERY that says what failed, and what to do */
+  /**
+   * Loads the optional package that the source needs, so that `createNode` can fail early.
+   * @throws {HearsayError} `ERR_MISSING_DEPENDENCY`
+   */
+  load?(): Promise<unknown>
+  /** @throws {HearsayError} `ERR_DISCOVERY` with the cause and a remedy. */
   find(): Promise<readonly HostPort[]>
-  /** Lets others find this node there too, until the source is closed. */
+  /** Advertises this node through the source until the source is closed. */
   announce?(self: HostPort): void
   close?(): void
 }
 
-/** A member to join, or somewhere to look for members. */
+/** The address of a member to join, or a source of such addresses. */
 export type Seed = HostPort | SeedSource

@@ -8,16 +8,16 @@ const NAME = '_gossip._tcp.example.com'
 
 const srv = (target: string, port: number): Answer => ({ type: 'SRV', name: NAME, data: { target, port } })
 
-function ask(server: DnsServer): SrvRecords {
+function createSource(server: DnsServer): SrvRecords {
   const resolver = new Resolver({ timeout: 2000, tries: 2 })
   resolver.setServers([server.address])
   return new SrvRecords(NAME, resolver)
 }
 
-describe('members in SRV records', () => {
-  it('are found with their ports, as they are at that moment', async () => {
+describe('SrvRecords', () => {
+  it('returns the current targets with their ports', async () => {
     await using server = await DnsServer.start()
-    const records = ask(server)
+    const records = createSource(server)
     server.records.set(NAME, [srv('web-1.example.com', 7946), srv('web-2.example.com', 7000)])
     const both = await records.find()
     expect(both.toSorted((a, b) => b.port - a.port)).toEqual([
@@ -28,16 +28,16 @@ describe('members in SRV records', () => {
     expect(await records.find()).toEqual([{ host: 'web-3.example.com', port: 1 }])
   })
 
-  it('are none where the target is "."', async () => {
+  it('ignores the target "."', async () => {
     await using server = await DnsServer.start()
     server.records.set(NAME, [srv('.', 0)])
-    expect(await ask(server).find()).toEqual([])
+    expect(await createSource(server).find()).toEqual([])
   })
 
-  it('that are not there are an error that says how to look', async () => {
+  it('suggests a dig command when the name does not exist', async () => {
     await using server = await DnsServer.start()
-    await expect(ask(server).find()).rejects.toThrow(
-      /^srv:_gossip.* names no members to join: .*ENOTFOUND.*; see what "dig SRV _gossip\._tcp\.example\.com" says$/,
+    await expect(createSource(server).find()).rejects.toThrow(
+      /^discovery from srv:_gossip.* failed: .*ENOTFOUND.*; check the output of "dig SRV _gossip\._tcp\.example\.com"$/,
     )
   })
 })

@@ -1,57 +1,71 @@
 import type { KeyInput } from '../keyring.ts'
 
-/** How to ask members about their keys. */
+/** Options for cluster-wide key operations. */
 export interface KeyOptions {
-  /** Stops asking; what members have done already stays done. */
+  /** Aborts the operation. Changes that members have already applied are not rolled back. */
   readonly signal?: AbortSignal
 }
 
-/** How to list keys. */
+/** Options for {@link NodeKeys.list}. */
 export interface ListKeysOptions extends KeyOptions {
-  /** Whether keys are named by themselves, base64, and not by their fingerprints. Default false. */
+  /** Lists the keys themselves, in base64, instead of their fingerprints. Default: `false`. */
   readonly reveal?: boolean
 }
 
-/** What the live members have answered to a question about keys. */
+/** The result of a key operation across the live members. */
 export interface KeyReport {
-  /** How many have answered, with success or not. */
+  /** The number of members that responded, successfully or not. */
   readonly answered: number
+  /** The number of members that were expected to respond. */
   readonly expected: number
-  /** What went wrong, by member; of those who have not answered too. None: all have done it. */
+  /** Error messages by member name, including members that did not respond. Empty if every member succeeded. */
   readonly errors: Readonly<Record<string, string>>
-  /** How many members have each key, by its fingerprint: only of `list`. */
+  /** The number of members that have each key, by fingerprint. Only set by `list()`. */
   readonly keys: Readonly<Record<string, number>>
-  /** How many members encrypt with each, by its fingerprint: only of `list`, and not told by Serf up to 0.9.2. */
+  /**
+   * The number of members that use each key as their primary key, by fingerprint. Only set by `list()`. Serf 0.9.2 and
+   * earlier do not report their primary key.
+   */
   readonly primaryKeys: Readonly<Record<string, number>>
 }
 
-/** How to change the cluster's key. */
+/** Options for {@link NodeKeys.rotate}. */
 export interface RotateOptions extends KeyOptions {
   /** The new key. Default: 32 random bytes. */
   readonly key?: KeyInput
-  /** For how long the old key is kept for a member that is away, ms. Default 72 h: our choice, a long weekend. */
+  /**
+   * How long the old key is kept for members that are offline, in milliseconds. Default: 72 hours, which covers a long
+   * weekend.
+   */
   readonly keepMs?: number
 }
 
-/** How far a change of the cluster's key is. */
+/** A progress report from a key rotation. */
 export interface RotationStep {
   /**
-   * `installed`: all live members can read the new key. `used`: they encrypt with it. Then `removed`: the old key is gone; or
-   * `kept`: it will be removed later, by this node, once who is `awaited` has the new one.
+   * The phase that has just completed:
+   *
+   * - `installed`: every live member can decrypt with the new key.
+   * - `used`: the live members encrypt with the new key.
+   * - `removed`: the old key has been removed.
+   * - `kept` (instead of `removed`): this node will remove the old key once the `awaited` members have the new one.
    */
   readonly phase: 'installed' | 'used' | 'kept' | 'removed'
-  /** Fingerprint of the key that the phase is about. */
+  /** The fingerprint of the key that the phase applies to. */
   readonly key: string
-  /** Live members that have taken part. */
+  /** The number of live members involved in this phase. */
   readonly members: number
-  /** Members that are to get the new key, by name. */
+  /** The names of the members that still need the new key. */
   readonly awaited: readonly string[]
 }
 
-/** Old keys that this node is going to remove. */
+/** Old keys that this node will remove once every member has the new key. */
 export interface RetiringKeys {
-  /** Fingerprints. */
+  /** The fingerprints of the old keys. */
   readonly keys: readonly string[]
-  /** Who has not got the new key yet, by name, and until when it is waited for, ms since 1970. */
+  /**
+   * The members that still need the new key: each name maps to the deadline for waiting, in milliseconds since the Unix
+   * epoch.
+   */
   readonly awaited: Readonly<Record<string, number>>
 }

@@ -4,22 +4,25 @@ import { hasKey, parseKey } from '../keyring.ts'
 import { fileError } from '../payloads/file-error.ts'
 import { writeSecretFile } from './secret-file.ts'
 
-/** A thousand keys; a wrong path must not fill the memory. */
+/** Enough for a thousand keys, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 65_536
 
 /**
- * The keys of a file as Serf has it with `-keyring-file`: a JSON list of base64 texts, the primary key first.
- * @returns undefined if there is no such file
- * @throws HearsayError ERR_BAD_KEY if anything in it is no key, ERR_FILE if it cannot be read
+ * Reads a keyring file in the format of Serf's `-keyring-file`: a JSON array of base64 keys, primary key first.
+ * @returns `undefined` if the file does not exist.
+ * @throws {HearsayError} `ERR_BAD_KEY` if the contents are invalid; `ERR_FILE` if the file cannot be read.
  */
 export function readKeyringFile(path: string): readonly Uint8Array[] | undefined {
   const text = readText(path)
   if (text === undefined) return undefined
-  const keys = parseList(text, path).map((key, i) => parseNamed(key, `${path}, key ${i + 1}`))
+  const keys = parseList(text, path).map((key, i) => parseKeyAt(key, `${path}, key ${i + 1}`))
   return keys.filter((key, i) => !hasKey(keys.slice(0, i), key))
 }
 
-/** @throws HearsayError ERR_DISK_FULL, ERR_NO_SUCH_FILE, ERR_FILE */
+/**
+ * Writes a keyring file atomically.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ */
 export function writeKeyringFile(path: string, keys: readonly Uint8Array[]): Promise<void> {
   const texts = keys.map((key) => Buffer.from(key).toString('base64'))
   return writeSecretFile(path, `${JSON.stringify(texts, undefined, 2)}\n`)
@@ -28,7 +31,7 @@ export function writeKeyringFile(path: string, keys: readonly Uint8Array[]): Pro
 function readText(path: string): string | undefined {
   try {
     const { size } = statSync(path)
-    if (size > MAX_BYTES) throw new HearsayError('ERR_BAD_KEY', `${path} has ${size} bytes: that is no keyring`)
+    if (size > MAX_BYTES) throw new HearsayError('ERR_BAD_KEY', `${path} is ${size} bytes, too large for a keyring`)
     return readFileSync(path, 'utf8')
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
@@ -36,15 +39,15 @@ function readText(path: string): string | undefined {
   }
 }
 
-/** The parser's own message would quote the text, which may hold keys. */
+/** Hides the JSON parser's error message, which could quote keys. */
 function parseList(text: string, path: string): readonly string[] {
-  const list = parsed(text)
+  const list = tryParseJson(text)
   if (Array.isArray(list) && list.length > 0 && list.every((key) => typeof key === 'string')) return list
-  const advice = 'mend it, or copy that of another member'
-  throw new HearsayError('ERR_BAD_KEY', `${path} is no JSON list of keys in base64, as ["…"]: ${advice}`)
+  const advice = 'fix it, or copy the keyring of another member'
+  throw new HearsayError('ERR_BAD_KEY', `${path} is not a JSON array of base64 keys, such as ["…"]: ${advice}`)
 }
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -52,10 +55,10 @@ function parsed(text: string): unknown {
   }
 }
 
-function parseNamed(key: string, where: string): Uint8Array {
+function parseKeyAt(key: string, location: string): Uint8Array {
   try {
     return parseKey(key)
   } catch (error) {
-    throw new HearsayError('ERR_BAD_KEY', `${where}: ${(error as Error).message}`)
+    throw new HearsayError('ERR_BAD_KEY', `${location}: ${(error as Error).message}`)
   }
 }

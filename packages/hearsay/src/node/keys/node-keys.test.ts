@@ -11,16 +11,16 @@ const folder = mkdtempSync(join(tmpdir(), 'hearsay-keys-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const [OLD, NEW] = [1, 2].map((byte) => Buffer.alloc(32, byte)) as [Buffer, Buffer]
-const [old, young] = [OLD, NEW].map(fingerprint) as [string, string]
+const [old, fresh] = [OLD, NEW].map(fingerprint) as [string, string]
 
-/** Nodes n0, n1… that have the old key. */
-async function clusterOf(
+/** Starts nodes n0, n1, … with the old key. */
+async function startCluster(
   net: VirtualNetwork,
   size: number,
   keyring?: string,
 ): Promise<[HearsayNode, ...HearsayNode[]]> {
-  const kept = keyring === undefined ? {} : { keyring }
-  const nodes: [HearsayNode, ...HearsayNode[]] = [await net.createNode({ name: 'n0', key: OLD, ...kept })]
+  const fileOption = keyring === undefined ? {} : { keyring }
+  const nodes: [HearsayNode, ...HearsayNode[]] = [await net.createNode({ name: 'n0', key: OLD, ...fileOption })]
   for (let i = 1; i < size; i++) nodes.push(await net.createNode({ name: `n${i}`, join: 'n0', key: OLD }))
   await net.until(() => nodes.every((node) => node.members().length === size))
   return nodes
@@ -41,39 +41,39 @@ async function collect(steps: AsyncIterable<RotationStep>): Promise<RotationStep
 }
 
 describe('node.keys', () => {
-  it('installs, uses and removes a key on every member, and says who has which', async () => {
+  it('installs, lists, uses and removes a key on every member', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await clusterOf(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const [a, b, c] = (await startCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
     const done = { answered: 3, expected: 3, errors: {}, keys: {}, primaryKeys: {} }
     expect(await net.settle(a.keys.install(NEW))).toEqual(done)
     expect(await net.settle(b.keys.list())).toEqual({
       ...done,
-      keys: { [old]: 3, [young]: 3 },
+      keys: { [old]: 3, [fresh]: 3 },
       primaryKeys: { [old]: 3 },
     })
-    expect(await net.settle(b.keys.use(young))).toEqual(done)
+    expect(await net.settle(b.keys.use(fresh))).toEqual(done)
     expect(await net.settle(c.keys.remove(OLD.toString('base64')))).toEqual(done)
-    expect([a, b, c].map(({ keys }) => keys.ring)).toEqual([[young], [young], [young]])
+    expect([a, b, c].map(({ keys }) => keys.ring)).toEqual([[fresh], [fresh], [fresh]])
     expect((await net.settle(a.keys.list({ reveal: true }))).keys).toEqual({ [NEW.toString('base64')]: 3 })
   })
 
-  it('refuses what would cut members off, and what is no key', async () => {
+  it('rejects invalid keys and changes that would disconnect members', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
-    const refusal = async (work: Promise<unknown>): Promise<unknown> =>
+    const [a, b] = (await startCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const rejection = async (work: Promise<unknown>): Promise<unknown> =>
       net.settle(work).catch(({ code, message }: { code: string; message: string }) => `${code} ${message}`)
-    expect(await refusal(a.keys.remove(old))).toMatch(/^ERR_KEY_IN_USE n0, n1 encrypt with key/)
-    expect(await refusal(a.keys.use(NEW))).toMatch(/^ERR_BAD_KEY no member has key/)
-    expect(await refusal(a.keys.install('c2hvcnQ='))).toMatch(/^ERR_BAD_KEY a key has 5 bytes/)
+    expect(await rejection(a.keys.remove(old))).toMatch(/^ERR_KEY_IN_USE n0, n1 encrypt with key/)
+    expect(await rejection(a.keys.use(NEW))).toMatch(/^ERR_BAD_KEY no member has key/)
+    expect(await rejection(a.keys.install('c2hvcnQ='))).toMatch(/^ERR_BAD_KEY key is 5 bytes/)
     await b.close()
     const plain = await net.createNode({ name: 'b', join: 'n0' })
     await net.until(() => plain.members().length > 1)
-    expect(await refusal(plain.keys.list())).toMatch(/^ERR_UNSUPPORTED node b has no keys/)
+    expect(await rejection(plain.keys.list())).toMatch(/^ERR_UNSUPPORTED node b has no keys/)
   })
 
-  it('says which members have not answered, or not done it', async () => {
+  it('reports members that fail or do not respond', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 3)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await startCluster(net, 3)) as [HearsayNode, HearsayNode]
     await net.createNode({ name: 'plain', join: 'n0' })
     await net.until(() => a.members().length === 4)
     net.pause(b)
@@ -84,57 +84,57 @@ describe('node.keys', () => {
 })
 
 describe('node.keys.rotate', () => {
-  it('gives all a new key, and removes the old one', async () => {
+  it('gives every member the new key and removes the old one', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 4)
+    const nodes = await startCluster(net, 4)
     expect(await rotate(net, nodes[0])).toEqual([
-      { phase: 'installed', key: young, members: 4, awaited: [] },
-      { phase: 'used', key: young, members: 4, awaited: [] },
+      { phase: 'installed', key: fresh, members: 4, awaited: [] },
+      { phase: 'used', key: fresh, members: 4, awaited: [] },
       { phase: 'removed', key: old, members: 4, awaited: [] },
     ])
-    expect(nodes.map(({ keys }) => keys.ring)).toEqual(nodes.map(() => [young]))
+    expect(nodes.map(({ keys }) => keys.ring)).toEqual(nodes.map(() => [fresh]))
     expect(nodes[0].keys.retiring).toBeUndefined()
   })
 
-  it('changes nothing if a live member does not take the new key, and names it', async () => {
+  it('rolls back and names the member if a live member does not install the new key', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 3)
+    const nodes = await startCluster(net, 3)
     await net.createNode({ name: 'plain', join: 'n0' })
     await net.until(() => nodes[0].members().length === 4)
     await expect(rotate(net, nodes[0])).rejects.toThrow(/^3 of 4 members have the new key, .*: plain No keyring/)
     expect(nodes.map(({ keys }) => keys.ring)).toEqual(nodes.map(() => [old]))
   })
 
-  it('keeps the old key for a member that is away, gives it the new one when it is back, and then removes the old one', async () => {
+  it('keeps the old key until an offline member returns and receives the new one', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 3)
+    const nodes = await startCluster(net, 3)
     const [a, b, c] = nodes as [HearsayNode, HearsayNode, HearsayNode]
     await c.close()
     await net.until(() => a.member('n2')?.status === 'failed')
     expect((await rotate(net, a)).at(-1)).toEqual({ phase: 'kept', key: old, members: 0, awaited: ['n2'] })
     await net.advance(60_000)
-    expect(b.keys.ring).toEqual([young, old])
-    const back = await net.createNode({ name: 'n2', join: 'n1', key: OLD })
+    expect(b.keys.ring).toEqual([fresh, old])
+    const returned = await net.createNode({ name: 'n2', join: 'n1', key: OLD })
     await net.until(() => a.keys.retiring === undefined)
-    expect([a, b, back].map(({ keys }) => keys.ring)).toEqual([[young], [young], [young]])
+    expect([a, b, returned].map(({ keys }) => keys.ring)).toEqual([[fresh], [fresh], [fresh]])
   })
 
-  it('gives a member up that does not come back', async () => {
+  it('stops waiting for an offline member after keepMs', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 2)
+    const nodes = await startCluster(net, 2)
     await nodes[1]?.close()
     await net.until(() => nodes[0].member('n1')?.status === 'failed')
     await rotate(net, nodes[0], { key: NEW, keepMs: 60_000 })
     await net.advance(50_000)
-    expect(nodes[0].keys.ring).toEqual([young, old])
+    expect(nodes[0].keys.ring).toEqual([fresh, old])
     await net.advance(20_000)
-    expect(nodes[0].keys.ring).toEqual([young])
+    expect(nodes[0].keys.ring).toEqual([fresh])
   })
 
-  it('is brought to its end by the next life of the node that has begun it', async () => {
+  it('resumes after the rotating node restarts', async () => {
     const net = virtualNetwork()
     const keyring = join(folder, 'ring')
-    const nodes = await clusterOf(net, 3, keyring)
+    const nodes = await startCluster(net, 3, keyring)
     const [a, b, c] = nodes as [HearsayNode, HearsayNode, HearsayNode]
     expect(statSync(keyring).mode & 0o777).toBe(0o600)
     await c.close()
@@ -142,18 +142,18 @@ describe('node.keys.rotate', () => {
     await rotate(net, a)
     expect(JSON.parse(readFileSync(keyring, 'utf8'))).toEqual([NEW, OLD].map((key) => key.toString('base64')))
     await a.close()
-    const again = await net.createNode({ name: 'n0', join: 'n1', keyring })
-    expect(again.keys.retiring).toMatchObject({ keys: [old], awaited: { n2: expect.any(Number) as number } })
-    const back = await net.createNode({ name: 'n2', join: 'n1', key: OLD })
-    await net.until(() => again.keys.retiring === undefined)
-    expect([again, b, back].map(({ keys }) => keys.ring)).toEqual([[young], [young], [young]])
+    const restarted = await net.createNode({ name: 'n0', join: 'n1', keyring })
+    expect(restarted.keys.retiring).toMatchObject({ keys: [old], awaited: { n2: expect.any(Number) as number } })
+    const returned = await net.createNode({ name: 'n2', join: 'n1', key: OLD })
+    await net.until(() => restarted.keys.retiring === undefined)
+    expect([restarted, b, returned].map(({ keys }) => keys.ring)).toEqual([[fresh], [fresh], [fresh]])
     expect(JSON.parse(readFileSync(keyring, 'utf8'))).toEqual([NEW.toString('base64')])
   })
 
-  it('does not begin if it cannot be written down, and a node whose disk refuses keeps its ring', async () => {
+  it('leaves every keyring unchanged if a member cannot write its keyring file', async () => {
     const net = virtualNetwork()
     const sub = mkdtempSync(join(folder, 'gone-'))
-    const nodes = await clusterOf(net, 2, join(sub, 'ring'))
+    const nodes = await startCluster(net, 2, join(sub, 'ring'))
     rmSync(sub, { recursive: true })
     writeFileSync(sub, 'no folder')
     await expect(rotate(net, nodes[1] as HearsayNode)).rejects.toThrow(/1 of 2 members .*: n0 .*ring: ENOTDIR/)

@@ -1,113 +1,147 @@
-import type { KeyAnswer } from '../../codec/index.ts'
+import type { KeyResponse } from '../../codec/index.ts'
 import type { NodeWarning } from '../api.ts'
 import { HearsayError } from '../errors.ts'
 import { fingerprint, hasKey, type KeyInput, parseKey } from '../keyring.ts'
 import type { NodeQueries } from '../queries/node-queries.ts'
 import type { Runtime } from '../runtime.ts'
 import type { KeyOptions, KeyReport, ListKeysOptions, RetiringKeys, RotateOptions, RotationStep } from './key-api.ts'
-import type { KeyKeeper } from './key-keeper.ts'
-import { type Answers, type AskingNode, KeySurvey } from './key-survey.ts'
-import { Retirement } from './retirement.ts'
-import { faultsOf, rotate } from './rotate.ts'
+import type { KeyringManager } from './keyring-manager.ts'
+import { type KeyResponses, type QueryingNode, KeyQueryClient } from './key-query-client.ts'
+import { KeyDeprecation } from './key-deprecation.ts'
+import { errorsByMember, rotate } from './rotate.ts'
 
-/** What the keys of a node need of it. */
-export interface KeyParts {
-  readonly node: AskingNode
+/** The dependencies of {@link NodeKeys}. */
+export interface NodeKeysDeps {
+  readonly node: QueryingNode
   readonly runtime: Runtime
   readonly queries: NodeQueries
-  /** Undefined without encryption. */
-  readonly keeper: KeyKeeper | undefined
+  /** `undefined` if encryption is disabled. */
+  readonly keyringManager: KeyringManager | undefined
   readonly warn: (warning: NodeWarning) => void
-  /** Is told when this node's keys have changed. */
+  /** Called after this node's keyring changes. */
   readonly onChange: () => void
 }
 
-/** How a key is named: by itself, or by its fingerprint if a member has it. */
+/** Distinguishes a key's fingerprint from the key itself. */
 const FINGERPRINT = /^[\da-f]{8}$/
 
 /**
- * The keys by which the cluster is encrypted, on all its members, Serf's agents too. Every member can read what any of its
- * keys has sealed; one of them, the primary key, seals what it sends.
+ * Manages the encryption keys of the whole cluster, including Serf agents. Available as `node.keys`.
+ *
+ * Each member decrypts with any key in its keyring and encrypts with its primary key. The methods reject with
+ * `ERR_UNSUPPORTED` if encryption is disabled, `ERR_ABORTED` if their signal is aborted, and `ERR_CLOSED` if the node
+ * is closed.
+ *
+ * @example
+ * for await (const { phase } of node.keys.rotate()) console.log(phase)
  */
 export class NodeKeys {
-  readonly #parts: KeyParts
-  readonly #survey: KeySurvey
-  readonly #retirement: Retirement | undefined
+  readonly #deps: NodeKeysDeps
+  readonly #client: KeyQueryClient
+  readonly #deprecation: KeyDeprecation | undefined
   #isRotating = false
 
   /** @internal */
-  constructor(parts: KeyParts) {
-    const { node, runtime, queries, keeper, warn, onChange } = parts
-    this.#parts = parts
-    this.#survey = new KeySurvey(node, queries)
-    this.#retirement = keeper && new Retirement({ node, runtime, keeper, warn, survey: this.#survey })
-    keeper?.onChange(onChange)
+  constructor(deps: NodeKeysDeps) {
+    const { node, runtime, queries, keyringManager, warn, onChange } = deps
+    this.#deps = deps
+    this.#client = new KeyQueryClient(node, queries)
+    this.#deprecation =
+      keyringManager && new KeyDeprecation({ node, runtime, keyringManager, warn, client: this.#client })
+    keyringManager?.onChange(onChange)
   }
 
-  /** Fingerprints of this node's keys, primary first; none without encryption. */
+  /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */
   get ring(): readonly string[] {
-    return this.#parts.keeper?.keyring.fingerprints ?? []
+    return this.#deps.keyringManager?.keyring.fingerprints ?? []
   }
 
-  /** Old keys that this node will remove when all have the new one; undefined if there are none. */
+  /** Old keys that this node will remove once every member has the new key, or `undefined` if there are none. */
   get retiring(): RetiringKeys | undefined {
-    return this.#retirement?.state
-  }
-
-  /** Which keys the live members have. @throws HearsayError ERR_UNSUPPORTED without encryption, ERR_ABORTED, ERR_CLOSED */
-  async list({ reveal = false, signal }: ListKeysOptions = {}): Promise<KeyReport> {
-    this.#assertEncrypted()
-    return report(await this.#survey.ask('list', undefined, optional(signal)), reveal)
+    return this.#deprecation?.state
   }
 
   /**
-   * Lets every live member read what this key seals. Nobody uses it yet.
-   * @throws HearsayError ERR_BAD_KEY, ERR_UNSUPPORTED, ERR_ABORTED, ERR_CLOSED
+   * Lists the keys of all live members.
+   *
+   * @example
+   * const { keys, primaryKeys } = await node.keys.list()
+   */
+  async list({ reveal = false, signal }: ListKeysOptions = {}): Promise<KeyReport> {
+    this.#assertEncrypted()
+    return toReport(await this.#client.send('list', undefined, signalOption(signal)), reveal)
+  }
+
+  /**
+   * Adds a key to the keyring of every live member. Members can then decrypt with the key, but do not encrypt with it
+   * yet.
+   *
+   * @throws {HearsayError} `ERR_BAD_KEY` if the key is invalid.
+   * @example
+   * const { errors } = await node.keys.install(newKey)
    */
   async install(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
     this.#assertEncrypted()
-    return report(await this.#survey.ask('install', parseKey(key), optional(signal)))
+    return toReport(await this.#client.send('install', parseKey(key), signalOption(signal)))
   }
 
   /**
-   * Makes every live member seal with this key, which all must have.
-   * @param key itself, or its fingerprint
-   * @throws HearsayError ERR_BAD_KEY if a member does not have it, ERR_UNSUPPORTED, ERR_ABORTED, ERR_CLOSED
+   * Makes an installed key the primary key of every live member.
+   *
+   * @param key - The key or its fingerprint.
+   * @throws {HearsayError} `ERR_BAD_KEY` if a member does not have the key.
+   * @example
+   * await node.keys.use(newKey)
    */
   async use(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
-    const { bytes, text, answers } = await this.#find(key, signal)
-    const without = namesOf(answers, ({ isDone, message, keys }) => isDone && message === '' && !keys.includes(text))
-    if (without.length === 0) return report(await this.#survey.ask('use', bytes, optional(signal)))
-    const advice = 'install it first, or they would be cut off'
-    throw new HearsayError('ERR_BAD_KEY', `key ${fingerprint(bytes)} is not on ${without.join(', ')}: ${advice}`)
+    const { bytes, text, responses } = await this.#find(key, signal)
+    const missing = memberNames(
+      responses,
+      ({ isSuccess, message, keys }) => isSuccess && message === '' && !keys.includes(text),
+    )
+    if (missing.length === 0) return toReport(await this.#client.send('use', bytes, signalOption(signal)))
+    const advice = 'install it first, or those members would be disconnected'
+    throw new HearsayError(
+      'ERR_BAD_KEY',
+      `key ${fingerprint(bytes)} is not installed on ${missing.join(', ')}: ${advice}`,
+    )
   }
 
   /**
-   * Takes a key from every live member. A member that is away and has no other key cannot come back.
-   * @param key itself, or its fingerprint
-   * @throws HearsayError ERR_KEY_IN_USE if a member seals with it, ERR_BAD_KEY, ERR_UNSUPPORTED, ERR_ABORTED, ERR_CLOSED
+   * Removes a key from every live member. An offline member that has no other key will be unable to rejoin.
+   *
+   * @param key - The key or its fingerprint.
+   * @throws {HearsayError} `ERR_KEY_IN_USE` if it is a member's primary key; `ERR_BAD_KEY` if no member has it.
+   * @example
+   * await node.keys.remove(oldKey)
    */
   async remove(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
-    const { bytes, text, answers } = await this.#find(key, signal)
-    const users = namesOf(answers, ({ primaryKey }) => primaryKey === text)
-    if (users.length === 0) return report(await this.#survey.ask('remove', bytes, optional(signal)))
-    const advice = 'use another one first, or they would be cut off'
+    const { bytes, text, responses } = await this.#find(key, signal)
+    const users = memberNames(responses, ({ primaryKey }) => primaryKey === text)
+    if (users.length === 0) return toReport(await this.#client.send('remove', bytes, signalOption(signal)))
+    const advice = 'switch to another key first, or those members would be disconnected'
     throw new HearsayError('ERR_KEY_IN_USE', `${users.join(', ')} encrypt with key ${fingerprint(bytes)}: ${advice}`)
   }
 
   /**
-   * Gives the cluster a new key, and removes the old one once every member has the new one, those too that are away now.
-   * Iterate over it: it goes on as you read.
-   * @throws HearsayError ERR_UNAVAILABLE, naming them, if a live member does not take the new key, ERR_BUSY, ERR_BAD_KEY,
-   *   ERR_UNSUPPORTED, ERR_ABORTED, ERR_CLOSED
+   * Replaces the cluster's primary key. The old key is removed once every member has the new one, including members
+   * that are currently offline. The rotation advances only while you iterate over it.
+   *
+   * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member does not install the new key;
+   *   `ERR_BUSY` if this node is already rotating the key; `ERR_BAD_KEY` if the key is invalid.
+   * @example
+   * for await (const { phase, key } of node.keys.rotate()) console.log(phase, key)
    */
   async *rotate(options: RotateOptions = {}): AsyncGenerator<RotationStep, void, undefined> {
-    const { node } = this.#parts
-    const keeper = this.#assertEncrypted()
-    if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${node.name} is changing the key already`)
+    const { node } = this.#deps
+    const keyringManager = this.#assertEncrypted()
+    if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${node.name} is already rotating the key`)
     this.#isRotating = true
     try {
-      yield* rotate({ node, keeper, survey: this.#survey, retirement: this.#retirement as Retirement }, options)
+      yield* rotate(
+        { node, keyringManager, client: this.#client, deprecation: this.#deprecation as KeyDeprecation },
+        options,
+      )
     } finally {
       this.#isRotating = false
     }
@@ -115,63 +149,63 @@ export class NodeKeys {
 
   /** @internal */
   start(): void {
-    this.#retirement?.start()
+    this.#deprecation?.start()
   }
 
   /** @internal */
   close(): void {
-    this.#retirement?.close()
+    this.#deprecation?.close()
   }
 
-  /** What is meant by a key, and what all members have. */
+  /** Lists the keys of all members and resolves a key or fingerprint against them. */
   async #find(
     key: KeyInput,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly bytes: Uint8Array; readonly text: string; readonly answers: Answers }> {
+  ): Promise<{ readonly bytes: Uint8Array; readonly text: string; readonly responses: KeyResponses }> {
     const { keyring } = this.#assertEncrypted()
-    const isNamed = typeof key === 'string' && FINGERPRINT.test(key)
-    const given = isNamed ? undefined : parseKey(key)
-    const answers = await this.#survey.ask('list', undefined, optional(signal))
-    const theirs = [...answers.values()].flatMap((answer) => answer?.keys ?? []).map(bytesOf)
-    const bytes = given ?? [...keyring.keys, ...theirs].find((known) => fingerprint(known) === key)
-    if (bytes !== undefined && (given === undefined || hasKey([...keyring.keys, ...theirs], bytes))) {
-      return { bytes, text: Buffer.from(bytes).toString('base64'), answers }
+    const isFingerprint = typeof key === 'string' && FINGERPRINT.test(key)
+    const parsed = isFingerprint ? undefined : parseKey(key)
+    const responses = await this.#client.send('list', undefined, signalOption(signal))
+    const remoteKeys = [...responses.values()].flatMap((response) => response?.keys ?? []).map(fromBase64)
+    const bytes = parsed ?? [...keyring.keys, ...remoteKeys].find((known) => fingerprint(known) === key)
+    if (bytes !== undefined && (parsed === undefined || hasKey([...keyring.keys, ...remoteKeys], bytes))) {
+      return { bytes, text: Buffer.from(bytes).toString('base64'), responses }
     }
-    throw new HearsayError('ERR_BAD_KEY', `no member has key ${isNamed ? key : fingerprint(parseKey(key))}`)
+    throw new HearsayError('ERR_BAD_KEY', `no member has key ${isFingerprint ? key : fingerprint(parseKey(key))}`)
   }
 
-  #assertEncrypted(): KeyKeeper {
-    const { keeper, node } = this.#parts
-    if (keeper !== undefined) return keeper
+  #assertEncrypted(): KeyringManager {
+    const { keyringManager, node } = this.#deps
+    if (keyringManager !== undefined) return keyringManager
     throw new HearsayError('ERR_UNSUPPORTED', `node ${node.name} has no keys: its cluster is not encrypted`)
   }
 }
 
-function optional(signal: AbortSignal | undefined): KeyOptions {
+function signalOption(signal: AbortSignal | undefined): KeyOptions {
   return signal === undefined ? {} : { signal }
 }
 
-function namesOf(answers: Answers, is: (answer: KeyAnswer) => boolean): string[] {
-  return [...answers].filter(([, answer]) => answer !== undefined && is(answer)).map(([name]) => name)
+function memberNames(responses: KeyResponses, predicate: (response: KeyResponse) => boolean): string[] {
+  return [...responses].filter(([, response]) => response !== undefined && predicate(response)).map(([name]) => name)
 }
 
-function bytesOf(text: string): Uint8Array {
+function fromBase64(text: string): Uint8Array {
   return Buffer.from(text, 'base64')
 }
 
-function report(answers: Answers, reveal = false): KeyReport {
-  const heard = [...answers.values()].filter((answer) => answer !== undefined)
-  const nameOf = (text: string): string => (reveal ? text : fingerprint(bytesOf(text)))
+function toReport(responses: KeyResponses, reveal = false): KeyReport {
+  const received = [...responses.values()].filter((response) => response !== undefined)
+  const label = (text: string): string => (reveal ? text : fingerprint(fromBase64(text)))
   return {
-    answered: heard.length,
-    expected: answers.size,
-    errors: faultsOf(answers),
-    keys: counts(heard.flatMap(({ keys }) => keys).map(nameOf)),
-    primaryKeys: counts(heard.flatMap(({ primaryKey }) => (primaryKey === '' ? [] : nameOf(primaryKey)))),
+    answered: received.length,
+    expected: responses.size,
+    errors: errorsByMember(responses),
+    keys: countByName(received.flatMap(({ keys }) => keys).map(label)),
+    primaryKeys: countByName(received.flatMap(({ primaryKey }) => (primaryKey === '' ? [] : label(primaryKey)))),
   }
 }
 
-function counts(names: readonly string[]): Record<string, number> {
+function countByName(names: readonly string[]): Record<string, number> {
   const numbers = new Map<string, number>()
   for (const name of names) numbers.set(name, (numbers.get(name) ?? 0) + 1)
   return Object.fromEntries([...numbers].toSorted(([, a], [, b]) => b - a))

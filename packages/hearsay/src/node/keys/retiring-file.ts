@@ -5,14 +5,19 @@ import { fileError } from '../payloads/file-error.ts'
 import type { RetiringKeys } from './key-api.ts'
 import { writeSecretFile } from './secret-file.ts'
 
-/** Where it stands which keys of a keyring file are to go. It holds no secrets, only fingerprints. */
-function pathBeside(keyFile: string): string {
+/**
+ * Returns the path of the file that lists a keyring's deprecated keys. The file contains only fingerprints, no secrets.
+ */
+function retiringPath(keyFile: string): string {
   return `${keyFile}.retiring`
 }
 
-/** @returns undefined if no keys are to go. @throws HearsayError ERR_FILE */
+/**
+ * Reads the deprecation state, or returns `undefined` if there is none.
+ * @throws {HearsayError} `ERR_FILE`.
+ */
 export function readRetiring(keyFile: string): RetiringKeys | undefined {
-  const path = pathBeside(keyFile)
+  const path = retiringPath(keyFile)
   let value: unknown
   try {
     value = JSON.parse(readFileSync(path, 'utf8'))
@@ -22,12 +27,15 @@ export function readRetiring(keyFile: string): RetiringKeys | undefined {
   }
   if (isRetiring(value)) return value
   const advice = 'delete it, and remove old keys with "hearsay keys remove"'
-  throw new HearsayError('ERR_FILE', `${path} does not say which keys are to go: ${advice}`)
+  throw new HearsayError('ERR_FILE', `${path} is not a valid list of retiring keys: ${advice}`)
 }
 
-/** @param state undefined if none are to go any more. @throws HearsayError ERR_DISK_FULL, ERR_NO_SUCH_FILE, ERR_FILE */
+/**
+ * Writes the deprecation state, or deletes the file if `state` is `undefined`.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ */
 export async function writeRetiring(keyFile: string, state: RetiringKeys | undefined): Promise<void> {
-  const path = pathBeside(keyFile)
+  const path = retiringPath(keyFile)
   if (state !== undefined) return writeSecretFile(path, `${JSON.stringify(state, undefined, 2)}\n`)
   await rm(path, { force: true }).catch((error: unknown) => {
     throw fileError(error, path)

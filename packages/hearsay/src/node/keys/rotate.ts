@@ -2,70 +2,71 @@ import { randomBytes } from 'node:crypto'
 import { HearsayError } from '../errors.ts'
 import { fingerprint, parseKey } from '../keyring.ts'
 import type { RotateOptions, RotationStep } from './key-api.ts'
-import type { KeyKeeper } from './key-keeper.ts'
-import { type Answers, type AskingNode, faultOf, isLive, type KeySurvey } from './key-survey.ts'
-import { KEEP_MS, type Retirement } from './retirement.ts'
+import type { KeyringManager } from './keyring-manager.ts'
+import { type KeyResponses, type QueryingNode, responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import { DEFAULT_KEEP_MS, type KeyDeprecation } from './key-deprecation.ts'
 
 const KEY_BYTES = 32
 
-/** What a rotation works with. */
-export interface RotationParts {
-  readonly node: AskingNode
-  readonly survey: KeySurvey
-  readonly keeper: KeyKeeper
-  readonly retirement: Retirement
+/** The dependencies of {@link rotate}. */
+export interface RotationDeps {
+  readonly node: QueryingNode
+  readonly client: KeyQueryClient
+  readonly keyringManager: KeyringManager
+  readonly deprecation: KeyDeprecation
 }
 
 /**
- * Gives the cluster another key, so that nobody is cut off at any moment: all can read it before anybody uses it, and all
- * use it before the old one goes.
- * @throws HearsayError ERR_UNAVAILABLE, naming them, if not all live members can read the new key: then nothing has changed
+ * Rotates the cluster's key without disconnecting any member: every member installs the new key before any member uses
+ * it, and every member uses it before the old key is removed.
+ * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member fails to install the key. The
+ *   installation is then rolled back.
  */
 export async function* rotate(
-  parts: RotationParts,
-  { signal, key: given = randomBytes(KEY_BYTES), keepMs = KEEP_MS }: RotateOptions,
+  deps: RotationDeps,
+  { signal, key: keyInput = randomBytes(KEY_BYTES), keepMs = DEFAULT_KEEP_MS }: RotateOptions,
 ): AsyncGenerator<RotationStep, void, undefined> {
-  const { node, survey, keeper, retirement } = parts
-  const [old] = keeper.keyring.keys as [Uint8Array]
-  const key = parseKey(given)
-  const until = signal === undefined ? {} : { signal }
-  const installed = await survey.ask('install', key, until)
-  await assertInstalled(parts, key, installed)
+  const { node, client, keyringManager, deprecation } = deps
+  const [old] = keyringManager.keyring.keys as [Uint8Array]
+  const key = parseKey(keyInput)
+  const signalOption = signal === undefined ? {} : { signal }
+  const installed = await client.send('install', key, signalOption)
+  await assertInstalled(deps, key, installed)
   yield { phase: 'installed', key: fingerprint(key), members: installed.size, awaited: [] }
   try {
-    const away = node.members().filter((member) => !isLive(member))
-    await retirement.begin(
+    const offline = node.members().filter((member) => !isLive(member))
+    await deprecation.begin(
       old,
-      away.map(({ name }) => name),
+      offline.map(({ name }) => name),
       keepMs,
     )
-    const used = await survey.ask('use', key, until)
-    await retirement.await(Object.keys(faultsOf(used)), keepMs)
-    yield { phase: 'used', key: fingerprint(key), members: used.size, awaited: awaitedBy(retirement) }
-    const removed = await retirement.finish()
+    const used = await client.send('use', key, signalOption)
+    await deprecation.addAwaited(Object.keys(errorsByMember(used)), keepMs)
+    yield { phase: 'used', key: fingerprint(key), members: used.size, awaited: awaitedBy(deprecation) }
+    const removed = await deprecation.finish()
     const phase = removed === undefined ? 'kept' : 'removed'
-    yield { phase, key: fingerprint(old), members: removed ?? 0, awaited: awaitedBy(retirement) }
+    yield { phase, key: fingerprint(old), members: removed ?? 0, awaited: awaitedBy(deprecation) }
   } finally {
-    retirement.resume()
+    deprecation.resume()
   }
 }
 
-/** What went wrong, by member. */
-export function faultsOf(answers: Answers): Record<string, string> {
-  const faults = [...answers].map(([name, answer]) => [name, faultOf(answer)] as const)
-  return Object.fromEntries(faults.filter((fault): fault is [string, string] => fault[1] !== undefined))
+/** Returns the error messages by member name. */
+export function errorsByMember(responses: KeyResponses): Record<string, string> {
+  const errors = [...responses].map(([name, response]) => [name, responseError(response)] as const)
+  return Object.fromEntries(errors.filter((error): error is [string, string] => error[1] !== undefined))
 }
 
-function awaitedBy({ state }: Retirement): readonly string[] {
+function awaitedBy({ state }: KeyDeprecation): readonly string[] {
   return Object.keys(state?.awaited ?? {}).toSorted()
 }
 
-/** Whoever cannot read the new key would be cut off by it, so it is taken back. */
-async function assertInstalled({ survey }: RotationParts, key: Uint8Array, answers: Answers): Promise<void> {
-  const faults = Object.entries(faultsOf(answers))
-  if (faults.length === 0) return
-  await survey.ask('remove', key, { tries: 1 })
-  const who = faults.map(([name, fault]) => `${name} ${fault}`).join('; ')
-  const all = `${answers.size - faults.length} of ${answers.size} members have the new key`
-  throw new HearsayError('ERR_UNAVAILABLE', `${all}, so the old one stays: ${who}`)
+/** Rolls the installation back if any member failed, since using the key would disconnect that member. */
+async function assertInstalled({ client }: RotationDeps, key: Uint8Array, responses: KeyResponses): Promise<void> {
+  const errors = Object.entries(errorsByMember(responses))
+  if (errors.length === 0) return
+  await client.send('remove', key, { tries: 1 })
+  const details = errors.map(([name, error]) => `${name} ${error}`).join('; ')
+  const summary = `${responses.size - errors.length} of ${responses.size} members have the new key`
+  throw new HearsayError('ERR_UNAVAILABLE', `${summary}, so the old key stays in use: ${details}`)
 }

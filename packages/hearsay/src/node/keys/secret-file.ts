@@ -3,27 +3,27 @@ import { dirname } from 'node:path'
 import { flushFolder } from '../flush-folder.ts'
 import { fileError } from '../payloads/file-error.ts'
 
-/** Nobody but the owner reads or writes it. */
+/** Read and write access for the owner only. */
 const MODE = 0o600
 
 /**
- * Writes a file that only its owner may read. Whatever happens meanwhile, there is the old text or the new one, whole.
- * @throws HearsayError ERR_DISK_FULL, ERR_NO_SUCH_FILE for its folder, ERR_FILE
+ * Atomically writes a file that only its owner can read.
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` if the directory does not exist, or `ERR_FILE`.
  */
 export async function writeSecretFile(path: string, text: string): Promise<void> {
-  const draft = `${path}.new`
+  const tempPath = `${path}.new`
   try {
-    await rm(draft, { force: true }) // of an earlier life, perhaps with another mode
-    await fill(await open(draft, 'wx', MODE), text)
-    await rename(draft, path)
+    await rm(tempPath, { force: true }) // a leftover from a previous run may have a different mode
+    await writeAndClose(await open(tempPath, 'wx', MODE), text)
+    await rename(tempPath, path)
     await flushFolder(dirname(path))
   } catch (error) {
-    await rm(draft, { force: true }).catch(() => {}) // the first fault is the one to tell
+    await rm(tempPath, { force: true }).catch(() => {}) // report the original error instead
     throw fileError(error, path)
   }
 }
 
-async function fill(file: FileHandle, text: string): Promise<void> {
+async function writeAndClose(file: FileHandle, text: string): Promise<void> {
   try {
     await file.writeFile(text)
     await file.sync()

@@ -1,19 +1,19 @@
 import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
 
-/** Buffers that are kept for the next chunk, at most: 2 MiB. */
-const MAX_KEPT = 32
+/** Maximum number of pooled buffers (2 MiB). */
+const MAX_POOLED = 32
 
-const kept: Uint8Array[] = []
+const pool: Uint8Array[] = []
 
 /**
- * Does something with a buffer that has room for a chunk, and is used again afterwards: so many new ones would keep the
- * collector busy with nothing else, and be in memory until it has found them.
+ * Calls `use` with a pooled chunk-sized buffer. Allocating one per chunk would keep the garbage collector busy and
+ * raise peak memory.
  */
 export async function withChunkBuffer<T>(use: (buffer: Uint8Array) => Promise<T>): Promise<T> {
-  const buffer = kept.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES)
+  const buffer = pool.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES)
   try {
     return await use(buffer)
   } finally {
-    if (kept.length < MAX_KEPT) kept.push(buffer)
+    if (pool.length < MAX_POOLED) pool.push(buffer)
   }
 }

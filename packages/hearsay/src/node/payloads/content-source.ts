@@ -5,10 +5,10 @@ import type { Runtime } from '../runtime.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
 import type { Content } from './content.ts'
 
-/** Is told what goes wrong when content is read for others. */
+/** Called when content cannot be read for a peer. */
 export type OnContentError = (content: Content, error: HearsayError) => void
 
-/** Gives the chunks of some content to other members, each when the link there has room. */
+/** Serves chunks to peers. A chunk is read only once the connection to the peer has drained. */
 export class ContentSource implements PartSource {
   readonly #runtime: Runtime
   readonly #content: Content
@@ -21,18 +21,18 @@ export class ContentSource implements PartSource {
   }
 
   read(chunk: number, to: PeerId, done: (bytes: Uint8Array | undefined) => void): void {
-    void this.#give(chunk, to, (bytes) => this.#runtime.run(() => done(bytes)))
+    void this.#serve(chunk, to, (bytes) => this.#runtime.run(() => done(bytes)))
   }
 
-  async #give(chunk: number, to: PeerId, give: (bytes: Uint8Array | undefined) => void): Promise<void> {
+  async #serve(chunk: number, to: PeerId, respond: (bytes: Uint8Array | undefined) => void): Promise<void> {
     try {
       await this.#runtime.drained(to)
       await withChunkBuffer(async (buffer) => {
-        give(await this.#runtime.outside(this.#content.read(chunk, buffer))) // a runtime makes its own bytes of them
+        respond(await this.#runtime.trackExternal(this.#content.read(chunk, buffer))) // the runtime copies the bytes
       })
     } catch (error) {
       this.#onError(this.#content, error as HearsayError)
-      give(undefined)
+      respond(undefined)
     }
   }
 }

@@ -1,20 +1,21 @@
 import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
 
-/** The bytes of a payload, wherever they lie. */
+/** The bytes of a payload, in memory or in a file. */
 export interface Content {
   readonly size: number
   /**
-   * A chunk.
-   * @param buffer that may be used for it
-   * @throws HearsayError ERR_FILE if it cannot be read, or is no longer what it was
+   * Reads a chunk.
+   *
+   * @param buffer - A buffer that the implementation may read into.
+   * @throws {HearsayError} `ERR_FILE` if the content cannot be read or has changed.
    */
   read(chunk: number, buffer: Uint8Array): Promise<Uint8Array>
-  /** Whether it is what lies there now, unchanged. */
+  /** Returns whether this content is the file at `path` and is unmodified. */
   isAt(path: string): Promise<boolean>
   close(): Promise<void>
 }
 
-/** A payload in memory. */
+/** Payload content held in memory. */
 export class BytesContent implements Content {
   readonly #bytes: Uint8Array
 

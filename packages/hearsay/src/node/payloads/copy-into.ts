@@ -1,19 +1,20 @@
 import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
 import { safely } from '../safely.ts'
-import type { Attempt } from './attempt.ts'
+import type { PayloadOperation } from './payload-operation.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
 import type { Content } from './content.ts'
 import type { FetchOptions } from './payload-api.ts'
 import { TargetFile } from './target-file.ts'
 
 /**
- * Writes a payload that is here already into one more file, unless it lies there.
- * @throws HearsayError ERR_DISK_FULL, ERR_NO_SUCH_FILE, ERR_FILE, and what ends the attempt
+ * Copies a payload that this node already has to another file. Does nothing if `path` is the shared file itself.
+ *
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`, `ERR_FILE`, or the error that canceled the operation.
  */
 export async function copyInto(
   path: string,
   content: Content,
-  attempt: Attempt,
+  operation: PayloadOperation,
   { onProgress }: FetchOptions,
 ): Promise<void> {
   if (await content.isAt(path)) return
@@ -22,7 +23,7 @@ export async function copyInto(
   try {
     await target.begin()
     for (let bytes = 0; bytes < size; bytes += CHUNK_BYTES) {
-      attempt.assertGoesOn()
+      operation.throwIfFailed()
       const chunk = bytes / CHUNK_BYTES
       await withChunkBuffer(async (buffer) => target.write(chunk, await content.read(chunk, buffer)))
       safely(() => onProgress?.({ size, bytes: Math.min(size, bytes + CHUNK_BYTES), fetched: 0 }))

@@ -1,15 +1,15 @@
 import { HearsayError, type HearsayErrorCode } from '../errors.ts'
 
-const KNOWN: Readonly<Record<string, readonly [HearsayErrorCode, string]>> = {
-  ENOENT: ['ERR_NO_SUCH_FILE', 'there is no such file or folder'],
-  ENOSPC: ['ERR_DISK_FULL', 'the disk is full; what is there already is kept, so make room and try again'],
-  EDQUOT: ['ERR_DISK_FULL', 'the quota is used up; what is there already is kept, so make room and try again'],
+const ERRORS_BY_ERRNO: Readonly<Record<string, readonly [HearsayErrorCode, string]>> = {
+  ENOENT: ['ERR_NO_SUCH_FILE', 'no such file or directory'],
+  ENOSPC: ['ERR_DISK_FULL', 'the disk is full; free up space and fetch again to resume'],
+  EDQUOT: ['ERR_DISK_FULL', 'the disk quota is exceeded; free up space and fetch again to resume'],
 }
 
-/** What the system says of a file, as an error of the API; the system's own is its cause. */
+/** Converts a file system error to a `HearsayError`, with the original error as its `cause`. */
 export function fileError(error: unknown, path: string): HearsayError {
   if (error instanceof HearsayError) return error
   const { code = '', message } = error as NodeJS.ErrnoException
-  const [ours, reason] = KNOWN[code] ?? ['ERR_FILE', message]
-  return new HearsayError(ours, `${path}: ${reason}`, { cause: error })
+  const [errorCode, reason] = ERRORS_BY_ERRNO[code] ?? ['ERR_FILE', message]
+  return new HearsayError(errorCode, `${path}: ${reason}`, { cause: error })
 }

@@ -1,42 +1,49 @@
-/** How far it is. */
+/** The progress of `node.share()` or `node.fetch()`. */
 export interface PayloadProgress {
-  /** Bytes of the whole payload. */
+  /** Total size of the payload, in bytes. */
   readonly size: number
-  /** Bytes that are here and checked. */
+  /** Bytes that are available locally and verified. */
   readonly bytes: number
-  /** Bytes of them that other members have sent since the call; the rest lay here already. */
+  /** The part of `bytes` that was downloaded during this call. The rest was already available locally. */
   readonly fetched: number
 }
 
-/** How to share a payload. */
+/** Options for `node.share()`. */
 export interface ShareOptions {
-  /** Ends it, whether it is still under way or offered already. */
+  /** Cancels the operation, or stops sharing the payload if the operation has completed. */
   readonly signal?: AbortSignal
-  /** Is told after each chunk of 64 KiB. */
+  /** Called after each 64 KiB chunk. */
   readonly onProgress?: (progress: PayloadProgress) => void
 }
 
-/** How to fetch a payload. */
+/** Options for `node.fetch()`. */
 export interface FetchOptions extends ShareOptions {
-  /** How long it may go without progress, also while nobody has it, ms. Default 60000. */
-  readonly patienceMs?: number
-  /** A payload of more bytes is refused. Default: none is, up to 110 GiB. */
+  /**
+   * How long the fetch may go without progress before it rejects with `ERR_UNAVAILABLE`, in milliseconds. Also applies
+   * while no member shares the payload. Default: 60000.
+   */
+  readonly idleTimeoutMs?: number
+  /**
+   * Rejects with `ERR_TOO_LARGE` if the payload is larger than this many bytes. Default: no limit other than the
+   * maximum payload size of 110 GiB.
+   */
   readonly maxBytes?: number
 }
 
-/** What large payloads have done since the node's start. */
+/** Statistics of large payload transfers. Counters are totals since the node started. */
 export interface PayloadStats {
-  /** Payloads that are offered now. */
+  /** Payloads currently being shared. */
   readonly offered: number
-  /** Payloads that are fetched now. */
+  /** Payloads currently being fetched. */
   readonly fetching: number
-  /** Parts, of up to 64 KiB, that were sent. */
+  /** Parts sent to peers. A part is up to 64 KiB. */
   readonly partsSent: number
+  /** Parts received and verified. */
   readonly partsReceived: number
-  /** Parts that had come already. */
+  /** Parts that were discarded as duplicates or were not needed. */
   readonly unwanted: number
-  /** Parts that were not what they should be. */
+  /** Parts that failed verification. */
   readonly bad: number
-  /** Parts that did not come in time, and were asked for elsewhere. */
+  /** Parts whose request timed out, so that they had to be requested again. */
   readonly stalled: number
 }

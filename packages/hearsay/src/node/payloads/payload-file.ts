@@ -4,13 +4,13 @@ import { HearsayError } from '../errors.ts'
 import type { Content } from './content.ts'
 import { fileError } from './file-error.ts'
 
-/** A payload in a file, or on its way into one. */
+/** Payload content in a file, either complete or still being written. */
 export class PayloadFile implements Content {
   readonly size: number
   readonly #path: string
   readonly #handle: FileHandle
-  /** When it was last changed, once it must stay as it is. */
-  #sealedAt: number | undefined
+  /** The modification time of the complete file, used to detect later changes. */
+  #finalMtime: number | undefined
 
   private constructor(path: string, size: number, handle: FileHandle) {
     this.#path = path
@@ -18,20 +18,28 @@ export class PayloadFile implements Content {
     this.#handle = handle
   }
 
-  /** A whole file, to be read, which must stay as it is. @throws HearsayError ERR_NO_SUCH_FILE, ERR_FILE */
+  /**
+   * Opens a complete file for reading. The file must not change afterwards.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
   static open(path: string): Promise<PayloadFile> {
     return withFile(path, 'r', async (handle) => {
       const status = await handle.stat()
-      if (!status.isFile()) throw new HearsayError('ERR_FILE', `${path} is no file`)
+      if (!status.isFile()) throw new HearsayError('ERR_FILE', `${path} is not a regular file`)
       const file = new PayloadFile(path, status.size, handle)
-      file.#sealedAt = status.mtimeMs
+      file.#finalMtime = status.mtimeMs
       return file
     })
   }
 
-  /** A file of this size, to be filled; what is there already stays. @throws HearsayError ERR_NO_SUCH_FILE, ERR_DISK_FULL, ERR_FILE */
-  static async fill(path: string, size: number): Promise<PayloadFile> {
-    await withFile(path, 'a', (handle) => handle.close()) // so that it is there
+  /**
+   * Opens or creates a file for writing and sets its size, keeping existing data.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
+   */
+  static async openForWriting(path: string, size: number): Promise<PayloadFile> {
+    await withFile(path, 'a', (handle) => handle.close()) // creates the file if it is missing
     return withFile(path, 'r+', async (handle) => {
       await handle.truncate(size)
       return new PayloadFile(path, size, handle)
@@ -42,15 +50,18 @@ export class PayloadFile implements Content {
     const start = chunk * CHUNK_BYTES
     const length = Math.min(CHUNK_BYTES, this.size - start)
     try {
-      const [{ bytesRead }, isSame] = await Promise.all([this.#handle.read(buffer, 0, length, start), this.#isSame()])
-      if (bytesRead < length || !isSame) throw this.#changed()
+      const [{ bytesRead }, isUnchanged] = await Promise.all([
+        this.#handle.read(buffer, 0, length, start),
+        this.#isUnchanged(),
+      ])
+      if (bytesRead < length || !isUnchanged) throw this.#changedError()
       return buffer.subarray(0, length)
     } catch (error) {
       throw fileError(error, this.#path)
     }
   }
 
-  /** @throws HearsayError ERR_DISK_FULL, ERR_FILE */
+  /** @throws {HearsayError} `ERR_DISK_FULL` or `ERR_FILE`. */
   async write(chunk: number, bytes: Uint8Array): Promise<void> {
     try {
       await this.#handle.write(bytes, 0, bytes.length, chunk * CHUNK_BYTES)
@@ -59,34 +70,34 @@ export class PayloadFile implements Content {
     }
   }
 
-  /** All is written: it is brought to the disk, else a power cut could leave a file that looks whole, and stays as it is. */
-  async seal(): Promise<void> {
+  /** Flushes the file, so that a power failure cannot leave one that only looks complete, and records its mtime. */
+  async finalize(): Promise<void> {
     await this.#handle.datasync()
-    this.#sealedAt = (await this.#handle.stat()).mtimeMs
+    this.#finalMtime = (await this.#handle.stat()).mtimeMs
   }
 
   async isAt(path: string): Promise<boolean> {
-    const [there, here] = await Promise.all([stat(path).catch(() => undefined), this.#handle.stat()])
-    return there?.ino === here.ino && there.dev === here.dev && there.mtimeMs === this.#sealedAt
+    const [atPath, opened] = await Promise.all([stat(path).catch(() => undefined), this.#handle.stat()])
+    return atPath?.ino === opened.ino && atPath.dev === opened.dev && atPath.mtimeMs === this.#finalMtime
   }
 
   close(): Promise<void> {
     return this.#handle.close()
   }
 
-  async #isSame(): Promise<boolean> {
-    return this.#sealedAt === undefined || (await this.#handle.stat()).mtimeMs === this.#sealedAt
+  async #isUnchanged(): Promise<boolean> {
+    return this.#finalMtime === undefined || (await this.#handle.stat()).mtimeMs === this.#finalMtime
   }
 
-  #changed(): HearsayError {
+  #changedError(): HearsayError {
     return new HearsayError(
       'ERR_FILE',
-      `${this.#path} was changed while it was shared: share it again, or a copy of it`,
+      `${this.#path} was modified while it was being shared: share it again, or share a copy`,
     )
   }
 }
 
-/** Opens a file for something, and closes it if that fails. */
+/** Opens a file and passes the handle to `use`. Closes the file only if `use` fails. */
 async function withFile<T>(path: string, flags: string, use: (handle: FileHandle) => Promise<T>): Promise<T> {
   let handle: FileHandle | undefined
   try {

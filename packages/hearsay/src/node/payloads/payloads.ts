@@ -1,66 +1,67 @@
 import { resolve } from 'node:path'
-import type { Event } from '../../core/event.ts'
-import type { Meetings } from '../../core/ports.ts'
+import type { LayerEvent } from '../../core/event.ts'
+import type { PeerDiscovery } from '../../core/ports.ts'
 import type { Stack } from '../../core/stack.ts'
 import { BULK_TAGS } from '../../core/tags.ts'
-import { Bulk, type BulkEvent, idOf, manifestOf, MAX_BYTES } from '../../protocols/dissemination/index.ts'
+import { Bulk, type BulkEvent, payloadId, createManifest, MAX_BYTES } from '../../protocols/dissemination/index.ts'
 import type { NodeWarning } from '../api.ts'
 import { HearsayError } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
 import { safely } from '../safely.ts'
-import { Attempt } from './attempt.ts'
+import { PayloadOperation } from './payload-operation.ts'
 import { hashChunks, sha256 } from './chunk-hashes.ts'
 import { BytesContent, type Content } from './content.ts'
 import { ContentSource } from './content-source.ts'
 import { copyInto } from './copy-into.ts'
 import { Download } from './download.ts'
-import { type Held, HeldPayloads } from './held-payloads.ts'
+import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
 import type { FetchOptions, PayloadStats, ShareOptions } from './payload-api.ts'
 import { PayloadFile } from './payload-file.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
-/** Payloads that a node offers and fetches at a time: each takes an open file, and a word to three members twice a minute. */
+/**
+ * Maximum number of payloads shared or fetched at once. Each costs an open file and a message to three members every 30
+ * seconds.
+ */
 const MAX_PAYLOADS = 256
 const ID = /^[0-9a-f]{64}$/
 
-/** A payload that is fetched. */
+/** A fetch in progress. */
 interface Fetch {
   readonly download: Download
-  /** Resolves when it is over, one way or the other. */
-  readonly over: Promise<unknown>
+  /** Resolves when the fetch succeeds or fails. */
+  readonly settled: Promise<unknown>
 }
 
-/** The large payloads of a node: those that it has and gives to others, and those that it fetches. */
+/** Implements `node.share()` and `node.fetch()`. */
 export class Payloads {
   readonly #runtime: Runtime
   readonly #bulk: Bulk
-  readonly #held: HeldPayloads
+  readonly #local: LocalPayloads
   readonly #fetches = new Map<string, Fetch>()
-  /** What is under way. */
-  readonly #attempts = new Set<Attempt>()
-  /** Files that are being written. */
+  readonly #operations = new Set<PayloadOperation>()
+  /** Paths that a fetch is writing to. */
   readonly #targets = new Set<string>()
   #isClosed = false
 
-  constructor(stack: Stack, meetings: Meetings, runtime: Runtime, onWarning: (warning: NodeWarning) => void) {
+  constructor(stack: Stack, meetings: PeerDiscovery, runtime: Runtime, onWarning: (warning: NodeWarning) => void) {
     this.#runtime = runtime
     this.#bulk = stack.add(BULK_TAGS, (env) => new Bulk(env, meetings, sha256, { maxTransfers: MAX_PAYLOADS }))
-    this.#held = new HeldPayloads(runtime, this.#bulk, onWarning)
+    this.#local = new LocalPayloads(runtime, this.#bulk, onWarning)
   }
 
   stats(): PayloadStats {
-    return { offered: this.#held.size, fetching: this.#fetches.size, ...this.#bulk.counters }
+    return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#bulk.counters }
   }
 
-  /** What `node.share` does. */
   share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
-    return this.#try(options.signal, async (attempt) => {
+    return this.#run(options.signal, async (operation) => {
       const content =
         typeof source === 'string'
-          ? await this.#runtime.outside(PayloadFile.open(resolve(source)))
+          ? await this.#runtime.trackExternal(PayloadFile.open(resolve(source)))
           : new BytesContent(source)
       try {
-        return await this.#offer(content, attempt, options)
+        return await this.#offer(content, operation, options)
       } catch (error) {
         await content.close()
         throw error
@@ -68,84 +69,98 @@ export class Payloads {
     })
   }
 
-  /** What `node.fetch` does. */
   fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
-    return this.#try(options.signal, async (attempt) => {
+    return this.#run(options.signal, async (operation) => {
       if (!ID.test(id))
-        throw new HearsayError('ERR_BAD_OPTION', `"${id}" is no id of a payload: that is 64 digits 0-9a-f`)
+        throw new HearsayError(
+          'ERR_BAD_OPTION',
+          `invalid payload id "${id}": expected 64 lower-case hexadecimal digits`,
+        )
       const target = resolve(path)
       if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
       this.#targets.add(target)
       try {
-        return await this.#fetchInto(id, target, attempt, options)
+        return await this.#fetchInto(id, target, operation, options)
       } finally {
         this.#targets.delete(target)
       }
     })
   }
 
-  /** A fact from the stack. */
-  onEvent(event: Event): void {
-    const fact = event as BulkEvent
-    if (fact.type === 'bulk-found' || fact.type === 'bulk-done') this.#fetches.get(fact.key)?.download.onEvent(fact)
+  /** Handles an event from the protocol stack. */
+  onEvent(event: LayerEvent): void {
+    const bulkEvent = event as BulkEvent
+    if (bulkEvent.type === 'bulk-found' || bulkEvent.type === 'bulk-done')
+      this.#fetches.get(bulkEvent.key)?.download.onEvent(bulkEvent)
   }
 
-  /** Tells the others that this node goes. */
+  /** Notifies peers that this node is leaving. */
   leave(): void {
-    this.#held.leave()
+    this.#local.leave()
     for (const id of this.#fetches.keys()) this.#bulk.close(id)
   }
 
-  /** Ends what is under way, and lets go of all files. */
+  /** Cancels all operations and closes all files. */
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const attempt of this.#attempts) attempt.fail(closed())
-    await Promise.all([this.#held.close(), ...[...this.#fetches.values()].map(({ over }) => over)])
+    for (const operation of this.#operations) operation.fail(closedError())
+    await Promise.all([this.#local.close(), ...[...this.#fetches.values()].map(({ settled }) => settled)])
   }
 
-  /** Does something that ends early with its signal or the node. */
-  async #try<T>(signal: AbortSignal | undefined, action: (attempt: Attempt) => Promise<T>): Promise<T> {
-    if (this.#isClosed) throw closed()
-    const attempt = new Attempt(this.#runtime, signal)
-    this.#attempts.add(attempt)
+  /** Runs an operation that is canceled when the signal aborts or the node closes. */
+  async #run<T>(signal: AbortSignal | undefined, action: (operation: PayloadOperation) => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw closedError()
+    const operation = new PayloadOperation(this.#runtime, signal)
+    this.#operations.add(operation)
     try {
-      attempt.assertGoesOn()
-      return await action(attempt)
+      operation.throwIfFailed()
+      return await action(operation)
     } finally {
-      attempt.settle()
-      this.#attempts.delete(attempt)
+      operation.dispose()
+      this.#operations.delete(operation)
     }
   }
 
-  async #offer(content: Content, attempt: Attempt, { signal, onProgress }: ShareOptions): Promise<SharedPayload> {
+  async #offer(
+    content: Content,
+    operation: PayloadOperation,
+    { signal, onProgress }: ShareOptions,
+  ): Promise<SharedPayload> {
     const { size } = content
-    if (size > MAX_BYTES) throw new HearsayError('ERR_TOO_LARGE', `${size} bytes are over the limit of ${MAX_BYTES}`)
+    if (size > MAX_BYTES)
+      throw new HearsayError('ERR_TOO_LARGE', `the payload is ${size} bytes, which exceeds the limit of ${MAX_BYTES}`)
     const onStep = (bytes: number): void => {
-      attempt.assertGoesOn()
+      operation.throwIfFailed()
       safely(() => onProgress?.({ size, bytes, fetched: 0 }))
     }
-    const hashes = await this.#runtime.outside(hashChunks(content, onStep))
-    const manifest = manifestOf(size, hashes, sha256)
-    const id = idOf(manifest, sha256)
-    while (this.#fetches.has(id)) await attempt.until(this.#fetches.get(id)?.over)
-    const known = this.#held.get(id)
-    if (known !== undefined) {
-      const shared = this.#held.open(known, signal)
+    const hashes = await this.#runtime.trackExternal(hashChunks(content, onStep))
+    const manifest = createManifest(size, hashes, sha256)
+    const id = payloadId(manifest, sha256)
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    const existing = this.#local.get(id)
+    if (existing !== undefined) {
+      const shared = this.#local.open(existing, signal)
       await content.close()
       return shared
     }
-    this.#assertRoom()
-    const source = new ContentSource(this.#runtime, content, this.#held.onError)
+    this.#checkCapacity()
+    const source = new ContentSource(this.#runtime, content, this.#local.onError)
     this.#runtime.run(() => this.#bulk.offer(manifest, hashes, source))
-    return this.#held.open(this.#held.add(id, content), signal)
+    return this.#local.open(this.#local.add(id, content), signal)
   }
 
-  async #fetchInto(id: string, path: string, attempt: Attempt, options: FetchOptions): Promise<SharedPayload> {
-    while (this.#fetches.has(id)) await attempt.until(this.#fetches.get(id)?.over)
-    const known = this.#held.get(id)
-    const payload = this.#held.open(known ?? (await this.#download(id, path, attempt, options)), options.signal)
+  async #fetchInto(
+    id: string,
+    path: string,
+    operation: PayloadOperation,
+    options: FetchOptions,
+  ): Promise<SharedPayload> {
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    const existing = this.#local.get(id)
+    const payload = this.#local.open(existing ?? (await this.#download(id, path, operation, options)), options.signal)
     try {
-      if (known !== undefined) await this.#runtime.outside(copyInto(path, known.content, attempt, options))
+      if (existing !== undefined)
+        await this.#runtime.trackExternal(copyInto(path, existing.content, operation, options))
       return payload
     } catch (error) {
       await payload.close()
@@ -153,24 +168,32 @@ export class Payloads {
     }
   }
 
-  #download(id: string, path: string, attempt: Attempt, options: FetchOptions): Promise<Held> {
-    this.#assertRoom()
-    const onReadError = this.#held.onError
-    const download = new Download({ id, path, options, attempt, runtime: this.#runtime, bulk: this.#bulk, onReadError })
+  #download(id: string, path: string, operation: PayloadOperation, options: FetchOptions): Promise<LocalPayload> {
+    this.#checkCapacity()
+    const onReadError = this.#local.onError
+    const download = new Download({
+      id,
+      path,
+      options,
+      operation,
+      runtime: this.#runtime,
+      bulk: this.#bulk,
+      onReadError,
+    })
     const running = download
       .run()
-      .then((content) => this.#held.add(id, content))
+      .then((content) => this.#local.add(id, content))
       .finally(() => this.#fetches.delete(id))
-    this.#fetches.set(id, { download, over: running.catch(() => {}) })
+    this.#fetches.set(id, { download, settled: running.catch(() => {}) })
     return running
   }
 
-  #assertRoom(): void {
-    if (this.#held.size + this.#fetches.size < MAX_PAYLOADS) return
-    throw new HearsayError('ERR_BUSY', `more than ${MAX_PAYLOADS} payloads at a time: close some`)
+  #checkCapacity(): void {
+    if (this.#local.size + this.#fetches.size < MAX_PAYLOADS) return
+    throw new HearsayError('ERR_BUSY', `more than ${MAX_PAYLOADS} payloads are open: close some first`)
   }
 }
 
-function closed(): HearsayError {
+function closedError(): HearsayError {
   return new HearsayError('ERR_CLOSED', 'the node is closed')
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { TargetFile } from './target-file.ts'
 
-it('a file for which there is no room is refused before anything is written', async () => {
+it('rejects a file that does not fit on the disk before writing anything', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-target-'))
   const target = new TargetFile(join(folder, 'x'), 2 ** 52)
   await expect(target.begin()).rejects.toMatchObject({ code: 'ERR_DISK_FULL' })

@@ -3,22 +3,22 @@ import { rename, stat, statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { HASH_BYTES } from '../../protocols/dissemination/index.ts'
 import { HearsayError } from '../errors.ts'
-import { hashChunks, sameChunks } from './chunk-hashes.ts'
+import { hashChunks, matchingChunks } from './chunk-hashes.ts'
 import type { Content } from './content.ts'
 import { fileError } from './file-error.ts'
 import { PayloadFile } from './payload-file.ts'
 
 /**
- * Where a payload that is fetched goes: a file beside the wanted one, with ".part" behind its name, that takes its place
- * when it is whole. What an earlier try has left there is found by its hashes, so that nothing else need be kept.
+ * The destination of a fetch. Data is written to `<path>.part`, which is renamed to `path` once it is complete. Chunks
+ * left by an earlier attempt are recognized by their hashes, so resuming needs no other state.
  */
 export class TargetFile implements Content {
   readonly size: number
   readonly #path: string
   #file: PayloadFile | undefined
-  /** Resolves when what lay there has been looked through. */
+  /** Resolves when existing data has been scanned. */
   #resuming: Promise<number[]> | undefined
-  #isThere = false
+  #isComplete = false
 
   constructor(path: string, size: number) {
     this.#path = path
@@ -26,20 +26,25 @@ export class TargetFile implements Content {
   }
 
   /**
-   * Opens what is there already.
-   * @param hashes that the chunks must have
-   * @param onStep if it throws, that is the end
-   * @returns the chunks that are good. @throws HearsayError ERR_NO_SUCH_FILE, ERR_DISK_FULL, ERR_FILE
+   * Opens the file and returns the indexes of the chunks that are already valid.
+   *
+   * @param hashes - The expected hashes of all chunks.
+   * @param onStep - Called after each chunk. Throw from it to cancel.
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
    */
   resume(hashes: Uint8Array, onStep: () => void): Promise<number[]> {
     this.#resuming = this.#resume(hashes, onStep)
     return this.#resuming
   }
 
-  /** Opens the file, to be filled. @throws HearsayError ERR_NO_SUCH_FILE, ERR_DISK_FULL, ERR_FILE */
+  /**
+   * Opens the partial file for writing.
+   *
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
+   */
   async begin(): Promise<void> {
-    await this.#assertRoom()
-    this.#file = await PayloadFile.fill(this.#part, this.size)
+    await this.#checkFreeSpace()
+    this.#file = await PayloadFile.openForWriting(this.#partPath, this.size)
   }
 
   read(chunk: number, buffer: Uint8Array): Promise<Uint8Array> {
@@ -54,23 +59,27 @@ export class TargetFile implements Content {
     return this.#opened.isAt(path)
   }
 
-  /** All is there: the file gets its name. @throws HearsayError ERR_DISK_FULL, ERR_FILE */
+  /**
+   * Flushes the complete file and renames it to its final path.
+   *
+   * @throws {HearsayError} `ERR_DISK_FULL` or `ERR_FILE`.
+   */
   async finish(): Promise<void> {
-    if (this.#isThere) return
+    if (this.#isComplete) return
     try {
-      await this.#opened.seal()
-      await rename(this.#part, this.#path)
+      await this.#opened.finalize()
+      await rename(this.#partPath, this.#path)
     } catch (error) {
       throw fileError(error, this.#path)
     }
   }
 
   async close(): Promise<void> {
-    await this.#resuming?.catch(() => {}) // which may be about to open it
+    await this.#resuming?.catch(() => {}) // it may be about to open the file
     await this.#file?.close()
   }
 
-  get #part(): string {
+  get #partPath(): string {
     return `${this.#path}.part`
   }
 
@@ -80,39 +89,39 @@ export class TargetFile implements Content {
   }
 
   async #resume(hashes: Uint8Array, onStep: () => void): Promise<number[]> {
-    const there = await statusOf(this.#path)
-    if (there?.isFile() === false) throw new HearsayError('ERR_FILE', `${this.#path} is there, and is no file`)
-    if (there?.size === this.size) {
-      this.#file = await PayloadFile.open(this.#path) // perhaps an earlier life came to its end
-      const good = sameChunks(await hashChunks(this.#file, onStep), hashes)
-      this.#isThere = good.length * HASH_BYTES === hashes.length
-      if (this.#isThere) return good
+    const existing = await statIfExists(this.#path)
+    if (existing?.isFile() === false)
+      throw new HearsayError('ERR_FILE', `${this.#path} exists and is not a regular file`)
+    if (existing?.size === this.size) {
+      this.#file = await PayloadFile.open(this.#path) // an earlier fetch may have completed
+      const valid = matchingChunks(await hashChunks(this.#file, onStep), hashes)
+      this.#isComplete = valid.length * HASH_BYTES === hashes.length
+      if (this.#isComplete) return valid
       await this.#file.close()
     }
-    const isNew = (await statusOf(this.#part)) === undefined
+    const isNew = (await statIfExists(this.#partPath)) === undefined
     await this.begin()
-    return isNew ? [] : sameChunks(await hashChunks(this, onStep), hashes)
+    return isNew ? [] : matchingChunks(await hashChunks(this, onStep), hashes)
   }
 
-  /** Who lacks room is told before the disk is full. */
-  async #assertRoom(): Promise<void> {
-    const disk = await statfs(dirname(this.#path)).catch(() => undefined) // what is wrong is told when the file is opened
+  /** Fails early if the payload will not fit on the disk. */
+  async #checkFreeSpace(): Promise<void> {
+    const disk = await statfs(dirname(this.#path)).catch(() => undefined) // opening the file reports the error
     if (disk === undefined) return
-    const taken = BLOCK_BYTES * ((await statusOf(this.#part))?.blocks ?? 0)
-    const room = disk.bavail * disk.bsize + taken
-    if (room >= this.size) return
-    const advice = 'make room and try again'
+    const allocated = BLOCK_BYTES * ((await statIfExists(this.#partPath))?.blocks ?? 0)
+    const available = disk.bavail * disk.bsize + allocated
+    if (available >= this.size) return
+    const advice = 'free up space and try again'
     throw new HearsayError(
       'ERR_DISK_FULL',
-      `${this.#path} takes ${this.size} bytes, there is room for ${room}: ${advice}`,
+      `${this.#path} needs ${this.size} bytes, but only ${available} are available: ${advice}`,
     )
   }
 }
 
-/** What a file's blocks are counted in. */
+/** The unit of `Stats.blocks`. */
 const BLOCK_BYTES = 512
 
-/** Undefined if there is nothing. */
-function statusOf(path: string): Promise<Stats | undefined> {
+function statIfExists(path: string): Promise<Stats | undefined> {
   return stat(path).catch(() => undefined)
 }

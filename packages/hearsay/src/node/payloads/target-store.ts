@@ -1,37 +1,43 @@
 import { CHUNK_BYTES, type PartStore } from '../../protocols/dissemination/index.ts'
 import type { HearsayError } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
-import type { Attempt } from './attempt.ts'
+import type { PayloadOperation } from './payload-operation.ts'
 import { ContentSource, type OnContentError } from './content-source.ts'
 import type { TargetFile } from './target-file.ts'
 
-/** What a store tells: bytes that are here and checked, and those of them that have come now. */
+/** Progress callback: the bytes verified locally, and how many of them were downloaded during this call. */
 export type OnBytes = (bytes: number, fetched: number) => void
 
-/** Puts chunks into a file as they come, and gives them to others meanwhile. */
+/** Writes downloaded chunks to the target file and serves them to peers during the download. */
 export class TargetStore extends ContentSource implements PartStore {
   readonly #runtime: Runtime
   readonly #target: TargetFile
-  readonly #attempt: Attempt
+  readonly #operation: PayloadOperation
   readonly #onBytes: OnBytes
   #bytes = 0
   #fetched = 0
 
   /**
-   * @param attempt fails with what goes wrong with the file
-   * @param onReadError is told what goes wrong when others are given something
+   * @param operation - Failed if the file cannot be scanned or written.
+   * @param onReadError - Called when a chunk cannot be read for a peer.
    */
-  constructor(runtime: Runtime, target: TargetFile, attempt: Attempt, onBytes: OnBytes, onReadError: OnContentError) {
+  constructor(
+    runtime: Runtime,
+    target: TargetFile,
+    operation: PayloadOperation,
+    onBytes: OnBytes,
+    onReadError: OnContentError,
+  ) {
     super(runtime, target, onReadError)
     this.#runtime = runtime
     this.#target = target
-    this.#attempt = attempt
+    this.#operation = operation
     this.#onBytes = onBytes
   }
 
   check(hashes: Uint8Array, done: (chunks: Iterable<number>) => void): void {
-    const looking = this.#target.resume(hashes, () => this.#attempt.assertGoesOn())
-    this.#after(looking, (chunks) => {
+    const scan = this.#target.resume(hashes, () => this.#operation.throwIfFailed())
+    this.#whenDone(scan, (chunks) => {
       const { size } = this.#target
       const bytes = chunks.reduce((sum, chunk) => sum + Math.min(CHUNK_BYTES, size - chunk * CHUNK_BYTES), 0)
       this.#count(bytes, 0)
@@ -40,16 +46,16 @@ export class TargetStore extends ContentSource implements PartStore {
   }
 
   write(chunk: number, bytes: Uint8Array, done: () => void): void {
-    this.#after(this.#target.write(chunk, bytes), () => {
+    this.#whenDone(this.#target.write(chunk, bytes), () => {
       this.#count(bytes.length, bytes.length)
       done()
     })
   }
 
-  #after<T>(work: Promise<T>, then: (result: T) => void): void {
-    this.#runtime.outside(this.#attempt.during(work)).then(
+  #whenDone<T>(work: Promise<T>, then: (result: T) => void): void {
+    this.#runtime.trackExternal(this.#operation.track(work)).then(
       (result) => this.#runtime.run(() => then(result)),
-      (error) => this.#attempt.fail(error as HearsayError),
+      (error) => this.#operation.fail(error as HearsayError),
     )
   }
 

@@ -1,40 +1,40 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** Between being asked to end and being ended, ms. Our choice. */
+/** The delay between SIGTERM and SIGKILL, in milliseconds. */
 const GRACE_MS = 3000
-const LOOK_MS = 20
+const POLL_INTERVAL_MS = 20
 
-/** A program and all that it has started, as far as they have not gone their own way (`setsid`). */
+/** A program and its descendants, except those that left the group with `setsid`. */
 export class ProcessGroup {
   readonly #id: number
-  #ending: Promise<void> | undefined
+  #termination: Promise<void> | undefined
 
-  /** @param id of the process that leads it */
+  /** @param id - The pid of the group leader. */
   constructor(id: number) {
     this.#id = id
   }
 
-  /** Whether anybody is still there after so many milliseconds. Answers at once when nobody is. */
-  async lasts(ms: number): Promise<boolean> {
-    const until = performance.now() + ms
+  /** Resolves to whether any process is still running after `ms` milliseconds. Resolves early if all have exited. */
+  async isRunningAfter(ms: number): Promise<boolean> {
+    const deadline = performance.now() + ms
     while (this.#send(0)) {
-      if (performance.now() >= until) return true
-      await sleep(LOOK_MS)
+      if (performance.now() >= deadline) return true
+      await sleep(POLL_INTERVAL_MS)
     }
     return false
   }
 
-  /** Asks all to end (SIGTERM), and ends those who do not (SIGKILL). */
-  end(): Promise<void> {
-    this.#ending ??= this.#end()
-    return this.#ending
+  /** Sends SIGTERM to the group, then SIGKILL if it outlives the grace period. */
+  terminate(): Promise<void> {
+    this.#termination ??= this.#terminate()
+    return this.#termination
   }
 
-  async #end(): Promise<void> {
-    if (this.#send('SIGTERM') && (await this.lasts(GRACE_MS))) this.#send('SIGKILL')
+  async #terminate(): Promise<void> {
+    if (this.#send('SIGTERM') && (await this.isRunningAfter(GRACE_MS))) this.#send('SIGKILL')
   }
 
-  /** @returns whether there was anybody to get it */
+  /** Signals the group and returns whether any process received the signal. */
   #send(signal: NodeJS.Signals | 0): boolean {
     try {
       return process.kill(-this.#id, signal)

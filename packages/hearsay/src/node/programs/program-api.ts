@@ -1,31 +1,37 @@
-/** What to run, and for how long. */
+/** Options for running a child process. */
 export interface ProgramOptions {
-  /** The program and its arguments. No shell reads them. */
+  /** The program and its arguments. They are not interpreted by a shell. */
   readonly command: readonly string[]
-  /** What it may read. */
+  /** The data for standard input. */
   readonly input?: string | Uint8Array
-  /** Default: that of this process. */
+  /** The environment. Default: `process.env`. */
   readonly env?: NodeJS.ProcessEnv
-  /** After so long it is ended, ms. */
+  /** How long the program may run before it is terminated, in milliseconds. */
   readonly timeoutMs: number
-  /** Ends it. */
+  /** Terminates the program when aborted. */
   readonly signal?: AbortSignal
 }
 
 /**
- * Why a program has not ended well: it could not be started; it said so by its exit code, or died of a signal; it took too
- * long; it wrote more than a mebibyte; it was gone, and what it had started was not; nobody wanted it any more.
+ * The reason a program failed:
+ *
+ * - `no-start`: it could not be spawned.
+ * - `exit`: it exited with a non-zero code or was killed by a signal.
+ * - `timeout`: it ran for longer than `timeoutMs`.
+ * - `flood`: it wrote more than 1 MiB of output.
+ * - `left-behind`: it exited while its child processes were still running.
+ * - `aborted`: the abort signal fired.
  */
-export type ProgramTrouble = 'no-start' | 'exit' | 'timeout' | 'flood' | 'left-behind' | 'aborted'
+export type ProgramFailure = 'no-start' | 'exit' | 'timeout' | 'flood' | 'left-behind' | 'aborted'
 
-/** What became of a program. */
+/** The outcome of running a program. */
 export interface ProgramResult {
-  readonly trouble: ProgramTrouble | undefined
-  /** Undefined if a signal ended it, or it never began. */
+  readonly failure: ProgramFailure | undefined
+  /** `undefined` if the program was killed by a signal or never started. */
   readonly exitCode: number | undefined
   readonly durationMs: number
-  /** The beginning of what it wrote to standard output, 64 KiB at most. */
+  /** The first 64 KiB of standard output. */
   readonly output: Uint8Array
-  /** The end of what it wrote to standard error, or why it could not be started. */
-  readonly complaint: string
+  /** The tail of standard error, or the reason the program could not be spawned. */
+  readonly stderr: string
 }

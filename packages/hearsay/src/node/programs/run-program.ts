@@ -3,18 +3,18 @@ import type { ProgramOptions, ProgramResult } from './program-api.ts'
 import { RunningProgram } from './running-program.ts'
 
 /**
- * Runs a program in a process group of its own. When the promise resolves, which it always does, nobody of the group is
- * left, and never is more kept of what they write than {@link ProgramResult} says.
+ * Runs a program in its own process group. Never rejects, and resolves only after the whole group has been terminated.
+ * Retained output is limited as described in {@link ProgramResult}.
  */
 export async function runProgram(options: ProgramOptions): Promise<ProgramResult> {
   const startedAt = performance.now()
   const outcome = await start(options).then(
     (child) => new RunningProgram(child).finish(options),
     (error: unknown) => ({
-      trouble: 'no-start' as const,
+      failure: 'no-start' as const,
       exitCode: undefined,
       output: new Uint8Array(0),
-      complaint: error instanceof Error ? error.message : String(error),
+      stderr: error instanceof Error ? error.message : String(error),
     }),
   )
   return { ...outcome, durationMs: performance.now() - startedAt }

@@ -3,7 +3,7 @@ import { virtualNetwork } from '../../testing/index.ts'
 import type { NodeWarning } from '../api.ts'
 import type { HearsayNode } from '../hearsay-node.ts'
 
-/** Four members, one of them "twin", and then another node of that name that joins. */
+/** Starts four members, one named "twin", and then joins a second node with that name. */
 async function withTwin(options: { serf?: { yieldsName: boolean } } = {}): Promise<{
   net: ReturnType<typeof virtualNetwork>
   first: HearsayNode
@@ -22,28 +22,30 @@ async function withTwin(options: { serf?: { yieldsName: boolean } } = {}): Promi
   return { net, first, second, others, lost }
 }
 
-describe('two nodes of one name', () => {
-  it('are one after two minutes: who came later closes, without making the other look gone', async () => {
+describe('name conflicts', () => {
+  it('close the later node after two minutes, and the first node stays alive', async () => {
     const { net, first, second, others, lost } = await withTwin()
     await net.advance(110_000)
     expect([first.isClosed, second.isClosed]).toEqual([false, false])
     await net.advance(60_000)
     expect([first.isClosed, second.isClosed]).toEqual([false, true])
     expect(lost.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/^3 of 3 members know twin at another address: this node closes; rename it$/),
+      expect.stringMatching(
+        /^3 of 3 members know twin at another address: this node is closing; give it a unique name$/,
+      ),
     ])
     expect(others.map((node) => node.member('twin'))).toEqual(
       others.map(() => expect.objectContaining({ status: 'alive', address: first.address })),
     )
   })
 
-  it('stay two if the later one is told to keep its name', async () => {
+  it('leave the later node running if yieldsName is false', async () => {
     const { net, second } = await withTwin({ serf: { yieldsName: false } })
     await net.advance(300_000)
     expect(second.isClosed).toBe(false)
   })
 
-  it('are one at once if the first was an earlier life of the second, which then stays', async () => {
+  it('let a restarted node keep the name of its previous instance', async () => {
     const { net, first, second, others } = await withTwin()
     await first.close()
     await net.advance(300_000)

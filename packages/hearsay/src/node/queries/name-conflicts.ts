@@ -2,34 +2,34 @@ import { encodeUtf8 } from '../../base/utf8.ts'
 import { decodeNameHolder } from '../../codec/index.ts'
 import type { NodeWarning } from '../api.ts'
 import type { Runtime } from '../runtime.ts'
-import { CONFLICT } from './internal-answers.ts'
+import { CONFLICT_QUERY } from './internal-query-handlers.ts'
 import type { NodeQueries } from './node-queries.ts'
 
 /**
- * How long a node that has lost a vote stays, ms. It may be a new life of the member that the others know: they find the
- * old one dead within half a minute, and forget it after another one, which memberlist does before it lets others have
- * the name.
+ * The delay between the two votes, in milliseconds. The loser may be a restarted instance of the member: peers need up
+ * to 30 seconds to mark the old instance failed, and memberlist waits another 30 seconds before it releases the name.
  */
-const PATIENCE_MS = 120_000
+const REVOTE_DELAY_MS = 120_000
 
 interface Vote {
-  readonly answers: number
-  /** How many of them know the name at this node's address. */
+  readonly responses: number
+  /** The number of responses that map the name to this node's address. */
   readonly own: number
 }
 
 /**
- * Two nodes of one name would accuse and refute each other for ever, so the members decide whose it is, as Serf has it.
- * Unlike Serf, a node that loses stays for a while and asks again, and one that nobody answers stays.
+ * Resolves name conflicts by a vote among the members, as Serf does. Otherwise two nodes with the same name would
+ * refute each other forever. Unlike in Serf, a node gives up its name only after losing a second vote, and keeps it if
+ * no member responds.
  */
 export class NameConflicts {
   readonly #node: { readonly name: string; readonly isClosed: boolean }
   readonly #runtime: Runtime
   readonly #queries: NodeQueries
   readonly #yieldName: (warning: NodeWarning) => void
-  #isSettling = false
+  #isResolving = false
 
-  /** @param yieldName is told why the node must give its name up */
+  /** @param yieldName - Called with the reason when the node must give up its name. */
   constructor(
     node: { readonly name: string; readonly isClosed: boolean },
     runtime: Runtime,
@@ -42,47 +42,51 @@ export class NameConflicts {
     this.#yieldName = yieldName
   }
 
-  /** Another address claims this node's name. */
+  /** Handles another address claiming this node's name. */
   onConflict(): void {
-    if (!this.#isSettling) void this.#settle()
+    if (!this.#isResolving) void this.#resolve()
   }
 
-  async #settle(): Promise<void> {
-    this.#isSettling = true
+  async #resolve(): Promise<void> {
+    this.#isResolving = true
     const first = await this.#vote()
-    await new Promise<void>((resolve) => this.#runtime.later(PATIENCE_MS, resolve))
+    await new Promise<void>((resolve) => this.#runtime.later(REVOTE_DELAY_MS, resolve))
     if (isLost(first) && !this.#node.isClosed) {
       const last = await this.#vote()
       if (isLost(last) && !this.#node.isClosed) this.#yieldName(this.#lostWarning(last))
     }
-    this.#isSettling = false
+    this.#isResolving = false
   }
 
   async #vote(): Promise<Vote> {
     const { env, book } = this.#runtime
-    let [answers, own] = [0, 0]
-    for await (const { payload } of this.#queries.askAny(CONFLICT, encodeUtf8(this.#node.name), { ack: false })) {
+    let [responses, own] = [0, 0]
+    for await (const { payload } of this.#queries.sendUnchecked(CONFLICT_QUERY, encodeUtf8(this.#node.name), {
+      ack: false,
+    })) {
       const holder = readHolder(payload)
       if (holder === undefined) continue
-      answers++
+      responses++
       if (book.intern(holder.ip, holder.port) === env.self) own++
     }
-    return { answers, own }
+    return { responses, own }
   }
 
-  #lostWarning({ answers, own }: Vote): NodeWarning {
+  #lostWarning({ responses, own }: Vote): NodeWarning {
     const { name } = this.#node
-    const message = `${answers - own} of ${answers} members know ${name} at another address: this node closes; rename it`
+    const message = `${responses - own} of ${responses} members know ${name} at another address: this node is closing; give it a unique name`
     return { code: 'ERR_NAME_LOST', message }
   }
 }
 
-/** A majority of the answers, as Serf counts it; without any there is nobody to believe. */
-function isLost({ answers, own }: Vote): boolean {
-  return answers > 0 && own < Math.floor(answers / 2) + 1
+/**
+ * Returns whether this node lacks a majority of the responses, as Serf counts it. A vote with no responses is not lost.
+ */
+function isLost({ responses, own }: Vote): boolean {
+  return responses > 0 && own < Math.floor(responses / 2) + 1
 }
 
-/** Undefined for members who know nobody of that name, and for what is no answer. */
+/** Returns `undefined` if the responder does not know the name or the response is malformed. */
 function readHolder(payload: Uint8Array): { readonly ip: Uint8Array; readonly port: number } | undefined {
   try {
     const holder = decodeNameHolder(payload)

@@ -1,36 +1,45 @@
-/** Whom a query asks, and for how long. */
+/** Options for `node.query()`. */
 export interface QueryOptions {
-  /** Only members of these names. */
+  /** Restricts the query to members with these names. */
   readonly nodes?: readonly string[]
-  /** Only members in whose tags these expressions match, by tag: `{ role: '^web' }`. RE2's syntax, as Serf has it. */
+  /**
+   * Restricts the query to members whose tags match these regular expressions, such as `{ role: '^web' }`. Uses RE2
+   * syntax, as Serf does.
+   */
   readonly tags?: Readonly<Record<string, string>>
-  /** Whether members say that they have the query, before they respond or if they never do. Default true. */
+  /** Whether members acknowledge receipt of the query, whether or not they respond. Default: `true`. */
   readonly ack?: boolean
-  /** Through how many others each answer is sent as well, for networks that lose much; up to 255. Default 0. */
+  /** The number of other members that also relay each response, up to 255. Useful on lossy networks. Default: 0. */
   readonly relay?: number
-  /** When answers come too late, ms, up to an hour. Default: Serf's, 3.2 s up to nine members in the profile `lan`. */
+  /**
+   * How long to wait for responses, in milliseconds, up to one hour. Default: as in Serf, 3.2 seconds for up to nine
+   * members with the `lan` profile.
+   */
   readonly timeoutMs?: number
-  /** Ends the query. */
+  /** Ends the query when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** A member's response, or its word that it has the query. */
+/** A member's acknowledgment of a query, or its response. */
 export interface QueryAnswer {
   readonly type: 'ack' | 'response'
   /** The member's name. */
   readonly from: string
   readonly payload: Uint8Array
-  /** After the query was sent, ms. */
+  /** The time since the query was sent, in milliseconds. */
   readonly afterMs: number
 }
 
-/** What became of a query. Each member that was asked stands in one of the other lists, by name. */
+/**
+ * The outcome of a query, as lists of member names. Each member in `asked` appears in exactly one of the other lists.
+ */
 export interface QuerySummary {
-  /** Live members for whom the query is, as far as this node knows their tags, and others that have answered. */
+  /** The live members that match the filters according to this node's member list, plus any others that replied. */
   readonly asked: readonly string[]
+  /** Members that responded. */
   readonly responded: readonly string[]
-  /** They have the query, but have not responded. */
+  /** Members that acknowledged the query but did not respond. */
   readonly acked: readonly string[]
-  /** Nothing came from them. */
+  /** Members that sent neither an acknowledgment nor a response. */
   readonly silent: readonly string[]
 }

@@ -1,24 +1,31 @@
-import { ownBytes } from '../own-bytes.ts'
+import { copyPayload } from '../copy-payload.ts'
 import type { Query } from '../../protocols/membership/serf/messages.ts'
 import { HearsayError } from '../errors.ts'
 
-/** What a query that has come needs of its node. */
+/** The node functions that a {@link ReceivedQuery} needs. */
 export interface Responder {
-  /** Milliseconds of the node's clock. */
+  /** Returns the node's clock, in milliseconds. */
   now(): number
-  /** @throws HearsayError ERR_TOO_LARGE, ERR_CLOSED */
+  /** @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_CLOSED`. */
   respond(payload: Uint8Array): void
 }
 
-/** A question of a member. Whoever has nothing to say lets it pass. */
+/**
+ * A query received from a member. Responding is optional.
+ *
+ * @example
+ * node.on('query', (query) => {
+ *  if (query.name === 'uptime') query.respond(String(process.uptime()))
+ * })
+ */
 export class ReceivedQuery {
-  /** Unique among the queries that reach this node. */
+  /** An id that is unique among the queries this node receives. */
   readonly id: string
   readonly name: string
   readonly payload: Uint8Array
-  /** Who asks, by name; empty for members older than Serf 0.9. */
+  /** The name of the sender. Empty if the sender runs a Serf version before 0.9. */
   readonly from: string
-  /** Lamport time of the query. */
+  /** The query's Lamport time. */
   readonly ltime: number
   readonly #deadline: number
   readonly #responder: Responder
@@ -35,23 +42,28 @@ export class ReceivedQuery {
     this.#responder = responder
   }
 
-  /** How long an answer is still waited for, ms; 0 when it is too late. */
+  /** The time left to respond, in milliseconds. 0 once the deadline has passed. */
   get remainingMs(): number {
     return Math.max(0, this.#deadline - this.#responder.now())
   }
 
   /**
-   * Answers, once.
-   * @throws HearsayError ERR_TOO_LATE when nobody waits any more, ERR_ANSWERED the second time, ERR_TOO_LARGE for more
-   *   than about 950 bytes, ERR_CLOSED
+   * Sends the response. A query can be responded to only once.
+   *
+   * @param payload - A string (sent as UTF-8) or bytes, up to about 950 bytes.
+   * @throws {HearsayError} `ERR_DEADLINE_EXCEEDED` after the deadline; `ERR_ALREADY_RESPONDED` on a second response; `ERR_TOO_LARGE` if
+   *   the payload exceeds the limit; `ERR_CLOSED` after `close()`.
+   * @example
+   * if (query.remainingMs > 0) query.respond('ok')
    */
   respond(payload: string | Uint8Array = ''): void {
-    if (this.#isAnswered) throw new HearsayError('ERR_ANSWERED', `query "${this.name}" was answered already`)
+    if (this.#isAnswered)
+      throw new HearsayError('ERR_ALREADY_RESPONDED', `query "${this.name}" has already been answered`)
     if (this.remainingMs === 0) {
-      const advice = 'ask with a longer timeout, or look at remainingMs'
-      throw new HearsayError('ERR_TOO_LATE', `nobody waits for an answer to query "${this.name}" any more: ${advice}`)
+      const advice = 'use a longer timeout, or check remainingMs before responding'
+      throw new HearsayError('ERR_DEADLINE_EXCEEDED', `the deadline of query "${this.name}" has passed: ${advice}`)
     }
-    this.#responder.respond(ownBytes(payload))
+    this.#responder.respond(copyPayload(payload))
     this.#isAnswered = true
   }
 }

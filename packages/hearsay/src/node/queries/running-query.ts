@@ -2,58 +2,63 @@ import { BoundedStream } from '../bounded-stream.ts'
 import type { QueryAnswer, QueryOptions, QuerySummary } from './query-api.ts'
 
 /**
- * A query under way: iterate over it for the answers as they come. It ends when every member that was asked has responded
- * or the time is over, and when you leave the loop.
+ * A query in progress. Iterate over it to receive acknowledgments and responses as they arrive. It ends when every
+ * recipient has responded, when it times out, or when you exit the loop.
+ *
+ * @example
+ * const query = node.query('uptime')
+ * for await (const { type, from } of query) console.log(type, from)
+ * const { silent } = await query.summary
  */
 export class RunningQuery extends BoundedStream<QueryAnswer> {
-  /** Who has answered and who has not, once it has ended. Never rejects. */
+  /** Resolves when the query ends, with the members that did and did not reply. Never rejects. */
   readonly summary: Promise<QuerySummary>
   readonly #asked: Set<string>
-  readonly #heard: Readonly<Record<QueryAnswer['type'], Set<string>>> = { ack: new Set(), response: new Set() }
-  readonly #last: QueryAnswer['type']
-  /** How many of them have given their last answer. */
+  readonly #received: Readonly<Record<QueryAnswer['type'], Set<string>>> = { ack: new Set(), response: new Set() }
+  readonly #finalType: QueryAnswer['type']
+  /** The number of recipients that have sent their final reply. */
   #done = 0
-  #settle: (summary: QuerySummary) => void = () => {}
+  #resolveSummary: (summary: QuerySummary) => void = () => {}
 
   /**
    * @internal
-   * @param last the answer after which nothing more comes from a member
+   * @param finalType - The type of the last reply expected from each member.
    */
   constructor(
     asked: readonly string[],
-    last: QueryAnswer['type'],
+    finalType: QueryAnswer['type'],
     { signal }: Pick<QueryOptions, 'signal'>,
     onEnd: () => void,
   ) {
-    super({ limit: Number.POSITIVE_INFINITY, ...(signal === undefined ? {} : { signal }) }, onEnd) // two each at most
+    super({ limit: Number.POSITIVE_INFINITY, ...(signal === undefined ? {} : { signal }) }, onEnd) // bounded by two replies per member
     this.summary = new Promise((resolve) => {
-      this.#settle = resolve
+      this.#resolveSummary = resolve
     })
     this.#asked = new Set(asked)
-    this.#last = last
+    this.#finalType = finalType
   }
 
   override end(): void {
     super.end()
-    this.#settle(this.#summarise())
+    this.#resolveSummary(this.#summarize())
   }
 
   /** @internal */
   override push(answer: QueryAnswer): void {
     const { type, from } = answer
-    this.#heard[type].add(from)
-    if (type === this.#last && this.#asked.has(from)) this.#done++
+    this.#received[type].add(from)
+    if (type === this.#finalType && this.#asked.has(from)) this.#done++
     super.push(answer)
     this.endIfDone()
   }
 
-  /** @internal ends it if nobody is left who could answer */
+  /** @internal Ends the query if every recipient has sent its final reply. */
   endIfDone(): void {
     if (this.#done === this.#asked.size) this.end()
   }
 
-  #summarise(): QuerySummary {
-    const { ack, response } = this.#heard
+  #summarize(): QuerySummary {
+    const { ack, response } = this.#received
     const asked = [...new Set([...this.#asked, ...ack, ...response])].toSorted()
     const responded = asked.filter((name) => response.has(name))
     const acked = asked.filter((name) => ack.has(name) && !response.has(name))

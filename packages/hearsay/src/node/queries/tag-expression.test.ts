@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { TagFilter } from '../../protocols/membership/serf/messages.ts'
-import { assertCheap, matchesExpression, matchesTags } from './tag-expression.ts'
+import { assertWithinStepLimit, matchesExpression, matchesTags } from './tag-expression.ts'
 
-describe('expressions for tags', () => {
-  it('match anywhere, in the syntax of Go’s RE2', () => {
+describe('tag expressions', () => {
+  it('match anywhere in the value, with RE2 syntax', () => {
     const cases: [expression: string, text: string, isSo: boolean][] = [
       ['web', 'my-web-1', true],
       ['^web$', 'my-web-1', false],
@@ -14,43 +14,45 @@ describe('expressions for tags', () => {
       ['(?P<zone>[ab])-\\d+', 'a-17', true],
       ['^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$', '0123abcd-0000-4000-8000-0123456789ab', true],
     ]
-    for (const [expression, text, isSo] of cases)
-      expect([expression, matchesExpression(expression, text)]).toEqual([expression, isSo])
+    for (const [expression, text, expected] of cases)
+      expect([expression, matchesExpression(expression, text)]).toEqual([expression, expected])
   })
 
-  it('say what is wrong with them, what RE2 leaves out too', () => {
+  it('throw on invalid syntax and on features that RE2 omits', () => {
     for (const expression of ['(', 'a**', 'a(?=b)', '(a)\\1', 'a{1001}']) {
       expect(() => matchesExpression(expression, 'a')).toThrow(/error parsing regexp/)
     }
   })
 
-  it('cannot keep a node busy: what backtracks for ever elsewhere is done in one pass', () => {
+  it('are not vulnerable to catastrophic backtracking', () => {
     const text = `${'a'.repeat(65_535)}b`
     for (const expression of ['(a+)+$', '(a|aa)+$', '(.*)(.*)(.*)(.*)x']) {
       expect(matchesExpression(expression, text)).toBe(false)
     }
   })
 
-  it('are refused before they become large programs, one by one and together', () => {
+  it('are rejected if they exceed the step limit, individually or combined', () => {
     const large = ['(a?b?c?){1000}', 'a{1000}b{1000}', '((a{10}b){10}c){10}', '(a{2,}){900,}', 'a'.repeat(1001)]
     for (const expression of large) {
-      expect(() => assertCheap([{ expression }])).toThrow('expressions may take 1000 steps in all: repeat less')
+      expect(() => assertWithinStepLimit([{ expression }])).toThrow(
+        'expressions are limited to 1000 steps in total: use fewer repetitions',
+      )
     }
-    const wanted = (count: number): TagFilter[] => {
+    const filters = (count: number): TagFilter[] => {
       return Array.from({ length: count }, () => ({ kind: 'tag', tag: 'a', expression: '' }))
     }
-    expect([1000, 1001].map((count) => matchesTags({}, wanted(count)))).toEqual([true, false])
+    expect([1000, 1001].map((count) => matchesTags({}, filters(count)))).toEqual([true, false])
   })
 
-  it('fit a tag that is not there as an empty text, and nothing if they cannot be read', () => {
-    const fits = (expression: string, tag = 'role'): boolean =>
+  it('treat a missing tag as empty, and never match if invalid', () => {
+    const matches = (expression: string, tag = 'role'): boolean =>
       matchesTags({ role: 'web' }, [{ kind: 'tag', tag, expression }])
-    expect([fits('^web$'), fits('db'), fits('('), fits('^$', 'other'), fits('^$', 'constructor')]).toEqual([
-      true,
-      false,
-      false,
-      true,
-      true,
-    ])
+    expect([
+      matches('^web$'),
+      matches('db'),
+      matches('('),
+      matches('^$', 'other'),
+      matches('^$', 'constructor'),
+    ]).toEqual([true, false, false, true, true])
   })
 })

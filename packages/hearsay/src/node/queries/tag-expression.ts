@@ -2,18 +2,19 @@ import { RE2JS } from 're2js'
 import type { TagFilter } from '../../protocols/membership/serf/messages.ts'
 
 /**
- * Steps that one character of a tag may cost for all filters of a query: expressions come from the network. RE2 takes
- * linear time, but repetitions are copies: `(a?b?c?){1000}` is a program of thousands of steps, while honest expressions
- * have a hundred. Measured, a thousand steps take some tens of milliseconds for the longest tag.
+ * The maximum matching cost per tag character, summed over a query's filters. The limit is needed because expressions
+ * come from the network. RE2 runs in linear time, but it expands counted repetitions: `(a?b?c?){1000}` compiles to
+ * thousands of steps, while typical expressions need about a hundred. A thousand steps were measured at tens of
+ * milliseconds for the longest tag.
  */
 const MAX_STEPS = 1000
 const REPETITION = /(\)?)\{(\d+)(?:,(\d*))?\}/g
 
-/** Whether expressions match in a node's tags; not if one cannot be read, or if they repeat too much. */
-export function matchesTags(tags: Readonly<Record<string, string>>, wanted: readonly TagFilter[]): boolean {
+/** Returns whether a node's tags match every filter. Returns `false` for invalid or overly complex expressions. */
+export function matchesTags(tags: Readonly<Record<string, string>>, filters: readonly TagFilter[]): boolean {
   try {
-    assertCheap(wanted)
-    return wanted.every(({ tag, expression }) => {
+    assertWithinStepLimit(filters)
+    return filters.every(({ tag, expression }) => {
       return matchesExpression(expression, Object.hasOwn(tags, tag) ? (tags[tag] as string) : '')
     })
   } catch {
@@ -21,34 +22,38 @@ export function matchesTags(tags: Readonly<Record<string, string>>, wanted: read
   }
 }
 
-/** Whether an expression matches somewhere in a text. @throws Error that says what is wrong with the expression */
+/** Returns whether an expression matches anywhere in a string. Throws if the expression is invalid. */
 export function matchesExpression(expression: string, text: string): boolean {
-  return expressionOf(expression)(text)
+  return compileExpression(expression)(text)
 }
 
-/** The same for many texts. @throws Error */
-export function expressionOf(expression: string): (text: string) => boolean {
+/** Compiles an expression to a reusable predicate. Throws if the expression is invalid. */
+export function compileExpression(expression: string): (text: string) => boolean {
   const compiled = RE2JS.compile(expression)
   return (text) => compiled.test(text)
 }
 
-/** @throws Error if filters would keep a node busy */
-export function assertCheap(wanted: readonly Pick<TagFilter, 'expression'>[]): void {
+/** Throws if the filters are too expensive to evaluate. */
+export function assertWithinStepLimit(filters: readonly Pick<TagFilter, 'expression'>[]): void {
   let steps = 0
-  for (const { expression } of wanted) {
-    steps += stepsOf(expression)
-    if (steps > MAX_STEPS) throw new Error(`expressions may take ${MAX_STEPS} steps in all: repeat less`)
+  for (const { expression } of filters) {
+    steps += estimateSteps(expression)
+    if (steps > MAX_STEPS)
+      throw new Error(`expressions are limited to ${MAX_STEPS} steps in total: use fewer repetitions`)
   }
 }
 
-/** At least the size of the program: what is repeated counts as often, a group with all that is in it. */
-function stepsOf(expression: string): number {
+/**
+ * Returns an upper bound on the size of the compiled program, counting repeated characters and groups once per
+ * repetition.
+ */
+function estimateSteps(expression: string): number {
   let [steps, factor] = [expression.length + 1, 1]
   if (steps > MAX_STEPS) return steps
-  for (const [, group, least, most] of expression.matchAll(REPETITION)) {
-    const count = Math.max(1, Number(most === undefined || most === '' ? least : most))
+  for (const [, group, min, max] of expression.matchAll(REPETITION)) {
+    const count = Math.max(1, Number(max === undefined || max === '' ? min : max))
     if (group === '')
-      steps += 2 * count // each copy that may be left out is a choice and a character
+      steps += 2 * count // each optional copy compiles to a branch and a character
     else factor *= count
   }
   return steps * factor

@@ -9,15 +9,15 @@ function former(): FormerMembers {
   return new FormerMembers(ADDRESSES, () => rng.next())
 }
 
-describe('the members of an earlier life', () => {
-  it('are asked three at a time, again and again, while the node is alone', () => {
+describe('FormerMembers', () => {
+  it('cycles through the addresses three at a time while the node is alone', () => {
     const members = former()
     const asked = [1, 2, 3, 4, 5].flatMap(() => members.next(undefined))
     expect(asked).toHaveLength(15)
     for (const address of ADDRESSES) expect(asked.filter((other) => other === address)).toHaveLength(3)
   })
 
-  it('are asked once each in a cluster, but for those that are there', () => {
+  it('returns each missing address once after the node has joined', () => {
     const members = former()
     const live = new Set(['b:1', 'd:1'])
     const asked = [1, 2, 3, 4].map(() => members.next(live))

@@ -1,33 +1,36 @@
 import { shuffle } from '../../base/rng.ts'
 
-/** Whom a node asks at once that has nobody: one of them will be there. */
-const AT_ONCE = 3
+/** The number of addresses that an isolated node tries at a time. */
+const BATCH_SIZE = 3
 
 /**
- * Where the members were that a node knew in an earlier life. While it is alone it asks a few at a time, again and again.
- * In a cluster it asks each that is not there once more: if all were restarted at one moment, the cluster may have begun
- * anew in parts.
+ * The addresses of the members that a node knew before it restarted. While the node is alone, it cycles through them a
+ * few at a time. Once it has joined, it tries each missing address once more, because a cluster that restarted all at
+ * once may have re-formed as separate groups.
  */
 export class FormerMembers {
   #addresses: readonly string[]
 
-  /** @param random 32 bits */
+  /** @param random - Returns 32 random bits. */
   constructor(addresses: Iterable<string>, random: () => number) {
-    const mixed = [...addresses]
-    shuffle(mixed, random) // members that come back together shall not all ask the same ones
-    this.#addresses = mixed
+    const shuffled = [...addresses]
+    shuffle(shuffled, random) // so that nodes restarting together do not all contact the same members
+    this.#addresses = shuffled
   }
 
   get isEmpty(): boolean {
     return this.#addresses.length === 0
   }
 
-  /** Whom to ask now. @param live addresses of live members, if there are others than this node */
+  /**
+   * Returns the addresses to try next.
+   * @param live - The addresses of the live members, or `undefined` if the node is alone.
+   */
   next(live: ReadonlySet<string> | undefined): readonly string[] {
-    const left = this.#addresses.filter((address) => live?.has(address) !== true)
-    const now = left.slice(0, live === undefined ? AT_ONCE : 1)
-    const later = left.slice(now.length)
-    this.#addresses = live === undefined ? [...later, ...now] : later
-    return now
+    const remaining = this.#addresses.filter((address) => live?.has(address) !== true)
+    const batch = remaining.slice(0, live === undefined ? BATCH_SIZE : 1)
+    const rest = remaining.slice(batch.length)
+    this.#addresses = live === undefined ? [...rest, ...batch] : rest
+    return batch
   }
 }

@@ -2,33 +2,34 @@ import { readFileSync, statSync } from 'node:fs'
 import { HearsayError } from '../errors.ts'
 import { SnapshotState } from './snapshot-state.ts'
 
-/** That is half a million members; a wrong path must not fill the memory. */
+/** Enough for half a million members, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 64 << 20
 
 /**
- * Reads what an earlier life has left. What can be read counts: a line that was not written to its end is none.
- * @returns an empty state if there is no file
- * @throws HearsayError ERR_DAMAGED if the file holds something else, which must not be written over; whatever the system says
+ * Reads a snapshot file, skipping invalid lines and an incomplete last line. Returns an empty state if the file does
+ * not exist.
+ * @throws {HearsayError} `ERR_CORRUPT` if the file is not a snapshot, in which case it must not be overwritten. File
+ *   system errors are passed through.
  */
 export function readSnapshot(path: string, rejoins: boolean): SnapshotState {
   const state = new SnapshotState(rejoins)
   const lines = readText(path).split('\n')
-  lines.pop() // empty, or torn
-  const written = lines.filter((line) => line.replaceAll('\0', '').trim() !== '') // a power cut may leave zeros
+  lines.pop() // empty or incomplete
+  const written = lines.filter((line) => line.replaceAll('\0', '').trim() !== '') // a power failure can leave zero bytes
   const read = written.filter((line) => state.apply(line))
-  if (written.length > 0 && read.length === 0) throw notOurs(path, 'no line of it is one of a snapshot')
-  state.hasLeft = false // that was then
+  if (written.length > 0 && read.length === 0) throw notASnapshot(path, 'it contains no snapshot records')
+  state.hasLeft = false // the leave applied to the previous instance
   return state
 }
 
 function readText(path: string): string {
   const size = statSync(path, { throwIfNoEntry: false })?.size
   if (size === undefined) return ''
-  if (size > MAX_BYTES) throw notOurs(path, `it has ${size} bytes, and may have ${MAX_BYTES}`)
+  if (size > MAX_BYTES) throw notASnapshot(path, `it is ${size} bytes, the limit is ${MAX_BYTES}`)
   return readFileSync(path, 'utf8')
 }
 
-function notOurs(path: string, why: string): HearsayError {
-  const advice = 'nothing is written there: remove it, or give another file'
-  return new HearsayError('ERR_DAMAGED', `${path} is not a snapshot: ${why}; ${advice}`)
+function notASnapshot(path: string, reason: string): HearsayError {
+  const advice = 'the file will not be written: remove it, or choose another path'
+  return new HearsayError('ERR_CORRUPT', `${path} is not a snapshot: ${reason}; ${advice}`)
 }

@@ -13,15 +13,15 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-/** A file whose whole is what was appended last, and what it asked for. */
-class Setting {
+/** A snapshot file whose compacted state is the last appended line, with its callbacks recorded. */
+class Fixture {
   last = ''
   readonly failures: unknown[] = []
   retry: (() => void) | undefined
-  /** Done when all that was appended is written, or cannot be. */
+  /** Resolves when the current write has finished or failed. */
   work: Promise<unknown> = Promise.resolve()
   readonly file = new SnapshotFile(path, {
-    whole: () => `${this.last}\n`,
+    compactedText: () => `${this.last}\n`,
     later: (_delayMs, action) => {
       this.retry = action
       return () => (this.retry = undefined)
@@ -39,51 +39,51 @@ class Setting {
   }
 }
 
-describe('a snapshot file', () => {
-  it('is begun anew with a life, grows by lines, and is made short when it is long', async () => {
+describe('SnapshotFile', () => {
+  it('is rewritten on startup, grows by appending, and is compacted when large', async () => {
     writeFileSync(path, 'clock: 1\nclock: 2\ntor')
-    const setting = new Setting()
+    const fixture = new Fixture()
     for (const line of ['clock: 3', 'clock: 4']) {
-      setting.append(line)
-      await setting.work
+      fixture.append(line)
+      await fixture.work
     }
     const before = readFileSync(path, 'utf8')
     const long = 'x'.repeat(200_000)
     for (const line of [long, 'clock: 5']) {
-      setting.append(line)
-      await setting.work
+      fixture.append(line)
+      await fixture.work
     }
-    await setting.file.close()
+    await fixture.file.close()
     expect([before, readFileSync(path, 'utf8')]).toEqual(['clock: 3\nclock: 4\n', 'clock: 5\n'])
-    expect([readdirSync(folder), setting.failures]).toEqual([['snapshot'], []])
+    expect([readdirSync(folder), fixture.failures]).toEqual([['snapshot'], []])
   })
 
-  it('that cannot be written is tried again later, and says all then', async () => {
+  it('retries after a write failure with the full state', async () => {
     mkdirSync(path)
-    const setting = new Setting()
-    setting.append('clock: 1')
-    await setting.file.close()
-    const early = new Setting()
+    const fixture = new Fixture()
+    fixture.append('clock: 1')
+    await fixture.file.close()
+    const early = new Fixture()
     early.append('clock: 1')
     await early.work
     early.append('clock: 2')
     rmdirSync(path)
     early.retry?.()
     await early.file.close()
-    expect([setting.failures.length, early.failures.length]).toEqual([1, 1])
+    expect([fixture.failures.length, early.failures.length]).toEqual([1, 1])
     expect(readFileSync(path, 'utf8')).toBe('clock: 2\n')
   })
 })
 
-describe('reading a snapshot', () => {
-  it('takes what is whole: a torn line counts as none, nor do the zeros of a power cut', () => {
+describe('readSnapshot', () => {
+  it('skips an incomplete last line and zero bytes', () => {
     expect(readSnapshot(path, false).toText()).toContain('clock: 0\n')
     writeFileSync(path, 'alive: a 10.0.0.1:7946\nevent-clock: 12\n\0\0\0\nevent-clock: 13')
     const { alive, clocks } = readSnapshot(path, false)
     expect([[...alive], clocks['event-clock']]).toEqual([[['a', '10.0.0.1:7946']], 12])
   })
 
-  it('refuses a file that is something else', () => {
+  it('rejects a file that is not a snapshot', () => {
     writeFileSync(path, 'root:x:0:0:root:/root:/bin/bash\n')
     expect(() => readSnapshot(path, false)).toThrow('is not a snapshot')
   })

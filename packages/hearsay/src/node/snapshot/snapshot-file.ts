@@ -1,28 +1,31 @@
 import { type FileHandle, open, rename } from 'node:fs/promises'
 
-/** What a file needs of its node. */
+/** The node functions that a {@link SnapshotFile} needs. */
 export interface SnapshotContext {
-  /** The fewest lines that say all that was appended so far. */
-  whole(): string
+  /** Returns the current state as a minimal set of lines. */
+  compactedText(): string
   later(delayMs: number, action: () => void): () => void
-  /** Virtual time stands still meanwhile. */
+  /** Pauses virtual time while real I/O is pending. */
   outside<T>(work: Promise<T>): Promise<T>
   readonly onFailure: (reason: unknown) => void
 }
 
-/** A file is written anew when it is longer than this, and than twice what it would be then, bytes. Serf's threshold. */
-const MIN_LIMIT = 128 << 10
-/** After a failure nothing is written for so long, ms; as Serf. */
+/**
+ * The file is compacted when it exceeds both this many bytes and twice its last compacted size. The threshold is
+ * Serf's.
+ */
+const MIN_COMPACTION_BYTES = 128 << 10
+/** How long writing is suspended after a failure, in milliseconds, as in Serf. */
 const RECOVERY_MS = 30_000
 
 /**
- * A file that grows line by line and is written anew when it has become long, or when writing has failed. There is one
- * write at a time; what comes meanwhile goes with the next one, so that a slow disk stops nobody.
+ * An append-only file that is rewritten when it grows too large or after a write fails. One write is in flight at a
+ * time, and lines appended meanwhile are batched into the next, so a slow disk does not block the node.
  */
 export class SnapshotFile {
   readonly #path: string
   readonly #context: SnapshotContext
-  #waiting = ''
+  #pending = ''
   #handle: FileHandle | undefined
   #size = 0
   #limit = 0
@@ -36,12 +39,12 @@ export class SnapshotFile {
   }
 
   append(line: string): void {
-    if (this.#isFailing) return // it will be in the whole
-    this.#waiting += `${line}\n`
-    this.#begin()
+    if (this.#isFailing) return // the rewrite after recovery includes this line
+    this.#pending += `${line}\n`
+    this.#startWriting()
   }
 
-  /** Resolves when all is on the disk, or cannot be. */
+  /** Resolves once pending lines have been flushed to disk or have failed. */
   async close(): Promise<void> {
     await this.#writing
     this.#stopRecovery()
@@ -50,14 +53,14 @@ export class SnapshotFile {
     this.#handle = undefined
   }
 
-  #begin(): void {
+  #startWriting(): void {
     this.#writing ??= this.#context.outside(this.#writeAll())
   }
 
   async #writeAll(): Promise<void> {
     try {
       do await this.#write()
-      while (this.#waiting !== '')
+      while (this.#pending !== '')
     } catch (error) {
       await this.#fail(error)
     }
@@ -65,17 +68,17 @@ export class SnapshotFile {
   }
 
   async #write(): Promise<void> {
-    await Promise.resolve() // the rest of what happens in this moment goes along
-    const text = this.#waiting
-    this.#waiting = ''
+    await Promise.resolve() // batch the lines appended in the same tick
+    const text = this.#pending
+    this.#pending = ''
     if (this.#handle === undefined || this.#size > this.#limit) return this.#rewrite()
     await this.#handle.appendFile(text)
     this.#size += Buffer.byteLength(text)
   }
 
-  /** Whoever reads the file finds the old one or the new one. */
+  /** Replaces the file atomically with the compacted state. */
   async #rewrite(): Promise<void> {
-    const text = this.#context.whole()
+    const text = this.#context.compactedText()
     const temporary = `${this.#path}.compact`
     const handle = await open(temporary, 'w', 0o644)
     try {
@@ -89,20 +92,20 @@ export class SnapshotFile {
     await this.#handle?.close()
     this.#handle = handle
     this.#size = Buffer.byteLength(text)
-    this.#limit = Math.max(MIN_LIMIT, 2 * this.#size)
+    this.#limit = Math.max(MIN_COMPACTION_BYTES, 2 * this.#size)
   }
 
-  /** What is there may end within a line: the next try begins anew. */
+  /** Schedules a full rewrite, because the file may now end in a partial line. */
   async #fail(reason: unknown): Promise<void> {
     this.#isFailing = true
-    this.#waiting = ''
+    this.#pending = ''
     const handle = this.#handle
     this.#handle = undefined
-    await handle?.close().catch(() => {}) // the first failure is told
+    await handle?.close().catch(() => {}) // report the original error instead
     this.#context.onFailure(reason)
     this.#stopRecovery = this.#context.later(RECOVERY_MS, () => {
       this.#isFailing = false
-      this.#begin()
+      this.#startWriting()
     })
   }
 }

@@ -10,21 +10,21 @@ function stateOf(lines: readonly string[], rejoins = false): SnapshotState {
 
 const LINES = ['alive: web 1 10.0.0.1:7946', 'alive: db [::1]:7946', 'clock: 4', 'event-clock: 9', 'query-clock: 2']
 
-describe('the lines of a snapshot', () => {
-  it('say who is there, and which times were seen', () => {
+describe('SnapshotState', () => {
+  it('tracks live members and clocks', () => {
     const state = stateOf([...LINES, 'not-alive: db', 'event-clock: 10'])
     expect([...state.alive]).toEqual([['web 1', '10.0.0.1:7946']])
     expect(state.clocks).toEqual({ clock: 4, 'event-clock': 10, 'query-clock': 2 })
   })
 
-  it('are forgotten with a leave, unless the node is to go back', () => {
+  it('is cleared by a leave unless rejoins is set', () => {
     expect(stateOf([...LINES, 'leave']).toText()).toBe('clock: 0\nevent-clock: 0\nquery-clock: 0\nleave\n')
     expect(stateOf([...LINES, 'leave'], true).toText()).toBe([...LINES, 'leave', ''].join('\n'))
   })
 
-  it('are told from others', () => {
+  it('accepts valid lines only', () => {
     const state = new SnapshotState(false)
-    const known = ['# a remark', 'coordinate: {}', 'not-alive: nobody', 'alive: a 10.0.0.1:1']
+    const known = ['# a remark', 'coordinate: {}', 'not-alive: unknown', 'alive: a 10.0.0.1:1']
     const unknown = [
       '',
       'alive: a',
@@ -38,7 +38,7 @@ describe('the lines of a snapshot', () => {
     expect([...known, ...unknown].filter((line) => state.apply(line))).toEqual(known)
   })
 
-  it('are never an error, and say the same when they are written anew', () => {
+  it('never throws, and round-trips through toText()', () => {
     const word = fc.oneof(
       fc.constantFrom('alive: ', 'not-alive: ', 'clock: ', 'leave', ' ', '10.0.0.1:7946', '7'),
       fc.string(),

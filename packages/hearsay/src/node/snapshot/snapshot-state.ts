@@ -1,30 +1,30 @@
-import { LATEST_WITNESSED } from '../../base/lamport-clock.ts'
+import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
 import { parseAddress } from '../address.ts'
 
-/** The clocks, as Serf's file calls them. */
+/** The names of the Lamport clocks in Serf's snapshot format. */
 const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
-/** One of them. */
+/** The name of a Lamport clock in a snapshot. */
 export type ClockName = (typeof CLOCKS)[number]
 
 /**
- * What a node knows of its cluster, as lines say it one after another: Serf's format, so that either program can go on
- * from the file of the other. Source: the file that Serf 0.8 and 0.9 write.
+ * The cluster state that results from replaying a snapshot's lines. The format is that of Serf 0.8 and 0.9, so hearsay
+ * and Serf can read each other's snapshots.
  */
 export class SnapshotState {
-  /** Addresses, "host:port", of live members by name. */
+  /** The `host:port` addresses of live members, by name. */
   readonly alive: Map<string, string> = new Map()
-  /** The last time of each clock that was seen. */
+  /** The latest observed time of each clock. */
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
-  /** Whether the last thing that the node did was to leave. */
+  /** Whether the node has left the cluster. */
   hasLeft = false
   readonly #rejoins: boolean
 
-  /** @param rejoins whether what was known survives a leave */
+  /** @param rejoins - Whether the state is kept after a leave. */
   constructor(rejoins: boolean) {
     this.#rejoins = rejoins
   }
 
-  /** Takes a line over. @returns whether it is one that can be read */
+  /** Applies a line and returns whether it was valid. */
   apply(line: string): boolean {
     const colon = line.indexOf(': ')
     const [kind, rest] = colon < 0 ? [line, ''] : [line.slice(0, colon), line.slice(colon + 2)]
@@ -40,11 +40,11 @@ export class SnapshotState {
         this.#leave()
         return true
       default:
-        return kind === 'coordinate' || line.startsWith('#') // old files of Serf's have coordinates
+        return kind === 'coordinate' || line.startsWith('#') // older Serf snapshots contain coordinates
     }
   }
 
-  /** The fewest lines that say the same. */
+  /** Serializes the state as a minimal set of lines. */
   toText(): string {
     const members = [...this.alive].map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
@@ -52,7 +52,7 @@ export class SnapshotState {
   }
 
   #addAlive(rest: string): boolean {
-    const space = rest.lastIndexOf(' ') // a name may hold spaces
+    const space = rest.lastIndexOf(' ') // names may contain spaces
     if (space < 1 || !isAddress(rest.slice(space + 1))) return false
     this.alive.set(rest.slice(0, space), rest.slice(space + 1))
     return true
@@ -60,12 +60,12 @@ export class SnapshotState {
 
   #setClock(name: ClockName, text: string): boolean {
     const time = /^\d+$/.test(text) ? Number(text) : Number.NaN
-    if (!(time <= LATEST_WITNESSED)) return false
+    if (!(time <= MAX_WITNESSED_TIME)) return false
     this.clocks[name] = time
     return true
   }
 
-  /** Clocks go too: the next cluster may be another one, whose times are earlier. */
+  /** Also resets the clocks, because the node may next join a different cluster whose clocks are lower. */
   #leave(): void {
     this.hasLeft = true
     if (this.#rejoins) return

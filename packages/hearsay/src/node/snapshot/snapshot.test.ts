@@ -13,7 +13,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-/** A cluster of two, of whom b keeps a snapshot; both have seen an event. */
+/** Starts two nodes that have both seen one event. Node b keeps a snapshot. */
 async function pair(network: VirtualNetwork): Promise<readonly [HearsayNode, HearsayNode]> {
   const a = await network.createNode({ name: 'a' })
   const b = await network.createNode({ name: 'b', join: 'a', snapshot: path })
@@ -23,41 +23,41 @@ async function pair(network: VirtualNetwork): Promise<readonly [HearsayNode, Hea
   return [a, b]
 }
 
-/** A node's next life, and the events that it gets. */
-async function again(network: VirtualNetwork, rejoin = false): Promise<{ node: HearsayNode; heard: string[] }> {
-  const heard: string[] = []
+/** Restarts node b and records the events it receives. */
+async function restart(network: VirtualNetwork, rejoin = false): Promise<{ node: HearsayNode; events: string[] }> {
+  const events: string[] = []
   const node = await network.createNode({ name: 'b', snapshot: path, rejoin })
-  node.on('event', ({ name }) => heard.push(name))
+  node.on('event', ({ name }) => events.push(name))
   await network.advance(45_000)
-  return { node, heard }
+  return { node, events }
 }
 
 describe('a node with a snapshot', () => {
-  it('finds its cluster after a crash, gets what it has missed, and nothing twice', async () => {
+  it('rejoins after a crash and receives missed events without duplicates', async () => {
     const network = virtualNetwork()
     const [a, b] = await pair(network)
     await b.close()
     a.sendEvent('missed', '')
     await network.advance(1000)
-    const { node, heard } = await again(network)
-    expect([heard, node.member('a')?.status]).toEqual([['missed'], 'alive'])
+    const { node, events } = await restart(network)
+    expect([events, node.member('a')?.status]).toEqual([['missed'], 'alive'])
     expect(a.member('b')).toMatchObject({ status: 'alive', address: node.address })
   })
 
-  it('stays alone after a leave, unless it is told to go back', async () => {
+  it('stays alone after a leave unless rejoin is set', async () => {
     const network = virtualNetwork()
     const [, b] = await pair(network)
     await network.settle(b.leave())
     expect(readFileSync(path, 'utf8')).toMatch(/\nleave\n$/)
     const text = readFileSync(path)
-    const alone = await again(network)
+    const alone = await restart(network)
     await alone.node.close()
     writeFileSync(path, text)
-    const back = await again(network, true)
+    const back = await restart(network, true)
     expect([alone.node.members().length, back.node.members().length]).toEqual([1, 2])
   })
 
-  it('lives on, and warns, if the file cannot be written or is something else', async () => {
+  it('warns and keeps running if the file is unwritable or not a snapshot', async () => {
     const network = virtualNetwork()
     const warnings: string[] = []
     writeFileSync(path, 'precious\n')
@@ -68,7 +68,7 @@ describe('a node with a snapshot', () => {
     }
     expect(warnings).toEqual([
       expect.stringMatching(/^ERR_SNAPSHOT .* is not a snapshot/),
-      expect.stringMatching(/^ERR_SNAPSHOT .*nowhere.*there is no such file or folder/),
+      expect.stringMatching(/^ERR_SNAPSHOT .*nowhere.*no such file or directory/),
     ])
     expect(readFileSync(path, 'utf8')).toBe('precious\n')
   })

@@ -11,14 +11,14 @@ import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
 import { type ClockName, SnapshotState } from './snapshot-state.ts'
 
-/** Where a snapshot is, and what a leave means for it. */
+/** Snapshot settings. */
 export interface SnapshotOptions {
   readonly path: string
-  /** Whether the node goes back to its cluster even if it had left. */
+  /** Whether the node rejoins its cluster on restart even after a graceful leave. */
   readonly rejoins: boolean
 }
 
-/** The node that has a snapshot. */
+/** The node that a snapshot belongs to. */
 export interface SnapshotOwner {
   readonly name: string
   readonly serf: Serf
@@ -27,15 +27,15 @@ export interface SnapshotOwner {
 }
 
 /**
- * A node's memory across restarts, in a file: who was there, and which times it has seen. With it a node finds its cluster
- * again without a seed, gets the events that it has missed, and none a second time. What the disk refuses is a warning.
+ * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
+ * without seeds and to receive the events it missed without duplicates. Disk errors are reported as warnings.
  */
 export class Snapshot {
-  readonly former: FormerMembers
+  readonly formerMembers: FormerMembers
   readonly #serf: Serf
   readonly #book: AddressBook
   readonly #state: SnapshotState
-  /** Undefined if something else lies there. */
+  /** `undefined` if the existing file is unreadable or is not a snapshot. */
   readonly #file: SnapshotFile | undefined
 
   constructor({ path, rejoins }: SnapshotOptions, owner: SnapshotOwner) {
@@ -46,68 +46,68 @@ export class Snapshot {
     try {
       this.#state = readSnapshot(path, rejoins)
       this.#file = new SnapshotFile(path, {
-        whole: () => this.#state.toText(),
+        compactedText: () => this.#state.toText(),
         later: (delayMs, action) => runtime.later(delayMs, action),
-        outside: (work) => runtime.outside(work),
+        outside: (work) => runtime.trackExternal(work),
         onFailure,
       })
     } catch (error) {
       this.#state = new SnapshotState(rejoins)
-      runtime.later(0, () => onFailure(error)) // nobody listens yet
+      runtime.later(0, () => onFailure(error)) // deferred until listeners are attached
     }
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.resume({ member: clock, event, query })
     const others = [...this.#state.alive].filter(([member]) => member !== name)
-    this.former = new FormerMembers(
+    this.formerMembers = new FormerMembers(
       others.map(([, address]) => address),
       () => runtime.env.random(),
     )
   }
 
-  onFact(fact: MembershipEvent | SerfEvent): void {
-    switch (fact.type) {
+  onEvent(event: MembershipEvent | SerfEvent): void {
+    switch (event.type) {
       case 'join':
       case 'update':
-        return this.#onAlive(fact.member)
+        return this.#onAlive(event.member)
       case 'leave':
       case 'fail':
       case 'reap':
-        return this.#onGone(fact.member)
+        return this.#onGone(event.member)
       case 'user-event':
-        return this.#advance('event-clock', fact.ltime)
+        return this.#advance('event-clock', event.ltime)
       case 'query':
-        return this.#advance('query-clock', fact.query.ltime)
+        return this.#advance('query-clock', event.query.ltime)
     }
   }
 
-  /** This node leaves: the next life begins alone, unless it is told otherwise. */
+  /** Records a graceful leave. The next instance starts alone unless `rejoins` is set. */
   leave(): void {
-    this.#note('leave')
+    this.#record('leave')
   }
 
-  /** Resolves when all is on the disk. */
+  /** Resolves once the snapshot has been flushed to disk. */
   async close(): Promise<void> {
     await this.#file?.close()
   }
 
   #onAlive({ node, peer }: SerfMember): void {
     const address = this.#book.describe(peer)
-    const isNews = this.#state.alive.get(node) !== address
-    if (isNews && !node.includes('\n')) this.#note(`alive: ${node} ${address}`) // a name could say anything else
+    const isChanged = this.#state.alive.get(node) !== address
+    if (isChanged && !node.includes('\n')) this.#record(`alive: ${node} ${address}`) // a newline in a name could inject records
     this.#advance('clock', this.#serf.clocks.member - 1)
   }
 
   #onGone({ node }: SerfMember): void {
-    if (this.#state.alive.has(node)) this.#note(`not-alive: ${node}`)
+    if (this.#state.alive.has(node)) this.#record(`not-alive: ${node}`)
     this.#advance('clock', this.#serf.clocks.member - 1)
   }
 
   #advance(clock: ClockName, seen: number): void {
-    if (seen > this.#state.clocks[clock]) this.#note(`${clock}: ${seen}`)
+    if (seen > this.#state.clocks[clock]) this.#record(`${clock}: ${seen}`)
   }
 
-  /** After a leave others may be seen to go, and that says nothing. */
-  #note(line: string): void {
+  /** Appends a line. Changes observed after this node has left are ignored. */
+  #record(line: string): void {
     if (this.#state.hasLeft) return
     this.#state.apply(line)
     this.#file?.append(line)
@@ -116,5 +116,5 @@ export class Snapshot {
 
 function snapshotWarning(error: unknown, path: string): NodeWarning {
   const { message } = error instanceof HearsayError ? error : fileError(error, path)
-  return { code: 'ERR_SNAPSHOT', message: `the snapshot is not kept: ${message}` }
+  return { code: 'ERR_SNAPSHOT', message: `cannot save the snapshot: ${message}` }
 }

@@ -3,49 +3,53 @@ import { access, link, mkdir, rm, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import { HearsayError } from '../errors.ts'
+import { optionalDependencyError } from '../optional-dependency.ts'
 import { flushFolder } from '../flush-folder.ts'
 import { fileError } from '../payloads/file-error.ts'
 
-/** An open database of LMDB, with bytes as keys and values. */
+/** An open LMDB database with binary keys and values. */
 export type LmdbDatabase = RootDatabase<Buffer, Buffer>
 
 const OPTIONS: RootDatabaseOptions = {
   noSubdir: true,
   encoding: 'binary',
   keyEncoding: 'binary',
-  /** A commit counts when it is flushed, not before: so nothing depends on how a start after a power loss is recognised. */
+  /** Commits only after the flush, so that recovery does not depend on LMDB detecting a reboot. */
   overlappingSync: false,
-  /** A transaction is one call, to which nothing is added. */
+  /** Each `batch` call is exactly one transaction. */
   eventTurnBatching: false,
-  /** Whoever has the only place for a reader has the file. LMDB frees it when the process ends, however that happens. */
+  /** The single reader slot acts as an exclusive lock. LMDB releases it however the process exits. */
   maxReaders: 1,
 }
 
-/** What LMDB says when there is no place for another reader. */
+/** The error code `MDB_READERS_FULL`. */
 const READERS_FULL = -30_790
 
-/** How the file is laid out: records below 1, then their keys, and this number below 0. */
+/** Version of the file layout, stored under the key 0x00. Records are stored under 0x01 followed by their key. */
 const LAYOUT = 1
 const LAYOUT_KEY = Buffer.of(0)
 
-/** LMDB maps files to memory: the system ends a process that touches a page for which the disk has no room. */
-const MIN_ROOM_BYTES = 1 << 16
+/**
+ * Minimum free disk space. LMDB maps its file into memory, and touching a page that the disk cannot hold kills the
+ * process.
+ */
+const MIN_FREE_BYTES = 1 << 16
 
 /**
- * Opens the database in a folder, for this caller alone. Folder and database are made if they are not there.
- * @param use what is made of it; if it throws, the database is closed
- * @throws HearsayError, see {@link LmdbStorage.open}
+ * Opens the database in `folder` exclusively, creating the folder and the database if necessary.
+ * @param use - Builds the result from the open database. If it throws, the database is closed.
+ * @throws {HearsayError} See {@link LmdbStorage.open}.
  */
 export async function openDatabase<T>(folder: string, use: (database: LmdbDatabase) => T): Promise<T> {
   const path = join(folder, 'records.mdb')
   const lmdb = await loadLmdb()
   try {
-    await makeFolder(resolve(folder))
-    await assertRoom(folder)
-    if (!(await isThere(path))) await create(lmdb, path)
+    await createFolder(resolve(folder))
+    await assertFreeSpace(folder)
+    if (!(await exists(path))) await create(lmdb, path)
     await flushFolder(folder)
     return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
-      take(database, path)
+      lockAndCheckLayout(database, path)
       return use(database)
     })
   } catch (error) {
@@ -53,54 +57,58 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
   }
 }
 
-/** @throws HearsayError ERR_DISK_FULL */
-export async function assertRoom(folder: string): Promise<void> {
+/** Throws `ERR_DISK_FULL` if the file system of `folder` has less than 64 KiB free. */
+export async function assertFreeSpace(folder: string): Promise<void> {
   const { bavail, bsize } = await statfs(folder)
-  const room = bavail * bsize
-  if (room >= MIN_ROOM_BYTES) return
-  const advice = `a store needs ${MIN_ROOM_BYTES} at least: make room and start again`
-  throw new HearsayError('ERR_DISK_FULL', `${folder}: there is room for ${room} bytes, ${advice}`)
+  const freeBytes = bavail * bsize
+  if (freeBytes >= MIN_FREE_BYTES) return
+  const advice = `a store needs at least ${MIN_FREE_BYTES}: free up space and restart`
+  throw new HearsayError('ERR_DISK_FULL', `${folder}: only ${freeBytes} bytes are free, but ${advice}`)
 }
 
 type Lmdb = typeof import('lmdb')
 
-/** Native code, which only those load who have such a store. */
+/** Loads the native module on demand, so that only durable stores need it. */
 async function loadLmdb(): Promise<Lmdb> {
   try {
     return await import('lmdb')
   } catch (cause) {
-    const { platform, arch } = process
-    throw new HearsayError('ERR_UNSUPPORTED', `the package lmdb cannot be loaded on ${platform} ${arch}`, { cause })
+    throw optionalDependencyError('lmdb', 'a durable store', cause)
   }
 }
 
-/** Makes a folder that outlives a power loss, unless it is there. Its parent must be. */
-export async function makeFolder(folder: string): Promise<void> {
+/**
+ * Creates a folder, unless it exists, and flushes its parent so that it survives a power loss. The parent must exist.
+ */
+export async function createFolder(folder: string): Promise<void> {
   await mkdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
   })
-  await flushFolder(dirname(folder)).catch(() => {}) // who may not read the parent has not made the folder
+  await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
 }
 
-function isThere(path: string): Promise<boolean> {
+function exists(path: string): Promise<boolean> {
   return access(path).then(
     () => true,
     () => false,
   )
 }
 
-/** LMDB could not open a file of which the disk got only a part. So it gets its name when it is whole. */
+/**
+ * Creates the database under a temporary name and links it when complete, because LMDB cannot open a partly written
+ * file.
+ */
 async function create(lmdb: Lmdb, path: string): Promise<void> {
-  const draft = `${path}-${randomUUID()}`
+  const tempPath = `${path}-${randomUUID()}`
   try {
-    const database: LmdbDatabase = lmdb.open(draft, OPTIONS)
+    const database: LmdbDatabase = lmdb.open(tempPath, OPTIONS)
     await database.put(LAYOUT_KEY, Buffer.of(LAYOUT))
     await database.close()
-    await link(draft, path) // to rename it would replace what another process has made meanwhile
+    await link(tempPath, path) // a rename would overwrite a file that another process created in the meantime
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
   } finally {
-    await Promise.all([draft, `${draft}-lock`].map((file) => rm(file, { force: true })))
+    await Promise.all([tempPath, `${tempPath}-lock`].map((file) => rm(file, { force: true })))
   }
 }
 
@@ -113,20 +121,23 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
   }
 }
 
-function take(database: LmdbDatabase, path: string): void {
-  const layout = layoutOf(database, path)
+function lockAndCheckLayout(database: LmdbDatabase, path: string): void {
+  const layout = readLayout(database, path)
   if (layout === LAYOUT) return
-  if (layout === undefined) throw new HearsayError('ERR_FILE', `${path} is a database, but no store of hearsay`)
-  const versions = `it has layout ${layout}, this version knows ${LAYOUT}`
-  throw new HearsayError('ERR_UNSUPPORTED', `${path} is of a later version of hearsay (${versions}): update hearsay`)
+  if (layout === undefined) throw new HearsayError('ERR_FILE', `${path} is an LMDB database, but not a hearsay store`)
+  const versions = `file layout ${layout}, supported layout ${LAYOUT}`
+  throw new HearsayError(
+    'ERR_UNSUPPORTED',
+    `${path} was written by a newer version of hearsay (${versions}): upgrade hearsay`,
+  )
 }
 
 /**
- * The first read takes the place of the reader. Who has it is looked for before, since LMDB waits ten seconds for a
- * process of another container that has the same number; and afterwards, since there are more places if another program
- * has made the lock file.
+ * Reads the layout version, which takes the reader slot. Checks for other readers before the read, because LMDB waits
+ * ten seconds if a process in another container has the same pid. Checks again afterward, because a lock file created
+ * by another program may have more slots.
  */
-function layoutOf(database: LmdbDatabase, path: string): number | undefined {
+function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {
     if (database.readerList().includes('no active readers')) {
       const layout = database.get(LAYOUT_KEY)?.[0]
@@ -136,5 +147,5 @@ function layoutOf(database: LmdbDatabase, path: string): number | undefined {
   } catch (error) {
     if ((error as { readonly code?: unknown }).code !== READERS_FULL) throw error
   }
-  throw new HearsayError('ERR_BUSY', `${path} is in use by another node: each needs a folder of its own`)
+  throw new HearsayError('ERR_BUSY', `${path} is in use by another node: give each node its own folder`)
 }

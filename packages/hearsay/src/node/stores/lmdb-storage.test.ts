@@ -34,7 +34,7 @@ describeStorage('LMDB', (test) =>
   }),
 )
 
-/** Another program that reads the file, says whether it could, and stays. */
+/** Starts a process that opens the file, prints whether it could read, and keeps running. */
 function otherProgram(folder: string, maxReaders: number): TestProcess {
   const options = { encoding: 'binary', keyEncoding: 'binary', noSubdir: true, maxReaders }
   const script = `
@@ -44,8 +44,8 @@ function otherProgram(folder: string, maxReaders: number): TestProcess {
   return new TestProcess(process.execPath, ['-e', script])
 }
 
-describe('a storage of LMDB', () => {
-  it('has when it is opened again what was written before it was closed', () =>
+describe('LmdbStorage', () => {
+  it('keeps records across close and reopen', () =>
     withFolder(async (folder) => {
       const first = await LmdbStorage.open(join(folder, 'new'), { onFailure })
       const order: string[] = []
@@ -65,7 +65,7 @@ describe('a storage of LMDB', () => {
       expect(await readdir(join(folder, 'new'))).toEqual(['records.mdb', 'records.mdb-lock'])
     }))
 
-  it('does nothing once it is closed', () =>
+  it('throws ERR_CLOSED after close', () =>
     withFolder(async (folder) => {
       const storage = await LmdbStorage.open(folder, { onFailure })
       await storage.close()
@@ -75,16 +75,16 @@ describe('a storage of LMDB', () => {
       expect(() => storage.write([['a', BYTES]], () => undefined)).toThrow(closed)
     }))
 
-  it('is for one at a time, and free once that one is gone', () =>
+  it('locks the folder until its holder exits', () =>
     withFolder(async (folder) => {
       const storage = await LmdbStorage.open(folder, { onFailure })
       await written(storage, [['a', BYTES]])
       const busy = expect.objectContaining({ code: 'ERR_BUSY', message: expect.stringContaining('in use') })
       await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(busy)
-      const refused = otherProgram(folder, 1)
-      await waitUntil('the other program has tried', () => refused.output !== '', { seen: () => refused.output })
-      expect(refused.output).toContain('MDB_READERS_FULL')
-      await refused.kill()
+      const blocked = otherProgram(folder, 1)
+      await waitUntil('the other program has tried', () => blocked.output !== '', { seen: () => blocked.output })
+      expect(blocked.output).toContain('MDB_READERS_FULL')
+      await blocked.kill()
       expect(storage.get('a')).toEqual(BYTES)
       await storage.close()
       for (const maxReaders of [1, 126]) {
@@ -99,12 +99,12 @@ describe('a storage of LMDB', () => {
       }
     }))
 
-  it('refuses a file of a later version, and one that is something else', () =>
+  it('rejects a file from a newer version and a foreign database', () =>
     withFolder(async (folder) => {
       await LmdbStorage.open(folder, { onFailure }).then((storage) => storage.close())
       for (const [layout, code, text] of [
-        [Buffer.of(2), 'ERR_UNSUPPORTED', 'it has layout 2, this version knows 1): update hearsay'],
-        [undefined, 'ERR_FILE', 'no store of hearsay'],
+        [Buffer.of(2), 'ERR_UNSUPPORTED', 'file layout 2, supported layout 1): upgrade hearsay'],
+        [undefined, 'ERR_FILE', 'not a hearsay store'],
       ] as const) {
         const database = open<Buffer, Buffer>(join(folder, 'records.mdb'), {
           encoding: 'binary',
@@ -113,16 +113,16 @@ describe('a storage of LMDB', () => {
         if (layout === undefined) await database.remove(Buffer.of(0))
         else await database.put(Buffer.of(0), layout)
         await database.close()
-        const refusal = expect.objectContaining({ code, message: expect.stringContaining(text) })
-        await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(refusal)
+        const rejection = expect.objectContaining({ code, message: expect.stringContaining(text) })
+        await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(rejection)
       }
     }))
 
-  it('says what is wrong with a path', () =>
+  it('reports an invalid path with an error code', () =>
     withFolder(async (folder) => {
-      const refused = (path: string, code: string): Promise<void> =>
+      const expectCode = (path: string, code: string): Promise<void> =>
         expect(LmdbStorage.open(path, { onFailure })).rejects.toMatchObject({ code })
-      await refused(join(folder, 'not', 'there'), 'ERR_NO_SUCH_FILE')
-      await refused(process.execPath, 'ERR_FILE')
+      await expectCode(join(folder, 'not', 'there'), 'ERR_NO_SUCH_FILE')
+      await expectCode(process.execPath, 'ERR_FILE')
     }))
 })

@@ -3,33 +3,33 @@ import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts
 import { SortedKeys } from '../../protocols/state/store/sorted-keys.ts'
 import { HearsayError } from '../errors.ts'
 import { fileError } from '../payloads/file-error.ts'
-import { assertRoom, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
+import { assertFreeSpace, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
 
-/** How an {@link LmdbStorage} is opened. */
+/** Options for {@link LmdbStorage.open}. */
 export interface LmdbStorageOptions {
   /**
-   * Called once if something cannot be written. Nothing is acknowledged from then on, so the process should end.
-   * ERR_DISK_FULL or ERR_FILE.
+   * Called once, with `ERR_DISK_FULL` or `ERR_FILE`, when a write fails. No later write is acknowledged, so the process
+   * should exit.
    */
   readonly onFailure: (error: HearsayError) => void
 }
 
-/** One call of `write`, with copies of its records. */
+/** The arguments of one `write` call, with its records copied. */
 interface Write {
   readonly batch: readonly StorageWrite[]
   readonly onDurable: () => void
 }
 
-/** Before the key of each record. */
-const RECORD = 1
+/** The prefix byte of every record key. */
+const RECORD_PREFIX = 1
 
-/** Keeps records in a file of LMDB, through crashes and power losses. What is promised, and what not: README.md. */
+/** Stores records in an LMDB file that survives crashes and power loss. See README.md for the guarantees. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
   readonly #keys = new SortedKeys()
-  /** What was written and is not flushed, by key; undefined is deleted. */
+  /** Unflushed writes by key. Undefined marks a deletion. */
   readonly #pending = new Map<string, Uint8Array | undefined>()
   #queue: Write[] = []
   #flushing: Promise<void> | undefined
@@ -41,23 +41,27 @@ export class LmdbStorage implements RecordStorage {
     this.#database = database
     this.#folder = folder
     this.#onFailure = onFailure
-    for (const key of database.getKeys({ start: Buffer.of(RECORD) })) this.#keys.add(decodeUtf8(key, 1))
+    for (const key of database.getKeys({ start: Buffer.of(RECORD_PREFIX) })) this.#keys.add(decodeUtf8(key, 1))
   }
 
   /**
-   * Opens the storage in a folder, which is made if it is not there.
-   * @throws HearsayError ERR_BUSY if somebody else has it open, ERR_UNSUPPORTED if a later version has written it or lmdb
-   *   does not run here, ERR_DISK_FULL below 64 KiB of room, ERR_NO_SUCH_FILE if the folder's parent is not there, ERR_FILE
+   * Opens the storage in `folder`, creating the folder if necessary.
+   * @throws {HearsayError} `ERR_BUSY` if the folder is in use; `ERR_UNSUPPORTED` if a newer version wrote it or lmdb
+   *   cannot be loaded; `ERR_DISK_FULL` if less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent folder does not
+   *   exist; `ERR_FILE` for other I/O errors.
    */
   static open(folder: string, options: LmdbStorageOptions): Promise<LmdbStorage> {
     return openDatabase(folder, (database) => new LmdbStorage(database, folder, options))
   }
 
-  /** @throws HearsayError ERR_CLOSED. Until all is flushed it can be read: who hears of the last write may look. */
+  /**
+   * Reads a record. Works until the final flush completes, so that `onDurable` callbacks can still read. Then throws
+   * `ERR_CLOSED`.
+   */
   get(key: string): Uint8Array | undefined {
     if (this.#isClosed) throw this.#closedError()
     if (this.#pending.has(key)) return this.#pending.get(key)
-    const { buffer, byteOffset, length } = this.#database.get(bytesOf(key)) ?? {}
+    const { buffer, byteOffset, length } = this.#database.get(encodeKey(key)) ?? {}
     return buffer && new Uint8Array(buffer, byteOffset, length)
   }
 
@@ -65,7 +69,7 @@ export class LmdbStorage implements RecordStorage {
     return this.#keys.from(prefix)
   }
 
-  /** @throws HearsayError ERR_CLOSED */
+  /** @throws {HearsayError} `ERR_CLOSED` after `close()`. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
     if (this.#closing !== undefined) throw this.#closedError()
     const copies = batch.map(([key, record]) => [key, record && new Uint8Array(record)] as const)
@@ -79,7 +83,7 @@ export class LmdbStorage implements RecordStorage {
     this.#flushing ??= this.#flushAll()
   }
 
-  /** Flushes what was written, and lets others open the storage. */
+  /** Flushes pending writes and releases the lock on the folder. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -95,9 +99,9 @@ export class LmdbStorage implements RecordStorage {
     return new HearsayError('ERR_CLOSED', `the store in ${this.#folder} is closed`)
   }
 
-  /** What comes while one flush is under way shares the next. */
+  /** Group commit: writes that arrive during one flush share the next. */
   async #flushAll(): Promise<void> {
-    await Promise.resolve() // and so does what comes at once
+    await Promise.resolve() // lets writes from the same tick share the first flush
     while (this.#queue.length > 0 && !this.#hasFailed) {
       const writes = this.#queue
       this.#queue = []
@@ -117,33 +121,33 @@ export class LmdbStorage implements RecordStorage {
       })
     for (const { batch, onDurable } of writes) {
       for (const [key, record] of batch) if (this.#pending.get(key) === record) this.#pending.delete(key)
-      queueMicrotask(onDurable) // so that what it throws is not taken for a failure of the storage
+      queueMicrotask(onDurable) // so that an exception in the callback is not mistaken for a storage failure
     }
   }
 
   #put([key, record]: StorageWrite): void {
-    if (record === undefined) void this.#database.remove(bytesOf(key))
-    else void this.#database.put(bytesOf(key), record as Buffer)
+    if (record === undefined) void this.#database.remove(encodeKey(key))
+    else void this.#database.put(encodeKey(key), record as Buffer)
   }
 
-  /** LMDB tells of a full disk as of any other failure. */
+  /** Checks the free space itself, because LMDB reports a full disk like any other failure. */
   async #fail(failure: unknown): Promise<void> {
     this.#hasFailed = true
     this.#queue = []
     const cause = await causeOf(failure)
-    const full: unknown = await assertRoom(this.#folder).catch((error: unknown) => error)
+    const full: unknown = await assertFreeSpace(this.#folder).catch((error: unknown) => error)
     this.#onFailure(fileError(full ?? cause, this.#folder))
   }
 }
 
-function bytesOf(key: string): Buffer {
+function encodeKey(key: string): Buffer {
   const bytes = Buffer.allocUnsafe(1 + utf8Length(key))
-  bytes[0] = RECORD
+  bytes[0] = RECORD_PREFIX
   writeUtf8(key, bytes, 1)
   return bytes
 }
 
-/** The package gives the reason of a failed commit as a promise that rejects. */
+/** Returns the cause of a failed commit, which the lmdb package exposes as a rejected promise. */
 async function causeOf(failure: unknown): Promise<unknown> {
   try {
     await (failure as { readonly commitError?: Promise<never> }).commitError

@@ -3,9 +3,9 @@ import { LmdbStorage } from './lmdb-storage.ts'
 import type { ClosableStorage, OpenStoreOptions } from './store-api.ts'
 
 /**
- * Opens what a store keeps its records in: memory, a folder, or what the application has made.
- * @param onFailure called when it fails; then it acknowledges nothing any more
- * @throws HearsayError as {@link LmdbStorage.open}
+ * Resolves the `durable` option to a storage: memory, an LMDB folder, or the application's own implementation.
+ * @param onFailure - Called when the LMDB storage fails. It acknowledges no writes after that.
+ * @throws {HearsayError} See {@link LmdbStorage.open}.
  */
 export async function openStorage(
   durable: OpenStoreOptions['durable'],

@@ -20,8 +20,8 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((node) => node.close()))
 })
 
-describe('stores of nodes on real sockets', () => {
-  it('become the same while the key of the cluster is being changed, however much one of them has', {
+describe('stores over real sockets', () => {
+  it('converge during a key rotation, including large values and batches', {
     timeout: 60_000,
   }, async () => {
     const a = await make('a', { key: [OLD_KEY, NEW_KEY] })
@@ -37,11 +37,14 @@ describe('stores of nodes on real sockets', () => {
     await Promise.all([second.ready(), third.ready()])
     expect([second.get('key-299')?.text, third.get('large')?.value.length]).toEqual([value, 300_000])
     await third.set('key-0', 'changed')
-    await waitUntil('all have the same', () => new Set([first, second, third].map(({ digest }) => digest)).size === 1)
+    await waitUntil(
+      'all digests are equal',
+      () => new Set([first, second, third].map(({ digest }) => digest)).size === 1,
+    )
     expect([first.get('key-0')?.text, warnings]).toEqual(['changed', []])
   })
 
-  it('are there again after a restart if they are in a folder', async () => {
+  it('survive a restart when durable', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'hearsay-store-'))
     try {
       const before = await make('a', {})

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
 import { clusterOf } from '../../../../../test/support/virtual-cluster.ts'
@@ -17,8 +18,8 @@ function everywhere(stores: readonly ReplicatedStore[], key: string): (string | 
   return stores.map((store) => store.get(key)?.text)
 }
 
-describe('a store of a node', () => {
-  it('is the same everywhere, and there for a node that comes later', async () => {
+describe('ReplicatedStore', () => {
+  it('converges on all nodes and syncs to a late joiner', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.05 })
     const nodes = await clusterOf(net, 5)
     const stores = await openAll(nodes)
@@ -33,7 +34,7 @@ describe('a store of a node', () => {
     expect([...late.entries('key-')].map(([key]) => key)).toEqual([0, 1, 2, 3, 4].map((i) => `key-${i}`))
   })
 
-  it('is sent to nobody who does not have it open, whatever else he has', async () => {
+  it('replicates only to nodes that have the same store open', async () => {
     const net = virtualNetwork()
     const nodes = await clusterOf(net, 4)
     const [a, b, c, d] = nodes as [HearsayNode, HearsayNode, HearsayNode, HearsayNode]
@@ -42,7 +43,7 @@ describe('a store of a node', () => {
     await other.set('key', 'of y')
     await net.advance(10_000)
     expect([two.get('key')?.text, other.get('key')?.text]).toEqual(['of x', 'of y'])
-    expect([a, b, c, d].map((node) => node.stores().map(({ name, partners }) => [name, ...partners]))).toEqual([
+    expect([a, b, c, d].map((node) => node.stores().map(({ name, peers }) => [name, ...peers]))).toEqual([
       [['x', 'n1']],
       [['x', 'n0']],
       [['y']],
@@ -50,10 +51,17 @@ describe('a store of a node', () => {
     ])
     await two.close()
     await net.advance(5000)
-    expect(a.stores()[0]?.partners).toEqual([])
+    expect(a.stores()[0]?.peers).toEqual([])
   })
 
-  it('brings values that are much larger than a packet, and many at once', async () => {
+  it('accepts a Uint8Array from another realm', async () => {
+    const node = await virtualNetwork().createNode()
+    const store = await node.store('x')
+    await store.set('key', runInNewContext('Uint8Array.of(1, 2)') as Uint8Array)
+    expect(store.get('key')?.value).toEqual(Uint8Array.of(1, 2))
+  })
+
+  it('replicates values much larger than a packet, and large batches', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const one = await a.store('x')
@@ -64,23 +72,23 @@ describe('a store of a node', () => {
     await net.settle(two.ready())
     expect(two.digest).toBe(one.digest)
     expect(Buffer.compare(two.get('large')?.value ?? new Uint8Array(0), large)).toBe(0)
-    expect(b.stores()).toMatchObject([{ size: 3001, comparison: { with: 'n0', missingThere: 0 } }])
+    expect(b.stores()).toMatchObject([{ size: 3001, comparison: { with: 'n0', missingRemotely: 0 } }])
   })
 
-  it('waits for much that comes slowly, and moves little more than what was missing', { timeout: 60_000 }, async () => {
+  it('syncs a large backlog over a slow link with little overhead', { timeout: 60_000 }, async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 200, maxMs: 210 } })
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const one = await a.store('x')
     await one.batch(Array.from({ length: 8000 }, (_, i) => ({ key: `key-${i}`, value: `${i}`.padEnd(200) })))
     const two = await b.store('x')
-    expect(await net.until(() => two.digest === one.digest, 60_000)).toBeDefined()
+    await net.until(() => two.digest === one.digest, 60_000)
     const { records, bytes, movedBytes } = (b.stores()[0] as StoreInfo).fetched
     expect(records).toBe(8000)
     expect(bytes).toBeGreaterThan(8000 * 200)
     expect(movedBytes / bytes).toBeLessThan(2)
   })
 
-  it('tells of changes: from now on, or from a version on, and of each key what is there now', async () => {
+  it('reports changes from now or from a version, coalesced per key', async () => {
     const net = virtualNetwork()
     const [one, two] = (await openAll(await clusterOf(net, 2))) as [ReplicatedStore, ReplicatedStore]
     await one.set('a/1', 'old')
@@ -105,7 +113,7 @@ describe('a store of a node', () => {
     expect((await Promise.all(waiting)).map(({ done }) => done)).toEqual([false, false, false, true])
   })
 
-  it('waits for copies where that is asked for, until others have them on their disks', async () => {
+  it('waits until the write is durable on the requested number of replicas', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const disk = new SlowStorage()
@@ -113,7 +121,7 @@ describe('a store of a node', () => {
     const done: string[] = []
     const writing = Promise.all([
       one.set('here', '1').then(() => done.push('here')),
-      one.set('there', '2', { copies: 2 }).then(() => done.push('there')),
+      one.set('there', '2', { replicas: 2 }).then(() => done.push('there')),
     ])
     await net.advance(5000)
     expect(done).toEqual(['here'])
@@ -122,14 +130,14 @@ describe('a store of a node', () => {
     expect(done).toEqual(['here', 'there'])
     clearInterval(flushes)
     const stop = new AbortController()
-    const alone = one.delete('there', { copies: 3, signal: stop.signal })
+    const alone = one.delete('there', { replicas: 3, signal: stop.signal })
     stop.abort()
     await expect(alone).rejects.toMatchObject({ code: 'ERR_ABORTED' })
     expect(one.get('there')).toBeUndefined()
-    await expect(one.set('x', 'y', { copies: 0 })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+    await expect(one.set('x', 'y', { replicas: 0 })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
 
-  it('acknowledges what is durable, and tells nobody before', async () => {
+  it('acknowledges and replicates a write only after it is durable', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const disk = new SlowStorage()
@@ -155,7 +163,7 @@ describe('a store of a node', () => {
     expect(reopened.get('key')?.text).toBe('last')
   })
 
-  it('takes no more writes when its storage has failed, and says so of those that were under way', async () => {
+  it('rejects pending and new writes after a storage failure', async () => {
     const node = await virtualNetwork().createNode()
     const store = await node.store('x', { durable: new SlowStorage() })
     const writing = expect(store.set('key', 'value')).rejects.toMatchObject({ code: 'ERR_FILE' })
@@ -164,7 +172,7 @@ describe('a store of a node', () => {
     await expect(store.set('key', 'again')).rejects.toThrow('store "x" cannot be written: no space left')
   })
 
-  it('shows all values that did not know of each other, if that is its policy, and takes one that has seen them', async () => {
+  it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
     const net = virtualNetwork()
     const nodes = (await clusterOf(net, 2)) as Pair
     const [one, two] = (await openAll(nodes, { conflicts: { 'carts/': 'all' } })) as [ReplicatedStore, ReplicatedStore]
@@ -181,7 +189,7 @@ describe('a store of a node', () => {
   })
 })
 
-/** Two copies that hear of one another only when somebody asks for it. */
+/** Returns two replicas that sync only on an explicit `compare`. */
 async function quietPair(net: VirtualNetwork): Promise<readonly [Pair, ReplicatedStore, ReplicatedStore]> {
   const nodes = (await clusterOf(net, 2)) as Pair
   const [one, two] = (await openAll(nodes, { periodMs: 86_400_000, fanout: 0 })) as [ReplicatedStore, ReplicatedStore]
@@ -190,38 +198,38 @@ async function quietPair(net: VirtualNetwork): Promise<readonly [Pair, Replicate
   return [nodes, one, two]
 }
 
-describe('a comparison that somebody asks for', () => {
-  it('tells in which keys two copies differed, and brings what was missing here', async () => {
+describe('ReplicatedStore.compare', () => {
+  it('lists the keys that differed and fetches the missing records', async () => {
     const net = virtualNetwork()
     const [[a], one, two] = await quietPair(net)
     for (const key of ['both', 'here']) await one.set(key, '1')
     await net.advance(10)
     await two.set('both', '2')
     await two.delete('there')
-    const [here, there] = [one, two].map((store) => ({ writtenAt: store.get('both')?.writtenAt, isDeletion: false }))
+    const [local, remote] = [one, two].map((store) => ({ writtenAt: store.get('both')?.writtenAt, isDeletion: false }))
     const difference = await net.settle(one.compare('n1'))
-    expect(difference).toMatchObject({ with: 'n1', missingHere: 2, missingThere: 2 })
+    expect(difference).toMatchObject({ with: 'n1', missingLocally: 2, missingRemotely: 2 })
     expect(difference.keys).toEqual([
-      { key: 'both', here, there },
-      { key: 'here', here: { writtenAt: expect.any(Number) as number, isDeletion: false }, there: undefined },
-      { key: 'there', here: undefined, there: { writtenAt: expect.any(Number) as number, isDeletion: true } },
+      { key: 'both', local, remote },
+      { key: 'here', local: { writtenAt: expect.any(Number) as number, isDeletion: false }, remote: undefined },
+      { key: 'there', local: undefined, remote: { writtenAt: expect.any(Number) as number, isDeletion: true } },
     ])
     expect(one.get('both')?.text).toBe('2')
-    expect(a.stores()[0]?.differing).toEqual([{ ...a.stores()[0]?.comparison, since: difference.at }])
+    expect(a.stores()[0]?.divergent).toEqual([{ ...a.stores()[0]?.comparison, since: difference.at }])
     await net.advance(10)
-    expect(await net.settle(one.compare('n1'))).toMatchObject({ missingThere: 1, keys: [{ key: 'here' }] })
-    expect(a.stores()[0]?.differing).toMatchObject([{ missingThere: 1, since: difference.at }])
+    expect(await net.settle(one.compare('n1'))).toMatchObject({ missingRemotely: 1, keys: [{ key: 'here' }] })
+    expect(a.stores()[0]?.divergent).toMatchObject([{ missingRemotely: 1, since: difference.at }])
     const answers = await net.settle(Promise.all([two.compare('n0'), two.compare('n0'), one.compare('n1')]))
     expect(answers.map(({ keys }) => keys.length)).toEqual([1, 0, expect.any(Number)])
-    expect(await net.settle(one.compare('n1'))).toMatchObject({ missingHere: 0, missingThere: 0, keys: [] })
-    expect([one.digest, a.stores()[0]?.differing]).toEqual([two.digest, []])
+    expect(await net.settle(one.compare('n1'))).toMatchObject({ missingLocally: 0, missingRemotely: 0, keys: [] })
+    expect([one.digest, a.stores()[0]?.divergent]).toEqual([two.digest, []])
   })
 
-  it('says so if there is no such member, or it does not answer', async () => {
+  it('rejects if the member is unknown or does not respond', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const store = await a.store('x')
-    for (const member of ['nobody', 'n0'])
+    for (const member of ['unknown', 'n0'])
       await expect(store.compare(member)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     const asking = expect(store.compare('n1')).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE' })
     await net.advance(5000)
@@ -231,15 +239,15 @@ describe('a comparison that somebody asks for', () => {
   })
 })
 
-describe('a session of a store', () => {
-  it('goes on at another node once that has all that the client has seen', async () => {
+describe('StoreSession', () => {
+  it('resumes on another node once that node has caught up', async () => {
     const net = virtualNetwork()
     const [, one, two] = await quietPair(net)
     const session = one.session()
     await session.set('question', 'why?')
     await session.delete('doubt')
     const later = two.session(session.token)
-    expect(() => later.get('question')).toThrow('this node lacks')
+    expect(() => later.get('question')).toThrow('this node is missing')
     await expect(later.set('answer', 'because')).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
     await expect(later.ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
     const waiting = later.ready()
@@ -253,21 +261,21 @@ describe('a session of a store', () => {
     ])
   })
 
-  it('is refused a token that is none, and ends with its store', async () => {
+  it('rejects an invalid token and closes with its store', async () => {
     const store = await virtualNetwork()
       .createNode()
       .then((node) => node.store('x'))
     const session = store.session()
     for (const token of ['', 'nonsense', `${session.token}AA`])
-      expect(() => store.session(token)).toThrow('it is no token of a session')
+      expect(() => store.session(token)).toThrow('invalid session token')
     await store.close()
     expect(() => session.get('a')).toThrow('the store "x" is closed')
     await expect(session.set('a', '1')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
 })
 
-describe('a store whose policy is to read only in a minority', () => {
-  it('takes writes where the majority is', async () => {
+describe('the read-only-minority policy', () => {
+  it('accepts writes only on the majority side', async () => {
     const net = virtualNetwork()
     const nodes: HearsayNode[] = []
     for (const name of ['a', 'b', 'c']) {
@@ -283,7 +291,7 @@ describe('a store whose policy is to read only in a minority', () => {
     await one.set('x', '1')
     const heal = net.partition(nodes.slice(0, 1), nodes.slice(1))
     await net.advance(20_000)
-    await expect(one.set('x', '2')).rejects.toThrow('standing: minority, missing: b, c')
+    await expect(one.set('x', '2')).rejects.toThrow('quorum status: minority, missing: b, c')
     expect(one.get('x')?.text).toBe('1')
     await three.set('x', '3')
     heal()
@@ -292,34 +300,32 @@ describe('a store whose policy is to read only in a minority', () => {
     await one.set('x', '4')
   })
 
-  it('needs a node that knows of partitions', async () => {
+  it('requires partition detection', async () => {
     const node = await virtualNetwork().createNode()
-    await expect(node.store('x', { policy: 'read-only-minority' })).rejects.toThrow(
-      'give the node the option partition',
-    )
+    await expect(node.store('x', { policy: 'read-only-minority' })).rejects.toThrow('set the node option "partition"')
   })
 })
 
-describe('what cannot be', () => {
-  it('is refused with a code that says why, and nothing is written', async () => {
+describe('store errors', () => {
+  it('rejects invalid writes and options with a code, and writes nothing', async () => {
     const node = await virtualNetwork().createNode()
     const store = await node.store('x', { maxValueBytes: 3, maxRecords: 1 })
-    const wrong: readonly (readonly [Promise<void>, string])[] = [
+    const invalid: readonly (readonly [Promise<void>, string])[] = [
       [store.set('', 'v'), 'ERR_BAD_KEY'],
       [store.set('a', 'long'), 'ERR_TOO_LARGE'],
       [store.set('a', 'v', { ttlMs: 0 }), 'ERR_BAD_OPTION'],
       [store.set('a', { stock: 3 } as unknown as string), 'ERR_BAD_OPTION'],
       [store.batch(['a', 'b'].map((key) => ({ key, value: 'v' }))), 'ERR_STORE_FULL'],
     ]
-    for (const [writing, code] of wrong) await expect(writing).rejects.toMatchObject({ name: 'HearsayError', code })
+    for (const [writing, code] of invalid) await expect(writing).rejects.toMatchObject({ name: 'HearsayError', code })
     expect(store.size).toBe(0)
     for (const [options, message] of [
       [{ fanOut: 3 }, 'did you mean "fanout"'],
       [{ periodMs: 0 }, 'store.periodMs'],
       [{ conflicts: { 'a/': 'newest' } }, 'conflicts["a/"] is newest'],
       [{ policy: 'panic' }, 'policy is panic'],
-      [{ durable: '/some/folder' }, 'there is no such file or folder'],
-      [{ signal: AbortSignal.abort() }, 'aborted already'],
+      [{ durable: '/some/folder' }, 'no such file or directory'],
+      [{ signal: AbortSignal.abort() }, 'already aborted'],
     ] as const) {
       await expect(node.store('y', options as OpenStoreOptions)).rejects.toThrow(message)
     }
@@ -327,7 +333,7 @@ describe('what cannot be', () => {
     expect(node.stores().map(({ name }) => name)).toEqual(['x'])
   })
 
-  it('ends with the store, its signal or its node', async () => {
+  it('rejects operations after the signal aborts or the node leaves', async () => {
     const net = virtualNetwork()
     const [node] = (await clusterOf(net, 2)) as Pair
     const abort = new AbortController()
@@ -341,7 +347,7 @@ describe('what cannot be', () => {
     await expect(node.store('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
 
-  it('is told as a warning that names store, key and peer', async () => {
+  it('emits a warning with the store, key and peer of a rejected record', async () => {
     const net = virtualNetwork()
     const [a, b] = (await clusterOf(net, 2)) as Pair
     const warnings: NodeWarning[] = []
@@ -349,7 +355,7 @@ describe('what cannot be', () => {
     const [one] = await Promise.all([a.store('x'), b.store('x', { maxValueBytes: 3 })])
     await one.set('large\n', 'four')
     await net.advance(3000)
-    expect(warnings).toMatchObject([{ code: 'ERR_STORE_REFUSED', peer: a.address }])
+    expect(warnings).toMatchObject([{ code: 'ERR_STORE_REJECTED', peer: a.address }])
     expect(warnings[0]?.message).toContain(`store "x", key "large\\u000a", from ${a.address}`)
   })
 })

@@ -1,10 +1,17 @@
+import { isUint8Array } from 'node:util/types'
 import { encodeUtf8 } from '../../base/utf8.ts'
-import { DecodeError, type Store, type StoreChange, StoreError, type StoreWrite } from '../../protocols/state/index.ts'
-import { Attempts } from '../attempts.ts'
+import {
+  DecodeError,
+  type StoreReplica,
+  type StoreChange,
+  StoreError,
+  type StoreWrite,
+} from '../../protocols/state/index.ts'
+import { PendingOperations } from '../pending-operations.ts'
 import { HearsayError } from '../errors.ts'
 import type { Runtime } from '../runtime.ts'
 import type {
-  DoneOptions,
+  WriteAckOptions,
   StoredChange,
   StoreDifference,
   StoredEntry,
@@ -15,154 +22,221 @@ import { storedEntry } from './stored-entry.ts'
 import { StoreSession } from './store-session.ts'
 import { StoreWatch } from './store-watch.ts'
 
-/** What a store needs of its node. */
+/** The node services that a {@link ReplicatedStore} uses. */
 export interface StoreHost {
   readonly runtime: Runtime
-  readonly layer: Store
-  /** @throws HearsayError ERR_READ_ONLY_PARTITION */
+  readonly layer: StoreReplica
+  /** @throws {HearsayError} `ERR_READ_ONLY_PARTITION` if the store's policy forbids writes at present. */
   assertMayWrite(): void
-  /** Resolves when others have been heard. */
+  /** Resolves when the store has synced with a peer, or has found that no peer has it open. */
   catchUp(): Promise<void>
-  /** @throws HearsayError ERR_BAD_OPTION, ERR_UNAVAILABLE */
+  /** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNAVAILABLE`. */
   compare(member: string): Promise<StoreDifference>
-  /** Lets go of the layer and the storage. Resolves when all that was written is durable. */
+  /** Closes the replica and its storage. Resolves when all writes are durable. */
   close(): Promise<void>
 }
 
-/** From where on, and for how long, changes are told. */
+/** Options for {@link ReplicatedStore.watch}. */
 export interface WatchOptions {
   /**
-   * The `version` of a change, or of the store: of each key that has changed after it the last change is told; if another
-   * process gave it, or if it is 0, all keys are. Default: from now on.
+   * Replays the latest change of every key that changed after this `version`, taken from an earlier change or from the
+   * store. If it is 0 or came from another process, all keys are replayed. By default, only future changes are
+   * reported.
    */
   readonly since?: number
-  /** Ends it. */
+  /** Stops the operation when aborted. */
   readonly signal?: AbortSignal
 }
 
 /**
- * A map that every node has a copy of and may change at any time, alone too. Reading asks nobody. What is written is read
- * here at once, and told to others when it is durable here.
+ * An eventually consistent key-value store with a full replica on every node that opens it.
+ *
+ * Reads are local. Any node can write at any time, even while partitioned. A write is readable locally at once, is
+ * pushed to peers when it is durable locally, and reaches the remaining nodes through anti-entropy (Demers et al.,
+ * "Epidemic algorithms for replicated database maintenance", PODC 1987).
+ *
+ * @example
+ * const store = await node.store('inventory')
+ * await store.set('apples', '12')
+ * store.get('apples')?.text // '12'
  */
 export class ReplicatedStore implements AsyncDisposable {
   readonly name: string
   readonly #host: StoreHost
-  readonly #attempts: Attempts
+  readonly #pending: PendingOperations
   readonly #signal: AbortSignal | undefined
-  /** Each with what ends it. */
+  /** Active watches, each with its unsubscribe function. */
   readonly #watches = new Map<StoreWatch, () => void>()
-  /** Of writes that are not durable yet: what tells that they will not be. */
-  readonly #unwritten = new Set<(error: HearsayError) => void>()
+  /** The `reject` functions of writes that are not yet durable. */
+  readonly #pendingWrites = new Set<(error: HearsayError) => void>()
   readonly #onAbort = (): void => void this.close()
-  #hasNews = false
+  #isNotifyScheduled = false
   #failure: HearsayError | undefined
   #closing: Promise<void> | undefined
 
-  /** @internal use `node.store` */
+  /** @internal Use `node.store`. */
   constructor(host: StoreHost, name: string, signal: AbortSignal | undefined) {
     this.#host = host
     this.name = name
-    this.#attempts = new Attempts(host.runtime)
+    this.#pending = new PendingOperations(host.runtime)
     this.#signal = signal
     signal?.addEventListener('abort', this.#onAbort, { once: true })
   }
 
-  /** Whether it can neither be read nor written any more. */
+  /** Whether `close()` has been called. A closed store rejects reads and writes. */
   get isClosed(): boolean {
     return this.#closing !== undefined
   }
 
-  /** Keys that have a value. */
+  /** The number of keys that have a value. */
   get size(): number {
     return this.#host.layer.size
   }
 
-  /** Grows with each change of this node's copy: see {@link watch}. */
+  /** A number that increases with every change to the local replica. Pass it to {@link watch} as `since`. */
   get version(): number {
     return this.#host.layer.version
   }
 
-  /** The same on all nodes that have the same. */
+  /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
   get digest(): string {
     return this.#host.layer.digest
   }
 
-  /** What another node had at this time is here, ms since 1970; undefined if none was heard yet. */
+  /**
+   * The start time of the last completed sync, in milliseconds since the Unix epoch. The local replica has everything
+   * that the peer had at that time. Undefined before the first sync.
+   */
   get syncedAt(): number | undefined {
-    return this.#host.layer.comparison?.beganMs
+    return this.#host.layer.comparison?.startedAtMs
   }
 
-  /** What this node has under a key. @throws HearsayError ERR_DAMAGED while a damaged record is fetched anew, ERR_CLOSED */
+  /**
+   * Reads a key from the local replica.
+   *
+   * @returns The entry, or undefined if the key is absent, deleted or expired.
+   * @throws {HearsayError} `ERR_DAMAGED` while a corrupt record is being fetched again; `ERR_CLOSED` after `close()`.
+   * @example
+   * const count = Number(store.get('apples')?.text ?? 0)
+   */
   get(key: string): StoredEntry | undefined {
     this.#assertOpen()
-    const entry = translated(() => this.#host.layer.get(key))
+    const entry = translateErrors(() => this.#host.layer.get(key))
     return entry && storedEntry(entry, this.syncedAt)
   }
 
-  /** All keys with a prefix, in order. @throws HearsayError ERR_CLOSED */
+  /**
+   * Iterates over the local entries whose keys start with `prefix`, in key order.
+   *
+   * @throws {HearsayError} `ERR_CLOSED` after `close()`.
+   * @example
+   * for (const [key, entry] of store.entries('carts/')) console.log(key, entry.text)
+   */
   *entries(prefix = ''): Generator<[key: string, entry: StoredEntry]> {
     this.#assertOpen()
     for (const [key, entry] of this.#host.layer.entries(prefix)) yield [key, storedEntry(entry, this.syncedAt)]
   }
 
-  /** Writes a value. Resolves when it is durable here. For errors see {@link batch}. */
-  set(key: string, value: string | Uint8Array, { copies, signal, ...options }: StoredWriteOptions = {}): Promise<void> {
-    return this.batch([{ ...options, key, value }], { copies, signal })
+  /**
+   * Writes a value. Resolves when the write is durable on this node, or on `replicas` nodes.
+   *
+   * @param key - A well-formed string of 1 to 512 bytes in UTF-8.
+   * @param value - A string (stored as UTF-8) or bytes, at most `maxValueBytes`.
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await store.set('sessions/42', 'alice', { ttlMs: 60_000, replicas: 2 })
+   */
+  set(
+    key: string,
+    value: string | Uint8Array,
+    { replicas, signal, ...options }: StoredWriteOptions = {},
+  ): Promise<void> {
+    return this.batch([{ ...options, key, value }], { replicas, signal })
   }
 
-  /** Deletes a key, whether it is known here or not. Resolves when that is durable here. For errors see {@link batch}. */
-  delete(key: string, options: DoneOptions = {}): Promise<void> {
+  /**
+   * Deletes a key by writing a tombstone, even if this node does not have the key. Resolves like {@link set}.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await store.delete('sessions/42')
+   */
+  delete(key: string, options: WriteAckOptions = {}): Promise<void> {
     return this.batch([{ key, value: undefined }], options)
   }
 
   /**
-   * Several writes at once: this node keeps all or none, others get them one by one. Resolves when they are durable here.
-   * @throws HearsayError ERR_BAD_KEY, ERR_TOO_LARGE, ERR_STORE_FULL, ERR_BAD_OPTION or ERR_READ_ONLY_PARTITION: nothing is
-   *   written; ERR_FILE or ERR_CLOSED: nobody knows; ERR_ABORTED: it is written here, and perhaps elsewhere
+   * Applies several writes. The batch is atomic on this node, but peers receive its records one by one. Resolves when
+   * the batch is durable on this node, or on `replicas` nodes.
+   *
+   * @throws {HearsayError} `ERR_BAD_KEY`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_BAD_OPTION` or
+   *   `ERR_READ_ONLY_PARTITION`: nothing was written. `ERR_FILE` or `ERR_CLOSED`: the write may or may not have been
+   *   committed. `ERR_ABORTED`: the write was committed locally and may have reached peers.
+   * @example
+   * await store.batch([
+   *  { key: 'apples', value: '11' },
+   *  { key: 'pears', value: undefined }, // deletes the key
+   * ])
    */
-  async batch(writes: readonly StoredWrite[], { copies = 1, signal }: DoneOptions = {}): Promise<void> {
-    if (!(Number.isInteger(copies) && copies >= 1))
-      throw new HearsayError('ERR_BAD_OPTION', `copies is ${copies}, but must be an integer above 0`)
-    let copied: Promise<void> | undefined
+  async batch(writes: readonly StoredWrite[], { replicas = 1, signal }: WriteAckOptions = {}): Promise<void> {
+    if (!(Number.isInteger(replicas) && replicas >= 1))
+      throw new HearsayError('ERR_BAD_OPTION', `replicas is ${replicas}, but must be a positive integer`)
+    let replicated: Promise<void> | undefined
     await this.#batch(writes, this.#host.layer, () => {
-      if (copies > 1) copied = this.#untilCopied([...new Set(writes.map(({ key }) => key))], copies - 1, signal)
+      if (replicas > 1)
+        replicated = this.#waitForReplicas([...new Set(writes.map(({ key }) => key))], replicas - 1, signal)
     })
-    await copied
+    await replicated
   }
 
   /**
-   * A client's way in that never sees an effect without its causes, wherever it goes.
-   * @param token of a session on another node, or an earlier one here: then wait for `session.ready()`
-   * @throws HearsayError ERR_BAD_OPTION for a token that is none, ERR_CLOSED
+   * Starts a causally consistent session for one client.
+   *
+   * @param token - The `token` of an earlier session on this or another node. If you pass one, await `session.ready()`
+   *   first.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the token is invalid; `ERR_CLOSED` after `close()`.
+   * @example
+   * const session = store.session()
+   * await session.set('carts/7', 'tea')
+   * const { token } = session // hand this to the client
    */
   session(token?: string): StoreSession {
     this.#assertOpen()
-    const session = translated(() => this.#host.layer.session(token === undefined ? undefined : fromText(token)))
+    const session = translateErrors(() =>
+      this.#host.layer.session(token === undefined ? undefined : decodeToken(token)),
+    )
     return new StoreSession(session, {
       syncedAt: () => this.syncedAt,
       read: (action) => {
         this.#assertOpen()
-        return translated(action)
+        return translateErrors(action)
       },
       write: (writes) => this.#batch(writes, session),
-      until: (begin, signal) => this.#attempts.until(begin, signal),
+      until: (begin, signal) => this.#pending.run(begin, signal),
     })
   }
 
   /**
-   * Compares with one member now, and fetches what is missing here, as happens all the time with random ones.
-   * @returns in what the copies differed. What was written in that moment may be among it
-   * @throws HearsayError ERR_BAD_OPTION if there is no such member, ERR_UNAVAILABLE if it does not answer, ERR_ABORTED,
-   *   ERR_CLOSED
+   * Runs one round of anti-entropy with the named member and fetches the records that this node lacks. The store does
+   * the same with random peers in the background.
+   *
+   * @returns How the two replicas differed. Writes that were still in flight may be included.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the member is unknown; `ERR_UNAVAILABLE` if it does not respond;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { keys } = await store.compare('web-2')
    */
   async compare(member: string, { signal }: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
     this.#assertOpen()
-    return this.#attempts.until(() => this.#host.compare(member), signal)
+    return this.#pending.run(() => this.#host.compare(member), signal)
   }
 
   /**
-   * Tells of changes, here or elsewhere, of keys with a prefix. Who reads slowly gets fewer turns, and of each key what is
-   * there then. Ends with the store or the signal.
+   * Iterates over local and remote changes to keys that start with `prefix`. Changes to the same key are coalesced, so
+   * a slow consumer sees only its current value. The iterator finishes when the store closes or the signal aborts.
+   *
+   * @example
+   * for await (const { key, entry } of store.watch('carts/')) console.log(key, entry?.text)
    */
   watch(prefix = '', { since, signal }: WatchOptions = {}): AsyncIterableIterator<StoredChange> {
     const watch = new StoreWatch(signal, {
@@ -183,16 +257,24 @@ export class ReplicatedStore implements AsyncDisposable {
   }
 
   /**
-   * Waits until this node has joined its cluster and has all that another one has now, or until it is clear that no other
-   * has the store open.
-   * @throws HearsayError ERR_ABORTED, ERR_CLOSED
+   * Resolves when this node has joined the cluster and synced with a peer, or has found that no peer has the store
+   * open.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await store.ready({ signal: AbortSignal.timeout(10_000) })
    */
   async ready({ signal }: Pick<WatchOptions, 'signal'> = {}): Promise<void> {
     this.#assertOpen()
-    await this.#attempts.until(() => this.#host.catchUp(), signal)
+    await this.#pending.run(() => this.#host.catchUp(), signal)
   }
 
-  /** Lets go of the store. Resolves when all that was written is durable. */
+  /**
+   * Closes the store on this node. Resolves when all writes are durable locally.
+   *
+   * @example
+   * await store.close()
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -202,38 +284,45 @@ export class ReplicatedStore implements AsyncDisposable {
     return this.close()
   }
 
-  /** @internal something has changed */
-  tell(): void {
-    this.#hasNews = false
-    for (const watch of this.#watches.keys()) watch.ring()
+  /** @internal Wakes the watchers after a change. */
+  notify(): void {
+    this.#isNotifyScheduled = false
+    for (const watch of this.#watches.keys()) watch.wake()
   }
 
-  /** @internal the storage has failed: what is not durable yet will never be */
+  /** @internal Rejects all pending and future writes after a storage failure. */
   fail(error: Error): void {
     this.#failure = new HearsayError('ERR_FILE', `store "${this.name}" cannot be written: ${error.message}`, {
       cause: error,
     })
-    this.#giveUp(this.#failure)
+    this.#rejectPendingWrites(this.#failure)
   }
 
   async #close(): Promise<void> {
     this.#signal?.removeEventListener('abort', this.#onAbort)
     for (const watch of [...this.#watches.keys()]) watch.end()
-    this.#attempts.fail(this.#closed())
+    this.#pending.rejectAll(this.#closedError())
     try {
       await this.#host.close()
     } finally {
-      this.#giveUp(this.#closed())
+      this.#rejectPendingWrites(this.#closedError())
     }
   }
 
-  #giveUp(error: HearsayError): void {
-    for (const reject of this.#unwritten) reject(error)
-    this.#unwritten.clear()
+  #rejectPendingWrites(error: HearsayError): void {
+    for (const reject of this.#pendingWrites) reject(error)
+    this.#pendingWrites.clear()
   }
 
-  /** @param into the store itself, or a session of it. @param onDurable called before others hear of it */
-  async #batch(writes: readonly StoredWrite[], into: Pick<Store, 'batch'>, onDurable?: () => void): Promise<void> {
+  /**
+   * @param into - The replica or one of its sessions.
+   * @param onDurable - Called before the writes are pushed to peers.
+   */
+  async #batch(
+    writes: readonly StoredWrite[],
+    into: Pick<StoreReplica, 'batch'>,
+    onDurable?: () => void,
+  ): Promise<void> {
     this.#assertOpen()
     if (this.#failure !== undefined) throw this.#failure
     this.#host.assertMayWrite()
@@ -241,40 +330,40 @@ export class ReplicatedStore implements AsyncDisposable {
     await this.#write(inBytes, into, onDurable)
   }
 
-  async #untilCopied(keys: readonly string[], others: number, signal: AbortSignal | undefined): Promise<void> {
+  async #waitForReplicas(keys: readonly string[], others: number, signal: AbortSignal | undefined): Promise<void> {
     let end: (() => void) | undefined
-    const copied = (): Promise<void> =>
-      new Promise((resolve) => (end = this.#host.layer.whenCopied(keys, others, resolve)))
+    const replicated = (): Promise<void> =>
+      new Promise((resolve) => (end = this.#host.layer.whenReplicated(keys, others, resolve)))
     try {
-      await this.#attempts.until(copied, signal)
+      await this.#pending.run(replicated, signal)
     } finally {
       end?.()
     }
   }
 
-  #write(writes: readonly StoreWrite[], into: Pick<Store, 'batch'>, tell?: () => void): Promise<void> {
+  #write(writes: readonly StoreWrite[], into: Pick<StoreReplica, 'batch'>, notify?: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const { runtime } = this.#host
       const onDurable = (): void => {
-        this.#unwritten.delete(reject)
-        tell?.()
+        this.#pendingWrites.delete(reject)
+        notify?.()
         resolve()
       }
-      this.#unwritten.add(reject)
+      this.#pendingWrites.add(reject)
       try {
-        translated(() => runtime.run(() => into.batch(writes, onDurable)))
+        translateErrors(() => runtime.run(() => into.batch(writes, onDurable)))
       } catch (error) {
-        this.#unwritten.delete(reject)
-        throw error // which rejects
+        this.#pendingWrites.delete(reject)
+        throw error // rejects the promise
       }
     })
   }
 
-  /** Those who wait are told when the node's handler has come to its end. */
+  /** Queues the change. Watchers are woken by an event, after the node's current handler has returned. */
   #onChange(watch: StoreWatch, { key, version }: StoreChange): void {
     watch.add(key, version)
-    if (this.#hasNews) return
-    this.#hasNews = true
+    if (this.#isNotifyScheduled) return
+    this.#isNotifyScheduled = true
     this.#host.runtime.env.emit({ type: 'store-changed', store: this.name } as StoreChangedEvent)
   }
 
@@ -288,39 +377,39 @@ export class ReplicatedStore implements AsyncDisposable {
   }
 
   #assertOpen(): void {
-    if (this.isClosed) throw this.#closed()
+    if (this.isClosed) throw this.#closedError()
   }
 
-  #closed(): HearsayError {
+  #closedError(): HearsayError {
     return new HearsayError('ERR_CLOSED', `the store "${this.name}" is closed`)
   }
 }
 
-/** Somebody watches a store of this node, and it has changed. */
+/** Emitted when a watched store has changed. */
 export interface StoreChangedEvent {
   readonly type: 'store-changed'
   readonly store: string
 }
 
-function fromText(token: string): Uint8Array {
+function decodeToken(token: string): Uint8Array {
   return new Uint8Array(Buffer.from(token, 'base64url'))
 }
 
 function bytesOf({ key, value }: StoredWrite): Uint8Array | undefined {
   if (typeof value === 'string') return encodeUtf8(value)
-  if (value === undefined || value instanceof Uint8Array) return value
-  const advice = 'it must be text or bytes; JSON.stringify makes text of most things'
+  if (value === undefined || isUint8Array(value)) return value
+  const advice = 'pass a string or a Uint8Array, for example the result of JSON.stringify'
   throw new HearsayError('ERR_BAD_OPTION', `the value of ${key} is of type ${typeof value}: ${advice}`)
 }
 
-/** @throws HearsayError with the same code for each error of the layer */
-function translated<T>(action: () => T): T {
+/** Runs `action` and converts the errors of the protocol layer to HearsayError. */
+function translateErrors<T>(action: () => T): T {
   try {
     return action()
   } catch (error) {
     if (error instanceof StoreError) throw new HearsayError(error.code, error.message, { cause: error })
     if (error instanceof DecodeError)
-      throw new HearsayError('ERR_BAD_OPTION', `it is no token of a session: ${error.message}`, { cause: error })
+      throw new HearsayError('ERR_BAD_OPTION', `invalid session token: ${error.message}`, { cause: error })
     if (error instanceof RangeError) throw new HearsayError('ERR_BAD_OPTION', error.message, { cause: error })
     throw error
   }

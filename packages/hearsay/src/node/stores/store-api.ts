@@ -1,7 +1,7 @@
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
 import type {
   ConflictPolicy,
-  Fetched,
+  FetchStats,
   KeyDifference,
   RecordStorage,
   StoreOptions,
@@ -9,118 +9,122 @@ import type {
   WriteOptions,
 } from '../../protocols/state/index.ts'
 
-/** How to open a store. The numbers and `conflicts` should be the same on all nodes. */
+/** Options for `node.store`. Use the same numeric options and `conflicts` on all nodes. */
 export interface OpenStoreOptions extends Partial<StoreOptions> {
   /**
-   * A folder in which records outlive the process, or a storage of your own. Default: memory, which others fill again as
-   * long as one of them has the store open.
+   * A folder in which to persist the records (requires `npm install lmdb`), or a custom storage. By default, records
+   * are kept in memory, and a restarted node recovers them from any peer that has the store open.
    */
   readonly durable?: string | ClosableStorage
-  /** What becomes of writes that did not know of each other, by the beginnings of keys. Default: the last writer wins. */
+  /**
+   * Conflict resolution for concurrent writes, per key prefix. The longest prefix applies. Default: `'last-writer'`.
+   */
   readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
   /**
-   * By the beginnings of keys: who lacks much is sent what has the greater number first. Default 0. Of equals those come
-   * first that were written later, then the smaller ones.
+   * Repair priority, per key prefix. A peer with a large backlog receives higher priorities first; ties go to newer
+   * records, then to smaller ones. Default: 0.
    */
   readonly priorities?: Readonly<Record<string, number>>
   /**
-   * Where writes are taken when the cluster is cut: `serve` (default) is everywhere, `read-only-minority` with a majority
-   * only, a function decides. All but `serve` need the node's option `partition`.
+   * Which nodes accept writes during a partition: all of them (`'serve'`, the default), only the majority side
+   * (`'read-only-minority'`), or as decided by a function. All but `'serve'` require the node option `partition`.
    */
   readonly policy?: PartitionPolicy<string>
-  /** Closes the store. */
+  /** Closes the store when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** A storage that may have something to let go of. */
+/** A {@link RecordStorage} that may need to release resources. */
 export interface ClosableStorage extends RecordStorage {
-  /** Resolves when all that was written is durable. */
+  /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
 }
 
-/** One of the writes of a batch. */
+/** One write in a batch. */
 export interface StoredWrite extends Omit<StoreWrite, 'value'> {
-  /** Undefined deletes the key. */
+  /** A string (stored as UTF-8) or bytes. Undefined deletes the key. */
   readonly value: string | Uint8Array | undefined
 }
 
-/** When a write is done. */
-export interface DoneOptions {
+/** Options that control when a write is acknowledged. */
+export interface WriteAckOptions {
   /**
-   * On how many nodes it must be durable, this one included. Default 1. With 2 it outlives the disk of this node; that takes
-   * some 100 ms more, for many writes at once as for one, and for ever if nobody else is there.
+   * The number of nodes, including this one, on which the write must be durable before it resolves. Default: 1.
+   *
+   * With 2, the write survives the loss of this node's disk. That adds about 100 ms, shared by concurrent writes. The
+   * write waits indefinitely if too few peers are available.
    */
-  readonly copies?: number | undefined
-  /** Ends the waiting for copies. The write stays. */
+  readonly replicas?: number | undefined
+  /** Stops waiting for replicas when aborted. The write is not rolled back. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** How to write one key. */
-export interface StoredWriteOptions extends WriteOptions, DoneOptions {}
+/** Options for {@link ReplicatedStore.set}. */
+export interface StoredWriteOptions extends WriteOptions, WriteAckOptions {}
 
-/** A key has changed, here or elsewhere. */
+/** A local or remote change to one key. */
 export interface StoredChange {
   readonly key: string
-  /** What is there now; undefined if it was deleted, or has expired. */
+  /** The current entry, or undefined if the key was deleted or has expired. */
   readonly entry: StoredEntry | undefined
-  /** To be given as `since` by who goes on later. */
+  /** Pass this to `watch` as `since` to resume after this change. */
   readonly version: number
 }
 
-/** What a store has under a key. */
+/** The value of a key and its metadata. */
 export interface StoredEntry {
   readonly value: Uint8Array
-  /** The value, read as UTF-8. */
+  /** The value decoded as UTF-8. */
   readonly text: string
-  /** The value, and others that did not know of it, the latest first: several only with the policy `all`. */
+  /** All concurrent values, newest first. There is more than one only under the conflict policy `'all'`. */
   readonly values: readonly Uint8Array[]
-  /** When it was written, by the clock of the node that wrote it, ms since 1970. */
+  /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
   readonly writtenAt: number
-  /** To be given to a write that is to replace what was read here, and nothing else. */
+  /** The causal context of this read. Pass it to a write to replace exactly these values. */
   readonly seen: NonNullable<WriteOptions['seen']>
-  /** What another node had at this time is here, ms since 1970; undefined if none was heard yet. */
+  /** The store's {@link ReplicatedStore.syncedAt} at the time of the read. */
   readonly syncedAt: number | undefined
 }
 
-/** How a store stands, for operators. */
+/** The status of an open store, for monitoring. */
 export interface StoreInfo {
   readonly name: string
-  /** Keys that have a value. */
+  /** The number of keys that have a value. */
   readonly size: number
-  /** The same on all nodes that have the same. */
+  /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
   readonly digest: string
-  /** Names of live members that are known to have it open: 32 at most, however many there are. */
-  readonly partners: readonly string[]
+  /** Names of live members known to have the store open. At most 32 are tracked. */
+  readonly peers: readonly string[]
   readonly recordsSent: number
   readonly recordsReceived: number
-  /** What this node lacked and has fetched by comparing, since it opened the store, and what that took. */
-  readonly fetched: Fetched
-  /** The last comparison that came to its end. */
+  /** Anti-entropy totals since the store was opened. */
+  readonly fetched: FetchStats
+  /** The last completed comparison, if any. */
   readonly comparison: ComparisonInfo | undefined
-  /** The last comparison with each of the partners whose copy was not equal then. While much is written that is normal. */
-  readonly differing: readonly DivergenceInfo[]
+  /** The last comparison with each peer whose replica differed. Entries are normal under a heavy write load. */
+  readonly divergent: readonly DivergenceInfo[]
 }
 
-/** In what this node's copy of a store differed from another one. Both have it all now, or soon. */
+/** The result of one anti-entropy comparison with a member. */
 export interface ComparisonInfo {
   /** The member's name. */
   readonly with: string
-  /** When it began, ms since 1970. */
+  /** The start time, in milliseconds since the Unix epoch. */
   readonly at: number
-  /** Records that were missing here. */
-  readonly missingHere: number
-  /** Records that only this node had. */
-  readonly missingThere: number
+  /** The number of records that only the member had. */
+  readonly missingLocally: number
+  /** The number of records that only this node had. */
+  readonly missingRemotely: number
 }
 
-/** A comparison that found a difference, as the ones before it with the same member did. */
+/** The latest of a run of consecutive comparisons with one member that all found differences. */
 export interface DivergenceInfo extends ComparisonInfo {
-  /** When the first of them began, ms since 1970. */
+  /** The start time of the first comparison in the run, in milliseconds since the Unix epoch. */
   readonly since: number
 }
 
-/** What {@link ReplicatedStore.compare} has found. */
+/** The result of {@link ReplicatedStore.compare}. */
 export interface StoreDifference extends ComparisonInfo {
-  /** In order; 10,000 at most. */
+  /** The keys that differed, sorted. At most 10,000 are listed. */
   readonly keys: readonly KeyDifference[]
 }

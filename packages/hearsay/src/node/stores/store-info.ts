@@ -1,29 +1,32 @@
 import type { PeerId } from '../../core/env.ts'
-import type { OpenStore, StoreComparison } from '../../protocols/state/index.ts'
+import type { MultiplexedStore, StoreComparison } from '../../protocols/state/index.ts'
 import type { ComparisonInfo, StoreInfo } from './store-api.ts'
 
-/** How a store stands. @param nameOf names members */
-export function storeInfo({ name, store, partners, traffic }: OpenStore, nameOf: (peer: PeerId) => string): StoreInfo {
-  const { live } = partners
+/** Builds the public status of a store. `nameOf` maps a peer id to its member name. */
+export function storeInfo(
+  { name, store, peers, traffic }: MultiplexedStore,
+  nameOf: (peer: PeerId) => string,
+): StoreInfo {
+  const { live } = peers
   const { comparison } = store
   return {
     name,
     size: store.size,
     digest: store.digest,
-    partners: live.map(nameOf).sort(),
+    peers: live.map(nameOf).sort(),
     ...traffic,
     comparison: comparison && comparisonInfo(comparison, nameOf),
     fetched: store.fetched,
-    differing: store.divergences
+    divergent: store.divergences
       .filter(({ peer }) => live.includes(peer))
       .map((divergence) => ({ ...comparisonInfo(divergence, nameOf), since: divergence.sinceMs })),
   }
 }
 
-/** A comparison as the application sees it. */
+/** Converts a comparison to its public form. */
 export function comparisonInfo(
-  { peer, beganMs, missingHere, missingThere }: StoreComparison,
+  { peer, startedAtMs, missingLocally, missingRemotely }: StoreComparison,
   nameOf: (peer: PeerId) => string,
 ): ComparisonInfo {
-  return { with: nameOf(peer), at: beganMs, missingHere, missingThere }
+  return { with: nameOf(peer), at: startedAtMs, missingLocally, missingRemotely }
 }

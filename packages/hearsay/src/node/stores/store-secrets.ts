@@ -1,16 +1,16 @@
 import { sha256 } from '../../base/sha256.ts'
 import { encodeUtf8 } from '../../base/utf8.ts'
-import type { StoreSetup } from '../../protocols/state/index.ts'
+import type { StoreReplicaSetup } from '../../protocols/state/index.ts'
 import type { CheckedOptions } from '../node-options.ts'
 
 const SECRET_BYTES = 16
 
-/** What a store is compared by. */
-export type StoreSecrets = Pick<StoreSetup, 'secret' | 'otherSecrets'>
+/** The secrets that key a store's reconciliation hashes. */
+export type StoreSecrets = Pick<StoreReplicaSetup, 'secret' | 'otherSecrets'>
 
 /**
- * By what the nodes of a cluster compare a store. It follows from each of the cluster's keys, since while these are
- * changed not all nodes have the same first one. Without a key it follows from the label, and is none.
+ * Derives one reconciliation secret from each cluster key, because nodes may have different primary keys during a key
+ * rotation. Without a keyring, the value is derived from the cluster label and is not secret.
  */
 export function storeSecrets(
   { keyring, label = '' }: Pick<CheckedOptions, 'keyring' | 'label'>,

@@ -1,44 +1,59 @@
-import type { Session } from '../../protocols/state/index.ts'
+import type { CausalSession } from '../../protocols/state/index.ts'
 import type { StoredEntry, StoredWrite, StoredWriteOptions } from './store-api.ts'
 import { storedEntry } from './stored-entry.ts'
 
-/** What a session needs of its store. */
+/** The store services that a {@link StoreSession} uses. */
 export interface SessionHost {
-  /** What another node had at this time is here. */
+  /** Returns the store's `syncedAt`. */
   syncedAt(): number | undefined
-  /** @throws HearsayError for what the layer throws; ERR_CLOSED */
+  /** Runs a read. Throws `ERR_CLOSED` if the store is closed, and converts protocol errors to HearsayError. */
   read<T>(action: () => T): T
   write(writes: readonly StoredWrite[]): Promise<void>
-  /** @throws HearsayError ERR_ABORTED, ERR_CLOSED */
+  /** @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`. */
   until(begin: () => Promise<void>, signal: AbortSignal | undefined): Promise<void>
 }
 
 /**
- * One client's way into a store. It reads its own writes, never goes back, and never sees an effect without its causes. A
- * client that changes nodes takes its {@link token} along. Guarantees and limits: src/state/store/README.md.
+ * A causally consistent view of a store for one client: it reads its own writes, its reads are monotonic, and it never
+ * sees a write before the writes that it depends on. A client that moves to another node passes its {@link token}
+ * along.
+ *
+ * Source: Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual" (COPS), SOSP 2011.
+ *
+ * @example
+ * const session = store.session(token)
+ * await session.ready()
+ * session.get('carts/7')
  */
 export class StoreSession {
-  readonly #session: Session
+  readonly #session: CausalSession
   readonly #host: SessionHost
 
-  /** @internal use `store.session` */
-  constructor(session: Session, host: SessionHost) {
+  /** @internal Use `store.session`. */
+  constructor(session: CausalSession, host: SessionHost) {
     this.#session = session
     this.#host = host
   }
 
   /**
-   * What another node must have before this client goes on there, as text for a cookie or a header: to be given to
-   * `store.session`. Take it once the last write has resolved.
-   * @throws HearsayError ERR_TOO_MANY_CAUSES, ERR_CLOSED
+   * The session's causal dependencies as a base64url string, suitable for a cookie or a header. Read it after the last
+   * write has resolved, and pass it to `store.session` to resume the session on any node.
+   *
+   * @throws {HearsayError} `ERR_TOO_MANY_DEPENDENCIES` or `ERR_CLOSED`.
+   * @example
+   * response.setHeader('x-session', session.token)
    */
   get token(): string {
     return Buffer.from(this.#host.read(() => this.#session.token)).toString('base64url')
   }
 
   /**
-   * Waits until this node has all that the client has seen elsewhere. Before that it can neither be read nor written.
-   * @throws HearsayError ERR_ABORTED, ERR_CLOSED
+   * Resolves when this node has every write that the token depends on. Until then, reads and writes fail with
+   * `ERR_NOT_CAUGHT_UP`.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await session.ready({ signal: AbortSignal.timeout(2000) })
    */
   async ready({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
     let stop = (): void => {}
@@ -46,31 +61,63 @@ export class StoreSession {
     await this.#host.until(caughtUp, signal).finally(() => stop())
   }
 
-  /** @throws HearsayError ERR_NOT_CAUGHT_UP before {@link ready}, ERR_DAMAGED, ERR_CLOSED */
+  /**
+   * Reads a key. The value becomes a dependency of the session's next write.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` before {@link ready}; `ERR_DAMAGED`; `ERR_CLOSED`.
+   * @example
+   * const cart = session.get('carts/7')?.text
+   */
   get(key: string): StoredEntry | undefined {
     const entry = this.#host.read(() => this.#session.get(key))
     return entry && storedEntry(entry, this.#host.syncedAt())
   }
 
-  /** All keys with a prefix, in order. @throws HearsayError ERR_NOT_CAUGHT_UP, ERR_CLOSED */
+  /**
+   * Returns the entries whose keys start with `prefix`, in key order.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` or `ERR_CLOSED`.
+   * @example
+   * const keys = session.entries('carts/').map(([key]) => key)
+   */
   entries(prefix = ''): [key: string, entry: StoredEntry][] {
     const entries = this.#host.read(() => [...this.#session.entries(prefix)])
     return entries.map(([key, entry]) => [key, storedEntry(entry, this.#host.syncedAt())])
   }
 
-  /** Writes a value. For the rest see {@link batch}. */
+  /**
+   * Writes a value. Resolves when it is durable on this node; the `replicas` and `signal` options are ignored.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.set('carts/7', 'tea')
+   */
   set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
     return this.batch([{ ...options, key, value }])
   }
 
-  /** Deletes a key. For the rest see {@link batch}. */
+  /**
+   * Deletes a key. Resolves when the tombstone is durable on this node.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.delete('carts/7')
+   */
   delete(key: string): Promise<void> {
     return this.batch([{ key, value: undefined }])
   }
 
   /**
-   * Several writes at once: every session sees all of them or none, on every node. Resolves when they are durable here.
-   * @throws HearsayError as `ReplicatedStore.batch`; also ERR_NOT_CAUGHT_UP, ERR_TOO_MANY_CAUSES: nothing is written
+   * Applies several writes atomically: every session on every node sees all of them or none. Resolves when they are
+   * durable on this node.
+   *
+   * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
+   *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
+   * @example
+   * await session.batch([
+   *  { key: 'orders/9', value: 'tea' },
+   *  { key: 'carts/7', value: undefined },
+   * ])
    */
   batch(writes: readonly StoredWrite[]): Promise<void> {
     return this.#host.write(writes)

@@ -1,22 +1,25 @@
 import { BoundedStream } from '../bounded-stream.ts'
 import type { StoredChange } from './store-api.ts'
 
-/** What a watch needs of its store. */
+/** The store services that a {@link StoreWatch} uses. */
 export interface WatchHost {
-  /** What there is to tell of a key now; undefined if it cannot be read, and will be told again. */
+  /**
+   * Returns the current state of a key, or undefined if it is unreadable. The key is reported again once it is
+   * repaired.
+   */
   changeOf(key: string, version: number): StoredChange | undefined
   onEnd(watch: StoreWatch): void
 }
 
 /**
- * Changes that one reader has not read yet, the oldest first. Of a key that has changed again only the last change waits,
- * and its value stays in the store: so however slow the reader, it misses nothing that still holds.
+ * One watcher's queue of unread changes, oldest first. The queue holds each key at most once and reads the value on
+ * delivery, so a slow consumer skips intermediate values but never misses the current one.
  */
 export class StoreWatch implements AsyncIterableIterator<StoredChange> {
   readonly #host: WatchHost
-  /** By key the number of its last change. */
+  /** The version of the latest unread change, by key. */
   readonly #waiting = new Map<string, number>()
-  readonly #bell: BoundedStream<true>
+  readonly #wakeups: BoundedStream<true>
 
   constructor(signal: AbortSignal | undefined, host: WatchHost) {
     this.#host = host
@@ -24,32 +27,32 @@ export class StoreWatch implements AsyncIterableIterator<StoredChange> {
       this.#waiting.clear()
       host.onEnd(this)
     }
-    this.#bell = new BoundedStream({ limit: 1, ...(signal === undefined ? {} : { signal }) }, onEnd)
+    this.#wakeups = new BoundedStream({ limit: 1, ...(signal === undefined ? {} : { signal }) }, onEnd)
   }
 
   get isEnded(): boolean {
-    return this.#bell.isEnded
+    return this.#wakeups.isEnded
   }
 
-  /** A key has changed; who waits is told by {@link ring}. */
+  /** Queues a change. Call {@link wake} to resume the consumer. */
   add(key: string, version: number): void {
-    this.#waiting.delete(key) // so that it goes to the end
+    this.#waiting.delete(key) // moves the key to the end of the queue
     this.#waiting.set(key, version)
   }
 
-  ring(): void {
-    if (this.#waiting.size > 0) this.#bell.push(true)
+  wake(): void {
+    if (this.#waiting.size > 0) this.#wakeups.push(true)
   }
 
   end(): void {
-    this.#bell.end()
+    this.#wakeups.end()
   }
 
   async next(): Promise<IteratorResult<StoredChange>> {
     for (;;) {
       const value = this.#take()
       if (value !== undefined) return { done: false, value }
-      const { done = false } = await this.#bell.next()
+      const { done = false } = await this.#wakeups.next()
       if (done) return { done, value: undefined }
     }
   }

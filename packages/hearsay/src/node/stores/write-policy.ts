@@ -3,8 +3,9 @@ import { HearsayError } from '../errors.ts'
 import type { Partition } from '../partition.ts'
 
 /**
- * Where the node as a whole may not write, a store with a policy of its own may not either.
- * @throws HearsayError ERR_READ_ONLY_PARTITION
+ * Throws unless the store's partition policy allows writes. Any policy other than `'serve'` also requires that the node
+ * itself may write.
+ * @throws {HearsayError} `ERR_READ_ONLY_PARTITION`.
  */
 export function assertMayWrite(
   store: string,
@@ -14,8 +15,11 @@ export function assertMayWrite(
   if (policy === 'serve' || partition === undefined) return
   const { view } = partition
   if (partition.mayWrite && mayWrite(policy, view)) return
-  const where = view.standing === 'forming' ? 'the cluster has not agreed on its members' : `standing: ${view.standing}`
+  const where =
+    view.quorumStatus === 'forming'
+      ? 'the cluster has not agreed on its members'
+      : `quorum status: ${view.quorumStatus}`
   const missing = view.missing.length > 0 ? `, missing: ${view.missing.toSorted().join(', ')}` : ''
-  const message = `store "${store}" takes no writes on this node now (${where}${missing})`
+  const message = `store "${store}" is read-only on this node (${where}${missing})`
   throw new HearsayError('ERR_READ_ONLY_PARTITION', message)
 }

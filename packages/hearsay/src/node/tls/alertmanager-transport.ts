@@ -1,5 +1,11 @@
 import type { Server, Socket } from 'node:net'
-import { decodeUnit, encodeUnit, type TransportUnit, UNIT_HEADER_BYTES, WireError } from '../../codec/index.ts'
+import {
+  decodeTransportFrame,
+  encodeTransportFrame,
+  type TransportFrame,
+  FRAME_HEADER_BYTES,
+  WireError,
+} from '../../codec/index.ts'
 import type { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import { parseAddress } from '../address.ts'
@@ -7,32 +13,33 @@ import { PacketInput } from '../packet-input.ts'
 import { PacketPool } from './packet-pool.ts'
 import type { PacketSocket, StreamTransport } from './stream-transport.ts'
 
-/** Twice the longest datagram. */
-const MAX_UNIT_BYTES = 131_072
-/** Whoever connects must say soon what it wants, ms. */
-const FIRST_UNIT_MS = 10_000
+/** Twice the maximum datagram size. */
+const MAX_FRAME_BYTES = 131_072
+/** How long an inbound connection may stay silent before its first data, in milliseconds. */
+const FIRST_FRAME_TIMEOUT_MS = 10_000
 
-/** What the transport needs of its runtime. */
+/** Options for {@link AlertmanagerTransport}. */
 export interface AlertmanagerTransportOptions {
   readonly book: AddressBook
-  /** What it runs over. */
+  /** The underlying stream transport. */
   readonly streams: StreamTransport
-  /** Where this node is reached, "host:port". */
+  /** Returns this node's advertised `host:port`. */
   readonly self: () => string
-  /** A connection was closed since what came over it was no unit. */
-  onBadUnit(error: WireError, host: string): void
+  /** Called when a connection is closed because it carried an invalid frame. */
+  onBadFrame(error: WireError, host: string): void
 }
 
 /**
- * Alertmanager's transport for `--cluster.tls-config`, packets and streams over TLS on one port: a connection carries
- * units. One of the kind "stream" says that a stream of memberlist follows; a packet is a unit of its own.
+ * The transport that Alertmanager uses with `--cluster.tls-config`: packets and streams share one TLS port. A
+ * connection carries length-prefixed frames. A `packet` frame contains one packet, and a `stream` frame turns the rest
+ * of the connection into a memberlist stream.
  */
 export class AlertmanagerTransport implements StreamTransport, PacketSocket {
   readonly #options: AlertmanagerTransportOptions
   readonly #pool: PacketPool
-  /** Connections that others have opened, until they turn out to be streams. */
+  /** Inbound connections that have not been handed over as streams. */
   readonly #accepted = new Set<Socket>()
-  #handle: (bytes: Uint8Array, from: PeerId) => void = () => {}
+  #handler: (bytes: Uint8Array, from: PeerId) => void = () => {}
 
   constructor(options: AlertmanagerTransportOptions) {
     this.#options = options
@@ -41,7 +48,7 @@ export class AlertmanagerTransport implements StreamTransport, PacketSocket {
 
   connect(host: string, port: number, onReady: () => void): Socket {
     const socket = this.#options.streams.connect(host, port, () => {
-      socket.write(encodeUnit({ kind: 'stream', from: this.#options.self(), message: new Uint8Array(0) }))
+      socket.write(encodeTransportFrame({ kind: 'stream', from: this.#options.self(), message: new Uint8Array(0) }))
       onReady()
     })
     return socket
@@ -51,8 +58,8 @@ export class AlertmanagerTransport implements StreamTransport, PacketSocket {
     return this.#options.streams.createServer((socket) => this.#accept(socket, onConnection))
   }
 
-  onPacket(handle: (bytes: Uint8Array, from: PeerId) => void): void {
-    this.#handle = handle
+  onPacket(handler: (bytes: Uint8Array, from: PeerId) => void): void {
+    this.#handler = handler
   }
 
   send(bytes: Uint8Array, to: PeerId): void {
@@ -67,15 +74,15 @@ export class AlertmanagerTransport implements StreamTransport, PacketSocket {
 
   #accept(socket: Socket, onStream: (socket: Socket) => void): void {
     const input = new PacketInput()
-    const forget = (): void => void this.#accepted.delete(socket)
-    const giveUp = (): void => void socket.destroy()
+    const untrack = (): void => void this.#accepted.delete(socket)
+    const destroy = (): void => void socket.destroy()
     const onData = (chunk: Buffer): void => {
       input.add(chunk)
       socket.setTimeout(0)
-      const isStream = this.#readUnits(socket, input)
+      const isStream = this.#readFrames(socket, input)
       if (!isStream) return
-      socket.off('data', onData).off('close', forget).off('error', giveUp).off('end', giveUp).off('timeout', giveUp)
-      forget()
+      socket.off('data', onData).off('close', untrack).off('error', destroy).off('end', destroy).off('timeout', destroy)
+      untrack()
       socket.pause()
       const rest = input.take(input.available)
       if (rest !== undefined && rest.length > 0) socket.unshift(rest)
@@ -83,23 +90,23 @@ export class AlertmanagerTransport implements StreamTransport, PacketSocket {
       socket.resume()
     }
     this.#accepted.add(socket)
-    socket.on('data', onData).on('close', forget).on('error', giveUp).on('end', giveUp)
-    socket.setTimeout(FIRST_UNIT_MS, giveUp)
+    socket.on('data', onData).on('close', untrack).on('error', destroy).on('end', destroy)
+    socket.setTimeout(FIRST_FRAME_TIMEOUT_MS, destroy)
   }
 
-  /** Hands on the packets that are there. @returns whether a stream follows */
-  #readUnits(socket: Socket, input: PacketInput): boolean {
+  /** Delivers the buffered packets and returns whether a stream follows. */
+  #readFrames(socket: Socket, input: PacketInput): boolean {
     const host = socket.remoteAddress ?? 'unknown'
     try {
-      for (let unit = nextUnit(input); unit !== undefined; unit = nextUnit(input)) {
-        if (unit.kind === 'stream') return true
-        const from = this.#peerOf(unit.from)
-        if (from !== undefined && unit.message.length > 0) this.#handle(unit.message, from)
+      for (let frame = nextFrame(input); frame !== undefined; frame = nextFrame(input)) {
+        if (frame.kind === 'stream') return true
+        const from = this.#peerOf(frame.from)
+        if (from !== undefined && frame.message.length > 0) this.#handler(frame.message, from)
       }
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       socket.destroy()
-      this.#options.onBadUnit(error, host)
+      this.#options.onBadFrame(error, host)
     }
     return false
   }
@@ -109,16 +116,16 @@ export class AlertmanagerTransport implements StreamTransport, PacketSocket {
       const { host, port } = parseAddress(address, 0)
       return this.#options.book.internText(host, port)
     } catch {
-      return undefined // a packet from nowhere cannot be answered
+      return undefined // there is no address to reply to
     }
   }
 }
 
-function nextUnit(input: PacketInput): TransportUnit | undefined {
-  const header = input.peek(UNIT_HEADER_BYTES)
+function nextFrame(input: PacketInput): TransportFrame | undefined {
+  const header = input.peek(FRAME_HEADER_BYTES)
   if (header === undefined) return undefined
   const length = new DataView(header.buffer, header.byteOffset).getUint32(0, true)
-  if (length > MAX_UNIT_BYTES) throw new WireError('ERR_TOO_LARGE', `a unit of ${length} bytes`)
-  const unit = input.take(UNIT_HEADER_BYTES + length)
-  return unit && decodeUnit(unit.subarray(UNIT_HEADER_BYTES))
+  if (length > MAX_FRAME_BYTES) throw new WireError('ERR_TOO_LARGE', `a frame of ${length} bytes`)
+  const frame = input.take(FRAME_HEADER_BYTES + length)
+  return frame && decodeTransportFrame(frame.subarray(FRAME_HEADER_BYTES))
 }

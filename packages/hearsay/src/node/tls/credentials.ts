@@ -2,52 +2,56 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { HearsayError } from '../errors.ts'
 
-/** Where a node's certificate lies. All files are PEM. */
+/** The paths of a node's TLS files, all in PEM format. */
 export interface TlsFiles {
-  /** This node's certificate, then those of authorities between it and `ca`, if there are any. */
+  /** This node's certificate, followed by any intermediate certificates. */
   readonly cert: string
-  /** The private key of the certificate, without a passphrase. */
+  /** The certificate's private key. It must not have a passphrase. */
   readonly key: string
-  /** Whoever has a certificate from this authority is let in: it should be the cluster's own. */
+  /** The CA certificate. Any peer with a certificate from this CA is accepted, so use a CA dedicated to the cluster. */
   readonly ca: string
 }
 
-/** What the files of {@link TlsFiles} hold, found to fit together. */
+/** The validated contents of {@link TlsFiles}. */
 export interface Credentials extends TlsFiles {
-  /** When the certificate ends, ms since 1970. */
+  /** When the certificate expires, in milliseconds since the Unix epoch. */
   readonly expiresAt: number
 }
 
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
- * Reads the files, and refuses them whole if others would refuse the certificate.
- * @throws HearsayError ERR_BAD_CERTIFICATE saying which file is wrong, and how
+ * Reads the TLS files and checks that peers would accept the certificate.
+ * @throws {HearsayError} `ERR_BAD_CERTIFICATE`, naming the file and the problem.
  */
 export function readCredentials(files: TlsFiles, now: number = Date.now()): Credentials {
   const [cert, key, ca] = [readPem(files.cert), readPem(files.key), readPem(files.ca)]
-  const [own, ...between] = parseCertificates(cert, files.cert)
+  const [leaf, ...intermediates] = parseCertificates(cert, files.cert)
   const authorities = parseCertificates(ca, files.ca)
-  if (own === undefined || authorities.length === 0) throw bad(own === undefined ? files.cert : files.ca, 'is empty')
-  const [from, until] = [Date.parse(own.validFrom), Date.parse(own.validTo)]
-  if (now < from) throw bad(files.cert, `is a certificate that begins only at ${own.validFrom}`)
-  if (now >= until) throw bad(files.cert, `is a certificate that ended at ${own.validTo}: issue a new one`)
-  if (!own.checkPrivateKey(parseKey(key, files.key))) throw bad(files.key, `is not the key of ${files.cert}`)
-  if (!isIssued(own, between, authorities)) throw bad(files.cert, `was not issued by an authority of ${files.ca}`)
+  if (leaf === undefined || authorities.length === 0)
+    throw badCertificate(leaf === undefined ? files.cert : files.ca, 'is empty')
+  const [from, until] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)]
+  if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
+  if (now >= until) throw badCertificate(files.cert, `expired at ${leaf.validTo}: issue a new certificate`)
+  if (!leaf.checkPrivateKey(parseKey(key, files.key)))
+    throw badCertificate(files.key, `is not the key of ${files.cert}`)
+  if (!chainsToCa(leaf, intermediates, authorities))
+    throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
   return { cert, key, ca, expiresAt: until }
 }
 
-/** Whether a chain of issuers leads to one of the authorities. */
-function isIssued(
-  own: X509Certificate,
-  between: readonly X509Certificate[],
+/** Returns whether the certificate chains to one of the CAs. */
+function chainsToCa(
+  leaf: X509Certificate,
+  intermediates: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): boolean {
-  let last = own
-  for (let steps = 0; steps <= between.length; steps++) {
-    const isIssuer = (one: X509Certificate): boolean => last.checkIssued(one) && last.verify(one.publicKey)
+  let last = leaf
+  for (let steps = 0; steps <= intermediates.length; steps++) {
+    const isIssuer = (candidate: X509Certificate): boolean =>
+      last.checkIssued(candidate) && last.verify(candidate.publicKey)
     if (authorities.some(isIssuer)) return true
-    const next = between.find(isIssuer)
+    const next = intermediates.find(isIssuer)
     if (next === undefined) return false
     last = next
   }
@@ -56,11 +60,11 @@ function isIssued(
 
 function parseCertificates(pem: string, file: string): X509Certificate[] {
   const blocks = pem.match(PEM) ?? []
-  if (blocks.length === 0) throw bad(file, 'holds no certificate in PEM')
+  if (blocks.length === 0) throw badCertificate(file, 'contains no PEM certificate')
   try {
     return blocks.map((block) => new X509Certificate(block))
   } catch (error) {
-    throw bad(file, 'holds a certificate that cannot be read', error)
+    throw badCertificate(file, 'contains an invalid certificate', error)
   }
 }
 
@@ -68,7 +72,7 @@ function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey
   try {
     return createPrivateKey(pem)
   } catch (error) {
-    throw bad(file, 'holds no private key in PEM that can be read without a passphrase', error)
+    throw badCertificate(file, 'contains no unencrypted PEM private key', error)
   }
 }
 
@@ -76,10 +80,10 @@ function readPem(file: string): string {
   try {
     return readFileSync(file, 'utf8')
   } catch (error) {
-    throw bad(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
+    throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
   }
 }
 
-function bad(file: string, what: string, cause?: unknown): HearsayError {
-  return new HearsayError('ERR_BAD_CERTIFICATE', `${file} ${what}`, { cause })
+function badCertificate(file: string, problem: string, cause?: unknown): HearsayError {
+  return new HearsayError('ERR_BAD_CERTIFICATE', `${file} ${problem}`, { cause })
 }

@@ -1,22 +1,22 @@
 import type { Socket } from 'node:net'
-import { encodeUnit } from '../../codec/index.ts'
+import { encodeTransportFrame } from '../../codec/index.ts'
 import type { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { StreamTransport } from './stream-transport.ts'
 
-/** A connection that carries nothing for so long is closed, ms. */
+/** The idle timeout of a connection, in milliseconds. */
 const IDLE_MS = 60_000
-/** What waits for a peer that does not read, or is not there yet; more is lost, as datagrams would be. */
-const MAX_WAITING_BYTES = 1 << 20
+/** The send buffer limit per connection. Further packets are dropped, as datagrams would be. */
+const MAX_QUEUED_BYTES = 1 << 20
 
 interface Connection {
   readonly socket: Socket
-  /** Before the other side has shown its certificate nothing is written. */
-  waiting: Uint8Array[] | undefined
-  waitingBytes: number
+  /** Frames queued until the TLS handshake completes; `undefined` afterwards. */
+  queued: Uint8Array[] | undefined
+  queuedBytes: number
 }
 
-/** Kept connections that carry packets, one to each peer that something was sent to lately. */
+/** A pool of persistent connections that carry packets, one per recently used peer. */
 export class PacketPool {
   readonly #book: AddressBook
   readonly #transport: StreamTransport
@@ -27,17 +27,17 @@ export class PacketPool {
     this.#transport = transport
   }
 
-  /** @param from where this node listens */
+  /** @param from - This node's advertised address. */
   send(message: Uint8Array, to: PeerId, from: string): void {
     const connection = this.#connections.get(to) ?? this.#dial(to)
-    const unit = encodeUnit({ kind: 'packet', from, message })
-    if (connection.waitingBytes + connection.socket.writableLength > MAX_WAITING_BYTES) return
-    if (connection.waiting === undefined) {
-      connection.socket.write(unit)
+    const frame = encodeTransportFrame({ kind: 'packet', from, message })
+    if (connection.queuedBytes + connection.socket.writableLength > MAX_QUEUED_BYTES) return
+    if (connection.queued === undefined) {
+      connection.socket.write(frame)
       return
     }
-    connection.waiting.push(unit)
-    connection.waitingBytes += unit.length
+    connection.queued.push(frame)
+    connection.queuedBytes += frame.length
   }
 
   close(): void {
@@ -46,11 +46,11 @@ export class PacketPool {
 
   #dial(to: PeerId): Connection {
     const socket = this.#transport.connect(this.#book.hostOf(to), this.#book.addressOf(to).port, () => {
-      for (const unit of connection.waiting ?? []) socket.write(unit)
-      connection.waiting = undefined
-      connection.waitingBytes = 0
+      for (const frame of connection.queued ?? []) socket.write(frame)
+      connection.queued = undefined
+      connection.queuedBytes = 0
     })
-    const connection: Connection = { socket, waiting: [], waitingBytes: 0 }
+    const connection: Connection = { socket, queued: [], queuedBytes: 0 }
     this.#connections.set(to, connection)
     this.#book.pin(to)
     socket.setNoDelay(true)

@@ -12,22 +12,25 @@ import type { HearsayError } from '../errors.ts'
 import { type Credentials, readCredentials, type TlsFiles } from './credentials.ts'
 import type { StreamTransport } from './stream-transport.ts'
 
-/** How often the files are looked at, ms. */
-const LOOK_MS = 2000
-/** Certificate and key are seldom replaced in one moment: so long after a change they are read, ms. */
-const SETTLE_MS = 1000
+/** The poll interval for file changes, in milliseconds. */
+const POLL_INTERVAL_MS = 2000
+/**
+ * The delay between a file change and the reload, in milliseconds. The certificate and key are rarely replaced at the
+ * same instant.
+ */
+const RELOAD_DELAY_MS = 1000
 
-/** What TLS tells its owner. */
+/** Callbacks for TLS errors. */
 export interface TlsListener {
-  /** Changed files are not used, and why; what was there before still is. */
+  /** Called when changed files are invalid. The previous credentials stay in use. */
   onBadFiles(error: HearsayError): void
-  /** Somebody was refused who has no certificate of the cluster. */
-  onRefused(reason: string, host: string): void
+  /** Called when an inbound handshake fails, for example because the peer has no valid certificate. */
+  onRejected(reason: string, host: string): void
 }
 
 /**
- * Streams over TLS in which both sides show a certificate. It is the authority that counts, not the name: members come
- * and go at any address, and whoever has a certificate of the cluster's own authority is one.
+ * Streams over mutual TLS. Certificates are checked against the CA but not against the host name, because members can
+ * appear at any address.
  */
 export class TlsStreams implements StreamTransport {
   readonly #files: TlsFiles
@@ -36,21 +39,21 @@ export class TlsStreams implements StreamTransport {
   #credentials: Credentials
   #context: SecureContext
   #server: TlsServer | undefined
-  /** Those who have shown no certificate yet too: a server that closes waits for them. */
+  /** All inbound sockets, including those still in the handshake, which would otherwise block `server.close()`. */
   readonly #accepted = new Set<Socket>()
-  #reading: NodeJS.Timeout | undefined
+  #reloadTimer: NodeJS.Timeout | undefined
 
-  /** @throws HearsayError ERR_BAD_CERTIFICATE */
+  /** @throws {HearsayError} `ERR_BAD_CERTIFICATE`. */
   constructor(files: TlsFiles, handshakeTimeoutMs: number, listener: TlsListener) {
     this.#files = files
     this.#listener = listener
     this.#handshakeTimeoutMs = handshakeTimeoutMs
     this.#credentials = readCredentials(files)
     this.#context = createSecureContext(this.#credentials)
-    for (const file of this.#all()) watchFile(file, { persistent: false, interval: LOOK_MS }, this.#onChange)
+    for (const file of this.#paths()) watchFile(file, { persistent: false, interval: POLL_INTERVAL_MS }, this.#onChange)
   }
 
-  /** When the certificate in use ends, ms since 1970. */
+  /** When the current certificate expires, in milliseconds since the Unix epoch. */
   get expiresAt(): number {
     return this.#credentials.expiresAt
   }
@@ -63,32 +66,32 @@ export class TlsStreams implements StreamTransport {
 
   createServer(onConnection: (socket: Socket) => void): Server {
     const { cert, key, ca } = this.#credentials
-    const asks = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: this.#handshakeTimeoutMs }
-    this.#server = createServer({ cert, key, ca, ...asks }, onConnection)
+    const clientAuth = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: this.#handshakeTimeoutMs }
+    this.#server = createServer({ cert, key, ca, ...clientAuth }, onConnection)
     this.#server.on('connection', (socket: Socket) => {
       this.#accepted.add(socket)
       socket.once('close', () => this.#accepted.delete(socket))
     })
     this.#server.on('tlsClientError', ({ message }: Error, socket: TLSSocket) => {
-      this.#listener.onRefused(message, socket.remoteAddress ?? 'unknown')
+      this.#listener.onRejected(message, socket.remoteAddress ?? 'unknown')
       socket.destroy()
     })
     return this.#server
   }
 
-  /** Ends what others have opened, and looks at the files no more. */
+  /** Destroys inbound connections and stops watching the files. */
   close(): void {
-    clearTimeout(this.#reading)
+    clearTimeout(this.#reloadTimer)
     for (const socket of this.#accepted) socket.destroy()
-    for (const file of this.#all()) unwatchFile(file, this.#onChange)
+    for (const file of this.#paths()) unwatchFile(file, this.#onChange)
   }
 
   readonly #onChange = (): void => {
-    clearTimeout(this.#reading)
-    this.#reading = setTimeout(() => this.#reload(), SETTLE_MS).unref()
+    clearTimeout(this.#reloadTimer)
+    this.#reloadTimer = setTimeout(() => this.#reload(), RELOAD_DELAY_MS).unref()
   }
 
-  /** Streams that are open go on as they are. */
+  /** Reloads the credentials. Open connections are not affected. */
   #reload(): void {
     try {
       const credentials = readCredentials(this.#files)
@@ -101,7 +104,7 @@ export class TlsStreams implements StreamTransport {
     }
   }
 
-  #all(): ReadonlySet<string> {
+  #paths(): ReadonlySet<string> {
     return new Set([this.#files.cert, this.#files.key, this.#files.ca])
   }
 }

@@ -10,5 +10,5 @@ export { ACCRUAL_DEFAULTS, type AccrualOptions } from './phi/evidence/options.ts
 export type { AccrualEvent, AccrualSuspectEvent, AccrualTrustEvent } from './phi/heartbeats/events.ts'
 export { Heartbeats, type MemberSource, type PeerSource } from './phi/heartbeats/heartbeats.ts'
 export type { Heartbeat } from './phi/heartbeats/messages.ts'
-export type { HeartbeatNumbers, HeartbeatOptions, Level, MovingLevel } from './phi/heartbeats/options.ts'
+export type { HeartbeatNumericOptions, HeartbeatOptions, Level, AdaptiveLevel } from './phi/heartbeats/options.ts'
 export { PHI_ACCRUAL_DEFAULTS, PhiAccrual, type PhiAccrualOptions } from './phi/phi-accrual.ts'

@@ -2,13 +2,17 @@ import { OptionError } from '../../base/option-error.ts'
 import type { Channel } from '../../core/env.ts'
 
 /**
- * How messages go to neighbours: in datagrams, or over streams or links, whose failure tells the overlay that a peer is
- * gone.
+ * The channel used to send messages to neighbors. With a stream or a connection, a failed send also signals to the
+ * overlay that the peer is gone.
  */
 export type GossipChannel = Channel
 
-/** @throws OptionError if it is neither */
+/**
+ * Validates a `channel` option.
+ *
+ * @throws {OptionError} If the channel is unknown.
+ */
 export function checkedChannel(owner: string, channel: GossipChannel = 'datagram'): GossipChannel {
-  if (channel === 'datagram' || channel === 'stream' || channel === 'link') return channel
+  if (channel === 'datagram' || channel === 'stream' || channel === 'connection') return channel
   throw new OptionError(owner, 'channel', channel, '"datagram", "stream" or "link"')
 }

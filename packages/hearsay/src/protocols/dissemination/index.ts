@@ -3,8 +3,8 @@ export type { BulkEvent, BulkFoundEvent } from './bulk/events.ts'
 export {
   CHUNK_BYTES,
   HASH_BYTES,
-  idOf,
-  manifestOf,
+  payloadId,
+  createManifest,
   MAX_BYTES,
 } from './bulk/manifest.ts'
 export type { BulkMessage } from './bulk/messages.ts'
@@ -13,17 +13,17 @@ export { EagerPush } from './eager-push/eager-push.ts'
 export type { EagerGossip } from './eager-push/messages.ts'
 export { EAGER_PUSH_DEFAULTS, type EagerPushOptions, eagerPushOptions } from './eager-push/options.ts'
 export type { ResumedEvent } from './flow-control/events.ts'
-export { FlowControl } from './flow-control/flow-control.ts'
+export { TopicFlowControl } from './flow-control/flow-control.ts'
 export type { Pause } from './flow-control/messages.ts'
 export type { PlumtreeMessage } from './plumtree/messages.ts'
 export { PLUMTREE_DEFAULTS, type PlumtreeOptions, plumtreeOptions } from './plumtree/options.ts'
 export { Plumtree, type PlumtreeCounters } from './plumtree/plumtree.ts'
 export { DeliveryOrder, type OrderName } from './repair/delivery-order.ts'
-export type { PostEvent, PostGapEvent, RepairEvent } from './repair/events.ts'
+export type { PublicationEvent, PublicationGapEvent, RepairEvent } from './repair/events.ts'
 export type { RepairMessage } from './repair/messages.ts'
 export { REPAIR_DEFAULTS, type RepairOptions, repairOptions } from './repair/options.ts'
-export type { PostRef } from './repair/post.ts'
-export { Repair, type RepairCounters } from './repair/repair.ts'
+export type { PublicationRef } from './repair/publication.ts'
+export { BroadcastRepair, type RepairCounters } from './repair/repair.ts'
 export {
   type AnnounceCounters,
   AnnounceRelay,
@@ -32,7 +32,7 @@ export {
 export type { AnnounceMessage } from './relay/announce/messages.ts'
 export { ANNOUNCE_DEFAULTS, type AnnounceOptions, announceOptions } from './relay/announce/options.ts'
 export { type BatchCounters, BatchRelay, type BatchSetup } from './relay/batch/batch-relay.ts'
-export type { CompactForm, PlacedItem } from './relay/batch/batch.ts'
+export type { CompactForm, PrefilledItem } from './relay/batch/batch.ts'
 export type { BatchEvent, BatchMessage } from './relay/batch/messages.ts'
 export { BATCH_DEFAULTS, type BatchOptions, batchOptions } from './relay/batch/options.ts'
 export type { Hash } from './relay/content-id.ts'
@@ -45,5 +45,5 @@ export type { TracedArrival, TracedEvent } from './tracing/events.ts'
 export type { TraceMessage } from './tracing/messages.ts'
 export { Tracer } from './tracing/tracer.ts'
 export { GossipSub, type GossipSubConfig } from './pubsub/gossip-sub.ts'
-export { anonymous, authored, type MessagePolicy } from './pubsub/message-policies.ts'
+export { anonymous, unsignedPolicy, type MessagePolicy } from './pubsub/message-policies.ts'
 export type { Rpc } from './pubsub/messages.ts'

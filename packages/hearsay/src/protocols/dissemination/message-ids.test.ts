@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../base/rng.ts'
-import { ArrivedMessages, phaseOf, MessageIds } from './message-ids.ts'
+import { ReceivedIds, phaseOf, MessageIds } from './message-ids.ts'
 
-function idsOf(seed: number): MessageIds {
+function createIds(seed: number): MessageIds {
   const rng = new Rng(seed)
   return new MessageIds(() => rng.next())
 }
 
-describe('numbers of messages', () => {
-  it('count up, differ between sources, and go on as another source when they are used up', () => {
-    const [a, b] = [idsOf(1), idsOf(2)]
+describe('MessageIds', () => {
+  it('are sequential, differ between sources, and switch to a new source id when the counter overflows', () => {
+    const [a, b] = [createIds(1), createIds(2)]
     const ids = Array.from({ length: 300_000 }, () => a.next())
     expect(ids.every(Number.isSafeInteger)).toBe(true)
     expect(new Set([...ids, ...Array.from({ length: 1000 }, () => b.next())]).size).toBe(301_000)
@@ -18,17 +18,17 @@ describe('numbers of messages', () => {
   })
 })
 
-describe('what has arrived', () => {
-  it('is new once, of each source', () => {
-    const arrived = new ArrivedMessages(1000, 10)
-    const [a, b] = [idsOf(1).next(), idsOf(2).next()]
+describe('ReceivedIds', () => {
+  it('reports each id as new exactly once, per source', () => {
+    const arrived = new ReceivedIds(1000, 10)
+    const [a, b] = [createIds(1).next(), createIds(2).next()]
     expect([arrived.has(a), arrived.add(a, 0), arrived.add(a, 0), arrived.has(a)]).toEqual([false, true, false, true])
     expect([arrived.add(b, 0), arrived.add(a + 2, 0), arrived.has(a + 1)]).toEqual([true, true, false])
   })
 
-  it('is forgotten of a source that is silent for long, and of the longest silent if there are too many', () => {
-    const arrived = new ArrivedMessages(1000, 2)
-    const [a, b, c, d] = [1, 2, 3, 4].map((seed) => idsOf(seed).next()) as [number, number, number, number]
+  it('evicts idle sources, and the least recently active source when full', () => {
+    const arrived = new ReceivedIds(1000, 2)
+    const [a, b, c, d] = [1, 2, 3, 4].map((seed) => createIds(seed).next()) as [number, number, number, number]
     arrived.add(a, 0)
     arrived.add(b, 0)
     arrived.add(a + 1, 500)

@@ -1,78 +1,76 @@
-import { ArrivedNumbers } from './arrived-numbers.ts'
+import { SequenceWindow } from './sequence-window.ts'
 
-/** Messages that a source counts before it begins anew as another one. */
-const COUNTED = 0x20000
+/** Number of messages a source sends before it picks a new source id. */
+const IDS_PER_SOURCE = 0x20000
 
 /**
- * Numbers for messages, unique for all that matters: 36 bits drawn by chance, the source, then 17 that count its messages
- * from 0. So whoever remembers what has arrived remembers a few bits for each source, not every number.
+ * Generates practically unique message ids: a random 36-bit source id followed by a 17-bit counter that starts at 0.
+ * This lets receivers deduplicate with a few bits per source instead of storing every id.
  */
 export class MessageIds {
   readonly #random: () => number
   #next = 0
 
-  /** @param random uint32, by chance */
+  /** @param random - Returns a random uint32. */
   constructor(random: () => number) {
     this.#random = random
   }
 
   next(): number {
-    if (this.#next % COUNTED === 0) this.#next = (this.#random() * 16 + (this.#random() >>> 28)) * COUNTED
+    if (this.#next % IDS_PER_SOURCE === 0) this.#next = (this.#random() * 16 + (this.#random() >>> 28)) * IDS_PER_SOURCE
     return this.#next++
   }
 }
 
-/** A number for a message that goes up with those of its source, and begins anywhere. */
+/** Returns a number that increases by one with each message of a source and starts at an arbitrary offset. */
 export function phaseOf(id: number): number {
-  const source = Math.floor(id / COUNTED)
-  return (source + (id - source * COUNTED)) & 0x3fffffff
+  const source = Math.floor(id / IDS_PER_SOURCE)
+  return (source + (id - source * IDS_PER_SOURCE)) & 0x3fffffff
 }
 
-/** A source, and when it was heard last. */
 interface Source {
-  readonly numbers: ArrivedNumbers
-  heardAt: number
+  readonly numbers: SequenceWindow
+  lastSeenAt: number
 }
 
-/** Which messages have arrived, by their {@link MessageIds}. Sources that are silent for long are forgotten. */
-export class ArrivedMessages {
-  readonly #rememberMs: number
-  readonly #most: number
-  /** The longest silent first, to an eighth of the time. */
+/** The set of {@link MessageIds} received so far, for deduplication. Idle sources are evicted. */
+export class ReceivedIds {
+  readonly #ttlMs: number
+  readonly #maxSources: number
+  /** Least recently active first, with a resolution of an eighth of the TTL. */
   readonly #sources = new Map<number, Source>()
 
-  /** @param most sources */
-  constructor(rememberMs: number, most: number) {
-    this.#rememberMs = rememberMs
-    this.#most = most
+  constructor(ttlMs: number, maxSources: number) {
+    this.#ttlMs = ttlMs
+    this.#maxSources = maxSources
   }
 
   has(id: number): boolean {
-    const source = Math.floor(id / COUNTED)
-    return this.#sources.get(source)?.numbers.has(id - source * COUNTED) ?? false
+    const source = Math.floor(id / IDS_PER_SOURCE)
+    return this.#sources.get(source)?.numbers.has(id - source * IDS_PER_SOURCE) ?? false
   }
 
-  /** @returns whether it is new */
+  /** Marks an id as received. Returns whether it is new. */
   add(id: number, now: number): boolean {
-    const key = Math.floor(id / COUNTED)
-    const count = id - key * COUNTED
-    const source = this.#sources.get(key) ?? this.#open(key, now)
-    if (now - source.heardAt > this.#rememberMs / 8) this.#refresh(key, source, now)
+    const key = Math.floor(id / IDS_PER_SOURCE)
+    const count = id - key * IDS_PER_SOURCE
+    const source = this.#sources.get(key) ?? this.#addSource(key, now)
+    if (now - source.lastSeenAt > this.#ttlMs / 8) this.#refresh(key, source, now)
     return source.numbers.add(count)
   }
 
-  #open(key: number, now: number): Source {
-    for (const [oldest, { heardAt }] of this.#sources) {
-      if (this.#sources.size < this.#most && now - heardAt < this.#rememberMs) break
+  #addSource(key: number, now: number): Source {
+    for (const [oldest, { lastSeenAt }] of this.#sources) {
+      if (this.#sources.size < this.#maxSources && now - lastSeenAt < this.#ttlMs) break
       this.#sources.delete(oldest)
     }
-    const source = { numbers: new ArrivedNumbers(), heardAt: now }
+    const source = { numbers: new SequenceWindow(), lastSeenAt: now }
     this.#sources.set(key, source)
     return source
   }
 
   #refresh(key: number, source: Source, now: number): void {
-    source.heardAt = now
+    source.lastSeenAt = now
     this.#sources.delete(key)
     this.#sources.set(key, source)
   }

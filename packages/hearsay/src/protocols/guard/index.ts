@@ -1,9 +1,9 @@
 export type {
-  CutLink,
+  BrokenLink,
   HealedEvent,
   HealingEvent,
   HealingReport,
-  LinkCutEvent,
+  LinkBrokenEvent,
   PartitionEvent,
   PartitionGuardEvent,
   PartitionView,

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../core/env.ts'
 import type { Membership } from '../../core/ports.ts'
 
-/** Who else is in the cluster, as far as somebody below knows: so that an overlay that fell apart becomes one again. */
+/** A source of cluster members from a lower layer, used to reconnect an overlay that has become partitioned. */
 export interface Contacts extends Pick<Membership, 'liveCount' | 'randomLive'> {
-  /** Whether a member that the membership tells of takes part in the overlay; without it every one does. */
+  /** Returns whether a member participates in the overlay. If the method is absent, every member does. */
   includes?(peer: PeerId): boolean
 }

@@ -5,7 +5,7 @@ export { CYCLON_DEFAULTS, type CyclonOptions, cyclonOptions } from './cyclon/opt
 export { HyParView, type HyParViewViews } from './hyparview/hyparview.ts'
 export type { HyParViewMessage } from './hyparview/messages.ts'
 export { HYPARVIEW_DEFAULTS, type HyParViewOptions, hyParViewOptions } from './hyparview/options.ts'
-export { Participants, type ParticipantsSetup } from './participants.ts'
+export { Participants, type ParticipantsOptions } from './participants.ts'
 export type { RendezvousMessage } from './rendezvous/messages.ts'
 export { Rendezvous } from './rendezvous/rendezvous.ts'
 export type { StarMessage } from './star/messages.ts'

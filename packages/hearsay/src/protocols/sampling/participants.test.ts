@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../core/env.ts'
-import type { Event } from '../../core/event.ts'
-import type { MemberView, NeighbourEvent } from '../../core/ports.ts'
+import type { LayerEvent } from '../../core/event.ts'
+import type { MemberView, NeighborEvent } from '../../core/ports.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'
 import { Participants } from './participants.ts'
 
-function fact(type: string, peer: number, incarnation: number): Event {
+function memberEvent(type: string, peer: number, incarnation: number): LayerEvent {
   const member: MemberView = {
     node: `n${peer}`,
     peer: peer as PeerId,
@@ -15,17 +15,17 @@ function fact(type: string, peer: number, incarnation: number): Event {
     incarnation,
     state: 'alive',
   }
-  return { type, member } as Event
+  return { type, member } as LayerEvent
 }
 
-/** Those with an even incarnation take part. */
-function participants(areNeighbours = false): [Participants, RecordingEnv] {
+/** Creates a layer in which members with an even incarnation participate. */
+function participants(areNeighbors = false): [Participants, RecordingEnv] {
   const env = new RecordingEnv({ self: 0 })
-  return [new Participants(env, { takesPart: ({ incarnation }) => incarnation % 2 === 0, areNeighbours }), env]
+  return [new Participants(env, { isParticipant: ({ incarnation }) => incarnation % 2 === 0, areNeighbors }), env]
 }
 
-describe('the participants of a membership', () => {
-  it('are its live members that take part, however they come, change and go', () => {
+describe('Participants', () => {
+  it('tracks the live participating members through any sequence of joins, updates and departures', () => {
     const step = fc.record({
       type: fc.constantFrom('member-joined', 'member-updated', 'member-gone'),
       peer: fc.nat(6),
@@ -33,40 +33,40 @@ describe('the participants of a membership', () => {
     })
     fc.assert(
       fc.property(fc.array(step), (steps) => {
-        const [found] = participants()
+        const [layer] = participants()
         const expected = new Set<number>()
         for (const { type, peer, incarnation } of steps) {
-          found.onEvent(fact(type, peer, incarnation))
+          layer.onEvent(memberEvent(type, peer, incarnation))
           if (type === 'member-gone' || incarnation % 2 === 1 || peer === 0) expected.delete(peer)
           else expected.add(peer)
         }
-        expect(new Set(found.neighbours)).toEqual(expected)
-        expect(found.liveCount).toBe(expected.size + 1)
-        for (let peer = 0; peer < 7; peer++) expect(found.includes(peer as PeerId)).toBe(expected.has(peer))
-        expect(new Set(found.sample(3)).size).toBe(Math.min(3, expected.size))
+        expect(new Set(layer.neighbors)).toEqual(expected)
+        expect(layer.liveCount).toBe(expected.size + 1)
+        for (let peer = 0; peer < 7; peer++) expect(layer.includes(peer as PeerId)).toBe(expected.has(peer))
+        expect(new Set(layer.sample(3)).size).toBe(Math.min(3, expected.size))
       }),
     )
   })
 
-  it('are drawn all alike, and nobody if there is nobody', () => {
-    const [found] = participants()
-    expect([found.randomLive(), found.sample(2)]).toEqual([undefined, []])
-    for (let peer = 1; peer <= 4; peer++) found.onEvent(fact('member-joined', peer, 0))
+  it('samples uniformly, and returns nothing when there are no participants', () => {
+    const [layer] = participants()
+    expect([layer.randomLive(), layer.sample(2)]).toEqual([undefined, []])
+    for (let peer = 1; peer <= 4; peer++) layer.onEvent(memberEvent('member-joined', peer, 0))
     const counts = [0, 0, 0, 0, 0]
-    for (let i = 0; i < 4000; i++) (counts[found.randomLive() as number] as number)++
+    for (let i = 0; i < 4000; i++) (counts[layer.randomLive() as number] as number)++
     for (const count of counts.slice(1)) expect(Math.abs(count - 1000)).toBeLessThan(150)
   })
 
-  it('are told as neighbours only where they are, each once as it comes and as it goes', () => {
-    for (const areNeighbours of [true, false]) {
-      const [found, env] = participants(areNeighbours)
+  it('emits one neighbor event per join and departure, only if areNeighbors is set', () => {
+    for (const areNeighbors of [true, false]) {
+      const [layer, env] = participants(areNeighbors)
       for (const type of ['member-joined', 'member-updated', 'member-gone', 'member-gone']) {
-        for (const peer of [0, 1, 2]) found.onEvent(fact(type, peer, 0))
+        for (const peer of [0, 1, 2]) layer.onEvent(memberEvent(type, peer, 0))
       }
-      found.onEvent(fact('member-joined', 3, 1))
-      const told = (env.takeEvents() as NeighbourEvent[]).map(({ type, peer, isUp }) => [type, peer, isUp])
-      const [up, down] = [true, false].map((isUp) => [1, 2].map((peer) => ['neighbour', peer, isUp]))
-      expect(told).toEqual(areNeighbours ? [...(up ?? []), ...(down ?? [])] : [])
+      layer.onEvent(memberEvent('member-joined', 3, 1))
+      const events = (env.takeEvents() as NeighborEvent[]).map(({ type, peer, isUp }) => [type, peer, isUp])
+      const [up, down] = [true, false].map((isUp) => [1, 2].map((peer) => ['neighbor', peer, isUp]))
+      expect(events).toEqual(areNeighbors ? [...(up ?? []), ...(down ?? [])] : [])
     }
   })
 })

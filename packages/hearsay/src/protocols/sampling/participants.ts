@@ -1,66 +1,66 @@
-import { below } from '../../base/rng.ts'
+import { randomInt } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
-import type { Event } from '../../core/event.ts'
+import type { LayerEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
-import type { MembershipEvent, MemberView, NeighbourEvent, PeerSampler } from '../../core/ports.ts'
+import type { MembershipEvent, MemberView, NeighborEvent, PeerSampler } from '../../core/ports.ts'
 import type { Contacts } from './contacts.ts'
 
-/** Who takes part, and what that means. */
-export interface ParticipantsSetup {
-  /** Whether a member takes part. Default: all do. */
-  readonly takesPart?: (member: MemberView) => boolean
+/** Options for {@link Participants}. */
+export interface ParticipantsOptions {
+  /** Returns whether a member participates. Default: every member does. */
+  readonly isParticipant?: (member: MemberView) => boolean
   /**
-   * Whether participants are each other's neighbours, told as such to the layers above: an overlay for clusters so small
-   * that each node can talk to each. Default false: an overlay stands above.
+   * Whether to report every participant as a neighbor to the layers above, which forms a full mesh for small clusters.
+   * Default `false`, for use below a separate overlay layer.
    */
-  readonly areNeighbours?: boolean
+  readonly areNeighbors?: boolean
 }
 
 /**
- * The live members of a membership that take part in something: whom the layers above may talk to. It stands below them,
- * so that it knows first, and sends nothing itself.
+ * Tracks the live members that participate in a feature, so that the layers above know which peers they can contact. It
+ * sits below those layers so that it sees membership events first. It sends no messages.
  */
 export class Participants implements Layer, Contacts, PeerSampler {
-  readonly hears: readonly string[] = ['member-joined', 'member-updated', 'member-gone']
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-updated', 'member-gone']
   readonly #env: Env
-  readonly #setup: ParticipantsSetup
+  readonly #options: ParticipantsOptions
   readonly #peers: PeerId[] = []
-  readonly #places = new Map<PeerId, number>()
-  /** By name: a member may turn up at another address. */
-  readonly #peerOf = new Map<string, PeerId>()
+  readonly #indexes = new Map<PeerId, number>()
+  /** Keyed by member name, because a member can reappear at a different address. */
+  readonly #peersByName = new Map<string, PeerId>()
 
-  constructor(env: Env, setup: ParticipantsSetup = {}) {
+  constructor(env: Env, options: ParticipantsOptions = {}) {
     this.#env = env
-    this.#setup = setup
+    this.#options = options
   }
 
-  /** Participants that are alive or only suspected, this node included. */
+  /** The number of alive or suspected participants, including this node. */
   get liveCount(): number {
     return this.#peers.length + 1
   }
 
-  get neighbours(): readonly PeerId[] {
+  get neighbors(): readonly PeerId[] {
     return this.#peers
   }
 
-  /** The same, each with its name. */
+  /** The other participants, keyed by member name. */
   get byName(): ReadonlyMap<string, PeerId> {
-    return this.#peerOf
+    return this.#peersByName
   }
 
   includes(peer: PeerId): boolean {
-    return this.#places.has(peer)
+    return this.#indexes.has(peer)
   }
 
   randomLive(): PeerId | undefined {
-    return this.#peers[below(() => this.#env.random(), this.#peers.length)]
+    return this.#peers[randomInt(() => this.#env.random(), this.#peers.length)]
   }
 
   sample(count: number): PeerId[] {
     if (count >= this.#peers.length) return [...this.#peers]
-    const drawn = new Set<PeerId>()
-    while (drawn.size < count) drawn.add(this.randomLive() as PeerId)
-    return [...drawn]
+    const sampled = new Set<PeerId>()
+    while (sampled.size < count) sampled.add(this.randomLive() as PeerId)
+    return [...sampled]
   }
 
   start(): void {}
@@ -69,44 +69,45 @@ export class Participants implements Layer, Contacts, PeerSampler {
 
   onTimer(): void {}
 
-  onEvent(event: Event): void {
-    const fact = event as MembershipEvent
-    if (fact.type === 'member-gone') this.#forget(fact.member.node)
-    else if (fact.type === 'member-joined' || fact.type === 'member-updated') this.#update(fact.member)
+  onEvent(event: LayerEvent): void {
+    const memberEvent = event as MembershipEvent
+    if (memberEvent.type === 'member-gone') this.#removeByName(memberEvent.member.node)
+    else if (memberEvent.type === 'member-joined' || memberEvent.type === 'member-updated')
+      this.#update(memberEvent.member)
   }
 
   #update(member: MemberView): void {
     const { node, peer } = member
-    if (peer !== this.#peerOf.get(node)) this.#forget(node)
-    if (this.#setup.takesPart?.(member) === false) this.#forget(node)
-    else if (peer !== this.#env.self && !this.#places.has(peer)) {
-      this.#peerOf.set(node, peer)
-      this.#places.set(peer, this.#peers.push(peer) - 1)
-      this.#tell(peer, true)
+    if (peer !== this.#peersByName.get(node)) this.#removeByName(node)
+    if (this.#options.isParticipant?.(member) === false) this.#removeByName(node)
+    else if (peer !== this.#env.self && !this.#indexes.has(peer)) {
+      this.#peersByName.set(node, peer)
+      this.#indexes.set(peer, this.#peers.push(peer) - 1)
+      this.#emitNeighborEvent(peer, true)
     }
   }
 
-  #forget(node: string): void {
-    const peer = this.#peerOf.get(node)
-    this.#peerOf.delete(node)
+  #removeByName(node: string): void {
+    const peer = this.#peersByName.get(node)
+    this.#peersByName.delete(node)
     if (peer !== undefined) this.#remove(peer)
   }
 
   #remove(peer: PeerId): void {
-    const place = this.#places.get(peer)
-    if (place === undefined) return
-    this.#places.delete(peer)
+    const index = this.#indexes.get(peer)
+    if (index === undefined) return
+    this.#indexes.delete(peer)
     const last = this.#peers.pop() as PeerId
     if (last !== peer) {
-      this.#peers[place] = last
-      this.#places.set(last, place)
+      this.#peers[index] = last
+      this.#indexes.set(last, index)
     }
-    this.#tell(peer, false)
+    this.#emitNeighborEvent(peer, false)
   }
 
-  #tell(peer: PeerId, isUp: boolean): void {
-    if (this.#setup.areNeighbours !== true) return
-    const event: NeighbourEvent = { type: 'neighbour', peer, isUp }
+  #emitNeighborEvent(peer: PeerId, isUp: boolean): void {
+    if (this.#options.areNeighbors !== true) return
+    const event: NeighborEvent = { type: 'neighbor', peer, isUp }
     this.#env.emit(event)
   }
 }

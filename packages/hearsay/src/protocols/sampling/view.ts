@@ -1,9 +1,9 @@
-import { below, shuffle } from '../../base/rng.ts'
+import { randomInt, shuffle } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 
-/** A few peers, each once, of which one is drawn now and then. Small enough that looking through them is quick. */
+/** A small set of peers that supports random sampling. Operations scan the list, which is fast at this size. */
 export class View {
-  /** Most peers that it takes. */
+  /** The maximum number of peers. */
   readonly capacity: number
   readonly #peers: PeerId[] = []
 
@@ -19,7 +19,7 @@ export class View {
     return this.#peers.length >= this.capacity
   }
 
-  /** In no particular order; changes with the view. */
+  /** The live list of peers, in no particular order. */
   get peers(): readonly PeerId[] {
     return this.#peers
   }
@@ -28,41 +28,41 @@ export class View {
     return this.#peers.includes(peer)
   }
 
-  /** @returns whether it was taken: it was not there, and there was room */
+  /** Adds a peer. Returns `false` if it is already present or the view is full. */
   add(peer: PeerId): boolean {
     if (this.isFull || this.has(peer)) return false
     this.#peers.push(peer)
     return true
   }
 
-  /** @returns whether it was there */
+  /** Removes a peer. Returns whether it was present. */
   remove(peer: PeerId): boolean {
     const at = this.#peers.indexOf(peer)
     if (at !== -1) this.#peers.splice(at, 1)
     return at !== -1
   }
 
-  /** The peer whose turn it is: all have theirs, one after the other. */
-  nextInTurn(): PeerId | undefined {
+  /** Returns the next peer in round-robin order. */
+  nextRoundRobin(): PeerId | undefined {
     const next = this.#peers.shift()
     if (next !== undefined) this.#peers.push(next)
     return next
   }
 
-  /** One of the peers that fit, or undefined. */
-  draw(random: () => number, fits: (peer: PeerId) => boolean = anyone): PeerId | undefined {
-    const fitting = this.#peers.filter(fits)
-    return fitting[below(random, fitting.length)]
+  /** Returns a random peer that matches the predicate, or `undefined` if none does. */
+  pick(random: () => number, predicate: (peer: PeerId) => boolean = acceptAll): PeerId | undefined {
+    const candidates = this.#peers.filter(predicate)
+    return candidates[randomInt(random, candidates.length)]
   }
 
-  /** Up to `count` different peers that fit. */
-  sample(count: number, random: () => number, fits: (peer: PeerId) => boolean = anyone): PeerId[] {
-    const fitting = this.#peers.filter(fits)
-    shuffle(fitting, random) // views are short
-    return fitting.slice(0, count)
+  /** Returns up to `count` distinct random peers that match the predicate. */
+  sample(count: number, random: () => number, predicate: (peer: PeerId) => boolean = acceptAll): PeerId[] {
+    const candidates = this.#peers.filter(predicate)
+    shuffle(candidates, random) // a full shuffle is cheap because views are small
+    return candidates.slice(0, count)
   }
 }
 
-function anyone(): boolean {
+function acceptAll(): boolean {
   return true
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type DiaryScript, SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../core/env.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
 import type { SimOptions } from './options.ts'
@@ -8,15 +8,15 @@ import { Simulation } from './simulation.ts'
 
 const B = 1 as PeerId
 
-function simOf(scripts: readonly DiaryScript[], options: Partial<SimOptions> = {}): Simulation {
+function simOf(scripts: readonly LayerScript[], options: Partial<SimOptions> = {}): Simulation {
   const sim = new Simulation({ seed: 1, network: { latency: 10 }, ...options })
-  for (const script of scripts) sim.addNode((env) => new SimDiary(env, script))
+  for (const script of scripts) sim.addNode((env) => new ScriptedLayer(env, script))
   return sim
 }
 
 function lines(sim: Simulation, node: number): string[] {
   const { layer } = sim.nodes[node] as SimNode
-  return (layer as SimDiary).lines
+  return (layer as ScriptedLayer).lines
 }
 
 function nodeOf(sim: Simulation, node: number): SimNode {
@@ -24,7 +24,7 @@ function nodeOf(sim: Simulation, node: number): SimNode {
 }
 
 /** Sends a numbered datagram to node 1 every 10 ms. */
-const ticker: DiaryScript = {
+const ticker: LayerScript = {
   onStart: (env) => void env.setTimer(10, 1, 0),
   onTimer: (env, _kind, key) => {
     env.send(B, { tag: 100 + key }, 'datagram')
@@ -32,10 +32,10 @@ const ticker: DiaryScript = {
   },
 }
 
-describe('a node whose mail is held', () => {
-  it('reads nothing until it is released, and then everything in order, while its timers run', () => {
+describe('a node with held messages', () => {
+  it('keeps firing timers, and reads its messages in order after the release', () => {
     const sim = simOf([ticker, { onStart: (env) => void env.setTimer(25, 7, 7) }])
-    const release = nodeOf(sim, 1).holdMail()
+    const release = nodeOf(sim, 1).holdMessages()
     sim.run(45)
     expect(lines(sim, 1)).toEqual(['25 timer 7/7'])
     expect(nodeOf(sim, 1).heldDatagrams).toBe(3)
@@ -47,9 +47,9 @@ describe('a node whose mail is held', () => {
     expect(sim.counters.datagramsDropped).toBe(0)
   })
 
-  it('sends nothing until it is released, and then everything', () => {
+  it('sends its messages only after the release', () => {
     const sim = simOf([ticker, {}])
-    const release = nodeOf(sim, 0).holdMail()
+    const release = nodeOf(sim, 0).holdMessages()
     sim.run(45)
     expect([sim.counters.datagramsSent, nodeOf(sim, 0).heldSends]).toEqual([0, 4])
     release()
@@ -58,9 +58,9 @@ describe('a node whose mail is held', () => {
     expect(lines(sim, 1)).toEqual([100, 101, 102, 103].map((tag) => `55 message ${tag} from 0`))
   })
 
-  it('is held until the last hold ends', () => {
+  it('stays held until the last hold ends', () => {
     const sim = simOf([ticker, {}])
-    const releases = [nodeOf(sim, 1).holdMail(), nodeOf(sim, 1).holdMail()]
+    const releases = [nodeOf(sim, 1).holdMessages(), nodeOf(sim, 1).holdMessages()]
     sim.run(30)
     releases[0]?.()
     sim.run(5)
@@ -70,13 +70,13 @@ describe('a node whose mail is held', () => {
     expect(lines(sim, 1)).toHaveLength(2)
   })
 
-  it('answers streams when it is released', () => {
-    const asks: DiaryScript = { onStart: (env) => env.send(B, { tag: SWIM_TAGS.streamPing }, 'stream') }
-    const answers: DiaryScript = {
+  it('responds to streams after the release', () => {
+    const asks: LayerScript = { onStart: (env) => env.send(B, { tag: SWIM_TAGS.streamPing }, 'stream') }
+    const answers: LayerScript = {
       onMessage: (env, from) => env.send(from, { tag: SWIM_TAGS.streamAck }, 'stream'),
     }
     const sim = simOf([asks, answers])
-    const release = nodeOf(sim, 1).holdMail()
+    const release = nodeOf(sim, 1).holdMessages()
     sim.run(500)
     expect(lines(sim, 0)).toEqual([])
     release()
@@ -84,18 +84,18 @@ describe('a node whose mail is held', () => {
     expect(lines(sim, 0)).toEqual([`510 message ${SWIM_TAGS.streamAck} from 1`])
   })
 
-  it('loses what was held when it crashes', () => {
+  it('loses its held messages when it crashes', () => {
     const sim = simOf([ticker, {}])
-    nodeOf(sim, 0).holdMail()
-    nodeOf(sim, 1).holdMail()
+    nodeOf(sim, 0).holdMessages()
+    nodeOf(sim, 1).holdMessages()
     sim.run(35)
     nodeOf(sim, 0).crash()
     expect(nodeOf(sim, 0).heldSends).toBe(0)
   })
 
-  it('stays held through a pause, and paused through a release', () => {
+  it('stays held through a pause, and stays paused through a release', () => {
     const sim = simOf([ticker, {}])
-    const release = nodeOf(sim, 1).holdMail()
+    const release = nodeOf(sim, 1).holdMessages()
     sim.run(25)
     nodeOf(sim, 1).pause()
     release()
@@ -107,10 +107,10 @@ describe('a node whose mail is held', () => {
   })
 })
 
-describe('a node that is released while it is paused', () => {
-  it('sends what was held when it runs on, not before', () => {
+describe('a node that is released while paused', () => {
+  it('sends its held messages only after it resumes', () => {
     const sim = simOf([ticker, {}])
-    const release = nodeOf(sim, 0).holdMail()
+    const release = nodeOf(sim, 0).holdMessages()
     sim.run(25)
     nodeOf(sim, 0).pause()
     release()
@@ -123,12 +123,12 @@ describe('a node that is released while it is paused', () => {
   })
 })
 
-describe('a slow processor', () => {
-  const burst: DiaryScript = {
+describe('a slow CPU', () => {
+  const burst: LayerScript = {
     onStart: (env) => [1, 2, 3].forEach((number) => env.send(B, { tag: 100 + number }, 'datagram')),
   }
 
-  it('reads one message after the other, first in, first out, and fires timers in time', () => {
+  it('processes messages in FIFO order and fires timers on time', () => {
     const sim = simOf([burst, { onStart: (env) => void env.setTimer(16, 7, 7) }], { serviceMs: 4 })
     sim.run(100)
     expect(lines(sim, 1)).toEqual([
@@ -139,7 +139,7 @@ describe('a slow processor', () => {
     ])
   })
 
-  it('is slower by its share, until that is given back', () => {
+  it('slows down in proportion to its share until the limit is removed', () => {
     const sim = simOf([burst, {}], { serviceMs: 1 })
     const undo = nodeOf(sim, 1).limitCpu(0.1)
     sim.run(25)
@@ -148,7 +148,7 @@ describe('a slow processor', () => {
     expect(lines(sim, 1)).toEqual([20, 30, 31].map((ms, i) => `${ms} message ${101 + i} from 0`))
   })
 
-  it('takes no time if nothing was said, except when it is short', () => {
+  it('takes no time by default, except under a CPU limit', () => {
     const sim = simOf([burst, {}])
     const undo = nodeOf(sim, 1).limitCpu(0.01)
     sim.run(16)
@@ -157,7 +157,7 @@ describe('a slow processor', () => {
     expect(lines(sim, 1)).toEqual([15, 20, 20].map((ms, i) => `${ms} message ${101 + i} from 0`))
   })
 
-  it('drops what its receive buffer has no room for, and what waits when it crashes', () => {
+  it('drops messages when the receive buffer is full or the node crashes', () => {
     const sim = simOf([burst, {}], { serviceMs: 4, network: { latency: 10, receiveBuffer: 2 } })
     sim.run(12)
     expect(sim.counters.datagramsDropped).toBe(1)
@@ -165,7 +165,7 @@ describe('a slow processor', () => {
     expect([sim.counters.datagramsDropped, sim.pending.datagrams]).toEqual([3, 0])
   })
 
-  it('stands still through a pause', () => {
+  it('does no work during a pause', () => {
     const sim = simOf([burst, {}], { serviceMs: 4 })
     sim.run(12)
     nodeOf(sim, 1).pause()
@@ -176,9 +176,9 @@ describe('a slow processor', () => {
   })
 })
 
-describe('a slow processor after a pause', () => {
-  it('takes its time for what arrived meanwhile, from the first message on', () => {
-    const burst: DiaryScript = {
+describe('a slow CPU after a pause', () => {
+  it('charges service time for every queued message', () => {
+    const burst: LayerScript = {
       onStart: (env) => [101, 102].forEach((tag) => env.send(B, { tag }, 'datagram')),
     }
     const sim = simOf([burst, { onStart: (env) => void env.setTimer(7, 7, 7) }], { serviceMs: 4 })
@@ -191,14 +191,14 @@ describe('a slow processor after a pause', () => {
   })
 })
 
-describe('a wrong clock', () => {
-  const timers: DiaryScript = { onStart: (env) => [100, 200].forEach((ms) => env.setTimer(ms, 1, ms)) }
+describe('clock faults', () => {
+  const timers: LayerScript = { onStart: (env) => [100, 200].forEach((ms) => env.setTimer(ms, 1, ms)) }
 
   function fired(sim: Simulation): number[] {
     return sim.trace.filter(({ kind }) => kind === 'timer').map(({ at }) => at)
   }
 
-  it('that gains fires its timers early, and reads what it says', () => {
+  it('fire timers early when the clock runs fast', () => {
     const sim = simOf([timers], { trace: 'full' })
     sim.run(50)
     const undo = nodeOf(sim, 0).driftClock(250_000)
@@ -209,7 +209,7 @@ describe('a wrong clock', () => {
     expect(nodeOf(sim, 0).clockMs).toBeCloseTo(212.5, 6)
   })
 
-  it('that jumps ahead fires at once what was due meanwhile', () => {
+  it('fire overdue timers immediately after a forward jump', () => {
     const sim = simOf([timers], { trace: 'full' })
     sim.run(10)
     nodeOf(sim, 0).jumpClock(150)
@@ -218,7 +218,7 @@ describe('a wrong clock', () => {
     expect(lines(sim, 0)).toEqual(['160 timer 1/100', '200 timer 1/200'])
   })
 
-  it('that jumps ahead in a pause fires what was due meanwhile as soon as the node runs on', () => {
+  it('fire overdue timers on resume after a forward jump during a pause', () => {
     const sim = simOf([timers], { trace: 'full' })
     sim.run(10)
     nodeOf(sim, 0).pause()
@@ -231,7 +231,7 @@ describe('a wrong clock', () => {
     expect(lines(sim, 0)).toEqual(['105 lag 30', '105 timer 1/100', '200 timer 1/200'])
   })
 
-  it('that is set back stands still until it has caught up, and never goes back', () => {
+  it('stall the clock after a backward jump until it has caught up', () => {
     const sim = simOf([timers], { trace: 'full' })
     sim.run(50)
     nodeOf(sim, 0).jumpClock(-30)
@@ -244,7 +244,7 @@ describe('a wrong clock', () => {
     expect(fired(sim)).toEqual([130, 230])
   })
 
-  it('goes forward however many drifts add up', () => {
+  it('never stop the clock, however many drifts overlap', () => {
     const sim = simOf([timers], { trace: 'full' })
     const undos = [-600_000, -600_000].map((ppm) => nodeOf(sim, 0).driftClock(ppm))
     sim.run(1000)
@@ -254,7 +254,7 @@ describe('a wrong clock', () => {
     expect(fired(sim)).toEqual([1100, 1200])
   })
 
-  it('of a node follows from the seed and the node alone', () => {
+  it('derive the drift of a node from only the seed and the node', () => {
     const rates = (nodes: number): number[] => {
       const sim = simOf(
         Array.from({ length: nodes }, () => ({})),
@@ -271,7 +271,7 @@ describe('a wrong clock', () => {
 })
 
 describe('options and conditions', () => {
-  it('that cannot be are refused by the name of the field', () => {
+  it('are rejected by field name when invalid', () => {
     expect(() => simOf([], { serviceMs: -1 })).toThrow('serviceMs: ')
     for (const driftPpm of [Number.NaN, -1, 1_000_000]) expect(() => simOf([], { driftPpm })).toThrow('driftPpm: ')
     expect(() => simOf([], { packetBudget: 0 })).toThrow('packetBudget: ')

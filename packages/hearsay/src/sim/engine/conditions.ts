@@ -1,12 +1,14 @@
 import type { Undo } from '../network/network.ts'
 
-/** Conditions of one machine that overlap: each has a value, and ends by its own undo. */
+/**
+ * Overlapping conditions on one machine, such as clock skews or CPU limits. Each has a value and its own undo function.
+ */
 export class Conditions {
   readonly #values = new Map<number, number>()
   readonly #onChange: () => void
   #last = 0
 
-  /** @param onChange called after a condition begins or ends */
+  /** @param onChange - Called after a condition is added or removed. */
   constructor(onChange: () => void) {
     this.#onChange = onChange
   }
@@ -24,15 +26,15 @@ export class Conditions {
     }
   }
 
-  /** The sum of the values; 0 if there is none. */
+  /** Returns the sum of the values, or 0 if there are none. */
   sum(): number {
     let sum = 0
     for (const value of this.#values.values()) sum += value
     return sum
   }
 
-  /** The smallest value, and at most `most`. */
-  least(most: number): number {
-    return Math.min(most, ...this.#values.values())
+  /** Returns the smallest value, capped at `max`. */
+  min(max: number): number {
+    return Math.min(max, ...this.#values.values())
   }
 }

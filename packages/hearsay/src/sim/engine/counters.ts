@@ -1,34 +1,34 @@
 import { type Message, PACKET, type Packet } from '../../core/message.ts'
 import { TAG_COUNT } from '../../core/tags.ts'
 
-/** What a simulation has done so far. Bytes are those of the encoded messages, without IP and UDP headers. */
+/** A simulation's counters. Byte counts cover the encoded messages, without IP and UDP headers. */
 export class Counters {
-  /** Events that were executed: arrivals, timers, actions. */
+  /** Executed simulation events: arrivals, timers and actions. */
   events = 0
   timersFired = 0
   datagramsSent = 0
   datagramsDelivered = 0
-  /** Lost by the network: cut links and chance. */
+  /** Datagrams lost in the network, to partitions or random loss. */
   datagramsLost = 0
-  /** Arrived, but nobody was there to read them, or the receive buffer was full. */
+  /** Datagrams that arrived at a crashed node or a full receive buffer. */
   datagramsDropped = 0
   datagramsDuplicated = 0
-  /** Of which a bit was flipped on the way; those that their reader refused count as lost too. */
+  /** Datagrams with a flipped bit. Those that the decoder rejects also count as lost. */
   datagramsCorrupted = 0
   datagramBytes = 0
   streamsOpened = 0
   streamsAnswered = 0
   streamsFailed = 0
   streamBytes = 0
-  /** Messages sent, by tag; of a packet the packet itself and each of its parts. */
+  /** Messages sent, by tag. A packet and each of its parts are counted separately. */
   readonly byTag: Float64Array = new Float64Array(TAG_COUNT)
 
-  /** Bytes sent in all. */
+  /** The total number of bytes sent. */
   get bytes(): number {
     return this.datagramBytes + this.streamBytes
   }
 
-  /** Counts a message, and its parts if it is a packet. */
+  /** Counts a message and, if it is a packet, its parts. */
   countTags(message: Message): void {
     const { tag } = message
     this.byTag[tag] = (this.byTag[tag] ?? 0) + 1

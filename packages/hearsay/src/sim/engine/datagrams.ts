@@ -2,28 +2,28 @@ import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { TRACE } from '../trace/recorder.ts'
 import { EVENT, ticksOf } from './event-kind.ts'
-import { Mailbag } from './mailbag.ts'
-import type { Places } from './places.ts'
+import { InFlightPool } from './in-flight-pool.ts'
+import type { SendOrdinals } from './send-ordinals.ts'
 import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
 
-/** Datagrams between their sender and their receiver. */
+/** Simulates datagrams from send to delivery. */
 export class Datagrams {
   readonly #world: World
-  readonly #places: Places
-  readonly #bag = new Mailbag()
+  readonly #ordinals: SendOrdinals
+  readonly #inFlight = new InFlightPool()
 
-  constructor(world: World, places: Places) {
+  constructor(world: World, ordinals: SendOrdinals) {
     this.#world = world
-    this.#places = places
+    this.#ordinals = ordinals
   }
 
-  /** How many are under way or wait for a paused node. */
+  /** The number of datagrams in flight or queued for a paused node. */
   get pending(): number {
-    return this.#bag.size
+    return this.#inFlight.size
   }
 
-  /** Sends one: it is lost, or will arrive once or twice. */
+  /** Sends a datagram, which is lost, delivered once or duplicated. */
   send(from: SimNode, to: PeerId, message: Message): void {
     const { network, counters, wheel, wire } = this.#world
     const bytes = wire?.encode(message)
@@ -33,52 +33,59 @@ export class Datagrams {
     counters.countTags(message)
     const { now } = wheel
     const sending = network.sendingDelay(from.peer, now, size, 'datagram')
-    const delay = network.datagramDelay(from.peer, to, now, this.#places.next(from.index, now))
+    const delay = network.datagramDelay(from.peer, to, now, this.#ordinals.next(from.index, now))
     if (delay < 0 || sending < 0) return this.#lose(from.index, to, message, size)
-    this.#dispatch(from.index, to, message, this.#carry(message, bytes, 'first'), size, sending + delay)
+    this.#dispatch(from.index, to, message, this.#transmit(message, bytes, 'first'), size, sending + delay)
     const second = network.duplicateDelay(from.peer, to)
     if (second < 0) return
     counters.datagramsDuplicated++
-    this.#dispatch(from.index, to, message, this.#carry(message, bytes, 'second'), size, sending + second)
+    this.#dispatch(from.index, to, message, this.#transmit(message, bytes, 'second'), size, sending + second)
   }
 
-  /** One arrives at a node, if there is one. */
-  arrive(place: number, at: number, node: SimNode | undefined): void {
-    if (node?.isReady === true) this.read(place, node)
-    else if (node === undefined || node.state === 'crashed') this.drop(place, at)
+  /** Handles the arrival of a datagram. `node` is undefined if no node has that address. */
+  arrive(slot: number, at: number, node: SimNode | undefined): void {
+    if (node?.isReady === true) this.read(slot, node)
+    else if (node === undefined || node.state === 'crashed') this.drop(slot, at)
     else if (node.isBusy) {
-      if (!node.hold(EVENT.datagram, place)) this.drop(place, at)
-    } else this.#world.schedule(this.#world.tick, at, EVENT.datagram, place) // behind the news of how long it was away
+      if (!node.hold(EVENT.datagram, slot)) this.drop(slot, at)
+    } else this.#world.schedule(this.#world.tick, at, EVENT.datagram, slot) // deliver it after the pending lag event
   }
 
-  /** Nobody will read it. */
-  drop(place: number, at: number): void {
-    const size = this.#bag.sizeOf(place)
-    const from = this.#bag.fromOf(place)
+  /** Drops a datagram at its destination. */
+  drop(slot: number, at: number): void {
+    const size = this.#inFlight.sizeOf(slot)
+    const from = this.#inFlight.senderOf(slot)
     this.#world.counters.datagramsDropped++
-    this.#record(TRACE['datagram-dropped'], at, from, this.#bag.take(place).tag, size, this.#bag.sentTickOf(place))
+    this.#record(
+      TRACE['datagram-dropped'],
+      at,
+      from,
+      this.#inFlight.take(slot).tag,
+      size,
+      this.#inFlight.sentTickOf(slot),
+    )
   }
 
-  /** A node reads one that has arrived. */
-  read(place: number, node: SimNode): void {
-    const from = this.#bag.fromOf(place) as PeerId
-    const size = this.#bag.sizeOf(place)
-    const message = this.#bag.take(place)
+  /** Delivers a datagram to a node's stack. */
+  read(slot: number, node: SimNode): void {
+    const from = this.#inFlight.senderOf(slot) as PeerId
+    const size = this.#inFlight.sizeOf(slot)
+    const message = this.#inFlight.take(slot)
     this.#world.counters.datagramsDelivered++
-    this.#record(TRACE.datagram, node.index, from, message.tag, size, this.#bag.sentTickOf(place))
+    this.#record(TRACE.datagram, node.index, from, message.tag, size, this.#inFlight.sentTickOf(slot))
     node.layer.onMessage(from, message)
   }
 
-  /** What becomes of a message on the way: itself, another if a bit was flipped, or nothing that can be read. */
-  #carry(message: Message, bytes: Uint8Array | undefined, copy: 'first' | 'second'): Message | undefined {
+  /** Returns the message as the receiver decodes it, possibly corrupted. Returns undefined if it cannot be decoded. */
+  #transmit(message: Message, bytes: Uint8Array | undefined, copy: 'first' | 'second'): Message | undefined {
     const { network, counters, wire } = this.#world
-    const corrupting = network.corruptionDraws(copy)
+    const corrupting = network.corruptionRandom(copy)
     if (corrupting !== undefined) counters.datagramsCorrupted++
     if (bytes === undefined || wire === undefined) return corrupting === undefined ? message : undefined
     return corrupting === undefined ? wire.decode(bytes) : wire.decodeCorrupted(bytes, corrupting)
   }
 
-  /** @param arriving what its reader makes of `sent`; undefined if nothing */
+  /** @param arriving - The decoded form of `sent`, or undefined if it cannot be decoded. */
   #dispatch(
     from: number,
     to: PeerId,
@@ -89,7 +96,12 @@ export class Datagrams {
   ): void {
     if (arriving === undefined) return this.#lose(from, to, sent, size)
     const { wheel } = this.#world
-    wheel.schedule(wheel.now + ticksOf(delayMs), to, EVENT.datagram, this.#bag.put(from, arriving, size, wheel.now))
+    wheel.schedule(
+      wheel.now + ticksOf(delayMs),
+      to,
+      EVENT.datagram,
+      this.#inFlight.put(from, arriving, size, wheel.now),
+    )
   }
 
   #lose(from: number, to: PeerId, message: Message, size: number): void {

@@ -1,33 +1,36 @@
-/** What an entry of the event wheel is; the lower bits of its kind column. The rest is a layer's own timer kind. */
+/**
+ * The event kinds of the timing wheel, stored in the low bits of an entry's kind. The high bits hold the layer's timer
+ * kind.
+ */
 export const EVENT = {
-  /** A layer's timer; owner: node, key: the layer's. */
+  /** A layer's timer fires. Owner: the node. Key: the layer's key. */
   timer: 0,
-  /** A datagram arrives; owner: receiver, key: its place in the mailbag. */
+  /** A datagram arrives. Owner: the receiver. Key: its slot in the in-flight pool. */
   datagram: 1,
-  /** A leg of a stream arrives; owner: where, key: the exchange. */
+  /** A stream leg arrives. Owner: the destination. Key: the exchange id. */
   stream: 2,
-  /** An exchange has taken too long; owner: who opened it, key: the exchange. */
+  /** An exchange times out. Owner: the dialer. Key: the exchange id. */
   streamTimeout: 3,
-  /** A resumed node learns how long it did not run; owner: node. */
+  /** A resumed node receives its lag event. Owner: the node. */
   wake: 4,
-  /** Something the workload or the fault schedule wanted done; key: its number. */
+  /** A scheduled action of the workload or fault schedule runs. Key: the action id. */
   action: 5,
-  /** A periodic invariant is due; key: its number. */
+  /** A periodic invariant is due. Key: its index. */
   check: 6,
-  /** A node's processor is done with a message; owner: node. */
+  /** A node's CPU finishes processing a message. Owner: the node. */
   serve: 7,
 } as const
 
-/** Bits that the kind of event takes. */
+/** The number of bits that hold the event kind. */
 export const EVENT_BITS = 3
-/** Masks them. */
+/** The mask for the event kind. */
 export const EVENT_MASK = 7
 /** Virtual ticks are microseconds. */
 export const TICKS_PER_MS = 1000
-/** Timers of a paused node are put this far off (36 years) until it resumes; exact to add and to take away. */
+/** The offset (about 36 years) that parks the timers of a paused node. Adding and subtracting it is exact. */
 export const PARKED = 0x4000000000000
 
-/** Whole ticks of so many milliseconds. */
+/** Converts milliseconds to whole ticks. */
 export function ticksOf(ms: number): number {
   return Math.round(ms * TICKS_PER_MS)
 }

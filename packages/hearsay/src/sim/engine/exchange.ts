@@ -1,29 +1,29 @@
 import type { Message } from '../../core/message.ts'
 
-/** Where a stream is on its way; each leg is one event. */
+/** A phase of a stream exchange. Each leg is one simulation event. */
 export type Leg = 'connect' | 'request' | 'waiting' | 'reply' | 'refused' | 'reset'
 
-/** One stream: a message, and possibly its answer. */
+/** A simulated stream: a request and an optional reply. */
 export interface Exchange {
   readonly id: number
   readonly from: number
   readonly to: number
-  /** Which of the acceptor's processes it reached; known once it is connected. */
+  /** The acceptor's process count when the connection was established, used to detect restarts. */
   toProcess: number
   readonly request: Message
   readonly requestSize: number
   readonly wantsReply: boolean
   leg: Leg
-  /** When this leg began. */
+  /** The tick at which the current leg started. */
   sentTick: number
-  /** Whether the opener still waits for it. */
+  /** Whether the dialer is still waiting for the outcome. */
   isOpen: boolean
-  /** Whether this leg has reached the other machine, though perhaps not yet the process there. */
+  /** Whether the current leg has reached the remote machine. Its process may not have read it yet. */
   isReceived: boolean
-  /** The handle of its time-out. */
+  /** The handle of the timeout event. */
   timeout: number
   reply: Message | undefined
   replySize: number
-  /** The next wait while its path is cut. */
+  /** The next retransmission delay while the path is partitioned. */
   retryMs: number
 }

@@ -1,47 +1,46 @@
 /**
- * A node's own time: virtual ticks less those in which it was paused, at the node's own rate. It never goes back: after
- * a jump backwards it stands still until it has caught up, as a monotonic clock that is set back does at worst.
+ * A node's local clock: virtual time excluding pauses, scaled by the node's drift. It is monotonic; after a backward
+ * jump it holds its value until it has caught up.
  */
 export class NodeClock {
   #rate: number
-  /** The own tick at virtual tick `#since`. */
-  #own: number
+  /** The local tick at virtual tick `#since`. */
+  #local: number
   #since: number
   #floor = 0
   #pausedAt: number | undefined
 
   constructor(tick = 0, rate = 1) {
-    this.#own = tick
+    this.#local = tick
     this.#since = tick
     this.#rate = rate
   }
 
-  /** Whether it stands still. */
   get isPaused(): boolean {
     return this.#pausedAt !== undefined
   }
 
-  /** Own ticks per virtual tick. */
+  /** Local ticks per virtual tick. */
   get rate(): number {
     return this.#rate
   }
 
-  /** The tick from which new timers of the node count: now, or the one at which it was paused. */
+  /** Returns the virtual tick from which new timers count: `tick`, or the start of the current pause. */
   base(tick: number): number {
     return this.#pausedAt ?? tick
   }
 
-  /** The node's own tick at virtual `tick`. */
+  /** Returns the local tick at a virtual tick. */
   read(tick: number): number {
-    const own = this.#own + (this.base(tick) - this.#since) * this.#rate
-    return own > this.#floor ? own : this.#floor
+    const local = this.#local + (this.base(tick) - this.#since) * this.#rate
+    return local > this.#floor ? local : this.#floor
   }
 
   pause(tick: number): void {
     this.#pausedAt ??= tick
   }
 
-  /** @returns how many virtual ticks were missed */
+  /** Resumes the clock and returns the length of the pause in virtual ticks. */
   resume(tick: number): number {
     const missed = tick - this.base(tick)
     this.#since += missed
@@ -49,17 +48,17 @@ export class NodeClock {
     return missed
   }
 
-  /** From now on it runs at another rate. */
+  /** Changes the rate from `tick` onward. */
   setRate(tick: number, rate: number): void {
     const base = this.base(tick)
-    this.#own += (base - this.#since) * this.#rate
+    this.#local += (base - this.#since) * this.#rate
     this.#since = base
     this.#rate = rate
   }
 
-  /** Sets it forward, or back, by so many own ticks. */
+  /** Moves the clock by a number of local ticks, which may be negative. */
   jump(tick: number, ticks: number): void {
     this.#floor = this.read(tick)
-    this.#own += ticks
+    this.#local += ticks
   }
 }

@@ -1,34 +1,34 @@
 import { Rng } from '../../base/rng.ts'
 import type { Channel, Env, PeerId, TimerId } from '../../core/env.ts'
-import type { Event } from '../../core/event.ts'
+import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
 import { EVENT, PARKED, ticksOf, TICKS_PER_MS } from './event-kind.ts'
 import type { NodeClock } from './node-clock.ts'
 import type { World } from './world.ts'
 
-/** Where a node's messages and events go. */
-export interface Outlet {
+/** The destination of a node's messages and events. */
+export interface NodeOutput {
   send(to: PeerId, message: Message, channel: Channel): void
-  emit(event: Event): void
+  emit(event: LayerEvent): void
 }
 
-/** The environment of one process: of a node between its start (or restart) and its crash. */
+/** The `Env` of one simulated process, valid from its start until it crashes. */
 export class NodeEnv implements Env {
   readonly self: PeerId
   readonly packetBudget: number
   readonly #world: World
   readonly #clock: NodeClock
-  readonly #outlet: Outlet
+  readonly #output: NodeOutput
   #rng: Rng
   #isClosed = false
 
-  /** @param seed of this process's random stream */
-  constructor(self: PeerId, world: World, clock: NodeClock, outlet: Outlet, seed: number) {
+  /** @param seed - The seed of this process's random stream. */
+  constructor(self: PeerId, world: World, clock: NodeClock, output: NodeOutput, seed: number) {
     this.self = self
     this.packetBudget = world.packetBudget
     this.#world = world
     this.#clock = clock
-    this.#outlet = outlet
+    this.#output = output
     this.#rng = new Rng(seed)
   }
 
@@ -45,11 +45,11 @@ export class NodeEnv implements Env {
   }
 
   send(to: PeerId, message: Message, channel: Channel): void {
-    if (!this.#isClosed) this.#outlet.send(to, message, channel)
+    if (!this.#isClosed) this.#output.send(to, message, channel)
   }
 
   setTimer(delayMs: number, kind: number, key: number): TimerId {
-    if (this.#isClosed) return SPENT
+    if (this.#isClosed) return NO_TIMER
     const due = this.#clock.base(this.#world.tick) + Math.max(0, ticksOf(delayMs)) / this.#clock.rate
     return this.#world.scheduleOwned(this.#clock.isPaused ? due + PARKED : due, this.self, EVENT.timer, kind, key)
   }
@@ -58,20 +58,20 @@ export class NodeEnv implements Env {
     if (!this.#isClosed) this.#world.cancelOwned(this.self, timer)
   }
 
-  emit(event: Event): void {
-    if (!this.#isClosed) this.#outlet.emit(event)
+  emit(event: LayerEvent): void {
+    if (!this.#isClosed) this.#output.emit(event)
   }
 
-  /** From now on chance comes from another seed. */
+  /** Restarts the random stream from another seed. */
   reseed(seed: number): void {
     this.#rng = new Rng(seed)
   }
 
-  /** The process is gone: whatever its layer still tries has no effect. */
+  /** Marks the process as crashed. Later sends, timers and events are ignored. */
   close(): void {
     this.#isClosed = true
   }
 }
 
-/** A handle that no pending timer has. */
-const SPENT = -1
+/** A handle that matches no timer. */
+const NO_TIMER = -1

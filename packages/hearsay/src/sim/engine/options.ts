@@ -2,37 +2,43 @@ import type { Message } from '../../core/message.ts'
 import type { NetworkOptions } from '../network/network.ts'
 import type { TraceMode } from '../trace/recorder.ts'
 
-/** Turns messages into bytes and back. */
+/** A codec that the simulation applies to every message. */
 export interface Wire {
   encode(message: Message): Uint8Array
   decode(bytes: Uint8Array): Message
   /**
-   * What a reader makes of a datagram of which one bit was flipped; undefined if it refuses it.
-   * @param random a source of uint32, which decides which bit
+   * Flips one bit of a datagram and decodes it. Returns undefined if the decoder rejects it.
+   *
+   * @param random - A uint32 source that selects the bit.
    */
   decodeCorrupted(bytes: Uint8Array, random: () => number): Message | undefined
 }
 
-/** What a simulation may be told. */
+/** Options for {@link Simulation}. */
 export interface SimOptions {
-  /** Everything random follows from it: equal seed and equal calls give the equal run. */
+  /** The seed for all randomness. The same seed and the same calls produce the same run. */
   readonly seed: number
   readonly network?: NetworkOptions
-  /** Bytes that a message takes; default 50 each. */
+  /** Returns a message's size in bytes. Default: 50 for every message. */
   readonly sizeOf?: (message: Message) => number
-  /** Bytes of a packet's parts; default 1398, memberlist's 1400 less the compound header. */
+  /**
+   * The bytes available for the parts of a packet. Default: 1398, which is memberlist's 1400 minus the compound header.
+   */
   readonly packetBudget?: number
-  /** Default 'hash'. */
+  /** How much of the run to record. Default: `'hash'`. */
   readonly trace?: TraceMode
-  /** If given, each message is really encoded and decoded: slower, and finds what messages by reference hide. */
+  /** Encodes and decodes every message. This is slower, but finds bugs that passing messages by reference hides. */
   readonly wire?: Wire
   /**
-   * What a message takes of its reader's processor, ms; messages queue for it, first in, first out. Without it reading
-   * takes no time, except on a node whose share of the processor is cut, where it is 0.05 ms.
+   * The CPU time to process one message, in milliseconds. Messages queue for the CPU in FIFO order. Default: 0, or 0.05
+   * on a node with a CPU limit.
    */
   readonly serviceMs?: number
-  /** Each node's clock goes wrong by a constant of its own, up to so many millionths either way, fewer than a million; default 0. */
+  /**
+   * The maximum clock drift in parts per million, below 1,000,000. Each node gets a constant drift sampled from
+   * ±`driftPpm`. Default: 0.
+   */
   readonly driftPpm?: number
-  /** Whether a stream message is answered by one; by default push/pulls and stream pings are. */
+  /** Returns whether a stream message expects a reply. Default: true for push-pulls and stream pings. */
   readonly expectsReply?: (message: Message) => boolean
 }

@@ -1,6 +1,6 @@
 import { deriveSeed } from '../../base/rng.ts'
 import type { Channel, Env, PeerId } from '../../core/env.ts'
-import type { Event, LagEvent } from '../../core/event.ts'
+import type { LayerEvent, LagEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
 import type { Message } from '../../core/message.ts'
 import type { Undo } from '../network/network.ts'
@@ -12,45 +12,54 @@ import { NodeClock } from './node-clock.ts'
 import { NodeEnv } from './node-env.ts'
 import { STREAM, type World } from './world.ts'
 
-/** Makes what runs on a node. */
-export type MakeLayer = (env: Env) => Layer
+/** Creates the protocol stack of a simulated process. */
+export type LayerFactory = (env: Env) => Layer
 
-/** Whether a node runs: 'crashed' is also what has not started yet. */
+/** The state of a simulated node. A node that has not started yet is `crashed`. */
 export type NodeState = 'up' | 'crashed' | 'paused'
 
-/** What a node asks of the simulation that it is part of. */
+/** The simulation operations that a node depends on. */
 export interface NodeHost {
   send(node: SimNode, to: PeerId, message: Message, channel: Channel): void
-  emit(node: SimNode, event: Event): void
-  /** The node's process is gone; `held` is what waited for it. */
-  onCrash(node: SimNode, held: readonly HeldMail[]): void
-  /** The node's processor has got to this. */
-  read(node: SimNode, mail: HeldMail): void
+  emit(node: SimNode, event: LayerEvent): void
+  /** Called after a crash, with the input that the process had not read. */
+  onCrash(node: SimNode, held: readonly QueuedInput[]): void
+  /** Delivers queued input that the node's CPU has finished processing. */
+  read(node: SimNode, input: QueuedInput): void
 }
 
-/** Something that arrived and has not been read: the node is paused, held, or busy. */
-export interface HeldMail {
+/** Input that has arrived but is unread because the node is paused, held or busy. */
+export interface QueuedInput {
   readonly event: number
   readonly key: number
 }
 
-/** What a held node wants to send. */
+/** An outgoing message of a held node. */
 interface HeldSend {
   readonly to: PeerId
   readonly message: Message
   readonly channel: Channel
 }
 
-/** What may befall a machine, each as often as it overlaps. */
+/** The active faults of a machine. Several of each kind can overlap. */
 interface NodeConditions {
   readonly holds: Conditions
   readonly shares: Conditions
   readonly drifts: Conditions
 }
 
-/** One simulated machine: a place with an address, where one process after another may run. */
+/**
+ * A simulated machine with a fixed address. It runs one process at a time and can be crashed, restarted, paused and
+ * slowed down. Create one with `sim.addNode()`.
+ *
+ * @example
+ * const node = sim.addNode(createLayer)
+ * node.crash()
+ * sim.run(5000)
+ * node.restart(createLayer)
+ */
 export class SimNode {
-  // What each message needs comes first, so that it lies close together.
+  // The fields that every message needs come first, for cache locality.
   readonly index: number
   readonly peer: PeerId
   readonly #host: NodeHost
@@ -63,18 +72,18 @@ export class SimNode {
   #clock: NodeClock
   #processes = 0
   #pauses = 0
-  #held: HeldMail[] = []
+  #held: QueuedInput[] = []
   #outbox: HeldSend[] = []
   #conditions: NodeConditions | undefined
   readonly #ownDriftPpm: number
-  /** What the processor needs for a message; 0: no time at all. */
+  /** The CPU time per message, in ticks. */
   #serviceTicks: number
   #isServing = false
   #heldDatagrams = 0
   #lagTicks = 0
   #isWaking = false
 
-  /** @internal made by Simulation.addNode */
+  /** @internal Use `Simulation.addNode()`. */
   constructor(index: number, world: World, host: NodeHost) {
     this.index = index
     this.peer = index as PeerId
@@ -85,7 +94,7 @@ export class SimNode {
     this.#serviceTicks = world.serviceTicks(1)
   }
 
-  /** What runs here, or ran here last. @throws Error before the first start */
+  /** The stack of the current or most recent process. Throws before the first start. */
   get layer(): Layer {
     if (this.#layer === undefined) throw new Error(`node ${this.index} has not started yet`)
     return this.#layer
@@ -95,57 +104,60 @@ export class SimNode {
     return this.#state
   }
 
-  /** How many processes have run here, the present one included. */
+  /** The number of processes started on this node, including the current one. */
   get processes(): number {
     return this.#processes
   }
 
-  /** How often it has been paused. */
+  /** The number of times that the node has been paused. */
   get pauses(): number {
     return this.#pauses
   }
 
-  /** Whether it has resumed, but has not yet been told how long it was away. */
+  /** Whether the node has resumed but has not received its lag event yet. */
   get isWaking(): boolean {
     return this.#isWaking
   }
 
-  /** How many datagrams have arrived and wait to be read. */
+  /** The number of datagrams waiting to be read. */
   get heldDatagrams(): number {
     return this.#heldDatagrams
   }
 
-  /** How many messages wait until the node is no longer held. */
+  /** The number of outgoing messages waiting for a hold to end. */
   get heldSends(): number {
     return this.#outbox.length
   }
 
-  /** The node's own time now, in ms. */
+  /** The node's local time, in milliseconds. */
   get clockMs(): number {
     return this.#clock.read(this.#world.tick) / TICKS_PER_MS
   }
 
-  /** @internal Whether it reads what arrives at once: asked for every message, hence kept. */
+  /** @internal Whether input is delivered immediately. Cached, because it is checked for every message. */
   get isReady(): boolean {
     return this.#isReady
   }
 
-  /** @internal Whether what arrives must go through {@link hold}. */
+  /** @internal Whether input must be queued with {@link hold}. */
   get isBusy(): boolean {
     return this.#state === 'paused' || this.#isHeld || this.#isSlow
   }
 
-  /** Whether messages queue for its processor. */
+  /** Whether messages queue for the CPU. */
   get #isSlow(): boolean {
     return this.#serviceTicks > 0 || this.#isServing
   }
 
-  /** @internal What nearly each of its events reads; see {@link Foresight}. */
+  /** @internal Returns the objects that almost every event of this node reads. See {@link Prefetcher}. */
   workingSet(): unknown[] {
     return [this, this.#env, this.#clock, ...(this.#layer?.workingSet?.() ?? [this.#layer])]
   }
 
-  /** Ends the process at once: timers, open exchanges and unread messages are gone. Nothing if there is none. */
+  /**
+   * Kills the process, discarding its timers, open exchanges and unread messages. Does nothing if it has already
+   * crashed.
+   */
   crash(): void {
     if (this.#state === 'crashed') return
     this.#state = 'crashed'
@@ -161,10 +173,10 @@ export class SimNode {
   }
 
   /**
-   * Starts a new process under the same address, with nothing but what `make` gives it and a fresh random stream.
-   * A process that still runs is ended first.
+   * Starts a new process at the same address, with a new stack and a new random stream. A running process is crashed
+   * first.
    */
-  restart(make: MakeLayer): void {
+  restart(createLayer: LayerFactory): void {
     this.crash()
     this.#record(this.#processes === 0 ? TRACE.start : TRACE.restart)
     const seed = deriveSeed(this.#world.seed, STREAM.node, this.index, this.#processes)
@@ -174,11 +186,11 @@ export class SimNode {
     this.#env = env
     this.#state = 'up'
     this.#refresh()
-    this.#layer = make(env)
+    this.#layer = createLayer(env)
     this.#layer.start()
   }
 
-  /** Stops the process as SIGSTOP does: its time stands still, what arrives waits. Nothing if it does not run. */
+  /** Pauses the process, like SIGSTOP: its clock stops and its input is queued. Does nothing unless the node is up. */
   pause(): void {
     if (this.#state !== 'up') return
     this.#state = 'paused'
@@ -191,8 +203,8 @@ export class SimNode {
   }
 
   /**
-   * Lets a paused process run on. As soon as the simulation runs it gets, in this order: a lag event, what arrived
-   * meanwhile, and its timers, late by as much as it was away.
+   * Resumes a paused process. It then receives, in order, a lag event, the queued input, and its timers, which are
+   * delayed by the length of the pause.
    */
   resume(): void {
     if (this.#state !== 'paused') return
@@ -203,24 +215,29 @@ export class SimNode {
     this.#lagTicks += missed
     this.#record(TRACE.resume)
     this.#world.schedule(this.#world.tick, this.index, EVENT.wake, this.#processes)
-    if (!this.#isSlow) this.#readOn() // what has waited comes before the timers that are late
+    if (!this.#isSlow) this.#deliverQueued() // queued input comes before the late timers
     this.#world.shiftAllOwned(this.index, missed - PARKED)
-    this.#sendOn() // sets time-outs, as serving does: they were not parked
+    this.#flushOutbox() // after the shift, because this and serving schedule new events that were never parked
     this.#serveNext()
   }
 
   /**
-   * Holds what the node sends and what it should read, as one that is blocked before each send and after each receive
-   * (Dadgar, Phillips and Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", 2018,
-   * section 5). Its timers run, its time goes on. @returns what lets everything go, in the order in which it came
+   * Holds the node's incoming and outgoing messages while its clock and timers keep running.
+   *
+   * This is the anomaly in section 5 of Dadgar, Phillips and Currey, "Lifeguard: Local Health Awareness for More
+   * Accurate Failure Detection" (2018).
+   *
+   * @returns A function that releases the messages in their original order.
    */
-  holdMail(): Undo {
+  holdMessages(): Undo {
     return this.#ownConditions.holds.add(0)
   }
 
   /**
-   * Leaves the node only a share of its processor: each message takes `serviceMs / share`, one after the other. Timers
-   * are not late by it. @param share above 0, at most 1; of several the smallest counts
+   * Limits the node to a share of its CPU, so that each message takes `serviceMs / share`. Timers are not delayed.
+   *
+   * @param share - Above 0 and at most 1. If limits overlap, the smallest applies.
+   * @returns A function that removes the limit.
    */
   limitCpu(share: number): Undo {
     if (!(share > 0 && share <= 1)) throw new RangeError(`share: ${share} is not above 0 and at most 1`)
@@ -228,16 +245,21 @@ export class SimNode {
   }
 
   /**
-   * Lets the node's clock gain so many millionths (lose, if negative); timers that are pending follow. Several add up,
-   * but never so far that it stands still.
-   * @param ppm above -1,000,000
+   * Makes the node's clock run fast, or slow if `ppm` is negative. Pending timers are adjusted. Overlapping drifts add
+   * up, but never stop the clock.
+   *
+   * @param ppm - Parts per million, above -1,000,000.
+   * @returns A function that removes the drift.
    */
   driftClock(ppm: number): Undo {
     positive(1_000_000 + ppm, 'ppm + 1000000')
     return this.#ownConditions.drifts.add(ppm)
   }
 
-  /** Sets the node's clock forward: its timers are due so much earlier. Set back it stands still that long. */
+  /**
+   * Moves the node's clock forward by `ms`, so that its timers fire earlier. A negative jump stalls the clock for that
+   * long.
+   */
   jumpClock(ms: number): void {
     if (this.#state === 'crashed') return
     if (!Number.isFinite(ms)) throw new RangeError(`ms: a clock cannot jump by ${ms}`)
@@ -249,12 +271,12 @@ export class SimNode {
     this.#record(TRACE.clock)
   }
 
-  /** @internal The world's seed has changed: from now on the process draws by it. */
+  /** @internal Restarts the process's random stream from the simulation's new seed. */
   reseed(): void {
     this.#env?.reseed(deriveSeed(this.#world.seed, STREAM.node, this.index, this.#processes - 1))
   }
 
-  /** @internal Keeps what arrived until it can be read. @returns false for a datagram that the receive buffer has no room for */
+  /** @internal Queues input. Returns false if it is a datagram and the receive buffer is full. */
   hold(event: number, key: number): boolean {
     if (event === EVENT.datagram) {
       if (this.#heldDatagrams >= this.#world.network.receiveBuffer) return false
@@ -265,19 +287,19 @@ export class SimNode {
     return true
   }
 
-  /** @internal The processor is done with the message at the head of its queue. */
+  /** @internal Delivers the first queued message, which the CPU has finished processing. */
   serve(): void {
     this.#isServing = false
     this.#refresh()
     if (this.#isHeld) return
-    const mail = this.#held.shift()
-    if (mail === undefined) return
-    if (mail.event === EVENT.datagram) this.#heldDatagrams--
-    this.#host.read(this, mail)
-    this.#readOn()
+    const input = this.#held.shift()
+    if (input === undefined) return
+    if (input.event === EVENT.datagram) this.#heldDatagrams--
+    this.#host.read(this, input)
+    this.#deliverQueued()
   }
 
-  /** @internal Tells a resumed process how long it was away. @returns whether there was anything to tell */
+  /** @internal Delivers the lag event to a resumed process. Returns whether one was pending. */
   wake(process: number): boolean {
     if (!this.#isWaking || process !== this.#processes) return false
     const event: LagEvent = { type: 'lag', ms: this.#lagTicks / TICKS_PER_MS }
@@ -289,14 +311,14 @@ export class SimNode {
     return true
   }
 
-  /** @internal What its process sends. */
+  /** @internal Sends a message for the process. */
   send(to: PeerId, message: Message, channel: Channel): void {
     if (this.#isHeld) this.#outbox.push({ to, message, channel })
     else this.#host.send(this, to, message, channel)
   }
 
-  /** @internal What its process tells. */
-  emit(event: Event): void {
+  /** @internal Emits an event for the process. */
+  emit(event: LayerEvent): void {
     this.#host.emit(this, event)
   }
 
@@ -304,7 +326,7 @@ export class SimNode {
     this.#isReady = this.#state === 'up' && !this.#isWaking && !this.isBusy
   }
 
-  /** Most nodes of a large cluster never have any. */
+  /** Allocated lazily, because most nodes in a large cluster never have a fault. */
   get #ownConditions(): NodeConditions {
     this.#conditions ??= {
       holds: new Conditions(() => this.#onHold()),
@@ -314,8 +336,8 @@ export class SimNode {
     return this.#conditions
   }
 
-  /** Lets the node read what waits, if it can: all at once, or as its processor allows. */
-  #readOn(): void {
+  /** Delivers queued input if the node is able to read: all at once, or at the speed of its CPU. */
+  #deliverQueued(): void {
     if (this.#state !== 'up' || this.#isHeld) return
     if (this.#isSlow) this.#serveNext()
     else for (const { event, key } of this.#takeHeld()) this.#world.schedule(this.#world.tick, this.index, event, key)
@@ -335,12 +357,12 @@ export class SimNode {
     this.#isHeld = isHeld
     this.#refresh()
     this.#record(isHeld ? TRACE.hold : TRACE.release)
-    this.#sendOn()
-    this.#readOn()
+    this.#flushOutbox()
+    this.#deliverQueued()
   }
 
-  /** Sends what was held, if the process can. */
-  #sendOn(): void {
+  /** Sends the held messages if the process is running and no longer held. */
+  #flushOutbox(): void {
     if (this.#state !== 'up' || this.#isHeld) return
     const sends = this.#outbox
     this.#outbox = []
@@ -348,10 +370,10 @@ export class SimNode {
   }
 
   #onShare(): void {
-    this.#serviceTicks = this.#world.serviceTicks(this.#ownConditions.shares.least(1))
+    this.#serviceTicks = this.#world.serviceTicks(this.#ownConditions.shares.min(1))
     this.#refresh()
     this.#record(TRACE.cpu)
-    this.#readOn()
+    this.#deliverQueued()
   }
 
   #onDrift(): void {
@@ -367,7 +389,7 @@ export class SimNode {
     return rateOf(this.#ownDriftPpm + (this.#conditions?.drifts.sum() ?? 0))
   }
 
-  #takeHeld(): HeldMail[] {
+  #takeHeld(): QueuedInput[] {
     const held = this.#held
     this.#held = []
     this.#heldDatagrams = 0
@@ -379,10 +401,10 @@ export class SimNode {
   }
 }
 
-/** Own ticks per virtual tick, above 0 however many drifts add up. */
+/** Returns the local ticks per virtual tick, which is always positive. */
 function rateOf(driftPpm: number): number {
   return Math.max(MIN_RATE, 1 + driftPpm / 1_000_000)
 }
 
-/** A millionth: timers are divided by the rate. */
+/** Must be positive, because timer delays are divided by the rate. */
 const MIN_RATE = 1e-6

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type DiaryScript, SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { packet } from '../../core/message.ts'
 import type { SimOptions } from './options.ts'
@@ -9,65 +9,65 @@ import { Simulation } from './simulation.ts'
 const [A, B] = [0 as PeerId, 1 as PeerId]
 const FIXED = { latency: 10 } as const
 
-/** A simulation of nodes that do what their scripts say. */
-function simOf(scripts: readonly DiaryScript[], options: Partial<SimOptions> = {}): Simulation {
+/** Creates a simulation with one scripted node per script. */
+function simOf(scripts: readonly LayerScript[], options: Partial<SimOptions> = {}): Simulation {
   const sim = new Simulation({ seed: 1, network: FIXED, ...options })
-  for (const script of scripts) sim.addNode(maker(script))
+  for (const script of scripts) sim.addNode(factory(script))
   return sim
 }
 
-function maker(script: DiaryScript = {}): (env: Env) => SimDiary {
-  return (env) => new SimDiary(env, script)
+function factory(script: LayerScript = {}): (env: Env) => ScriptedLayer {
+  return (env) => new ScriptedLayer(env, script)
 }
 
-function diary(sim: Simulation, node = 0): SimDiary {
-  return sim.nodes[node]?.layer as SimDiary
+function layerOf(sim: Simulation, node = 0): ScriptedLayer {
+  return sim.nodes[node]?.layer as ScriptedLayer
 }
 
 function nodeOf(sim: Simulation, index: number): SimNode {
   return sim.nodes[index] as SimNode
 }
 
-/** Sends a datagram of each tag to node 1 when it starts. */
-function sender(...tags: readonly number[]): DiaryScript {
+/** Sends one datagram per tag to node 1 on start. */
+function sender(...tags: readonly number[]): LayerScript {
   return { onStart: (env) => tags.forEach((tag) => env.send(B, { tag }, 'datagram')) }
 }
 
-/** Sets a timer of each delay when it starts; its key is its place. */
-function timers(...delays: readonly number[]): DiaryScript {
+/** Sets one timer per delay on start, keyed by its index. */
+function timers(...delays: readonly number[]): LayerScript {
   return { onStart: (env) => delays.forEach((delay, i) => env.setTimer(delay, 1, i)) }
 }
 
 describe('virtual time', () => {
-  it('takes events in order of time, and equal times in order of insertion', () => {
+  it('executes events in order of time, then insertion', () => {
     const sim = simOf([timers(20, 10, 20, 0, 10)])
     sim.run(100)
-    expect(diary(sim).lines).toEqual(['0 timer 1/3', '10 timer 1/1', '10 timer 1/4', '20 timer 1/0', '20 timer 1/2'])
+    expect(layerOf(sim).lines).toEqual(['0 timer 1/3', '10 timer 1/1', '10 timer 1/4', '20 timer 1/0', '20 timer 1/2'])
     expect(sim.now).toBe(100)
   })
 
-  it('takes actions, timers and mail of one time in the order in which they were scheduled', () => {
+  it('executes simultaneous actions, timers and messages in scheduling order', () => {
     const sim = simOf([sender(3), timers(10)])
-    sim.at(10, () => diary(sim, 1).lines.push('action'))
+    sim.at(10, () => layerOf(sim, 1).lines.push('action'))
     sim.run(10)
-    expect(diary(sim, 1).lines).toEqual(['10 message 3 from 0', '10 timer 1/0', 'action'])
+    expect(layerOf(sim, 1).lines).toEqual(['10 message 3 from 0', '10 timer 1/0', 'action'])
   })
 
-  it('counts delays below zero, and actions of the past, as now', () => {
+  it('treats negative delays and past times as now', () => {
     const sim = simOf([timers(-5)])
     sim.run(50)
     const seen: number[] = []
     sim.at(10, () => seen.push(sim.now))
     sim.run(1)
-    expect([diary(sim).lines, seen]).toEqual([['0 timer 1/0'], [50]])
+    expect([layerOf(sim).lines, seen]).toEqual([['0 timer 1/0'], [50]])
   })
 
-  it('runs no event twice over the seam of two runs', () => {
+  it('does not repeat an event at the boundary between two runs', () => {
     const sim = simOf([timers(10, 10.001)])
     sim.run(10)
-    expect(diary(sim).lines).toHaveLength(1)
+    expect(layerOf(sim).lines).toHaveLength(1)
     sim.run(1)
-    expect(diary(sim).lines).toEqual(['10 timer 1/0', '10.001 timer 1/1'])
+    expect(layerOf(sim).lines).toEqual(['10 timer 1/0', '10.001 timer 1/1'])
   })
 
   it('steps through single events', () => {
@@ -75,55 +75,55 @@ describe('virtual time', () => {
     expect([sim.step(), sim.now, sim.step(), sim.now, sim.step()]).toEqual([true, 5, true, 900_000, false])
   })
 
-  it('runs until something is true, or the time is over', () => {
+  it('runs until a predicate is true or the limit is reached', () => {
     const sim = simOf([timers(30)])
-    expect(sim.runUntil(() => diary(sim).lines.length > 0, 100, 7)).toBe(true)
+    expect(sim.runUntil(() => layerOf(sim).lines.length > 0, 100, 7)).toBe(true)
     expect(sim.now).toBe(35)
     expect(sim.runUntil(() => false, 100)).toBe(false)
     expect(sim.now).toBe(135)
     expect(sim.runUntil(() => true, 0)).toBe(true)
   })
 
-  it('is not run for a time that is no number, which would have no end', () => {
+  it('rejects NaN as a time limit', () => {
     const sim = simOf([timers(5)])
     expect(() => sim.run(Number.NaN)).toThrow('forMs: ')
     expect(() => sim.runUntil(() => false, Number.NaN)).toThrow('limitMs: ')
     expect(() => sim.runUntil(() => false, 10, Number.NaN)).toThrow('everyMs: ')
     expect(() => sim.runEvents(1, Number.NaN)).toThrow('untilMs: ')
-    expect([sim.now, diary(sim).lines]).toEqual([0, []])
+    expect([sim.now, layerOf(sim).lines]).toEqual([0, []])
   })
 
-  it('has no action and no jump of a clock at what is no number', () => {
+  it('rejects NaN as an action time or a clock jump', () => {
     const sim = simOf([timers(5)])
     expect(() => sim.at(Number.NaN, () => {})).toThrow(RangeError)
     expect(() => nodeOf(sim, 0).jumpClock(Number.NaN)).toThrow(RangeError)
   })
 
-  it('cannot be run from inside, and can after the attempt', () => {
+  it('rejects a nested run and stays usable', () => {
     const sim = simOf([])
     sim.at(1, () => sim.run(1))
-    expect(() => sim.run(5)).toThrow('cannot run the simulation that it is part of')
+    expect(() => sim.run(5)).toThrow('cannot run the simulation from inside')
     sim.run(5)
     expect(sim.pending).toEqual({ datagrams: 0, streams: 0, events: 0 })
   })
 })
 
-describe('a node’s environment', () => {
-  it('clears a timer, and ignores handles that are spent or another’s', () => {
+describe('NodeEnv', () => {
+  it('ignores stale timer handles and those of other nodes', () => {
     let handle = 0
     const sim = simOf([{ onStart: (env) => (handle = env.setTimer(5, 1, 1)) }, {}])
-    diary(sim, 1).env.clearTimer(handle)
+    layerOf(sim, 1).env.clearTimer(handle)
     sim.run(5)
-    expect(diary(sim).lines).toEqual(['5 timer 1/1'])
-    diary(sim).env.clearTimer(handle)
-    const other = diary(sim).env.setTimer(5, 2, 2)
-    diary(sim).env.clearTimer(handle)
+    expect(layerOf(sim).lines).toEqual(['5 timer 1/1'])
+    layerOf(sim).env.clearTimer(handle)
+    const other = layerOf(sim).env.setTimer(5, 2, 2)
+    layerOf(sim).env.clearTimer(handle)
     sim.run(5)
-    expect(diary(sim).lines).toEqual(['5 timer 1/1', '10 timer 2/2'])
+    expect(layerOf(sim).lines).toEqual(['5 timer 1/1', '10 timer 2/2'])
     expect(other).not.toBe(handle)
   })
 
-  it('only enqueues: a message to itself arrives after the handler', () => {
+  it('delivers a message to itself only after the handler returns', () => {
     const order: string[] = []
     const sim = simOf(
       [
@@ -143,18 +143,18 @@ describe('a node’s environment', () => {
     expect(order).toEqual(['end of handler', 'message', 'end of handler'])
   })
 
-  it('knows who it is, how much fits, and how large a message is', () => {
+  it('exposes the peer id, packet budget and message sizes', () => {
     const sim = simOf([{}], { packetBudget: 700, sizeOf: ({ tag }) => tag * 3 })
-    const { env } = diary(sim)
+    const { env } = layerOf(sim)
     expect([env.self, env.packetBudget, env.sizeOf({ tag: 5 })]).toEqual([0, 700, 15])
   })
 
-  it('tells listeners what is emitted, and who by', () => {
-    const sim = simOf([{}, { onTimer: (env) => env.emit({ type: 'news' }), onStart: (env) => env.setTimer(4, 1, 1) }])
-    const heard: unknown[] = []
-    sim.onEvent((node, event) => heard.push([node.index, event.type, sim.now]))
+  it('passes emitted events and their node to listeners', () => {
+    const sim = simOf([{}, { onTimer: (env) => env.emit({ type: 'update' }), onStart: (env) => env.setTimer(4, 1, 1) }])
+    const events: unknown[] = []
+    sim.onEvent((node, event) => events.push([node.index, event.type, sim.now]))
     sim.run(10)
-    expect(heard).toEqual([[1, 'news', 4]])
+    expect(events).toEqual([[1, 'update', 4]])
   })
 })
 
@@ -163,7 +163,7 @@ describe('datagrams', () => {
     const sim = simOf([sender(3, 4), {}], { sizeOf: () => 7 })
     expect(sim.pending.datagrams).toBe(2)
     sim.run(10)
-    expect(diary(sim, 1).lines).toEqual(['10 message 3 from 0', '10 message 4 from 0'])
+    expect(layerOf(sim, 1).lines).toEqual(['10 message 3 from 0', '10 message 4 from 0'])
     expect(sim.counters).toMatchObject({ datagramsSent: 2, datagramsDelivered: 2, datagramBytes: 14, bytes: 14 })
     expect(sim.pending.datagrams).toBe(0)
   })
@@ -173,16 +173,16 @@ describe('datagrams', () => {
     expect([sim.counters.byTag[0], sim.counters.byTag[3]]).toEqual([1, 2])
   })
 
-  it('may arrive twice, and may be lost', () => {
+  it('can be duplicated or lost', () => {
     const twice = simOf([sender(3), {}], { network: { ...FIXED, duplication: 1 } })
     twice.run(20)
-    expect(diary(twice, 1).lines).toHaveLength(2)
+    expect(layerOf(twice, 1).lines).toHaveLength(2)
     const lost = simOf([sender(3), {}], { network: { ...FIXED, loss: 1 } })
     lost.run(20)
     expect(lost.counters).toMatchObject({ datagramsLost: 1, datagramsDelivered: 0 })
   })
 
-  it('may be corrupted in one of two copies: without a wire that one is lost', () => {
+  it('are corrupted per copy, and corrupted copies are lost without a codec', () => {
     const tags = Array.from({ length: 200 }, () => 3)
     const sim = simOf([sender(...tags), {}], { network: { ...FIXED, duplication: 1, corruption: 0.5 } })
     sim.run(100)
@@ -191,25 +191,25 @@ describe('datagrams', () => {
     expect(datagramsDelivered / 400).toBeCloseTo(0.5, 1)
   })
 
-  it('to nobody are dropped without a word', () => {
+  it('to an unknown address are dropped silently', () => {
     const sim = simOf([{ onStart: (env) => env.send(99 as PeerId, { tag: 1 }, 'datagram') }])
     sim.run(20)
-    expect([sim.counters.datagramsDropped, diary(sim).lines, sim.pending.datagrams]).toEqual([1, [], 0])
+    expect([sim.counters.datagramsDropped, layerOf(sim).lines, sim.pending.datagrams]).toEqual([1, [], 0])
   })
 })
 
 describe('a crash', () => {
-  it('drops timers and mail on its way', () => {
+  it('drops timers and in-flight messages', () => {
     const sim = simOf([sender(3), timers(20)])
     sim.at(5, () => nodeOf(sim, 1).crash())
     sim.run(50)
-    expect(diary(sim, 1).lines).toEqual([])
+    expect(layerOf(sim, 1).lines).toEqual([])
     expect([nodeOf(sim, 1).state, sim.counters.datagramsDropped, sim.pending.events]).toEqual(['crashed', 1, 0])
   })
 
-  it('makes the old process mute', () => {
+  it('ignores further output from the old process', () => {
     const sim = simOf([{}, {}])
-    const { env } = diary(sim)
+    const { env } = layerOf(sim)
     nodeOf(sim, 0).crash()
     env.send(B, { tag: 1 }, 'datagram')
     env.send(B, { tag: 1 }, 'stream')
@@ -218,7 +218,7 @@ describe('a crash', () => {
     expect([sim.counters.datagramsSent, sim.counters.streamsOpened, sim.pending.events]).toEqual([0, 0, 0])
   })
 
-  it('of a paused node drops what waited for it', () => {
+  it('of a paused node drops its queued messages', () => {
     const sim = simOf([sender(3, 4), {}])
     nodeOf(sim, 1).pause()
     sim.run(20)
@@ -227,7 +227,7 @@ describe('a crash', () => {
     expect([nodeOf(sim, 1).state, sim.counters.datagramsDropped, sim.pending.datagrams]).toEqual(['crashed', 2, 0])
   })
 
-  it('twice is one crash', () => {
+  it('is idempotent', () => {
     const sim = simOf([{}], { trace: 'full' })
     nodeOf(sim, 0).crash()
     nodeOf(sim, 0).crash()
@@ -236,69 +236,69 @@ describe('a crash', () => {
 })
 
 describe('a restart', () => {
-  it('gives a new process: its own clock, its own chance, no old timers', () => {
+  it('starts a process with a new clock, a new random stream and no timers', () => {
     const sim = simOf([timers(100)])
-    const draws = [diary(sim).env.random()]
+    const draws = [layerOf(sim).env.random()]
     sim.run(60)
-    nodeOf(sim, 0).restart(maker(timers(100)))
-    draws.push(diary(sim).env.random())
+    nodeOf(sim, 0).restart(factory(timers(100)))
+    draws.push(layerOf(sim).env.random())
     sim.run(60)
-    expect(diary(sim).lines).toEqual([])
+    expect(layerOf(sim).lines).toEqual([])
     sim.run(60)
-    expect(diary(sim).lines).toHaveLength(1)
+    expect(layerOf(sim).lines).toHaveLength(1)
     expect(nodeOf(sim, 0).processes).toBe(2)
     expect(draws[0]).not.toBe(draws[1])
   })
 
-  it('lets mail arrive that was sent to the one before', () => {
+  it('delivers messages that were sent to the previous process', () => {
     const sim = simOf([sender(3), {}])
-    sim.at(5, () => nodeOf(sim, 1).restart(maker()))
+    sim.at(5, () => nodeOf(sim, 1).restart(factory()))
     sim.run(20)
-    expect(diary(sim, 1).lines).toEqual(['10 message 3 from 0'])
+    expect(layerOf(sim, 1).lines).toEqual(['10 message 3 from 0'])
   })
 
-  it('of a paused node ends the pause, and tells of no lag', () => {
+  it('of a paused node ends the pause without a lag event', () => {
     const sim = simOf([{}])
     nodeOf(sim, 0).pause()
     sim.run(50)
-    nodeOf(sim, 0).restart(maker(timers(5)))
+    nodeOf(sim, 0).restart(factory(timers(5)))
     sim.run(50)
-    expect([nodeOf(sim, 0).state, diary(sim).lines.length]).toEqual(['up', 1])
-    expect(diary(sim).lines[0]).toMatch('timer')
+    expect([nodeOf(sim, 0).state, layerOf(sim).lines.length]).toEqual(['up', 1])
+    expect(layerOf(sim).lines[0]).toMatch('timer')
   })
 
-  it('may be the first start, at its time', () => {
+  it('can be a delayed first start', () => {
     const sim = simOf([sender(3)])
-    const node = sim.addNode(maker(), 50)
+    const node = sim.addNode(factory(), 50)
     expect(() => node.layer).toThrow('has not started yet')
     expect(node.state).toBe('crashed')
     sim.run(60)
-    expect([node.state, node.processes, diary(sim, 1).lines]).toEqual(['up', 1, []])
+    expect([node.state, node.processes, layerOf(sim, 1).lines]).toEqual(['up', 1, []])
   })
 })
 
 describe('a pause', () => {
-  it('holds time, timers and mail; then come the lag, the mail and the late timers', () => {
+  it('stops the clock, then delivers the lag event, messages and timers in that order', () => {
     const sim = simOf([sender(3), timers(5, 12)])
     sim.at(4, () => nodeOf(sim, 1).pause())
     sim.at(104, () => nodeOf(sim, 1).resume())
     sim.run(90)
-    expect([diary(sim, 1).lines, diary(sim, 1).env.now(), nodeOf(sim, 1).heldDatagrams]).toEqual([[], 4, 1])
+    expect([layerOf(sim, 1).lines, layerOf(sim, 1).env.now(), nodeOf(sim, 1).heldDatagrams]).toEqual([[], 4, 1])
     sim.run(110)
-    expect(diary(sim, 1).lines).toEqual(['4 lag 100', '4 message 3 from 0', '5 timer 1/0', '12 timer 1/1'])
-    expect(diary(sim, 1).env.now()).toBe(100)
+    expect(layerOf(sim, 1).lines).toEqual(['4 lag 100', '4 message 3 from 0', '5 timer 1/0', '12 timer 1/1'])
+    expect(layerOf(sim, 1).env.now()).toBe(100)
   })
 
-  it('keeps the order of timers that were due together', () => {
+  it('preserves the order of simultaneous timers', () => {
     const sim = simOf([timers(20, 20, 20)])
     nodeOf(sim, 0).pause()
     sim.run(50)
     nodeOf(sim, 0).resume()
     sim.run(50)
-    expect(diary(sim).lines.slice(1)).toEqual(['20 timer 1/0', '20 timer 1/1', '20 timer 1/2'])
+    expect(layerOf(sim).lines.slice(1)).toEqual(['20 timer 1/0', '20 timer 1/1', '20 timer 1/2'])
   })
 
-  it('comes twice in a row as one lag, if the node did not run between', () => {
+  it('merges with the next pause into one lag event if the node did not run in between', () => {
     const sim = simOf([sender(3), {}])
     const node = nodeOf(sim, 1)
     node.pause()
@@ -308,20 +308,20 @@ describe('a pause', () => {
     sim.run(50)
     node.resume()
     sim.run(1)
-    expect(diary(sim, 1).lines).toEqual(['0 lag 100', '0 message 3 from 0'])
+    expect(layerOf(sim, 1).lines).toEqual(['0 lag 100', '0 message 3 from 0'])
   })
 
-  it('loses the datagrams that the receive buffer has no room for', () => {
+  it('drops datagrams that overflow the receive buffer', () => {
     const sim = simOf([sender(3, 4, 5), {}], { network: { ...FIXED, receiveBuffer: 2 } })
     nodeOf(sim, 1).pause()
     sim.run(20)
     nodeOf(sim, 1).resume()
     sim.run(1)
-    expect(diary(sim, 1).lines).toEqual(['0 lag 20', '0 message 3 from 0', '0 message 4 from 0'])
+    expect(layerOf(sim, 1).lines).toEqual(['0 lag 20', '0 message 3 from 0', '0 message 4 from 0'])
     expect(sim.counters.datagramsDropped).toBe(1)
   })
 
-  it('does nothing to what does not run, nor does a resume to what is not paused', () => {
+  it('is ignored unless the node is up, as is a resume unless it is paused', () => {
     const sim = simOf([{}])
     const node = nodeOf(sim, 0)
     node.resume()
@@ -333,15 +333,15 @@ describe('a pause', () => {
     expect([node.state, node.pauses]).toEqual(['crashed', 1])
   })
 
-  it('counts timers that are set meanwhile from the moment of the pause', () => {
+  it('counts timers set during the pause from its start', () => {
     const sim = simOf([{}])
     sim.run(10)
     nodeOf(sim, 0).pause()
     sim.run(30)
-    diary(sim).env.setTimer(7, 1, 1)
+    layerOf(sim).env.setTimer(7, 1, 1)
     sim.run(1000)
     nodeOf(sim, 0).resume()
     sim.run(100)
-    expect(diary(sim).lines).toEqual(['10 lag 1030', '17 timer 1/1'])
+    expect(layerOf(sim).lines).toEqual(['10 lag 1030', '17 timer 1/1'])
   })
 })

@@ -1,6 +1,6 @@
 import { deriveSeed, Rng } from '../../base/rng.ts'
 import type { Channel, PeerId } from '../../core/env.ts'
-import type { Event } from '../../core/event.ts'
+import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
 import { type Invariant, InvariantError } from '../invariants/invariant.ts'
 import type { Network } from '../network/network.ts'
@@ -9,26 +9,35 @@ import type { TraceEntry } from '../trace/trace-entry.ts'
 import type { Counters } from './counters.ts'
 import { Datagrams } from './datagrams.ts'
 import { EVENT, EVENT_BITS, EVENT_MASK, ticksOf } from './event-kind.ts'
-import { Foresight } from './foresight.ts'
+import { Prefetcher } from './prefetcher.ts'
 import type { SimOptions } from './options.ts'
-import { Places } from './places.ts'
-import { type HeldMail, type MakeLayer, type NodeHost, SimNode } from './sim-node.ts'
+import { SendOrdinals } from './send-ordinals.ts'
+import { type QueuedInput, type LayerFactory, type NodeHost, SimNode } from './sim-node.ts'
 import { Streams } from './streams.ts'
 import { STREAM, World } from './world.ts'
 
-/** Told what a node's stack emits out of its top, while the handler that emits it runs. */
-export type EventListener = (node: SimNode, event: Event) => void
+/** Receives each event that a node's stack emits, synchronously during the handler that emits it. */
+export type EventListener = (node: SimNode, event: LayerEvent) => void
 
 /**
- * A cluster in virtual time: nodes that run the same layers as a real one, a network between them, and one queue of
- * events in (time, insertion) order. Nothing in it depends on the machine, so a seed is a run.
+ * A deterministic discrete-event simulation of a cluster.
+ *
+ * Nodes run the same protocol layers as on real sockets. Events execute in order of virtual time, then insertion. The
+ * seed fully determines a run, on any machine. To test application code, use `virtualNetwork()` from `hearsay/testing`
+ * instead.
+ *
+ * @example
+ * const sim = new Simulation({ seed: 1, network: { loss: 0.05 } })
+ * for (let i = 0; i < 10; i++) sim.addNode(createLayer)
+ * sim.run(60_000)
+ * console.log(sim.counters.datagramsSent, sim.traceHash)
  */
 export class Simulation {
   readonly #world: World
   readonly #datagrams: Datagrams
   readonly #streams: Streams
   readonly #nodes: SimNode[] = []
-  readonly #foresight: Foresight
+  readonly #prefetcher: Prefetcher
   readonly #host: NodeHost
   readonly #actions = new Map<number, () => void>()
   readonly #listeners: EventListener[] = []
@@ -42,21 +51,21 @@ export class Simulation {
 
   constructor(options: SimOptions) {
     this.#world = new World(options)
-    const places = new Places()
-    this.#datagrams = new Datagrams(this.#world, places)
-    this.#streams = new Streams(this.#world, places, this.#nodes)
-    this.#foresight = new Foresight(this.#world, this.#nodes, places)
+    const ordinals = new SendOrdinals()
+    this.#datagrams = new Datagrams(this.#world, ordinals)
+    this.#streams = new Streams(this.#world, ordinals, this.#nodes)
+    this.#prefetcher = new Prefetcher(this.#world, this.#nodes, ordinals)
     this.#faults = this.#stream(STREAM.faults)
     this.#workload = this.#stream(STREAM.workload)
     this.#host = {
       send: (node, to, message, channel) => this.#send(node, to, message, channel),
       emit: (node, event) => this.#onEmit(node, event),
       onCrash: (node, held) => this.#onCrash(node, held),
-      read: (node, mail) => this.#read(node, mail),
+      read: (node, input) => this.#read(node, input),
     }
   }
 
-  /** Virtual milliseconds since the simulation began. */
+  /** The virtual time since the start, in milliseconds. */
   get now(): number {
     return this.#world.now
   }
@@ -65,7 +74,7 @@ export class Simulation {
     return this.#world.seed
   }
 
-  /** Every node, by index, which is also its PeerId. */
+  /** All nodes. A node's index is also its `PeerId`. */
   get nodes(): readonly SimNode[] {
     return this.#nodes
   }
@@ -78,54 +87,74 @@ export class Simulation {
     return this.#world.counters
   }
 
-  /** Random numbers for faults; nothing else draws from this stream. */
+  /** A random stream reserved for generating faults. */
   get faults(): Rng {
     return this.#faults
   }
 
-  /** Random numbers for the workload; nothing else draws from this stream. */
+  /** A random stream reserved for the workload. */
   get workload(): Rng {
     return this.#workload
   }
 
-  /** 16 hexadecimal digits over everything that happened so far: equal runs, equal digits. */
+  /** A hash of the run so far, as 16 hexadecimal digits. Identical runs have identical hashes. */
   get traceHash(): string {
     return this.#world.recorder.hash
   }
 
-  /** Everything that happened so far, if the simulation was told to keep a 'full' trace. */
+  /** The trace entries so far. Empty unless the `trace` option is `'full'`. */
   get trace(): readonly TraceEntry[] {
     return this.#world.recorder.entries
   }
 
-  /** Datagrams and exchanges that are under way, and timers that are pending. */
+  /** The numbers of in-flight datagrams, open exchanges and scheduled events. */
   get pending(): { readonly datagrams: number; readonly streams: number; readonly events: number } {
     return { datagrams: this.#datagrams.pending, streams: this.#streams.pending, events: this.#world.wheel.size }
   }
 
-  /** Adds a node and starts it: now, or at virtual time `at` (its state is 'crashed' until then). */
-  addNode(make: MakeLayer, at?: number): SimNode {
+  /**
+   * Adds a node and starts it immediately, or at virtual time `at` in milliseconds. Until then its state is `crashed`.
+   *
+   * @example
+   * const lateJoiner = sim.addNode(createLayer, 10_000)
+   */
+  addNode(createLayer: LayerFactory, at?: number): SimNode {
     const node = new SimNode(this.#nodes.length, this.#world, this.#host)
     this.#nodes.push(node)
-    if (at === undefined) node.restart(make)
-    else this.at(at, () => node.restart(make))
-    this.#foresight.onNode(node)
+    if (at === undefined) node.restart(createLayer)
+    else this.at(at, () => node.restart(createLayer))
+    this.#prefetcher.onNode(node)
     return node
   }
 
-  /** Calls `action` at virtual time `ms` (now, if that is past), between the handlers of nodes. */
+  /**
+   * Schedules `action` at virtual time `ms`, or now if that time has passed. It never runs inside a node's handler.
+   *
+   * @example
+   * sim.at(5000, () => sim.nodes[0]?.crash())
+   */
   at(ms: number, action: () => void): void {
-    if (!Number.isFinite(ms)) throw new RangeError(`ms: nothing happens at ${ms}`)
+    if (!Number.isFinite(ms)) throw new RangeError(`ms: cannot schedule an action at ${ms}`)
     this.#actions.set(++this.#lastAction, action)
     this.#world.schedule(ticksOf(ms), -1, EVENT.action, this.#lastAction)
   }
 
-  /** Hears what every node's stack emits. */
+  /**
+   * Adds a listener for the events of all nodes.
+   *
+   * @example
+   * sim.onEvent((node, event) => console.log(sim.now, node.index, event.type))
+   */
   onEvent(listener: EventListener): void {
     this.#listeners.push(listener)
   }
 
-  /** From now on `invariant` must hold; when it does not, whoever runs the simulation gets an {@link InvariantError}. */
+  /**
+   * Adds an invariant. A violation makes the call that is running the simulation throw an {@link InvariantError}.
+   *
+   * @example
+   * sim.addInvariant(never('stream failure', ({ counters }) => counters.streamsFailed > 0))
+   */
   addInvariant(invariant: Invariant<Simulation>): void {
     if (invariant.everyMs === undefined) {
       this.#onEmitInvariants.push(invariant)
@@ -136,23 +165,34 @@ export class Simulation {
     this.#scheduleCheck(this.#periodicInvariants.length - 1)
   }
 
-  /** Lets `forMs` of virtual time pass. @throws InvariantError; RangeError for a time that is no number */
+  /**
+   * Runs the simulation for `forMs` milliseconds of virtual time.
+   *
+   * @throws {InvariantError} If an invariant is violated.
+   * @throws {RangeError} If `forMs` is NaN.
+   * @example
+   * sim.run(60_000)
+   */
   run(forMs: number): void {
-    const until = this.#world.tick + ticksOf(aNumber(forMs, 'forMs'))
+    const until = this.#world.tick + ticksOf(checkTime(forMs, 'forMs'))
     this.#guarded(() => {
       while (this.#next(until));
     })
   }
 
   /**
-   * Runs until `predicate` is true or `limitMs` have passed. It is asked at the start and then whenever another
-   * `everyMs` of virtual time is over, so that asking costs little however much happens.
-   * @returns whether it came true
-   * @throws InvariantError; RangeError for a time that is no number
+   * Runs until `predicate` returns true or `limitMs` milliseconds have passed. The predicate is checked at the start
+   * and after every `everyMs` milliseconds of virtual time, not after every event.
+   *
+   * @returns Whether the predicate became true.
+   * @throws {InvariantError} If an invariant is violated.
+   * @throws {RangeError} If a time is NaN.
+   * @example
+   * const isDone = sim.runUntil(() => sim.counters.datagramsDelivered >= 100, 60_000)
    */
   runUntil(predicate: () => boolean, limitMs: number, everyMs = 1): boolean {
-    const limit = this.#world.tick + ticksOf(aNumber(limitMs, 'limitMs'))
-    const stride = Math.max(1, ticksOf(aNumber(everyMs, 'everyMs')))
+    const limit = this.#world.tick + ticksOf(checkTime(limitMs, 'limitMs'))
+    const stride = Math.max(1, ticksOf(checkTime(everyMs, 'everyMs')))
     return this.#guarded(() => {
       while (!predicate()) {
         if (this.#world.tick >= limit) return false
@@ -163,18 +203,20 @@ export class Simulation {
     })
   }
 
-  /** Executes the next event, however far off it is. @returns false if there is none */
+  /** Advances to the next event and executes it. Returns false if there is none. */
   step(): boolean {
     return this.#guarded(() => this.#next(Number.POSITIVE_INFINITY))
   }
 
   /**
-   * Executes at most `count` of the events up to virtual time `untilMs`, which is the time afterwards if there are fewer.
-   * @returns how many there were
-   * @throws InvariantError; RangeError for a time that is no number
+   * Executes at most `count` events up to virtual time `untilMs`. If there are fewer, time advances to `untilMs`.
+   *
+   * @returns The number of events executed.
+   * @throws {InvariantError} If an invariant is violated.
+   * @throws {RangeError} If `untilMs` is NaN.
    */
   runEvents(count: number, untilMs: number): number {
-    const until = ticksOf(aNumber(untilMs, 'untilMs'))
+    const until = ticksOf(checkTime(untilMs, 'untilMs'))
     return this.#guarded(() => {
       let done = 0
       while (done < count && this.#next(until)) done++
@@ -182,10 +224,7 @@ export class Simulation {
     })
   }
 
-  /**
-   * From now on all chance comes from another seed: the past stays, the future is another one. What is under way arrives
-   * as it would have.
-   */
+  /** Switches all random streams to another seed. Messages that are already in flight are not affected. */
   reseed(seed: number): void {
     this.#world.reseed(seed)
     this.#faults = this.#stream(STREAM.faults)
@@ -193,10 +232,14 @@ export class Simulation {
     for (const node of this.#nodes) node.reseed()
   }
 
-  /** The run is over: asks every invariant that judges a whole run. @throws InvariantError */
+  /**
+   * Runs the end-of-run checks of invariants such as `sometimes()`.
+   *
+   * @throws {InvariantError} If one fails.
+   */
   finish(): void {
     for (const invariant of [...this.#onEmitInvariants, ...this.#periodicInvariants]) {
-      if (invariant.atEnd !== undefined) this.#judge(invariant, invariant.atEnd(this))
+      if (invariant.atEnd !== undefined) this.#throwIfViolated(invariant, invariant.atEnd(this))
     }
   }
 
@@ -205,7 +248,7 @@ export class Simulation {
   }
 
   #guarded<R>(run: () => R): R {
-    if (this.#isRunning) throw new Error('a handler or an action cannot run the simulation that it is part of')
+    if (this.#isRunning) throw new Error('cannot run the simulation from inside one of its handlers or actions')
     this.#isRunning = true
     try {
       return run()
@@ -218,7 +261,7 @@ export class Simulation {
     const { wheel } = this.#world
     const entry = wheel.pop(limit)
     if (entry === -1) return false
-    this.#foresight.advance()
+    this.#prefetcher.advance()
     this.#world.counters.events++
     this.#dispatch(entry, wheel.ownerOf(entry), wheel.kindOf(entry), wheel.keyOf(entry))
     if (this.#hasEmitted) this.#checkAfterEmit()
@@ -244,7 +287,7 @@ export class Simulation {
         this.#nodes[owner]?.wake(key)
         return
       case EVENT.action:
-        this.#act(key)
+        this.#runAction(key)
         return
       case EVENT.serve:
         this.#world.timers.remove(owner, entry)
@@ -263,9 +306,9 @@ export class Simulation {
     node.layer.onTimer(kind, key)
   }
 
-  #act(number: number): void {
-    const action = this.#actions.get(number)
-    this.#actions.delete(number)
+  #runAction(id: number): void {
+    const action = this.#actions.get(id)
+    this.#actions.delete(id)
     this.#world.recorder.record(this.#world.tick, TRACE.action, -1, -1, 0, 0)
     action?.()
   }
@@ -275,21 +318,21 @@ export class Simulation {
     else this.#streams.send(node, to, message)
   }
 
-  #onEmit(node: SimNode, event: Event): void {
+  #onEmit(node: SimNode, event: LayerEvent): void {
     this.#hasEmitted = true
     this.#world.recorder.recordEmit(this.#world.tick, node.index, event.type)
     for (const listener of this.#listeners) listener(node, event)
   }
 
-  #onCrash(node: SimNode, held: readonly HeldMail[]): void {
-    for (const mail of held) if (mail.event === EVENT.datagram) this.#datagrams.drop(mail.key, node.index)
-    const streams = held.filter((mail) => mail.event === EVENT.stream).map((mail) => mail.key)
+  #onCrash(node: SimNode, held: readonly QueuedInput[]): void {
+    for (const input of held) if (input.event === EVENT.datagram) this.#datagrams.drop(input.key, node.index)
+    const streams = held.filter((input) => input.event === EVENT.stream).map((input) => input.key)
     this.#streams.onCrash(node, streams)
   }
 
-  #read(node: SimNode, mail: HeldMail): void {
-    if (mail.event === EVENT.datagram) this.#datagrams.read(mail.key, node)
-    else this.#streams.read(mail.key, node)
+  #read(node: SimNode, input: QueuedInput): void {
+    if (input.event === EVENT.datagram) this.#datagrams.read(input.key, node)
+    else this.#streams.read(input.key, node)
   }
 
   #checkAfterEmit(): void {
@@ -308,16 +351,16 @@ export class Simulation {
   }
 
   #check(invariant: Invariant<Simulation>): void {
-    this.#judge(invariant, invariant.check(this))
+    this.#throwIfViolated(invariant, invariant.check(this))
   }
 
-  #judge(invariant: Invariant<Simulation>, detail: string | undefined): void {
+  #throwIfViolated(invariant: Invariant<Simulation>, detail: string | undefined): void {
     if (detail !== undefined) throw new InvariantError(invariant, detail, this.now, this.seed)
   }
 }
 
-/** Nothing is ever later than NaN: a run up to there would not end. */
-function aNumber(ms: number, name: string): number {
+/** Rejects NaN, because a run with that limit would never end. */
+function checkTime(ms: number, name: string): number {
   if (Number.isNaN(ms)) throw new RangeError(`${name}: NaN is not a time`)
   return ms
 }

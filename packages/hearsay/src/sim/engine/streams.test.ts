@@ -1,141 +1,141 @@
 import { describe, expect, it } from 'vitest'
-import { type DiaryScript, SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../core/env.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
 import type { SimNode } from './sim-node.ts'
 import { Simulation } from './simulation.ts'
 
 const [A, B] = [0 as PeerId, 1 as PeerId]
-const ASK = { tag: SWIM_TAGS.streamPing }
-const ANSWER = { tag: SWIM_TAGS.streamAck }
-const TELL = { tag: SWIM_TAGS.userData }
-const UNANSWERED = `undeliverable ${ASK.tag} to 1: no answer within 5000 ms`
+const REQUEST = { tag: SWIM_TAGS.streamPing }
+const REPLY = { tag: SWIM_TAGS.streamAck }
+const ONE_WAY = { tag: SWIM_TAGS.userData }
+const TIMED_OUT = `undeliverable ${REQUEST.tag} to 1: no response within 5000 ms`
 
-const asker: DiaryScript = { onStart: (env) => env.send(B, ASK, 'stream') }
-const teller: DiaryScript = { onStart: (env) => env.send(B, TELL, 'stream') }
-const answerer: DiaryScript = {
-  onMessage: (env, from, { tag }) => (tag === ASK.tag ? env.send(from, ANSWER, 'stream') : undefined),
+const requester: LayerScript = { onStart: (env) => env.send(B, REQUEST, 'stream') }
+const oneWaySender: LayerScript = { onStart: (env) => env.send(B, ONE_WAY, 'stream') }
+const responder: LayerScript = {
+  onMessage: (env, from, { tag }) => (tag === REQUEST.tag ? env.send(from, REPLY, 'stream') : undefined),
 }
 
-/** Node 0 does what `first` says and node 1 what `second` says, 10 ms apart. */
-function pair(first: DiaryScript, second: DiaryScript): { sim: Simulation; a: SimNode; b: SimNode } {
+/** Creates two scripted nodes with 10 ms of latency between them. */
+function pair(first: LayerScript, second: LayerScript): { sim: Simulation; a: SimNode; b: SimNode } {
   const sim = new Simulation({ seed: 1, network: { latency: 10, streamTimeoutMs: 5000 } })
-  const b = (): SimNode => sim.addNode((env) => new SimDiary(env, second))
-  const a = sim.addNode((env) => new SimDiary(env, { ...first, onStart: () => undefined }))
+  const b = (): SimNode => sim.addNode((env) => new ScriptedLayer(env, second))
+  const a = sim.addNode((env) => new ScriptedLayer(env, { ...first, onStart: () => undefined }))
   const pairOf = { sim, a, b: b() }
-  first.onStart?.((a.layer as SimDiary).env)
+  first.onStart?.((a.layer as ScriptedLayer).env)
   return pairOf
 }
 
 function lines(node: SimNode): readonly string[] {
-  return (node.layer as SimDiary).lines
+  return (node.layer as ScriptedLayer).lines
 }
 
 describe('a stream', () => {
-  it('connects, carries its message and brings the answer', () => {
-    const { sim, a, b } = pair(asker, answerer)
+  it('connects, delivers the request and returns the reply', () => {
+    const { sim, a, b } = pair(requester, responder)
     sim.run(100)
-    expect(lines(b)).toEqual([`30 message ${ASK.tag} from 0`]) // there, back, and there again
-    expect(lines(a)).toEqual([`40 message ${ANSWER.tag} from 1`])
+    expect(lines(b)).toEqual([`30 message ${REQUEST.tag} from 0`]) // one round trip to connect, then one way
+    expect(lines(a)).toEqual([`40 message ${REPLY.tag} from 1`])
     expect(sim.counters).toMatchObject({ streamsOpened: 1, streamsAnswered: 1, streamsFailed: 0, streamBytes: 100 })
     expect(sim.pending).toEqual({ datagrams: 0, streams: 0, events: 0 })
   })
 
-  it('without an answer to come ends with its message', () => {
-    const { sim, a, b } = pair(teller, {})
+  it('ends after delivery if no reply is expected', () => {
+    const { sim, a, b } = pair(oneWaySender, {})
     sim.run(20_000)
-    expect([lines(a), lines(b)]).toEqual([[], [`30 message ${TELL.tag} from 0`]])
+    expect([lines(a), lines(b)]).toEqual([[], [`30 message ${ONE_WAY.tag} from 0`]])
     expect(sim.pending.streams).toBe(0)
   })
 
-  it('may be answered later', () => {
-    const later: DiaryScript = {
+  it('can be replied to later', () => {
+    const later: LayerScript = {
       onMessage: (env) => env.setTimer(100, 1, 1),
-      onTimer: (env) => env.send(A, ANSWER, 'stream'),
+      onTimer: (env) => env.send(A, REPLY, 'stream'),
     }
-    const { sim, a } = pair(asker, later)
+    const { sim, a } = pair(requester, later)
     sim.run(1000)
-    expect(lines(a)).toEqual([`140 message ${ANSWER.tag} from 1`])
+    expect(lines(a)).toEqual([`140 message ${REPLY.tag} from 1`])
   })
 
-  it('is opened anew for an answer that nobody waits for any more', () => {
-    const { sim, a, b } = pair({}, answerer)
-    ;(b.layer as SimDiary).env.send(A, ANSWER, 'stream')
+  it('is opened for a reply that has no pending request', () => {
+    const { sim, a, b } = pair({}, responder)
+    ;(b.layer as ScriptedLayer).env.send(A, REPLY, 'stream')
     sim.run(100)
-    expect(lines(a)).toEqual([`30 message ${ANSWER.tag} from 1`])
+    expect(lines(a)).toEqual([`30 message ${REPLY.tag} from 1`])
     expect(sim.counters.streamsOpened).toBe(1)
   })
 })
 
 describe('an undeliverable stream', () => {
-  it('is refused by a crashed peer, at once', () => {
-    const { sim, a, b } = pair(asker, answerer)
+  it('is refused immediately by a crashed peer', () => {
+    const { sim, a, b } = pair(requester, responder)
     b.crash()
     sim.run(100)
-    expect(lines(a)).toEqual([`20 undeliverable ${ASK.tag} to 1: the connection was refused`])
+    expect(lines(a)).toEqual([`20 undeliverable ${REQUEST.tag} to 1: the connection was refused`])
     expect(sim.pending).toEqual({ datagrams: 0, streams: 0, events: 0 })
   })
 
-  it('is refused by a peer that never was', () => {
-    const { sim, a } = pair({ onStart: (env) => env.send(77 as PeerId, ASK, 'stream') }, {})
+  it('is refused by a nonexistent peer', () => {
+    const { sim, a } = pair({ onStart: (env) => env.send(77 as PeerId, REQUEST, 'stream') }, {})
     sim.run(100)
-    expect(lines(a)).toEqual([`20 undeliverable ${ASK.tag} to 77: the connection was refused`])
+    expect(lines(a)).toEqual([`20 undeliverable ${REQUEST.tag} to 77: the connection was refused`])
   })
 
-  it('is reset by a peer that crashes before it answers', () => {
-    const { sim, a, b } = pair(asker, {})
+  it('is reset by a peer that crashes before replying', () => {
+    const { sim, a, b } = pair(requester, {})
     sim.at(35, () => b.crash())
     sim.run(100)
-    expect(lines(a)).toEqual([`45 undeliverable ${ASK.tag} to 1: the connection was reset`])
+    expect(lines(a)).toEqual([`45 undeliverable ${REQUEST.tag} to 1: the connection was reset`])
     expect(sim.pending.streams).toBe(0)
   })
 
-  it('is reset by a peer that is another process by now', () => {
-    const { sim, a, b } = pair(asker, answerer)
-    sim.at(25, () => b.restart((env) => new SimDiary(env, answerer)))
+  it('is reset by a peer that has restarted', () => {
+    const { sim, a, b } = pair(requester, responder)
+    sim.at(25, () => b.restart((env) => new ScriptedLayer(env, responder)))
     sim.run(100)
-    expect([lines(a), lines(b)]).toEqual([[`40 undeliverable ${ASK.tag} to 1: the connection was reset`], []])
+    expect([lines(a), lines(b)]).toEqual([[`40 undeliverable ${REQUEST.tag} to 1: the connection was reset`], []])
   })
 
-  it('runs into its time-out with a paused peer, which reads it afterwards all the same', () => {
-    const { sim, a, b } = pair(asker, answerer)
+  it('times out on a paused peer, which still reads the request later', () => {
+    const { sim, a, b } = pair(requester, responder)
     b.pause()
     sim.run(6000)
-    expect(lines(a)).toEqual([`5000 ${UNANSWERED}`])
+    expect(lines(a)).toEqual([`5000 ${TIMED_OUT}`])
     b.resume()
     sim.run(100)
-    expect(lines(b)).toEqual(['0 lag 6000', `0 message ${ASK.tag} from 0`])
+    expect(lines(b)).toEqual(['0 lag 6000', `0 message ${REQUEST.tag} from 0`])
     expect([lines(a).length, sim.pending.streams]).toEqual([1, 0])
   })
 
-  it('runs into its time-out behind a partition, and behind a cut of either way', () => {
+  it('times out across a two-way or one-way partition', () => {
     for (const [from, to] of [
       [0, 1],
       [1, 0],
     ] as const) {
-      const { sim, a, b } = pair(asker, answerer)
-      sim.network.cut([from], [to])
+      const { sim, a, b } = pair(requester, responder)
+      sim.network.partitionOneWay([from], [to])
       sim.run(60_000)
-      expect([lines(a), lines(b), sim.pending.streams]).toEqual([[`5000 ${UNANSWERED}`], [], 0])
+      expect([lines(a), lines(b), sim.pending.streams]).toEqual([[`5000 ${TIMED_OUT}`], [], 0])
     }
-    const { sim, a } = pair(asker, answerer)
+    const { sim, a } = pair(requester, responder)
     sim.network.partition([0], [1])
     sim.run(60_000)
-    expect(lines(a)).toEqual([`5000 ${UNANSWERED}`])
+    expect(lines(a)).toEqual([`5000 ${TIMED_OUT}`])
   })
 
-  it('is none if the cut ends in time: what was lost is sent again', () => {
-    const { sim, a } = pair(asker, answerer)
+  it('succeeds by retransmission if the partition heals in time', () => {
+    const { sim, a } = pair(requester, responder)
     const undo = sim.network.partition([0], [1])
     sim.at(300, undo)
     sim.run(2000)
-    expect(lines(a)).toEqual([`640 message ${ANSWER.tag} from 1`]) // tried again after 200 and 400 ms
+    expect(lines(a)).toEqual([`640 message ${REPLY.tag} from 1`]) // retried after 200 and 400 ms
   })
 
-  it('is not reported to a process that is gone', () => {
-    const { sim, a, b } = pair(asker, answerer)
+  it('is not reported to a process that has crashed', () => {
+    const { sim, a, b } = pair(requester, responder)
     b.pause()
-    sim.at(100, () => a.restart((env) => new SimDiary(env)))
+    sim.at(100, () => a.restart((env) => new ScriptedLayer(env)))
     sim.run(20_000)
     expect(lines(a)).toEqual([])
     b.resume()
@@ -143,11 +143,11 @@ describe('an undeliverable stream', () => {
     expect(sim.pending.streams).toBe(0)
   })
 
-  it('waits for its opener’s time, which stands still in a pause', () => {
-    const { sim, a } = pair(asker, {})
+  it('times out by the clock of the dialer, which stops during a pause', () => {
+    const { sim, a } = pair(requester, {})
     sim.at(1000, () => a.pause())
     sim.at(21_000, () => a.resume())
     sim.run(30_000)
-    expect(lines(a)).toEqual(['1000 lag 20000', `5000 ${UNANSWERED}`])
+    expect(lines(a)).toEqual(['1000 lag 20000', `5000 ${TIMED_OUT}`])
   })
 })

@@ -5,44 +5,44 @@ import { RETRANSMIT_MS } from '../network/network.ts'
 import { TRACE } from '../trace/recorder.ts'
 import { EVENT, PARKED, ticksOf } from './event-kind.ts'
 import type { Exchange, Leg } from './exchange.ts'
-import type { Places } from './places.ts'
+import type { SendOrdinals } from './send-ordinals.ts'
 import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
 
 /**
- * Streams: one exchange a connection. It connects (one way there, one back), carries its message (one way) and, if that
- * expects one, the answer (one way). A leg whose path is cut is sent again until the opener's time-out.
+ * Simulates TCP streams with one exchange per connection. Connecting takes a round trip, the request one way, and the
+ * optional reply one way. A leg on a partitioned path is retransmitted until the dialer times out.
  */
 export class Streams {
   readonly #world: World
-  readonly #places: Places
+  readonly #ordinals: SendOrdinals
   readonly #nodes: readonly SimNode[]
   readonly #exchanges = new Map<number, Exchange>()
-  /** By node: the exchanges whose request it has read and not answered yet, oldest first. */
-  readonly #unanswered = new Map<number, Exchange[]>()
-  /** The exchange whose request is being handled right now. */
+  /** For each node, the requests that it has read but not replied to, oldest first. */
+  readonly #pendingRequests = new Map<number, Exchange[]>()
+  /** The exchange whose request is currently being handled. */
   #current: Exchange | undefined
   #lastId = 0
 
-  constructor(world: World, places: Places, nodes: readonly SimNode[]) {
+  constructor(world: World, ordinals: SendOrdinals, nodes: readonly SimNode[]) {
     this.#world = world
-    this.#places = places
+    this.#ordinals = ordinals
     this.#nodes = nodes
   }
 
-  /** How many exchanges have not ended. */
+  /** The number of unfinished exchanges. */
   get pending(): number {
     return this.#exchanges.size
   }
 
-  /** Answers the peer that waits for `node`, or opens a stream. */
+  /** Replies to the peer's pending request, or opens a new stream. */
   send(node: SimNode, to: PeerId, message: Message): void {
     const waiting = this.#world.expectsReply(message) ? undefined : this.#awaiting(node, to)
     if (waiting === undefined) this.#open(node, to, message)
-    else this.#answer(waiting, message)
+    else this.#reply(waiting, message)
   }
 
-  /** A leg of an exchange has come to its end. */
+  /** Handles the arrival of an exchange's current leg. */
   arrive(id: number): void {
     const exchange = this.#exchanges.get(id)
     if (exchange === undefined) return
@@ -51,25 +51,25 @@ export class Streams {
     else this.#onReturn(exchange)
   }
 
-  /** A node reads a leg that has arrived and waited for it. */
+  /** Delivers a leg that was queued at a node. */
   read(id: number, node: SimNode): void {
     const exchange = this.#exchanges.get(id)
-    if (exchange === undefined || this.#endsUnwanted(exchange)) return
+    if (exchange === undefined || this.#discardIfAbandoned(exchange)) return
     if (exchange.leg === 'request') this.#deliverRequest(exchange, node)
     else this.#finish(exchange, node)
   }
 
-  /** The opener has waited long enough. */
+  /** Fails an exchange that has timed out. */
   onTimeout(id: number): void {
     const exchange = this.#exchanges.get(id)
-    if (exchange !== undefined) this.#fail(exchange, `no answer within ${this.#world.network.streamTimeoutMs} ms`)
+    if (exchange !== undefined) this.#fail(exchange, `no response within ${this.#world.network.streamTimeoutMs} ms`)
   }
 
-  /** A process has ended: its own exchanges are gone, and those that it should have answered are reset. */
+  /** Abandons the outbound exchanges of a crashed process and resets its inbound ones. */
   onCrash(node: SimNode, held: readonly number[]): void {
     for (const exchange of this.#exchanges.values()) if (exchange.from === node.index) exchange.isOpen = false
-    for (const exchange of this.#unanswered.get(node.index) ?? []) this.#reset(exchange)
-    this.#unanswered.delete(node.index)
+    for (const exchange of this.#pendingRequests.get(node.index) ?? []) this.#reset(exchange)
+    this.#pendingRequests.delete(node.index)
     for (const id of held) this.#loseHeld(id)
   }
 
@@ -104,40 +104,40 @@ export class Streams {
     this.#exchanges.set(exchange.id, exchange)
     this.#world.counters.streamsOpened++
     this.#record(TRACE['stream-opened'], node.index, to, message.tag, requestSize)
-    this.#travel(exchange, 'connect', exchange.from, exchange.to)
+    this.#startLeg(exchange, 'connect', exchange.from, exchange.to)
   }
 
   #onConnect(exchange: Exchange): void {
-    if (this.#endsUnwanted(exchange)) return
-    if (this.#isCut(exchange.from, exchange.to) || this.#isCut(exchange.to, exchange.from)) {
+    if (this.#discardIfAbandoned(exchange)) return
+    if (this.#isBlocked(exchange.from, exchange.to) || this.#isBlocked(exchange.to, exchange.from)) {
       this.#retry(exchange)
       return
     }
     const target = this.#nodes[exchange.to]
     if (target === undefined || target.state === 'crashed') {
-      this.#travel(exchange, 'refused', exchange.to, exchange.from)
+      this.#startLeg(exchange, 'refused', exchange.to, exchange.from)
       return
     }
     exchange.toProcess = target.processes
     const back = this.#delayTicks(exchange.to, exchange.from)
-    this.#travel(exchange, 'request', exchange.from, exchange.to, back)
+    this.#startLeg(exchange, 'request', exchange.from, exchange.to, back)
   }
 
   #onRequest(exchange: Exchange): void {
     const target = this.#nodes[exchange.to] as SimNode
-    if (this.#endsUnwanted(exchange)) return
-    if (!exchange.isReceived && this.#isCut(exchange.from, exchange.to)) this.#retry(exchange)
+    if (this.#discardIfAbandoned(exchange)) return
+    if (!exchange.isReceived && this.#isBlocked(exchange.from, exchange.to)) this.#retry(exchange)
     else if (target.state === 'crashed' || target.processes !== exchange.toProcess) this.#reset(exchange)
     else {
       exchange.isReceived = true
-      if (!exchange.wantsReply) this.#close(exchange) // the other machine has it: that is all a sender ever learns
+      if (!exchange.wantsReply) this.#close(exchange) // the sender only learns that the remote machine received it
       if (!this.#mustWait(target, exchange)) this.#deliverRequest(exchange, target)
     }
   }
 
   #deliverRequest(exchange: Exchange, target: SimNode): void {
     exchange.leg = 'waiting'
-    if (exchange.wantsReply) this.#expectAnswer(target, exchange)
+    if (exchange.wantsReply) this.#awaitReply(target, exchange)
     else this.#exchanges.delete(exchange.id)
     this.#record(
       TRACE['stream-request'],
@@ -152,18 +152,18 @@ export class Streams {
     this.#current = undefined
   }
 
-  /** The answer, a refusal or a reset comes back to who opened the stream. */
+  /** Handles a reply, refusal or reset that arrives at the dialer. */
   #onReturn(exchange: Exchange): void {
-    const opener = this.#nodes[exchange.from] as SimNode
-    if (this.#endsUnwanted(exchange)) return
-    if (!exchange.isReceived && this.#isCut(exchange.to, exchange.from)) this.#retry(exchange)
+    const dialer = this.#nodes[exchange.from] as SimNode
+    if (this.#discardIfAbandoned(exchange)) return
+    if (!exchange.isReceived && this.#isBlocked(exchange.to, exchange.from)) this.#retry(exchange)
     else {
       exchange.isReceived = true
-      if (!this.#mustWait(opener, exchange)) this.#finish(exchange, opener)
+      if (!this.#mustWait(dialer, exchange)) this.#finish(exchange, dialer)
     }
   }
 
-  #finish(exchange: Exchange, opener: SimNode): void {
+  #finish(exchange: Exchange, dialer: SimNode): void {
     if (exchange.leg === 'refused') this.#fail(exchange, 'the connection was refused')
     else if (exchange.leg === 'reset') this.#fail(exchange, 'the connection was reset')
     else {
@@ -172,11 +172,11 @@ export class Streams {
       this.#exchanges.delete(exchange.id)
       this.#world.counters.streamsAnswered++
       this.#record(TRACE['stream-reply'], exchange.from, exchange.to, reply.tag, exchange.replySize, exchange.sentTick)
-      opener.layer.onMessage(exchange.to as PeerId, reply)
+      dialer.layer.onMessage(exchange.to as PeerId, reply)
     }
   }
 
-  /** Whether the node cannot read now; if so the leg is kept for it. */
+  /** Queues the leg and returns true if the node cannot read it now. */
   #mustWait(node: SimNode, exchange: Exchange): boolean {
     if (node.isBusy) node.hold(EVENT.stream, exchange.id)
     else if (node.isWaking) this.#world.schedule(this.#world.tick, node.index, EVENT.stream, exchange.id)
@@ -184,32 +184,32 @@ export class Streams {
     return true
   }
 
-  #expectAnswer(node: SimNode, exchange: Exchange): void {
-    const known = this.#unanswered.get(node.index) ?? []
-    const kept = known.length < MANY_UNANSWERED ? known : known.filter((other) => this.#isStillWanted(other))
+  #awaitReply(node: SimNode, exchange: Exchange): void {
+    const known = this.#pendingRequests.get(node.index) ?? []
+    const kept = known.length < MAX_PENDING_REQUESTS ? known : known.filter((other) => this.#retainIfOpen(other))
     kept.push(exchange)
-    this.#unanswered.set(node.index, kept)
+    this.#pendingRequests.set(node.index, kept)
   }
 
-  #isStillWanted(exchange: Exchange): boolean {
+  #retainIfOpen(exchange: Exchange): boolean {
     if (!exchange.isOpen) this.#exchanges.delete(exchange.id)
     return exchange.isOpen
   }
 
-  /** The exchange that a stream message from `node` to `to` answers: the one in hand, else the oldest. */
+  /** Returns the exchange that a message from `node` to `to` replies to: the current one, or else the oldest. */
   #awaiting(node: SimNode, to: PeerId): Exchange | undefined {
-    const unanswered = this.#unanswered.get(node.index)
-    if (unanswered === undefined || unanswered.length === 0) return undefined
+    const pending = this.#pendingRequests.get(node.index)
+    if (pending === undefined || pending.length === 0) return undefined
     const current = this.#current
-    if (current !== undefined && current.from === to && unanswered.includes(current)) return current
-    const toPeer = unanswered.filter((exchange) => exchange.from === to)
+    if (current !== undefined && current.from === to && pending.includes(current)) return current
+    const toPeer = pending.filter((exchange) => exchange.from === to)
     return toPeer.find((exchange) => exchange.isOpen) ?? toPeer[0]
   }
 
-  #answer(exchange: Exchange, message: Message): void {
-    const unanswered = this.#unanswered.get(exchange.to) as Exchange[]
-    unanswered.splice(unanswered.indexOf(exchange), 1)
-    if (unanswered.length === 0) this.#unanswered.delete(exchange.to)
+  #reply(exchange: Exchange, message: Message): void {
+    const pending = this.#pendingRequests.get(exchange.to) as Exchange[]
+    pending.splice(pending.indexOf(exchange), 1)
+    if (pending.length === 0) this.#pendingRequests.delete(exchange.to)
     const [reply, replySize] = this.#encode(message)
     if (!exchange.isOpen) {
       this.#exchanges.delete(exchange.id)
@@ -217,22 +217,25 @@ export class Streams {
     }
     exchange.reply = reply
     exchange.replySize = replySize
-    this.#travel(exchange, 'reply', exchange.to, exchange.from)
+    this.#startLeg(exchange, 'reply', exchange.to, exchange.from)
   }
 
   #reset(exchange: Exchange): void {
-    if (exchange.isOpen) this.#travel(exchange, 'reset', exchange.to, exchange.from)
+    if (exchange.isOpen) this.#startLeg(exchange, 'reset', exchange.to, exchange.from)
     else this.#exchanges.delete(exchange.id)
   }
 
-  /** Ends a leg whose opener has given up; a request that has reached the other machine is read all the same. */
-  #endsUnwanted(exchange: Exchange): boolean {
+  /**
+   * Discards an exchange that its dialer has abandoned. A request that has reached the remote machine is still
+   * delivered.
+   */
+  #discardIfAbandoned(exchange: Exchange): boolean {
     if (exchange.isOpen || (exchange.leg === 'request' && exchange.isReceived)) return false
     this.#exchanges.delete(exchange.id)
     return true
   }
 
-  #travel(exchange: Exchange, leg: Leg, from: number, to: number, after = 0): void {
+  #startLeg(exchange: Exchange, leg: Leg, from: number, to: number, after = 0): void {
     exchange.leg = leg
     exchange.sentTick = this.#world.tick + after
     exchange.isReceived = false
@@ -248,7 +251,7 @@ export class Streams {
   }
 
   #fail(exchange: Exchange, reason: string): void {
-    const opener = this.#nodes[exchange.from] as SimNode
+    const dialer = this.#nodes[exchange.from] as SimNode
     this.#close(exchange)
     if (exchange.leg === 'refused' || exchange.leg === 'reset') this.#exchanges.delete(exchange.id)
     this.#world.counters.streamsFailed++
@@ -260,7 +263,7 @@ export class Streams {
       reason,
       refused: exchange.leg === 'refused',
     }
-    opener.layer.onEvent(event)
+    dialer.layer.onEvent(event)
   }
 
   #close(exchange: Exchange): void {
@@ -268,22 +271,22 @@ export class Streams {
     this.#world.cancelOwned(exchange.from, exchange.timeout)
   }
 
-  #isCut(from: number, to: number): boolean {
-    return this.#world.network.isCut(from as PeerId, to as PeerId, 'stream')
+  #isBlocked(from: number, to: number): boolean {
+    return this.#world.network.isBlocked(from as PeerId, to as PeerId, 'stream')
   }
 
   #delayTicks(from: number, to: number): number {
-    const place = this.#places.next(from, this.#world.tick)
-    return ticksOf(this.#world.network.streamDelay(from as PeerId, to as PeerId, this.#world.tick, place))
+    const ordinal = this.#ordinals.next(from, this.#world.tick)
+    return ticksOf(this.#world.network.streamDelay(from as PeerId, to as PeerId, this.#world.tick, ordinal))
   }
 
-  /** What the sender's interface takes; a leg without a message is a bare header. */
+  /** Returns the transmission time at the sender's interface. A leg without a message counts only its header. */
   #sendingTicks(exchange: Exchange, from: number): number {
     const size = exchange.leg === 'request' ? exchange.requestSize : exchange.leg === 'reply' ? exchange.replySize : 0
     return ticksOf(this.#world.network.sendingDelay(from as PeerId, this.#world.tick, size, 'stream'))
   }
 
-  /** Counts a message and puts it through the wire, if there is one. */
+  /** Counts a message and round-trips it through the codec, if there is one. */
   #encode(message: Message): readonly [Message, number] {
     const { wire, counters } = this.#world
     const bytes = wire?.encode(message)
@@ -298,5 +301,5 @@ export class Streams {
   }
 }
 
-/** From so many unanswered requests on a node forgets those whose sender has given up. */
-const MANY_UNANSWERED = 32
+/** At this number of pending requests, a node discards those that their dialers have abandoned. */
+const MAX_PENDING_REQUESTS = 32

@@ -1,14 +1,14 @@
 /**
- * Which pending wheel entries belong to which node, as doubly linked lists over the wheel's entries. With them a crash
- * or a pause costs what the node has pending, not what the whole simulation has.
+ * Indexes pending wheel entries by node, as doubly linked lists. The cost of a crash or pause is then proportional to
+ * that node's timers, not to the whole simulation's.
  */
 export class TimerLists {
-  /** Of each entry the next one and the previous one of the same node. */
+  /** The next and previous entry of each entry. */
   readonly #links = new Pairs()
-  /** Of each node its first entry and its last. */
+  /** The head and tail of each node's list. */
   readonly #ends = new Pairs()
 
-  /** Puts an entry at the end of a node's list. */
+  /** Appends an entry to a node's list. */
   add(node: number, entry: number): void {
     const tail = this.#ends.second(node)
     this.#links.set(entry, NONE, tail)
@@ -19,7 +19,6 @@ export class TimerLists {
     }
   }
 
-  /** Takes an entry out of the list it is in. */
   remove(node: number, entry: number): void {
     const next = this.#links.first(entry)
     const previous = this.#links.second(entry)
@@ -29,19 +28,18 @@ export class TimerLists {
     else this.#links.setSecond(next, previous)
   }
 
-  /** A node's entries, in the order in which they were added. */
+  /** Returns a node's entries in insertion order. */
   entriesOf(node: number): number[] {
     const entries: number[] = []
     for (let entry = this.#ends.first(node); entry !== NONE; entry = this.#links.first(entry)) entries.push(entry)
     return entries
   }
 
-  /** Reads what taking the entry out needs. */
+  /** Prefetches the memory that {@link remove} needs. */
   touch(node: number, entry: number): number {
     return this.#ends.first(node) + this.#links.first(entry)
   }
 
-  /** Forgets a node's entries. */
   clear(node: number): void {
     this.#ends.set(node, NONE, NONE)
   }
@@ -49,7 +47,7 @@ export class TimerLists {
 
 const NONE = -1
 
-/** A growing list of two numbers each, {@link NONE} until they are set, which lie side by side in memory. */
+/** A growable array of interleaved integer pairs, initialized to {@link NONE}. */
 class Pairs {
   #cells: Int32Array = new Int32Array(128).fill(NONE)
 
@@ -69,7 +67,7 @@ class Pairs {
     this.#cells[index * 2 + 1] = value
   }
 
-  /** Only this makes room. */
+  /** The only method that grows the array. */
   set(index: number, first: number, second: number): void {
     if (index * 2 >= this.#cells.length) this.#grow(index)
     this.#cells[index * 2] = first

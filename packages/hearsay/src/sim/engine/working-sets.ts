@@ -1,62 +1,66 @@
-/** So many objects of a node are fetched at most. */
-const MOST = 40
-/** References in a line of the processor's cache. */
+/** The maximum number of objects prefetched per node. */
+const MAX_OBJECTS = 40
+/** The number of references in a CPU cache line. */
 const LINE = 8
-/** Of a list so many lines are fetched, from its end: what came last is needed most. */
+/** The number of cache lines prefetched from the end of an array, where the most recent items are. */
 const LATEST_LINES = 8
 
 /**
- * Of each node the objects that nearly each of its events reads, all in one list. That has a second use: a copying
- * collector which finds young objects there moves them side by side, so that a node lies in few pages of memory.
+ * Keeps the hot objects of all nodes in one array, for prefetching. As a side effect, the copying garbage collector
+ * moves a node's young objects next to each other, so that they occupy few memory pages.
  */
 export class WorkingSets {
-  /** {@link MOST} places a node: first the objects whose content lies elsewhere, then the others, then nothing. */
+  /**
+   * {@link MAX_OBJECTS} slots per node: first containers with separate backing stores, then other objects, then
+   * undefined.
+   */
   readonly #objects: unknown[] = []
 
-  /** @param objects as {@link Layer.workingSet} gives them */
+  /** @param objects - The result of {@link Layer.workingSet}. */
   set(node: number, objects: readonly unknown[]): void {
-    const kept = objects.filter((object) => object !== undefined).slice(0, MOST)
+    const kept = objects.filter((object) => object !== undefined).slice(0, MAX_OBJECTS)
     const ordered = kept.filter(hasContent).concat(kept.filter((object) => !hasContent(object)))
-    while (this.#objects.length < node * MOST) this.#objects.push(undefined)
-    for (let i = 0; i < MOST; i++) this.#objects[node * MOST + i] = ordered[i]
+    while (this.#objects.length < node * MAX_OBJECTS) this.#objects.push(undefined)
+    for (let i = 0; i < MAX_OBJECTS; i++) this.#objects[node * MAX_OBJECTS + i] = ordered[i]
   }
 
   /**
-   * Brings the objects of the first `count` nodes into the cache. Each loop reads one reference deeper than the one before,
-   * and within a loop no read depends on another, so that the processor waits for many at once.
-   * @returns anything, for reading without a use would be optimized away
+   * Loads the objects of the first `count` nodes into the cache. Each loop follows one more level of references. The
+   * reads within a loop are independent, so their cache misses overlap.
+   *
+   * @returns A meaningless value that keeps the reads from being optimized away.
    */
   prefetch(nodes: Int32Array, count: number): number {
     let read = 0
-    for (let place = 0; place < MOST && countAt(this.#objects, nodes, count, place) > 0; place += LINE) read++
-    for (let place = 0; place < MOST && readAt(this.#objects, nodes, count, place) > 0; place++) read++
-    for (let place = 0; place < MOST && contentsAt(this.#objects, nodes, count, place) > 0; place++) read++
+    for (let slot = 0; slot < MAX_OBJECTS && countAt(this.#objects, nodes, count, slot) > 0; slot += LINE) read++
+    for (let slot = 0; slot < MAX_OBJECTS && readAt(this.#objects, nodes, count, slot) > 0; slot++) read++
+    for (let slot = 0; slot < MAX_OBJECTS && contentsAt(this.#objects, nodes, count, slot) > 0; slot++) read++
     return read
   }
 }
 
-/** How many of the nodes have an object at a place of their sets. It reads the list only. */
-function countAt(objects: readonly unknown[], nodes: Int32Array, count: number, place: number): number {
+/** Counts the nodes that have an object in a slot, reading only the array. */
+function countAt(objects: readonly unknown[], nodes: Int32Array, count: number, slot: number): number {
   let found = 0
-  for (let i = 0; i < count; i++) if (objects[(nodes[i] as number) * MOST + place] !== undefined) found++
+  for (let i = 0; i < count; i++) if (objects[(nodes[i] as number) * MAX_OBJECTS + slot] !== undefined) found++
   return found
 }
 
-/** The same, and it reads the objects: asking for its type reads one of any shape, and calls nothing. */
-function readAt(objects: readonly unknown[], nodes: Int32Array, count: number, place: number): number {
+/** Like `countAt`, but also loads the objects. `typeof` reads an object of any shape without calling user code. */
+function readAt(objects: readonly unknown[], nodes: Int32Array, count: number, slot: number): number {
   let found = 0
   for (let i = 0; i < count; i++) {
-    const object = objects[(nodes[i] as number) * MOST + place]
+    const object = objects[(nodes[i] as number) * MAX_OBJECTS + slot]
     if (object !== undefined && typeof object !== 'symbol') found++
   }
   return found
 }
 
-/** Reads what the objects at a place contain. @returns 0 if none of them contains anything that lies elsewhere */
-function contentsAt(objects: readonly unknown[], nodes: Int32Array, count: number, place: number): number {
+/** Loads the backing stores of the containers in a slot. Returns 0 if there are none. */
+function contentsAt(objects: readonly unknown[], nodes: Int32Array, count: number, slot: number): number {
   let read = 0
   for (let i = 0; i < count; i++) {
-    const object = objects[(nodes[i] as number) * MOST + place]
+    const object = objects[(nodes[i] as number) * MAX_OBJECTS + slot]
     if (object instanceof Map) read += 1 + object.size
     else if (Array.isArray(object)) read += 1 + readLatest(object)
     else if (object instanceof Int32Array) read += 1 + readLatestCells(object)

@@ -1,8 +1,8 @@
-import { deriveSeed, Rng, unit } from '../../base/rng.ts'
+import { deriveSeed, Rng, randomFloat } from '../../base/rng.ts'
 import { TimingWheel } from '../../base/timing-wheel.ts'
 import type { Message } from '../../core/message.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
-import { atLeast, whole } from '../check.ts'
+import { atLeast, integer } from '../check.ts'
 import { Network } from '../network/network.ts'
 import { Recorder } from '../trace/recorder.ts'
 import { Counters } from './counters.ts'
@@ -10,10 +10,10 @@ import { EVENT, EVENT_BITS, EVENT_MASK, ticksOf, TICKS_PER_MS } from './event-ki
 import type { SimOptions, Wire } from './options.ts'
 import { TimerLists } from './timer-lists.ts'
 
-/** Purposes of random streams; each gets a seed of its own. */
+/** The ids of the random streams, each of which has its own derived seed. */
 export const STREAM = { node: 1, network: 2, faults: 3, workload: 4, clock: 5 } as const
 
-/** What the parts of one simulation share: time, the network, the books. */
+/** The state that all parts of a simulation share: the clock, network, counters and trace. */
 export class World {
   #seed: number
   readonly wheel: TimingWheel = new TimingWheel(1024)
@@ -32,60 +32,60 @@ export class World {
     this.#seed = options.seed
     this.network = new Network(options.network ?? {}, deriveSeed(options.seed, STREAM.network))
     this.recorder = new Recorder(options.trace ?? 'hash')
-    this.packetBudget = whole(options.packetBudget ?? 1398, 1, 'packetBudget')
+    this.packetBudget = integer(options.packetBudget ?? 1398, 1, 'packetBudget')
     this.#serviceMs = options.serviceMs === undefined ? undefined : atLeast(options.serviceMs, 0, 'serviceMs')
     this.#driftPpm = checkedDrift(options.driftPpm ?? 0)
     this.wire = options.wire
     this.sizeOf = options.sizeOf ?? (() => 50)
-    this.expectsReply = options.expectsReply ?? isAnsweredByDefault
+    this.expectsReply = options.expectsReply ?? expectsReplyByDefault
   }
 
   get seed(): number {
     return this.#seed
   }
 
-  /** From now on all chance comes from another seed. */
+  /** Switches the simulation's seed and the network's random stream. */
   reseed(seed: number): void {
     this.#seed = seed
     this.network.reseed(deriveSeed(seed, STREAM.network))
   }
 
-  /** Virtual ticks since the simulation began. */
+  /** The virtual time in ticks. */
   get tick(): number {
     return this.wheel.now
   }
 
-  /** Virtual milliseconds since the simulation began. */
+  /** The virtual time in milliseconds. */
   get now(): number {
     return this.wheel.now / TICKS_PER_MS
   }
 
-  /** What a message takes of a processor of which only a share is left. */
+  /** Returns the CPU time per message, in ticks, for a node with the given CPU share. */
   serviceTicks(share: number): number {
     if (this.#serviceMs === undefined && share === 1) return 0
     return ticksOf((this.#serviceMs ?? STARVED_SERVICE_MS) / share)
   }
 
-  /** How wrong the clock of a node goes by itself: a draw of that node alone. */
+  /** Returns a node's inherent clock drift, which depends only on the seed and the node. */
   driftPpmOf(node: number): number {
     if (this.#driftPpm === 0) return 0
     const rng = new Rng(deriveSeed(this.seed, STREAM.clock, node))
-    return this.#driftPpm * (2 * unit(() => rng.next()) - 1)
+    return this.#driftPpm * (2 * randomFloat(() => rng.next()) - 1)
   }
 
-  /** Schedules an event that no pause moves and no crash takes away. */
+  /** Schedules an event that is not affected by pauses or crashes. */
   schedule(tick: number, owner: number, event: number, key: number): void {
     this.wheel.schedule(tick, owner, event, key)
   }
 
-  /** Schedules an event that belongs to a node: it vanishes with a crash and waits through a pause. @returns its handle */
+  /** Schedules an event that is delayed when its node pauses and canceled when it crashes. Returns its handle. */
   scheduleOwned(tick: number, node: number, event: number, kind: number, key: number): number {
     const handle = this.wheel.schedule(tick, node, (kind << EVENT_BITS) | event, key)
     this.timers.add(node, this.wheel.entryOf(handle))
     return handle
   }
 
-  /** Takes back an event that belongs to `node`; a handle of another node, or a spent one, is ignored. */
+  /** Cancels one of a node's events. Ignores stale handles and those of other nodes. */
   cancelOwned(node: number, handle: number): void {
     const entry = this.wheel.entryOf(handle)
     if (entry === -1 || this.wheel.ownerOf(entry) !== node) return
@@ -93,20 +93,20 @@ export class World {
     this.wheel.cancel(handle)
   }
 
-  /** Takes back everything that {@link scheduleOwned} scheduled for a node. */
+  /** Cancels all events that {@link scheduleOwned} scheduled for a node. */
   cancelAllOwned(node: number): void {
     for (const entry of this.timers.entriesOf(node)) this.wheel.cancel(this.wheel.handleOf(entry))
     this.timers.clear(node)
   }
 
-  /** Moves everything that {@link scheduleOwned} scheduled for a node; what was due together keeps its order. */
+  /** Shifts all events that {@link scheduleOwned} scheduled for a node, preserving their order. */
   shiftAllOwned(node: number, ticks: number): void {
     for (const entry of this.timers.entriesOf(node)) {
       this.wheel.move(this.wheel.handleOf(entry), this.wheel.atOf(entry) + ticks)
     }
   }
 
-  /** Gives what a node's clock decides another tick: its timers and time-outs, not the work of its processor. */
+  /** Reschedules the events that depend on a node's clock: timers and timeouts, but not CPU work. */
   moveAllOwned(node: number, to: (at: number) => number): void {
     for (const entry of this.timers.entriesOf(node)) {
       if ((this.wheel.kindOf(entry) & EVENT_MASK) === EVENT.serve) continue
@@ -115,14 +115,14 @@ export class World {
   }
 }
 
-/** What a message takes if nothing is said and a processor is short: about what a real node needs (our measurement). */
+/** The default CPU time per message under a CPU limit, measured on a real node. */
 const STARVED_SERVICE_MS = 0.05
 
 function checkedDrift(ppm: number): number {
   if (atLeast(ppm, 0, 'driftPpm') < 1_000_000) return ppm
-  throw new RangeError(`driftPpm: with ${ppm} a clock might not go forward; it must be below 1000000`)
+  throw new RangeError(`driftPpm: ${ppm} could stop a clock; it must be below 1000000`)
 }
 
-function isAnsweredByDefault(message: Message): boolean {
+function expectsReplyByDefault(message: Message): boolean {
   return message.tag === SWIM_TAGS.pushPull || message.tag === SWIM_TAGS.streamPing
 }

@@ -1,46 +1,46 @@
-import { atLeast, list, object, positive, probability, shown, whole } from '../check.ts'
+import { atLeast, list, object, positive, probability, formatValue, integer } from '../check.ts'
 import { checkFields, type FieldCheck, type FieldChecks, type Optional } from '../check-fields.ts'
-import { BEGINNING, checkEnds } from './check-beginning.ts'
+import { START_FIELDS, checkEnds } from './check-start.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 
-/** The greatest index of a node: rules keep a bit for each node up to it, 2 MB (our choice). */
-const LAST_NODE = 0xffffff
+/** The maximum node index. Rules keep one bit per node, so this bounds a rule at 2 MB. */
+const MAX_NODE_INDEX = 0xffffff
 
 const time: FieldCheck = (value, field) => atLeast(value, 0, field)
 const duration: FieldCheck = positive
-/** Of flapping: shorter spells would let no time pass, and a run that has them would not end. */
-const spell: FieldCheck = (value, field) => atLeast(value, 1, field)
-const jump: FieldCheck = (value, field) => atLeast(value, -MOST, field)
+/** A flapping interval is at least 1 ms, because virtual time would not advance with a shorter one. */
+const interval: FieldCheck = (value, field) => atLeast(value, 1, field)
+const jump: FieldCheck = (value, field) => atLeast(value, -MAX_MAGNITUDE, field)
 const drift: FieldCheck = (value, field) => {
-  if (atLeast(value, -MOST, field) > -1_000_000) return
-  throw new RangeError(`${field}: at ${shown(value)} a clock would not go forward`)
+  if (atLeast(value, -MAX_MAGNITUDE, field) > -1_000_000) return
+  throw new RangeError(`${field}: a drift of ${formatValue(value)} would stop the clock`)
 }
-const chance: FieldCheck = probability
+const probabilityField: FieldCheck = probability
 const nodes: FieldCheck = (value, field) => {
   for (const [i, node] of list(value, field).entries()) checkNode(node, `${field}[${i}]`)
 }
 const groups: FieldCheck = (value, field) => {
   const both = list(value, field)
-  if (both.length !== 2) throw new RangeError(`${field}: there are ${both.length} groups, not two`)
+  if (both.length !== 2) throw new RangeError(`${field}: expected two groups, got ${both.length}`)
   for (const [i, group] of both.entries()) nodes(group, `${field}[${i}]`)
 }
-const reach: FieldCheck = (value, field) => whole(value, 0, field)
+const reach: FieldCheck = (value, field) => integer(value, 0, field)
 const share: FieldCheck = (value, field) => {
-  if (positive(value, field) > 1) throw new RangeError(`${field}: ${shown(value)} is more than all`)
+  if (positive(value, field) > 1) throw new RangeError(`${field}: ${formatValue(value)} is greater than 1`)
 }
 
 const LINKS = { from: { optional: nodes }, to: { optional: nodes } }
 
-/** What the fields of each kind of fault must be, besides its beginning and, unless it says so, `durationMs`. */
+/** Validators for each kind of fault, in addition to its start fields and the optional `durationMs`. */
 const FIELDS: Readonly<Record<Fault['kind'], FieldChecks>> = {
   crash: { nodes },
   pause: { nodes },
   partition: { groups },
   cut: { from: nodes, to: nodes },
-  loss: { probability: chance, ...LINKS },
+  loss: { probability: probabilityField, ...LINKS },
   latency: { latencyMs: time, ...LINKS },
-  corruption: { probability: chance, ...LINKS },
-  flapping: { groups, cutMs: spell, openMs: spell },
+  corruption: { probability: probabilityField, ...LINKS },
+  flapping: { groups, cutMs: interval, openMs: interval },
   ring: { nodes, reach },
   hold: { nodes },
   swizzle: { nodes: { optional: nodes }, durationMs: duration },
@@ -51,12 +51,18 @@ const FIELDS: Readonly<Record<Fault['kind'], FieldChecks>> = {
   heal: {},
 }
 
-const LASTING = new Set<string>(
+const TIMED_KINDS = new Set<string>(
   Object.keys(FIELDS).filter((kind) => kind !== 'restart' && kind !== 'resume' && kind !== 'heal'),
 )
-const MOST = Number.MAX_SAFE_INTEGER
+const MAX_MAGNITUDE = Number.MAX_SAFE_INTEGER
 
-/** Takes a schedule that came from outside. @throws RangeError that names the fault and the field */
+/**
+ * Validates an untrusted fault schedule.
+ *
+ * @throws {RangeError} With the path of the invalid field.
+ * @example
+ * const schedule = checkSchedule(JSON.parse(text))
+ */
 export function checkSchedule(value: unknown, field = 'schedule'): FaultSchedule {
   return list(value, field).map((fault, i) => checkFault(fault, `${field}[${i}]`))
 }
@@ -65,20 +71,19 @@ function checkFault(value: unknown, field: string): Fault {
   const fault = object(value, field)
   const kind = fault['kind']
   if (typeof kind !== 'string' || !Object.hasOwn(FIELDS, kind)) {
-    throw new RangeError(`${field}.kind: there is no fault ${shown(kind)}`)
+    throw new RangeError(`${field}.kind: unknown fault ${formatValue(kind)}`)
   }
-  const checks = { kind: () => {}, ...BEGINNING, ...lasting(kind), ...FIELDS[kind as Fault['kind']] }
+  const checks = { kind: () => {}, ...START_FIELDS, ...durationField(kind), ...FIELDS[kind as Fault['kind']] }
   const checked = checkFields(fault, checks, field, `a ${kind}`) as unknown as Fault
   checkEnds(checked, field)
   return checked
 }
 
-function lasting(kind: string): Record<string, Optional> {
-  return LASTING.has(kind) ? { durationMs: { optional: duration } } : {}
+function durationField(kind: string): Record<string, Optional> {
+  return TIMED_KINDS.has(kind) ? { durationMs: { optional: duration } } : {}
 }
 
 function checkNode(value: unknown, field: string): void {
-  const node = whole(value, 0, field)
-  if (node > LAST_NODE)
-    throw new RangeError(`${field}: ${node} is more than ${LAST_NODE}, the last that a fault can name`)
+  const node = integer(value, 0, field)
+  if (node > MAX_NODE_INDEX) throw new RangeError(`${field}: ${node} exceeds the maximum node index, ${MAX_NODE_INDEX}`)
 }

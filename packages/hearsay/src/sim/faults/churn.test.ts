@@ -4,7 +4,7 @@ import { churnFromTrace, type ChurnOptions, poissonChurn } from './churn.ts'
 const OPTIONS: ChurnOptions = { nodes: 20, meanUpMs: 60_000, meanDownMs: 10_000, durationMs: 10_000_000 }
 
 describe('Poisson churn', () => {
-  it('has the rate and the time away that were asked for', () => {
+  it('has the requested crash rate and mean downtime', () => {
     const faults = poissonChurn(1, OPTIONS)
     const expected = (20 * OPTIONS.durationMs) / 70_000
     expect(Math.abs(faults.length / expected - 1)).toBeLessThan(0.1)
@@ -12,7 +12,7 @@ describe('Poisson churn', () => {
     expect(Math.abs(away / 10_000 - 1)).toBeLessThan(0.1)
   })
 
-  it('brings everybody back by its end, and nobody is away for less than was asked', () => {
+  it('restarts every node by the end and respects the minimum downtime', () => {
     const faults = poissonChurn(2, { ...OPTIONS, fromMs: 500, durationMs: 200_000, minDownMs: 3000 })
     expect(faults.length).toBeGreaterThan(20)
     for (const { at, durationMs = 0 } of faults) {
@@ -22,13 +22,13 @@ describe('Poisson churn', () => {
     }
   })
 
-  it('of a node does not move when there are more nodes', () => {
+  it('is unchanged for a node when more nodes are added', () => {
     const ofFirst = (nodes: number): unknown =>
       poissonChurn(3, { ...OPTIONS, nodes }).filter(({ nodes: [node] }) => node === 0)
     expect(ofFirst(50)).toEqual(ofFirst(1))
   })
 
-  it('that cannot be is refused by the name of the field', () => {
+  it('rejects invalid options by field name', () => {
     for (const [field, value] of [
       ['nodes', 1.5],
       ['meanUpMs', 0],
@@ -41,7 +41,7 @@ describe('Poisson churn', () => {
 })
 
 describe('churn from a trace', () => {
-  it('is away before, between and after the sessions', () => {
+  it('crashes nodes before, between and after their sessions', () => {
     expect(
       churnFromTrace([
         { node: 1, joinMs: 500, leaveMs: 900 },
@@ -55,7 +55,7 @@ describe('churn from a trace', () => {
     ])
   })
 
-  it('that contradicts itself is refused', () => {
+  it('rejects invalid and overlapping sessions', () => {
     const first = { node: 0, joinMs: 10, leaveMs: 20 }
     expect(() => churnFromTrace([first, { node: 0, joinMs: 15 }])).toThrow('overlap at 15 ms')
     expect(() => churnFromTrace([first, { node: -1, joinMs: 15 }])).toThrow('sessions[1].node: ')

@@ -1,31 +1,34 @@
 import { ln } from '../../base/logarithm.ts'
 import { deriveSeed, Rng } from '../../base/rng.ts'
-import { atLeast, positive, whole } from '../check.ts'
+import { atLeast, positive, integer } from '../check.ts'
 import type { CrashFault } from './fault.ts'
 
-/** How nodes come and go. */
+/** Options for {@link poissonChurn}. Times are in virtual milliseconds. */
 export interface ChurnOptions {
-  /** How many nodes there are. */
+  /** The number of nodes. */
   readonly nodes: number
-  /** How long a node is up, on average, before it crashes: the gaps are exponential, so crashes are a Poisson process. */
+  /** The mean uptime before a crash. Uptimes are exponentially distributed. */
   readonly meanUpMs: number
-  /** How long it then stays away, on average; exponential too. */
+  /** The mean downtime, also exponentially distributed. */
   readonly meanDownMs: number
-  /** Nobody is away for less; default 0. */
+  /** The minimum downtime. Default: 0. */
   readonly minDownMs?: number
-  /** When churn begins; default 0. */
+  /** When churn starts. Default: 0. */
   readonly fromMs?: number
-  /** For how long it goes on; by its end everybody is back. */
+  /** How long churn lasts. All nodes are up again by its end. */
   readonly durationMs: number
 }
 
 /**
- * Crashes and returns of each node by itself, as a Poisson process. Each node has a random stream of its own, so that
- * another number of nodes changes nothing for the rest.
- * @throws RangeError that names the field
+ * Generates crashes and restarts as an independent Poisson process per node. Each node has its own random stream, so
+ * changing the node count does not affect the other nodes.
+ *
+ * @throws {RangeError} If an option is invalid.
+ * @example
+ * const schedule = poissonChurn(1, { nodes: 20, meanUpMs: 60_000, meanDownMs: 10_000, durationMs: 600_000 })
  */
 export function poissonChurn(seed: number, options: ChurnOptions): CrashFault[] {
-  const nodes = whole(options.nodes, 0, 'nodes')
+  const nodes = integer(options.nodes, 0, 'nodes')
   positive(options.meanUpMs, 'meanUpMs')
   positive(options.meanDownMs, 'meanDownMs')
   positive(options.durationMs, 'durationMs')
@@ -49,28 +52,31 @@ function churnOfNode(seed: number, node: number, options: ChurnOptions): CrashFa
   return faults
 }
 
-/** Whole ms, at least 1. */
+/** Samples an exponential duration in whole milliseconds, at least 1. */
 function exponential(rng: Rng, mean: number): number {
   return Math.max(1, Math.round(-mean * ln((rng.next() + 0.5) / 0x100000000)))
 }
 
-/** One stay of a node in a measured trace. */
+/** One period of uptime in a measured churn trace. */
 export interface Session {
   readonly node: number
   readonly joinMs: number
-  /** When it went; without it, it was there to the end. */
+  /** When the node went down. If omitted, it stays up until the end. */
   readonly leaveMs?: number
 }
 
 /**
- * The crashes that make nodes come and go as they did in a trace. A node is away before its first session and between
- * any two; a node without a session is not touched.
- * @throws RangeError that names the session and the field
+ * Converts measured sessions into crash faults. A node is down outside its sessions; nodes without a session are not
+ * affected.
+ *
+ * @throws {RangeError} If a session is invalid or overlaps another of the same node.
+ * @example
+ * const schedule = churnFromTrace([{ node: 0, joinMs: 0, leaveMs: 300 }, { node: 0, joinMs: 700 }])
  */
 export function churnFromTrace(sessions: readonly Session[]): CrashFault[] {
   const byNode = new Map<number, Session[]>()
   for (const [i, session] of sessions.entries()) {
-    whole(session.node, 0, `sessions[${i}].node`)
+    integer(session.node, 0, `sessions[${i}].node`)
     atLeast(session.joinMs, 0, `sessions[${i}].joinMs`)
     atLeast(session.leaveMs ?? session.joinMs, session.joinMs, `sessions[${i}].leaveMs`)
     byNode.set(session.node, [...(byNode.get(session.node) ?? []), session])
@@ -79,13 +85,13 @@ export function churnFromTrace(sessions: readonly Session[]): CrashFault[] {
   return faults.sort((a, b) => a.at - b.at || (a.nodes[0] as number) - (b.nodes[0] as number))
 }
 
-/** The gaps of one node's sessions. */
+/** Returns crash faults for the gaps between one node's sessions. */
 function absences(sessions: readonly Session[]): CrashFault[] {
   const inOrder = [...sessions].sort((a, b) => a.joinMs - b.joinMs)
   const faults: CrashFault[] = []
   let goneAt = 0
   for (const { node, joinMs, leaveMs = Number.POSITIVE_INFINITY } of inOrder) {
-    if (joinMs < goneAt) throw new RangeError(`sessions: those of node ${node} overlap at ${joinMs} ms`)
+    if (joinMs < goneAt) throw new RangeError(`sessions: the sessions of node ${node} overlap at ${joinMs} ms`)
     if (joinMs > goneAt) faults.push({ kind: 'crash', at: goneAt, durationMs: joinMs - goneAt, nodes: [node] })
     goneAt = leaveMs
   }

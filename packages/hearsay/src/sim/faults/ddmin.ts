@@ -1,14 +1,15 @@
-/** A part of a list that still fails. */
+/** A sublist that still fails. */
 export interface Reduced<T> {
   readonly items: readonly T[]
-  /** Whether each single item is known to be needed; false if the search was stopped. */
+  /** Whether every item is known to be necessary. False if the search was stopped early. */
   readonly isMinimal: boolean
 }
 
 /**
- * Delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002,
- * figure 3, ddmin): tries ever smaller parts of a list, and the list without them, as long as what is left still fails.
- * @param fails whether a part fails; undefined stops the search
+ * Minimizes a failing list by testing ever smaller subsets and their complements. This is ddmin from figure 3 of Zeller
+ * and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002.
+ *
+ * @param fails - Returns whether a sublist fails, or undefined to stop the search.
  */
 export function ddmin<T>(all: readonly T[], fails: (part: readonly T[]) => boolean | undefined): Reduced<T> {
   let items = all
@@ -38,7 +39,7 @@ function firstFailing<T>(
   return 'none'
 }
 
-/** Nothing at all for a single item; else each part, then everything but each part. */
+/** Returns each subset, then each complement. For a single item, returns only the empty list. */
 function candidates<T>(items: readonly T[], parts: number): (readonly T[])[] {
   if (items.length === 1) return [[]]
   const bounds = Array.from({ length: parts + 1 }, (_, i) => Math.floor((i * items.length) / parts))

@@ -1,71 +1,71 @@
-/** A fault that begins anew again and again, every `periodMs` from its first time on; what lasts longer overlaps. */
+/** Repeats a fault every `periodMs` after its first start. Occurrences that last longer than the period overlap. */
 export interface Repetition {
   readonly periodMs: number
-  /** Each time but the first is late by up to so much, drawn uniformly; at most the period. Default 0. */
+  /** The maximum uniform random delay of each occurrence after the first. At most `periodMs`. Default: 0. */
   readonly jitterMs?: number
-  /** How often it begins in all; default without end. */
+  /** The total number of occurrences. Default: unlimited. */
   readonly times?: number
-  /** It does not begin after this virtual time. */
+  /** The virtual time after which no occurrence starts. */
   readonly untilMs?: number
 }
 
 /**
- * What nodes must have told since the fault's `at`, all of them together: so many times each that is named. A death of
- * which ten nodes tell is ten.
+ * The numbers of events that must be emitted after the fault's `at` before it starts. Events are summed over all nodes,
+ * so a failure that ten nodes report counts ten times.
  */
 export interface Trigger {
   readonly joins?: number
   readonly suspicions?: number
   readonly refutations?: number
-  /** By verdict; who leaves by its own word does not count. */
+  /** Members declared failed. Graceful leaves do not count. */
   readonly deaths?: number
   readonly leaves?: number
-  /** Anything that a stack emits, by the type of the event. */
+  /** Counts of arbitrary layer events, by event type. */
   readonly events?: Readonly<Record<string, number>>
-  /** If it has not all been told by this virtual time, the fault never begins. */
+  /** The virtual time after which the trigger expires and the fault never starts. */
   readonly untilMs?: number
 }
 
-/** When a fault begins. Times are virtual ms. */
-interface Beginning {
+/** The fields that define when a fault starts. Times are in virtual milliseconds. */
+interface FaultStart {
   readonly at: number
-  /** It begins once this has been told, instead of at once. */
+  /** Delays the start until this trigger fires. */
   readonly when?: Trigger
   readonly every?: Repetition
 }
 
-/** What a fault of any kind says that may last. */
-interface Timed extends Beginning {
-  /** When it is over by itself; without it, it lasts until something else ends it. */
+/** The fields of a fault that has a duration. */
+interface Timed extends FaultStart {
+  /** How long the fault lasts. If omitted, it lasts until another fault, such as `heal` or `restart`, ends it. */
   readonly durationMs?: number
 }
 
-/** Processes end; after `durationMs` new ones start under the same addresses, knowing nothing. */
+/** Crashes nodes. After `durationMs` they restart at the same addresses with empty state. */
 export interface CrashFault extends Timed {
   readonly kind: 'crash'
   readonly nodes: readonly number[]
 }
 
-/** Processes stop, as by SIGSTOP or a long garbage collection, and run on after `durationMs`. */
+/** Pauses nodes for `durationMs`, like SIGSTOP or a long garbage collection. */
 export interface PauseFault extends Timed {
   readonly kind: 'pause'
   readonly nodes: readonly number[]
 }
 
-/** Two groups lose each other, in both directions. */
+/** Blocks all traffic between two groups, in both directions. */
 export interface PartitionFault extends Timed {
   readonly kind: 'partition'
   readonly groups: readonly [readonly number[], readonly number[]]
 }
 
-/** Nothing passes from `from` to `to`; the way back stays open. */
+/** A one-way partition: blocks traffic from `from` to `to`. */
 export interface CutFault extends Timed {
   readonly kind: 'cut'
   readonly from: readonly number[]
   readonly to: readonly number[]
 }
 
-/** More loss on some links; without lists, on all. */
+/** Adds packet loss on the links from `from` to `to`. An omitted list means all nodes. */
 export interface LossFault extends Timed {
   readonly kind: 'loss'
   readonly probability: number
@@ -73,7 +73,7 @@ export interface LossFault extends Timed {
   readonly to?: readonly number[]
 }
 
-/** More latency on some links; without lists, on all. */
+/** Adds latency on the links from `from` to `to`. An omitted list means all nodes. */
 export interface LatencyFault extends Timed {
   readonly kind: 'latency'
   readonly latencyMs: number
@@ -82,8 +82,8 @@ export interface LatencyFault extends Timed {
 }
 
 /**
- * Bits of datagrams are flipped on some links; without lists, on all. What no checksum catches is believed, so this asks
- * whether nodes survive, not whether they agree.
+ * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. Nodes accept corruption
+ * that no checksum detects, so use this to test that they survive, not that they converge.
  */
 export interface CorruptionFault extends Timed {
   readonly kind: 'corruption'
@@ -92,67 +92,70 @@ export interface CorruptionFault extends Timed {
   readonly to?: readonly number[]
 }
 
-/** Two groups lose and find each other again and again. */
+/** Repeatedly partitions and reconnects two groups. */
 export interface FlappingFault extends Timed {
   readonly kind: 'flapping'
   readonly groups: readonly [readonly number[], readonly number[]]
-  /** How long they are apart each time, and then together; at least 1 ms in a schedule from outside (our choice). */
+  /**
+   * How long each partition lasts; `openMs` is the time between partitions. `checkSchedule()` requires at least 1 ms
+   * for both.
+   */
   readonly cutMs: number
   readonly openMs: number
 }
 
-/** A partition that is not transitive: on a ring of `nodes` each reaches only the `reach` next on either side. */
+/** A non-transitive partition: `nodes` form a ring, and each reaches only the nearest `reach` nodes on either side. */
 export interface RingFault extends Timed {
   readonly kind: 'ring'
   readonly nodes: readonly number[]
   readonly reach: number
 }
 
-/** What nodes send and what they should read is held, not lost; at the end it is all let go (Lifeguard's anomaly). */
+/** Holds the incoming and outgoing messages of nodes and releases them at the end (Lifeguard's anomaly). */
 export interface HoldFault extends Timed {
   readonly kind: 'hold'
   readonly nodes: readonly number[]
 }
 
 /**
- * Swizzled clogging, as FoundationDB has it: in the first half of the time the mail of one node after the other is held,
- * each from a moment of its own; in the second half one after the other is let go, in another order.
+ * FoundationDB's swizzled clogging. Each node's messages are held from a random time in the first half of the duration
+ * until a random time in the second half, so nodes are released in a different order.
  */
 export interface SwizzleFault extends Timed {
   readonly kind: 'swizzle'
   readonly durationMs: number
-  /** Without a list about half of all nodes, drawn when it begins. */
+  /** Default: a random half of all nodes, sampled when the fault starts. */
   readonly nodes?: readonly number[]
 }
 
-/** Only a share of their processors is left to nodes: messages wait to be read. */
+/** Limits nodes to a share of their CPU, so that incoming messages queue up. */
 export interface CpuFault extends Timed {
   readonly kind: 'cpu'
   readonly nodes: readonly number[]
   readonly share: number
 }
 
-/** Clocks go wrong: they jump once (the end does not take that back), gain or lose, or both. */
+/** Makes clocks jump, drift, or both. The end of the fault removes the drift but does not revert the jump. */
 export interface ClockFault extends Timed {
   readonly kind: 'clock'
   readonly nodes: readonly number[]
-  /** Millionths that they gain; negative: lose. */
+  /** The drift in parts per million. Negative values slow the clock down. */
   readonly driftPpm?: number
   readonly jumpMs?: number
 }
 
-/** Nodes that are not up run again: crashed ones by a new process, paused ones by going on. */
-export interface RecoveryFault extends Beginning {
+/** Restarts crashed nodes or resumes paused nodes. */
+export interface RecoveryFault extends FaultStart {
   readonly kind: 'restart' | 'resume'
   readonly nodes: readonly number[]
 }
 
-/** Every condition of the network ends. */
-export interface HealFault extends Beginning {
+/** Ends all network faults. */
+export interface HealFault extends FaultStart {
   readonly kind: 'heal'
 }
 
-/** One fault, as plain data: it survives JSON. */
+/** A fault, as JSON-serializable data. */
 export type Fault =
   | CrashFault
   | PauseFault
@@ -170,5 +173,5 @@ export type Fault =
   | RecoveryFault
   | HealFault
 
-/** Faults in any order. Taking one out changes nothing about the others. */
+/** A list of faults in any order. Removing one does not change the others. */
 export type FaultSchedule = readonly Fault[]

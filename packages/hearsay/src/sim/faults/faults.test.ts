@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import { Rng } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { Simulation } from '../engine/simulation.ts'
@@ -9,7 +9,7 @@ import { checkSchedule } from './check-schedule.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 import { RANDOM_FAULTS, randomSchedule, type RandomScheduleOptions } from './random-schedule.ts'
 
-const restart = (env: Env): SimDiary => new SimDiary(env)
+const restart = (env: Env): ScriptedLayer => new ScriptedLayer(env)
 
 function simOf(nodes: number, schedule: FaultSchedule = []): Simulation {
   const sim = new Simulation({ seed: 1, network: { latency: 10 } })
@@ -18,7 +18,7 @@ function simOf(nodes: number, schedule: FaultSchedule = []): Simulation {
   return sim
 }
 
-/** The states of all nodes at each of these times. */
+/** Returns the states of all nodes at each time. */
 function states(sim: Simulation, ...times: readonly number[]): string[] {
   return times.map((time) => {
     sim.run(time - sim.now)
@@ -26,7 +26,7 @@ function states(sim: Simulation, ...times: readonly number[]): string[] {
   })
 }
 
-/** Whether node 0 reaches node 1, and node 1 node 0, at each of these times. */
+/** Returns the delays from node 0 to 1 and from 1 to 0 at each time. */
 function links(sim: Simulation, ...times: readonly number[]): string[] {
   return times.map((time) => {
     sim.run(time - sim.now)
@@ -51,16 +51,16 @@ const options: fc.Arbitrary<RandomScheduleOptions> = fc.record({
   restarts: fc.boolean(),
   maxShare: fc.double({ min: 0, max: 1, noNaN: true }),
   kinds: fc.subarray([...RANDOM_FAULTS], { minLength: 1 }),
-  waiting: fc.double({ min: 0, max: 1, noNaN: true }),
+  triggered: fc.double({ min: 0, max: 1, noNaN: true }),
   repeated: fc.double({ min: 0, max: 1, noNaN: true }),
 })
 
-/** When a fault begins for the last time, at the latest. */
+/** Returns the latest possible start of a fault's last occurrence. */
 function lastBegin({ at, when, every }: Fault): number {
   return (when?.untilMs ?? at) + (every === undefined ? 0 : ((every.times ?? 1) - 1) * every.periodMs)
 }
 
-/** Every node that a fault names. */
+/** Returns all nodes that a fault refers to. */
 function nodesOf(fault: Fault): readonly number[] {
   if (fault.kind === 'partition' || fault.kind === 'flapping') return fault.groups.flat()
   const { nodes = [], from = [], to = [] } = fault as { nodes?: number[]; from?: number[]; to?: number[] }
@@ -68,7 +68,7 @@ function nodesOf(fault: Fault): readonly number[] {
 }
 
 describe('a random schedule', () => {
-  it('begins and ends every fault in time, and names nodes that there are', () => {
+  it('keeps all faults within the duration and refers only to existing nodes', () => {
     fc.assert(
       fc.property(fc.maxSafeInteger(), options, (seed, wanted) => {
         for (const fault of randomSchedule(new Rng(seed), wanted)) {
@@ -85,7 +85,7 @@ describe('a random schedule', () => {
     )
   })
 
-  it('has as many faults as were asked for, in order of time, the same for the same seed', () => {
+  it('has the requested number of faults, sorted by time and determined by the seed', () => {
     fc.assert(
       fc.property(fc.maxSafeInteger(), options, (seed, wanted) => {
         const schedule = randomSchedule(new Rng(seed), wanted)
@@ -96,23 +96,23 @@ describe('a random schedule', () => {
     )
   })
 
-  it('has faults that wait and faults that come again, as many as were asked for', () => {
+  it('has the requested fractions of triggered and repeated faults', () => {
     const wanted = { nodes: 20, durationMs: 600_000, intensity: 60 }
-    const schedule = randomSchedule(new Rng(3), { ...wanted, waiting: 0.3, repeated: 0.5 })
+    const schedule = randomSchedule(new Rng(3), { ...wanted, triggered: 0.3, repeated: 0.5 })
     const waiting = schedule.filter(({ when }) => when !== undefined)
     const repeated = schedule.filter(({ every }) => every !== undefined)
     expect(waiting.length / schedule.length).toBeCloseTo(0.3, 1)
-    expect(repeated.length / schedule.length).toBeGreaterThan(0.15) // late ones have no time for it
+    expect(repeated.length / schedule.length).toBeGreaterThan(0.15) // late faults have no time to repeat
     expect(repeated.length / schedule.length).toBeLessThan(0.4)
     expect(randomSchedule(new Rng(3), wanted).some((fault) => 'when' in fault || 'every' in fault)).toBe(false)
   })
 
-  it('survives JSON', () => {
+  it('round-trips through JSON', () => {
     const schedule = randomSchedule(new Rng(1), { nodes: 9, durationMs: 600_000, intensity: 10 })
     expect(JSON.parse(JSON.stringify(schedule))).toEqual(schedule)
   })
 
-  it('crashes or pauses no more nodes at once than their share, and splits all nodes in two', () => {
+  it('respects maxShare, and splits all nodes into two groups for a partition', () => {
     const schedule = randomSchedule(new Rng(3), { nodes: 20, durationMs: 600_000, intensity: 60, maxShare: 0.2 })
     expect(new Set(schedule.map(({ kind }) => kind)).size).toBe(6)
     for (const fault of schedule) {
@@ -123,14 +123,14 @@ describe('a random schedule', () => {
     }
   })
 
-  it('has crashes without an end if nothing restarts', () => {
+  it('has permanent crashes if restarts are disabled', () => {
     const schedule = randomSchedule(new Rng(3), { nodes: 20, durationMs: 600_000, intensity: 60, restarts: false })
     const crashes = schedule.filter(({ kind }) => kind === 'crash')
     expect(crashes.length).toBeGreaterThan(50)
     for (const crash of crashes) expect(crash).not.toHaveProperty('durationMs')
   })
 
-  it('leaves every node up and every link open when it is over', () => {
+  it('leaves all nodes up and all links open at the end', () => {
     for (let seed = 0; seed < 20; seed++) {
       const sim = simOf(
         8,
@@ -143,25 +143,25 @@ describe('a random schedule', () => {
     }
   })
 
-  it('has every kind that was asked for, and no other', () => {
+  it('contains exactly the requested kinds', () => {
     const wanted = { nodes: 20, durationMs: 600_000, intensity: 60 }
     const kinds = (schedule: FaultSchedule): Set<string> => new Set(schedule.map(({ kind }) => kind))
     expect(kinds(randomSchedule(new Rng(3), { ...wanted, kinds: RANDOM_FAULTS }))).toEqual(new Set(RANDOM_FAULTS))
     expect(kinds(randomSchedule(new Rng(3), { ...wanted, kinds: ['hold', 'cpu'] }))).toEqual(new Set(['hold', 'cpu']))
   })
 
-  it('that cannot be is refused by the name of the field', () => {
-    const wrong = {
+  it('rejects invalid options by field name', () => {
+    const invalid = {
       nodes: 0,
       durationMs: 0,
       intensity: -1,
       minFaultMs: -1,
       maxShare: 2,
       kinds: [],
-      waiting: 2,
+      triggered: 2,
       repeated: -1,
     }
-    for (const [field, value] of Object.entries(wrong)) {
+    for (const [field, value] of Object.entries(invalid)) {
       const wanted = { nodes: 5, durationMs: 1000, intensity: 1, [field]: value }
       expect(() => randomSchedule(new Rng(1), wanted)).toThrow(`${field}: `)
     }
@@ -173,19 +173,19 @@ describe('a random schedule', () => {
 })
 
 describe('applying a schedule', () => {
-  it('crashes nodes, and starts new processes when that is over', () => {
+  it('crashes nodes and restarts them after the duration', () => {
     const sim = simOf(2, [{ kind: 'crash', at: 10, durationMs: 20, nodes: [1] }])
     expect(states(sim, 9, 10, 29, 30)).toEqual(['up up', 'up crashed', 'up crashed', 'up up'])
     expect(sim.nodes.map(({ processes }) => processes)).toEqual([1, 2])
   })
 
-  it('pauses nodes and lets them go on', () => {
+  it('pauses and resumes nodes', () => {
     const sim = simOf(2, [{ kind: 'pause', at: 10, durationMs: 20, nodes: [0, 1] }])
     expect(states(sim, 9, 10, 30)).toEqual(['up up', 'paused paused', 'up up'])
     expect(sim.nodes.map(({ processes }) => processes)).toEqual([1, 1])
   })
 
-  it('lasts until something else ends it, if it has no duration', () => {
+  it('keeps a fault without a duration until another fault ends it', () => {
     const sim = simOf(2, [
       { kind: 'crash', at: 10, nodes: [0] },
       { kind: 'pause', at: 10, nodes: [1] },
@@ -199,7 +199,7 @@ describe('applying a schedule', () => {
     expect(sim.nodes.map(({ processes }) => processes)).toEqual([2, 1])
   })
 
-  it('cuts, splits, loses and delays, each for its time', () => {
+  it('applies partitions, loss and latency for their durations', () => {
     const sim = simOf(2, [
       { kind: 'cut', at: 100, durationMs: 50, from: [0], to: [1] },
       { kind: 'partition', at: 200, durationMs: 50, groups: [[0], [1]] },
@@ -218,7 +218,7 @@ describe('applying a schedule', () => {
     ])
   })
 
-  it('takes back only its own part of faults that overlap', () => {
+  it('reverts overlapping faults independently', () => {
     const sim = simOf(2, [
       { kind: 'partition', at: 100, durationMs: 100, groups: [[0], [1]] },
       { kind: 'cut', at: 150, durationMs: 100, from: [0], to: [1] },
@@ -226,7 +226,7 @@ describe('applying a schedule', () => {
     expect(links(sim, 150, 200, 250)).toEqual(['-1 -1', '-1 10', '10 10'])
   })
 
-  it('does nothing to what is already as it would be, nor takes that back', () => {
+  it('ignores a fault that has no effect, including its end', () => {
     const sim = simOf(1, [
       { kind: 'crash', at: 10, durationMs: 90, nodes: [0] },
       { kind: 'crash', at: 20, durationMs: 10, nodes: [0] },
@@ -235,7 +235,7 @@ describe('applying a schedule', () => {
     expect(states(sim, 30, 50, 99, 100)).toEqual(['crashed', 'crashed', 'crashed', 'up'])
   })
 
-  it('does not end a later fault of another', () => {
+  it('does not let an earlier fault end a later one', () => {
     const sim = simOf(1, [
       { kind: 'crash', at: 10, durationMs: 90, nodes: [0] },
       { kind: 'restart', at: 20, nodes: [0] },
@@ -248,12 +248,12 @@ describe('applying a schedule', () => {
     expect(states(sim, 325, 400, 529, 530)).toEqual(['up', 'paused', 'paused', 'up'])
   })
 
-  it('passes over nodes that there are not', () => {
+  it('ignores nonexistent nodes', () => {
     const sim = simOf(1, [{ kind: 'crash', at: 10, durationMs: 10, nodes: [0, 5] }])
     expect(states(sim, 10, 20)).toEqual(['crashed', 'up'])
   })
 
-  it('flaps: cuts and opens by turns, and is open in the end', () => {
+  it('alternates a flapping partition and ends connected', () => {
     const fault = { kind: 'flapping', at: 100, durationMs: 95, cutMs: 20, openMs: 10 } as const
     const sim = simOf(2, [{ ...fault, groups: [[0], [1]] }])
     expect(links(sim, 100, 119, 120, 129, 130, 149, 150, 190, 194, 195, 300)).toEqual(
@@ -261,7 +261,7 @@ describe('applying a schedule', () => {
     )
   })
 
-  it('flaps no more once the network has healed', () => {
+  it('stops flapping when the network is healed', () => {
     const sim = simOf(2, [
       { kind: 'flapping', at: 100, groups: [[0], [1]], cutMs: 20, openMs: 10 },
       { kind: 'heal', at: 165 },
@@ -270,7 +270,7 @@ describe('applying a schedule', () => {
     expect(sim.pending.events).toBe(0)
   })
 
-  it('can be a partition that is not transitive', () => {
+  it('supports non-transitive partitions', () => {
     const sim = simOf(6, [{ kind: 'ring', at: 0, durationMs: 100, nodes: [0, 1, 2, 3, 4], reach: 1 }])
     const reached = (from: number): number[] => [0, 1, 2, 3, 4, 5].filter((to) => delayOf(sim, from, to) >= 0)
     sim.run(50)
@@ -283,7 +283,7 @@ describe('applying a schedule', () => {
     expect(reached(0)).toHaveLength(6)
   })
 
-  it('holds mail, cuts processors short and sets clocks wrong, each for its time', () => {
+  it('applies holds, CPU limits and clock faults for their durations', () => {
     const sim = simOf(2, [
       { kind: 'hold', at: 10, durationMs: 20, nodes: [0] },
       { kind: 'cpu', at: 20, durationMs: 20, nodes: [1], share: 0.5 },

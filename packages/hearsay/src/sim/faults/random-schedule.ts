@@ -1,13 +1,16 @@
-import { below, type Rng, shuffle, unit } from '../../base/rng.ts'
-import { atLeast, positive, probability, whole } from '../check.ts'
+import { randomInt, type Rng, shuffle, randomFloat } from '../../base/rng.ts'
+import { atLeast, positive, probability, integer } from '../check.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 
-/** A kind that a random schedule can have: not corruption, whose forgeries no demand on honest members survives. */
+/**
+ * A kind of fault that a random schedule can contain. Corruption is excluded, because it can forge messages and break
+ * any invariant.
+ */
 export type RandomFault = Exclude<Fault['kind'], 'corruption' | 'restart' | 'resume' | 'heal'>
 
-/** The kinds that a random schedule is drawn from if nothing else is said. */
+/** The default fault kinds of a random schedule. */
 export const BASIC_FAULTS: readonly RandomFault[] = ['crash', 'pause', 'partition', 'cut', 'loss', 'latency']
-/** Every kind that a random schedule can have. */
+/** All fault kinds that a random schedule can contain. */
 export const RANDOM_FAULTS: readonly RandomFault[] = [
   ...BASIC_FAULTS,
   'flapping',
@@ -18,62 +21,66 @@ export const RANDOM_FAULTS: readonly RandomFault[] = [
   'swizzle',
 ]
 
-/** What a random schedule is made for. */
+/** Options for {@link randomSchedule}. */
 export interface RandomScheduleOptions {
-  /** How many nodes there are. */
+  /** The number of nodes. */
   readonly nodes: number
-  /** Every fault begins and ends within so many virtual ms. */
+  /** The virtual time by which all faults have ended, in milliseconds. */
   readonly durationMs: number
-  /** Faults a minute, on average. */
+  /** The mean number of faults per minute. */
   readonly intensity: number
-  /** No fault is shorter; default 1 s, so that each has a chance to be noticed. */
+  /** The minimum duration of a fault, in milliseconds. Default: 1000, which is long enough to be noticed. */
   readonly minFaultMs?: number
-  /** Whether crashed nodes start again by the end; default true. */
+  /** Whether crashed nodes restart by the end. Default: `true`. */
   readonly restarts?: boolean
-  /** At most this share of the nodes is crashed or paused by one fault; default 0.25. */
+  /** The maximum fraction of the nodes that one fault crashes or pauses. Default: 0.25. */
   readonly maxShare?: number
-  /** Each as likely as any other; default {@link BASIC_FAULTS}. */
+  /** The fault kinds, sampled uniformly. Default: {@link BASIC_FAULTS}. */
   readonly kinds?: readonly RandomFault[]
-  /** So many of the faults, as a share, wait until nodes tell of suspicions, refutations or deaths, and strike then; default 0. */
-  readonly waiting?: number
-  /** So many of the others come again and again, those for which there is time; default 0. */
+  /** The fraction of faults that are triggered by suspicions, refutations or failures. Default: 0. */
+  readonly triggered?: number
+  /** The fraction of the other faults that repeat, if there is enough time. Default: 0. */
   readonly repeated?: number
 }
 
-/** Moments at which a cluster is busy with itself. */
-const AWAITED = ['suspicions', 'refutations', 'deaths'] as const
-/** So often at most a fault is told, or comes, in a random schedule (our choice). */
-const MAX_TOLD = 5
+/** Trigger events that indicate that the cluster is handling a failure. */
+const TRIGGER_COUNTERS = ['suspicions', 'refutations', 'deaths'] as const
+/** Upper bounds for trigger counts and repetitions in a random schedule. */
+const MAX_TRIGGER_COUNT = 5
 const MAX_TIMES = 10
 
 /**
- * Draws a schedule of faults of the wanted kinds. Whatever is begun is over by `durationMs`, so that a run can then
- * demand that the cluster recovers.
- * @throws RangeError that names the field
+ * Generates a random fault schedule. All faults end by `durationMs`, so a test can then assert that the cluster
+ * recovers.
+ *
+ * @throws {RangeError} If an option is invalid.
+ * @example
+ * const schedule = randomSchedule(sim.faults, { nodes: 10, durationMs: 60_000, intensity: 20 })
  */
 export function randomSchedule(rng: Rng, options: RandomScheduleOptions): FaultSchedule {
   checkOptions(options)
   const count = Math.round((options.intensity * options.durationMs) / 60_000)
-  const drawing = new Drawing(rng, options)
+  const sampler = new FaultSampler(rng, options)
   const faults: Fault[] = []
-  for (let i = 0; i < count; i++) faults.push(drawing.fault())
+  for (let i = 0; i < count; i++) faults.push(sampler.fault())
   return faults.sort((a, b) => a.at - b.at)
 }
 
 function checkOptions(options: RandomScheduleOptions): void {
-  whole(options.nodes, 1, 'nodes')
+  integer(options.nodes, 1, 'nodes')
   positive(options.durationMs, 'durationMs')
   atLeast(options.intensity, 0, 'intensity')
   atLeast(options.minFaultMs ?? 0, 0, 'minFaultMs')
   probability(options.maxShare ?? 0, 'maxShare')
-  probability(options.waiting ?? 0, 'waiting')
+  probability(options.triggered ?? 0, 'triggered')
   probability(options.repeated ?? 0, 'repeated')
-  if (options.kinds?.length === 0) throw new RangeError('kinds: there is none')
-  const stranger = options.kinds?.find((kind) => !RANDOM_FAULTS.includes(kind))
-  if (stranger !== undefined) throw new RangeError(`kinds: none of ${RANDOM_FAULTS.join(', ')} is ${stranger}`)
+  if (options.kinds?.length === 0) throw new RangeError('kinds: must not be empty')
+  const unknownKind = options.kinds?.find((kind) => !RANDOM_FAULTS.includes(kind))
+  if (unknownKind !== undefined)
+    throw new RangeError(`kinds: expected one of ${RANDOM_FAULTS.join(', ')}, got ${unknownKind}`)
 }
 
-class Drawing {
+class FaultSampler {
   readonly #random: () => number
   readonly #options: RandomScheduleOptions
   readonly #kinds: readonly RandomFault[]
@@ -88,30 +95,32 @@ class Drawing {
 
   fault(): Fault {
     const { at, durationMs } = this.#span()
-    const kind = this.#kinds[below(this.#random, this.#kinds.length)] as RandomFault
-    return { ...this.#draw(kind, at, durationMs), ...this.#beginning(at, durationMs) }
+    const kind = this.#kinds[randomInt(this.#random, this.#kinds.length)] as RandomFault
+    return { ...this.#sample(kind, at, durationMs), ...this.#sampleStart(at, durationMs) }
   }
 
-  /** Whether a fault waits, or comes again; its last time is over in time. */
-  #beginning(at: number, durationMs: number): Pick<Fault, 'when' | 'every'> {
+  /** Samples a trigger or repetition whose last occurrence still ends within the schedule. */
+  #sampleStart(at: number, durationMs: number): Pick<Fault, 'when' | 'every'> {
     const spare = Math.floor(this.#options.durationMs - durationMs - at)
-    if (this.#happens(this.#options.waiting)) {
-      const awaited = AWAITED[below(this.#random, AWAITED.length)] as (typeof AWAITED)[number]
-      const told = 1 + below(this.#random, MAX_TOLD)
-      return { when: { [awaited]: told, untilMs: at + below(this.#random, spare + 1) } }
+    if (this.#happens(this.#options.triggered)) {
+      const awaited = TRIGGER_COUNTERS[
+        randomInt(this.#random, TRIGGER_COUNTERS.length)
+      ] as (typeof TRIGGER_COUNTERS)[number]
+      const count = 1 + randomInt(this.#random, MAX_TRIGGER_COUNT)
+      return { when: { [awaited]: count, untilMs: at + randomInt(this.#random, spare + 1) } }
     }
     if (!this.#happens(this.#options.repeated)) return {}
-    const periodMs = durationMs + 1 + below(this.#random, Math.floor(durationMs))
+    const periodMs = durationMs + 1 + randomInt(this.#random, Math.floor(durationMs))
     const times = Math.min(MAX_TIMES, 1 + Math.floor(spare / periodMs))
     return times === 1 ? {} : { every: { periodMs, times } }
   }
 
-  /** Draws nothing for what never happens. */
+  /** Consumes no random number when the probability is 0. */
   #happens(share = 0): boolean {
-    return share > 0 && unit(this.#random) < share
+    return share > 0 && randomFloat(this.#random) < share
   }
 
-  #draw(kind: RandomFault, at: number, durationMs: number): Fault {
+  #sample(kind: RandomFault, at: number, durationMs: number): Fault {
     switch (kind) {
       case 'crash':
         return this.#crash(at, durationMs)
@@ -125,29 +134,29 @@ class Drawing {
       case 'cut':
         return { kind, at, durationMs, from: this.#someNodes(), to: this.#someNodes() }
       case 'loss':
-        return { kind, at, durationMs, probability: 0.05 + 0.45 * unit(this.#random), to: this.#someNodes() }
+        return { kind, at, durationMs, probability: 0.05 + 0.45 * randomFloat(this.#random), to: this.#someNodes() }
       case 'latency':
-        return { kind, at, durationMs, latencyMs: 1 + below(this.#random, 500), to: this.#someNodes() }
+        return { kind, at, durationMs, latencyMs: 1 + randomInt(this.#random, 500), to: this.#someNodes() }
       default:
-        return this.#drawRarer(kind, at, durationMs)
+        return this.#sampleExtended(kind, at, durationMs)
     }
   }
 
-  #drawRarer(kind: 'flapping' | 'ring' | 'cpu' | 'clock', at: number, durationMs: number): Fault {
+  #sampleExtended(kind: 'flapping' | 'ring' | 'cpu' | 'clock', at: number, durationMs: number): Fault {
     switch (kind) {
       case 'flapping': {
-        const [cutMs, openMs] = [500 + below(this.#random, 5000), 500 + below(this.#random, 5000)]
+        const [cutMs, openMs] = [500 + randomInt(this.#random, 5000), 500 + randomInt(this.#random, 5000)]
         return { kind, at, durationMs, groups: this.#groups(), cutMs, openMs }
       }
       case 'ring': {
-        const reach = 1 + below(this.#random, Math.max(1, this.#options.nodes >> 2))
+        const reach = 1 + randomInt(this.#random, Math.max(1, this.#options.nodes >> 2))
         return { kind, at, durationMs, nodes: this.#shuffled(), reach }
       }
       case 'cpu':
-        return { kind, at, durationMs, nodes: this.#someNodes(), share: 1 / (1 + below(this.#random, 1000)) }
+        return { kind, at, durationMs, nodes: this.#someNodes(), share: 1 / (1 + randomInt(this.#random, 1000)) }
       default: {
-        const driftPpm = below(this.#random, 100_001) - 50_000
-        return { kind, at, durationMs, nodes: this.#someNodes(), driftPpm, jumpMs: below(this.#random, 5000) }
+        const driftPpm = randomInt(this.#random, 100_001) - 50_000
+        return { kind, at, durationMs, nodes: this.#someNodes(), driftPpm, jumpMs: randomInt(this.#random, 5000) }
       }
     }
   }
@@ -157,30 +166,30 @@ class Drawing {
     return this.#options.restarts === false ? { kind: 'crash', at, nodes } : { kind: 'crash', at, durationMs, nodes }
   }
 
-  /** Whole milliseconds; short faults are likelier than long ones. */
+  /** Samples a start and duration in whole milliseconds, biased toward short faults. */
   #span(): { readonly at: number; readonly durationMs: number } {
     const spare = this.#options.durationMs - this.#minMs
-    const share = unit(this.#random)
+    const share = randomFloat(this.#random)
     const durationMs = this.#minMs + Math.floor(share * share * share * spare)
-    return { at: below(this.#random, Math.floor(this.#options.durationMs - durationMs) + 1), durationMs }
+    return { at: randomInt(this.#random, Math.floor(this.#options.durationMs - durationMs) + 1), durationMs }
   }
 
   #someNodes(): number[] {
-    const most = Math.max(1, Math.floor(this.#options.nodes * (this.#options.maxShare ?? 0.25)))
+    const max = Math.max(1, Math.floor(this.#options.nodes * (this.#options.maxShare ?? 0.25)))
     return this.#shuffled()
-      .slice(0, 1 + below(this.#random, most))
+      .slice(0, 1 + randomInt(this.#random, max))
       .sort(ascending)
   }
 
   #half(): number[] {
-    const most = Math.ceil(this.#options.nodes / 2)
-    return this.#shuffled().slice(0, most).sort(ascending)
+    const max = Math.ceil(this.#options.nodes / 2)
+    return this.#shuffled().slice(0, max).sort(ascending)
   }
 
-  /** Two groups of any sizes. */
+  /** Splits the nodes into two groups of random sizes. */
   #groups(): readonly [readonly number[], readonly number[]] {
     const nodes = this.#shuffled()
-    const at = nodes.length < 2 ? nodes.length : 1 + below(this.#random, nodes.length - 1)
+    const at = nodes.length < 2 ? nodes.length : 1 + randomInt(this.#random, nodes.length - 1)
     return [nodes.slice(0, at).sort(ascending), nodes.slice(at).sort(ascending)]
   }
 

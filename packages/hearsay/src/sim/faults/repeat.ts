@@ -1,9 +1,9 @@
-import { unit } from '../../base/rng.ts'
+import { randomFloat } from '../../base/rng.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Fault } from './fault.ts'
-import { faultDraws } from './fault-draws.ts'
+import { faultRandom } from './fault-random.ts'
 
-/** Calls `begin` now and, if the fault is repeated, as often again as it says. */
+/** Calls `begin` now, and again for each repetition of the fault. */
 export function repeat(sim: Simulation, fault: Fault, begin: () => void): void {
   const { every } = fault
   begin()
@@ -11,7 +11,7 @@ export function repeat(sim: Simulation, fault: Fault, begin: () => void): void {
   const { periodMs, jitterMs = 0, times = Number.POSITIVE_INFINITY, untilMs = Number.POSITIVE_INFINITY } = every
   const first = sim.now
   const plan = (done: number): void => {
-    const lateMs = jitterMs * unit(faultDraws(sim, fault, done))
+    const lateMs = jitterMs * randomFloat(faultRandom(sim, fault, done))
     const at = first + done * periodMs + lateMs
     if (done >= times || at > untilMs) return
     sim.at(at, () => {

@@ -10,12 +10,12 @@ import { withoutNodesFrom } from './smaller-fault.ts'
 
 const BUG = 'always/calm'
 
-/** So many pauses; the n-th is of node n, begins at second n and takes 16 s. */
+/** Creates `count` pauses. The nth pauses node n at second n for 16 seconds. */
 function pauses(count: number): Fault[] {
   return Array.from({ length: count }, (_, i) => ({ kind: 'pause', at: 1000 * i, durationMs: 16_000, nodes: [i] }))
 }
 
-/** Fails as long as all of these nodes are paused, for at least so long. */
+/** Fails if all needed nodes are paused for at least `minMs`. */
 function failingWith(needed: readonly number[], minMs = 0): (candidate: ShrinkCase) => ShrinkRun {
   return ({ schedule, nodes }) => {
     const paused = schedule.flatMap((fault) =>
@@ -38,7 +38,7 @@ function nodesOf(schedule: FaultSchedule): unknown[] {
 }
 
 describe('ddmin', () => {
-  it('finds exactly what is needed, for any need', () => {
+  it('finds exactly the required items', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 40 }), fc.array(fc.nat(39), { maxLength: 6 }), (length, picked) => {
         const needed = [...new Set(picked)].filter((item) => item < length).sort((a, b) => a - b)
@@ -51,7 +51,7 @@ describe('ddmin', () => {
     )
   })
 
-  it('ends 1-minimal where any two of three will do', () => {
+  it('returns a 1-minimal result when any two of three items fail', () => {
     const { items, isMinimal } = ddmin(
       [0, 1, 2, 3, 4, 5, 6, 7],
       (part) => [1, 4, 6].filter((x) => part.includes(x)).length >= 2,
@@ -59,7 +59,7 @@ describe('ddmin', () => {
     expect([items.length, isMinimal]).toEqual([2, true])
   })
 
-  it('stops where it is told to, and says so', () => {
+  it('reports a non-minimal result when stopped early', () => {
     let runs = 0
     const reduced = ddmin([0, 1, 2, 3, 4, 5, 6, 7], (part) =>
       ++runs > 3 ? undefined : part.includes(0) && part.includes(7),
@@ -68,46 +68,46 @@ describe('ddmin', () => {
   })
 })
 
-describe('the shrinker', () => {
-  it('leaves the faults that are needed, and says that they are', () => {
+describe('shrink', () => {
+  it('keeps only the required faults and reports the result as minimal', () => {
     const shrunk = shrinkPauses(24, { run: failingWith([5, 17]) })
     expect(nodesOf(shrunk.schedule)).toEqual([5, 17])
-    expect(shrunk).toMatchObject({ isMinimal: true, unsteady: 0, nodes: 24 })
+    expect(shrunk).toMatchObject({ isMinimal: true, flaky: 0, nodes: 24 })
   })
 
-  it('leaves none if none is needed', () => {
+  it('removes all faults if none is required', () => {
     expect(shrinkPauses(24, { run: failingWith([]) }).schedule).toEqual([])
   })
 
-  it('takes nodes away where the caller allows it, and only there', () => {
+  it('removes nodes only if minNodes is set', () => {
     expect(shrinkPauses(24, { run: failingWith([5, 11]), minNodes: 3 }).nodes).toBe(12)
     expect(shrinkPauses(24, { run: failingWith([]), minNodes: 3 }).nodes).toBe(3)
     expect(shrinkPauses(24, { run: failingWith([5, 11]) }).nodes).toBe(24)
   })
 
-  it('turns knobs back as far as will do', () => {
-    const knobs = { lag: 20, buffer: 1, isEager: false, drift: 1000 }
+  it('resets the tunables that are not required', () => {
+    const tunables = { lag: 20, buffer: 1, isEager: false, drift: 1000 }
     const left = (...needed: readonly string[]): unknown => {
       const run = (candidate: ShrinkCase): ShrinkRun => ({
-        fingerprint: needed.every((name) => name in (candidate.knobs ?? {})) ? BUG : undefined,
+        fingerprint: needed.every((name) => name in (candidate.tunables ?? {})) ? BUG : undefined,
         traceHash: JSON.stringify(candidate),
       })
-      const { isMinimal, ...shrunk } = shrink({ schedule: pauses(3), nodes: 9, knobs }, { fingerprint: BUG, run })
-      return [isMinimal, shrunk.schedule, shrunk.knobs]
+      const { isMinimal, ...shrunk } = shrink({ schedule: pauses(3), nodes: 9, tunables }, { fingerprint: BUG, run })
+      return [isMinimal, shrunk.schedule, shrunk.tunables]
     }
     expect(left()).toEqual([true, [], {}])
     expect(left('buffer', 'drift')).toEqual([true, [], { buffer: 1, drift: 1000 }])
   })
 
-  it('makes faults shorter, but no shorter than was asked', () => {
-    const lasting = (least: number, minDurationMs: number): unknown[] =>
-      shrinkPauses(8, { run: failingWith([3], least), minDurationMs }).schedule.map((fault) =>
+  it('shortens faults down to minDurationMs', () => {
+    const lasting = (minMs: number, minDurationMs: number): unknown[] =>
+      shrinkPauses(8, { run: failingWith([3], minMs), minDurationMs }).schedule.map((fault) =>
         'durationMs' in fault ? fault.durationMs : undefined,
       )
     expect([lasting(3000, 1000), lasting(0, 1500), lasting(0, 20_000)]).toEqual([[4000], [1500], [16_000]])
   })
 
-  it('makes a fault wait for nothing, and come as rarely and as punctually as will do', () => {
+  it('removes triggers, repetitions and jitter that are not required', () => {
     const endless = { periodMs: 1000, jitterMs: 500 }
     const waiting: Fault = { kind: 'pause', at: 0, nodes: [0], when: { deaths: 1 }, every: endless }
     const left = (minTimes: number): unknown[] => {
@@ -123,7 +123,7 @@ describe('the shrinker', () => {
     expect(left(5000)).toEqual([{ ...pause, every: { periodMs: 1000 } }])
   })
 
-  it('counts no candidate that violates another property', () => {
+  it('rejects candidates that violate a different invariant', () => {
     const run = (candidate: ShrinkCase): ShrinkRun => {
       const fingerprint = candidate.schedule.length > 4 ? BUG : 'never/other'
       return { ...failingWith([])(candidate), fingerprint }
@@ -131,7 +131,7 @@ describe('the shrinker', () => {
     expect(shrinkPauses(16, { run }).schedule).toHaveLength(5)
   })
 
-  it('counts no candidate that fails once and not the same way again', () => {
+  it('rejects candidates whose failure does not reproduce', () => {
     let calls = 0
     const run = (candidate: ShrinkCase): ShrinkRun => {
       const { fingerprint, traceHash } = failingWith([5])(candidate)
@@ -139,10 +139,10 @@ describe('the shrinker', () => {
     }
     const shrunk = shrinkPauses(16, { run })
     expect(shrunk.schedule).toHaveLength(16)
-    expect(shrunk.unsteady).toBeGreaterThan(0)
+    expect(shrunk.flaky).toBeGreaterThan(0)
   })
 
-  it('keeps within its runs, and says that it has not finished', () => {
+  it('stops at maxRuns and reports the result as not minimal', () => {
     let calls = 0
     const fails = failingWith([1, 9, 14])
     const run = (candidate: ShrinkCase): ShrinkRun => {
@@ -154,21 +154,21 @@ describe('the shrinker', () => {
     expect(fails(shrunk).fingerprint).toBe(BUG)
   })
 
-  it('refuses options that cannot be, by their names', () => {
-    const wrong: Partial<ShrinkOptions>[] = [{ maxRuns: 1 }, { minNodes: 0.5 }, { minDurationMs: 0 }]
-    for (const options of wrong) {
+  it('rejects invalid options by name', () => {
+    const invalid: Partial<ShrinkOptions>[] = [{ maxRuns: 1 }, { minNodes: 0.5 }, { minDurationMs: 0 }]
+    for (const options of invalid) {
       const [field] = Object.keys(options)
       expect(() => shrinkPauses(4, { run: failingWith([]), ...options })).toThrow(`${field}: `)
     }
   })
 
-  it('refuses a run that does not fail', () => {
-    expect(() => shrinkPauses(4, { run: failingWith([99]) })).toThrow('does not fail twice by always/calm')
+  it('rejects a run that does not fail', () => {
+    expect(() => shrinkPauses(4, { run: failingWith([99]) })).toThrow('does not fail twice with always/calm')
   })
 })
 
 describe('a fault in a smaller cluster', () => {
-  it('names only nodes that are left, or is gone', () => {
+  it('refers only to the remaining nodes or is removed', () => {
     for (const fault of randomSchedule(new Rng(4), {
       nodes: 20,
       durationMs: 600_000,
@@ -186,7 +186,7 @@ describe('a fault in a smaller cluster', () => {
     }
   })
 
-  it('never comes to mean everybody', () => {
+  it('is removed when a node list becomes empty', () => {
     expect(withoutNodesFrom({ kind: 'loss', at: 0, probability: 1, to: [7] }, 6)).toBeUndefined()
     expect(withoutNodesFrom({ kind: 'cut', at: 0, from: [7], to: [1] }, 6)).toBeUndefined()
     expect(withoutNodesFrom({ kind: 'partition', at: 0, groups: [[1], [7]] }, 6)).toBeUndefined()
@@ -199,8 +199,8 @@ describe('a fault in a smaller cluster', () => {
   })
 })
 
-describe('a schedule from outside', () => {
-  it('is taken if it is one', () => {
+describe('checkSchedule', () => {
+  it('accepts valid schedules', () => {
     const wanted = { nodes: 20, durationMs: 600_000, intensity: 60, kinds: RANDOM_FAULTS }
     const schedule = randomSchedule(new Rng(5), wanted)
     expect(checkSchedule(JSON.parse(JSON.stringify(schedule)))).toEqual(schedule)
@@ -214,8 +214,8 @@ describe('a schedule from outside', () => {
     ).toHaveLength(4)
   })
 
-  it('is refused by the name of the fault and the field', () => {
-    const wrong: [string, unknown][] = [
+  it('rejects an invalid schedule with the path of the field', () => {
+    const invalid: [string, unknown][] = [
       ['schedule', {}],
       ['schedule[0]', [7]],
       ['schedule[0].kind', [{ kind: 'toString', at: 1 }]],
@@ -249,8 +249,8 @@ describe('a schedule from outside', () => {
       ['schedule[0].when.events.tick', [{ kind: 'heal', at: 1, when: { events: { tick: '1' } } }]],
       ['schedule[0].when.untilMs', [{ kind: 'heal', at: 9, when: { deaths: 1, untilMs: 8 } }]],
       ['schedule[0].when.births', [{ kind: 'heal', at: 1, when: { births: 1 } }]],
-      ['schedule[0].colour', [{ kind: 'heal', at: 1, colour: 'red' }]],
+      ['schedule[0].color', [{ kind: 'heal', at: 1, color: 'red' }]],
     ]
-    for (const [field, schedule] of wrong) expect(() => checkSchedule(schedule), field).toThrow(`${field}: `)
+    for (const [field, schedule] of invalid) expect(() => checkSchedule(schedule), field).toThrow(`${field}: `)
   })
 })

@@ -1,55 +1,62 @@
-import { positive, whole } from '../check.ts'
+import { positive, integer } from '../check.ts'
 import { ddmin } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
-import type { Knobs } from './knobs.ts'
+import type { Tunables } from './tunables.ts'
 import { simplerFaults, withDuration, withoutNodesFrom } from './smaller-fault.ts'
 
-/** What a run is made of, as far as it may be made smaller. */
+/** The inputs of a run that can be shrunk. */
 export interface ShrinkCase {
   readonly schedule: FaultSchedule
   readonly nodes: number
-  /** If there are any, they are turned back as far as will do. */
-  readonly knobs?: Knobs
+  /** Overridden settings. Shrinking resets as many as possible. */
+  readonly tunables?: Tunables
 }
 
-/** How a run ended. */
+/** The outcome of one run. */
 export interface ShrinkRun {
-  /** Of the property that was violated; undefined if none was. */
+  /** The fingerprint of the violated invariant, or undefined if the run passed. */
   readonly fingerprint: string | undefined
   readonly traceHash: string
 }
 
-/** What {@link shrink} needs to know. */
+/** Options for {@link shrink}. */
 export interface ShrinkOptions {
-  /** Runs a case from the beginning, with the same seed each time. */
+  /** Runs a candidate from the start, with the same seed every time. */
   readonly run: (candidate: ShrinkCase) => ShrinkRun
-  /** The violation that must be kept. */
+  /** The fingerprint of the violation to preserve. */
   readonly fingerprint: string
-  /** Most runs; default 500. */
+  /** The maximum number of runs. Default: 500. */
   readonly maxRuns?: number
-  /** If given, nodes may be taken away (the last ones first) down to so many. */
+  /** Allows removing nodes, highest index first, down to this number. Default: no nodes are removed. */
   readonly minNodes?: number
-  /** No fault is made shorter than this; default 1000 ms, as in random schedules. */
+  /** The minimum duration of a shortened fault, in milliseconds. Default: 1000, as in random schedules. */
   readonly minDurationMs?: number
 }
 
 /** The smallest failing case that was found. */
-export interface Shrunk extends ShrinkCase {
+export interface ShrinkResult extends ShrinkCase {
   readonly traceHash: string
-  /** How many runs it took. */
+  /** The number of runs used. */
   readonly runs: number
-  /** Whether taking away any single fault makes the failure vanish; false if the runs were used up before that was known. */
+  /** Whether removing any single fault makes the run pass. False if `maxRuns` was reached first. */
   readonly isMinimal: boolean
-  /** Candidates that failed once and not the same way again; they did not count. */
-  readonly unsteady: number
+  /** The number of candidates that were discarded because their failure did not reproduce. */
+  readonly flaky: number
 }
 
 /**
- * Makes a failing run small: first as few faults as possible, then knobs, nodes, simpler and shorter faults, and once more
- * from the beginning as long as that helps. A candidate counts only if it violates the same property twice, with equal traces.
- * @throws RangeError that names the option; Error if the whole case does not fail like that
+ * Minimizes a failing run with delta debugging.
+ *
+ * Removes faults first, then overridden settings and nodes, then simplifies and shortens the remaining faults, and
+ * repeats until nothing changes. A candidate is accepted only if it violates the same invariant twice with identical
+ * traces.
+ *
+ * @throws {RangeError} If an option is invalid.
+ * @throws {Error} If the original case does not reproduce the violation.
+ * @example
+ * const smallest = shrink({ schedule, nodes: 10 }, { run, fingerprint: error.fingerprint })
  */
-export function shrink(failing: ShrinkCase, options: ShrinkOptions): Shrunk {
+export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResult {
   return new Shrinker(failing, options).shrink()
 }
 
@@ -61,47 +68,47 @@ class Shrinker {
   #best: ShrinkCase
   #hash = ''
   #runs = 0
-  #unsteady = 0
+  #flaky = 0
 
   constructor(best: ShrinkCase, options: ShrinkOptions) {
     this.#best = best
     this.#options = options
-    this.#maxRuns = whole(options.maxRuns ?? 500, 2, 'maxRuns')
-    this.#minNodes = options.minNodes === undefined ? undefined : whole(options.minNodes, 0, 'minNodes')
+    this.#maxRuns = integer(options.maxRuns ?? 500, 2, 'maxRuns')
+    this.#minNodes = options.minNodes === undefined ? undefined : integer(options.minNodes, 0, 'minNodes')
     this.#minDurationMs = positive(options.minDurationMs ?? 1000, 'minDurationMs')
   }
 
-  shrink(): Shrunk {
+  shrink(): ShrinkResult {
     if (this.#try(this.#best) !== true) {
-      throw new Error(`the run does not fail twice by ${this.#options.fingerprint}: there is nothing to shrink`)
+      throw new Error(`the run does not fail twice with ${this.#options.fingerprint}: there is nothing to shrink`)
     }
     let isMinimal = this.#faults()
     for (let isSmaller = true; isMinimal && isSmaller; ) {
       const before = this.#best
-      this.#knobs()
+      this.#tunables()
       this.#nodes()
       for (let i = 0; i < this.#best.schedule.length; i++) while (this.#simplify(i) || this.#shorten(i));
       isSmaller = this.#best !== before
       if (isSmaller) isMinimal = this.#faults()
     }
-    return { ...this.#best, traceHash: this.#hash, runs: this.#runs, isMinimal, unsteady: this.#unsteady }
+    return { ...this.#best, traceHash: this.#hash, runs: this.#runs, isMinimal, flaky: this.#flaky }
   }
 
-  /** @returns whether the schedule is now known to be 1-minimal */
+  /** Removes faults. Returns whether the schedule is now known to be 1-minimal. */
   #faults(): boolean {
     const best = this.#best
     if (best.schedule.length > 0 && this.#try({ ...best, schedule: [] }) === true) return true
     return ddmin(best.schedule, (part) => this.#try({ ...best, schedule: part })).isMinimal
   }
 
-  #knobs(): void {
+  #tunables(): void {
     const best = this.#best
-    const turned = Object.entries(best.knobs ?? {})
-    if (turned.length === 0 || this.#try({ ...best, knobs: {} }) === true) return
-    ddmin(turned, (part) => this.#try({ ...best, knobs: Object.fromEntries(part) }))
+    const overrides = Object.entries(best.tunables ?? {})
+    if (overrides.length === 0 || this.#try({ ...best, tunables: {} }) === true) return
+    ddmin(overrides, (part) => this.#try({ ...best, tunables: Object.fromEntries(part) }))
   }
 
-  /** Halves the number of nodes, then takes fewer away at a time. */
+  /** Removes nodes in steps of decreasing size. */
   #nodes(): void {
     const minNodes = this.#minNodes
     if (minNodes === undefined) return
@@ -112,31 +119,31 @@ class Shrinker {
     }
   }
 
-  /** Takes away what a fault waits for, or some of its times. @returns whether one of these still fails */
-  #simplify(place: number): boolean {
-    return simplerFaults(this.#best.schedule[place] as Fault).some((simpler) => this.#tryFault(place, simpler))
+  /** Removes a fault's trigger or reduces its repetitions. Returns whether a simpler variant still fails. */
+  #simplify(index: number): boolean {
+    return simplerFaults(this.#best.schedule[index] as Fault).some((simpler) => this.#tryFault(index, simpler))
   }
 
-  /** Halves one fault's duration. @returns whether it still fails */
-  #shorten(place: number): boolean {
+  /** Halves a fault's duration. Returns whether the run still fails. */
+  #shorten(index: number): boolean {
     const halved = (ms: number): number => Math.min(ms, Math.max(this.#minDurationMs, Math.floor(ms / 2)))
-    const shorter = withDuration(this.#best.schedule[place] as Fault, halved)
-    return shorter !== undefined && this.#tryFault(place, shorter)
+    const shorter = withDuration(this.#best.schedule[index] as Fault, halved)
+    return shorter !== undefined && this.#tryFault(index, shorter)
   }
 
-  #tryFault(place: number, smaller: Fault): boolean {
+  #tryFault(index: number, smaller: Fault): boolean {
     const { schedule } = this.#best
-    return this.#try({ ...this.#best, schedule: schedule.map((fault, i) => (i === place ? smaller : fault)) }) === true
+    return this.#try({ ...this.#best, schedule: schedule.map((fault, i) => (i === index ? smaller : fault)) }) === true
   }
 
-  /** Keeps a candidate that fails. @returns whether it does; undefined if no run is left */
+  /** Adopts the candidate if it fails reproducibly. Returns whether it does, or undefined if no runs are left. */
   #try(candidate: ShrinkCase): boolean | undefined {
     const first = this.#run(candidate)
     if (first?.fingerprint !== this.#options.fingerprint) return first === undefined ? undefined : false
     const second = this.#run(candidate)
     if (second === undefined) return undefined
     if (second.fingerprint !== first.fingerprint || second.traceHash !== first.traceHash) {
-      this.#unsteady++
+      this.#flaky++
       return false
     }
     this.#best = candidate

@@ -1,6 +1,6 @@
 import type { Fault, Repetition } from './fault.ts'
 
-/** A fault with another duration; undefined if it has none, or if it stays the same. */
+/** Returns the fault with a changed duration, or undefined if it has no duration or the duration is unchanged. */
 export function withDuration(fault: Fault, change: (ms: number) => number): Fault | undefined {
   if (!('durationMs' in fault) || fault.durationMs === undefined) return undefined
   const durationMs = change(fault.durationMs)
@@ -8,8 +8,8 @@ export function withDuration(fault: Fault, change: (ms: number) => number): Faul
 }
 
 /**
- * The fault as it would be if it waited for nothing, came only once, fewer times or on time: the simplest first.
- * @returns none if it is as simple as can be
+ * Returns simpler variants of a fault, simplest first: without its trigger, without repetition, with fewer repetitions,
+ * and without jitter.
  */
 export function simplerFaults(fault: Fault): Fault[] {
   const { when, ...atOnce } = fault
@@ -18,7 +18,7 @@ export function simplerFaults(fault: Fault): Fault[] {
   return every === undefined ? simpler : [...simpler, once, ...rarer(every).map((less) => ({ ...fault, every: less }))]
 }
 
-/** Far more than a fault needs that comes often. */
+/** The upper bound tried for an unlimited repetition. */
 const MAX_TIMES = 1024
 
 function rarer(every: Repetition): Repetition[] {
@@ -28,27 +28,27 @@ function rarer(every: Repetition): Repetition[] {
   return jitterMs === undefined ? repetitions : [...repetitions, onTime]
 }
 
-/** A fault in a cluster that has only the nodes below `count`; undefined if nothing is left of it. */
+/** Restricts a fault to the nodes below `count`. Returns undefined if it then affects no node. */
 export function withoutNodesFrom(fault: Fault, count: number): Fault | undefined {
-  const isThere = (node: number): boolean => node < count
+  const exists = (node: number): boolean => node < count
   if ('groups' in fault) {
-    const groups = [fault.groups[0].filter(isThere), fault.groups[1].filter(isThere)] as const
+    const groups = [fault.groups[0].filter(exists), fault.groups[1].filter(exists)] as const
     return groups.some((group) => group.length === 0) ? undefined : { ...fault, groups }
   }
   if ('nodes' in fault) {
-    const nodes = fault.nodes?.filter(isThere)
+    const nodes = fault.nodes?.filter(exists)
     if (nodes === undefined) return fault
     return nodes.length === 0 ? undefined : { ...fault, nodes }
   }
-  return 'from' in fault || 'to' in fault ? withoutEnds(fault, isThere) : fault
+  return 'from' in fault || 'to' in fault ? withoutEnds(fault, exists) : fault
 }
 
 type LinkFault = Extract<Fault, { from?: readonly number[]; to?: readonly number[] }>
 
-/** A list that becomes empty would mean nobody, one that is missing means everybody. */
-function withoutEnds(fault: LinkFault, isThere: (node: number) => boolean): Fault | undefined {
-  const from = fault.from?.filter(isThere)
-  const to = fault.to?.filter(isThere)
+/** An empty list matches no node, whereas an omitted list matches all nodes. */
+function withoutEnds(fault: LinkFault, exists: (node: number) => boolean): Fault | undefined {
+  const from = fault.from?.filter(exists)
+  const to = fault.to?.filter(exists)
   if (from?.length === 0 || to?.length === 0) return undefined
   return { ...fault, ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) }
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { Env } from '../../core/env.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from './apply-schedule.ts'
 import type { FaultSchedule } from './fault.ts'
 
-const restart = (env: Env): SimDiary => new SimDiary(env)
+const restart = (env: Env): ScriptedLayer => new ScriptedLayer(env)
 const ALL = [0, 1, 2, 3, 4, 5, 6, 7]
 
-/** When the mail of each node was held and let go, by its index: [from, to]. */
+/** Returns the times at which each node's messages were held and released. */
 function spans(schedule: FaultSchedule, { seed = 1, nodes = 8 } = {}): Map<number, [number, number]> {
   const sim = new Simulation({ seed, trace: 'full' })
   for (let i = 0; i < nodes; i++) sim.addNode(restart)
@@ -22,7 +22,7 @@ function spans(schedule: FaultSchedule, { seed = 1, nodes = 8 } = {}): Map<numbe
   return found
 }
 
-/** Nodes in the order of their moments. */
+/** Returns the nodes in order of their hold (0) or release (1) times. */
 function order(found: Map<number, [number, number]>, which: 0 | 1): number[] {
   return [...found].sort(([, a], [, b]) => a[which] - b[which]).map(([node]) => node)
 }
@@ -30,7 +30,7 @@ function order(found: Map<number, [number, number]>, which: 0 | 1): number[] {
 describe('a swizzle', () => {
   const fault = { kind: 'swizzle', at: 1000, durationMs: 4000, nodes: ALL } as const
 
-  it('holds node after node in its first half, and lets them go in another order in its second', () => {
+  it('holds nodes in its first half and releases them in a different order in its second', () => {
     const found = spans([fault])
     expect([...found.keys()].sort((a, b) => a - b)).toEqual(ALL)
     for (const [from, to] of found.values()) {
@@ -42,7 +42,7 @@ describe('a swizzle', () => {
     expect(spans([fault], { seed: 2 })).not.toEqual(found)
   })
 
-  it('befalls each node as if it were the only one', () => {
+  it('affects each node independently', () => {
     const found = spans([fault])
     const fewer = spans(
       [
@@ -54,7 +54,7 @@ describe('a swizzle', () => {
     expect(fewer).toEqual(new Map([0, 3].map((node) => [node, found.get(node)])))
   })
 
-  it('without a list takes about half of all nodes, others each time', () => {
+  it('selects a random half of the nodes by default', () => {
     const chosen = (at: number): number[] => {
       const found = spans([{ kind: 'swizzle', at, durationMs: 1000 }], { nodes: 100 })
       return [...found.keys()].sort((a, b) => a - b)

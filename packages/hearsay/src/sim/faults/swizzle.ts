@@ -1,25 +1,25 @@
-import { unit } from '../../base/rng.ts'
+import { randomFloat } from '../../base/rng.ts'
 import type { SimNode } from '../engine/sim-node.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Undo } from '../network/network.ts'
 import type { SwizzleFault } from './fault.ts'
-import { faultDraws } from './fault-draws.ts'
+import { faultRandom } from './fault-random.ts'
 
 /**
- * Holds the mail of node after node, and lets it go in another order (FoundationDB's RandomClogging workload with
- * `swizzle`: moments drawn uniformly, the first from the first half of the time, the second from the second). What
- * befalls a node hangs on its own draws alone.
- * @returns what lets everything go that is still held
+ * Holds and releases the messages of each node at independent random times, like FoundationDB's RandomClogging workload
+ * with `swizzle`. Holds start uniformly in the first half of the duration and end uniformly in the second half.
+ *
+ * @returns A function that releases all remaining holds.
  */
 export function swizzle(sim: Simulation, fault: SwizzleFault): Undo {
   const releases: Undo[] = []
   const halfMs = fault.durationMs / 2
   for (const node of sim.nodes) {
-    const random = faultDraws(sim, fault, node.index)
-    const [chance, held, freed] = [unit(random), unit(random), unit(random)]
-    if (!isSwizzled(node, fault, chance)) continue
+    const random = faultRandom(sim, fault, node.index)
+    const [roll, held, freed] = [randomFloat(random), randomFloat(random), randomFloat(random)]
+    if (!isSwizzled(node, fault, roll)) continue
     sim.at(sim.now + held * halfMs, () => {
-      const release = node.holdMail()
+      const release = node.holdMessages()
       releases.push(release)
       sim.at(sim.now + (1 + freed - held) * halfMs, release)
     })
@@ -29,6 +29,6 @@ export function swizzle(sim: Simulation, fault: SwizzleFault): Undo {
   }
 }
 
-function isSwizzled({ index }: SimNode, { nodes }: SwizzleFault, chance: number): boolean {
-  return nodes === undefined ? chance < 0.5 : nodes.includes(index)
+function isSwizzled({ index }: SimNode, { nodes }: SwizzleFault, roll: number): boolean {
+  return nodes === undefined ? roll < 0.5 : nodes.includes(index)
 }

@@ -1,63 +1,81 @@
 import { atLeast } from '../check.ts'
 import type { Invariant, InvariantKind } from './invariant.ts'
 
-/** `holds` is true whenever it is asked. */
-export function always<S>(name: string, holds: (sim: S) => boolean, everyMs?: number): Invariant<S> {
-  return invariant('always', name, (sim) => (holds(sim) ? undefined : 'it does not hold'), everyMs)
+/**
+ * Creates an invariant that requires `predicate` to be true at every check.
+ *
+ * @param everyMs - The check interval in virtual milliseconds. Default: after every event in which a node emitted
+ *   something.
+ * @example
+ * sim.addInvariant(always('a node is up', ({ nodes }) => nodes.some((node) => node.state === 'up'), 100))
+ */
+export function always<S>(name: string, predicate: (sim: S) => boolean, everyMs?: number): Invariant<S> {
+  return invariant('always', name, (sim) => (predicate(sim) ? undefined : 'the condition is false'), everyMs)
 }
-
-/** `happens` is never true. */
-export function never<S>(name: string, happens: (sim: S) => boolean, everyMs?: number): Invariant<S> {
-  return invariant('never', name, (sim) => (happens(sim) ? 'it happened' : undefined), everyMs)
-}
-
-/** When something must come to hold: by a virtual time, or within so long after the faults are healed. */
-export type Bound = number | { readonly healedAtMs: number; readonly withinMs: number }
 
 /**
- * `holds` is true at least once by a deadline; what held before the healing does not count. It is asked every `everyMs`
- * (default 10 ms), so what holds for a shorter time may go unseen, and what comes to hold late by less may pass. Each
- * simulation that it is added to is judged by itself. A run that ends before the deadline is not judged.
- * @throws RangeError that names the field, for a deadline that never comes
+ * Creates an invariant that requires `predicate` to be false at every check. See {@link always} for `everyMs`.
+ *
+ * @example
+ * sim.addInvariant(never('stream failure', ({ counters }) => counters.streamsFailed > 0))
+ */
+export function never<S>(name: string, predicate: (sim: S) => boolean, everyMs?: number): Invariant<S> {
+  return invariant('never', name, (sim) => (predicate(sim) ? 'the forbidden condition occurred' : undefined), everyMs)
+}
+
+/** A deadline in virtual milliseconds: absolute, or relative to the time at which the faults are healed. */
+export type Deadline = number | { readonly healedAtMs: number; readonly withinMs: number }
+
+/**
+ * Creates an invariant that requires `predicate` to be true at least once by a deadline. Checks before `healedAtMs` do
+ * not count, and a run that ends before the deadline passes. State is kept per simulation.
+ *
+ * @param everyMs - The check interval in virtual milliseconds, which also limits the precision. Default: 10.
+ * @throws {RangeError} If the deadline is negative or not finite.
+ * @example
+ * sim.addInvariant(eventually('all up', ({ nodes }) => nodes.every((node) => node.state === 'up'), 30_000))
  */
 export function eventually<S extends { readonly now: number }>(
   name: string,
-  holds: (sim: S) => boolean,
-  bound: Bound,
+  predicate: (sim: S) => boolean,
+  deadline: Deadline,
   everyMs = 10,
 ): Invariant<S> {
-  const { healedAtMs, withinMs } = typeof bound === 'number' ? { healedAtMs: 0, withinMs: bound } : bound
+  const { healedAtMs, withinMs } = typeof deadline === 'number' ? { healedAtMs: 0, withinMs: deadline } : deadline
   const fromMs = atLeast(healedAtMs, 0, 'healedAtMs')
   const deadlineMs = fromMs + atLeast(withinMs, 0, 'withinMs')
-  const held = new WeakSet<S>()
+  const satisfied = new WeakSet<S>()
   const check = (sim: S): string | undefined => {
-    if (sim.now < fromMs || held.has(sim)) return undefined
-    if (holds(sim)) held.add(sim)
-    else if (sim.now >= deadlineMs) return `it has not come to hold by ${deadlineMs} ms`
+    if (sim.now < fromMs || satisfied.has(sim)) return undefined
+    if (predicate(sim)) satisfied.add(sim)
+    else if (sim.now >= deadlineMs) return `the condition was not met by ${deadlineMs} ms`
     return undefined
   }
   return { name, kind: 'eventually', check, everyMs }
 }
 
 /**
- * `happens` is true at least once in the run: a run that never gets there has not tested what it should, and fails when
- * it is finished (`Simulation.finish`). Each simulation that it is added to is judged by itself.
+ * Creates an invariant that requires `predicate` to be true at least once in the run, to confirm that a scenario was
+ * exercised. It fails in `Simulation.finish()`. State is kept per simulation.
+ *
+ * @example
+ * sim.addInvariant(sometimes('packet loss', ({ counters }) => counters.datagramsLost > 0))
  */
 export function sometimes<S extends object>(
   name: string,
-  happens: (sim: S) => boolean,
+  predicate: (sim: S) => boolean,
   everyMs?: number,
 ): Invariant<S> {
   const happened = new WeakSet<S>()
-  const look = (sim: S): undefined => {
-    if (!happened.has(sim) && happens(sim)) happened.add(sim)
+  const poll = (sim: S): undefined => {
+    if (!happened.has(sim) && predicate(sim)) happened.add(sim)
     return undefined
   }
   const atEnd = (sim: S): string | undefined => {
-    look(sim)
-    return happened.has(sim) ? undefined : 'it has never happened'
+    poll(sim)
+    return happened.has(sim) ? undefined : 'the condition never occurred'
   }
-  return { ...invariant('sometimes', name, look, everyMs), atEnd }
+  return { ...invariant('sometimes', name, poll, everyMs), atEnd }
 }
 
 function invariant<S>(

@@ -1,36 +1,44 @@
-/** What a property demands: its kind is part of a violation's fingerprint. */
+/** The kind of an invariant, which is part of its fingerprint. */
 export type InvariantKind = 'always' | 'never' | 'eventually' | 'sometimes'
 
-/** Something that must hold throughout a run, or by its end. `S` is what it looks at: the simulation. */
+/** A property that must be true throughout a run or by its end. `S` is the simulation type. */
 export interface Invariant<S> {
-  /** Stable: a failing run is recognised by it. */
+  /** A stable name that identifies failing runs. */
   readonly name: string
-  /** Default 'always'. */
+  /** Default: `'always'`. */
   readonly kind?: InvariantKind
-  /** @returns what is wrong, or undefined if all is well; it must not change anything */
+  /**
+   * Returns a description of the violation, or undefined if the check passes. Must have no side effects on the
+   * simulation.
+   */
   check(sim: S): string | undefined
-  /** Likewise at the end of the run (`Simulation.finish`). */
+  /** Like `check`, but called by `Simulation.finish()`. */
   atEnd?(sim: S): string | undefined
-  /** How often it is checked, in virtual ms; without it, after each event in which a node's stack emitted something. */
+  /** The check interval in virtual milliseconds. Default: after every event in which a node emitted something. */
   readonly everyMs?: number
 }
 
-/** What a violation is recognised by, whatever its details: the kind of property and its name. */
+/**
+ * Returns the `kind/name` string that identifies violations of an invariant.
+ *
+ * @example
+ * fingerprintOf({ kind: 'never', name: 'split brain' }) // 'never/split brain'
+ */
 export function fingerprintOf(invariant: { readonly name: string; readonly kind?: InvariantKind }): string {
   return `${invariant.kind ?? 'always'}/${invariant.name}`
 }
 
-/** An invariant did not hold. The seed and the time are all that is needed to see it again. */
+/** Thrown when an invariant is violated. The seed and time identify the violation for a replay. */
 export class InvariantError extends Error {
   override readonly name: string = 'InvariantError'
   /** The invariant's name. */
   readonly invariant: string
-  /** What its check said. */
+  /** The description that the check returned. */
   readonly detail: string
-  /** Virtual milliseconds. */
+  /** The virtual time of the violation, in milliseconds. */
   readonly at: number
   readonly seed: number
-  /** Equal for two violations of the same property. */
+  /** The same for all violations of one invariant. */
   readonly fingerprint: string
 
   constructor(

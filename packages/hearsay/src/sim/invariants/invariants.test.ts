@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { always, eventually, never, sometimes } from './always.ts'
 import { fingerprintOf, type Invariant, InvariantError } from './invariant.ts'
@@ -9,7 +9,7 @@ function ticking(seed = 5): Simulation {
   const sim = new Simulation({ seed })
   sim.addNode(
     (env) =>
-      new SimDiary(env, {
+      new ScriptedLayer(env, {
         onStart: () => env.setTimer(100, 1, 1),
         onTimer: () => {
           env.emit({ type: 'tick' })
@@ -20,7 +20,7 @@ function ticking(seed = 5): Simulation {
   return sim
 }
 
-/** The error that the run ends with, if any. */
+/** Runs the simulation and returns the violation, if any. */
 function failure(sim: Simulation, forMs = 1000): InvariantError | undefined {
   try {
     sim.run(forMs)
@@ -37,7 +37,7 @@ function failureOf(invariant: Invariant<Simulation>): string | undefined {
 }
 
 describe('an invariant', () => {
-  it('that does not hold is reported with its name, the time and the seed', () => {
+  it('reports a violation with its name, time and seed', () => {
     const sim = ticking(77)
     sim.addInvariant({ name: 'calm', check: ({ now }) => (now < 300 ? undefined : `it is ${now}`) })
     const error = failure(sim)
@@ -46,7 +46,7 @@ describe('an invariant', () => {
     expect(error?.message).toBe('calm: it is 300 (at 300 ms, seed 77)')
   })
 
-  it('is checked after each event that emitted something, and after no other', () => {
+  it('is checked only after events that emitted something', () => {
     const times: number[] = []
     const sim = ticking()
     sim.addInvariant({ name: 'seen', check: ({ now }) => void times.push(now) })
@@ -55,7 +55,7 @@ describe('an invariant', () => {
     expect(times).toEqual([100, 200, 300])
   })
 
-  it('is checked at its own times if it has any, from when it was added', () => {
+  it('is checked periodically from when it was added if everyMs is set', () => {
     const times: number[] = []
     const sim = ticking()
     sim.run(7)
@@ -64,12 +64,12 @@ describe('an invariant', () => {
     expect(times).toEqual([47, 87, 127])
   })
 
-  it('cannot be checked more often than time has ticks', () => {
+  it('rejects an interval below one tick', () => {
     for (const everyMs of [0, -1, 0.0001, Number.NaN])
       expect(() => ticking().addInvariant(always('never asked', () => true, everyMs))).toThrow(RangeError)
   })
 
-  it('lets the simulation go on after it was reported', () => {
+  it('lets the simulation continue after a violation', () => {
     const sim = ticking()
     sim.addInvariant(never('late', ({ now }) => now === 200))
     expect(failure(sim)?.at).toBe(200)
@@ -77,7 +77,7 @@ describe('an invariant', () => {
     expect(sim.now).toBe(1200)
   })
 
-  it('changes nothing about the run', () => {
+  it('does not change the run', () => {
     const [bare, watched] = [ticking(), ticking()]
     for (const everyMs of [undefined, 3]) watched.addInvariant(always('watched', () => true, everyMs))
     for (const sim of [bare, watched]) sim.run(1000)
@@ -86,27 +86,29 @@ describe('an invariant', () => {
 })
 
 describe('always and never', () => {
-  it('say what they found', () => {
-    expect(failureOf(always('a', ({ now }) => now < 500))).toBe('a: it does not hold (at 500 ms, seed 5)')
-    expect(failureOf(never('n', ({ now }) => now >= 500, 250))).toBe('n: it happened (at 500 ms, seed 5)')
+  it('describe the violation', () => {
+    expect(failureOf(always('a', ({ now }) => now < 500))).toBe('a: the condition is false (at 500 ms, seed 5)')
+    expect(failureOf(never('n', ({ now }) => now >= 500, 250))).toBe(
+      'n: the forbidden condition occurred (at 500 ms, seed 5)',
+    )
     expect(failureOf(always('a', () => true))).toBeUndefined()
     expect(failureOf(never('n', () => false))).toBeUndefined()
   })
 })
 
 describe('eventually', () => {
-  it('is content once it has held, whatever comes then', () => {
+  it('passes once the condition has been true', () => {
     expect(failureOf(eventually('e', ({ now }) => now === 200, 500))).toBeUndefined()
   })
 
   it('fails at the deadline, and not before', () => {
     expect(failureOf(eventually('e', () => false, 500))).toBe(
-      'e: it has not come to hold by 500 ms (at 500 ms, seed 5)',
+      'e: the condition was not met by 500 ms (at 500 ms, seed 5)',
     )
     expect(failureOf(eventually('e', () => false, 2000))).toBeUndefined()
   })
 
-  it('judges each simulation by itself', () => {
+  it('keeps separate state per simulation', () => {
     const invariant = eventually<Simulation>('e', ({ seed }) => seed === 1, 500)
     const outcomes = [1, 2].map((seed) => {
       const sim = ticking(seed)
@@ -118,7 +120,7 @@ describe('eventually', () => {
 })
 
 describe('eventually after healing', () => {
-  it('needs a deadline that comes', () => {
+  it('requires a finite deadline', () => {
     for (const withinMs of [Number.NaN, Number.POSITIVE_INFINITY, -1]) {
       expect(() => eventually('e', () => true, withinMs)).toThrow('withinMs: ')
       expect(() => eventually('e', () => true, { healedAtMs: 1, withinMs })).toThrow('withinMs: ')
@@ -126,10 +128,10 @@ describe('eventually after healing', () => {
     expect(() => eventually('e', () => true, { healedAtMs: Number.NaN, withinMs: 1 })).toThrow('healedAtMs: ')
   })
 
-  it('does not count what held before', () => {
+  it('ignores the condition before the healing time', () => {
     const bound = { healedAtMs: 300, withinMs: 200 }
     expect(failureOf(eventually('e', ({ now }) => now < 300, bound))).toBe(
-      'e: it has not come to hold by 500 ms (at 500 ms, seed 5)',
+      'e: the condition was not met by 500 ms (at 500 ms, seed 5)',
     )
     expect(failureOf(eventually('e', ({ now }) => now >= 450, bound))).toBeUndefined()
     expect(failureOf(eventually('e', ({ now }) => now > 500, bound))).toContain('by 500 ms')
@@ -149,17 +151,17 @@ describe('sometimes', () => {
     }
   }
 
-  it('is content with one moment, after an emission, at its own times or at the end', () => {
+  it('passes if the condition is true after an event, at a periodic check or at the end', () => {
     expect(finished(({ now }) => now === 300)).toBeUndefined()
     expect(finished(({ now }) => now === 7, 7)).toBeUndefined()
     expect(finished(({ now }) => now === 1000, 300)).toBeUndefined()
   })
 
-  it('fails a run that never got there, when that is finished', () => {
-    expect(finished(({ now }) => now === 301)).toBe('s: it has never happened (at 1000 ms, seed 5)')
+  it('fails in finish() if the condition was never true', () => {
+    expect(finished(({ now }) => now === 301)).toBe('s: the condition never occurred (at 1000 ms, seed 5)')
   })
 
-  it('judges each simulation by itself', () => {
+  it('keeps separate state per simulation', () => {
     const invariant = sometimes<Simulation>('s', ({ seed }) => seed === 1)
     const outcomes = [1, 2].map((seed) => {
       const sim = ticking(seed)
@@ -177,7 +179,7 @@ describe('sometimes', () => {
 })
 
 describe('a fingerprint', () => {
-  it('is the kind and the name, whatever the seed, the time and the detail', () => {
+  it('depends only on the kind and name', () => {
     const prints = [3, 4].map((seed) => {
       const sim = ticking(seed)
       sim.addInvariant(never('late', ({ now }) => now > 100 * seed))
@@ -186,11 +188,11 @@ describe('a fingerprint', () => {
     expect(prints).toEqual(['never/late', 'never/late'])
   })
 
-  it('of an invariant without a kind is that of always', () => {
+  it('defaults to the always kind', () => {
     expect(fingerprintOf({ name: 'x' })).toBe(fingerprintOf(always('x', () => true)))
   })
 
-  it('tells the kinds apart', () => {
+  it('differs between kinds', () => {
     const yes = (): boolean => true
     const kinds = [always('x', yes), never('x', yes), eventually('x', yes, 1), sometimes('x', yes)]
     expect(new Set(kinds.map(fingerprintOf)).size).toBe(4)

@@ -1,35 +1,38 @@
-import { object, positive, whole } from '../check.ts'
+import { object, positive, integer } from '../check.ts'
 
-/** What a node's network interface carries. Bytes on the wire include the headers. */
+/** The outbound capacity of each node's network interface. Sizes include headers. */
 export interface Bandwidth {
-  /** What a node can send. */
+  /** The send rate. */
   readonly bytesPerSecond: number
-  /** Bytes that may wait to be sent; a datagram on top is lost. Default 256 KiB (our choice: a NIC's and its qdisc's). */
+  /**
+   * The size of the send queue, beyond which datagrams are dropped. Default: 256 KiB, a typical NIC and qdisc queue.
+   */
   readonly queueBytes?: number
-  /** Bytes of headers a message; default 28, IPv4 and UDP. */
+  /** The header size per message. Default: 28, for IPv4 and UDP. */
   readonly headerBytes?: number
 }
 
-/** The outgoing interfaces of all nodes: each sends one message after the other, first in, first out. */
+/** The outbound network interfaces of all nodes, each a FIFO queue. */
 export class Interfaces {
   readonly #ticksPerByte: number
   readonly #queueTicks: number
   readonly #headerBytes: number
-  /** By node: the tick at which everything handed to it is sent. */
+  /** For each node, the tick at which its queue becomes empty. */
   readonly #freeAt: number[] = []
 
-  /** @throws RangeError that names the field */
+  /** @throws {RangeError} If a field is invalid. */
   constructor(bandwidth: Bandwidth, field = 'bandwidth') {
     object(bandwidth, field)
     this.#ticksPerByte = 1_000_000 / positive(bandwidth.bytesPerSecond, `${field}.bytesPerSecond`)
-    this.#queueTicks = whole(bandwidth.queueBytes ?? 262_144, 0, `${field}.queueBytes`) * this.#ticksPerByte
-    this.#headerBytes = whole(bandwidth.headerBytes ?? 28, 0, `${field}.headerBytes`)
+    this.#queueTicks = integer(bandwidth.queueBytes ?? 262_144, 0, `${field}.queueBytes`) * this.#ticksPerByte
+    this.#headerBytes = integer(bandwidth.headerBytes ?? 28, 0, `${field}.headerBytes`)
   }
 
   /**
-   * Hands a message to a node's interface.
-   * @param mayDrop whether it is lost if the queue is full; a stream waits instead
-   * @returns ticks until its last byte is sent, or -1 if it is lost
+   * Queues a message on a node's interface.
+   *
+   * @param mayDrop - Whether to drop the message if the queue is full. Streams wait instead.
+   * @returns The ticks until its last byte is sent, or -1 if it was dropped.
    */
   send(node: number, tick: number, size: number, mayDrop: boolean): number {
     const waiting = Math.max(0, (this.#freeAt[node] ?? 0) - tick)

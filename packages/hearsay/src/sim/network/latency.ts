@@ -1,35 +1,37 @@
 import { exp } from '../../base/exponential.ts'
 import { ln } from '../../base/logarithm.ts'
 import { normal } from '../../base/normal.ts'
-import { below, unit } from '../../base/rng.ts'
+import { randomInt, randomFloat } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
-import { atLeast, list, object, positive, shown, whole } from '../check.ts'
+import { atLeast, list, object, positive, formatValue, integer } from '../check.ts'
 
-/** A latency that does not depend on who sends to whom. Plain data. */
+/** A one-way latency distribution in milliseconds that is the same for all links. A number is a constant latency. */
 export type LinkLatency =
   | number
   | { readonly kind: 'uniform'; readonly minMs: number; readonly maxMs: number }
-  /** The usual shape of measured networks: most near the median, a long tail. `sigma` is that of the logarithm. */
+  /** A long-tailed distribution, typical of real networks. `sigma` is the standard deviation of the logarithm. */
   | { readonly kind: 'log-normal'; readonly medianMs: number; readonly sigma: number; readonly maxMs?: number }
-  /** One of these measured values, each as likely as any other. */
+  /** Samples uniformly from measured values. */
   | { readonly kind: 'samples'; readonly samplesMs: readonly number[] }
 
-/** Latencies between zones, such as data centres. */
+/** Latencies between zones, such as data centers. */
 export interface ZoneLatency {
   readonly kind: 'zones'
-  /** The zone of each node, by index; a longer cluster begins the list anew. */
+  /** The zone of each node, by node index. The list repeats for larger clusters. */
   readonly zones: readonly number[]
   /** `between[a][b]` is the latency from zone a to zone b; it need not be symmetric. */
   readonly between: readonly (readonly LinkLatency[])[]
 }
 
-/** How long one way takes, in milliseconds: always the same, or drawn for each message. */
+/**
+ * One-way latency in milliseconds: a constant, a distribution, a zone matrix, or a function of the sender and receiver.
+ */
 export type Latency = LinkLatency | ZoneLatency | ((from: PeerId, to: PeerId) => number)
 
-/** Draws the one-way latency of a message, in milliseconds. */
+/** Samples the one-way latency of a message, in milliseconds. */
 export type LatencySampler = (from: PeerId, to: PeerId, random: () => number) => number
 
-/** @throws RangeError that names the field, for a latency that cannot be */
+/** Creates a sampler for a latency model. Throws a RangeError that names the field if the model is invalid. */
 export function latencySampler(latency: Latency, field = 'latency'): LatencySampler {
   if (typeof latency === 'function') return latency
   if (typeof latency === 'number') return constant(latency, field)
@@ -44,9 +46,7 @@ export function latencySampler(latency: Latency, field = 'latency'): LatencySamp
     case 'zones':
       return zones(latency, field)
     default:
-      throw new RangeError(
-        `${field}.kind: there is no latency of the kind ${shown((latency as { kind?: unknown }).kind)}`,
-      )
+      throw new RangeError(`${field}.kind: unknown latency kind ${formatValue((latency as { kind?: unknown }).kind)}`)
   }
 }
 
@@ -58,39 +58,39 @@ function constant(ms: number, field: string): LatencySampler {
 function uniform(minMs: number, maxMs: number, field: string): LatencySampler {
   atLeast(minMs, 0, `${field}.minMs`)
   atLeast(maxMs, minMs, `${field}.maxMs`)
-  return (_from, _to, random) => minMs + (maxMs - minMs) * unit(random)
+  return (_from, _to, random) => minMs + (maxMs - minMs) * randomFloat(random)
 }
 
 function logNormal(medianMs: number, sigma: number, maxMs: number | undefined, field: string): LatencySampler {
   const mu = ln(positive(medianMs, `${field}.medianMs`))
   atLeast(sigma, 0, `${field}.sigma`)
-  const most = maxMs === undefined ? Number.POSITIVE_INFINITY : atLeast(maxMs, 0, `${field}.maxMs`)
-  return (_from, _to, random) => Math.min(most, exp(mu + sigma * normal(random)))
+  const capMs = maxMs === undefined ? Number.POSITIVE_INFINITY : atLeast(maxMs, 0, `${field}.maxMs`)
+  return (_from, _to, random) => Math.min(capMs, exp(mu + sigma * normal(random)))
 }
 
 function samples(samplesMs: readonly number[], field: string): LatencySampler {
-  if (list(samplesMs, `${field}.samplesMs`).length === 0) throw new RangeError(`${field}.samplesMs: there is no sample`)
+  if (list(samplesMs, `${field}.samplesMs`).length === 0) throw new RangeError(`${field}.samplesMs: must not be empty`)
   const values = Float64Array.from(samplesMs, (ms, i) => atLeast(ms, 0, `${field}.samplesMs[${i}]`))
-  return (_from, _to, random) => values[below(random, values.length)] as number
+  return (_from, _to, random) => values[randomInt(random, values.length)] as number
 }
 
 function zones({ zones: zoneOf, between }: ZoneLatency, field: string): LatencySampler {
-  if (list(zoneOf, `${field}.zones`).length === 0) throw new RangeError(`${field}.zones: there is no zone`)
+  if (list(zoneOf, `${field}.zones`).length === 0) throw new RangeError(`${field}.zones: must not be empty`)
   const samplers = list(between, `${field}.between`).map((row, a) => rowOf(row, `${field}.between[${a}]`))
-  const places = Int32Array.from(zoneOf, (zone, i) => whole(zone, 0, `${field}.zones[${i}]`))
-  for (const a of new Set(places)) {
-    for (const b of new Set(places)) {
-      if (samplers[a]?.[b] === undefined) throw new RangeError(`${field}.between[${a}][${b}]: it is missing`)
+  const nodeZones = Int32Array.from(zoneOf, (zone, i) => integer(zone, 0, `${field}.zones[${i}]`))
+  for (const a of new Set(nodeZones)) {
+    for (const b of new Set(nodeZones)) {
+      if (samplers[a]?.[b] === undefined) throw new RangeError(`${field}.between[${a}][${b}]: missing latency`)
     }
   }
   return (from, to, random) => {
-    const row = samplers[places[from % places.length] as number] as LatencySampler[]
-    const sample = row[places[to % places.length] as number] as LatencySampler
+    const row = samplers[nodeZones[from % nodeZones.length] as number] as LatencySampler[]
+    const sample = row[nodeZones[to % nodeZones.length] as number] as LatencySampler
     return sample(from, to, random)
   }
 }
 
-/** The latencies out of one zone. */
+/** Returns the samplers from one zone to each zone. */
 function rowOf(row: unknown, field: string): LatencySampler[] {
   return list(row, field).map((link, b) => latencySampler(link as LinkLatency, `${field}[${b}]`))
 }

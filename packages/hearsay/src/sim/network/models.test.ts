@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import { Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { SimNode } from '../engine/sim-node.ts'
@@ -23,7 +23,7 @@ function counts(values: readonly number[]): Record<number, number> {
 }
 
 describe('measured latencies', () => {
-  it('are drawn as often as they were measured', () => {
+  it('are sampled with their measured frequencies', () => {
     const drawn = counts(draws({ kind: 'samples', samplesMs: [1, 1, 1, 9] }))
     expect(Object.keys(drawn)).toEqual(['1', '9'])
     expect(Math.abs((drawn[9] as number) / DRAWS - 0.25)).toBeLessThan(0.02)
@@ -40,7 +40,7 @@ describe('latency between zones', () => {
     ],
   }
 
-  it('is that of the two zones, each direction its own', () => {
+  it('depends on both zones and on the direction', () => {
     const one = (from: number, to: number): number => draws(zones, from as PeerId, to as PeerId)[0] as number
     expect([one(0, 0), one(0, 1), one(1, 1), one(2, 3), one(4, 2)]).toEqual([1, 40, 2, 40, 1])
     expect(one(1, 0)).toBeGreaterThanOrEqual(50)
@@ -49,21 +49,21 @@ describe('latency between zones', () => {
 
 describe('loss in bursts', () => {
   const bursts = lossSampler({ kind: 'bursts', goodMs: 900, badMs: 100, goodLoss: 0.01 }, 5)
-  /** The state every ms for 10 minutes: true is bad. */
+  /** The state at every millisecond for 10 minutes; true means bad. */
   const states = Array.from({ length: 600_000 }, (_, ms) => bursts(0, 1, ms * 1000) === 1)
 
-  it('has the long-run share and the mean length that were asked for', () => {
+  it('has the requested share of bad time and mean burst length', () => {
     const bad = states.filter(Boolean).length
     const starts = states.filter((isBad, ms) => isBad && states[ms - 1] === false).length
     expect(Math.abs(bad / states.length - 0.1)).toBeLessThan(0.025)
     expect(Math.abs(bad / starts - 100)).toBeLessThan(25)
   })
 
-  it('loses by the rate of the state', () => {
+  it('uses the loss rate of the current state', () => {
     expect(new Set(states.map((_, ms) => bursts(0, 1, ms * 1000)))).toEqual(new Set([0.01, 1]))
   })
 
-  it('is a matter of the link and the time alone, whoever asks how often', () => {
+  it('depends only on the link and the time', () => {
     const again = lossSampler({ kind: 'bursts', goodMs: 900, badMs: 100, goodLoss: 0.01 }, 5)
     for (const ms of [599_999, 3, 77_000]) expect(again(0, 1, ms * 1000) === 1).toBe(states[ms])
     expect(states.some((isBad, ms) => isBad !== (bursts(1, 0, ms * 1000) === 1))).toBe(true)
@@ -71,7 +71,7 @@ describe('loss in bursts', () => {
 })
 
 describe('reordering', () => {
-  it('holds back the share that was asked for, up to its time, and moves no other draw', () => {
+  it('delays the requested share of datagrams without changing other random values', () => {
     const options: NetworkOptions = { latency: { kind: 'uniform', minMs: 1, maxMs: 9 }, jitterMs: 2, loss: 0.1 }
     const calm = new Network(options, 1)
     const network = new Network({ ...options, reordering: { probability: 0.2, maxMs: 50 } }, 1)
@@ -87,10 +87,10 @@ describe('reordering', () => {
   })
 })
 
-/** What node 1 has read. */
+/** Returns the log of node 1. */
 function read(sim: Simulation): string[] {
   const { layer } = sim.nodes[1] as SimNode
-  return (layer as SimDiary).lines
+  return (layer as ScriptedLayer).lines
 }
 
 describe('bandwidth', () => {
@@ -98,26 +98,26 @@ describe('bandwidth', () => {
 
   function burst(count: number, channel: 'datagram' | 'stream'): Simulation {
     const sim = new Simulation({ seed: 1, network, sizeOf: () => 100 })
-    const send = (env: SimDiary['env']): void => {
+    const send = (env: ScriptedLayer['env']): void => {
       for (let i = 0; i < count; i++) env.send(B, { tag: 99 }, channel)
     }
-    sim.addNode((env) => new SimDiary(env, { onStart: send }))
-    sim.addNode((env) => new SimDiary(env))
+    sim.addNode((env) => new ScriptedLayer(env, { onStart: send }))
+    sim.addNode((env) => new ScriptedLayer(env))
     sim.run(5000)
     return sim
   }
 
-  it('sends one message after the other', () => {
+  it('sends messages one at a time', () => {
     const sim = burst(3, 'datagram')
     expect(read(sim)).toEqual([110, 210, 310].map((ms) => `${ms} message 99 from 0`))
   })
 
-  it('loses datagrams that find the queue full, and no stream', () => {
+  it('drops datagrams but not streams when the queue is full', () => {
     expect(burst(6, 'datagram').counters).toMatchObject({ datagramsDelivered: 3, datagramsLost: 3 })
     expect(read(burst(6, 'stream'))).toHaveLength(6)
   })
 
-  it('of one node is its own', () => {
+  it('is separate for each node', () => {
     const both = new Network(network, 1)
     expect([both.sendingDelay(A, 0, 100, 'datagram'), both.sendingDelay(B, 0, 50, 'datagram')]).toEqual([100, 50])
     expect(both.sendingDelay(A, 40_000, 100, 'datagram')).toBe(160)
@@ -125,9 +125,9 @@ describe('bandwidth', () => {
   })
 })
 
-describe('options of the network', () => {
-  it('that cannot be are refused by the name of the field', () => {
-    const wrong: [string, NetworkOptions][] = [
+describe('network options', () => {
+  it('are rejected by field name when out of range', () => {
+    const invalid: [string, NetworkOptions][] = [
       ['network.latency', { latency: -1 }],
       ['network.latency.maxMs', { latency: { kind: 'uniform', minMs: 2, maxMs: 1 } }],
       ['network.latency.medianMs', { latency: { kind: 'log-normal', medianMs: 0, sigma: 1 } }],
@@ -148,11 +148,11 @@ describe('options of the network', () => {
       ['network.streamTimeoutMs', { streamTimeoutMs: 0 }],
       ['network.receiveBuffer', { receiveBuffer: -1 }],
     ]
-    for (const [field, options] of wrong) expect(() => new Network(options, 1), field).toThrow(`${field}: `)
+    for (const [field, options] of invalid) expect(() => new Network(options, 1), field).toThrow(`${field}: `)
   })
 
-  it('that come from a file may be anything at all, and are refused by the name of the field too', () => {
-    const wrong: [string, Record<string, unknown>][] = [
+  it('are rejected by field name when they have the invalid type', () => {
+    const invalid: [string, Record<string, unknown>][] = [
       ['network.latency', { latency: null }],
       ['network.latency', { latency: '5 ms' }],
       ['network.latency.kind', { latency: {} }],
@@ -172,7 +172,7 @@ describe('options of the network', () => {
       ['network.bandwidth', { bandwidth: 1000 }],
       ['network.receiveBuffer', { receiveBuffer: '9' }],
     ]
-    for (const [field, options] of wrong) {
+    for (const [field, options] of invalid) {
       expect(() => new Network(options as NetworkOptions, 1), JSON.stringify(options)).toThrow(`${field}: `)
     }
   })

@@ -2,14 +2,14 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../base/rng.ts'
 import type { PeerId } from '../../core/env.ts'
-import { KeyedDraws } from './keyed-draws.ts'
+import { KeyedRandom } from './keyed-random.ts'
 import { type Latency, latencySampler } from './latency.ts'
 import { Network, type NetworkOptions, RETRANSMIT_MS } from './network.ts'
 
 const [A, B, C] = [0 as PeerId, 1 as PeerId, 2 as PeerId]
 const DRAWS = 20_000
 
-/** So many latencies, sorted. */
+/** Returns sorted latency samples. */
 function latencies(latency: Latency): number[] {
   const [sample, rng] = [latencySampler(latency), new Rng(1)]
   return Array.from({ length: DRAWS }, () => sample(A, B, () => rng.next())).sort((a, b) => a - b)
@@ -19,7 +19,7 @@ function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 
-/** The delays of datagrams from A to B, one a tick; −1 for a lost one. */
+/** Returns the delays of datagrams from A to B, one per tick, with -1 for a lost one. */
 function delays(network: Network, count = DRAWS): number[] {
   return Array.from({ length: count }, (_, tick) => network.datagramDelay(A, B, tick, 0))
 }
@@ -45,46 +45,46 @@ describe('latency', () => {
     expect(drawn[DRAWS / 4]).toBeCloseTo(3, 1)
   })
 
-  it('is log-normal with its median, the right mean, and never above its bound', () => {
+  it('is log-normal with the right median and mean, and respects its maximum', () => {
     const drawn = latencies({ kind: 'log-normal', medianMs: 10, sigma: 0.5 })
     expect((drawn[DRAWS / 2] as number) / 10).toBeCloseTo(1, 1)
     expect(mean(drawn) / (10 * Math.exp(0.125))).toBeCloseTo(1, 1)
     expect(latencies({ kind: 'log-normal', medianMs: 10, sigma: 0.5, maxMs: 12 }).at(-1)).toBe(12)
   })
 
-  it('may be a function of both ends', () => {
+  it('can be a function of the sender and receiver', () => {
     const network = networkOf({ latency: (from, to) => from * 10 + to })
     expect([network.datagramDelay(B, C, 0, 0), network.datagramDelay(C, B, 0, 0)]).toEqual([12, 21])
   })
 
-  it('cannot be negative or upside down', () => {
-    const wrong: Latency[] = [
+  it('rejects negative values and inverted bounds', () => {
+    const invalid: Latency[] = [
       -1,
       Number.NaN,
       { kind: 'uniform', minMs: 2, maxMs: 1 },
       { kind: 'uniform', minMs: -1, maxMs: 1 },
     ]
-    for (const latency of [...wrong, { kind: 'log-normal', medianMs: 0, sigma: 1 } as const])
+    for (const latency of [...invalid, { kind: 'log-normal', medianMs: 0, sigma: 1 } as const])
       expect(() => latencySampler(latency)).toThrow(RangeError)
     expect(() => networkOf().addLatency(-1)).toThrow(RangeError)
     expect(() => networkOf({ jitterMs: -1 })).toThrow(RangeError)
   })
 
-  it('that a function or a rule makes negative counts as none: it is no loss', () => {
+  it('is clamped to zero if a function or rule makes it negative', () => {
     expect(networkOf({ latency: () => -5 }).datagramDelay(A, B, 0, 0)).toBe(0)
     const network = networkOf()
     network.addRule(() => ({ latencyMs: -50 }))
     expect(network.datagramDelay(A, B, 0, 0)).toBe(0)
   })
 
-  it('has jitter on top', () => {
+  it('includes jitter', () => {
     const drawn = delays(networkOf({ jitterMs: 4 }))
     expect(Math.min(...drawn)).toBeGreaterThanOrEqual(10)
     expect(Math.max(...drawn)).toBeLessThan(14)
     expect(mean(drawn)).toBeCloseTo(12, 1)
   })
 
-  it('grows by what is added, on the links that are meant, until it is undone', () => {
+  it('increases on the selected links until undone', () => {
     const network = networkOf()
     const undo = network.addLatency(5, [A], [B])
     network.addLatency(7)
@@ -95,17 +95,17 @@ describe('latency', () => {
 })
 
 describe('loss', () => {
-  it('has the rate that was asked for', () => {
+  it('has the requested rate', () => {
     for (const loss of [0, 0.1, 0.5, 1]) expect(Math.abs(lossOf(networkOf({ loss })) - loss)).toBeLessThan(0.02)
   })
 
-  it('adds up as independent chances do', () => {
+  it('combines as independent probabilities', () => {
     const network = networkOf({ loss: 0.2 })
     network.addLoss(0.5, [A])
     expect(Math.abs(lossOf(network) - 0.6)).toBeLessThan(0.02)
   })
 
-  it('is a probability', () => {
+  it('must be a probability', () => {
     for (const loss of [-0.1, 1.1, Number.NaN]) {
       expect(() => networkOf({ loss })).toThrow(RangeError)
       expect(() => networkOf({ duplication: loss })).toThrow(RangeError)
@@ -113,7 +113,7 @@ describe('loss', () => {
     }
   })
 
-  it('delays streams by retransmissions, doubled each time, and loses none', () => {
+  it('delays streams with exponential retransmission instead of dropping them', () => {
     const network = networkOf({ loss: 0.5 })
     const drawn = Array.from({ length: DRAWS }, (_, tick) => network.streamDelay(A, B, tick, 0) - 10)
     const steps = [0, 1, 3, 7, 15, 31, 63].map((waits) => waits * RETRANSMIT_MS)
@@ -122,7 +122,7 @@ describe('loss', () => {
     expect(drawn.filter((delay) => delay === RETRANSMIT_MS).length / DRAWS).toBeCloseTo(0.25, 1)
   })
 
-  it('leaves the other draws of a message as they were', () => {
+  it('does not change the other random values of a message', () => {
     const options: NetworkOptions = { latency: { kind: 'uniform', minMs: 1, maxMs: 9 }, jitterMs: 3 }
     const calm = delays(networkOf(options), 2000)
     const rough = delays(networkOf({ ...options, loss: 0.3 }), 2000)
@@ -131,12 +131,12 @@ describe('loss', () => {
 })
 
 describe('corruption', () => {
-  it('befalls its share of the datagrams, on the links it is said of, and moves no other draw', () => {
+  it('affects the requested share on the selected links without changing other random values', () => {
     const network = networkOf({ loss: 0.1, corruption: 0.2 })
     const undo = network.addCorruption(0.5, [A])
     const corrupted = (from: PeerId, to: PeerId, tick: number): boolean => {
       network.datagramDelay(from, to, tick, 0)
-      return network.corruptionDraws('first') !== undefined
+      return network.corruptionRandom('first') !== undefined
     }
     const share = (from: PeerId, to: PeerId): number =>
       Array.from({ length: DRAWS }, (_, tick) => corrupted(from, to, tick)).filter(Boolean).length / DRAWS
@@ -147,17 +147,17 @@ describe('corruption', () => {
     expect(delays(network)).toEqual(delays(networkOf({ loss: 0.1 })))
   })
 
-  it('befalls each copy of a datagram by its own chance', () => {
+  it('is independent for each copy of a datagram', () => {
     const network = networkOf({ corruption: 0.5 })
     const fates = Array.from({ length: DRAWS }, (_, tick) => {
       network.datagramDelay(A, B, tick, 0)
-      return (['first', 'second'] as const).map((copy) => network.corruptionDraws(copy) === undefined)
+      return (['first', 'second'] as const).map((copy) => network.corruptionRandom(copy) === undefined)
     })
     const differing = fates.filter(([first, second]) => first !== second)
     expect(differing.length / DRAWS).toBeCloseTo(0.5, 1)
   })
 
-  it('is a probability', () => {
+  it('must be a probability', () => {
     for (const corruption of [-0.1, 1.1, Number.NaN]) {
       expect(() => networkOf({ corruption })).toThrow(/network\.corruption/)
       expect(() => networkOf().addCorruption(corruption)).toThrow(/corruption/)
@@ -166,7 +166,7 @@ describe('corruption', () => {
 })
 
 describe('duplication', () => {
-  it('has the rate that was asked for, and a latency of its own', () => {
+  it('has the requested rate and an independent latency', () => {
     const network = networkOf({ duplication: 0.25, latency: { kind: 'uniform', minMs: 1, maxMs: 2 } })
     let [twice, alike] = [0, 0]
     for (let tick = 0; tick < DRAWS; tick++) {
@@ -180,7 +180,7 @@ describe('duplication', () => {
   })
 })
 
-describe('cuts', () => {
+describe('partitions', () => {
   const passes = (network: Network): string =>
     [
       [A, B],
@@ -190,12 +190,12 @@ describe('cuts', () => {
       [B, C],
       [C, B],
     ]
-      .map(([from, to]) => (network.isCut(from as PeerId, to as PeerId, 'stream') ? '-' : '+'))
+      .map(([from, to]) => (network.isBlocked(from as PeerId, to as PeerId, 'stream') ? '-' : '+'))
       .join('')
 
-  it('go one way or both ways, and end with their undo', () => {
+  it('can be one-way or two-way, and end when undone', () => {
     const network = networkOf()
-    const undoCut = network.cut([A], [B, C])
+    const undoCut = network.partitionOneWay([A], [B, C])
     expect(passes(network)).toBe('-+-+++')
     expect(network.datagramDelay(A, B, 0, 0)).toBe(-1)
     undoCut()
@@ -206,7 +206,7 @@ describe('cuts', () => {
     expect(network.datagramDelay(A, B, 0, 0)).toBe(10)
   })
 
-  it('end only their own effect, and a second undo does nothing', () => {
+  it('are undone independently and idempotently', () => {
     const network = networkOf()
     const [first, second] = [network.partition([A], [B]), network.partition([A], [B])]
     first()
@@ -214,14 +214,14 @@ describe('cuts', () => {
     expect(passes(network)).toBe('--++++')
     second()
     expect(passes(network)).toBe('++++++')
-    const third = network.cut([A], [B])
+    const third = network.partitionOneWay([A], [B])
     second()
     expect(passes(network)).toBe('-+++++')
     third()
     expect(passes(network)).toBe('++++++')
   })
 
-  it('may be the same rule twice', () => {
+  it('can use the same rule twice', () => {
     const network = networkOf()
     const rule = (): 'drop' => 'drop'
     const undo = network.addRule(rule)
@@ -231,28 +231,28 @@ describe('cuts', () => {
     expect(passes(network)).toBe('------')
   })
 
-  it('all end when the network heals, whose undo is harmless then', () => {
+  it('all end on heal(), after which their undo functions do nothing', () => {
     const network = networkOf({ loss: 0.1 })
-    const undos = [network.cut([A], [B]), network.addLoss(1), network.addLatency(99)]
+    const undos = [network.partitionOneWay([A], [B]), network.addLoss(1), network.addLatency(99)]
     network.heal()
     expect(Math.abs(lossOf(network) - 0.1)).toBeLessThan(0.02)
-    const undo = network.cut([A], [B])
+    const undo = network.partitionOneWay([A], [B])
     for (const old of undos) old()
     expect(passes(network)).toBe('-+++++')
     undo()
   })
 
-  it('may be for datagrams only', () => {
+  it('can affect only datagrams', () => {
     const network = networkOf()
     network.addRule((_from, _to, channel) => (channel === 'datagram' ? 'drop' : 'pass'))
-    expect([network.isCut(A, B, 'datagram'), network.isCut(A, B, 'stream')]).toEqual([true, false])
+    expect([network.isBlocked(A, B, 'datagram'), network.isBlocked(A, B, 'stream')]).toEqual([true, false])
   })
 })
 
-describe('keyed draws', () => {
+describe('keyed random numbers', () => {
   const draw = (seed: number, ...key: [number, number, number, number]): number => {
-    const draws = new KeyedDraws(seed)
-    draws.aim(...key)
+    const draws = new KeyedRandom(seed)
+    draws.select(...key)
     return draws.purpose(0)()
   }
 

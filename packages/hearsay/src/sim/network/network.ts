@@ -1,48 +1,55 @@
-import { deriveSeed, unit } from '../../base/rng.ts'
+import { deriveSeed, randomFloat } from '../../base/rng.ts'
 import type { Channel, PeerId } from '../../core/env.ts'
-import { atLeast, object, positive, probability, whole } from '../check.ts'
+import { atLeast, object, positive, probability, integer } from '../check.ts'
 import { type Bandwidth, Interfaces } from './interfaces.ts'
-import { KeyedDraws } from './keyed-draws.ts'
+import { KeyedRandom } from './keyed-random.ts'
 import { type Latency, type LatencySampler, latencySampler } from './latency.ts'
 import { type Loss, type LossSampler, lossSampler } from './loss.ts'
-import { between, cutRule, type NetworkRule, partitionRule } from './rule.ts'
+import { between, oneWayPartitionRule, type NetworkRule, partitionRule } from './rule.ts'
 
-/** What the network is like when no fault is at work. */
+/** The behavior of the simulated network in the absence of faults. */
 export interface NetworkOptions {
-  /** One way; default uniform 0.5 … 1.5 ms (our choice: one data centre). */
+  /** The one-way latency. Default: uniform from 0.5 to 1.5 ms, as within one data center. */
   readonly latency?: Latency
-  /** Up to so many ms more, drawn uniformly for each message; default 0. What overtakes is reordered. */
+  /** The maximum uniform random delay added to each message, in milliseconds. It can reorder messages. Default: 0. */
   readonly jitterMs?: number
-  /** How surely a datagram is lost; a stream is delayed by a retransmission instead. Default 0. */
+  /** The packet loss model. For streams, a loss causes a retransmission delay. Default: 0. */
   readonly loss?: Loss
   /**
-   * Probability that a bit of a datagram is flipped on the way; default 0. Streams have checksums of their own. Only with
-   * a `wire` there are bits to flip; without one such a datagram is lost.
+   * The probability that one bit of a datagram is flipped. Streams are never corrupted. Without the `wire` option, a
+   * corrupted datagram is lost. Default: 0.
    */
   readonly corruption?: number
-  /** Probability that a datagram arrives twice; default 0. */
+  /** The probability that a datagram arrives twice. Default: 0. */
   readonly duplication?: number
-  /** Some datagrams are held back, so that later ones overtake them; default none. */
+  /** Delays some datagrams so that later ones overtake them. Default: none. */
   readonly reordering?: Reordering
-  /** What a node's interface can send; default without limit. */
+  /** The outbound bandwidth of each node. Default: unlimited. */
   readonly bandwidth?: Bandwidth
-  /** How long a stream may take from its opening to the end of the exchange; default 10 s, memberlist's LAN value. */
+  /** The time limit for a whole stream exchange, in milliseconds. Default: 10000, memberlist's LAN value. */
   readonly streamTimeoutMs?: number
-  /** Datagrams that wait for a paused node; what comes on top is lost. Default 4096 (our choice). */
+  /** The number of datagrams queued for a paused or busy node before further ones are dropped. Default: 4096. */
   readonly receiveBuffer?: number
 }
 
-/** Which datagrams are held back, and for how long. */
+/** The probability and length of the extra delay that reorders datagrams. */
 export interface Reordering {
   readonly probability: number
-  /** Up to so many ms, drawn uniformly. */
+  /** The maximum of the uniform random delay, in milliseconds. */
   readonly maxMs: number
 }
 
-/** Ends the condition that was set by the call that returned it. Calling it again does nothing. */
+/** Reverts the fault that returned this function. Further calls do nothing. */
 export type Undo = () => void
 
-/** The network between the nodes: who reaches whom, how fast, and how surely. */
+/**
+ * The simulated network: reachability, latency and loss between nodes. Available as `sim.network`.
+ *
+ * @example
+ * const undo = sim.network.partition([0, 1], [2, 3, 4])
+ * sim.run(30_000)
+ * undo()
+ */
 export class Network {
   readonly streamTimeoutMs: number
   readonly receiveBuffer: number
@@ -53,7 +60,7 @@ export class Network {
   readonly #duplication: number
   readonly #reordering: Reordering
   readonly #interfaces: Interfaces | undefined
-  #draws: KeyedDraws
+  #random: KeyedRandom
   #loss: LossSampler
   #rules: readonly NetworkRule[] = []
   #heals = 0
@@ -62,8 +69,8 @@ export class Network {
   #corruptionNow = 0
 
   /**
-   * @param seed of the network's draws alone
-   * @throws RangeError that names the field
+   * @param seed - The seed of the network's own random stream.
+   * @throws {RangeError} If an option is invalid.
    */
   constructor(options: NetworkOptions, seed: number) {
     const { latency, jitterMs, corruption, duplication, reordering, bandwidth, streamTimeoutMs, receiveBuffer } = {
@@ -78,83 +85,85 @@ export class Network {
     this.#reordering = checkedReordering(reordering)
     this.#interfaces = bandwidth === undefined ? undefined : new Interfaces(bandwidth, 'network.bandwidth')
     this.streamTimeoutMs = positive(streamTimeoutMs, 'network.streamTimeoutMs')
-    this.receiveBuffer = whole(receiveBuffer, 0, 'network.receiveBuffer')
-    this.#draws = new KeyedDraws(seed)
+    this.receiveBuffer = integer(receiveBuffer, 0, 'network.receiveBuffer')
+    this.#random = new KeyedRandom(seed)
     this.#loss = this.#lossBySeed(seed)
   }
 
-  /** From now on chance comes from another seed; rules and queues stay. */
+  /** Switches the random stream to another seed. Rules and queues are kept. */
   reseed(seed: number): void {
-    this.#draws = new KeyedDraws(seed)
+    this.#random = new KeyedRandom(seed)
     this.#loss = this.#lossBySeed(seed)
   }
 
-  /** Nothing passes between the two groups, in either direction, until it is undone or healed. */
+  /** Blocks all traffic between two groups, in both directions. */
   partition(groupA: readonly number[], groupB: readonly number[]): Undo {
     return this.addRule(partitionRule(groupA, groupB))
   }
 
-  /** Nothing passes from `from` to `to`; the way back stays open. */
-  cut(from: readonly number[], to: readonly number[]): Undo {
-    return this.addRule(cutRule(from, to))
+  /** Blocks traffic from `from` to `to`, but not in the opposite direction. */
+  partitionOneWay(from: readonly number[], to: readonly number[]): Undo {
+    return this.addRule(oneWayPartitionRule(from, to))
   }
 
-  /** More loss on the links from `from` to `to`; without lists, everywhere. */
+  /** Adds a loss probability on the links from `from` to `to`. An omitted list means all nodes. */
   addLoss(loss: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { loss: probability(loss, 'loss') }))
   }
 
-  /** More latency on the links from `from` to `to`; without lists, everywhere. */
+  /** Adds latency on the links from `from` to `to`. An omitted list means all nodes. */
   addLatency(latencyMs: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { latencyMs: atLeast(latencyMs, 0, 'latencyMs') }))
   }
 
-  /** More corruption on the links from `from` to `to`; without lists, everywhere. */
+  /** Adds a corruption probability on the links from `from` to `to`. An omitted list means all nodes. */
   addCorruption(corruption: number, from?: readonly number[], to?: readonly number[]): Undo {
     return this.addRule(between(from, to, { corruption: probability(corruption, 'corruption') }))
   }
 
-  /** Any condition. */
+  /** Adds a custom rule. */
   addRule(rule: NetworkRule): Undo {
-    const own: NetworkRule = (from, to, channel) => rule(from, to, channel) // the same rule may be added twice
+    const own: NetworkRule = (from, to, channel) => rule(from, to, channel) // wrapped, because the same rule may be added twice
     this.#rules = [...this.#rules, own]
     return () => {
       this.#rules = this.#rules.filter((other) => other !== own)
     }
   }
 
-  /** How often it has been healed: a condition that comes and goes is over when this has grown. */
+  /** The number of calls to {@link heal}. Recurring faults stop when it changes. */
   get heals(): number {
     return this.#heals
   }
 
-  /** Takes every condition away: the network is again what its options say. */
+  /** Removes all rules, which restores the behavior given in the options. */
   heal(): void {
     this.#rules = []
     this.#heals++
   }
 
-  /** Whether nothing at all passes from `from` to `to` now. */
-  isCut(from: PeerId, to: PeerId, channel: Channel): boolean {
-    return this.#rules.length > 0 && !this.#ask(from, to, channel, 0)
+  /** Returns whether a rule currently blocks all traffic from `from` to `to`. */
+  isBlocked(from: PeerId, to: PeerId, channel: Channel): boolean {
+    return this.#rules.length > 0 && !this.#applyRules(from, to, channel, 0)
   }
 
   /**
-   * Draws the fate of a datagram. {@link duplicateDelay} may then be asked about the same datagram.
-   * @param place its place among the sender's messages of this tick
-   * @returns ms until it arrives, or -1 if it is lost
+   * Samples the delay of a datagram. {@link duplicateDelay} and {@link corruptionRandom} then refer to the same
+   * datagram.
+   *
+   * @param ordinal - Its position among the sender's messages in this tick.
+   * @returns Milliseconds until it arrives, or -1 if it is lost.
    */
-  datagramDelay(from: PeerId, to: PeerId, tick: number, place: number): number {
-    if (!this.#ask(from, to, 'datagram', tick)) return -1
-    this.#draws.aim(from, to, tick, place)
-    if (this.#lossNow > 0 && unit(this.#draws.purpose(LOSS)) < this.#lossNow) return -1
-    return this.#delay(from, to, LATENCY, JITTER) + this.#heldBackMs()
+  datagramDelay(from: PeerId, to: PeerId, tick: number, ordinal: number): number {
+    if (!this.#applyRules(from, to, 'datagram', tick)) return -1
+    this.#random.select(from, to, tick, ordinal)
+    if (this.#lossNow > 0 && randomFloat(this.#random.purpose(LOSS)) < this.#lossNow) return -1
+    return this.#delay(from, to, LATENCY, JITTER) + this.#reorderingDelay()
   }
 
   /**
-   * How long a message takes through its sender's interface. Call it once for each message that is sent, the lost ones
-   * included: they are lost further on.
-   * @returns ms, or -1 for a datagram that finds the queue full
+   * Queues a message on its sender's interface. Call it once per message, including those that are lost later.
+   *
+   * @returns Milliseconds until it has been sent, or -1 for a datagram that was dropped from a full queue.
    */
   sendingDelay(from: PeerId, tick: number, size: number, channel: Channel): number {
     if (this.#interfaces === undefined) return 0
@@ -163,42 +172,46 @@ export class Network {
   }
 
   /**
-   * Each copy of a datagram has its own chance.
-   * @returns whence to draw which bit of the datagram last asked about is flipped; undefined if none is
+   * Samples whether one copy of the current datagram is corrupted. Each copy is independent.
+   *
+   * @returns A random source that selects the flipped bit, or undefined if the copy is intact.
    */
-  corruptionDraws(copy: 'first' | 'second'): (() => number) | undefined {
+  corruptionRandom(copy: 'first' | 'second'): (() => number) | undefined {
     if (this.#corruptionNow === 0) return undefined
-    const [chance, bit] = copy === 'first' ? FIRST_CORRUPTION : SECOND_CORRUPTION
-    return unit(this.#draws.purpose(chance)) < this.#corruptionNow ? this.#draws.purpose(bit) : undefined
+    const [odds, bit] = copy === 'first' ? FIRST_CORRUPTION : SECOND_CORRUPTION
+    return randomFloat(this.#random.purpose(odds)) < this.#corruptionNow ? this.#random.purpose(bit) : undefined
   }
 
-  /** @returns ms until the second copy of the datagram last asked about arrives, or -1 if there is none */
+  /** Returns the milliseconds until a duplicate of the current datagram arrives, or -1 if there is none. */
   duplicateDelay(from: PeerId, to: PeerId): number {
-    if (this.#duplication === 0 || unit(this.#draws.purpose(DUPLICATION)) >= this.#duplication) return -1
+    if (this.#duplication === 0 || randomFloat(this.#random.purpose(DUPLICATION)) >= this.#duplication) return -1
     return this.#delay(from, to, SECOND_LATENCY, SECOND_JITTER)
   }
 
-  /** @returns ms until a leg of a stream arrives: each loss costs a retransmission time-out, doubled every time */
-  streamDelay(from: PeerId, to: PeerId, tick: number, place: number): number {
-    this.#ask(from, to, 'stream', tick)
-    this.#draws.aim(from, to, tick, place)
-    const loss = this.#draws.purpose(LOSS)
+  /**
+   * Returns the milliseconds until a stream leg arrives. Each loss adds a retransmission timeout, which doubles every
+   * time.
+   */
+  streamDelay(from: PeerId, to: PeerId, tick: number, ordinal: number): number {
+    this.#applyRules(from, to, 'stream', tick)
+    this.#random.select(from, to, tick, ordinal)
+    const loss = this.#random.purpose(LOSS)
     let retransmissionMs = 0
-    for (let wait = RETRANSMIT_MS; wait < this.streamTimeoutMs && unit(loss) < this.#lossNow; wait *= 2) {
+    for (let wait = RETRANSMIT_MS; wait < this.streamTimeoutMs && randomFloat(loss) < this.#lossNow; wait *= 2) {
       retransmissionMs += wait
     }
     return retransmissionMs + this.#delay(from, to, LATENCY, JITTER)
   }
 
   #delay(from: PeerId, to: PeerId, latency: number, jitter: number): number {
-    const ms = Math.max(0, this.#sample(from, to, this.#draws.purpose(latency)) + this.#extraLatencyMs)
-    return this.#jitterMs === 0 ? ms : ms + this.#jitterMs * unit(this.#draws.purpose(jitter))
+    const ms = Math.max(0, this.#sample(from, to, this.#random.purpose(latency)) + this.#extraLatencyMs)
+    return this.#jitterMs === 0 ? ms : ms + this.#jitterMs * randomFloat(this.#random.purpose(jitter))
   }
 
-  #heldBackMs(): number {
-    const { probability: chance, maxMs } = this.#reordering
-    if (chance === 0 || unit(this.#draws.purpose(REORDERING)) >= chance) return 0
-    return maxMs * unit(this.#draws.purpose(REORDERING_DELAY))
+  #reorderingDelay(): number {
+    const { probability: odds, maxMs } = this.#reordering
+    if (odds === 0 || randomFloat(this.#random.purpose(REORDERING)) >= odds) return 0
+    return maxMs * randomFloat(this.#random.purpose(REORDERING_DELAY))
   }
 
   #lossBySeed(seed: number): LossSampler {
@@ -206,10 +219,10 @@ export class Network {
   }
 
   /**
-   * Asks the rules; leaves loss, corruption and extra latency in fields, so that nothing is allocated.
-   * @returns whether it passes
+   * Evaluates the rules and returns whether the message passes. Stores loss, corruption and extra latency in fields to
+   * avoid allocating.
    */
-  #ask(from: PeerId, to: PeerId, channel: Channel, tick: number): boolean {
+  #applyRules(from: PeerId, to: PeerId, channel: Channel, tick: number): boolean {
     this.#lossNow = this.#loss(from, to, tick)
     this.#corruptionNow = this.#corruption
     this.#extraLatencyMs = 0
@@ -225,7 +238,7 @@ export class Network {
   }
 }
 
-/** What {@link NetworkOptions} are where nothing else is said. */
+/** The default {@link NetworkOptions}. */
 export const NETWORK_DEFAULTS: NetworkOptions & Required<Omit<NetworkOptions, 'bandwidth'>> = {
   latency: { kind: 'uniform', minMs: 0.5, maxMs: 1.5 },
   jitterMs: 0,
@@ -237,7 +250,7 @@ export const NETWORK_DEFAULTS: NetworkOptions & Required<Omit<NetworkOptions, 'b
   receiveBuffer: 4096,
 }
 
-/** Linux's smallest retransmission time-out (TCP_RTO_MIN). */
+/** Linux's minimum retransmission timeout (`TCP_RTO_MIN`). */
 export const RETRANSMIT_MS = 200
 
 const TICKS_PER_MS = 1000
@@ -249,13 +262,13 @@ const SECOND_LATENCY = 4
 const SECOND_JITTER = 5
 const REORDERING = 6
 const REORDERING_DELAY = 7
-/** The key of the seed for the states of links. */
+/** The key from which the seed for burst loss is derived. */
 const BURSTS = 8
-/** Whether a copy is corrupted, and where. */
+/** The purposes that decide whether a copy is corrupted, and at which bit. */
 const FIRST_CORRUPTION = [9, 10] as const
 const SECOND_CORRUPTION = [11, 12] as const
 
-/** The probability that at least one of two independent things happens. */
+/** Returns the probability that at least one of two independent events occurs. */
 function either(a: number, b: number): number {
   return 1 - (1 - a) * (1 - b)
 }

@@ -1,49 +1,67 @@
 import { Bitset } from '../../base/bitset.ts'
 import type { Channel, PeerId } from '../../core/env.ts'
 
-/**
- * What a rule says about a message: nothing against it, not at all, or only with this much more loss, latency or
- * corruption.
- */
-export type Verdict =
+/** A rule's decision for a message: pass it, drop it, or add loss, latency or corruption. */
+export type RuleVerdict =
   | 'pass'
   | 'drop'
   | { readonly loss?: number; readonly latencyMs?: number; readonly corruption?: number }
 
 /**
- * One condition of the network. It is asked for every message, in the order in which rules were added: one 'drop' is
- * enough, losses, latencies and corruptions add up. It must be a pure function of its arguments.
+ * A network condition, evaluated for every message in the order in which the rules were added. Any `'drop'` drops the
+ * message; loss, latency and corruption accumulate. It must be a pure function.
  */
-export type NetworkRule = (from: PeerId, to: PeerId, channel: Channel) => Verdict
+export type NetworkRule = (from: PeerId, to: PeerId, channel: Channel) => RuleVerdict
 
-/** Nothing passes between a node of `a` and one of `b`, in either direction. */
+/**
+ * Creates a rule that blocks traffic between groups `a` and `b` in both directions.
+ *
+ * @example
+ * sim.network.addRule(partitionRule([0, 1], [2, 3]))
+ */
 export function partitionRule(a: readonly number[], b: readonly number[]): NetworkRule {
   const inA = setOf(a)
   const inB = setOf(b)
   return (from, to) => ((inA.has(from) && inB.has(to)) || (inB.has(from) && inA.has(to)) ? 'drop' : 'pass')
 }
 
-/** Nothing passes from a node of `from` to one of `to`; the other direction is untouched. */
-export function cutRule(from: readonly number[], to: readonly number[]): NetworkRule {
+/**
+ * Creates a rule that blocks traffic from `from` to `to`, but not in the opposite direction.
+ *
+ * @example
+ * sim.network.addRule(cutRule([0], [1]))
+ */
+export function oneWayPartitionRule(from: readonly number[], to: readonly number[]): NetworkRule {
   return between(from, to, 'drop')
 }
 
-/** Of the nodes of a ring each reaches only the `reach` next on either side; nobody else is touched. */
+/**
+ * Creates a rule that arranges `nodes` in a ring, where each reaches only the nearest `reach` nodes on either side.
+ * Other nodes are not affected.
+ *
+ * @example
+ * sim.network.addRule(ringRule([0, 1, 2, 3, 4], 1))
+ */
 export function ringRule(nodes: readonly number[], reach: number): NetworkRule {
-  const places = new Map(nodes.map((node, place) => [node, place]))
+  const positions = new Map(nodes.map((node, position) => [node, position]))
   return (from, to) => {
-    const [a, b] = [places.get(from), places.get(to)]
+    const [a, b] = [positions.get(from), positions.get(to)]
     if (a === undefined || b === undefined) return 'pass'
     const distance = Math.abs(a - b)
     return Math.min(distance, nodes.length - distance) > reach ? 'drop' : 'pass'
   }
 }
 
-/** `verdict` for messages from a node of `from` to one of `to`; without a list, from or to anybody. */
+/**
+ * Creates a rule that applies `verdict` to traffic from `from` to `to`. An undefined list means all nodes.
+ *
+ * @example
+ * sim.network.addRule(between([0], undefined, { latencyMs: 100 }))
+ */
 export function between(
   from: readonly number[] | undefined,
   to: readonly number[] | undefined,
-  verdict: Verdict,
+  verdict: RuleVerdict,
 ): NetworkRule {
   const senders = from === undefined ? undefined : setOf(from)
   const receivers = to === undefined ? undefined : setOf(to)

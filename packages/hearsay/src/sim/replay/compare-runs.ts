@@ -1,45 +1,49 @@
-import { whole } from '../check.ts'
+import { integer } from '../check.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { TraceEntry } from '../trace/trace-entry.ts'
 import type { TraceMode } from '../trace/recorder.ts'
 
-/** Makes the simulation anew, ready to run: nodes, faults and workload are in it. */
-export type MakeSimulation = (trace: TraceMode) => Simulation
+/** Creates a new simulation with its nodes, faults and workload, ready to run. */
+export type SimulationFactory = (trace: TraceMode) => Simulation
 
-/** Where two runs part. */
+/** The point at which two runs diverge. */
 export interface Difference {
-  /** How many events both had in common. */
+  /** The number of events that the runs have in common. */
   readonly event: number
-  /** What the next event left in the trace of each. */
+  /** The trace entries of the first differing event, in the first run and in the second. */
   readonly first: readonly TraceEntry[]
   readonly second: readonly TraceEntry[]
 }
 
-/** What comes of running twice. */
+/** The result of {@link compareRuns}. */
 export interface Comparison {
   readonly isEqual: boolean
-  /** Of the first run. */
+  /** The trace hash of the first run. */
   readonly traceHash: string
   readonly events: number
-  /** Missing if the runs are equal, or if they do not part when they are run once more. */
+  /** Absent if the runs are equal, or if the divergence did not reproduce. */
   readonly difference?: Difference
 }
 
 const CHECKPOINT_EVENTS = 1024
 
 /**
- * Runs the same simulation twice, to find what is not determined by its seed. The rolling hash of a trace stays
- * different once it is, so the first checkpoint that differs is found by bisection; from the one before it the runs are
- * made again, event by event.
- * @param untilMs to which virtual time both run
- * @param everyEvents between two checkpoints
+ * Runs a simulation twice to detect nondeterminism.
+ *
+ * If the trace hashes differ, bisection finds the first differing checkpoint. Both runs are then repeated from the
+ * previous checkpoint, one event at a time.
+ *
+ * @param untilMs - The virtual time to run to.
+ * @param everyEvents - The number of events between checkpoints. Default: 1024.
+ * @example
+ * const { isEqual, difference } = compareRuns((trace) => createSimulation(trace), 60_000)
  */
 export function compareRuns(
-  make: MakeSimulation,
+  make: SimulationFactory,
   untilMs: number,
   everyEvents: number = CHECKPOINT_EVENTS,
 ): Comparison {
-  const every = whole(everyEvents, 1, 'everyEvents')
+  const every = integer(everyEvents, 1, 'everyEvents')
   const [first, second] = [record(make('hash'), untilMs, every), record(make('hash'), untilMs, every)]
   const { traceHash, events } = first
   if (second.traceHash === traceHash && second.events === events) return { isEqual: true, traceHash, events }
@@ -49,7 +53,7 @@ export function compareRuns(
 }
 
 interface Recording {
-  /** After each checkpoint, in order. */
+  /** The trace hash at each checkpoint. */
   readonly hashes: readonly string[]
   readonly traceHash: string
   readonly events: number
@@ -61,7 +65,7 @@ function record(sim: Simulation, untilMs: number, every: number): Recording {
   return { hashes, traceHash: sim.traceHash, events: sim.counters.events }
 }
 
-/** The place of the first hash that differs, by bisection; the common length if none does. */
+/** Returns the index of the first differing hash, or the common length if none differs. */
 function firstDifferent(first: readonly string[], second: readonly string[]): number {
   let [low, high] = [0, Math.min(first.length, second.length)]
   while (low < high) {

@@ -1,13 +1,18 @@
 import { deriveSeed } from '../../base/rng.ts'
 import { wilsonInterval } from '../../base/wilson.ts'
-import { whole } from '../check.ts'
+import { integer } from '../check.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import { InvariantError } from '../invariants/invariant.ts'
 
-/** A moment of a run: a virtual time, or how many events have happened. */
+/** A point in a run: a virtual time or an event count. */
 export type Moment = { readonly atMs: number } | { readonly event: number }
 
-/** Runs a simulation anew up to a moment. There are no snapshots: the seed and the moment are the snapshot. */
+/**
+ * Creates a simulation and runs it to a given point. Runs are deterministic, so this replaces snapshots.
+ *
+ * @example
+ * const sim = runTo(createSimulation, { atMs: 700 })
+ */
 export function runTo(make: () => Simulation, moment: Moment): Simulation {
   const sim = make()
   if ('atMs' in moment) sim.run(moment.atMs - sim.now)
@@ -15,39 +20,52 @@ export function runTo(make: () => Simulation, moment: Moment): Simulation {
   return sim
 }
 
-/** A run that is the known one up to a moment, and from then on that of another seed. */
+/**
+ * Replays a run to a given point and switches to another seed, so that it continues differently.
+ *
+ * @example
+ * fork(createSimulation, { atMs: 700 }, 2).run(10_000)
+ */
 export function fork(make: () => Simulation, moment: Moment, seed: number): Simulation {
   const sim = runTo(make, moment)
   sim.reseed(seed)
   return sim
 }
 
-/** What {@link failureShare} needs to know. */
+/** Options for {@link failureShare}. */
 export interface ForkOptions {
-  /** Makes the simulation anew, ready to run. */
+  /** Creates a new simulation, ready to run. */
   readonly make: () => Simulation
   readonly moment: Moment
-  /** How many continuations are tried. */
+  /** The number of continuations to run. */
   readonly forks: number
-  /** Of the continuations; default 1. */
+  /** The seed from which the continuations' seeds are derived. Default: 1. */
   readonly seed?: number
-  /** Runs a continuation to its end. @returns whether it fails; an InvariantError is a failure too */
+  /**
+   * Runs a continuation to its end and returns whether it failed. Throwing an `InvariantError` also counts as a
+   * failure.
+   */
   readonly fails: (sim: Simulation) => boolean
 }
 
-/** How likely a failure is, as far as the tries tell. */
+/** An estimated failure probability. */
 export interface Share {
   readonly failures: number
   readonly tries: number
   readonly share: number
-  /** The share lies between `low` and `high` with 95 % confidence. */
+  /** The lower bound of the 95% confidence interval for `share`; `high` is the upper bound. */
   readonly low: number
   readonly high: number
 }
 
-/** How likely a run fails from a moment on: the share of its continuations, each by another seed, that do. */
+/**
+ * Estimates the probability that a run fails after a given point, by forking it with different seeds.
+ *
+ * @example
+ * const { share } = failureShare({ make: createSimulation, moment: { atMs: 700 }, forks: 100, fails })
+ */
 export function failureShare({ make, moment, forks, seed = 1, fails }: ForkOptions): Share {
-  whole(forks, 1, 'forks')
+  integer(forks, 1, 'forks')
   let failures = 0
   for (let i = 0; i < forks; i++) if (isFailing(fork(make, moment, deriveSeed(seed, i)), fails)) failures++
   return shareOf(failures, forks)
@@ -62,9 +80,15 @@ function isFailing(sim: Simulation, fails: (sim: Simulation) => boolean): boolea
   }
 }
 
-/** A share with its interval by Wilson's score. @throws RangeError that names the field */
+/**
+ * Returns a failure rate with its 95% Wilson score interval.
+ *
+ * @throws {RangeError} If the counts are invalid.
+ * @example
+ * shareOf(5, 10) // { failures: 5, tries: 10, share: 0.5, low: 0.236…, high: 0.763… }
+ */
 export function shareOf(failures: number, tries: number): Share {
-  whole(tries, 1, 'tries')
-  if (whole(failures, 0, 'failures') > tries) throw new RangeError(`failures: ${failures} are more than ${tries} tries`)
+  integer(tries, 1, 'tries')
+  if (integer(failures, 0, 'failures') > tries) throw new RangeError(`failures: ${failures} exceeds ${tries} tries`)
   return { failures, tries, share: failures / tries, ...wilsonInterval(failures, tries) }
 }

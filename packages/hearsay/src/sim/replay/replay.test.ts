@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
-import { below } from '../../base/rng.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
+import { randomInt } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from '../faults/apply-schedule.ts'
@@ -11,15 +11,15 @@ import { failureShare, fork, runTo, shareOf } from './fork.ts'
 
 const NODES = 4
 
-/** Nodes that chat by chance; `secret` is asked for what a node must not ask. */
+/** Creates nodes that send random messages. `secret` injects nondeterminism. */
 function chat(trace: TraceMode = 'hash', secret: (env: Env) => number = () => 0): Simulation {
   const sim = new Simulation({ seed: 9, network: { loss: 0.1, jitterMs: 2 }, trace })
-  const next = (env: Env): number => env.setTimer(1 + below(() => env.random(), 20) + secret(env), 1, 0)
-  const make = (env: Env): SimDiary =>
-    new SimDiary(env, {
+  const next = (env: Env): number => env.setTimer(1 + randomInt(() => env.random(), 20) + secret(env), 1, 0)
+  const make = (env: Env): ScriptedLayer =>
+    new ScriptedLayer(env, {
       onStart: next,
       onTimer: () => {
-        env.send(below(() => env.random(), NODES) as PeerId, { tag: 99 }, 'datagram')
+        env.send(randomInt(() => env.random(), NODES) as PeerId, { tag: 99 }, 'datagram')
         next(env)
       },
       onMessage: () => env.emit({ type: `heard ${env.random() % 100}` }),
@@ -29,8 +29,8 @@ function chat(trace: TraceMode = 'hash', secret: (env: Env) => number = () => 0)
   return sim
 }
 
-describe('comparing two runs', () => {
-  it('finds runs of one seed equal', () => {
+describe('compareRuns', () => {
+  it('reports runs with the same seed as equal', () => {
     const comparison = compareRuns((trace) => chat(trace), 2000)
     expect(comparison).toMatchObject({ isEqual: true })
     expect(comparison).not.toHaveProperty('difference')
@@ -39,7 +39,7 @@ describe('comparing two runs', () => {
     expect([comparison.traceHash, comparison.events]).toEqual([once.traceHash, once.counters.events])
   })
 
-  it('finds the first event that differs, however the checkpoints lie', () => {
+  it('finds the first differing event for any checkpoint interval', () => {
     for (const every of [1, 7, 64, 100_000]) {
       let made = 0
       const comparison = compareRuns(
@@ -62,7 +62,7 @@ describe('comparing two runs', () => {
     }
   })
 
-  it('notices that a run has more events than the other', () => {
+  it('detects an extra event in one run', () => {
     let made = 0
     const comparison = compareRuns((trace) => {
       const sim = chat(trace)
@@ -73,7 +73,7 @@ describe('comparing two runs', () => {
     expect(comparison.difference?.second[0]?.kind).toBe('action')
   })
 
-  it('says that it found nothing if the runs do not part again', () => {
+  it('reports no difference if the divergence does not reproduce', () => {
     let made = 0
     const comparison = compareRuns((trace) => chat(trace, () => (++made === 5 ? 3 : 0)), 200)
     expect(comparison.isEqual).toBe(false)
@@ -81,8 +81,8 @@ describe('comparing two runs', () => {
   })
 })
 
-describe('going back in time', () => {
-  it('reaches any moment again, by its time or by its number', () => {
+describe('replaying to a point', () => {
+  it('reaches a point by time or by event count', () => {
     const known = chat()
     known.run(700)
     expect(runTo(chat, { atMs: 700 }).traceHash).toBe(known.traceHash)
@@ -95,7 +95,7 @@ describe('going back in time', () => {
     expect(runTo(warm, { atMs: 700 }).traceHash).toBe(known.traceHash)
   })
 
-  it('forks: the past is the known one, the future that of the other seed', () => {
+  it('forks with the same past and a future that depends on the new seed', () => {
     const past = (sim: Simulation): unknown => sim.trace.filter(({ at }) => at <= 500)
     const [known, ...others] = [undefined, 1, 1, 2].map((seed) => {
       const make = (): Simulation => chat('full')
@@ -109,13 +109,13 @@ describe('going back in time', () => {
   })
 })
 
-describe('the share of failures', () => {
+describe('failureShare', () => {
   const losesSome = (sim: Simulation): boolean => {
     sim.run(10)
     return sim.counters.datagramsLost > 0
   }
 
-  it('is estimated from continuations of one moment', () => {
+  it('estimates the failure rate from forks of one point', () => {
     const options = { make: chat, moment: { atMs: 0 }, forks: 200, fails: losesSome }
     const { share, low, high, tries } = failureShare(options)
     expect(tries).toBe(200)
@@ -125,7 +125,7 @@ describe('the share of failures', () => {
     expect(failureShare({ ...options, seed: 2 }).share).not.toBe(share)
   })
 
-  it('is all or nothing once the die is cast', () => {
+  it('is 0 or 1 once the outcome is determined', () => {
     const make = (): Simulation => {
       const sim = chat()
       sim.addInvariant(never('late crash', ({ nodes, now }) => now > 750 && nodes[3]?.state === 'crashed', 1))
@@ -139,7 +139,7 @@ describe('the share of failures', () => {
     expect(failureShare({ make, moment: { atMs: 400 }, forks: 5, fails }).share).toBe(0)
   })
 
-  it('lets every other error through', () => {
+  it('rethrows other errors', () => {
     const make = (): Simulation => {
       const sim = chat()
       sim.addInvariant(always('fine', () => true))
@@ -152,7 +152,7 @@ describe('the share of failures', () => {
     expect(() => failureShare({ make, moment: { atMs: 1 }, forks: 0, fails })).toThrow('forks: ')
   })
 
-  it('has Wilson’s interval, and is one of tries that there were', () => {
+  it('has a Wilson interval and validates its counts', () => {
     const { low, high, ...rest } = shareOf(5, 10)
     expect([low, high].map((x) => Math.round(x * 1e4))).toEqual([2366, 7634])
     expect(rest).toEqual({ failures: 5, tries: 10, share: 0.5 })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import { SWIM_TAGS } from '../../core/tags.ts'
 import { Simulation } from '../engine/simulation.ts'
@@ -29,12 +29,12 @@ const SCHEDULE: FaultSchedule = [
   { kind: 'crash', at: 100, nodes: [2] },
 ]
 
-/** Node 0 sends a datagram to 1 every 10 ms, and once asks 1 over a stream. */
+/** Node 0 sends node 1 a datagram every 10 ms and one stream ping. */
 function trace(): readonly TraceEntry[] {
   const sim = new Simulation({ seed: 1, network: { latency: 3 }, trace: 'full', sizeOf: () => 9 })
   const next = (env: Env): number => env.setTimer(10, 1, 1)
-  const make = (env: Env): SimDiary =>
-    new SimDiary(env, {
+  const make = (env: Env): ScriptedLayer =>
+    new ScriptedLayer(env, {
       onStart: () => {
         if (env.self === 0) next(env)
         if (env.self === 0) env.send(1 as PeerId, { tag: SWIM_TAGS.streamPing }, 'stream')
@@ -75,33 +75,33 @@ describe('a Chrome trace', () => {
     expect(named('datagram message 99', 'X')[0]).toMatchObject({ tid: 2, ts: 13_000, args: { from: 0 } })
   })
 
-  it('has a flow for both legs of a stream that carry a message, and no flow without an end', () => {
+  it('has a complete flow for the request and the reply of a stream', () => {
     for (const tag of [SWIM_TAGS.streamPing, SWIM_TAGS.streamAck]) expect(named(`message ${tag}`, 'f')).toHaveLength(1)
     const ids = (ph: string): (number | undefined)[] => traceEvents.filter((e) => e.ph === ph).map(({ id }) => id)
     expect(ids('f')).toEqual(ids('s'))
     expect(new Set(ids('s')).size).toBe(ids('s').length)
   })
 
-  it('shows faults, and what they do to nodes, as slices', () => {
+  it('shows faults and node states as slices', () => {
     expect(named('pause', 'b')[0]).toMatchObject({ pid: 2, ts: 40_000, args: SCHEDULE[0] })
     expect(named('pause', 'e')[0]).toMatchObject({ pid: 2, ts: 70_000 })
     expect(named('paused', 'X')).toMatchObject([{ tid: 2, ts: 40_000, dur: 30_000 }])
     expect(named('down', 'X')).toMatchObject([{ tid: 3, ts: 100_000, dur: 100_000 }])
   })
 
-  it('marks timers and what is emitted', () => {
+  it('marks timers and emitted events', () => {
     expect(named('timer 1', 'i')[0]).toMatchObject({ tid: 1, ts: 10_000 })
     expect(named('ticked', 'i')).toHaveLength(20)
   })
 
-  it('is capped, and says how much it leaves out', () => {
+  it('caps the number of entries and reports how many were omitted', () => {
     const { otherData, traceEvents: few } = chrome({ maxEntries: 10 })
     expect(otherData).toEqual({ entries: 10, leftOut: trace().length - 10 })
     expect(few.length).toBeLessThan(60)
     expect(() => chrome({ maxEntries: 0 })).toThrow('maxEntries: ')
   })
 
-  it('may be of a time and of some nodes only, by names of their own', () => {
+  it('supports time ranges, node filters and custom names', () => {
     const part = chrome({ fromMs: 50, toMs: 90, nodes: [2], nodeName: (node) => `n${node}`, schedule: [] }).traceEvents
     expect(part.filter(({ ph }) => ph !== 'M')).toEqual([])
     const some = chrome({ fromMs: 50, toMs: 90, nodes: [1], tagName: (tag) => `t${tag}`, schedule: [] }).traceEvents
@@ -109,7 +109,7 @@ describe('a Chrome trace', () => {
     expect(arrivals).toEqual([70_000, 70_000, 70_000, 73_000, 83_000])
   })
 
-  it('shows a state no longer than it lasts, and one that began before what is shown', () => {
+  it('ends states on time and includes those that started before the range', () => {
     const states = (entries: readonly TraceEntry[], options: ChromeTraceOptions = {}): unknown[] =>
       (JSON.parse(toChromeTrace(entries, options)) as ChromeTrace).traceEvents
         .filter(({ name }) => name === 'paused' || name === 'down')

@@ -1,37 +1,43 @@
-import { atLeast, whole } from '../check.ts'
+import { atLeast, integer } from '../check.ts'
 import type { Fault, FaultSchedule } from '../faults/fault.ts'
 import type { TraceEntry, TraceKind } from './trace-entry.ts'
 
-/** Which part of a trace is written, and how. */
+/** Options for {@link toChromeTrace}. */
 export interface ChromeTraceOptions {
-  /** Faults, each as it really began, become slices of a track of their own. */
+  /** Faults to show on their own track, with their actual start times. */
   readonly schedule?: FaultSchedule
-  /** Most trace entries; the rest is left out and counted. Default 200,000: what viewers still open quickly. */
+  /**
+   * The maximum number of trace entries; the rest are omitted and counted. Default: 200,000, which viewers still open
+   * quickly.
+   */
   readonly maxEntries?: number
-  /** Only from this virtual time… */
+  /** Omits entries before this virtual time. */
   readonly fromMs?: number
-  /** …and up to this one. */
+  /** Omits entries after this virtual time. */
   readonly toMs?: number
-  /** Only what happens at these nodes, or comes from them. */
+  /** Includes only the entries that involve these nodes. */
   readonly nodes?: readonly number[]
-  /** What a track is called; default "node 3". */
+  /** Names a node's track. Default: `node 3`. */
   readonly nodeName?: (node: number) => string
-  /** What a message is called; default "message 7", by its tag. */
+  /** Names a message by its tag. Default: `message 7`. */
   readonly tagName?: (tag: number) => string
 }
 
 /**
- * A trace in Chrome's Trace Event Format, which Perfetto (ui.perfetto.dev) and chrome://tracing show: a node is a track,
- * a message a flow from its sending to its arrival, a fault a slice; what is down or paused is a slice of its node.
+ * Serializes a trace in Chrome's Trace Event Format, for Perfetto (ui.perfetto.dev) or chrome://tracing. Nodes are
+ * tracks and messages are flows. Faults, and the periods in which a node is down or paused, are slices.
+ *
+ * @example
+ * await writeFile('trace.json', toChromeTrace(sim.trace))
  */
 export function toChromeTrace(trace: readonly TraceEntry[], options: ChromeTraceOptions = {}): string {
-  const most = whole(options.maxEntries ?? 200_000, 1, 'maxEntries')
+  const maxEntries = integer(options.maxEntries ?? 200_000, 1, 'maxEntries')
   const fromMs = atLeast(options.fromMs ?? 0, 0, 'fromMs')
   const lastMs = trace.at(-1)?.at ?? 0
   const toMs = Math.min(lastMs, atLeast(options.toMs ?? lastMs, 0, 'toMs'))
   const seen = trace.filter((entry) => entry.at <= toMs && isOfNodes(entry, options.nodes))
   const wanted = seen.filter(({ at }) => at >= fromMs)
-  const written = wanted.slice(0, most)
+  const written = wanted.slice(0, maxEntries)
   const leftOut = wanted.length - written.length
   const writer = new ChromeWriter(options)
   for (const entry of seen) if (entry.at < fromMs) writer.state(entry)
@@ -52,21 +58,21 @@ type ChromeEvent = Readonly<Record<string, unknown>>
 
 const NODES_PROCESS = 1
 const FAULTS_PROCESS = 2
-/** Kinds of entry that begin a state of a node, and those that end one, by the name of the state. */
-const STATES: Readonly<Partial<Record<TraceKind, string>>> = { crash: 'down', pause: 'paused', hold: 'mail held' }
+/** The node state that each entry kind starts (`STATES`) or ends (`STATE_ENDS`). */
+const STATES: Readonly<Partial<Record<TraceKind, string>>> = { crash: 'down', pause: 'paused', hold: 'messages held' }
 const STATE_ENDS: Readonly<Partial<Record<TraceKind, string>>> = {
   start: 'down',
   restart: 'down',
   crash: 'paused',
   resume: 'paused',
-  release: 'mail held',
+  release: 'messages held',
 }
 
 class ChromeWriter {
   readonly #options: ChromeTraceOptions
   readonly #events: ChromeEvent[] = []
   readonly #tracks = new Set<number>()
-  /** When a state of a node began, by node and state. */
+  /** The start of each open state, by node and state. */
   readonly #since = new Map<string, { readonly node: number; readonly state: string; readonly at: number }>()
   #flows = 0
 
@@ -79,11 +85,11 @@ class ChromeWriter {
     if (node >= 0) this.#tracks.add(node)
     if (entry.sentAt !== undefined) this.#message(entry, entry.sentAt)
     else if (kind !== 'timer') this.#mark(entry)
-    else this.#event({ name: `timer ${entry.tag & 255}`, ph: 'i', s: 't', ...this.#place(node, at) })
+    else this.#event({ name: `timer ${entry.tag & 255}`, ph: 'i', s: 't', ...this.#position(node, at) })
     this.state(entry)
   }
 
-  /** Only what the entry means for the state of its node, which may last until what is written. */
+  /** Updates only the node's state, which may extend into the exported range. */
   state({ kind, node, at }: TraceEntry): void {
     const [begins, ends] = [STATES[kind], STATE_ENDS[kind]]
     if (begins !== undefined) this.#since.set(`${node} ${begins}`, { node, state: begins, at })
@@ -97,7 +103,7 @@ class ChromeWriter {
     this.#event({ ...common, ph: 'e', ts: ticks(Math.max(fault.at, end)) })
   }
 
-  /** @param lastMs to which states last that have not ended @returns all events, with the names of the tracks */
+  /** Closes open states at `lastMs` and returns all events, including the track names. */
   finish(lastMs: number): readonly ChromeEvent[] {
     for (const key of [...this.#since.keys()]) this.#endState(key, lastMs)
     const nodeName = this.#options.nodeName ?? ((node) => `node ${node}`)
@@ -110,11 +116,11 @@ class ChromeWriter {
     return [...processes, ...names, ...this.#events]
   }
 
-  /** Two short slices, because a flow goes from slice to slice. */
+  /** Writes two short slices, because a flow must connect slices. */
   #message({ kind, node, peer, tag, size, at }: TraceEntry, sentAt: number): void {
     const name = (this.#options.tagName ?? ((number) => `message ${number}`))(tag)
     const flow = { cat: 'message', name, id: ++this.#flows }
-    const [sent, arrived] = [this.#place(peer, sentAt), this.#place(node, at)]
+    const [sent, arrived] = [this.#position(peer, sentAt), this.#position(node, at)]
     this.#tracks.add(peer)
     this.#event({ name: `send ${name}`, ph: 'X', dur: 1, ...sent, args: { to: node, bytes: size } })
     this.#event({ ...flow, ph: 's', ...sent })
@@ -122,10 +128,10 @@ class ChromeWriter {
     this.#event({ ...flow, ph: 'f', bp: 'e', ...arrived })
   }
 
-  /** Something that has no length. What belongs to no node is seen on all tracks. */
+  /** Writes an instant event. An event without a node spans all tracks. */
   #mark({ kind, node, peer, tag, size, at, event }: TraceEntry): void {
     const args = peer < 0 ? {} : { peer, tag, bytes: size }
-    this.#event({ name: event ?? kind, ph: 'i', s: node < 0 ? 'g' : 't', ...this.#place(node, at), args })
+    this.#event({ name: event ?? kind, ph: 'i', s: node < 0 ? 'g' : 't', ...this.#position(node, at), args })
   }
 
   #endState(key: string, at: number): void {
@@ -134,10 +140,10 @@ class ChromeWriter {
     this.#since.delete(key)
     if (at < (this.#options.fromMs ?? 0)) return
     this.#tracks.add(begun.node)
-    this.#event({ name: begun.state, ph: 'X', dur: ticks(at - begun.at), ...this.#place(begun.node, begun.at) })
+    this.#event({ name: begun.state, ph: 'X', dur: ticks(at - begun.at), ...this.#position(begun.node, begun.at) })
   }
 
-  #place(node: number, at: number): ChromeEvent {
+  #position(node: number, at: number): ChromeEvent {
     return { pid: NODES_PROCESS, tid: trackOf(node), ts: ticks(at) }
   }
 
@@ -146,7 +152,7 @@ class ChromeWriter {
   }
 }
 
-/** Track 0 is for what belongs to no node. */
+/** Track 0 is for entries without a node. */
 function trackOf(node: number): number {
   return node + 1
 }

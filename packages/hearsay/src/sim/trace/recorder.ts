@@ -2,15 +2,15 @@ import type { TraceEntry, TraceKind } from './trace-entry.ts'
 import { TRACE_KINDS } from './trace-entry.ts'
 import { TraceHash } from './trace-hash.ts'
 
-/** How much of a run is written down: nothing, its hash, or every entry as well. */
+/** How much of a run is recorded: nothing, only its hash, or the hash and every entry. */
 export type TraceMode = 'off' | 'hash' | 'full'
 
-/** Numbers of the trace kinds, so that hot paths pass small integers. */
+/** Numeric codes for the trace kinds, so that hot paths pass small integers. */
 export const TRACE: Readonly<Record<TraceKind, number>> = Object.fromEntries(
   TRACE_KINDS.map((kind, number) => [kind, number]),
 ) as Record<TraceKind, number>
 
-/** Writes down what happens. */
+/** Records the trace of a run. */
 export class Recorder {
   readonly entries: TraceEntry[] = []
   readonly #hash = new TraceHash()
@@ -22,15 +22,15 @@ export class Recorder {
     this.#isFull = mode === 'full'
   }
 
-  /** 16 hexadecimal digits over everything recorded so far. */
+  /** The hash of all recorded entries, as 16 hexadecimal digits. */
   get hash(): string {
     return this.#hash.digits
   }
 
   /**
-   * @param tick virtual microseconds
-   * @param kind a number out of {@link TRACE}
-   * @param sentTick of a message that arrives
+   * @param tick - Virtual time in microseconds.
+   * @param kind - A code from {@link TRACE}.
+   * @param sentTick - For an arriving message, when it was sent.
    */
   record(tick: number, kind: number, node: number, peer: number, tag: number, size: number, sentTick = -1): void {
     if (!this.#isOn) return
@@ -50,8 +50,8 @@ export class Recorder {
 
   #addToHash(tick: number, kind: number, node: number, peer: number, tag: number, size: number): void {
     const hash = this.#hash
-    hash.add(tick) // its lower 32 bits
-    hash.add((tick / 0x100000000) ^ (kind << 24) ^ (tag << 8)) // 2^32 µs are 71 minutes: the byte below lasts 12 days
+    hash.add(tick) // the low 32 bits
+    hash.add((tick / 0x100000000) ^ (kind << 24) ^ (tag << 8)) // 2^32 µs is 71 minutes, so the low byte here covers 12 days
     hash.add(node)
     hash.add(peer)
     hash.add(size)

@@ -1,4 +1,4 @@
-/** What can happen in a run; the order is the number that the trace hash takes in. */
+/** All kinds of trace entry. The index is part of the trace hash, so the order must not change. */
 export const TRACE_KINDS = [
   'start',
   'timer',
@@ -22,24 +22,24 @@ export const TRACE_KINDS = [
   'clock',
 ] as const
 
-/** One kind of {@link TraceEntry}. */
+/** The kind of a {@link TraceEntry}. */
 export type TraceKind = (typeof TRACE_KINDS)[number]
 
-/** One thing that happened in a run. */
+/** One recorded event of a run. */
 export interface TraceEntry {
-  /** Virtual milliseconds. */
+  /** Virtual time in milliseconds. */
   readonly at: number
   readonly kind: TraceKind
-  /** Where it happened; -1 for an action of the workload, which has no node. */
+  /** The node, or -1 for a scheduled action. */
   readonly node: number
   /** The other end of a message, or -1. */
   readonly peer: number
   /** The message's tag, or the timer's kind. */
   readonly tag: number
-  /** Bytes of the message. */
+  /** The message size in bytes. */
   readonly size: number
-  /** When it was sent, virtual ms, for a message that arrives. Not part of the hash. */
+  /** For an arriving message, its send time in virtual milliseconds. Not part of the hash. */
   readonly sentAt?: number
-  /** The event's type, for 'emit'. */
+  /** For `emit`, the event type. */
   readonly event?: string
 }

@@ -1,12 +1,12 @@
 /**
- * A rolling 64-bit hash of a run in two 32-bit words, each word mixed in by the round of MurmurHash3 and xxHash32. Two
- * runs with equal hashes went the same way; it is no cryptographic hash.
+ * A rolling, non-cryptographic 64-bit hash of a run, held in two 32-bit words and mixed with rounds based on
+ * MurmurHash3 and xxHash32.
  */
 export class TraceHash {
   #high = 0x811c9dc5 | 0
   #low = 0x2545f491
 
-  /** Takes in one word; only its lower 32 bits count. */
+  /** Adds the low 32 bits of a number. */
   add(word: number): void {
     const high = Math.imul(this.#high ^ word, 0x9e3779b1)
     const low = Math.imul(this.#low + word, 0x85ebca77)
@@ -14,13 +14,13 @@ export class TraceHash {
     this.#low = (low << 13) | (low >>> 19)
   }
 
-  /** Takes in a text, by its UTF-16 units. */
+  /** Adds a string's length and UTF-16 code units. */
   addText(text: string): void {
     this.add(text.length)
     for (let i = 0; i < text.length; i++) this.add(text.charCodeAt(i))
   }
 
-  /** 16 hexadecimal digits. */
+  /** The hash as 16 hexadecimal digits. */
   get digits(): string {
     return hex(finish(this.#high ^ this.#low)) + hex(finish(this.#low + Math.imul(this.#high, 0x2c1b3c6d)))
   }

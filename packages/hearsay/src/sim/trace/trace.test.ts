@@ -29,7 +29,7 @@ function hashOfWords(words: readonly number[]): string {
 }
 
 describe('the trace hash', () => {
-  it('has 16 hexadecimal digits, and may be asked at any time', () => {
+  it('has 16 hexadecimal digits for any input', () => {
     fc.assert(
       fc.property(fc.array(fc.integer()), (words) => {
         expect(hashOfWords(words)).toMatch(/^[0-9a-f]{16}$/)
@@ -50,11 +50,11 @@ describe('the trace hash', () => {
     expect(hashOfWords([1, 2])).not.toBe(hashOfWords([2, 1]))
   })
 
-  it('gives 100,000 short traces 100,000 hashes', () => {
+  it('has no collisions among 100,000 short traces', () => {
     expect(new Set(Array.from({ length: 100_000 }, (_, i) => hashOfWords([i, 0, 0]))).size).toBe(100_000)
   })
 
-  it('keeps texts apart by where they end', () => {
+  it('distinguishes strings by their boundaries', () => {
     const hash = (...texts: readonly string[]): string => {
       const all = new TraceHash()
       for (const text of texts) all.addText(text)
@@ -63,13 +63,13 @@ describe('the trace hash', () => {
     expect(new Set([hash('ab', 'c'), hash('a', 'bc'), hash('abc'), hash('abc', '')]).size).toBe(4)
   })
 
-  it('never changes: recorded runs depend on it', () => {
+  it('is stable, because recorded runs depend on it', () => {
     expect(hashOfWords([1, 2, 3])).toMatchInlineSnapshot(`"fba3518bfd111428"`)
   })
 })
 
 describe('the recorder', () => {
-  it('hashes the same with and without the entries, and every column counts', () => {
+  it('hashes every field, whether or not entries are stored', () => {
     fc.assert(
       fc.property(fc.array(rows, { minLength: 1, maxLength: 10 }), fc.nat(5), (list, column) => {
         expect(hashOf(list, 'full')).toBe(hashOf(list))
@@ -80,15 +80,15 @@ describe('the recorder', () => {
     )
   })
 
-  it('tells times apart that are 71 minutes apart, where 32 bits of microseconds end', () => {
+  it('distinguishes times that differ by 2^32 microseconds', () => {
     expect(hashOf([[5, 1, 1, 1, 1, 1]])).not.toBe(hashOf([[5 + 2 ** 32, 1, 1, 1, 1, 1]]))
   })
 
-  it('keeps nothing if it is off, and no entries unless it is to keep all', () => {
+  it('records nothing when off, and stores entries only in full mode', () => {
     const kept = (['off', 'hash', 'full'] as const).map((mode) => {
       const recorder = new Recorder(mode)
       recorder.record(1500, TRACE.timer, 1, -1, 7, 0)
-      recorder.recordEmit(1500, 1, 'news')
+      recorder.recordEmit(1500, 1, 'update')
       return [recorder.entries.length, recorder.hash === new Recorder('off').hash]
     })
     expect(kept).toEqual([
@@ -98,19 +98,19 @@ describe('the recorder', () => {
     ])
   })
 
-  it('writes milliseconds, the kind’s name and the event’s type', () => {
+  it('stores milliseconds, the kind name and the event type', () => {
     const recorder = new Recorder('full')
     recorder.record(1500, TRACE['datagram-lost'], 1, 2, 7, 90)
-    recorder.recordEmit(2000, 1, 'news')
+    recorder.recordEmit(2000, 1, 'update')
     expect(recorder.entries).toEqual([
       { at: 1.5, kind: 'datagram-lost', node: 1, peer: 2, tag: 7, size: 90 },
-      { at: 2, kind: 'emit', node: 1, peer: -1, tag: 0, size: 0, event: 'news' },
+      { at: 2, kind: 'emit', node: 1, peer: -1, tag: 0, size: 0, event: 'update' },
     ])
   })
 })
 
 describe('JSON lines', () => {
-  it('come back as the entries that they were', () => {
+  it('round-trip trace entries', () => {
     fc.assert(
       fc.property(fc.array(rows), fc.string(), (list, event) => {
         const recorder = new Recorder('full')
@@ -123,7 +123,7 @@ describe('JSON lines', () => {
     )
   })
 
-  it('have their fields in one order, so that two runs can be compared', () => {
+  it('have a fixed field order', () => {
     const entry: TraceEntry = { size: 5, tag: 4, peer: 3, node: 2, kind: 'emit', at: 1, event: 'e' }
     expect(toJsonLines([entry])).toBe('{"at":1,"kind":"emit","node":2,"peer":3,"tag":4,"size":5,"event":"e"}\n')
     expect(toJsonLines([])).toBe('')

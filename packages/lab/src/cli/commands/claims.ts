@@ -1,24 +1,23 @@
 import { Command, Option } from 'commander'
+import { examples, seedNumber } from 'hearsay-agent/internal'
 import { ledgerSections } from '../../experiments/claims/ledger-sections.ts'
 import type { ClaimsOptions } from '../experiments/command-options.ts'
-import { examples } from '../../../../agent/src/cli/help.ts'
-import { seedNumber } from '../../../../agent/src/cli/numbers.ts'
 
-/** `hearsay claims`. */
+/** Creates the `claims` command. */
 export function claimsCommand(): Command {
   const command = new Command('claims')
-    .description('what the notes say from which the project began, and what can be said of it')
-    .addOption(new Option('--section <NAME>', 'only this section').choices(Object.keys(ledgerSections)))
-    .option('--check', 'compute anew what can be computed, and show the figures')
-    .option('--seed <S>', 'for --check: all chance follows from it', seedNumber, 1)
-    .option('--json', 'one JSON object, for programs')
+    .description('print the review of the design notes that the project started from')
+    .addOption(new Option('--section <NAME>', 'print only this section').choices(Object.keys(ledgerSections)))
+    .option('--check', 'recompute the claims that have a check, and print the results')
+    .option('--seed <S>', 'random seed for --check', seedNumber, 1)
+    .option('--json', 'print JSON')
     .action(async (options: ClaimsOptions) => {
       const { printClaims } = await import('../experiments/print-claims.ts')
       printClaims(options)
     })
   return examples(command, [
-    'hearsay claims',
-    'hearsay claims --section A1 --check',
-    'hearsay claims --json | jq .entries[].id',
+    'hearsay-lab claims',
+    'hearsay-lab claims --section A1 --check',
+    'hearsay-lab claims --json | jq .entries[].id',
   ])
 }

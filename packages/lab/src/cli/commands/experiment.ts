@@ -1,53 +1,61 @@
 import { availableParallelism } from 'node:os'
 import { Command } from 'commander'
-import { MAX_THREADS } from '../../sweep/run/threads.ts'
+import { countUpTo, examples, seedNumber, shareAboveZero } from 'hearsay-agent/internal'
+import { MAX_THREADS } from '../../sweep/run/worker-pool.ts'
 import type { ExperimentRunOptions } from '../experiments/command-options.ts'
-import { examples } from '../../../../agent/src/cli/help.ts'
-import { countUpTo, seedNumber, shareAboveZero } from '../../../../agent/src/cli/numbers.ts'
 
 const MAX_RUNS = 1000
 
-/** `hearsay experiment`. The experiments are loaded only when they are needed: they are most of the program. */
+/** Creates the `experiment` command. */
 export function experimentCommand(): Command {
-  const command = new Command('experiment').description('published results, measured again')
+  const command = new Command('experiment').description('reproduce published results')
   command.addCommand(listCommand())
   command.addCommand(runCommand())
   return examples(command, [
-    'hearsay experiment list',
-    'hearsay experiment run infect-and-die',
-    'hearsay experiment run --all --report reports',
+    'hearsay-lab experiment list',
+    'hearsay-lab experiment run infect-and-die',
+    'hearsay-lab experiment run --all --report reports',
   ])
 }
 
 function listCommand(): Command {
   const command = new Command('list')
-    .description('what there is to run, and where it was published')
-    .option('--json', 'one JSON object, for programs')
+    .description('list the experiments')
+    .option('--json', 'print JSON')
     .action(async (options: { readonly json?: boolean }) => {
       const { listExperiments } = await import('../experiments/list-experiments.ts')
       listExperiments(options.json === true)
     })
-  return examples(command, ['hearsay experiment list', 'hearsay experiment list --json | jq .experiments[].id'])
+  return examples(command, ['hearsay-lab experiment list', 'hearsay-lab experiment list --json | jq .experiments[].id'])
 }
 
 function runCommand(): Command {
   const command = new Command('run')
-    .description('measures, and holds every claim against what came out')
-    .argument('[ID...]', 'which experiments')
-    .option('--all', 'every experiment')
-    .option('--runs <N>', 'repeat each one so often, each time with another seed', countUpTo(MAX_RUNS), 1)
-    .option('--seed <S>', 'all chance follows from it', seedNumber, 1)
-    .option('--scale <X>', 'how much of the full size, above 0 to 1; bands are made for 1', shareAboveZero, 1)
-    .option('--workers <N>', `threads (default one a core, here ${availableParallelism()})`, countUpTo(MAX_THREADS))
-    .option('--json', 'one JSON object, for programs')
-    .option('--report <DIR>', 'write a page there that shows what came out')
+    .description('run experiments and check their claims against the measurements')
+    .argument('[ID...]', 'experiment ids')
+    .option('--all', 'run every experiment')
+    .option('--runs <N>', 'repeat each experiment N times with different seeds', countUpTo(MAX_RUNS), 1)
+    .option('--seed <S>', 'random seed', seedNumber, 1)
+    .option(
+      '--scale <X>',
+      'fraction of the full size, above 0 and at most 1; the accepted ranges assume 1',
+      shareAboveZero,
+      1,
+    )
+    .option(
+      '--workers <N>',
+      `worker threads (default: one per core, ${availableParallelism()} here)`,
+      countUpTo(MAX_THREADS),
+    )
+    .option('--json', 'print JSON')
+    .option('--report <DIR>', 'write an HTML report to this directory')
     .action(async (ids: readonly string[], options: ExperimentRunOptions) => {
       const { runExperimentsCommand } = await import('../experiments/run-experiments.ts')
       await runExperimentsCommand(ids, options)
     })
   return examples(command, [
-    'hearsay experiment run infect-and-die',
-    'hearsay experiment run --all --seed 7 --report reports',
-    'hearsay experiment run pull-survival --scale 0.1 --json',
+    'hearsay-lab experiment run infect-and-die',
+    'hearsay-lab experiment run --all --seed 7 --report reports',
+    'hearsay-lab experiment run pull-survival --scale 0.1 --json',
   ])
 }

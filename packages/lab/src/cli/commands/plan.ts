@@ -1,15 +1,24 @@
 import { availableParallelism } from 'node:os'
 import { Command, InvalidArgumentError } from 'commander'
+import {
+  CliError,
+  countUpTo,
+  durationHelp,
+  durationIn,
+  examples,
+  EXIT,
+  Output,
+  outputMode,
+  ProgressBar,
+  seedNumber,
+  untilInterrupted,
+} from 'hearsay-agent/internal'
 import { type Conditions, MAX_NODES, type Targets } from '../../experiments/plan/conditions.ts'
-import type { LiveThrough } from '../../experiments/plan/life-threads.ts'
-import type { Measure } from '../../experiments/plan/search.ts'
-import { MAX_THREADS } from '../../sweep/run/threads.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { examples } from '../../../../agent/src/cli/help.ts'
-import { countUpTo, seedNumber } from '../../../../agent/src/cli/numbers.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
-import { showStatus } from '../../../../agent/src/cli/output/status-line.ts'
-import { untilInterrupted } from '../../../../agent/src/cli/until-interrupted.ts'
+import type { TrialRunner } from '../../experiments/plan/trial-pool.ts'
+import type { MeasureSettings } from '../../experiments/plan/search.ts'
+import { MAX_THREADS } from '../../sweep/run/worker-pool.ts'
+
+const duration = durationIn('ms', { allowZero: true })
 
 interface PlanOptions {
   readonly nodes: number
@@ -27,29 +36,44 @@ interface PlanOptions {
   readonly json?: boolean
 }
 
-/** `hearsay plan`. */
+/** Creates the `plan` command. */
 export function planCommand(): Command {
   const command = new Command('plan')
-    .description('finds settings for a cluster by simulating it with the code that ships')
-    .requiredOption('--nodes <N>', 'how many members', countUpTo(MAX_NODES))
-    .option('--loss <SHARE>', 'of datagrams, 0 to 0.5', number, 0.01)
-    .option('--latency <TIME>', 'one way, such as 1ms', duration, 1)
-    .option('--churn <PER_HOUR>', 'members that leave or die each hour, each replaced by a new one', number, 0)
-    .option('--detect-p99 <TIME>', 'a dead host is known to all within this, such as 5s', duration)
-    .option('--false-deaths <PER_DAY>', 'live members declared dead, per member and day', number)
-    .option('--bytes <PER_SECOND>', 'sent by each member, such as 20k', bytes)
-    .option('--event-p99 <TIME>', 'a user event has reached all within this', duration)
-    .option('--runs <N>', 'clusters that are run for the settings to recommend', countUpTo(1000), 6)
-    .option('--seed <N>', 'of everything random', seedNumber, 1)
-    .option('--workers <N>', `threads (default one a core, here ${availableParallelism()})`, countUpTo(MAX_THREADS))
-    .option('--check <FILE>', 'only measures the settings of this configuration file, and judges them by the targets')
-    .option('--json', 'one JSON object, for programs')
+    .description('find settings that meet the given targets by simulating the cluster')
+    .requiredOption('--nodes <N>', 'number of members', countUpTo(MAX_NODES))
+    .option('--loss <FRACTION>', 'fraction of datagrams lost, 0 to 0.5', number, 0.01)
+    .option('--latency <DURATION>', durationHelp('one-way network latency', 'ms'), duration, 1)
+    .option('--churn <PER_HOUR>', 'members that leave or crash per hour, each replaced by a new member', number, 0)
+    .option(
+      '--detect-p99 <DURATION>',
+      durationHelp('target: p99 time until all members detect a dead host', 'ms'),
+      duration,
+    )
+    .option('--false-deaths <PER_DAY>', 'target: live members declared dead, per member per day', number)
+    .option('--bytes <PER_SECOND>', 'target: bytes sent per member per second, such as 20k', bytes)
+    .option(
+      '--event-p99 <DURATION>',
+      durationHelp('target: p99 time until a user event reaches all members', 'ms'),
+      duration,
+    )
+    .option('--runs <N>', 'number of simulated clusters used to confirm the recommended settings', countUpTo(1000), 6)
+    .option('--seed <N>', 'random seed', seedNumber, 1)
+    .option(
+      '--workers <N>',
+      `worker threads (default: one per core, ${availableParallelism()} here)`,
+      countUpTo(MAX_THREADS),
+    )
+    .option(
+      '--check <FILE>',
+      'instead of searching, measure the settings in this configuration file against the targets',
+    )
+    .option('--json', 'print JSON')
     .action(run)
   return examples(command, [
-    'hearsay plan --nodes 500 --loss 0.01 --detect-p99 5s --bytes 20k > hearsay.yaml',
-    'hearsay plan --nodes 100 --churn 60 --false-deaths 0.1 --detect-p99 10s',
-    'hearsay plan --nodes 500 --event-p99 500ms --json',
-    'hearsay plan --nodes 500 --check hearsay.yaml --detect-p99 5s',
+    'hearsay-lab plan --nodes 500 --loss 0.01 --detect-p99 5s --bytes 20k > hearsay.yaml',
+    'hearsay-lab plan --nodes 100 --churn 60 --false-deaths 0.1 --detect-p99 10s',
+    'hearsay-lab plan --nodes 500 --event-p99 500ms --json',
+    'hearsay-lab plan --nodes 500 --check hearsay.yaml --detect-p99 5s',
   ])
 }
 
@@ -59,40 +83,46 @@ async function run(options: PlanOptions): Promise<void> {
 
 async function planOrCheck(options: PlanOptions, signal: AbortSignal): Promise<void> {
   const output = new Output(outputMode(options.json ?? false))
-  const { lifeThreads } = await import('../../experiments/plan/life-threads.ts')
-  await using threads = lifeThreads(signal, options.workers)
+  const { createTrialPool } = await import('../../experiments/plan/trial-pool.ts')
+  await using pool = createTrialPool(signal, options.workers)
   const { check: file } = options
-  await usage(() =>
-    file === undefined ? search(options, output, threads.ask) : check(options, file, output, threads.ask),
+  await withUsageErrors(() =>
+    file === undefined ? search(options, output, pool.run) : check(options, file, output, pool.run),
   )
 }
 
-async function search(options: PlanOptions, output: Output, live: LiveThrough): Promise<void> {
+async function search(options: PlanOptions, output: Output, runner: TrialRunner): Promise<void> {
   const { measureSettings } = await import('../../experiments/plan/measure-settings.ts')
   const { searchPlan } = await import('../../experiments/plan/search.ts')
   const { planAsConfig } = await import('../../experiments/plan/plan-text.ts')
   const { runs, seed } = options
-  const measure: Measure = (swim, conditions, amount, tell) =>
-    measureSettings({ swim }, conditions, { ...amount, seed, progress: tell }, live)
+  const measure: MeasureSettings = (swim, conditions, budget, onProgress) =>
+    measureSettings({ swim }, conditions, { ...budget, seed, progress: onProgress }, runner)
+  using bar = new ProgressBar()
+  const progress = bar.update.bind(bar)
   const result = await searchPlan(conditionsOf(options), targetsOf(options), { runs, measure, progress })
+  bar[Symbol.dispose]()
   if (output.mode === 'json') output.json({ schema: 1, ...result })
   else output.line(planAsConfig(result).trimEnd())
   if (result.isFeasible) return
   process.exitCode = EXIT.failed
-  process.stderr.write(`hearsay: ${result.contradiction}\n`)
+  process.stderr.write(`hearsay-lab: ${result.conflict}\n`)
 }
 
-async function check(options: PlanOptions, file: string, output: Output, live: LiveThrough): Promise<void> {
+async function check(options: PlanOptions, file: string, output: Output, runner: TrialRunner): Promise<void> {
   const { checkFile } = await import('../plan/check-file.ts')
   const { runs, seed } = options
   const [conditions, targets] = [conditionsOf(options), targetsOf(options)]
-  await checkFile({ file, conditions, targets, runs, seed, progress: (done) => progress(file, done) }, output, live)
+  using bar = new ProgressBar()
+  // The bar must be gone before `checkFile` prints the result.
+  const progress = (fraction: number): void => (fraction < 1 ? bar.update(file, fraction) : bar[Symbol.dispose]())
+  await checkFile({ file, conditions, targets, runs, seed, progress }, output, runner)
 }
 
-/** What is the command line's fault, or a file's, ends as such. */
-async function usage(act: () => Promise<void>): Promise<void> {
+/** Converts invalid options and configuration files to usage errors. */
+async function withUsageErrors(action: () => Promise<void>): Promise<void> {
   try {
-    await act()
+    await action()
   } catch (error) {
     const { code, message } = error as Error & { readonly code?: string }
     if (code === 'ERR_BAD_OPTION' || code === 'ERR_BAD_CONFIG')
@@ -114,24 +144,13 @@ function targetsOf({ detectP99, falseDeaths, bytes: perSecond, eventP99 }: PlanO
   }
 }
 
-function progress(what: string, done: number): void {
-  showStatus(done >= 1 ? '' : `${what}: ${Math.floor(100 * done)} %`)
-}
-
 function number(text: string): number {
   const value = Number(text)
   if (text.trim() !== '' && Number.isFinite(value)) return value
   throw new InvalidArgumentError('It must be a number.')
 }
 
-/** "500ms", "5s", "2m" in ms. */
-function duration(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m)$/.exec(text)
-  if (match === null) throw new InvalidArgumentError('It must be a time, such as 500ms, 5s or 2m.')
-  return Number(match[1]) * { ms: 1, s: 1000, m: 60_000 }[match[2] as 'ms' | 's' | 'm']
-}
-
-/** "20k" and the like. */
+/** Parses a byte count such as `800`, `20k` or `1M`. */
 function bytes(text: string): number {
   const match = /^(\d+(?:\.\d+)?)([kM]?)$/.exec(text)
   if (match === null) throw new InvalidArgumentError('It must be a number of bytes, such as 800, 20k or 1M.')

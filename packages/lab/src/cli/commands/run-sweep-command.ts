@@ -1,5 +1,6 @@
 import { extname, resolve } from 'node:path'
-import { VERSION } from '../../../../agent/src/version.ts'
+import { VERSION } from 'hearsay-agent/internal'
+import { CliError, EXIT, Output, outputMode, ProgressBar, untilInterrupted } from 'hearsay-agent/internal'
 import {
   pointCount,
   QueueBackend,
@@ -8,17 +9,13 @@ import {
   runSweep,
   type RunSweepOptions,
   serveQueue,
-  type Served,
+  type WorkerTotals,
   shardRange,
   SweepError,
   type SweepProgress,
 } from '../../sweep/index.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
-import { ProgressLine } from '../../../../agent/src/cli/output/progress-line.ts'
-import { untilInterrupted } from '../../../../agent/src/cli/until-interrupted.ts'
 
-/** What `hearsay sweep run` is told. */
+/** Options of `hearsay-lab sweep run`. */
 export interface SweepRunOptions {
   readonly out?: string
   readonly workers?: number
@@ -29,12 +26,13 @@ export interface SweepRunOptions {
   readonly json?: boolean
 }
 
-/** What `hearsay sweep worker` is told. */
+/** Options of `hearsay-lab sweep worker`. */
 export interface SweepWorkerOptions {
   readonly queue: string
   readonly name: string
   readonly workers?: number
-  readonly idleSeconds?: number
+  /** In seconds. */
+  readonly idleTimeout?: number
   readonly json?: boolean
 }
 
@@ -42,17 +40,17 @@ export interface SweepWorkerOptions {
 export async function runSweepFile(file: string, options: SweepRunOptions): Promise<void> {
   const started = performance.now()
   const out = options.out ?? `${file.slice(0, file.length - extname(file).length)}.jsonl`
-  const { progress, redone } = await told((signal) => measureAll(file, out, options, signal))
+  const { progress, redone } = await runWithCliErrors((signal) => measureAll(file, out, options, signal))
   const seconds = Number(((performance.now() - started) / 1000).toFixed(3))
   const output = new Output(outputMode(options.json === true))
   const complete = progress.done === progress.points
   if (options.json === true) output.json({ schema: 1, file: out, ...progress, complete, redone, seconds })
   else
     output.rows(
-      ['RESULTS', 'POINTS', 'OF', 'SECONDS'],
+      ['FILE', 'DONE', 'TOTAL', 'SECONDS'],
       [[out, String(progress.done), String(progress.points), String(seconds)]],
     )
-  if (!complete) throw new CliError(EXIT.partial, 'interrupted; the same command goes on where it stopped')
+  if (!complete) throw new CliError(EXIT.partial, 'interrupted; run the same command again to resume')
 }
 
 async function measureAll(
@@ -62,64 +60,77 @@ async function measureAll(
   signal: AbortSignal,
 ): Promise<{ progress: SweepProgress; redone: number }> {
   if (options.queue !== undefined && options.workers !== undefined) {
-    throw new SweepError('--workers', 'is for threads here; with --queue say it to "hearsay sweep worker"')
+    throw new SweepError('--workers', 'cannot be combined with --queue; pass it to "hearsay-lab sweep worker" instead')
   }
   const plan = readSweepFile(file)
   const { shard = 1, shards = 1 } = options.shard ?? {}
   if (resolve(out) === resolve(file)) throw new SweepError('--out', 'would overwrite the sweep itself')
-  using line = new ProgressLine()
-  const place = { url: options.queue ?? '', name: options.name, software: VERSION }
-  const backend = options.queue === undefined ? undefined : await QueueBackend.open(place)
+  using bar = new ProgressBar()
+  const startedAt = performance.now()
+  const queue = { url: options.queue ?? '', name: options.name, version: VERSION }
+  const backend = options.queue === undefined ? undefined : await QueueBackend.open(queue)
   const run: RunSweepOptions = {
     resultFile: out,
     range: shardRange(pointCount(plan), shard, shards),
     fresh: options.fresh === true,
     signal,
-    onProgress: (progress) => line.show(progress),
+    onProgress: (progress) => bar.update(...describeProgress(progress, performance.now() - startedAt)),
     ...(options.workers === undefined ? {} : { workers: options.workers }),
     ...(backend === undefined ? {} : { backend }),
   }
   try {
-    if (backend !== undefined) await warnIfUnserved(backend)
+    if (backend !== undefined) await warnIfNoWorkers(backend)
     return { progress: await runSweep(plan, run), redone: backend?.stalled ?? 0 }
   } finally {
     await backend?.close()
   }
 }
 
-async function warnIfUnserved(backend: QueueBackend): Promise<void> {
-  if ((await backend.countWorkers()) !== 0) return
-  process.stderr.write('hearsay: no worker serves this queue yet; start some with "hearsay sweep worker"\n')
+/** Returns the arguments for {@link ProgressBar.update}. Resumed points do not count toward the rate. */
+export function describeProgress(
+  { done, points, resumed }: SweepProgress,
+  elapsedMs: number,
+): [label: string, fraction: number, secondsLeft?: number] {
+  const label = `${done} of ${points} points`
+  const fraction = points === 0 ? 1 : done / points
+  const rate = (done - resumed) / Math.max(elapsedMs / 1000, 0.001)
+  if (rate <= 0) return [label, fraction]
+  return [`${label}, ${rate.toFixed(rate < 10 ? 1 : 0)}/s`, fraction, (points - done) / rate]
 }
 
-/** Does the work of others until it is ended. @throws CliError */
+async function warnIfNoWorkers(backend: QueueBackend): Promise<void> {
+  if ((await backend.countWorkers()) !== 0) return
+  process.stderr.write('hearsay-lab: this queue has no workers yet; start one with "hearsay-lab sweep worker"\n')
+}
+
+/** Processes jobs from a queue until interrupted or idle. @throws CliError */
 export async function runSweepWorker(options: SweepWorkerOptions): Promise<void> {
   const output = new Output(outputMode(options.json === true))
   const isJson = options.json === true
-  const served = await told((signal) =>
+  const totals = await runWithCliErrors((signal) =>
     serveQueue({
       url: options.queue,
       name: options.name,
-      software: VERSION,
+      version: VERSION,
       signal,
       ...(options.workers === undefined ? {} : { threads: options.workers }),
-      ...(options.idleSeconds === undefined ? {} : { idleMs: options.idleSeconds * 1000 }),
-      onStep: (step) => {
+      ...(options.idleTimeout === undefined ? {} : { idleMs: options.idleTimeout * 1000 }),
+      onEvent: (step) => {
         if (isJson) output.json({ schema: 1, ...step })
-        else if (step.type === 'ready') process.stderr.write('hearsay: waiting for work\n')
+        else if (step.type === 'ready') process.stderr.write('hearsay-lab: waiting for work\n')
       },
     }),
   )
-  tellServed(output, served)
+  printTotals(output, totals)
 }
 
-function tellServed(output: Output, served: Served): void {
-  if (output.mode === 'json') output.json({ schema: 1, type: 'ended', ...served })
-  else output.rows(['JOBS', 'POINTS'], [[String(served.jobs), String(served.points)]])
+function printTotals(output: Output, totals: WorkerTotals): void {
+  if (output.mode === 'json') output.json({ schema: 1, type: 'stopped', ...totals })
+  else output.rows(['JOBS', 'POINTS'], [[String(totals.jobs), String(totals.points)]])
 }
 
-/** Ends in good order at a signal, and says what went wrong as the command line does. */
-async function told<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+/** Runs `run` with a signal that aborts on SIGINT or SIGTERM, and converts its errors to a `CliError`. */
+async function runWithCliErrors<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   try {
     return await untilInterrupted(run)
   } catch (error) {

@@ -1,20 +1,21 @@
-import { nearest } from '../../../../hearsay/src/base/nearest.ts'
+import { CliError, EXIT } from 'hearsay-agent/internal'
+import { nearest } from 'hearsay/internal/base'
 import type { Experiment } from '../../experiments/index.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
 
 /**
- * The experiments that were asked for, each once, in the order of the command line.
- * @throws CliError if nothing was asked for, or something that is not there
+ * Returns the requested experiments in command-line order, without duplicates.
+ *
+ * @throws CliError if no experiment was requested, or an id is unknown.
  */
 export function chooseExperiments(
   all: readonly Experiment[],
   ids: readonly string[],
   wantsAll: boolean,
 ): readonly Experiment[] {
-  if (wantsAll && ids.length > 0) throw new CliError(EXIT.usage, 'give either experiments or --all, not both')
+  if (wantsAll && ids.length > 0) throw new CliError(EXIT.usage, 'specify either experiment ids or --all, not both')
   if (wantsAll) return all
   if (ids.length === 0) {
-    throw new CliError(EXIT.usage, 'say which experiments, or --all: "hearsay experiment list" shows them')
+    throw new CliError(EXIT.usage, 'specify experiment ids or --all; "hearsay-lab experiment list" shows the ids')
   }
   return [...new Set(ids)].map((id) => find(all, id))
 }
@@ -26,8 +27,5 @@ function find(all: readonly Experiment[], id: string): Experiment {
     id,
     all.map((experiment) => experiment.id),
   )
-  throw new CliError(
-    EXIT.usage,
-    `there is no experiment "${id}"${guess === undefined ? '' : `; did you mean "${guess}"?`}`,
-  )
+  throw new CliError(EXIT.usage, `unknown experiment "${id}"${guess === undefined ? '' : `; did you mean "${guess}"?`}`)
 }

@@ -1,4 +1,4 @@
-/** The options of `hearsay experiment run`. */
+/** The options of `hearsay-lab experiment run`. */
 export interface ExperimentRunOptions {
   readonly all?: boolean
   readonly runs: number
@@ -9,7 +9,7 @@ export interface ExperimentRunOptions {
   readonly report?: string
 }
 
-/** The options of `hearsay claims`. */
+/** The options of `hearsay-lab claims`. */
 export interface ClaimsOptions {
   readonly section?: string
   readonly check?: boolean

@@ -1,7 +1,7 @@
+import { Output, outputMode } from 'hearsay-agent/internal'
 import { experiments } from '../../experiments/index.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
 
-/** What there is to run. */
+/** Prints the list of experiments. */
 export function listExperiments(isJson: boolean): void {
   const output = new Output(outputMode(isJson))
   if (isJson) {

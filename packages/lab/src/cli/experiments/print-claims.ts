@@ -1,71 +1,70 @@
 import pc from 'picocolors'
+import { CliError, EXIT, Output, outputMode, terminalSize, wrapText } from 'hearsay-agent/internal'
 import { ledger } from '../../experiments/claims/ledger.ts'
-import type { LedgerEntry, LedgerVerdict, Telling } from '../../experiments/claims/ledger-entry.ts'
+import type { LedgerEntry, LedgerVerdict, CheckResult } from '../../experiments/claims/ledger-entry.ts'
 import { ledgerSections } from '../../experiments/claims/ledger-sections.ts'
-import { numberText } from '../../experiments/number-text.ts'
+import { formatNumber } from '../../experiments/format-number.ts'
 import type { ClaimsOptions } from './command-options.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
-import { terminalSize } from '../../../../agent/src/cli/output/terminal-size.ts'
-import { wrapText } from '../../../../agent/src/cli/output/wrap-text.ts'
 
-/** An entry, and what its run told if it was asked. */
-interface ToldEntry {
+/** A ledger entry, with the result of its check if `--check` was given. */
+interface CheckedEntry {
   readonly entry: LedgerEntry
-  readonly told: Telling | undefined
+  readonly result: CheckResult | undefined
 }
 
-/** `hearsay claims`. @throws CliError if what was computed contradicts the ledger */
+/** Prints the claims ledger. @throws CliError if a check contradicts the recorded verdict */
 export function printClaims({ section, check = false, seed, json = false }: ClaimsOptions): void {
   const chosen = ledger.filter((entry) => section === undefined || entry.section === section)
-  const all = chosen.map((entry) => ({ entry, told: check ? entry.run?.run(seed) : undefined }))
+  const all = chosen.map((entry) => ({ entry, result: check ? entry.run?.run(seed) : undefined }))
   const output = new Output(outputMode(json))
   if (output.mode === 'json') output.json({ schema: 1, sections: ledgerSections, entries: all.map(entryJson) })
   else if (output.mode === 'tsv') output.rows([], all.map(plainRow))
-  else for (const one of all) printForPeople(output, one)
-  const contradicted = all.filter(({ entry, told }) => told !== undefined && told.verdict !== entry.verdict)
+  else for (const checked of all) printHuman(output, checked)
+  const contradicted = all.filter(
+    ({ entry, result: result }) => result !== undefined && result.verdict !== entry.verdict,
+  )
   if (contradicted.length === 0) return
   const ids = contradicted.map(({ entry }) => entry.id).join(', ')
-  throw new CliError(EXIT.failed, `what was computed says otherwise of ${ids}`)
+  throw new CliError(EXIT.failed, `the checks contradict the recorded verdicts of ${ids}`)
 }
 
-function entryJson({ entry, told }: ToldEntry): object {
+function entryJson({ entry, result }: CheckedEntry): object {
   const { run, ...plain } = entry
-  return { ...plain, ...(run === undefined ? {} : { run: { says: run.says, ...told } }) }
+  return { ...plain, ...(run === undefined ? {} : { run: { message: run.description, ...result } }) }
 }
 
-function plainRow({ entry, told }: ToldEntry): string[] {
-  const { id, line, verdict, how, provenance, statement, why } = entry
+function plainRow({ entry, result }: CheckedEntry): string[] {
+  const { id, line, verdict, method, provenance, statement, reason } = entry
   return [
     id,
     String(line),
     verdict,
-    how,
+    method,
     provenance,
     statement,
-    why,
-    ...(told === undefined ? [] : [figures(told).join('; ')]),
+    reason,
+    ...(result === undefined ? [] : [figures(result).join('; ')]),
   ]
 }
 
-function printForPeople(output: Output, { entry, told }: ToldEntry): void {
-  const { id, verdict, how, provenance, statement, why, experiment, run } = entry
-  const basis = verdict === 'unverifiable' ? how : `${how}; ${BASES[provenance]}`
-  output.line(`${pc.bold(id.padEnd(ID_WIDTH))} ${COLOURS[verdict](verdict)}  ${pc.dim(basis)}`)
+function printHuman(output: Output, { entry, result }: CheckedEntry): void {
+  const { id, verdict, method, provenance, statement, reason, experiment, run } = entry
+  const basis = verdict === 'unverifiable' ? method : `${method}; ${BASES[provenance]}`
+  output.line(`${pc.bold(id.padEnd(ID_WIDTH))} ${COLORS[verdict](verdict)}  ${pc.dim(basis)}`)
   for (const line of wrapText(statement, textWidth())) output.line(INDENT + line)
-  for (const line of wrapText(`→ ${why}`, textWidth())) output.line(INDENT + line)
-  if (experiment !== undefined) output.line(INDENT + pc.dim(`hearsay experiment run ${experiment}`))
-  if (told !== undefined) printTelling(output, run?.says ?? '', told)
+  for (const line of wrapText(`→ ${reason}`, textWidth())) output.line(INDENT + line)
+  if (experiment !== undefined) output.line(INDENT + pc.dim(`hearsay-lab experiment run ${experiment}`))
+  if (result !== undefined) printCheck(output, run?.description ?? '', result)
   output.line('')
 }
 
-function printTelling(output: Output, says: string, told: Telling): void {
-  for (const line of wrapText(says, textWidth())) output.line(INDENT + pc.dim(line))
-  for (const figure of figures(told)) output.line(`${INDENT}  ${figure}`)
+function printCheck(output: Output, message: string, result: CheckResult): void {
+  for (const line of wrapText(message, textWidth())) output.line(INDENT + pc.dim(line))
+  for (const figure of figures(result)) output.line(`${INDENT}  ${figure}`)
 }
 
-function figures({ figures: all }: Telling): string[] {
-  return Object.entries(all).map(([name, { value }]) => `${name}: ${numberText(value)}`)
+function figures({ figures: all }: CheckResult): string[] {
+  return Object.entries(all).map(([name, { value }]) => `${name}: ${formatNumber(value)}`)
 }
 
 function textWidth(): number {
@@ -76,13 +75,13 @@ const ID_WIDTH = 8
 const INDENT = '  '
 
 const BASES = {
-  source: 'read in the source',
-  formula: 'by a formula',
+  source: 'from the source',
+  formula: 'from a formula',
   pilot: 'measured',
   memory: 'from memory',
 } as const
 
-const COLOURS: Readonly<Record<LedgerVerdict, (text: string) => string>> = {
+const COLORS: Readonly<Record<LedgerVerdict, (text: string) => string>> = {
   right: pc.green,
   plausible: pc.cyan,
   dubious: pc.yellow,

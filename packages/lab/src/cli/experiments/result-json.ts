@@ -1,6 +1,6 @@
 import type { ExperimentResult, ExperimentRun, JudgedClaim } from '../../experiments/index.ts'
 
-/** A run for programs: plain numbers, each claim with what was measured. */
+/** Returns the `--json` output of a run. */
 export function runJson(run: ExperimentRun, report: string | undefined): object {
   const { seed, scale, runs, seconds, isCancelled } = run
   return {

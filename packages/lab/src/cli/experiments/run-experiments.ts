@@ -1,20 +1,31 @@
 import { mkdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { ExperimentThreads } from '../../experiments/experiment-threads.ts'
-import { type ExperimentRun, experiments, isSound, runExperiments } from '../../experiments/index.ts'
+import {
+  CliError,
+  estimateSecondsLeft,
+  EXIT,
+  Output,
+  outputMode,
+  ProgressBar,
+  untilInterrupted,
+} from 'hearsay-agent/internal'
+import { ExperimentPool } from '../../experiments/experiment-pool.ts'
+import {
+  type ExperimentRun,
+  experiments,
+  allPassed,
+  runExperiments,
+  type RunProgress,
+} from '../../experiments/index.ts'
 import { reportPage } from '../../experiments/report/report-page.ts'
 import type { ExperimentRunOptions } from './command-options.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
 import { writeOutput } from '../sim/files.ts'
-import { untilInterrupted } from '../../../../agent/src/cli/until-interrupted.ts'
 import { chooseExperiments } from './choose-experiments.ts'
-import { ProgressBar } from './progress-bar.ts'
 import { runJson } from './result-json.ts'
 import { printResults } from './result-table.ts'
 
-/** `hearsay experiment run`. @throws CliError if something failed, was cancelled or is not there */
+/** Runs `hearsay-lab experiment run`. @throws CliError if an id is unknown, a claim fails or the run is interrupted */
 export async function runExperimentsCommand(ids: readonly string[], options: ExperimentRunOptions): Promise<void> {
   const chosen = chooseExperiments(experiments, ids, options.all === true)
   const run = await runUntilInterrupted(chosen, options)
@@ -22,9 +33,9 @@ export async function runExperimentsCommand(ids: readonly string[], options: Exp
   try {
     if (options.report !== undefined) report = writeReport(options.report, run)
   } finally {
-    print(run, options, report) // what was measured for minutes is not lost with the page
+    print(run, options, report) // Print the results even if the report could not be written.
   }
-  endAs(run)
+  throwIfUnsuccessful(run)
 }
 
 async function runUntilInterrupted(
@@ -32,28 +43,41 @@ async function runUntilInterrupted(
   { seed, scale, runs, report, workers = availableParallelism() }: ExperimentRunOptions,
 ): Promise<ExperimentRun> {
   using bar = new ProgressBar()
-  const onProgress = bar.show.bind(bar)
+  const onProgress = createProgressListener(bar)
   const threads = Math.min(workers, chosen.length * runs)
   return await untilInterrupted(async (signal) => {
-    if (report !== undefined) makeFolder(report)
+    if (report !== undefined) createDirectory(report)
     const options = { seed, scale, runs, signal, onProgress }
     if (threads === 1) return await runExperiments(chosen, options)
-    await using others = new ExperimentThreads(signal, threads)
-    return await runExperiments(chosen, { ...options, measure: others.measure })
+    await using pool = new ExperimentPool(signal, threads)
+    return await runExperiments(chosen, { ...options, measure: pool.measure })
   })
 }
 
-function makeFolder(folder: string): void {
+/** Returns a listener that shows the progress of the first experiment that is still running. */
+export function createProgressListener(bar: Pick<ProgressBar, 'update'>): (progress: RunProgress) => void {
+  const running = new Map<number, RunProgress>()
+  return (progress) => {
+    if (progress.done < 1) running.set(progress.index, progress)
+    else running.delete(progress.index)
+    const first = running.get(Math.min(...running.keys()))
+    if (first === undefined) return
+    const { experiment, index, count, done, seconds } = first
+    bar.update(`[${index + 1}/${count}] ${experiment.id}`, done, estimateSecondsLeft(done, seconds))
+  }
+}
+
+function createDirectory(folder: string): void {
   try {
     mkdirSync(folder, { recursive: true })
   } catch (error) {
-    throw new CliError(EXIT.usage, `--report ${folder}: no such folder can be made (${String(error)})`, {
+    throw new CliError(EXIT.usage, `--report ${folder}: cannot create the directory (${String(error)})`, {
       cause: error,
     })
   }
 }
 
-/** @returns the page's path @throws CliError that names it */
+/** Writes the HTML report and returns its path. @throws CliError */
 function writeReport(folder: string, run: ExperimentRun): string {
   const at = new Date()
   const path = join(folder, `experiments-${at.toISOString().slice(0, 19).replace(/[-:]/g, '')}.html`)
@@ -67,15 +91,17 @@ function print(run: ExperimentRun, { json = false }: ExperimentRunOptions, repor
   if (json) output.json(runJson(run, report))
   else printResults(output, run)
   for (const result of run.results) {
-    if (result.outcome === 'failed')
-      process.stderr.write(`${result.experiment.id} could not measure: ${result.error}\n`)
+    if (result.outcome === 'failed') process.stderr.write(`${result.experiment.id} failed: ${result.error}\n`)
   }
-  if (run.scale < 1) process.stderr.write(`bands are made for scale 1, this is ${run.scale}: a verdict may be chance\n`)
+  if (run.scale < 1)
+    process.stderr.write(
+      `the accepted ranges assume scale 1; at scale ${run.scale}, verdicts may be due to random variation\n`,
+    )
 }
 
-function endAs(run: ExperimentRun): void {
+function throwIfUnsuccessful(run: ExperimentRun): void {
   if (run.isCancelled) {
     throw new CliError(EXIT.interrupted, `interrupted; finished experiments: ${run.results.length}`)
   }
-  if (!isSound(run)) throw new CliError(EXIT.failed, 'not every claim holds')
+  if (!allPassed(run)) throw new CliError(EXIT.failed, 'at least one claim or experiment failed')
 }

@@ -2,11 +2,11 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { LineSplitter } from './line-splitter.ts'
 
-/** @returns the lines, "…" for each that is too long */
-function split(chunks: readonly Uint8Array[], most = 100): string[] {
+/** Returns the lines, with "…" in place of each overlong line. */
+function split(chunks: readonly Uint8Array[], maxLength = 100): string[] {
   const lines: string[] = []
   const splitter = new LineSplitter(
-    most,
+    maxLength,
     (line) => lines.push(line),
     () => lines.push('…'),
   )
@@ -15,8 +15,8 @@ function split(chunks: readonly Uint8Array[], most = 100): string[] {
   return lines
 }
 
-describe('lines', () => {
-  it('are the same however the stream is cut, also within a character', () => {
+describe('LineSplitter', () => {
+  it('returns the same lines for any chunking, even inside a multi-byte character', () => {
     const text = '{"a":"ü"}\n\n{"b":"✓"}\n{"c":3}'
     fc.assert(
       fc.property(fc.array(fc.nat(Buffer.byteLength(text)), { maxLength: 8 }), (cuts) => {
@@ -28,7 +28,7 @@ describe('lines', () => {
     )
   })
 
-  it('that are too long are left out and told of, and the next one is read', () => {
+  it('drops and reports an overlong line, then reads the next one', () => {
     const chunks = ['short\n', 'x'.repeat(60), 'x'.repeat(60), 'x'.repeat(60), '\nnext\n'].map((text) =>
       Buffer.from(text),
     )

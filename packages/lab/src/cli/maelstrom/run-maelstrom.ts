@@ -1,37 +1,38 @@
-import type { LagEvent } from '../../../../hearsay/src/core/event.ts'
+import { CliError, EXIT } from 'hearsay-agent/internal'
+import { TimerDriver } from 'hearsay/internal'
+import { nearest } from 'hearsay/internal/base'
+import type { LagEvent } from 'hearsay/protocols'
 import {
   isWorkload,
   MaelstromServer,
   MAX_LINE_LENGTH,
   type NodeOptions,
-  REFUSED,
+  UNSUPPORTED_WORKLOADS,
   type WorkloadName,
   WORKLOADS,
 } from '../../maelstrom/index.ts'
-import { nearest } from '../../../../hearsay/src/base/nearest.ts'
-import { TimerDriver } from '../../../../hearsay/src/node/timer-driver.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
 import { LineSplitter } from './line-splitter.ts'
 import { StdioEnv } from './stdio-env.ts'
 
 /**
- * Is one node of a test until standard input ends.
- * @throws CliError for a workload that is refused (6) or unknown (2)
+ * Runs one Maelstrom node until standard input closes.
+ *
+ * @throws CliError with exit code 6 for an unsupported workload, or 2 for an unknown one.
  */
 export async function runMaelstrom(workload: string, options: Partial<NodeOptions>): Promise<void> {
-  await serve(offered(workload), options)
+  await serve(requireWorkload(workload), options)
 }
 
-function offered(workload: string): WorkloadName {
+function requireWorkload(workload: string): WorkloadName {
   if (isWorkload(workload)) return workload
-  const reason = Object.hasOwn(REFUSED, workload) ? REFUSED[workload] : undefined
+  const reason = Object.hasOwn(UNSUPPORTED_WORKLOADS, workload) ? UNSUPPORTED_WORKLOADS[workload] : undefined
   if (reason !== undefined) {
-    throw new CliError(EXIT.refused, `the workload ${workload} is not for gossip: ${reason}`)
+    throw new CliError(EXIT.refused, `the workload ${workload} is not supported: ${reason}`)
   }
   const names = Object.keys(WORKLOADS)
   const guess = nearest(workload, names)
   const hint = guess === undefined ? '' : `; did you mean "${guess}"?`
-  throw new CliError(EXIT.usage, `there is no workload "${workload}"${hint} There are ${names.join(', ')}`)
+  throw new CliError(EXIT.usage, `unknown workload "${workload}"${hint} Available workloads: ${names.join(', ')}`)
 }
 
 async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Promise<void> {
@@ -45,12 +46,12 @@ async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Pro
     {
       environment: (self, send) => new StdioEnv(self, driver, send),
       write: (line) => process.stdout.write(`${line}\n`),
-      complain,
+      warn,
     },
     options,
   )
-  const tooLong = (): void => complain(`a line of more than ${MAX_LINE_LENGTH} characters`)
-  const lines = new LineSplitter(MAX_LINE_LENGTH, (line) => server.onLine(line), tooLong)
+  const onTooLong = (): void => warn(`ignored a line of more than ${MAX_LINE_LENGTH} characters`)
+  const lines = new LineSplitter(MAX_LINE_LENGTH, (line) => server.onLine(line), onTooLong)
   try {
     for await (const chunk of process.stdin) {
       driver.onInput()
@@ -62,6 +63,6 @@ async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Pro
   }
 }
 
-function complain(text: string): void {
-  process.stderr.write(`hearsay: ${text}\n`)
+function warn(text: string): void {
+  process.stderr.write(`hearsay-lab: ${text}\n`)
 }

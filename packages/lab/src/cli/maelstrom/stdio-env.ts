@@ -1,11 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId, TimerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
+import type { TimerDriver } from 'hearsay/internal'
+import { Rng } from 'hearsay/internal/base'
+import type { Env, Message, PeerId, TimerId } from 'hearsay/protocols'
 import { writePeerMessage } from '../../maelstrom/index.ts'
-import type { TimerDriver } from '../../../../hearsay/src/node/timer-driver.ts'
 
-/** The environment of a node whose network is Maelstrom's: lines on standard input and output. */
+/** The `Env` of a node whose network is Maelstrom, reached through standard input and output. */
 export class StdioEnv implements Env {
   readonly self: PeerId
   readonly packetBudget: number = Number.MAX_SAFE_INTEGER
@@ -43,5 +42,5 @@ export class StdioEnv implements Env {
     this.#driver.clearTimer(timer)
   }
 
-  emit(): void {} // nobody is above
+  emit(): void {} // there is no layer above
 }

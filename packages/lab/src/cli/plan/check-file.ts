@@ -1,38 +1,43 @@
+import { CliError, EXIT, type Output } from 'hearsay-agent/internal'
 import { type Conditions, checkConditions, checkTargets, type Targets } from '../../experiments/plan/conditions.ts'
-import type { LiveThrough } from '../../experiments/plan/life-threads.ts'
+import type { TrialRunner } from '../../experiments/plan/trial-pool.ts'
 import { measureSettings } from '../../experiments/plan/measure-settings.ts'
 import { performanceRows } from '../../experiments/plan/plan-text.ts'
-import { FULL } from '../../experiments/plan/search.ts'
+import { CONFIRMATION_WORKLOAD } from '../../experiments/plan/search.ts'
 import { isAcceptable, type JudgedTarget, judgeTargets } from '../../experiments/plan/verdict.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import type { Output } from '../../../../agent/src/cli/output/output.ts'
 import { readFileSettings } from './file-settings.ts'
 
-/** What `hearsay plan --check` is asked. */
+/** The parameters of `hearsay-lab plan --check`. */
 export interface FileCheck {
   readonly file: string
   readonly conditions: Conditions
-  /** What is measured is judged by those that are given. */
+  /** May be empty, in which case the settings are only measured. */
   readonly targets: Targets
-  /** Clusters that are run. */
+  /** The number of clusters to simulate. */
   readonly runs: number
   readonly seed: number
-  /** Told what share is done, from 0 to 1. */
+  /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
 }
 
-const HEADER = ['WHAT', 'MEASURED (95 %)', 'UNIT', 'AT MOST', 'VERDICT']
+const HEADER = ['METRIC', 'MEASURED (95 %)', 'UNIT', 'TARGET', 'VERDICT']
 
 /**
- * Measures the settings of a configuration file, and prints what they do.
- * @throws ConfigError; ExperimentOptionError; CliError if they miss a target; what `live` rejects with
+ * Simulates the settings of a configuration file and prints their performance.
+ *
+ * @throws ConfigError or ExperimentOptionError for invalid input; CliError if a target is missed.
  */
-export async function checkFile(check: FileCheck, output: Output, live: LiveThrough): Promise<void> {
+export async function checkFile(check: FileCheck, output: Output, runner: TrialRunner): Promise<void> {
   const { file, conditions, targets, runs, seed, progress } = check
   const settings = await readFileSettings(file)
   checkConditions(conditions)
   if (Object.keys(targets).length > 0) checkTargets(targets)
-  const performance = await measureSettings(settings, conditions, { ...FULL, runs, seed, progress }, live)
+  const performance = await measureSettings(
+    settings,
+    conditions,
+    { ...CONFIRMATION_WORKLOAD, runs, seed, progress },
+    runner,
+  )
   const judged = judgeTargets(performance, targets)
   const { swim, accrual } = settings
   if (output.mode === 'json') {
@@ -43,5 +48,5 @@ export async function checkFile(check: FileCheck, output: Output, live: LiveThro
 
 function missed(file: string, judged: readonly JudgedTarget[]): string {
   const verdicts = judged.filter((one) => !isAcceptable([one])).map(({ target, verdict }) => `${target} is ${verdict}`)
-  return `${file} does not do what is wanted: ${verdicts.join(', ')}`
+  return `${file} does not meet its targets: ${verdicts.join(', ')}`
 }

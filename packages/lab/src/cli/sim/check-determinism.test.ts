@@ -7,7 +7,7 @@ import { checkDeterminism, printComparison } from './check-determinism.ts'
 const SAME: TraceEntry = { at: 5, kind: 'timer', node: 1, peer: -1, tag: 2, size: 0 }
 const ONE: TraceEntry = { at: 5, kind: 'emit', node: 1, peer: -1, tag: 0, size: 0, event: 'member-joined' }
 const OTHER: TraceEntry = { ...ONE, event: 'member-gone' }
-const PARTED = {
+const DIVERGED = {
   isEqual: false,
   traceHash: '0123456789abcdef',
   events: 90,
@@ -28,8 +28,8 @@ afterEach(() => {
   process.exitCode = undefined
 })
 
-describe('two runs of one seed', () => {
-  it('are the same run, to the end, even if a property is violated', () => {
+describe('the determinism check', () => {
+  it('compares complete runs, even if a property is violated', () => {
     const scenario = readScenario(
       'nodes: 3\ndurationMs: 5000\nproperties: [{ never: suspicion }]\nfaults: [{ kind: crash, at: 1, nodes: [2] }]',
       's',
@@ -39,20 +39,20 @@ describe('two runs of one seed', () => {
     expect(process.exitCode).toBeUndefined()
   })
 
-  it('that part are told by the first entry that differs', () => {
-    expect(printed('tsv', (output) => printComparison(output, PARTED)).split('\n')).toEqual([
-      'twice the same seed\ttwo different runs',
-      'they part\tafter 41 events',
+  it('reports the first entry that differs', () => {
+    expect(printed('tsv', (output) => printComparison(output, DIVERGED)).split('\n')).toEqual([
+      'two runs with the same seed\tdifferent',
+      'first difference\tafter 41 events',
       `first run\t${JSON.stringify(ONE)}`,
       `second run\t${JSON.stringify(OTHER)}`,
       '',
     ])
   })
 
-  it('may part by one of them ending, or so rarely that it is not seen again', () => {
-    const ended = { ...PARTED, difference: { event: 41, first: [SAME], second: [] } }
+  it('reports a run that ends early, and a difference that does not recur', () => {
+    const ended = { ...DIVERGED, difference: { event: 41, first: [SAME], second: [] } }
     expect(printed('tsv', (output) => printComparison(output, ended))).toContain('second run\tnothing')
-    const { difference: _, ...rare } = PARTED
-    expect(printed('tsv', (output) => printComparison(output, rare))).toContain('they part\tnot when run once more')
+    const { difference: _, ...rare } = DIVERGED
+    expect(printed('tsv', (output) => printComparison(output, rare))).toContain('first difference\tnot reproduced')
   })
 })

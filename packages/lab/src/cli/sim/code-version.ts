@@ -2,19 +2,31 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { VERSION } from '../../../../agent/src/version.ts'
+import { VERSION } from 'hearsay-agent/internal'
 
-/** The package's folder. */
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
+/** The lab's location inside a checkout: its sources, its compiled sources or its bundle. */
+const PATH_IN_CHECKOUT = /(?:\.build\/)?packages\/lab\/(?:src\/cli\/sim|dist)\/[^/]+$/
 
-/** Which code this is: "0.1.0", and in a working copy its commit too: "0.1.0+1a2b3c4d5e6f", "-dirty" if it was edited. */
+/**
+ * Returns the package version, such as `0.1.0`. In a git checkout of hearsay it appends the commit
+ * (`0.1.0+1a2b3c4d5e6f`), and `-dirty` if there are uncommitted changes.
+ */
 export function codeVersion(): string {
-  if (!existsSync(join(ROOT, '.git'))) return VERSION // installed: a commit would be that of whoever uses it
+  const root = checkoutRoot(import.meta.url)
+  if (root === undefined || !existsSync(join(root, '.git'))) return VERSION
   try {
     const args = ['describe', '--always', '--dirty', '--abbrev=12', '--exclude=*']
-    const commit = execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
+    const commit = execFileSync('git', args, { cwd: root, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
     return `${VERSION}+${commit.trim()}`
   } catch {
-    return VERSION // no git on this machine
+    return VERSION // git is not installed
   }
+}
+
+/**
+ * Returns the root of the hearsay checkout that contains this module, or `undefined` for an installed package, where
+ * the enclosing git repository would be the user's.
+ */
+export function checkoutRoot(moduleUrl: string): string | undefined {
+  return PATH_IN_CHECKOUT.test(moduleUrl) ? fileURLToPath(moduleUrl.replace(PATH_IN_CHECKOUT, '')) : undefined
 }

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
+import { CliError, EXIT } from 'hearsay-agent/internal'
 
-/** The text of a file; "-" is standard input. @throws CliError that names the file */
+/** Reads a text file, or standard input for `-`. @throws CliError */
 export function readInput(file: string): string {
   try {
     return readFileSync(file === '-' ? 0 : file, 'utf8')
@@ -10,7 +10,7 @@ export function readInput(file: string): string {
   }
 }
 
-/** @throws CliError that names the file */
+/** Writes a text file. @throws CliError */
 export function writeOutput(file: string, text: string): void {
   try {
     writeFileSync(file, text)
@@ -19,8 +19,8 @@ export function writeOutput(file: string, text: string): void {
   }
 }
 
-/** Does what may refuse a file that the user gave. @throws CliError with the refusal's words */
-export function refusing<T>(read: () => T): T {
+/** Runs a parser of user input, and converts its errors to usage errors. @throws CliError */
+export function asUsageError<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {

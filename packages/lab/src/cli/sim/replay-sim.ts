@@ -1,56 +1,56 @@
+import { CliError, EXIT, Output, outputMode } from 'hearsay-agent/internal'
+import type { Moment, ReplayFile, Share } from 'hearsay/sim'
 import { forkScenario, type Forks } from '../../experiments/scenario/fork-scenario.ts'
 import { runScenario } from '../../experiments/scenario/run-scenario.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
-import { readScenarioCapsule } from '../../experiments/scenario/scenario-capsule.ts'
+import { readScenarioReplay } from '../../experiments/scenario/scenario-replay.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import { ExperimentOptionError } from '../../experiments/option-error.ts'
-import type { Capsule, Moment, Share } from '../../../../hearsay/src/sim/index.ts'
-import { CliError, EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
 import { codeVersion } from './code-version.ts'
-import { readInput, refusing } from './files.ts'
+import { readInput, asUsageError } from './files.ts'
 import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
 import { readScenarioFile } from './run-sim.ts'
-import { showShare } from '../../../../agent/src/cli/output/status-line.ts'
 import { writeTrace } from './trace-file.ts'
-import { untilInterrupted } from '../../../../agent/src/cli/until-interrupted.ts'
+import { withProgress } from './with-progress.ts'
 
-/** What `hearsay sim replay` is told. */
+/** Options of `hearsay-lab sim replay`. */
 export interface SimReplayOptions {
   readonly scenario?: string
   readonly until?: number
   readonly events?: number
   readonly fork?: number
-  /** Of the continuations. */
+  /** The seed for `--fork`. */
   readonly seed: number
   readonly trace?: string
-  readonly facts?: boolean
+  readonly memberEvents?: boolean
   readonly json?: boolean
 }
 
-/** A run to be seen again; a seed alone remembers nothing to compare it with. */
+/** The run to replay. When replaying a seed, there is no recording to compare against. */
 interface Source {
   readonly scenario: Scenario
-  readonly capsule?: Capsule
+  readonly replayFile?: ReplayFile
 }
 
-/** Shows a run again, out of a capsule or from a seed. @throws CliError */
-export async function replaySim(what: string, options: SimReplayOptions): Promise<void> {
+/** Replays a run from a replay file or a seed. @throws CliError */
+export async function replaySim(target: string, options: SimReplayOptions): Promise<void> {
   const moment = momentOf(options)
-  const source = sourceOf(what, options)
+  const source = sourceOf(target, options)
   assertWithin(moment, source.scenario)
-  warnOfVersion(what, source)
+  warnOnVersionMismatch(target, source)
   const output = new Output(outputMode(options.json ?? false))
   if (options.fork === undefined) return replay(output, source, moment, options)
-  if (moment === undefined) throw new CliError(EXIT.usage, '--fork needs a moment: --until MS or --events N')
-  if (options.trace !== undefined) throw new CliError(EXIT.usage, '--trace is of one run: leave it out beside --fork')
+  if (moment === undefined)
+    throw new CliError(EXIT.usage, '--fork needs a stopping point: --until DURATION or --events N')
+  if (options.trace !== undefined)
+    throw new CliError(EXIT.usage, '--trace records a single run and cannot be combined with --fork')
   await forkAt(output, source, { moment, forks: options.fork, seed: options.seed })
 }
 
 function momentOf({ until, events }: SimReplayOptions): Moment | undefined {
   if (until !== undefined && events !== undefined) {
-    throw new CliError(EXIT.usage, '--until and --events name two moments: give one')
+    throw new CliError(EXIT.usage, '--until and --events cannot be combined')
   }
   if (until !== undefined) return { atMs: until }
   return events === undefined ? undefined : { event: events }
@@ -61,61 +61,57 @@ function assertWithin(moment: Moment | undefined, { durationMs }: Scenario): voi
   throw new CliError(EXIT.usage, `--until ${moment.atMs} is too late: the run ends at ${durationMs} ms`)
 }
 
-function sourceOf(what: string, { scenario }: SimReplayOptions): Source {
+function sourceOf(target: string, { scenario }: SimReplayOptions): Source {
   if (scenario !== undefined) {
-    const seed = Number(what)
-    if (/^\d+$/.test(what) && Number.isSafeInteger(seed)) return { scenario: readScenarioFile(scenario, seed) }
-    throw new CliError(EXIT.usage, `${what} is not a seed (a whole number), which --scenario needs`)
+    const seed = Number(target)
+    if (/^\d+$/.test(target) && Number.isSafeInteger(seed)) return { scenario: readScenarioFile(scenario, seed) }
+    throw new CliError(EXIT.usage, `${target} is not a seed (a whole number), which --scenario needs`)
   }
-  if (/^\d+$/.test(what)) throw new CliError(EXIT.usage, `seed ${what} of which scenario? Add --scenario FILE`)
-  const text = readInput(what)
-  const source = refusing(() => readScenarioCapsule(text, what))
-  assertFits(source.scenario, `${what}: options.nodes`)
+  if (/^\d+$/.test(target)) throw new CliError(EXIT.usage, `replaying seed ${target} requires --scenario FILE`)
+  const text = readInput(target)
+  const source = asUsageError(() => readScenarioReplay(text, target))
+  assertFits(source.scenario, `${target}: options.nodes`)
   return source
 }
 
-function warnOfVersion(what: string, { capsule }: Source): void {
+function warnOnVersionMismatch(target: string, { replayFile }: Source): void {
   const version = codeVersion()
-  if (capsule === undefined || capsule.commit === version) return
-  process.stderr.write(`${what} was written by ${capsule.commit}, this is ${version}: the run may be another one\n`)
+  if (replayFile === undefined || replayFile.commit === version) return
+  process.stderr.write(`${target} was written by ${replayFile.commit}, but this is ${version}; the run may differ\n`)
 }
 
 async function replay(
   output: Output,
-  { scenario, capsule }: Source,
+  { scenario, replayFile }: Source,
   until: Moment | undefined,
   options: SimReplayOptions,
 ): Promise<void> {
   const started = performance.now()
-  const outcome = await untilInterrupted((signal) =>
-    runScenario(scenario, {
-      trace: options.trace === undefined ? 'hash' : 'full',
-      until,
-      signal,
-      progress: showShare,
-    }),
+  const outcome = await withProgress((controls) =>
+    runScenario(scenario, { trace: options.trace === undefined ? 'hash' : 'full', until, ...controls }),
   )
   const seconds = (performance.now() - started) / 1000
-  const isWhole = outcome.violation !== undefined || until === undefined
-  const verdict = capsule !== undefined && isWhole ? compare(capsule, outcome) : undefined
+  const isComplete = outcome.violation !== undefined || until === undefined
+  const verdict = replayFile !== undefined && isComplete ? compare(replayFile, outcome) : undefined
   printRun(output, scenario, outcome, {
-    facts: options.facts,
+    memberEvents: options.memberEvents,
     seconds,
-    rows: verdict === undefined || capsule === undefined ? [] : verdictRows(verdict, capsule),
-    fields: { recorded: recordOf(capsule), ...verdict },
+    rows: verdict === undefined || replayFile === undefined ? [] : verdictRows(verdict, replayFile),
+    fields: { recorded: recordOf(replayFile), ...verdict },
   })
-  const isWell = capsule === undefined ? outcome.violation === undefined : verdict === undefined || isSame(verdict)
-  if (!isWell) process.exitCode = EXIT.failed
+  const isSuccess =
+    replayFile === undefined ? outcome.violation === undefined : verdict === undefined || isSame(verdict)
+  if (!isSuccess) process.exitCode = EXIT.failed
   if (options.trace !== undefined) writeTrace(options.trace, outcome)
 }
 
-/** Whether a run is the one that its capsule remembers. */
+/** Whether a run matches its replay file. */
 interface Verdict {
   readonly sameProperty: boolean
   readonly sameTrace: boolean
 }
 
-function compare({ fingerprint, traceHash }: Capsule, { sim, violation }: ScenarioOutcome): Verdict {
+function compare({ fingerprint, traceHash }: ReplayFile, { sim, violation }: ScenarioOutcome): Verdict {
   return {
     sameProperty: (violation?.fingerprint ?? null) === fingerprint,
     sameTrace: sim.traceHash === traceHash,
@@ -126,16 +122,16 @@ function isSame({ sameProperty, sameTrace }: Verdict): boolean {
   return sameProperty && sameTrace
 }
 
-function verdictRows({ sameProperty, sameTrace }: Verdict, capsule: Capsule): [string, string][] {
+function verdictRows({ sameProperty, sameTrace }: Verdict, replayFile: ReplayFile): [string, string][] {
   return [
-    ['as recorded: property', sameProperty ? 'yes' : `no: it was ${capsule.fingerprint ?? 'nothing'}`],
-    ['as recorded: trace hash', sameTrace ? 'yes' : `no: it was ${capsule.traceHash}`],
+    ['same violation', sameProperty ? 'yes' : `no: it was ${replayFile.fingerprint ?? 'nothing'}`],
+    ['same trace hash', sameTrace ? 'yes' : `no: it was ${replayFile.traceHash}`],
   ]
 }
 
-function recordOf(capsule: Capsule | undefined): object | null {
-  if (capsule === undefined) return null
-  const { commit, fingerprint, traceHash } = capsule
+function recordOf(replayFile: ReplayFile | undefined): object | null {
+  if (replayFile === undefined) return null
+  const { commit, fingerprint, traceHash } = replayFile
   return { commit, isThisVersion: commit === codeVersion(), fingerprint, traceHash }
 }
 
@@ -145,23 +141,29 @@ interface ForkRequest {
   readonly seed: number
 }
 
-async function forkAt(output: Output, { scenario, capsule }: Source, request: ForkRequest): Promise<void> {
-  const forks = await untilInterrupted((signal) =>
-    forkScenario(scenario, { ...request, signal, progress: showShare }).catch((error: unknown) => {
+async function forkAt(output: Output, { scenario, replayFile }: Source, request: ForkRequest): Promise<void> {
+  const forks = await withProgress((controls) =>
+    forkScenario(scenario, { ...request, ...controls }).catch((error: unknown) => {
       if (error instanceof ExperimentOptionError) throw new CliError(EXIT.usage, error.message, { cause: error })
       throw error
     }),
   )
-  if (output.mode === 'json') return output.json(forksJson(forks, capsule, request))
-  const rows = [...forks.byFingerprint].map(([fingerprint, share]) => shareRow(fingerprint, share))
-  output.rows(['VIOLATED', 'RUNS', 'OF', 'SHARE', 'FROM', 'TO'], [...rows, shareRow('anything', forks.all)])
+  if (output.mode === 'json') return output.json(forksJson(forks, replayFile, request))
+  const rows = [...forks.byFingerprint].map(([fingerprint, share]) => rateRow(fingerprint, share))
+  output.rows(['VIOLATED', 'RUNS', 'TOTAL', 'RATE', 'LOW', 'HIGH'], [...rows, rateRow('any', forks.all)])
 }
 
-function forksJson({ all, byFingerprint }: Forks, capsule: Capsule | undefined, request: ForkRequest): object {
-  return { schema: 1, ...request, recorded: recordOf(capsule), all, byFingerprint: Object.fromEntries(byFingerprint) }
+function forksJson({ all, byFingerprint }: Forks, replayFile: ReplayFile | undefined, request: ForkRequest): object {
+  return {
+    schema: 1,
+    ...request,
+    recorded: recordOf(replayFile),
+    all,
+    byFingerprint: Object.fromEntries(byFingerprint),
+  }
 }
 
-/** The interval holds the true share with 95 % confidence. */
-function shareRow(what: string, { failures, tries, share, low, high }: Share): string[] {
-  return [what, String(failures), String(tries), ...[share, low, high].map((part) => `${(100 * part).toFixed(1)} %`)]
+/** Formats a failure rate with its 95 % confidence interval. */
+function rateRow(target: string, { failures, tries, share, low, high }: Share): string[] {
+  return [target, String(failures), String(tries), ...[share, low, high].map((part) => `${(100 * part).toFixed(1)} %`)]
 }

@@ -1,30 +1,30 @@
+import type { Output } from 'hearsay-agent/internal'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
-import type { Output } from '../../../../agent/src/cli/output/output.ts'
 
-/** What is printed of a run besides what became of it. */
+/** Extra content of a run report. */
 export interface ReportParts {
-  readonly facts?: boolean | undefined
-  /** How long it took, s. */
+  readonly memberEvents?: boolean | undefined
+  /** The wall-clock duration in seconds. */
   readonly seconds: number
-  /** Further rows below the run's own. */
+  /** Rows to append to the table. */
   readonly rows?: readonly (readonly [string, string])[]
-  /** Further fields of the JSON object. */
+  /** Fields to add to the JSON output. */
   readonly fields?: Readonly<Record<string, unknown>>
 }
 
-/** Prints what became of a run, in the form that its reader wants. */
+/** Prints the outcome of a run as a table or as JSON. */
 export function printRun(output: Output, scenario: Scenario, outcome: ScenarioOutcome, parts: ReportParts): void {
   if (output.mode === 'json') return output.json(runJson(scenario, outcome, parts))
-  if (parts.facts === true)
+  if (parts.memberEvents === true)
     output.rows(
-      ['AT', 'BY', 'WHAT', 'OF'],
-      outcome.facts.map((f) => [f.at.toFixed(1), f.by, f.what, f.of]),
+      ['AT', 'OBSERVER', 'EVENT', 'MEMBER'],
+      outcome.memberEvents.map((event) => [event.at.toFixed(1), event.observer, event.type, event.member]),
     )
-  output.rows(['WHAT', 'FIGURE'], [...runRows(scenario, outcome, parts.seconds), ...(parts.rows ?? [])])
+  output.rows(['NAME', 'VALUE'], [...runRows(scenario, outcome, parts.seconds), ...(parts.rows ?? [])])
 }
 
-function runJson(scenario: Scenario, outcome: ScenarioOutcome, { facts, fields }: ReportParts): object {
+function runJson(scenario: Scenario, outcome: ScenarioOutcome, { memberEvents, fields }: ReportParts): object {
   const { sim, up, disagreements, events, violation } = outcome
   return {
     schema: 1,
@@ -34,13 +34,13 @@ function runJson(scenario: Scenario, outcome: ScenarioOutcome, { facts, fields }
     events,
     up,
     disagreements,
-    counts: outcome.told,
-    faultsBegun: outcome.faultsBegun,
+    counts: outcome.eventCounts,
+    faultsBegun: outcome.faultsStarted,
     violation:
       violation === undefined
         ? null
         : { fingerprint: violation.fingerprint, detail: violation.detail, atMs: violation.at },
-    ...(facts === true ? { facts: outcome.facts } : {}),
+    ...(memberEvents === true ? { memberEvents: outcome.memberEvents } : {}),
     ...fields,
   }
 }
@@ -52,11 +52,14 @@ function runRows(scenario: Scenario, outcome: ScenarioOutcome, seconds: number):
     ['virtual time', `${(sim.now / 1000).toFixed(1)} s in ${seconds.toFixed(1)} s`],
     ['simulated events', String(counters.events)],
     ['nodes up at the end', `${up} of ${scenario.nodes}`],
-    ['begun faults', String(outcome.faultsBegun)],
+    ['faults started', String(outcome.faultsStarted)],
     ['datagrams sent, lost', `${counters.datagramsSent}, ${counters.datagramsLost}`],
     ['bytes sent', String(counters.bytes)],
-    ...Object.entries(outcome.told).map(([what, times]) => [`told: ${what}`, String(times)]),
-    ...events.map(({ by, reached, afterMs }) => [`event of ${by}`, `${reached} nodes after ${afterMs.toFixed(1)} ms`]),
+    ...Object.entries(outcome.eventCounts).map(([type, times]) => [`member events: ${type}`, String(times)]),
+    ...events.map(({ sender, reached, afterMs }) => [
+      `user event from ${sender}`,
+      `${reached} nodes after ${afterMs.toFixed(1)} ms`,
+    ]),
     ['agreement at the end', disagreements.length === 0 ? 'yes' : `no: ${disagreements.slice(0, 5).join('; ')}`],
     ['trace hash', sim.traceHash],
     ...violationRows(outcome, scenario.durationMs),
@@ -67,6 +70,6 @@ function violationRows({ sim, violation }: ScenarioOutcome, durationMs: number):
   if (violation === undefined) return [['violated', sim.now < durationMs ? 'nothing so far' : 'nothing']]
   return [
     ['violated', `${violation.fingerprint} at ${violation.at} ms`],
-    ['because', violation.detail],
+    ['reason', violation.detail],
   ]
 }

@@ -1,111 +1,111 @@
 import { basename, dirname, extname, join } from 'node:path'
+import { EXIT, Output, outputMode, ProgressBar } from 'hearsay-agent/internal'
+import { stringifyReplayFile } from 'hearsay/sim'
 import { readScenario } from '../../experiments/scenario/read-scenario.ts'
 import { runScenario } from '../../experiments/scenario/run-scenario.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
-import { scenarioCapsule, type ScenarioEnd } from '../../experiments/scenario/scenario-capsule.ts'
+import { createScenarioReplay, type ScenarioEnd } from '../../experiments/scenario/scenario-replay.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import { shrinkScenario } from '../../experiments/scenario/shrink-scenario.ts'
-import { writeCapsule } from '../../../../hearsay/src/sim/index.ts'
-import { EXIT } from '../../../../agent/src/cli/exit-codes.ts'
-import { Output, outputMode } from '../../../../agent/src/cli/output/output.ts'
 import { checkDeterminism } from './check-determinism.ts'
 import { codeVersion } from './code-version.ts'
-import { readInput, refusing, writeOutput } from './files.ts'
+import { readInput, asUsageError, writeOutput } from './files.ts'
 import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
-import { showShare, showStatus } from '../../../../agent/src/cli/output/status-line.ts'
 import { writeTrace } from './trace-file.ts'
-import { untilInterrupted } from '../../../../agent/src/cli/until-interrupted.ts'
+import { withProgress } from './with-progress.ts'
 
-/** What `hearsay sim run` is told. */
+/** Options of `hearsay-lab sim run`. */
 export interface SimRunOptions {
   readonly seed?: number
   readonly trace?: string
-  readonly capsule?: string
+  readonly replayFile?: string
   readonly shrink?: boolean
   readonly checkDeterminism?: boolean
-  readonly facts?: boolean
+  readonly memberEvents?: boolean
   readonly json?: boolean
 }
 
-/** Runs a scenario file; if a property fails, leaves a capsule of the run. @throws CliError */
+/** Runs a scenario file, and writes a replay file if a property is violated. @throws CliError */
 export async function runSim(file: string, options: SimRunOptions): Promise<void> {
   const scenario = readScenarioFile(file, options.seed)
   const output = new Output(outputMode(options.json ?? false))
   if (options.checkDeterminism === true) return checkDeterminism(output, scenario)
   const started = performance.now()
-  const outcome = await untilInterrupted((signal) =>
-    runScenario(scenario, {
-      trace: options.trace === undefined ? 'hash' : 'full',
-      signal,
-      progress: showShare,
-    }),
+  const outcome = await withProgress((controls) =>
+    runScenario(scenario, { trace: options.trace === undefined ? 'hash' : 'full', ...controls }),
   )
   const seconds = (performance.now() - started) / 1000
-  const kept = keep(file, scenario, outcome, options)
-  printRun(output, scenario, outcome, { facts: options.facts, seconds, ...kept })
+  const saved = saveReplayFile(file, scenario, outcome, options)
+  printRun(output, scenario, outcome, { memberEvents: options.memberEvents, seconds, ...saved })
   if (outcome.violation !== undefined) process.exitCode = EXIT.failed
   if (options.trace !== undefined) writeTrace(options.trace, outcome)
 }
 
-/** A scenario out of a file, with another seed if one is given. @throws CliError */
+/** Reads a scenario file. `seed` overrides the scenario's seed. @throws CliError */
 export function readScenarioFile(file: string, seed: number | undefined): Scenario {
   const text = readInput(file)
-  const scenario = refusing(() => readScenario(text, file))
+  const scenario = asUsageError(() => readScenario(text, file))
   assertFits(scenario, `${file}: nodes`)
   return seed === undefined ? scenario : { ...scenario, seed }
 }
 
-interface Kept {
+interface SavedReplay {
   readonly rows?: readonly (readonly [string, string])[]
   readonly fields?: Readonly<Record<string, unknown>>
 }
 
-/** Writes a capsule of a run that failed (of any, if a file is named), and makes it small if that is asked for. */
-function keep(file: string, scenario: Scenario, { sim, violation }: ScenarioOutcome, options: SimRunOptions): Kept {
-  if (violation === undefined && options.capsule === undefined) return {}
-  const path = options.capsule ?? capsulePath(file, scenario.seed)
+/** Writes a replay file if the run failed or `--replay-file` was given, and shrinks it if requested. */
+function saveReplayFile(
+  file: string,
+  scenario: Scenario,
+  { sim, violation }: ScenarioOutcome,
+  options: SimRunOptions,
+): SavedReplay {
+  if (violation === undefined && options.replayFile === undefined) return {}
+  const path = options.replayFile ?? defaultReplayPath(file, scenario.seed)
   const end = { fingerprint: violation?.fingerprint ?? null, traceHash: sim.traceHash }
   write(path, scenario, end)
-  // The whole run is on the disk by now: who loses patience while it is made small still has it.
-  const shrunk = violation !== undefined && options.shrink === true ? small(scenario, violation.fingerprint, path) : {}
-  const replay = `hearsay sim replay ${quoted(path)}`
+  // The full run is saved first, so that interrupting the shrinking does not lose it.
+  const shrunk =
+    violation !== undefined && options.shrink === true ? shrinkReplayFile(scenario, violation.fingerprint, path) : {}
+  const replayCommand = `hearsay-lab sim replay ${quoted(path)}`
   return {
-    rows: [...(shrunk.rows ?? []), ['capsule', path], ['to see it again', replay]],
-    fields: { capsule: path, replay, ...shrunk.fields },
+    rows: [...(shrunk.rows ?? []), ['replay file', path], ['replay with', replayCommand]],
+    fields: { replayFile: path, replayCommand, ...shrunk.fields },
   }
 }
 
-/** Overwrites a capsule with that of the smallest scenario that fails likewise. */
-function small(scenario: Scenario, fingerprint: string, path: string): Kept {
-  const { scenario: least, shrunk } = shrinkScenario(scenario, fingerprint, (runs) =>
-    showStatus(`making it smaller: ${runs} runs`),
+/** Overwrites the replay file with the smallest scenario found that violates the same property. */
+function shrinkReplayFile(scenario: Scenario, fingerprint: string, path: string): SavedReplay {
+  using bar = new ProgressBar()
+  const { scenario: smallest, shrunk } = shrinkScenario(scenario, fingerprint, (runs) =>
+    bar.update(`shrinking: ${runs} runs`),
   )
-  showStatus('')
-  write(path, least, { fingerprint, traceHash: shrunk.traceHash })
+  write(path, smallest, { fingerprint, traceHash: shrunk.traceHash })
   const { runs, isMinimal } = shrunk
-  const size = { faults: least.faults.length, nodes: least.nodes }
+  const size = { faults: smallest.faults.length, nodes: smallest.nodes }
   return {
     rows: [
-      ['made smaller', `${size.faults} of ${scenario.faults.length} faults, ${size.nodes} nodes, by ${runs} runs`],
-      ['each fault is needed', isMinimal ? 'yes' : 'unknown: the runs were used up'],
-      ...least.faults.map((fault) => ['fault', JSON.stringify(fault)] as const),
+      ['shrunk to', `${size.faults} of ${scenario.faults.length} faults, ${size.nodes} nodes, in ${runs} runs`],
+      ['minimal', isMinimal ? 'yes' : 'unknown: the run limit was reached'],
+      ...smallest.faults.map((fault) => ['fault', JSON.stringify(fault)] as const),
     ],
-    fields: { shrunk: { ...size, schedule: least.faults, runs, isMinimal } },
+    fields: { shrunk: { ...size, schedule: smallest.faults, runs, isMinimal } },
   }
 }
 
 function write(path: string, scenario: Scenario, end: ScenarioEnd): void {
-  writeOutput(path, `${writeCapsule(scenarioCapsule(scenario, end, codeVersion()))}\n`)
+  writeOutput(path, `${stringifyReplayFile(createScenarioReplay(scenario, end, codeVersion()))}\n`)
 }
 
-/** Beside the scenario: "outage.yaml" and seed 7 make "outage-7.capsule.json". */
-function capsulePath(file: string, seed: number): string {
+/** Returns the default path, next to the scenario: `outage.yaml` with seed 7 gives `outage-7.replay.json`. */
+function defaultReplayPath(file: string, seed: number): string {
   const [folder, name] = file === '-' ? ['', 'scenario'] : [dirname(file), basename(file, extname(file))]
-  return join(folder, `${name}-${seed}.capsule.json`)
+  return join(folder, `${name}-${seed}.replay.json`)
 }
 
-/** As a shell takes it for one word. */
+/** Quotes a word for a POSIX shell, if needed. */
 function quoted(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`
 }

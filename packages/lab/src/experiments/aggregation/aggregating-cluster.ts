@@ -1,9 +1,8 @@
-import type { Env } from '../../../../hearsay/src/core/env.ts'
-import { type NetworkOptions, Simulation } from '../../../../hearsay/src/sim/index.ts'
-import { Aggregation, type AggregationOptions } from '../../../../hearsay/src/protocols/state/index.ts'
-import { everybodyElse } from '../cluster/everybody-else.ts'
+import { Aggregation, type AggregationOptions, type Env } from 'hearsay/protocols'
+import { type NetworkOptions, Simulation } from 'hearsay/sim'
+import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 
-/** A cluster that aggregates. */
+/** Options for {@link AggregatingCluster}. */
 export interface AggregatingOptions {
   readonly seed: number
   readonly nodes: number
@@ -11,7 +10,10 @@ export interface AggregatingOptions {
   readonly settings?: Partial<AggregationOptions>
 }
 
-/** The layer that ships, in virtual time. Each node's load is its own number; nobody is told who is dead. */
+/**
+ * A simulated cluster running the production aggregation layer. Each node's load is its index. There is no failure
+ * detector.
+ */
 export class AggregatingCluster {
   readonly sim: Simulation
   readonly layers: Aggregation[] = []
@@ -20,12 +22,12 @@ export class AggregatingCluster {
   constructor({ seed, nodes, network = {}, settings = {} }: AggregatingOptions) {
     this.#settings = settings
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 50 }, ...network } })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    for (let i = 0; i < nodes; i++) this.sim.addNode(this.createLayer)
   }
 
-  /** Starts a node, for the first time or again. */
-  readonly make = (env: Env): Aggregation => {
-    const layer = new Aggregation(env, everybodyElse(this.sim, env), this.#settings)
+  /** Creates the layer for a node that starts or restarts. */
+  readonly createLayer = (env: Env): Aggregation => {
+    const layer = new Aggregation(env, uniformPeerSampler(this.sim, env), this.#settings)
     layer.set('load', env.self)
     this.layers[env.self] = layer
     return layer

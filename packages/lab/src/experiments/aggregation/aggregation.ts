@@ -1,11 +1,11 @@
-import { deriveSeed, Rng, unit } from '../../../../hearsay/src/base/rng.ts'
-import type { AggregationOptions } from '../../../../hearsay/src/protocols/state/index.ts'
+import { deriveSeed, randomFloat, Rng } from 'hearsay/internal/base'
+import type { AggregationOptions } from 'hearsay/protocols'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { AggregatingCluster } from './aggregating-cluster.ts'
 import { aggregationClaims } from './claims.ts'
-import { averagingCycle, type Meeting, PushSumRounds, varianceOf } from './rounds.ts'
+import { averagingCycle, type Pairing, PushSumRounds, varianceOf } from './rounds.ts'
 
 const ERRORS = ['1e-2', '1e-4', '1e-8']
 const PUSH_SUM_NODES = 1000
@@ -15,17 +15,17 @@ const COUNT_CYCLES = 30
 const LAYER_NODES = 300
 const LAYER_LOSS = 0.1
 
-/** Push-sum and averaging in rounds, and the layer that ships. */
+/** Push-sum and averaging in synchronous rounds, and the production aggregation layer. */
 export const aggregation: Experiment = {
   id: 'aggregation',
-  title: 'Averages and counts without a centre: push-sum, push-pull averaging, COUNT',
+  title: 'Decentralized averages and counts: push-sum, push-pull averaging, COUNT',
   source:
     'Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003; Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005',
   parameters: {
     'push-sum': `${PUSH_SUM_NODES} nodes whose values are squares of uniform numbers, synchronous rounds, 500 runs`,
     averaging: `${AVERAGING_NODES} nodes with uniformly distributed values, ${AVERAGING_CYCLES} cycles, 10 runs`,
     count: `the same nodes, ${COUNT_CYCLES} cycles, 3 runs`,
-    layer: `${LAYER_NODES} nodes, latency 1 to 50 ms, ${LAYER_LOSS * 100} % of all messages lost, the second epoch, 2 runs`,
+    layer: `${LAYER_NODES} nodes, latency 1 to 50 ms, ${LAYER_LOSS * 100} % message loss, second epoch, 2 runs`,
   },
   claims: aggregationClaims,
   run: measure,
@@ -55,22 +55,22 @@ async function measurePushSum(runner: SeriesRunner): Promise<Measurements> {
   }
 }
 
-/** Rounds until everybody is within each error, and by how much the sums have changed until then. */
+/** Returns the rounds until every node is within each error bound, and the relative change of the sums by then. */
 function pushSum(seed: number): { readonly rounds: readonly number[]; readonly change: number } {
-  const random = randomOf(seed)
-  const values = Float64Array.from({ length: PUSH_SUM_NODES }, () => square(unit(random)))
+  const random = createRandom(seed)
+  const values = Float64Array.from({ length: PUSH_SUM_NODES }, () => square(randomFloat(random)))
   const nodes = new PushSumRounds(values, random)
   let round = 0
   const rounds = ERRORS.map((error) => {
     for (; nodes.error > Number(error); round++) nodes.step()
     return round
   })
-  return { rounds, change: Math.max(...nodes.kept.map((share) => Math.abs(share - 1))) }
+  return { rounds, change: Math.max(...nodes.conserved.map((share) => Math.abs(share - 1))) }
 }
 
 async function measureAveraging(runner: SeriesRunner, nodes: number): Promise<Measurements> {
-  const factors = async (meeting: Meeting): Promise<number[][]> =>
-    await runner.run(10, 2, (_, seed) => varianceFactors(nodes, meeting, randomOf(seed)))
+  const factors = async (pairing: Pairing): Promise<number[][]> =>
+    await runner.run(10, 2, (_, seed) => varianceFactors(nodes, pairing, createRandom(seed)))
   const [matching, random] = [await factors('matching'), await factors('random')]
   const sequential = await factors('sequential')
   return {
@@ -78,16 +78,16 @@ async function measureAveraging(runner: SeriesRunner, nodes: number): Promise<Me
     'variance left, random': meanOf(random.map(geometricMean)),
     'variance left, sequential': meanOf(sequential.map(geometricMean)),
     'variance left, sequential, first cycle': meanOf(sequential.map(([first]) => first as number)),
-    'count, greatest error': maxOf(await runner.run(3, 1, (_, seed) => countError(nodes, randomOf(seed)))),
+    'count, maximum error': maxOf(await runner.run(3, 1, (_, seed) => countError(nodes, createRandom(seed)))),
   }
 }
 
-/** What each cycle leaves of the variance. */
-function varianceFactors(nodes: number, meeting: Meeting, random: () => number): number[] {
-  const values = Float64Array.from({ length: nodes }, () => unit(random))
+/** Returns the factor by which each cycle reduces the variance. */
+function varianceFactors(nodes: number, pairing: Pairing, random: () => number): number[] {
+  const values = Float64Array.from({ length: nodes }, () => randomFloat(random))
   let before = varianceOf(values)
   return Array.from({ length: AVERAGING_CYCLES }, () => {
-    averagingCycle(values, meeting, random)
+    averagingCycle(values, pairing, random)
     const after = varianceOf(values)
     const factor = after / before
     before = after
@@ -109,10 +109,10 @@ function countError(nodes: number, random: () => number): number {
 async function measureLayer(runner: SeriesRunner, method: AggregationOptions['method']): Promise<Measurements> {
   const errors = await runner.run(2, 1, (_, seed) => layerError(seed, method))
   const error: Measurement = maxOf(errors)
-  return { [`layer, ${method}, greatest error`]: error }
+  return { [`layer, ${method}, maximum error`]: error }
 }
 
-/** How far off the worst node's count is when the second epoch is over. */
+/** Returns the largest relative error of any node's count after the second epoch. */
 function layerError(seed: number, method: AggregationOptions['method']): number {
   const cluster = new AggregatingCluster({
     seed,
@@ -128,7 +128,7 @@ function square(x: number): number {
   return x * x
 }
 
-function randomOf(seed: number): () => number {
+function createRandom(seed: number): () => number {
   const rng = new Rng(deriveSeed(seed, 0))
   return () => rng.next()
 }

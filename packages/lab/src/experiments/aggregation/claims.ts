@@ -6,84 +6,80 @@ const PUSH_SUM: readonly Claim[] = [
   roundsClaim('1e-8', 60.9),
   {
     id: 'push-sum-slope',
-    text: 'Push-sum: rounds are O(log n + log 1/ε); more of them for each further digit',
+    text: 'Push-sum takes O(log n + log 1/ε) rounds: additional rounds per digit of precision',
     measure: 'push-sum, rounds per digit',
     unit: 'rounds',
     provenance: 'pilot',
-    band: { least: 6.5, most: 7 },
+    band: { min: 6.5, max: 7 },
   },
   {
     id: 'mass-is-kept',
-    text: 'The sums over all nodes stay what they were (greatest relative change)',
+    text: 'The sums over all nodes are conserved (maximum relative change)',
     measure: 'push-sum, change of the sums',
     published: 0,
     provenance: 'formula',
-    band: { most: 1e-12 },
+    band: { max: 1e-12 },
   },
 ]
 
 const AVERAGING: readonly Claim[] = [
   factorClaim('matching', 'perfect matchings, 1/4', 0.25, 0.002),
   factorClaim('random', 'random pairs, 1/e', 0.3679, 0.004),
-  factorClaim('sequential, first cycle', 'each node begins one exchange, first cycle, 1/(2√e)', 0.3033, 0.003),
+  factorClaim('sequential, first cycle', 'each node initiates one exchange, first cycle, 1/(2√e)', 0.3033, 0.003),
   {
-    ...factorClaim('sequential', 'the same over ten cycles; the order of the nodes is always the same', 0.295, 0.004),
+    ...factorClaim('sequential', 'each node initiates one exchange, ten cycles in a fixed node order', 0.295, 0.004),
     provenance: 'pilot',
   },
   {
     id: 'count',
-    text: 'COUNT: one node begins with 1; after 30 cycles every node knows the size of 100,000 (greatest relative error)',
-    measure: 'count, greatest error',
+    text: 'COUNT: one node starts with 1; after 30 cycles every node estimates the size of 100,000 (maximum relative error)',
+    measure: 'count, maximum error',
     published: 0.02,
     provenance: 'pilot',
-    band: { most: 0.02 },
+    band: { max: 0.02 },
   },
 ]
 
 const LAYER: readonly Claim[] = [
-  layerClaim(
-    'push-pull',
-    'a tenth of all messages lost: every node counts all nodes within 1 ‰ after 30 cycles',
-    0.001,
-  ),
+  layerClaim('push-pull', '10 % message loss: after 30 cycles every node counts the cluster to within 0.1 %', 0.001),
   {
-    ...layerClaim('push-sum', 'the same without answers', 0.5),
-    informative: 'push-sum has no answers by definition, so that what is lost is missing; no source gives a figure',
+    ...layerClaim('push-sum', '10 % message loss, without responses', 0.5),
+    informative: 'push-sum has no responses by definition, so lost mass is never recovered; no source gives a figure',
   },
 ]
 
-/** What the papers and our pilots say. */
+/** Claims from the papers and from our pilot runs. */
 export const aggregationClaims: readonly Claim[] = [...PUSH_SUM, ...AVERAGING, ...LAYER]
 
 function roundsClaim(error: string, published: number): Claim {
   return {
     id: `push-sum-${error}`,
-    text: `Push-sum, 1000 nodes: rounds until everybody is within ${error}`,
+    text: `Push-sum, 1000 nodes: rounds until every node is within ${error}`,
     measure: `push-sum, rounds to ${error}`,
     published,
     unit: 'rounds',
     provenance: 'pilot',
-    band: { least: published - 0.8, most: published + 0.8 },
+    band: { min: published - 0.8, max: published + 0.8 },
   }
 }
 
-function factorClaim(how: string, text: string, published: number, off: number): Claim {
+function factorClaim(pairing: string, text: string, published: number, tolerance: number): Claim {
   return {
-    id: `variance-${how.replace(/\W+/g, '-')}`,
-    text: `What a cycle of averaging leaves of the variance: ${text}`,
-    measure: `variance left, ${how}`,
+    id: `variance-${pairing.replace(/\W+/g, '-')}`,
+    text: `Share of the variance that remains after one averaging cycle: ${text}`,
+    measure: `variance left, ${pairing}`,
     published,
     provenance: 'formula',
-    band: { least: published - off, most: published + off },
+    band: { min: published - tolerance, max: published + tolerance },
   }
 }
 
-function layerClaim(method: string, text: string, most: number): Claim {
+function layerClaim(method: string, text: string, max: number): Claim {
   return {
     id: `layer-${method}`,
-    text: `The layer that ships, ${method}, ${text}`,
-    measure: `layer, ${method}, greatest error`,
+    text: `Production layer, ${method}, ${text}`,
+    measure: `layer, ${method}, maximum error`,
     provenance: 'pilot',
-    band: { most },
+    band: { max },
   }
 }

@@ -1,9 +1,9 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** How nodes meet within a cycle of averaging. */
-export type Meeting = 'matching' | 'random' | 'sequential'
+/** How nodes are paired within an averaging cycle. */
+export type Pairing = 'matching' | 'random' | 'sequential'
 
-/** Push-sum in rounds: every node gives half of its sum and its weight to a random other, all at the same moment. */
+/** Synchronous push-sum: in each round, every node sends half of its sum and weight to a random peer. */
 export class PushSumRounds {
   readonly #random: () => number
   #sums: Float64Array
@@ -17,12 +17,12 @@ export class PushSumRounds {
     this.#mean = total(values) / values.length
   }
 
-  /** One round. */
+  /** Runs one round. */
   step(): void {
     const n = this.#sums.length
     const [sums, weights] = [this.#sums.map((sum) => sum / 2), this.#weights.map((weight) => weight / 2)]
     for (let node = 0; node < n; node++) {
-      const other = anotherThan(node, n, this.#random)
+      const other = randomPeer(node, n, this.#random)
       sums[other] = (sums[other] as number) + (this.#sums[node] as number) / 2
       weights[other] = (weights[other] as number) + (this.#weights[node] as number) / 2
     }
@@ -30,7 +30,7 @@ export class PushSumRounds {
     this.#weights = weights
   }
 
-  /** How far off the worst node is, as a share of the true mean. */
+  /** The largest error of any node's estimate, relative to the true mean. */
   get error(): number {
     let worst = 0
     for (let node = 0; node < this.#sums.length; node++) {
@@ -40,37 +40,37 @@ export class PushSumRounds {
     return worst
   }
 
-  /** What is left of what was put in: of the sums and of the weights. */
-  get kept(): readonly [sums: number, weights: number] {
+  /** The total of the sums and of the weights, each as a fraction of its initial total. */
+  get conserved(): readonly [sums: number, weights: number] {
     const n = this.#sums.length
     return [total(this.#sums) / n / this.#mean, total(this.#weights) / n]
   }
 }
 
-/** One cycle of averaging: as many meetings as there are nodes, or each in two matchings; both take the mean of both. */
-export function averagingCycle(values: Float64Array, meeting: Meeting, random: () => number): void {
+/** Runs one averaging cycle: n exchanges, or two perfect matchings. Both nodes of an exchange adopt their mean. */
+export function averagingCycle(values: Float64Array, pairing: Pairing, random: () => number): void {
   const n = values.length
-  if (meeting === 'matching') {
+  if (pairing === 'matching') {
     for (let half = 0; half < 2; half++) matchAll(values, random)
     return
   }
   for (let node = 0; node < n; node++) {
-    const first = meeting === 'random' ? below(random, n) : node
-    average(values, first, anotherThan(first, n, random))
+    const first = pairing === 'random' ? randomInt(random, n) : node
+    average(values, first, randomPeer(first, n, random))
   }
 }
 
-/** The variance of the values around their mean. */
+/** Returns the population variance. */
 export function varianceOf(values: Float64Array): number {
   const mean = total(values) / values.length
   return values.reduce((sum, value) => sum + (value - mean) * (value - mean), 0) / values.length
 }
 
-/** Everybody meets one other. */
+/** Averages the pairs of a random perfect matching. */
 function matchAll(values: Float64Array, random: () => number): void {
   const order = Uint32Array.from(values, (_, i) => i)
   for (let i = order.length - 1; i > 0; i--) {
-    const j = below(random, i + 1)
+    const j = randomInt(random, i + 1)
     const held = order[i] as number
     order[i] = order[j] as number
     order[j] = held
@@ -82,9 +82,9 @@ function average(values: Float64Array, a: number, b: number): void {
   values[a] = values[b] = ((values[a] as number) + (values[b] as number)) / 2
 }
 
-function anotherThan(node: number, n: number, random: () => number): number {
-  const drawn = below(random, n - 1)
-  return drawn < node ? drawn : drawn + 1
+function randomPeer(node: number, n: number, random: () => number): number {
+  const sampled = randomInt(random, n - 1)
+  return sampled < node ? sampled : sampled + 1
 }
 
 function total(values: Float64Array): number {

@@ -1,59 +1,63 @@
-import { ln } from '../../../../hearsay/src/base/logarithm.ts'
-import { below, deriveSeed, unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Env } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { DeliveredEvent } from '../../../../hearsay/src/core/ports.ts'
-import { Stack } from '../../../../hearsay/src/core/stack.ts'
-import { ANNOUNCE_TAGS, BATCH_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { AnnounceRelay, type BatchCounters, BatchRelay } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import type { Simulation } from '../../../../hearsay/src/sim/index.ts'
-import { neighboursOf, randomGraph } from './random-graph.ts'
-import { PATIENCE_MS, relayNetwork } from './relay-network.ts'
-import { rememberingSha256 } from './sha256.ts'
+import { deriveSeed, ln, randomFloat, randomInt } from 'hearsay/internal/base'
+import {
+  ANNOUNCE_TAGS,
+  AnnounceRelay,
+  BATCH_TAGS,
+  type BatchCounters,
+  BatchRelay,
+  type DeliveredEvent,
+  type Env,
+  type LayerEvent,
+  Stack,
+} from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
+import { staticSampler, randomGraph } from './random-graph.ts'
+import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
+import { memoizedSha256 } from './sha256.ts'
 
-/** A network in which transactions and blocks are made. */
+/** Options for {@link BlockNetwork}. */
 export interface BlockNetworkOptions {
   readonly seed: number
   readonly nodes: number
-  /** Neighbours that each node chooses. */
-  readonly chosen: number
+  /** The number of outbound connections per node. */
+  readonly outbound: number
   readonly transactionsPerSecond: number
   readonly blockEveryMs: number
-  /** How long a miner works on the same choice of transactions: so old is what it finds at most. */
+  /** The maximum age of a miner's block template (its selection of transactions), in milliseconds. */
   readonly templateMs: number
 }
 
-/** What a miner may put into a block. */
-interface Pooled {
+/** A transaction in a node's mempool. */
+interface MempoolEntry {
   readonly at: number
   readonly payload: Uint8Array
 }
 
-/** Nodes that relay transactions by announcements and blocks by short ids; all of them mine. */
+/** A network of miners that relay transactions by announcement and blocks as compact blocks. */
 export class BlockNetwork {
   readonly #options: BlockNetworkOptions
-  readonly #hash = rememberingSha256()
+  readonly #hash = memoizedSha256()
   readonly #sim: Simulation
   readonly #announce: AnnounceRelay[] = []
   readonly #batches: BatchRelay[] = []
-  /** By node: what has arrived and is in no block, by its text. */
-  readonly #pools: Map<string, Pooled>[] = []
+  /** Each node's mempool: received transactions that are not yet in a block, keyed by their bytes. */
+  readonly #pools: Map<string, MempoolEntry>[] = []
   #sent = 0
 
   constructor(options: BlockNetworkOptions) {
     this.#options = options
-    const { seed, nodes, chosen } = options
-    // one way through the internet, half of a usual round trip
+    const { seed, nodes, outbound } = options
+    // one-way internet latency, half of a typical round trip
     this.#sim = relayNetwork({ seed, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 } })
-    const graph = randomGraph(deriveSeed(seed, 1), nodes, chosen)
+    const graph = randomGraph(deriveSeed(seed, 1), nodes, outbound)
     this.#sim.onEvent(({ index }, event) => this.#onEvent(index, event))
     for (let i = 0; i < nodes; i++) {
       this.#pools.push(new Map())
-      this.#sim.addNode((env) => this.#stackOf(env, graph))
+      this.#sim.addNode((env) => this.#createStack(env, graph))
     }
   }
 
-  /** Lets so many blocks be found, with transactions all the while. */
+  /** Mines `blocks` blocks while transactions keep arriving. */
   run(blocks: number): void {
     const { blockEveryMs } = this.#options
     this.#sim.at(this.#sim.now + this.#pauseMs(), () => this.#sendTransaction())
@@ -64,20 +68,20 @@ export class BlockNetwork {
     this.#sim.run(SETTLE_MS)
   }
 
-  /** Sums over all nodes. */
-  get counters(): Pick<BatchCounters, 'atOnce' | 'withMissing' | 'fallbacks'> {
-    const sum = (key: 'atOnce' | 'withMissing' | 'fallbacks'): number =>
+  /** Counters summed over all nodes. */
+  get counters(): Pick<BatchCounters, 'reconstructed' | 'withMissing' | 'fallbacks'> {
+    const sum = (key: 'reconstructed' | 'withMissing' | 'fallbacks'): number =>
       this.#batches.reduce((all, { counters }) => all + counters[key], 0)
-    return { atOnce: sum('atOnce'), withMissing: sum('withMissing'), fallbacks: sum('fallbacks') }
+    return { reconstructed: sum('reconstructed'), withMissing: sum('withMissing'), fallbacks: sum('fallbacks') }
   }
 
-  #stackOf(env: Env, graph: ReturnType<typeof randomGraph>): Stack {
+  #createStack(env: Env, graph: ReturnType<typeof randomGraph>): Stack {
     const stack = new Stack(env)
-    const sampler = neighboursOf(graph, env.self)
-    const patient = { catchUpMs: PATIENCE_MS }
+    const sampler = staticSampler(graph, env.self)
+    const timeouts = { catchUpMs: LONG_TIMEOUT_MS }
     const setup = { hash: this.#hash }
-    this.#announce[env.self] = stack.add(ANNOUNCE_TAGS, (own) => new AnnounceRelay(own, sampler, setup, patient))
-    this.#batches[env.self] = stack.add(BATCH_TAGS, (own) => new BatchRelay(own, sampler, setup, patient))
+    this.#announce[env.self] = stack.add(ANNOUNCE_TAGS, (own) => new AnnounceRelay(own, sampler, setup, timeouts))
+    this.#batches[env.self] = stack.add(BATCH_TAGS, (own) => new BatchRelay(own, sampler, setup, timeouts))
     return stack
   }
 
@@ -90,22 +94,22 @@ export class BlockNetwork {
   #sendTransaction(): void {
     const payload = new Uint8Array(TRANSACTION_BYTES)
     new DataView(payload.buffer).setUint32(0, ++this.#sent)
-    this.#announce[below(this.#random, this.#options.nodes)]?.broadcast(payload)
+    this.#announce[randomInt(this.#random, this.#options.nodes)]?.broadcast(payload)
     this.#sim.at(this.#sim.now + this.#pauseMs(), () => this.#sendTransaction())
   }
 
-  /** A block of a random miner: what it knew when it made its template, and a transaction that pays it. */
+  /** Mines a block at a random node: a coinbase transaction plus the transactions it had when it built its template. */
   #findBlock(): void {
-    const miner = below(this.#random, this.#options.nodes)
-    const until = this.#sim.now - unit(this.#random) * this.#options.templateMs
-    const known = [...(this.#pools[miner] as Map<string, Pooled>).values()].filter(({ at }) => at <= until)
-    const reward = Uint8Array.from({ length: TRANSACTION_BYTES }, () => below(this.#random, 256))
-    const header = Uint8Array.from({ length: 48 }, () => below(this.#random, 256))
+    const miner = randomInt(this.#random, this.#options.nodes)
+    const until = this.#sim.now - randomFloat(this.#random) * this.#options.templateMs
+    const known = [...(this.#pools[miner] as Map<string, MempoolEntry>).values()].filter(({ at }) => at <= until)
+    const reward = Uint8Array.from({ length: TRANSACTION_BYTES }, () => randomInt(this.#random, 256))
+    const header = Uint8Array.from({ length: 48 }, () => randomInt(this.#random, 256))
     this.#batches[miner]?.broadcast(header, [reward, ...known.map(({ payload }) => payload)])
   }
 
-  #onEvent(node: number, event: Event): void {
-    const pool = this.#pools[node] as Map<string, Pooled>
+  #onEvent(node: number, event: LayerEvent): void {
+    const pool = this.#pools[node] as Map<string, MempoolEntry>
     const { type, payload } = event as DeliveredEvent
     if (type === 'delivered') pool.set(payload.join(), { at: this.#sim.now, payload })
     else for (const item of (event as unknown as { items: readonly Uint8Array[] }).items) pool.delete(item.join())

@@ -1,24 +1,22 @@
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import { RELAY_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { type BatchOptions, BatchRelay } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import type { Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { Rng } from 'hearsay/internal/base'
+import { type BatchOptions, BatchRelay, type Env, type PeerId, RELAY_TAGS } from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
 import { ENVELOPE_BYTES, relayBytes } from './relay-bytes.ts'
-import { PATIENCE_MS, relayNetwork } from './relay-network.ts'
-import { rememberingSha256 } from './sha256.ts'
+import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
+import { memoizedSha256 } from './sha256.ts'
 
-/** One way between the two, ms. */
+/** The one-way latency between the two nodes, in milliseconds. */
 const ONE_WAY_MS = 50
-/** What Bitcoin's header of 80 bytes has besides the root of the transactions. */
+/** The size of Bitcoin's 80-byte header without the Merkle root. */
 const REST_OF_HEADER = 48
 
-/** Two nodes that relay blocks: one finds them, the other gets them. */
+/** Two nodes that relay blocks: a miner and a receiver. */
 export class BlockPair {
-  readonly finder: BatchRelay
+  readonly miner: BatchRelay
   readonly receiver: BatchRelay
-  /** Bytes of the last cmpctblock, without its envelope. */
+  /** The size of the last cmpctblock message, without its envelope. */
   compactBytes = 0
-  readonly #hash = rememberingSha256()
+  readonly #hash = memoizedSha256()
   readonly #sim: Simulation
   readonly #rng: Rng
   #arrivedAt = 0
@@ -35,16 +33,16 @@ export class BlockPair {
     this.#sim.onEvent(({ index }) => {
       if (index === 1) this.#arrivedAt = this.#sim.now
     })
-    const patient = { requestTimeoutMs: PATIENCE_MS, catchUpMs: PATIENCE_MS, ...options }
-    const [finder, receiver] = [0, 1].map((node) => this.#add((1 - node) as PeerId, patient)) as [
+    const timeouts = { requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS, ...options }
+    const [miner, receiver] = [0, 1].map((node) => this.#add((1 - node) as PeerId, timeouts)) as [
       BatchRelay,
       BatchRelay,
     ]
-    this.finder = finder
+    this.miner = miner
     this.receiver = receiver
   }
 
-  /** Transactions of so many bytes, unlike all before. */
+  /** Creates `count` unique transactions of `bytes` bytes each. */
   transactions(count: number, bytes: number): Uint8Array[] {
     return Array.from({ length: count }, () => {
       const item = new Uint8Array(bytes)
@@ -54,17 +52,17 @@ export class BlockPair {
     })
   }
 
-  /** Lets the finder send a block. @returns how long the other waited for it, in round trips */
+  /** Sends a block from the miner and returns how long it took to arrive, in round trips. */
   send(items: readonly Uint8Array[]): number {
     const [header] = this.transactions(1, REST_OF_HEADER) as [Uint8Array]
     const begin = this.#sim.now
-    this.finder.broadcast(header, items)
+    this.miner.broadcast(header, items)
     this.#sim.run(10 * ONE_WAY_MS)
     return (this.#arrivedAt - begin) / (2 * ONE_WAY_MS)
   }
 
   #add(other: PeerId, options: Partial<BatchOptions>): BatchRelay {
-    const sampler = { neighbours: [other], sample: () => [other] }
+    const sampler = { neighbors: [other], sample: () => [other] }
     let relay: BatchRelay | undefined
     this.#sim.addNode((env: Env) => (relay = new BatchRelay(env, sampler, { hash: this.#hash }, options)))
     return relay as BatchRelay

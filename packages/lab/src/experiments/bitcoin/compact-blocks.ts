@@ -1,6 +1,6 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, meanOf, shareOf } from '../measure.ts'
+import { yieldToEventLoop, meanOf, proportionOf } from '../measure.ts'
 import { BlockNetwork } from './block-network.ts'
 import { BlockPair } from './block-pair.ts'
 
@@ -11,62 +11,62 @@ const NETWORKS = 3
 const BLOCKS = 12
 const NETWORK = {
   nodes: 40,
-  chosen: 8,
+  outbound: 8,
   transactionsPerSecond: 3,
   blockEveryMs: 60_000,
   templateMs: 30_000,
 }
 
-/** That some pooled transaction has the short id of one in the block. */
-const COLLISION_CHANCE = 1 - (1 - 2 ** -COLLIDING.idBits) ** (COLLIDING.inBlock * COLLIDING.pooled)
+/** The probability that a mempool transaction has the same short id as one in the block. */
+const COLLISION_PROBABILITY = 1 - (1 - 2 ** -COLLIDING.idBits) ** (COLLIDING.inBlock * COLLIDING.pooled)
 
-/** Bitcoin's compact blocks: what they cost, how long they take, and how often short ids collide. */
+/** Bitcoin's compact blocks: size, round trips and short id collisions. */
 export const compactBlocks: Experiment = {
   id: 'bitcoin-compact-blocks',
-  title: 'Compact blocks: bytes, round trips, collisions of short ids',
+  title: 'Compact blocks: size, round trips and short id collisions',
   source: 'Corallo, BIP152, "Compact Block Relay", 2016; 90 % without another round: Bitcoin Core’s compact blocks FAQ',
   parameters: {
-    'block, bytes': `${BLOCK.transactions} transactions of ${BLOCK.bytes} bytes together, the first sent whole`,
-    'blocks, collisions': `${COLLIDING_BLOCKS} of ${COLLIDING.inBlock} transactions, ids of ${COLLIDING.idBits} bits, ${COLLIDING.pooled} others pooled`,
-    'network, rounds': `${NETWORKS} of ${NETWORK.nodes} nodes that choose ${NETWORK.chosen} neighbours each, ${NETWORK.transactionsPerSecond} transactions a second, ${BLOCKS} blocks, templates of up to ${NETWORK.templateMs / 1000} s`,
+    'block, bytes': `${BLOCK.transactions} transactions totaling ${BLOCK.bytes} bytes, the first one prefilled`,
+    'blocks, collisions': `${COLLIDING_BLOCKS} blocks of ${COLLIDING.inBlock} transactions, ${COLLIDING.idBits}-bit ids, ${COLLIDING.pooled} other transactions in the mempool`,
+    'network, rounds': `${NETWORKS} networks of ${NETWORK.nodes} nodes with ${NETWORK.outbound} outbound connections each, ${NETWORK.transactionsPerSecond} transactions per second, ${BLOCKS} blocks, templates up to ${NETWORK.templateMs / 1000} s old`,
   },
   claims: [
     formulaClaim(
       'bytes',
-      'Bytes of a compact block, 80 + 8 + 1 + 3 + 6 · 2500 + the first transaction',
+      'Size of a compact block: 80 + 8 + 1 + 3 + 6 · 2500 + the first transaction',
       15_337,
       100,
       'bytes',
     ),
-    formulaClaim('share', 'The same as a share of the block', 1.53, 0.1, '%'),
+    formulaClaim('share', 'Size of a compact block as a share of the full block', 1.53, 0.1, '%'),
     formulaClaim('high', 'Round trips in high-bandwidth mode', 0.5, 0.01),
     formulaClaim('low', 'Round trips in low-bandwidth mode', 1.5, 0.01),
-    formulaClaim('high-missing', 'Round trips in high-bandwidth mode, a transaction missing', 1.5, 0.01),
-    formulaClaim('low-missing', 'Round trips in low-bandwidth mode, a transaction missing', 2.5, 0.01),
-    formulaClaim('collisions', 'Blocks with a colliding short id, 1 − (1 − 2^−24)^(t·m)', COLLISION_CHANCE, 0.02),
+    formulaClaim('high-missing', 'Round trips in high-bandwidth mode with one transaction missing', 1.5, 0.01),
+    formulaClaim('low-missing', 'Round trips in low-bandwidth mode with one transaction missing', 2.5, 0.01),
+    formulaClaim('collisions', 'Blocks with a colliding short id, 1 − (1 − 2^−24)^(t·m)', COLLISION_PROBABILITY, 0.02),
     {
       id: 'one-round',
-      text: 'Blocks that need no extra round',
+      text: 'Share of blocks that need no extra round trip',
       measure: 'one-round',
       published: 0.9,
       provenance: 'source',
-      band: { least: 0.85, most: 1 },
+      band: { min: 0.85, max: 1 },
       informative:
-        'measured in the live network; how old a miner’s choice of transactions is decides it, and is not told',
+        'measured on the live network; the result depends on the age of miners’ block templates, which is not published',
     },
   ],
   run,
 }
 
-function formulaClaim(id: string, text: string, published: number, off: number, unit?: string): Claim {
-  const band = { least: published - off, most: published + off }
+function formulaClaim(id: string, text: string, published: number, tolerance: number, unit?: string): Claim {
+  const band = { min: published - tolerance, max: published + tolerance }
   return { id, text, measure: id, published, provenance: 'formula', band, ...(unit && { unit }) }
 }
 
 async function run(context: RunContext): Promise<Measurements> {
   const { seed, signal } = context
   const rounds = measureRounds(deriveSeed(seed, 1))
-  await breathe(signal)
+  await yieldToEventLoop(signal)
   const collisions = await measureCollisions(deriveSeed(seed, 2), context)
   const oneRound = await measureNetworks(deriveSeed(seed, 3), context)
   return { ...rounds, collisions, 'one-round': oneRound }
@@ -78,7 +78,7 @@ function measureRounds(seed: number): Record<string, Measurement> {
   const high = sendBlock(pair, 0)
   const bytes = pair.compactBytes
   const highMissing = sendBlock(pair, 1)
-  const lowPair = new BlockPair(seed, { maxHigh: 0 })
+  const lowPair = new BlockPair(seed, { maxHighBandwidthPeers: 0 })
   return {
     bytes: { value: bytes },
     share: { value: (100 * bytes) / (BLOCK.bytes + BLOCK.coinbaseBytes) },
@@ -89,11 +89,15 @@ function measureRounds(seed: number): Record<string, Measurement> {
   }
 }
 
-/** @param missing transactions that only the finder has; the first one is news to all, and sent whole */
+/**
+ * Sends a block whose first transaction is new to both nodes and prefilled. Returns the round trips it took.
+ *
+ * @param missing - The number of other transactions that only the miner has.
+ */
 function sendBlock(pair: BlockPair, missing: number): number {
   const { transactions, bytes, coinbaseBytes } = BLOCK
   const known = pair.transactions(transactions - 1, bytes / transactions)
-  for (const item of known) pair.finder.offer(item)
+  for (const item of known) pair.miner.offer(item)
   for (const item of known.slice(missing)) pair.receiver.offer(item)
   return pair.send([...pair.transactions(1, coinbaseBytes), ...known])
 }
@@ -106,14 +110,14 @@ async function measureCollisions(seed: number, context: RunContext): Promise<Mea
   const items = pair.transactions(inBlock, 16)
   let colliding = 0
   for (let i = 0; i < blocks; i++) {
-    for (const relay of [pair.finder, pair.receiver]) for (const item of items) relay.offer(item)
+    for (const relay of [pair.miner, pair.receiver]) for (const item of items) relay.offer(item)
     const before = pair.receiver.counters.collisions
     pair.send(items)
     if (pair.receiver.counters.collisions > before) colliding++
-    if (i % 20 === 0) await breathe(context.signal)
+    if (i % 20 === 0) await yieldToEventLoop(context.signal)
     context.progress((0.7 * (i + 1)) / blocks)
   }
-  return shareOf(colliding, blocks)
+  return proportionOf(colliding, blocks)
 }
 
 async function measureNetworks(seed: number, context: RunContext): Promise<Measurement> {
@@ -121,11 +125,11 @@ async function measureNetworks(seed: number, context: RunContext): Promise<Measu
   const networks = Math.max(2, Math.round(NETWORKS * context.scale))
   const blocks = Math.max(2, Math.round(BLOCKS * context.scale))
   for (let i = 0; i < networks; i++) {
-    await breathe(context.signal)
+    await yieldToEventLoop(context.signal)
     const network = new BlockNetwork({ ...NETWORK, seed: deriveSeed(seed, i) })
     network.run(blocks)
-    const { atOnce, withMissing, fallbacks } = network.counters
-    shares.push(atOnce / (atOnce + withMissing + fallbacks))
+    const { reconstructed, withMissing, fallbacks } = network.counters
+    shares.push(reconstructed / (reconstructed + withMissing + fallbacks))
     context.progress(0.7 + (0.3 * (i + 1)) / networks)
   }
   return meanOf(shares)

@@ -1,61 +1,63 @@
-import { below, deriveSeed, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import type { DeliveredEvent } from '../../../../hearsay/src/core/ports.ts'
-import { RELAY_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { type AnnounceOptions, AnnounceRelay } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import type { Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
+import { type AnnounceOptions, AnnounceRelay, type DeliveredEvent, type Message, RELAY_TAGS } from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, meanOf } from '../measure.ts'
-import { neighboursOf, randomGraph } from './random-graph.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { staticSampler, randomGraph } from './random-graph.ts'
 import { ENVELOPE_BYTES } from './relay-bytes.ts'
-import { PATIENCE_MS, relayNetwork } from './relay-network.ts'
-import { rememberingSha256 } from './sha256.ts'
+import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
+import { memoizedSha256 } from './sha256.ts'
 
 const NODES = 200
-const CHOSEN = [8, 12] as const
-/** Of all nodes together, as in Bitcoin. */
+const OUTBOUND = [8, 12] as const
+/** Across the whole network, as in Bitcoin. */
 const MESSAGES_PER_SECOND = 7
 const SECONDS = 60
 const PAYLOAD_BYTES = 250
 const SETTLE_MS = 60_000
-const FLOOD: Partial<AnnounceOptions> = { trickleMs: 2000, requestTimeoutMs: PATIENCE_MS, catchUpMs: PATIENCE_MS }
+const FLOOD: Partial<AnnounceOptions> = {
+  trickleMs: 2000,
+  requestTimeoutMs: LONG_TIMEOUT_MS,
+  catchUpMs: LONG_TIMEOUT_MS,
+}
 const ERLAY: Partial<AnnounceOptions> = { ...FLOOD, reconcileMs: 500 }
 
-/** What announcements cost when neighbours are told of each message, and when they find out by sketches. */
+/** Compares the cost of flooding announcements with reconciling them using set sketches. */
 export const erlay: Experiment = {
   id: 'bitcoin-erlay',
   title: 'Erlay: announcements by reconciliation',
   source: 'Naumenko and others, "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019; BIP330; txrelaysim',
   parameters: {
-    nodes: `${NODES}, each of which chooses ${CHOSEN[0]} neighbours, then ${CHOSEN[1]}`,
-    messages: `${MESSAGES_PER_SECOND} a second for ${SECONDS} s`,
-    flood: 'all neighbours are told, after 2 s on average',
-    reconciliation: 'one neighbour is told so, the others find out: each node begins with the next one twice a second',
+    nodes: `${NODES}, with ${OUTBOUND[0]} outbound connections each, then ${OUTBOUND[1]}`,
+    messages: `${MESSAGES_PER_SECOND} per second for ${SECONDS} s`,
+    flood: 'announced to all neighbors, after a mean delay of 2 s',
+    reconciliation:
+      'announced to one neighbor and reconciled with the others: each node starts a reconciliation with its next neighbor twice per second',
   },
   claims: [
     {
       id: 'saving',
-      text: `Bytes of announcements that are saved with ${CHOSEN[0]} neighbours chosen`,
+      text: `Share of announcement bytes saved with ${OUTBOUND[0]} outbound connections`,
       measure: 'saving',
       published: 0.68,
       provenance: 'source',
-      band: { least: 0.55 },
+      band: { min: 0.55 },
     },
     {
       id: 'growth',
-      text: 'What one more chosen neighbour costs, beside what it costs a flood',
+      text: 'Cost of an additional outbound connection, relative to its cost with flooding',
       measure: 'growth',
       published: 4 / 15,
       provenance: 'source',
-      band: { most: 4 / 15 },
+      band: { max: 4 / 15 },
     },
     {
       id: 'latency',
-      text: 'How many times as long it takes until 95 of 100 nodes have a message',
+      text: 'Time until 95 % of the nodes have a message, relative to flooding',
       measure: 'latency',
       published: 5.75 / 3.15,
       provenance: 'memory',
-      band: { most: 2.5 },
+      band: { max: 2.5 },
     },
   ],
   run,
@@ -65,19 +67,19 @@ async function run(context: RunContext): Promise<Measurements> {
   const all: Record<string, Measurement> = {}
   const costs: Record<'flood' | 'erlay', number[]> = { flood: [], erlay: [] }
   const times: Record<'flood' | 'erlay', number[]> = { flood: [], erlay: [] }
-  for (const [i, chosen] of CHOSEN.entries()) {
+  for (const [i, outbound] of OUTBOUND.entries()) {
     for (const [kind, options] of [
       ['flood', FLOOD],
       ['erlay', ERLAY],
     ] as const) {
-      const network = new CountedNetwork(deriveSeed(context.seed, i), sized(context), chosen, options)
+      const network = new MeteredNetwork(deriveSeed(context.seed, i), scaledSize(context), outbound, options)
       const { bytes, to95Ms } = await network.run(context)
       costs[kind].push(bytes)
       times[kind].push(to95Ms.value)
-      all[`${kind}, ${chosen} chosen, bytes of announcements a node and message`] = { value: bytes }
-      all[`${kind}, ${chosen} chosen, until 95 of 100 have it, ms`] = to95Ms
+      all[`${kind}, ${outbound} outbound, announcement bytes per node per message`] = { value: bytes }
+      all[`${kind}, ${outbound} outbound, time to reach 95 %, ms`] = to95Ms
     }
-    context.progress((i + 1) / CHOSEN.length)
+    context.progress((i + 1) / OUTBOUND.length)
   }
   const [flood, reconciled] = [costs.flood, costs.erlay] as [[number, number], [number, number]]
   return {
@@ -88,11 +90,11 @@ async function run(context: RunContext): Promise<Measurements> {
   }
 }
 
-function sized({ scale }: RunContext): number {
+function scaledSize({ scale }: RunContext): number {
   return Math.max(40, Math.round(NODES * Math.min(1, 4 * scale)))
 }
 
-const ANNOUNCING: ReadonlySet<number> = new Set([
+const ANNOUNCEMENT_TAGS: ReadonlySet<number> = new Set([
   RELAY_TAGS.announce,
   RELAY_TAGS.compare,
   RELAY_TAGS.sketch,
@@ -100,30 +102,30 @@ const ANNOUNCING: ReadonlySet<number> = new Set([
   RELAY_TAGS.settle,
 ])
 
-/** Relays whose announcements are weighed, and whose messages are timed. */
-class CountedNetwork {
+/** A relay network that counts announcement bytes and times the spread of each message. */
+class MeteredNetwork {
   readonly #sim: Simulation
   readonly #relays: AnnounceRelay[] = []
   readonly #rng: Rng
   #bytes = 0
-  /** By message: when it began, and how many nodes have it. */
+  /** The start time of each message and the number of nodes it has reached. */
   readonly #messages = new Map<number, { readonly at: number; reached: number }>()
   readonly #to95Ms: number[] = []
 
-  constructor(seed: number, nodes: number, chosen: number, options: Partial<AnnounceOptions>) {
+  constructor(seed: number, nodes: number, outbound: number, options: Partial<AnnounceOptions>) {
     this.#rng = new Rng(seed)
     let last: Message | undefined
     const onSize = (message: Message, bytes: number): void => {
-      if (message !== last && ANNOUNCING.has(message.tag)) this.#bytes += bytes - ENVELOPE_BYTES
-      last = message // its sender asks for its size, and then the network does
+      if (message !== last && ANNOUNCEMENT_TAGS.has(message.tag)) this.#bytes += bytes - ENVELOPE_BYTES
+      last = message // a message is sized twice, by its sender and by the network
     }
     this.#sim = relayNetwork({ seed, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 }, onSize })
     this.#sim.onEvent((_, event) => this.#onEvent(event as DeliveredEvent))
-    const graph = randomGraph(seed, nodes, chosen)
-    const hash = rememberingSha256()
+    const graph = randomGraph(seed, nodes, outbound)
+    const hash = memoizedSha256()
     for (let i = 0; i < nodes; i++) {
       this.#sim.addNode((env) => {
-        const relay = new AnnounceRelay(env, neighboursOf(graph, env.self), { hash }, options)
+        const relay = new AnnounceRelay(env, staticSampler(graph, env.self), { hash }, options)
         this.#relays.push(relay)
         return relay
       })
@@ -133,12 +135,13 @@ class CountedNetwork {
   async run({ signal }: RunContext): Promise<{ readonly bytes: number; readonly to95Ms: Measurement }> {
     const messages = MESSAGES_PER_SECOND * SECONDS
     for (let i = 0; i < messages; i++) {
-      this.#relays[below(() => this.#rng.next(), this.#relays.length)]?.broadcast(new Uint8Array(PAYLOAD_BYTES))
+      this.#relays[randomInt(() => this.#rng.next(), this.#relays.length)]?.broadcast(new Uint8Array(PAYLOAD_BYTES))
       this.#sim.run(1000 / MESSAGES_PER_SECOND)
-      if (i % 10 === 0) await breathe(signal)
+      if (i % 10 === 0) await yieldToEventLoop(signal)
     }
     this.#sim.run(SETTLE_MS)
-    if (this.#to95Ms.length < messages) throw new Error(`only ${this.#to95Ms.length} of ${messages} messages spread`)
+    if (this.#to95Ms.length < messages)
+      throw new Error(`only ${this.#to95Ms.length} of ${messages} messages reached 95 % of the nodes`)
     return { bytes: this.#bytes / messages / this.#relays.length, to95Ms: meanOf(this.#to95Ms) }
   }
 

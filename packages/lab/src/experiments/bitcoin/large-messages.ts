@@ -1,44 +1,43 @@
-import { deriveSeed, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { DeliveredEvent } from '../../../../hearsay/src/core/ports.ts'
-import { AnnounceRelay } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { deriveSeed, Rng } from 'hearsay/internal/base'
+import { AnnounceRelay, type DeliveredEvent } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, meanOf } from '../measure.ts'
-import { neighboursOf, randomGraph } from './random-graph.ts'
-import { PATIENCE_MS, relayNetwork } from './relay-network.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { staticSampler, randomGraph } from './random-graph.ts'
+import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
 import { sha256 } from './sha256.ts'
 
 const NODES = 100
-const CHOSEN = 3
+const OUTBOUND = 3
 const SMALL = 200
 const LARGE = 1_000_000
-/** Ten megabits a second, and a continent away. */
+/** 10 Mbit/s, with the latency of a link across a continent. */
 const BYTES_PER_SECOND = 1_250_000
 const ONE_WAY_MS = 50
 const RUNS = 20
 
-/** What the time depends on in which a message reaches all: for a small one latency, for a large one bandwidth. */
+/** Shows that propagation time is bound by latency for small messages and by bandwidth for large ones. */
 export const largeMessages: Experiment = {
   id: 'large-messages',
-  title: 'Small messages wait for latency, large ones for bandwidth',
+  title: 'Small messages are latency-bound, large messages are bandwidth-bound',
   source: 'Decker, Wattenhofer, "Information Propagation in the Bitcoin Network", P2P 2013, section 4 (figure 3)',
   parameters: {
-    nodes: `${NODES}, each of which chooses ${CHOSEN} neighbours; announcements go at once`,
+    nodes: `${NODES}, with ${OUTBOUND} outbound connections each; announcements are sent immediately`,
     messages: `${SMALL} and ${LARGE} bytes`,
-    network: `${BYTES_PER_SECOND} bytes a second from each node, ${ONE_WAY_MS} ms one way; then a quarter of the one, twice the other`,
+    network: `${BYTES_PER_SECOND} bytes per second of uplink, ${ONE_WAY_MS} ms one-way latency; then a quarter of the bandwidth, or twice the latency`,
     runs: RUNS,
   },
   claims: [
-    timesClaim('small-by-latency', 'A small message: how much longer with twice the latency', 2),
-    timesClaim('small-by-bandwidth', 'A small message: how much longer with a quarter of the bandwidth', 1),
-    timesClaim('large-by-latency', 'A large message: how much longer with twice the latency', 1),
-    timesClaim('large-by-bandwidth', 'A large message: how much longer with a quarter of the bandwidth', 4),
+    slowdownClaim('small-by-latency', 'Small message: slowdown with twice the latency', 2),
+    slowdownClaim('small-by-bandwidth', 'Small message: slowdown with a quarter of the bandwidth', 1),
+    slowdownClaim('large-by-latency', 'Large message: slowdown with twice the latency', 1),
+    slowdownClaim('large-by-bandwidth', 'Large message: slowdown with a quarter of the bandwidth', 4),
   ],
   run,
 }
 
-/** A tenth off: the other one of the two enters a little, too. */
-function timesClaim(id: string, text: string, published: number): Claim {
-  const band = { least: 0.9 * published, most: 1.1 * published }
+/** The band is ±10%, because the other factor also has a small effect. */
+function slowdownClaim(id: string, text: string, published: number): Claim {
+  const band = { min: 0.9 * published, max: 1.1 * published }
   return { id, text, measure: id, published, provenance: 'formula', band, unit: 'times' }
 }
 
@@ -58,28 +57,29 @@ async function run(context: RunContext): Promise<Measurements> {
       ['large', LARGE],
     ] as const
   ).entries()) {
-    const [plain, late, narrow]: [number[], number[], number[]] = [[], [], []]
+    const [baseline, highLatency, lowBandwidth]: [number[], number[], number[]] = [[], [], []]
     for (let at = 0; at < runs; at++) {
       const seed = deriveSeed(context.seed, at)
-      plain.push(timeToAll(seed, { ...base, bytes }))
-      late.push(timeToAll(seed, { ...base, bytes, oneWayMs: 2 * ONE_WAY_MS }))
-      narrow.push(timeToAll(seed, { ...base, bytes, bandwidth: BYTES_PER_SECOND / 4 }))
-      await breathe(context.signal)
+      baseline.push(timeToAll(seed, { ...base, bytes }))
+      highLatency.push(timeToAll(seed, { ...base, bytes, oneWayMs: 2 * ONE_WAY_MS }))
+      lowBandwidth.push(timeToAll(seed, { ...base, bytes, bandwidth: BYTES_PER_SECOND / 4 }))
+      await yieldToEventLoop(context.signal)
       context.progress((i + (at + 1) / runs) / 2)
     }
-    const times = (slower: readonly number[]): Measurement => meanOf(slower.map((ms, at) => ms / (plain[at] as number)))
-    all[`${name}-by-latency`] = times(late)
-    all[`${name}-by-bandwidth`] = times(narrow)
-    all[`${name}, ms`] = meanOf(plain)
+    const times = (slower: readonly number[]): Measurement =>
+      meanOf(slower.map((ms, at) => ms / (baseline[at] as number)))
+    all[`${name}-by-latency`] = times(highLatency)
+    all[`${name}-by-bandwidth`] = times(lowBandwidth)
+    all[`${name}, ms`] = meanOf(baseline)
   }
   return all
 }
 
-/** How long a message takes to reach all, ms. */
+/** Returns the time for a message to reach every node, in milliseconds. */
 function timeToAll(seed: number, { bytes, bandwidth, oneWayMs }: Conditions): number {
   const sim = relayNetwork({ seed, latency: oneWayMs, bandwidth: { bytesPerSecond: bandwidth, queueBytes: 2 ** 40 } })
-  const graph = randomGraph(seed, NODES, CHOSEN)
-  const options = { trickleMs: 0, requestTimeoutMs: PATIENCE_MS, catchUpMs: PATIENCE_MS }
+  const graph = randomGraph(seed, NODES, OUTBOUND)
+  const options = { trickleMs: 0, requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS }
   const relays: AnnounceRelay[] = []
   let reached = 0
   sim.onEvent((_, event) => {
@@ -87,12 +87,12 @@ function timeToAll(seed: number, { bytes, bandwidth, oneWayMs }: Conditions): nu
   })
   for (let i = 0; i < NODES; i++) {
     sim.addNode((env) => {
-      const relay = new AnnounceRelay(env, neighboursOf(graph, env.self), { hash: sha256, schedule: 'fixed' }, options)
+      const relay = new AnnounceRelay(env, staticSampler(graph, env.self), { hash: sha256, schedule: 'fixed' }, options)
       relays.push(relay)
       return relay
     })
   }
   relays[new Rng(seed).next() % NODES]?.broadcast(new Uint8Array(bytes))
-  if (!sim.runUntil(() => reached === NODES, PATIENCE_MS)) throw new Error('the message did not reach all')
+  if (!sim.runUntil(() => reached === NODES, LONG_TIMEOUT_MS)) throw new Error('the message did not reach every node')
   return sim.now
 }

@@ -1,17 +1,16 @@
-import { below, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { PeerSampler } from '../../../../hearsay/src/core/ports.ts'
+import { randomInt, Rng } from 'hearsay/internal/base'
+import type { PeerId, PeerSampler } from 'hearsay/protocols'
 
-/** Of each node, its neighbours. */
+/** The neighbors of each node. */
 export type Graph = readonly (readonly PeerId[])[]
 
-/** A graph in which each node chooses so many others at random, of those that have not chosen it, and is a neighbour of all these: Bitcoin's. */
-export function randomGraph(seed: number, size: number, chosen: number): Graph {
+/** Creates a Bitcoin-style graph: each node connects to `outbound` random nodes that it is not yet connected to. */
+export function randomGraph(seed: number, size: number, outbound: number): Graph {
   const rng = new Rng(seed)
   const links: Set<PeerId>[] = Array.from({ length: size }, () => new Set<PeerId>())
   for (let node = 0; node < size; node++) {
-    for (let left = chosen; left > 0 && (links[node]?.size ?? 0) < size - 1; ) {
-      const other = below(() => rng.next(), size)
+    for (let left = outbound; left > 0 && (links[node]?.size ?? 0) < size - 1; ) {
+      const other = randomInt(() => rng.next(), size)
       if (other === node || links[node]?.has(other as PeerId)) continue
       links[node]?.add(other as PeerId)
       links[other]?.add(node as PeerId)
@@ -21,8 +20,8 @@ export function randomGraph(seed: number, size: number, chosen: number): Graph {
   return links.map((peers) => [...peers])
 }
 
-/** The neighbours of a node, who never change: connections that are kept open. */
-export function neighboursOf(graph: Graph, node: PeerId): PeerSampler {
-  const neighbours = graph[node] as readonly PeerId[]
-  return { neighbours, sample: (count) => neighbours.slice(0, count) }
+/** Returns a sampler over a node's fixed neighbors, which model persistent connections. */
+export function staticSampler(graph: Graph, node: PeerId): PeerSampler {
+  const neighbors = graph[node] as readonly PeerId[]
+  return { neighbors, sample: (count) => neighbors.slice(0, count) }
 }

@@ -1,17 +1,15 @@
-import { compactBlockBytes, indexesBytes } from '../../../../hearsay/src/codec/index.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { RELAY_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import type { AnnounceMessage, BatchMessage } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { compactBlockBytes, indexesBytes } from 'hearsay/internal'
+import { type AnnounceMessage, type BatchMessage, type Message, RELAY_TAGS } from 'hearsay/protocols'
 
-/** A number of a message or batch, as Bitcoin has it in inv and getdata: a kind and a hash. */
+/** The size of an entry in Bitcoin's inv and getdata messages: a type and a hash. */
 const ID_BYTES = 36
 const HASH_BYTES = 32
-/** Bitcoin's envelope: network, command, length, checksum. */
+/** The size of Bitcoin's message envelope: network magic, command, length and checksum. */
 export const ENVELOPE_BYTES = 24
 
 /**
- * Bytes of a relay's message in Bitcoin's format, with its envelope. Header, items and bodies are as long as they are.
- * BIP330's messages do not number their round, as nothing is lost on a connection.
+ * Returns the size of a relay message in Bitcoin's wire format, including the envelope. Headers, items and bodies count
+ * at their actual length. BIP330 messages carry no round number, because connections are reliable.
  */
 export function relayBytes(message: Message): number {
   return ENVELOPE_BYTES + bodyBytes(message as AnnounceMessage | BatchMessage | StemMessage)

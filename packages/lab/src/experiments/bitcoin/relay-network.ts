@@ -1,22 +1,22 @@
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { type Latency, type NetworkOptions, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import type { Message } from 'hearsay/protocols'
+import { type Latency, type NetworkOptions, Simulation } from 'hearsay/sim'
 import { relayBytes } from './relay-bytes.ts'
 
-/** Nobody waits longer for an answer, nor for the end of a stream, ms. */
-export const PATIENCE_MS = 3_600_000
+/** A timeout for responses and streams that is long enough never to fire, in milliseconds. */
+export const LONG_TIMEOUT_MS = 3_600_000
 
-/** A network of relays. */
+/** Options for {@link relayNetwork}. */
 export interface RelayNetworkOptions {
   readonly seed: number
   readonly latency: Latency
   readonly bandwidth?: NetworkOptions['bandwidth']
-  /** Told each message with its bytes, once for all whom it is sent to. */
+  /** Called with each message and its size, once regardless of the number of recipients. */
   readonly onSize?: (message: Message, bytes: number) => void
 }
 
 /**
- * A simulation in which every message takes one way and is never lost, however large it is: neighbours keep a connection
- * open, as Bitcoin's do, so that none has to be made.
+ * Creates a simulation in which every message, whatever its size, arrives after one one-way latency and is never lost.
+ * This models Bitcoin's persistent connections, which need no handshake.
  */
 export function relayNetwork({ seed, latency, bandwidth, onSize }: RelayNetworkOptions): Simulation {
   const sizeOf = (message: Message): number => {
@@ -24,6 +24,6 @@ export function relayNetwork({ seed, latency, bandwidth, onSize }: RelayNetworkO
     onSize?.(message, bytes)
     return bytes
   }
-  const network = { latency, ...(bandwidth && { bandwidth }), streamTimeoutMs: PATIENCE_MS }
+  const network = { latency, ...(bandwidth && { bandwidth }), streamTimeoutMs: LONG_TIMEOUT_MS }
   return new Simulation({ seed, trace: 'off', sizeOf, packetBudget: Number.MAX_SAFE_INTEGER, network })
 }

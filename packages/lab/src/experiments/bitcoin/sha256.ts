@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto'
 
-/** SHA-256 by Node. */
+/** Returns the SHA-256 hash of `bytes`. */
 export function sha256(bytes: Uint8Array): Uint8Array {
   return createHash('sha256').update(bytes).digest()
 }
 
 /**
- * SHA-256 that is worked out once for each array: in a simulation all nodes hash the same ones, and none is changed.
+ * Returns a SHA-256 function that caches by array identity. Simulated nodes hash the same arrays and never modify them.
  */
-export function rememberingSha256(): (bytes: Uint8Array) => Uint8Array {
-  const known = new WeakMap<Uint8Array, Uint8Array>()
+export function memoizedSha256(): (bytes: Uint8Array) => Uint8Array {
+  const cache = new WeakMap<Uint8Array, Uint8Array>()
   return (bytes) => {
-    let hash = known.get(bytes)
-    if (hash === undefined) known.set(bytes, (hash = sha256(bytes)))
+    let hash = cache.get(bytes)
+    if (hash === undefined) cache.set(bytes, (hash = sha256(bytes)))
     return hash
   }
 }

@@ -1,45 +1,45 @@
 import type { Measurements, Provenance } from '../experiment.ts'
 import type { LedgerSection } from './ledger-sections.ts'
 
-/** What we hold of a statement. `unverifiable`: nobody outside can say, and no source is given. */
+/** The assessment of a statement. `unverifiable` means that no source is given and outsiders cannot check it. */
 export type LedgerVerdict = 'right' | 'plausible' | 'dubious' | 'wrong' | 'unverifiable'
 
-/** What could decide a statement. */
-export type HowToCheck = 'simulation' | 'loopback' | 'formula' | 'public fact' | 'not checkable'
+/** How a statement can be checked. */
+export type CheckMethod = 'simulation' | 'loopback' | 'formula' | 'public record' | 'not checkable'
 
-/** What a small run found, and what follows from it for the statement. */
-export interface Telling {
-  /** By name, the unit included: what was computed and what the statement would need. */
+/** The result of a check, and the verdict that it implies. */
+export interface CheckResult {
+  /** The computed values and those that the statement requires, keyed by name and unit. */
   readonly figures: Measurements
-  /** Follows from the figures alone; the ledger's verdict must be the same. */
+  /** Derived from the figures alone. It must match the verdict of the ledger entry. */
   readonly verdict: LedgerVerdict
 }
 
-/** A computation of a second or so that tells a statement. */
-export interface SmallRun {
-  /** What it does, in one sentence. */
-  readonly says: string
-  readonly run: (seed: number) => Telling
+/** A computation of about a second that checks a statement. */
+export interface LedgerCheck {
+  /** A one-sentence description of the computation. */
+  readonly description: string
+  readonly run: (seed: number) => CheckResult
 }
 
-/** One statement of the notes and what became of it. */
+/** A statement from the research notes and its assessment. */
 export interface LedgerEntry {
-  /** Section and line, "A1-60"; a letter follows where a line says several things. */
+  /** The section and line, such as "A1-60". A letter is appended if the line makes several statements. */
   readonly id: string
   readonly section: LedgerSection
-  /** Line of the notes. */
+  /** The line number in the notes. */
   readonly line: number
   /**
-   * What the notes say, in our words. It is a quotation in substance, no statement of ours; of what is unverifiable the
-   * figures are left out, so that nobody takes them from here.
+   * A paraphrase of what the notes say, not a statement by this project. Unverifiable statements omit their figures so
+   * that the ledger cannot be cited for them.
    */
   readonly statement: string
-  readonly how: HowToCheck
+  readonly method: CheckMethod
   readonly verdict: LedgerVerdict
-  readonly why: string
-  /** What the verdict rests on. */
+  readonly reason: string
+  /** The basis of the verdict. */
   readonly provenance: Provenance
-  /** The experiment that tells it at length. */
+  /** The id of an experiment that examines the statement in depth. */
   readonly experiment?: string
-  readonly run?: SmallRun
+  readonly run?: LedgerCheck
 }

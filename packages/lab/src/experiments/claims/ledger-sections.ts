@@ -1,4 +1,4 @@
-/** The sections of the notes that the ledger covers, with what they are about. */
+/** The sections of the research notes that the ledger covers, with their topics. */
 export const ledgerSections = {
   A1: 'history and theory',
   A2: 'Cassandra',
@@ -6,5 +6,5 @@ export const ledgerSections = {
   A9: 'SWIM',
 } as const
 
-/** A section of the notes. */
+/** A section of the research notes. */
 export type LedgerSection = keyof typeof ledgerSections

@@ -3,8 +3,8 @@ import { experiments } from '../index.ts'
 import { ledger } from './ledger.ts'
 import { ledgerSections } from './ledger-sections.ts'
 
-describe('the ledger', () => {
-  it('has each entry once, in the order of the notes', () => {
+describe('ledger', () => {
+  it('has unique entries in the order of the notes', () => {
     expect(new Set(ledger.map(({ id }) => id)).size).toBe(ledger.length)
     for (const section of Object.keys(ledgerSections)) {
       const lines = ledger.filter((entry) => entry.section === section).map(({ line }) => line)
@@ -13,35 +13,37 @@ describe('the ledger', () => {
     }
   })
 
-  it('repeats no figure of what nobody can verify', () => {
+  it('omits the figures of unverifiable statements', () => {
     const unverifiable = ledger.filter(({ verdict }) => verdict === 'unverifiable')
     expect(unverifiable.length).toBeGreaterThan(0)
-    for (const { statement, how } of unverifiable) {
+    for (const { statement, method } of unverifiable) {
       expect(statement).not.toMatch(/\d/)
-      expect(how).toBe('not checkable')
+      expect(method).toBe('not checkable')
     }
   })
 
-  it('names only experiments that are there', () => {
+  it('refers only to existing experiments', () => {
     const ids = experiments.map(({ id }) => id)
     for (const { experiment } of ledger) if (experiment !== undefined) expect(ids).toContain(experiment)
   })
 
-  it('has a computation or an experiment for whatever a simulation can tell', () => {
-    const open = ledger.filter(({ how, run, experiment }) => how === 'simulation' && !run && experiment === undefined)
-    expect(open.map(({ id }) => id)).toEqual([])
+  it('has a check or an experiment for every statement that a simulation can decide', () => {
+    const unchecked = ledger.filter(
+      ({ method, run, experiment }) => method === 'simulation' && !run && experiment === undefined,
+    )
+    expect(unchecked.map(({ id }) => id)).toEqual([])
   })
 
-  it('calls checkable what it checks', () => {
-    for (const { run, how } of ledger) if (run !== undefined) expect(['simulation', 'formula']).toContain(how)
+  it('attaches checks only to simulation and formula entries', () => {
+    for (const { run, method } of ledger) if (run !== undefined) expect(['simulation', 'formula']).toContain(method)
   })
 
   for (const { id, run, verdict, statement } of ledger) {
     if (run === undefined) continue
-    it(`${id}: what is computed says "${verdict}" of: ${statement}`, () => {
-      const told = run.run(1)
-      expect([told.verdict, told.figures]).toEqual([verdict, expect.anything()])
-      for (const { value } of Object.values(told.figures)) expect(value).toBeGreaterThanOrEqual(0)
+    it(`${id}: the check returns "${verdict}" for: ${statement}`, () => {
+      const result = run.run(1)
+      expect([result.verdict, result.figures]).toEqual([verdict, expect.anything()])
+      for (const { value } of Object.values(result.figures)) expect(value).toBeGreaterThanOrEqual(0)
     })
   }
 })

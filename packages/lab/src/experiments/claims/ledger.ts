@@ -5,7 +5,7 @@ import { swimClaims } from './swim-claims.ts'
 import { theoryClaims } from './theory-claims.ts'
 
 /**
- * The statements of a set of research notes on gossip protocols that this project began from, each with what can be
- * said of it. The notes give no sources; hence the ledger.
+ * An assessment of each statement in the research notes on gossip protocols from which this project started. The notes
+ * cite no sources, so each statement is checked here.
  */
 export const ledger: readonly LedgerEntry[] = [...theoryClaims, ...cassandraClaims, ...consulClaims, ...swimClaims]

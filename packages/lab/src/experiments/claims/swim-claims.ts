@@ -1,14 +1,15 @@
 import type { LedgerEntry } from './ledger-entry.ts'
 import { contradictionRun, fixedSuspicionRun, shortSuspicionRun } from './runs/swim-settings-runs.ts'
 
-/** A9: the part on SWIM. */
+/** A9: SWIM. */
 export const swimClaims: readonly LedgerEntry[] = [
   {
     ...at(1186),
-    statement: 'A suspicion of 5 seconds, with a period of one second, suits large deployments.',
-    how: 'formula',
+    statement: 'A suspicion timeout of 5 seconds with a one-second protocol period suits large deployments.',
+    method: 'formula',
     verdict: 'dubious',
-    why: 'It must grow with log n, or the refutation comes too late: memberlist passes 5 s at 18 members and takes 12 s for 1,000.',
+    reason:
+      'The timeout must grow with log n, or refutations arrive too late: memberlist exceeds 5 s at 18 members and uses 12 s at 1,000.',
     provenance: 'formula',
     experiment: 'swim',
     run: fixedSuspicionRun,
@@ -16,59 +17,64 @@ export const swimClaims: readonly LedgerEntry[] = [
   {
     ...at(1294),
     statement: 'Netflix runs SWIM with these settings in clusters of more than 2,500 nodes.',
-    how: 'public fact',
+    method: 'public record',
     verdict: 'dubious',
-    why: 'No such product of Netflix is known: what it published for membership is Eureka, which has no SWIM.',
+    reason: 'No such Netflix product is known. Its published membership system is Eureka, which does not use SWIM.',
     provenance: 'memory',
   },
   {
     ...at(1300),
     statement: 'A suspicion lasts three periods of 500 ms.',
-    how: 'simulation',
+    method: 'simulation',
     verdict: 'dubious',
-    why: 'Among 2,500 the news of it takes longer to reach the suspect, so that nobody could refute in time.',
+    reason:
+      'With 2,500 members the suspicion takes longer than that to reach the suspect, which could never refute it in time.',
     provenance: 'pilot',
     run: shortSuspicionRun,
   },
   {
     ...at(1305),
     statement: 'Messages of up to 4,096 bytes make large clusters efficient.',
-    how: 'public fact',
+    method: 'public record',
     verdict: 'dubious',
-    why: 'A datagram beyond the path’s packet size travels in fragments, and all are lost with one. memberlist keeps below 1,400.',
+    reason:
+      'A datagram larger than the path MTU is fragmented, and losing one fragment loses the whole datagram. memberlist stays below 1,400 bytes.',
     provenance: 'source',
   },
   {
     ...at(1315),
-    statement: 'Failed nodes are detected within 15 seconds on average, with a suspicion of 60 seconds.',
-    how: 'formula',
+    statement: 'Failed nodes are detected within 15 seconds on average, with a suspicion timeout of 60 seconds.',
+    method: 'formula',
     verdict: 'wrong',
-    why: 'A suspicion of 60 seconds ends after 60 seconds. With the multiplier that the same settings name it would be about six.',
+    reason:
+      'A 60-second suspicion timeout cannot expire in 15 seconds. The multiplier in the same settings would give about six seconds.',
     provenance: 'formula',
     run: contradictionRun,
   },
   {
     ...at(1316),
-    statement: 'The rate of false positives in normal operation.',
-    how: 'not checkable',
+    statement: 'The false positive rate in normal operation.',
+    method: 'not checkable',
     verdict: 'unverifiable',
-    why: 'No source and no unit.',
+    reason: 'No source or unit is given.',
     provenance: 'source',
   },
   {
     ...at(1317),
-    statement: 'The share of a cluster’s bandwidth that it takes.',
-    how: 'not checkable',
+    statement: 'SWIM’s share of a cluster’s bandwidth.',
+    method: 'not checkable',
     verdict: 'unverifiable',
-    why: 'An internal figure without a source. That it is small is to be expected: a member sends about two messages per period, at any size.',
+    reason:
+      'An internal figure without a source. A small share is expected: a member sends about two messages per period at any cluster size.',
     provenance: 'source',
   },
   {
     ...at(1318),
-    statement: 'Load grows in a straight line with the size, to 5,000 nodes.',
-    how: 'simulation',
+    statement: 'Load grows linearly with cluster size, up to 5,000 nodes.',
+    method: 'simulation',
     verdict: 'plausible',
-    why: 'Of all members together, since the load of each is constant (SWIM, section 3). That it was tested so far has no source.',
+    reason:
+      'True of the total load, since the load per member is constant (SWIM, section 3). No source shows a test at that size.',
     provenance: 'source',
     experiment: 'swim',
   },

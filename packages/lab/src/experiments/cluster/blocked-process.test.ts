@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { type DiaryScript, SimDiary } from '../../../../../test/support/sim-diary.ts'
+import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import { RecordingEnv } from '../../../../hearsay/src/core/recording-env.ts'
 import { SWIM_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { BlockedProcess, type Threads } from './blocked-process.ts'
+import { BlockedProcess, type ThreadModel } from './blocked-process.ts'
 
 const PEER = 1 as PeerId
 const [SENDS, TICK, WAIT, OTHER, STREAMS, TICKED] = [0, 1, 2, 3, 4, 5]
-/** One thread that sends, ticks and waits; the others have threads of their own. */
-const THREADS: Threads = {
-  of: (kind) => (kind >= OTHER ? undefined : 0),
+/** The sending, ticking and waiting timers share one thread; the other timers have dedicated threads. */
+const THREADS: ThreadModel = {
+  threadOf: (kind) => (kind >= OTHER ? undefined : 0),
   isTick: (kind) => kind === TICK,
   tickerMs: (kind) => (kind === TICKED ? 200 : 0),
   readMs: 10,
@@ -17,23 +17,23 @@ const THREADS: Threads = {
 }
 
 /** Sends a message for each timer of the kinds SENDS and STREAMS. */
-const SENDER: DiaryScript = {
+const SENDER: LayerScript = {
   onTimer: (env, kind, key) => {
     if (kind === SENDS) env.send(PEER, { tag: key }, 'datagram')
     if (kind === STREAMS) env.send(PEER, { tag: key }, 'stream')
   },
 }
 
-function blocked(): { process: BlockedProcess<SimDiary>; env: RecordingEnv; sent: () => number[] } {
+function blocked(): { process: BlockedProcess<ScriptedLayer>; env: RecordingEnv; sent: () => number[] } {
   const env = new RecordingEnv()
-  const process = new BlockedProcess(env, (own) => new SimDiary(own, SENDER), THREADS)
+  const process = new BlockedProcess(env, (own) => new ScriptedLayer(own, SENDER), THREADS)
   return { process, env, sent: () => env.sent.map(({ message }) => message.tag) }
 }
 
-describe('a blocked process', () => {
-  it('lets a thread stand at its first send, and others go on', () => {
+describe('BlockedProcess', () => {
+  it('blocks a thread at its first send, while other threads continue', () => {
     const { process, sent } = blocked()
-    process.shut()
+    process.close()
     process.onTimer(WAIT, 0)
     process.onTimer(SENDS, 1)
     process.onTimer(SENDS, 2)
@@ -47,9 +47,9 @@ describe('a blocked process', () => {
     expect(sent()).toEqual([1, 2])
   })
 
-  it('ends what a thread has begun before its tick', () => {
+  it('finishes the current work of a thread before its next tick', () => {
     const { process } = blocked()
-    process.shut()
+    process.close()
     process.onTimer(SENDS, 1)
     process.onTimer(TICK, 0)
     process.onTimer(WAIT, 0)
@@ -57,22 +57,22 @@ describe('a blocked process', () => {
     expect(process.inner.lines).toEqual([`0 timer ${SENDS}/1`, `0 timer ${WAIT}/0`, `0 timer ${TICK}/0`])
   })
 
-  it('reads what has piled up one after the other, as far as it gets before the gate shuts again', () => {
+  it('drains its backlog sequentially, and stops when the gate closes again', () => {
     const { process, env } = blocked()
-    process.shut()
+    process.close()
     for (const tag of [20, 21, 22]) process.onMessage(PEER, { tag })
     process.open()
     env.advance(process, 15)
-    process.shut()
+    process.close()
     env.advance(process, 85)
     expect(process.inner.lines).toEqual(['0 message 20 from 1', '10 message 21 from 1'])
     process.open()
     expect(process.inner.lines.slice(2)).toEqual(['100 message 22 from 1'])
   })
 
-  it('keeps the order of what arrives while it still reads', () => {
+  it('preserves the order of messages that arrive while it drains its backlog', () => {
     const { process, env } = blocked()
-    process.shut()
+    process.close()
     for (const tag of [20, 21]) process.onMessage(PEER, { tag })
     process.open()
     process.onMessage(PEER, { tag: 22 })
@@ -80,21 +80,25 @@ describe('a blocked process', () => {
     expect(process.inner.lines).toEqual(['0 message 20 from 1', '10 message 21 from 1', '20 message 22 from 1'])
   })
 
-  it('answers each stream by itself, as soon as the gate opens', () => {
+  it('handles streams independently of the backlog as soon as the gate opens', () => {
     const { process } = blocked()
-    process.shut()
+    process.close()
     process.onMessage(PEER, { tag: 20 })
     process.onMessage(PEER, { tag: 21 })
     process.onMessage(PEER, { tag: SWIM_TAGS.streamPing })
-    process.onEvent({ type: 'link' })
+    process.onEvent({ type: 'connection' })
     expect(process.inner.lines).toEqual([])
     process.open()
-    expect(process.inner.lines).toEqual([`0 message ${SWIM_TAGS.streamPing} from 1`, '0 link', '0 message 20 from 1'])
+    expect(process.inner.lines).toEqual([
+      `0 message ${SWIM_TAGS.streamPing} from 1`,
+      '0 connection',
+      '0 message 20 from 1',
+    ])
   })
 
-  it('gives a stream up that has had to wait too long for its first bytes', () => {
+  it('drops a stream whose first bytes were delayed beyond the timeout', () => {
     const { process, env, sent } = blocked()
-    process.shut()
+    process.close()
     process.onTimer(STREAMS, 1)
     process.onTimer(SENDS, 2)
     env.advance(process, 600)
@@ -104,7 +108,7 @@ describe('a blocked process', () => {
     expect(sent()).toEqual([2, 3])
   })
 
-  it('lets a timer that needs a ticker wait for the next tick', () => {
+  it('aligns a ticker-based timer to the next tick', () => {
     const { process, env } = blocked()
     const firedAt = (delayMs: number): number => {
       process.inner.env.setTimer(delayMs, TICKED, 0)
@@ -119,7 +123,7 @@ describe('a blocked process', () => {
     expect(firedAt(250) - first).toBe(800)
   })
 
-  it('is like any other while it is open', () => {
+  it('behaves normally while the gate is open', () => {
     const { process, sent } = blocked()
     process.open()
     process.onTimer(SENDS, 1)

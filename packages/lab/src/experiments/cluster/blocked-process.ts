@@ -1,39 +1,47 @@
-import { unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Channel, Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { SWIM_TAGS } from '../../../../hearsay/src/core/tags.ts'
+import { randomFloat } from 'hearsay/internal/base'
+import {
+  type Channel,
+  type Env,
+  type Layer,
+  type LayerEvent,
+  type Message,
+  type PeerId,
+  SWIM_TAGS,
+} from 'hearsay/protocols'
 import type { Gate } from './gate.ts'
 import { GatedEnv } from './gated-env.ts'
 
-/** How a process is made of threads. */
-export interface Threads {
-  /** The thread that a timer wakes; undefined for one that has a thread of its own, for which nothing has to wait. */
-  readonly of: (timerKind: number) => number | undefined
-  /** Whether a timer is a tick: a thread comes to the next one only when it is done with what it has begun. */
+/** Describes the threads of a simulated process. */
+export interface ThreadModel {
+  /** Returns the thread that a timer wakes, or `undefined` if the timer has a dedicated thread. */
+  readonly threadOf: (timerKind: number) => number | undefined
+  /** Whether a timer is a tick. A thread handles its next tick only after finishing its current work. */
   readonly isTick: (timerKind: number) => boolean
-  /** The period of the ticker that a timer waits for, whose phase is the process's own; 0 for one that needs none. */
+  /**
+   * Returns the period in milliseconds of the ticker that a timer aligns to, or 0 for none. Each process has a random
+   * phase.
+   */
   readonly tickerMs: (timerKind: number) => number
-  /** How long the reader is busy with one datagram, ms. */
+  /** The time that the reader thread needs per datagram, in milliseconds. */
   readonly readMs: number
-  /** A stream whose first bytes have to wait for longer fails, ms: its deadline is set when it is opened. */
+  /** A stream fails if its first bytes are delayed for longer than this many milliseconds after it is opened. */
   readonly streamTimeoutMs: number
 }
 
 /**
- * A process whose threads block around sending and receiving while its gate is shut. A thread that has to send stands
- * there until the gate opens, with all that it would do afterwards; timers of other threads go on. One thread reads the
- * datagrams, one after the other, each in its time: what has piled up takes it a while, and if the gate shuts again
- * meanwhile the rest waits. Every stream has a thread of its own.
+ * A process whose threads block on sending and receiving while its gate is closed.
+ *
+ * A thread that sends blocks until the gate opens, which also delays the rest of its work. Timers of other threads keep
+ * firing. A single reader thread handles datagrams sequentially, so a backlog takes time to drain, and closing the gate
+ * again suspends the draining. Each stream has its own thread.
  */
 export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly inner: L
   readonly #env: Env
-  readonly #outside: GatedEnv
-  readonly #threads: Threads
+  readonly #gatedEnv: GatedEnv
+  readonly #threads: ThreadModel
   readonly #phase: number
-  readonly #standing = new Set<number>()
+  readonly #blockedThreads = new Set<number>()
   #running: number | undefined
   #held: (() => void)[] = []
   #ticks: (() => void)[] = []
@@ -41,34 +49,34 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly #unread: (() => void)[] = []
   #isReading = false
 
-  constructor(env: Env, make: (env: Env) => L, threads: Threads) {
+  constructor(env: Env, create: (env: Env) => L, threads: ThreadModel) {
     this.#env = env
     this.#threads = threads
-    this.#phase = unit(() => env.random())
-    this.#outside = new GatedEnv(
+    this.#phase = randomFloat(() => env.random())
+    this.#gatedEnv = new GatedEnv(
       env,
       (send, channel) => this.#hold(send, channel),
       (delayMs, kind) => this.#untilTick(delayMs, threads.tickerMs(kind)),
     )
-    this.inner = make(this.#outside)
+    this.inner = create(this.#gatedEnv)
   }
 
-  shut(): void {
-    this.#outside.isShut = true
+  close(): void {
+    this.#gatedEnv.isClosed = true
   }
 
   /**
-   * Streams are answered, which is one step; threads go on where they stood, which may be several, and come to their
-   * ticks; the reader begins.
+   * Handles the pending streams, resumes the blocked threads, runs their pending ticks and starts the reader, in that
+   * order.
    */
   open(): void {
-    this.#outside.isShut = false
-    this.#standing.clear()
-    const late = [...this.#streams, ...this.#held, ...this.#ticks]
+    this.#gatedEnv.isClosed = false
+    this.#blockedThreads.clear()
+    const pending = [...this.#streams, ...this.#held, ...this.#ticks]
     this.#held = []
     this.#ticks = []
     this.#streams = []
-    for (const act of late) act()
+    for (const action of pending) action()
     this.#read()
   }
 
@@ -78,28 +86,28 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
 
   onMessage(from: PeerId, message: Message): void {
     const handle = (): void => this.inner.onMessage(from, message)
-    if (STREAMED.has(message.tag)) this.#takeStream(handle)
-    else if (this.#outside.isShut || this.#unread.length > 0) this.#unread.push(handle)
+    if (STREAMED.has(message.tag)) this.#handleStream(handle)
+    else if (this.#gatedEnv.isClosed || this.#unread.length > 0) this.#unread.push(handle)
     else handle()
   }
 
-  onEvent(event: Event): void {
-    this.#takeStream(() => this.inner.onEvent(event))
+  onEvent(event: LayerEvent): void {
+    this.#handleStream(() => this.inner.onEvent(event))
   }
 
   onTimer(kind: number, key: number): void {
-    if (kind === READ) return this.#readOn()
-    const act = (): void => this.inner.onTimer(kind, key)
-    const thread = this.#threads.of(kind)
-    if (!this.#outside.isShut) act()
-    else if (thread === undefined || !this.#standing.has(thread)) this.#runIn(thread, act)
-    else if (this.#threads.isTick(kind)) this.#ticks.push(act)
-    else this.#held.push(act)
+    if (kind === READ) return this.#resumeReading()
+    const action = (): void => this.inner.onTimer(kind, key)
+    const thread = this.#threads.threadOf(kind)
+    if (!this.#gatedEnv.isClosed) action()
+    else if (thread === undefined || !this.#blockedThreads.has(thread)) this.#runIn(thread, action)
+    else if (this.#threads.isTick(kind)) this.#ticks.push(action)
+    else this.#held.push(action)
   }
 
-  #runIn(thread: number | undefined, act: () => void): void {
+  #runIn(thread: number | undefined, action: () => void): void {
     this.#running = thread
-    act()
+    action()
     this.#running = undefined
   }
 
@@ -109,7 +117,7 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
     this.#held.push(() => {
       if (isInTime()) send()
     })
-    if (this.#running !== undefined) this.#standing.add(this.#running)
+    if (this.#running !== undefined) this.#blockedThreads.add(this.#running)
   }
 
   #untilTick(delayMs: number, tickerMs: number): number {
@@ -119,26 +127,26 @@ export class BlockedProcess<L extends Layer = Layer> implements Layer, Gate {
     return Math.max(0, (ticks + this.#phase) * tickerMs - now)
   }
 
-  #takeStream(handle: () => void): void {
-    if (this.#outside.isShut) this.#streams.push(handle)
+  #handleStream(handle: () => void): void {
+    if (this.#gatedEnv.isClosed) this.#streams.push(handle)
     else handle()
   }
 
   #read(): void {
-    if (this.#outside.isShut || this.#isReading) return
+    if (this.#gatedEnv.isClosed || this.#isReading) return
     this.#unread.shift()?.()
     if (this.#unread.length === 0) return
     this.#isReading = true
     this.#env.setTimer(this.#threads.readMs, READ, 0)
   }
 
-  #readOn(): void {
+  #resumeReading(): void {
     this.#isReading = false
     this.#read()
   }
 }
 
-/** A share of a tick by which sums of times may be off. */
+/** Tolerance for floating-point error in sums of times, as a fraction of a tick. */
 const ROUNDING = 1e-6
 
 const STREAMED: ReadonlySet<number> = new Set([
@@ -149,5 +157,5 @@ const STREAMED: ReadonlySet<number> = new Set([
   SWIM_TAGS.refusal,
 ])
 
-/** A timer kind that no stack has, nor a busy process: it would be that of a 256th layer. */
+/** A timer kind that neither a stack nor `BusyProcess` uses: it would belong to a 256th layer. */
 const READ = 0xfffe

@@ -1,22 +1,19 @@
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/protocols'
 
 /**
- * A process that gets too little of its processor: what it is sent waits in one queue, first come first served, and each
- * message takes a fixed time. Its time-outs go on. With a time of 0 it is like any other process.
+ * A CPU-starved process: incoming messages wait in a FIFO queue, and each takes a fixed service time. Timers fire
+ * normally. With a service time of 0, it behaves like any other process.
  */
 export class BusyProcess implements Layer {
-  /** How long each message takes, ms. */
+  /** The time needed per message, in milliseconds. */
   serviceMs = 0
   readonly #env: Env
   readonly #inner: Layer
   readonly #queue: (() => void)[] = []
 
-  constructor(env: Env, make: (env: Env) => Layer) {
+  constructor(env: Env, create: (env: Env) => Layer) {
     this.#env = env
-    this.#inner = make(env)
+    this.#inner = create(env)
   }
 
   start(): void {
@@ -27,7 +24,7 @@ export class BusyProcess implements Layer {
     this.#serve(() => this.#inner.onMessage(from, message))
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     this.#inner.onEvent(event)
   }
 
@@ -52,5 +49,5 @@ export class BusyProcess implements Layer {
   }
 }
 
-/** A timer kind that no stack has: it would be that of a 256th layer. */
+/** A timer kind that no stack uses: it would belong to a 256th layer. */
 const SERVED = 0xffff

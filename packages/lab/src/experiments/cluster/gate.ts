@@ -1,6 +1,6 @@
-/** What holds a process up: while it is shut the process neither hears nor says anything. */
+/** Blocks a process: while the gate is closed, the process neither sends nor receives. */
 export interface Gate {
-  shut(): void
-  /** What was held up happens now. */
+  close(): void
+  /** Releases everything that was held back. */
   open(): void
 }

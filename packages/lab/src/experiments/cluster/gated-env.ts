@@ -1,16 +1,14 @@
-import type { Channel, Env, PeerId, TimerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { WrappedEnv } from '../../../../hearsay/src/core/wrapped-env.ts'
+import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/protocols'
 
-/** Keeps what is to be sent later. */
+/** Stores a send operation to run later. */
 export type Hold = (send: () => void, channel: Channel) => void
 
-/** How long a timer takes that is set for a delay. */
+/** Maps a timer's requested delay to its actual delay, in milliseconds. */
 export type Delay = (delayMs: number, timerKind: number) => number
 
-/** The world of a process behind a gate: what it sends while the gate is shut is handed over to be sent later. */
+/** An `Env` that defers outgoing messages while its gate is closed. */
 export class GatedEnv extends WrappedEnv {
-  isShut = false
+  isClosed = false
   readonly #hold: Hold
   readonly #delay: Delay
 
@@ -21,7 +19,7 @@ export class GatedEnv extends WrappedEnv {
   }
 
   override send(to: PeerId, message: Message, channel: Channel): void {
-    if (this.isShut) this.#hold(() => super.send(to, message, channel), channel)
+    if (this.isClosed) this.#hold(() => super.send(to, message, channel), channel)
     else super.send(to, message, channel)
   }
 

@@ -1,36 +1,33 @@
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/protocols'
 import type { Gate } from './gate.ts'
 import { GatedEnv } from './gated-env.ts'
 
 /**
- * A process whose mail can be held: while its gate is shut, nothing that arrives is handled and nothing that it sends
- * leaves; all of it happens when the gate opens. Unlike a paused node of the simulator its clock and its timers go on.
+ * A process whose incoming and outgoing messages are queued while its gate is closed, and released when it opens.
+ * Unlike with a paused simulator node, its clock and timers keep running.
  */
 export class GatedProcess<L extends Layer = Layer> implements Layer, Gate {
   readonly inner: L
-  readonly #outside: GatedEnv
+  readonly #gatedEnv: GatedEnv
   #outbox: (() => void)[] = []
   #inbox: (() => void)[] = []
 
-  constructor(env: Env, make: (env: Env) => L) {
-    this.#outside = new GatedEnv(env, (send) => this.#outbox.push(send))
-    this.inner = make(this.#outside)
+  constructor(env: Env, create: (env: Env) => L) {
+    this.#gatedEnv = new GatedEnv(env, (send) => this.#outbox.push(send))
+    this.inner = create(this.#gatedEnv)
   }
 
-  shut(): void {
-    this.#outside.isShut = true
+  close(): void {
+    this.#gatedEnv.isClosed = true
   }
 
-  /** What it wanted to send leaves first, then it reads what arrived. */
+  /** Sends the queued outgoing messages, then handles the queued incoming ones. */
   open(): void {
-    this.#outside.isShut = false
-    const late = [...this.#outbox, ...this.#inbox]
+    this.#gatedEnv.isClosed = false
+    const pending = [...this.#outbox, ...this.#inbox]
     this.#outbox = []
     this.#inbox = []
-    for (const act of late) act()
+    for (const action of pending) action()
   }
 
   start(): void {
@@ -38,19 +35,19 @@ export class GatedProcess<L extends Layer = Layer> implements Layer, Gate {
   }
 
   onMessage(from: PeerId, message: Message): void {
-    this.#hear(() => this.inner.onMessage(from, message))
+    this.#receive(() => this.inner.onMessage(from, message))
   }
 
-  onEvent(event: Event): void {
-    this.#hear(() => this.inner.onEvent(event))
+  onEvent(event: LayerEvent): void {
+    this.#receive(() => this.inner.onEvent(event))
   }
 
   onTimer(kind: number, key: number): void {
     this.inner.onTimer(kind, key)
   }
 
-  #hear(handle: () => void): void {
-    if (this.#outside.isShut) this.#inbox.push(handle)
+  #receive(handle: () => void): void {
+    if (this.#gatedEnv.isClosed) this.#inbox.push(handle)
     else handle()
   }
 }

@@ -1,12 +1,9 @@
-import { addAccrual } from '../../../../hearsay/src/protocols/detection/phi/evidence/add-accrual.ts'
-import { withFeatures } from '../../../../hearsay/src/core/features.ts'
-import { type AccrualOptions, accrualOptions } from '../../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import type { SecondDetector } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import { SERF_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
+import type { AccrualOptions } from 'hearsay'
+import { accrualOptions, addAccrual, type SecondDetector, SERF_VERSIONS, withFeatures } from 'hearsay/protocols'
 
-/** Heartbeats beside the probes of a node as it ships. @throws OptionError naming the first setting that is wrong */
-export function heartbeatDetector(given: Partial<AccrualOptions>): SecondDetector {
-  const options = accrualOptions(given)
+/** Returns a heartbeat failure detector to run alongside SWIM's probes. @throws OptionError for an invalid setting */
+export function heartbeatDetector(overrides: Partial<AccrualOptions>): SecondDetector {
+  const options = accrualOptions(overrides)
   return {
     versions: withFeatures(SERF_VERSIONS, ['heartbeats']),
     add: (stack, swim) => addAccrual(stack, swim, options),

@@ -1,13 +1,13 @@
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import { nodeName } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import type { Versions } from '../../../../hearsay/src/protocols/membership/swim/messages.ts'
-import type { Swim } from '../../../../hearsay/src/protocols/membership/swim/swim.ts'
-import { firstAlive } from './first-alive.ts'
+import { nodeName, type PeerId, type Swim, type Versions } from 'hearsay/protocols'
+import { initialAlive } from './initial-alive.ts'
 
-/** Tells a node of all the others, and lets it not pass that on: everybody is told. */
+/**
+ * Adds all other nodes to a node's member table. The resulting broadcasts are dropped, because every node is introduced
+ * the same way.
+ */
 export function introduce(swim: Swim, size: number, versions: Versions): void {
   for (let i = 0; i < size; i++) {
-    if (nodeName(i) !== swim.node) swim.onMessage(i as PeerId, firstAlive(i, versions))
+    if (nodeName(i) !== swim.node) swim.onMessage(i as PeerId, initialAlive(i, versions))
     swim.pruneBroadcasts(0)
   }
 }

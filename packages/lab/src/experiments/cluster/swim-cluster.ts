@@ -1,45 +1,51 @@
-import { simWire } from '../../../../hearsay/src/codec/index.ts'
-import type { Env } from '../../../../hearsay/src/core/env.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { MembershipEvent, MemberView } from '../../../../hearsay/src/core/ports.ts'
-import { Stack } from '../../../../hearsay/src/core/stack.ts'
-import { SWIM_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { addAccrual } from '../../../../hearsay/src/protocols/detection/phi/evidence/add-accrual.ts'
-import { withFeatures } from '../../../../hearsay/src/core/features.ts'
-import { type AccrualOptions, accrualOptions } from '../../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { nodeName } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import { type SwimOptions, swimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { Swim } from '../../../../hearsay/src/protocols/membership/swim/swim.ts'
-import { BARE_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
-import { type NetworkOptions, type SimNode, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import type { AccrualOptions, SwimOptions } from 'hearsay'
+import { simWire } from 'hearsay/internal'
+import {
+  accrualOptions,
+  addAccrual,
+  BARE_VERSIONS,
+  type Env,
+  type Layer,
+  type MembershipEvent,
+  type MemberView,
+  nodeName,
+  Stack,
+  Swim,
+  SWIM_TAGS,
+  swimOptions,
+  withFeatures,
+} from 'hearsay/protocols'
+import { type NetworkOptions, type SimNode, Simulation } from 'hearsay/sim'
 import type { Gate } from './gate.ts'
 import { GatedProcess } from './gated-process.ts'
 import { introduce } from './introduce.ts'
 
-/** What a cluster is made of. */
+/** Options of a {@link SwimCluster}. */
 export interface SwimClusterOptions {
   readonly seed: number
   readonly size: number
-  /** Over memberlist's LAN settings. */
+  /** Overrides of memberlist's LAN profile. */
   readonly swim?: Partial<SwimOptions>
-  /** Heartbeats as evidence beside probes. Default: none. */
+  /** Enables heartbeats in addition to probes. Disabled by default. */
   readonly accrual?: Partial<AccrualOptions>
   readonly network?: NetworkOptions
-  /** What can hold a node up. Default: a {@link GatedProcess}. */
-  readonly gate?: MakeGate
-  /** When each node starts, virtual ms. If given, nobody knows anybody: whoever starts later has to join. */
+  /** Creates the gate that can block each node. Defaults to a {@link GatedProcess}. */
+  readonly gate?: GateFactory
+  /**
+   * Returns each node's start time in virtual milliseconds. If set, nodes start with no known members and must join.
+   */
   readonly startsAt?: (node: number) => number
-  /** Puts something between a node's stack and its world. */
-  readonly wrap?: (env: Env, make: (env: Env) => Layer) => Layer
+  /** Wraps each node's stack, between the stack and its `Env`. */
+  readonly wrap?: (env: Env, create: (env: Env) => Layer) => Layer
 }
 
-/** Puts a gate between a node's stack and its world. */
-export type MakeGate = (env: Env, make: (env: Env) => Layer) => Gate & Layer
+/** Creates a gate between a node's stack and its `Env`. */
+export type GateFactory = (env: Env, create: (env: Env) => Layer) => Gate & Layer
 
-/** A fact of membership, told by one node. */
-export type Told = (node: number, event: MembershipEvent) => void
+/** Receives a membership event and the index of the node that emitted it. */
+export type MembershipListener = (node: number, event: MembershipEvent) => void
 
-/** A cluster of the SWIM layer that ships, in virtual time, whose members know one another from the beginning. */
+/** A simulated cluster that runs the production SWIM layer. By default, all members know each other from the start. */
 export class SwimCluster {
   readonly sim: Simulation
   readonly #options: SwimClusterOptions
@@ -73,22 +79,22 @@ export class SwimCluster {
     return this.sim.nodes[node] as SimNode
   }
 
-  /** Hears what every node tells of its members. */
-  onEvent(told: Told): void {
-    this.sim.onEvent((node, event) => told(node.index, event as MembershipEvent))
+  /** Registers a listener for the membership events of all nodes. */
+  onEvent(listener: MembershipListener): void {
+    this.sim.onEvent((node, event) => listener(node.index, event as MembershipEvent))
   }
 
-  /** Datagrams and streams that were sent. */
+  /** The total number of datagrams, stream requests and stream responses sent. */
   get messages(): number {
     return this.sim.counters.datagramsSent + this.sim.counters.streamsOpened + this.sim.counters.streamsAnswered
   }
 
   #addNode(node: number): void {
-    const { startsAt, swim = {}, gate = holdMail, wrap = (env, make) => make(env) } = this.#options
+    const { startsAt, swim = {}, gate = createGatedProcess, wrap = (env, create) => create(env) } = this.#options
     const options = swimOptions('lan', swim)
     this.sim.addNode((env) => {
-      const make = (own: Env): Layer => wrap(own, (inner) => this.#stack(inner, options))
-      const process = gate(env, make)
+      const create = (own: Env): Layer => wrap(own, (inner) => this.#stack(inner, options))
+      const process = gate(env, create)
       this.#gates[node] = process
       return process
     }, startsAt?.(node))
@@ -105,9 +111,9 @@ export class SwimCluster {
   }
 }
 
-const holdMail: MakeGate = (env, make) => new GatedProcess(env, make)
+const createGatedProcess: GateFactory = (env, create) => new GatedProcess(env, create)
 
-/** The node behind a member. */
+/** Returns a member's node index. */
 export function indexOf(member: MemberView): number {
   return member.peer
 }

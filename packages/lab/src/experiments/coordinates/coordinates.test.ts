@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { judge } from '../judge.ts'
 import { coordinates } from './coordinates.ts'
-import { circle, grid, line, split } from './landscapes.ts'
+import { circle, grid, line, split } from './topologies.ts'
 
 const CONTEXT = { seed: 1, scale: 0.05, signal: new AbortController().signal, progress: () => {} }
 
-describe('the landscapes', () => {
-  it('are the same both ways, and as far as they say', () => {
+describe('topologies', () => {
+  it('are symmetric and have the specified distances', () => {
     expect(line(4, 10).map((row) => [...row])).toEqual([
       [0, 10, 20, 30],
       [10, 0, 10, 20],
@@ -25,14 +25,14 @@ describe('the landscapes', () => {
       6 * Math.SQRT2,
     ])
     expect([...(split(5, 1, 10)[2] ?? [])]).toEqual([1, 1, 0, 11, 11])
-    const [centre, first] = circle(5, 1)
-    expect([...(centre ?? [])]).toEqual([0, 2, 2, 2, 2])
+    const [center, first] = circle(5, 1)
+    expect([...(center ?? [])]).toEqual([0, 2, 2, 2, 2])
     expect(first?.[3]).toBeCloseTo(2 * Math.sin((2 * Math.PI) / 5), 12)
   })
 })
 
-describe('the experiment', () => {
-  it('has every estimate within a few hundredths with a single seed', { timeout: 60_000 }, async () => {
+describe('coordinates experiment', () => {
+  it('has mean errors below 2 % at a small scale', { timeout: 60_000 }, async () => {
     const judged = judge(coordinates, await coordinates.run(CONTEXT))
     expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
     const means = judged.filter(({ claim }) => claim.id.endsWith('-mean') && claim.id !== 'random-mean')

@@ -1,34 +1,36 @@
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import { DIMENSIONS } from '../../../../hearsay/src/protocols/membership/coordinates/coordinate.ts'
+import { Rng } from 'hearsay/internal/base'
+import { DIMENSIONS } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { quantile, shareOf } from '../measure.ts'
+import { quantile, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { circle, grid, type Landscape, line, scattered, split } from './landscapes.ts'
+import { circle, grid, type RttMatrix, line, scattered, split } from './topologies.ts'
 import { errorsOf, settle } from './settle.ts'
 
 const SEEDS = 100
 const RADIUS = 0.1
-/** What chance may add to a median of so many seeds. */
+/** The factor allowed for sampling error in a median over this many seeds. */
 const ALLOWANCE = 1.15
-/** What chance may take from the share of seeds that keep to all bounds: about three standard deviations. */
-const FEWER = 0.15
-/** Least height of the node above the circle, and greatest of the others, as shares of the radius (Serf). */
-const [LIFTED, FLAT] = [0.97, 0.03]
+/** The sampling error allowed in the share of seeds that meet all bounds: about three standard deviations. */
+const SHARE_TOLERANCE = 0.15
+/** Serf's bounds on height as a fraction of the radius: the minimum for the center node, the maximum for the others. */
+const [MIN_CENTER_HEIGHT, MAX_OTHER_HEIGHT] = [0.97, 0.03]
 
-/** How far off estimates are, as shares of the truth: on average over all pairs, and for the worst pair. */
+/** The relative error of RTT estimates: the mean over all pairs, and the maximum. */
 interface Errors {
   readonly mean: number
-  readonly greatest: number
+  readonly max: number
 }
 
-/** One of Serf's tests: where the nodes are, and what it allows. */
+/** One of Serf's tests: a topology and its error bounds. */
 interface Trial {
   readonly name: string
   readonly text: string
   readonly dimensions: number
-  readonly truth: (random: () => number) => Landscape
+  readonly truth: (random: () => number) => RttMatrix
   readonly bounds: Errors
-  /** What Serf's own code comes to with 2,000 seeds (README): medians, and the share of seeds within all bounds. */
+  /**
+   * Results of Serf's own code over 2,000 seeds (see the README): median errors, and the share that meets all bounds.
+   */
   readonly serf: Errors & { readonly passing: number }
 }
 
@@ -38,56 +40,56 @@ const TRIALS: readonly Trial[] = [
     text: '10 nodes in a row, 10 ms apart',
     dimensions: DIMENSIONS,
     truth: () => line(10, 0.01),
-    bounds: { mean: 0.0031, greatest: 0.013 },
-    serf: { mean: 0.002141, greatest: 0.0109, passing: 0.626 },
+    bounds: { mean: 0.0031, max: 0.013 },
+    serf: { mean: 0.002141, max: 0.0109, passing: 0.626 },
   },
   {
     name: 'grid',
     text: '25 nodes in a square, 10 ms apart',
     dimensions: DIMENSIONS,
     truth: () => grid(25, 0.01),
-    bounds: { mean: 0.0016, greatest: 0.023 },
-    serf: { mean: 0.001482, greatest: 0.01219, passing: 0.617 },
+    bounds: { mean: 0.0016, max: 0.023 },
+    serf: { mean: 0.001482, max: 0.01219, passing: 0.617 },
   },
   {
     name: 'split',
-    text: '25 nodes in two places, 1 ms within and 11 ms between',
+    text: '25 nodes at two sites, 1 ms within a site and 11 ms between sites',
     dimensions: DIMENSIONS,
     truth: () => split(25, 0.001, 0.01),
-    bounds: { mean: 0.00006, greatest: 0.00048 },
-    serf: { mean: 0.000056, greatest: 0.00037, passing: 0.709 },
+    bounds: { mean: 0.00006, max: 0.00048 },
+    serf: { mean: 0.000056, max: 0.00037, passing: 0.709 },
   },
   {
     name: 'circle',
-    text: '24 nodes on a circle of 100 ms and one above its centre, two dimensions',
+    text: '24 nodes on a circle with a radius of 100 ms and one above its center, two dimensions',
     dimensions: 2,
     truth: () => circle(25, RADIUS),
-    bounds: { mean: 0.0028, greatest: 0.064 },
-    serf: { mean: 0.003243, greatest: 0.05776, passing: 0.161 },
+    bounds: { mean: 0.0028, max: 0.064 },
+    serf: { mean: 0.003243, max: 0.05776, passing: 0.161 },
   },
   {
     name: 'random',
     text: '25 nodes with random round trips, 100 ± 10 ms',
     dimensions: DIMENSIONS,
     truth: (random) => scattered(25, 0.1, 0.01, random),
-    bounds: { mean: 0.075, greatest: 0.33 },
-    serf: { mean: 0.050349, greatest: 0.25413, passing: 0.862 },
+    bounds: { mean: 0.075, max: 0.33 },
+    serf: { mean: 0.050349, max: 0.25413, passing: 0.862 },
   },
 ]
 
-/** What came of one seed. Heights are shares of the radius, and mean something on the circle only. */
+/** The result for one seed. Heights are fractions of the radius and are only meaningful for the circle. */
 interface Outcome extends Errors {
-  readonly centre: number
+  readonly center: number
   readonly others: number
 }
 
-/** Whether nodes find their places as well as Serf's do. */
+/** Checks that hearsay's Vivaldi coordinates are as accurate as Serf's. */
 export const coordinates: Experiment = {
   id: 'coordinates',
-  title: 'Network coordinates: round trips that nobody has measured',
+  title: 'Network coordinates: estimating round-trip times without measuring them',
   source:
     'Dabek, Cox, Kaashoek, Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004; figures from the tests of HashiCorp Serf, coordinate/performance_test.go',
-  parameters: { cycles: 1000, seeds: SEEDS, measurements: 'one random other in each cycle, without jitter' },
+  parameters: { cycles: 1000, seeds: SEEDS, measurements: 'one random peer per cycle, without jitter' },
   claims: [...TRIALS.flatMap(errorClaims), ...heightClaims(), ...TRIALS.flatMap(seedsClaims)],
   run: measure,
 }
@@ -96,86 +98,86 @@ async function measure(context: RunContext): Promise<Measurements> {
   const runner = new SeriesRunner(context, TRIALS.length)
   const measured: Record<string, Measurement> = {}
   for (const trial of TRIALS) {
-    const runs = await runner.run(SEEDS, 1, (_, seed) => tryOnce(trial, seed))
-    for (const what of ['mean', 'greatest', 'centre', 'others'] as const) {
+    const runs = await runner.run(SEEDS, 1, (_, seed) => runTrial(trial, seed))
+    for (const metric of ['mean', 'max', 'center', 'others'] as const) {
       const value = quantile(
-        runs.map((run) => run[what]),
+        runs.map((run) => run[metric]),
         0.5,
       )
-      measured[`${trial.name}, ${what}`] = { value, n: runs.length }
+      measured[`${trial.name}, ${metric}`] = { value, n: runs.length }
     }
-    measured[`${trial.name}, seeds`] = shareOf(runs.filter((run) => passes(trial, run)).length, runs.length)
+    measured[`${trial.name}, seeds`] = proportionOf(runs.filter((run) => passes(trial, run)).length, runs.length)
   }
   return measured
 }
 
-function tryOnce({ truth, dimensions }: Trial, seed: number): Outcome {
+function runTrial({ truth, dimensions }: Trial, seed: number): Outcome {
   const rng = new Rng(seed)
   const random = (): number => rng.next()
-  const landscape = truth(random)
-  const settled = settle(landscape, dimensions, random)
-  const [centre = 0, ...others] = settled.map(({ height }) => height / RADIUS)
-  return { ...errorsOf(landscape, settled), centre, others: Math.max(...others) }
+  const rtts = truth(random)
+  const settled = settle(rtts, dimensions, random)
+  const [center = 0, ...others] = settled.map(({ height }) => height / RADIUS)
+  return { ...errorsOf(rtts, settled), center, others: Math.max(...others) }
 }
 
 function passes({ name, bounds }: Trial, run: Outcome): boolean {
-  const isExact = run.mean <= bounds.mean && run.greatest <= bounds.greatest
-  return isExact && (name !== 'circle' || (run.centre >= LIFTED && run.others <= FLAT))
+  const isExact = run.mean <= bounds.mean && run.max <= bounds.max
+  return isExact && (name !== 'circle' || (run.center >= MIN_CENTER_HEIGHT && run.others <= MAX_OTHER_HEIGHT))
 }
 
 function errorClaims({ name, text, serf }: Trial): readonly Claim[] {
-  const claim = (what: keyof Errors): Claim => ({
-    id: `${name}-${what}`,
-    text: `${text}: ${what} relative error of all pairs, median of the seeds`,
-    measure: `${name}, ${what}`,
-    published: serf[what],
+  const claim = (metric: keyof Errors): Claim => ({
+    id: `${name}-${metric === 'max' ? 'greatest' : metric}`,
+    text: `${text}: ${metric === 'mean' ? 'mean' : 'maximum'} relative error over all pairs, median over the seeds`,
+    measure: `${name}, ${metric}`,
+    published: serf[metric],
     provenance: 'pilot',
-    band: { most: ALLOWANCE * serf[what] },
+    band: { max: ALLOWANCE * serf[metric] },
   })
-  return [claim('mean'), claim('greatest')]
+  return [claim('mean'), claim('max')]
 }
 
 function heightClaims(): readonly Claim[] {
   return [
     {
       id: 'height-centre',
-      text: 'Who is farther from all than anybody on the plane can be is lifted above it: height over radius',
-      measure: 'circle, centre',
-      published: LIFTED,
+      text: 'A node too far from all others to fit in the plane is placed above it (height / radius)',
+      measure: 'circle, center',
+      published: MIN_CENTER_HEIGHT,
       provenance: 'source',
-      band: { least: LIFTED },
+      band: { min: MIN_CENTER_HEIGHT },
     },
     {
       id: 'height-others',
-      text: 'The others stay on the plane: greatest height over radius',
+      text: 'The other nodes stay in the plane (maximum height / radius)',
       measure: 'circle, others',
-      published: FLAT,
+      published: MAX_OTHER_HEIGHT,
       provenance: 'source',
-      band: { most: ALLOWANCE * FLAT },
+      band: { max: ALLOWANCE * MAX_OTHER_HEIGHT },
     },
   ]
 }
 
-/** Serf's test as it is asks more of other seeds than Serf's own code gives; what decides is that hearsay is as good. */
+/** Serf's own code fails Serf's test bounds for many seeds, so the deciding claim is that hearsay passes as often. */
 function seedsClaims({ name, text, serf }: Trial): readonly Claim[] {
   const seeds = `${name}, seeds`
   return [
     {
       id: `${name}-seeds`,
-      text: `${text}: all bounds of Serf’s test hold with every seed`,
+      text: `${text}: every seed meets all bounds of Serf’s test`,
       measure: seeds,
       published: 1,
       provenance: 'source',
-      band: { least: 1 },
-      informative: `Serf’s test has one seed; its own code keeps to them with ${Math.round(100 * serf.passing)} % of 2,000`,
+      band: { min: 1 },
+      informative: `Serf’s test uses one seed; Serf’s own code meets the bounds for ${Math.round(100 * serf.passing)} % of 2,000 seeds`,
     },
     {
       id: `${name}-like-serf`,
-      text: `${text}: they hold with about as many seeds as with Serf’s code`,
+      text: `${text}: about as many seeds meet the bounds as with Serf’s code`,
       measure: seeds,
       published: serf.passing,
       provenance: 'pilot',
-      band: { least: serf.passing - FEWER },
+      band: { min: serf.passing - SHARE_TOLERANCE },
     },
   ]
 }

@@ -1,32 +1,34 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
-import { type Coordinate, distance, origin } from '../../../../hearsay/src/protocols/membership/coordinates/coordinate.ts'
-import { Vivaldi } from '../../../../hearsay/src/protocols/membership/coordinates/vivaldi.ts'
-import type { Landscape } from './landscapes.ts'
+import type { Coordinate } from 'hearsay'
+import { randomInt } from 'hearsay/internal/base'
+import { distance, origin, Vivaldi } from 'hearsay/protocols'
+import type { RttMatrix } from './topologies.ts'
 
 const CYCLES = 1000
 
-/** Lets nodes find their places: in each cycle each measures one at random, and in 1 of n cycles nobody. */
-export function settle(truth: Landscape, dimensions: number, random: () => number): readonly Coordinate[] {
+/**
+ * Runs Vivaldi and returns the coordinates. In each cycle every node measures a random node, unless it picks itself.
+ */
+export function settle(truth: RttMatrix, dimensions: number, random: () => number): readonly Coordinate[] {
   const nodes = truth.map(() => new Vivaldi(random, origin(dimensions)))
   for (let cycle = 0; cycle < CYCLES; cycle++) {
     for (const [i, node] of nodes.entries()) {
-      const j = below(random, nodes.length)
+      const j = randomInt(random, nodes.length)
       if (j !== i) node.update((nodes[j] as Vivaldi).coordinate, truth[i]?.[j] as number)
     }
   }
   return nodes.map(({ coordinate }) => coordinate)
 }
 
-/** How far off the estimates for all pairs are, as shares of the truth. */
+/** Returns the mean and maximum relative error of the estimates for all pairs. */
 export function errorsOf(
-  truth: Landscape,
+  truth: RttMatrix,
   coordinates: readonly Coordinate[],
-): { readonly mean: number; readonly greatest: number } {
+): { readonly mean: number; readonly max: number } {
   const errors = coordinates.flatMap((from, i) =>
     coordinates.slice(i + 1).map((to, k) => {
       const rtt = truth[i]?.[i + 1 + k] as number
       return Math.abs(distance(from, to) - rtt) / rtt
     }),
   )
-  return { mean: errors.reduce((sum, error) => sum + error, 0) / errors.length, greatest: Math.max(...errors) }
+  return { mean: errors.reduce((sum, error) => sum + error, 0) / errors.length, max: Math.max(...errors) }
 }

@@ -1,107 +1,106 @@
-import type { Versions } from '../../../../hearsay/src/protocols/membership/swim/messages.ts'
-import { BARE_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
+import { BARE_VERSIONS, type Versions } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { maxOf, meanOf, shareOf } from '../measure.ts'
+import { maxOf, meanOf, proportionOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { ToldCluster, type ToldOptions } from './told-cluster.ts'
+import { BitFlipCluster, type BitFlipOptions } from './bit-flip-cluster.ts'
 
 const NODES = 32
 const RUNS = 200
-/** memberlist's versions before gossip had checksums. */
-const UNCHECKED: Versions = [1, 4, 2, 0, 0, 0]
+/** memberlist protocol versions from before gossip had checksums. */
+const NO_CHECKSUM_VERSIONS: Versions = [1, 4, 2, 0, 0, 0]
 
-const OURS: readonly Claim[] = [
+const OWN_CLAIMS: readonly Claim[] = [
   {
     id: 'believed-by-any',
-    text: 'Without checksums, any bit: share of flips after which somebody believes something false',
-    measure: 'any bit, believed by any',
+    text: 'Without checksums, any bit: share of flips after which some member has corrupt state',
+    measure: 'any bit, some members corrupted',
     provenance: 'pilot',
-    band: { least: 0.2, most: 0.6 },
-    informative: 'it depends on how much of a message is state, and how much is names of fields and padding',
+    band: { min: 0.2, max: 0.6 },
+    informative: 'depends on how much of a message is state rather than field names and padding',
   },
   {
     id: 'believed-by-all',
-    text: 'The same: share after which all do',
-    measure: 'any bit, believed by all',
+    text: 'Without checksums, any bit: share of flips after which every member has corrupt state',
+    measure: 'any bit, all members corrupted',
     provenance: 'pilot',
-    band: { least: 0.02, most: 0.3 },
-    informative: 'most of what is false of a member that lives is contradicted by it, before all have heard it',
+    band: { min: 0.02, max: 0.3 },
+    informative: 'a live member refutes most false state about itself before it reaches every member',
   },
   {
     id: 'believed-for-ever',
-    text: 'The same: share after which it is believed still three minutes later',
-    measure: 'any bit, believed for ever',
+    text: 'Without checksums, any bit: share of flips after which the corruption persists for three minutes',
+    measure: 'any bit, corrupted permanently',
     published: 0,
     provenance: 'pilot',
-    band: { most: 0 },
+    band: { max: 0 },
   },
   {
     id: 'beside-probes',
-    text: 'With checksums, in news that travels beside a probe: share of flips of a name that all come to believe',
-    measure: 'beside a probe, believed by all',
+    text: 'With checksums, in an update piggybacked on a probe: share of flips in a name that corrupt every member',
+    measure: 'piggybacked on a probe, all members corrupted',
     published: 0,
     provenance: 'source',
-    band: { most: 0 },
+    band: { max: 0 },
   },
 ]
 
-/** One flipped bit in what members tell of each other. */
+/** Measures the effect of one flipped bit in gossiped membership state. */
 export const corruptedState: Experiment = {
   id: 'corrupted-state',
-  title: 'One flipped bit in gossiped state: without checksums it spreads to everybody',
+  title: 'One flipped bit in gossiped state spreads to every member unless there are checksums',
   source: 'Amazon S3 Availability Event: July 20, 2008 (the operator’s own report)',
   parameters: {
-    members: `${NODES}, SWIM as it ships; one tells something new of itself`,
-    flip: 'one bit of the first datagram that carries it',
-    checksums: 'memberlist’s, of version 5; without: all members say that they understand version 4',
+    members: `${NODES}, running the production SWIM layer; one member updates its metadata`,
+    flip: 'one bit of the first datagram that carries the update',
+    checksums: 'memberlist’s, from protocol version 5; to disable them, all members advertise version 4',
     runs: `${RUNS} of each`,
   },
   claims: [
     {
       id: 'with-checksums',
-      text: 'With checksums, whatever bit is flipped: the greatest share of members that believe something false',
+      text: 'With checksums, any bit: maximum share of members with corrupt state',
       measure: 'with checksums',
       published: 0,
       provenance: 'source',
-      band: { most: 0 },
+      band: { max: 0 },
     },
     {
       id: 'without-checksums',
-      text: 'Without, in the member’s name: share of members that come to believe in one who does not exist',
+      text: 'Without checksums, a bit in the member’s name: share of members that add a nonexistent member',
       measure: 'without checksums',
       published: 1,
       provenance: 'source',
-      band: { least: 0.995 },
+      band: { min: 0.995 },
     },
-    ...OURS,
+    ...OWN_CLAIMS,
   ],
   run: measure,
 }
 
 async function measure(context: RunContext): Promise<Measurements> {
   const runner = new SeriesRunner(context, 4)
-  const clusters = async <T>(options: Flip, one: (cluster: ToldCluster) => T): Promise<T[]> =>
-    await runner.run(RUNS, 4, (_, seed) => one(new ToldCluster({ ...options, seed, nodes: NODES })))
-  const tell = (cluster: ToldCluster): number => cluster.tell()
-  const checked = await clusters({ versions: BARE_VERSIONS, carrier: 'gossip', bit: 'any' }, tell)
-  const named = await clusters({ versions: UNCHECKED, carrier: 'gossip', bit: 'name' }, tell)
-  const probed = await clusters({ versions: BARE_VERSIONS, carrier: 'probe', bit: 'name' }, tell)
-  const any = await clusters({ versions: UNCHECKED, carrier: 'gossip', bit: 'any' }, (cluster) => {
-    const deceived = cluster.tell()
-    return { deceived, isForEver: deceived === 1 && !cluster.recovers() }
+  const clusters = async <T>(options: Flip, run: (cluster: BitFlipCluster) => T): Promise<T[]> =>
+    await runner.run(RUNS, 4, (_, seed) => run(new BitFlipCluster({ ...options, seed, nodes: NODES })))
+  const publish = (cluster: BitFlipCluster): number => cluster.publishUpdate()
+  const checked = await clusters({ versions: BARE_VERSIONS, carrier: 'gossip', bit: 'any' }, publish)
+  const named = await clusters({ versions: NO_CHECKSUM_VERSIONS, carrier: 'gossip', bit: 'name' }, publish)
+  const probed = await clusters({ versions: BARE_VERSIONS, carrier: 'probe', bit: 'name' }, publish)
+  const any = await clusters({ versions: NO_CHECKSUM_VERSIONS, carrier: 'gossip', bit: 'any' }, (cluster) => {
+    const corrupted = cluster.publishUpdate()
+    return { corrupted, isPermanent: corrupted === 1 && !cluster.recovers() }
   })
   return {
     'with checksums': maxOf(checked),
     'without checksums': meanOf(named),
-    'beside a probe, believed by all': shareWhere(probed, (deceived) => deceived === 1),
-    'any bit, believed by any': shareWhere(any, ({ deceived }) => deceived > 0),
-    'any bit, believed by all': shareWhere(any, ({ deceived }) => deceived === 1),
-    'any bit, believed for ever': shareWhere(any, ({ isForEver }) => isForEver),
+    'piggybacked on a probe, all members corrupted': shareWhere(probed, (corrupted) => corrupted === 1),
+    'any bit, some members corrupted': shareWhere(any, ({ corrupted }) => corrupted > 0),
+    'any bit, all members corrupted': shareWhere(any, ({ corrupted }) => corrupted === 1),
+    'any bit, corrupted permanently': shareWhere(any, ({ isPermanent }) => isPermanent),
   }
 }
 
-type Flip = Omit<ToldOptions, 'seed' | 'nodes'>
+type Flip = Omit<BitFlipOptions, 'seed' | 'nodes'>
 
-function shareWhere<T>(runs: readonly T[], is: (run: T) => boolean): Measurement {
-  return shareOf(runs.filter(is).length, runs.length)
+function shareWhere<T>(runs: readonly T[], predicate: (run: T) => boolean): Measurement {
+  return proportionOf(runs.filter(predicate).length, runs.length)
 }

@@ -4,8 +4,8 @@ import { cyclon } from './cyclon.ts'
 
 const CONTEXT = { seed: 1, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
 
-describe('the experiment', () => {
-  it('finds nodes known more evenly than by chance at a small scale', { timeout: 60_000 }, async () => {
+describe('cyclon experiment', () => {
+  it('finds in-degrees more uniform than in a random graph at a small scale', { timeout: 60_000 }, async () => {
     const done: number[] = []
     const measured = await cyclon.run({ ...CONTEXT, progress: (share) => done.push(share) })
     expect(judge(cyclon, measured).every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
@@ -13,7 +13,7 @@ describe('the experiment', () => {
     expect(done.at(-1)).toBe(1)
   })
 
-  it('ends when it is told to', async () => {
+  it('stops when the signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'))
     await expect(cyclon.run({ ...CONTEXT, signal })).rejects.toThrow('enough')
   })

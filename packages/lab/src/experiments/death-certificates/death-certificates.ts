@@ -1,52 +1,60 @@
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, minOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { type Absence, KEYS, NODES, returning } from './absence.ts'
+import { type PartitionScenario, KEYS, NODES, resurrectedShare } from './partition-scenario.ts'
 
 const MINUTE = 60_000
 const RUNS = 5
 
-/** Deleted keys, and nodes that were away and still have them. */
+/** Checks that deleted keys stay deleted when partitioned nodes that still have them rejoin. */
 export const deathCertificates: Experiment = {
   id: 'death-certificates',
-  title: 'Death certificates: what is deleted stays so when somebody comes back who still has it',
+  title: 'Death certificates: deleted keys stay deleted when a node that still has them rejoins',
   source:
     'Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart, Terry, "Epidemic algorithms for replicated database maintenance", PODC 1987, section 2',
   parameters: {
-    nodes: `${NODES}, of which two are away together and hear nothing of the deletion`,
+    nodes: `${NODES}, of which two are partitioned together and miss the deletion`,
     keys: KEYS,
-    certificates: 'count for 1 minute, are dormant for 10 more',
-    away: '5 minutes; 15 minutes, when there are no certificates any more',
+    certificates: 'active for 1 minute, then dormant for 10 more',
+    partition: '5 minutes; or 15 minutes, by which time the certificates have expired',
     runs: `${RUNS} of each`,
   },
   claims: [
-    noneReturns('dormant', 'Away for less than certificates are kept', 'source'),
-    noneReturns('one-site', 'The same, when all but one node have lost their dormant certificates', 'source'),
+    noResurrectionClaim('dormant', 'Partition shorter than the certificate lifetime', 'source'),
+    noResurrectionClaim(
+      'one-site',
+      'Partition shorter than the certificate lifetime, with dormant certificates left on only one node',
+      'source',
+    ),
     {
       id: 'without',
-      text: 'Away for longer, so that nobody has certificates: the least share of deleted keys that come back',
+      text: 'Partition longer than the certificate lifetime: minimum share of deleted keys that reappear',
       measure: 'without',
       provenance: 'source',
-      band: { least: 0.001 },
+      band: { min: 0.001 },
     },
-    noneReturns('alone', 'Away for longer, but alone: such a node begins anew', 'pilot'),
+    noResurrectionClaim(
+      'alone',
+      'Partition longer than the certificate lifetime, of a single node, which then resets its state',
+      'pilot',
+    ),
   ],
   run: measure,
 }
 
-function noneReturns(id: string, when: string, provenance: Claim['provenance']): Claim {
-  const text = `${when}: the greatest share of deleted keys that come back`
-  return { id, text, measure: id, published: 0, provenance, band: { most: 0 } }
+function noResurrectionClaim(id: string, condition: string, provenance: Claim['provenance']): Claim {
+  const text = `${condition}: maximum share of deleted keys that reappear`
+  return { id, text, measure: id, published: 0, provenance, band: { max: 0 } }
 }
 
 async function measure(context: RunContext): Promise<Measurements> {
   const runner = new SeriesRunner(context, 4)
-  const shares = async (absence: Omit<Absence, 'seed'>): Promise<number[]> =>
-    await runner.run(RUNS, 1, (_, seed) => returning({ ...absence, seed }))
+  const shares = async (scenario: Omit<PartitionScenario, 'seed'>): Promise<number[]> =>
+    await runner.run(RUNS, 1, (_, seed) => resurrectedShare({ ...scenario, seed }))
   return {
-    dormant: maxOf(await shares({ away: 2, awayMs: 5 * MINUTE })),
-    'one-site': maxOf(await shares({ away: 2, awayMs: 5 * MINUTE, retaining: 1 })),
-    without: minOf(await shares({ away: 2, awayMs: 15 * MINUTE })),
-    alone: maxOf(await shares({ away: 1, awayMs: 15 * MINUTE })),
+    dormant: maxOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE })),
+    'one-site': maxOf(await shares({ partitioned: 2, partitionMs: 5 * MINUTE, retaining: 1 })),
+    without: minOf(await shares({ partitioned: 2, partitionMs: 15 * MINUTE })),
+    alone: maxOf(await shares({ partitioned: 1, partitionMs: 15 * MINUTE })),
   }
 }

@@ -1,20 +1,18 @@
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import { CassandraPhiAccrual } from '../../../../hearsay/src/protocols/detection/index.ts'
-import { EndpointGossip } from '../../../../hearsay/src/protocols/membership/endpoint-state/endpoint-gossip.ts'
-import type { EndpointGossipOptions } from '../../../../hearsay/src/protocols/membership/endpoint-state/options.ts'
-import { type NetworkOptions, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { CassandraPhiAccrual } from 'hearsay'
+import { EndpointGossip, type EndpointGossipOptions, type Env, type PeerId } from 'hearsay/protocols'
+import { type NetworkOptions, Simulation } from 'hearsay/sim'
 
-/** A cluster that gossips endpoints' states. */
+/** Options for {@link EndpointCluster}. */
 export interface EndpointClusterOptions {
   readonly seed: number
   readonly nodes: number
-  /** How many of the first nodes are seeds. */
+  /** The number of seeds, which are the first nodes. */
   readonly seeds: number
   readonly network?: NetworkOptions
   readonly settings?: Partial<EndpointGossipOptions>
 }
 
-/** The layer that ships, with Cassandra's detector, in virtual time. */
+/** A simulated cluster running the production endpoint gossip layer with Cassandra's failure detector. */
 export class EndpointCluster {
   readonly sim: Simulation
   readonly layers: EndpointGossip[] = []
@@ -25,27 +23,29 @@ export class EndpointCluster {
     this.#seeds = Array.from({ length: seeds }, (_, i) => i as PeerId)
     this.#settings = settings
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 10 }, ...network } })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    for (let i = 0; i < nodes; i++) this.sim.addNode(this.createLayer)
   }
 
-  /** Starts a node, for the first time or again. */
-  readonly make = (env: Env): EndpointGossip => {
+  /** Creates the layer for a node that starts or restarts. */
+  readonly createLayer = (env: Env): EndpointGossip => {
     const layer = new EndpointGossip(env, this.#seeds, () => new CassandraPhiAccrual(), this.#settings)
     this.layers[env.self] = layer
     return layer
   }
 
-  /** Nodes that run. */
+  /** The indexes of the running nodes. */
   get live(): number[] {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
-  /** What is wrong with what live nodes believe of one another, if anything. */
+  /**
+   * Describes the first node whose view of the live nodes is incorrect, or returns undefined if all views are correct.
+   */
   disagreement(): string | undefined {
     const { live } = this
     for (const node of live) {
-      const believed = [...(this.layers[node] as EndpointGossip).neighbours, node].sort((a, b) => a - b)
-      if (believed.join() !== live.join()) return `node ${node} takes ${believed.join()} for live, not ${live.join()}`
+      const view = [...(this.layers[node] as EndpointGossip).neighbors, node].sort((a, b) => a - b)
+      if (view.join() !== live.join()) return `node ${node} sees ${view.join()} as live, expected ${live.join()}`
     }
     return undefined
   }

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { judge } from '../judge.ts'
 import { endpointGossip } from './endpoint-gossip.ts'
 
-describe('the experiment', () => {
-  it('runs in its small form, and what it claims shows there already', { timeout: 120_000 }, async () => {
+describe('endpoint-gossip experiment', () => {
+  it('runs at a small scale, where its main claims already pass', { timeout: 120_000 }, async () => {
     const context = { seed: 5, scale: 0.02, signal: new AbortController().signal, progress: () => {} }
     const judged = judge(endpointGossip, await endpointGossip.run(context))
     expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    const holds = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
-    expect(holds).toEqual(expect.arrayContaining(['messages', 'one-cluster', 'no-false-conviction']))
+    const passing = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
+    expect(passing).toEqual(expect.arrayContaining(['messages', 'one-cluster', 'no-false-conviction']))
   })
 })

@@ -1,5 +1,5 @@
-import type { EndpointEvent } from '../../../../hearsay/src/protocols/membership/endpoint-state/events.ts'
-import type { NetworkOptions } from '../../../../hearsay/src/sim/index.ts'
+import type { EndpointEvent } from 'hearsay/protocols'
+import type { NetworkOptions } from 'hearsay/sim'
 import type { Experiment, Measurements, RunContext } from '../experiment.ts'
 import { maxOf, meanOf, quantile } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
@@ -10,20 +10,20 @@ const SPREAD_NODES = 300
 const NODES = 100
 const SEEDS = 3
 const VALUES = 20
-/** The same for all messages: two rounds are then two seconds, which detectors learn, and no more. */
+/** A constant latency keeps two rounds at exactly two seconds, the longest interval that the detector records. */
 const NETWORK: NetworkOptions = { latency: 1 }
-/** Until everybody knows everybody, and detectors know the pace. */
+/** Time for the cluster to form and for the detectors to learn the heartbeat interval. */
 const FORM_MS = 20_000
 const WARM_MS = 100_000
 
-/** Cassandra's gossip: its traffic, how fast news spreads, when the dead are convicted. */
+/** Cassandra's gossip: message rate, dissemination time and time to convict a crashed node. */
 export const endpointGossip: Experiment = {
   id: 'endpoint-gossip',
-  title: 'Cassandra’s gossip: messages, spreading, conviction',
+  title: 'Cassandra’s gossip: message rate, dissemination and conviction',
   source:
     'Apache Cassandra, Gossiper.java and FailureDetector.java; Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009, section 5',
   parameters: {
-    rounds: 'one a second, at a phase of each node’s own; latency 1 ms',
+    rounds: 'one per second, each node at its own phase; latency 1 ms',
     seeds: SEEDS,
     spreading: `${VALUES} values at once, ${SPREAD_NODES} nodes`,
     conviction: `${NODES} nodes, φ 8, one crash after ${(FORM_MS + WARM_MS) / 1000} s, 4 runs`,
@@ -39,22 +39,22 @@ async function measure(context: RunContext): Promise<Measurements> {
   const crashes = await runner.run(4, 1, (_, seed) => crash(seed))
   const mean = (of: (one: Crash) => number): ReturnType<typeof meanOf> => meanOf(crashes.map(of))
   return {
-    'until all know a value': meanOf(spreads),
-    'until all know all': maxOf(crashes.map(({ formedAfterS }) => formedAfterS)),
-    'messages, per node and second': mean(({ messages }) => messages),
+    'time to spread a value': meanOf(spreads),
+    'time to form the cluster': maxOf(crashes.map(({ formedAfterS }) => formedAfterS)),
+    'messages, per node per second': mean(({ messages }) => messages),
     'conviction, first': mean(({ convictions }) => Math.min(...convictions)),
     'conviction, median': mean(({ convictions }) => quantile(convictions, 0.5)),
     'conviction, last': mean(({ convictions }) => Math.max(...convictions)),
-    'false convictions': maxOf(crashes.map(({ mistakes }) => mistakes)),
+    'false convictions': maxOf(crashes.map(({ falseConvictions }) => falseConvictions)),
   }
 }
 
-/** Seconds until all nodes know each of some values, which are told at the same moment by different nodes. */
+/** Sets values on several nodes at once, and returns the seconds each value takes to reach every node. */
 function spread(nodes: number, seed: number): number[] {
   const cluster = new EndpointCluster({ seed, nodes, seeds: SEEDS, network: NETWORK })
   const { sim } = cluster
   sim.run(FORM_MS)
-  const toldAt = sim.now
+  const setAt = sim.now
   const knownBy = new Map<number, number>()
   const times: number[] = []
   sim.onEvent((_, event) => {
@@ -62,7 +62,7 @@ function spread(nodes: number, seed: number): number[] {
     if (type !== 'endpoint-value') return
     const count = (knownBy.get(peer) ?? 0) + 1
     knownBy.set(peer, count)
-    if (count === nodes) times.push((sim.now - toldAt) / 1000)
+    if (count === nodes) times.push((sim.now - setAt) / 1000)
   })
   for (let node = 0; node < VALUES; node++) cluster.layers[node]?.set('news', Uint8Array.of(1))
   sim.runUntil(() => times.length === VALUES, FORM_MS * 2, 1000)
@@ -71,15 +71,15 @@ function spread(nodes: number, seed: number): number[] {
 
 interface Crash {
   readonly formedAfterS: number
-  /** Sent by a node in a second. */
+  /** Messages sent per node per second. */
   readonly messages: number
-  /** When each of the others has convicted the dead, s. */
+  /** The time at which each surviving node convicted the crashed one, in seconds after the crash. */
   readonly convictions: readonly number[]
-  /** Convictions of the living. */
-  readonly mistakes: number
+  /** The number of convictions of live nodes. */
+  readonly falseConvictions: number
 }
 
-/** A cluster forms, runs for a while, and loses a node. */
+/** Forms a cluster, runs it for a while, and crashes one node. */
 function crash(seed: number): Crash {
   const cluster = new EndpointCluster({ seed, nodes: NODES, seeds: SEEDS, network: NETWORK })
   const { sim } = cluster
@@ -87,22 +87,22 @@ function crash(seed: number): Crash {
   const formedAfterS = sim.now / 1000
   const victim = NODES - 1
   const convictions: number[] = []
-  let [mistakes, crashedAt] = [0, Number.POSITIVE_INFINITY]
+  let [falseConvictions, crashedAt] = [0, Number.POSITIVE_INFINITY]
   sim.onEvent((_, event) => {
     const { type, peer } = event as EndpointEvent & { type: 'endpoint-down' }
     if (type !== 'endpoint-down') return
     if (peer === victim && sim.now > crashedAt) convictions.push((sim.now - crashedAt) / 1000)
-    else mistakes++
+    else falseConvictions++
   })
-  const before = sentIn(cluster)
+  const before = messagesSent(cluster)
   sim.run(WARM_MS)
-  const messages = (sentIn(cluster) - before) / NODES / (WARM_MS / 1000)
+  const messages = (messagesSent(cluster) - before) / NODES / (WARM_MS / 1000)
   crashedAt = sim.now
   sim.nodes[victim]?.crash()
   sim.runUntil(() => convictions.length === NODES - 1, 3 * FORM_MS, 1000)
-  return { formedAfterS, messages, convictions, mistakes }
+  return { formedAfterS, messages, convictions, falseConvictions }
 }
 
-function sentIn({ sim: { counters } }: EndpointCluster): number {
+function messagesSent({ sim: { counters } }: EndpointCluster): number {
   return counters.datagramsSent + counters.streamsOpened
 }

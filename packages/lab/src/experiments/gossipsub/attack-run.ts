@@ -1,42 +1,49 @@
-import { deriveSeed, drawn, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { Channel, Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { PUBSUB_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { WrappedEnv } from '../../../../hearsay/src/core/wrapped-env.ts'
-import { GossipSub, type GossipSubConfig, type Rpc } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import { authored } from '../../../../hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
-import { peerScoreOptions, topicScoreOptions } from '../../../../hearsay/src/protocols/dissemination/pubsub/score-options.ts'
+import { deriveSeed, Rng, sampleItems } from 'hearsay/internal/base'
+import {
+  type Channel,
+  type Env,
+  GossipSub,
+  type GossipSubConfig,
+  type Message,
+  type PeerId,
+  peerScoreOptions,
+  PUBSUB_TAGS,
+  type Rpc,
+  topicScoreOptions,
+  unsignedPolicy,
+  WrappedEnv,
+} from 'hearsay/protocols'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TOPIC, TopicNet } from './topic-net.ts'
 
-/** How Sybils spoil a network. */
+/** A Sybil attack on a GossipSub network. */
 export interface Attack {
   readonly name: string
   readonly honest: number
-  /** Sybils for each honest node. */
+  /** The number of Sybils per honest node. */
   readonly sybils: number
-  /** To how large a share of the honest nodes each is connected; 'target' is to one publisher alone. */
+  /** The fraction of honest nodes that each Sybil connects to, or 'target' for a single publisher. */
   readonly reach: number | 'target'
-  /** When they come, ms. */
+  /** The time at which the Sybils connect, in milliseconds. */
   readonly arriveMs: number
-  /** From when on they drop messages, ms, and what they drop: all, half, or those of one publisher. */
+  /** The time at which the Sybils start dropping messages, in milliseconds. They drop all, half, or one publisher's. */
   readonly dropMs: number
   readonly drops: 'all' | 'half' | 'target'
 }
 
-/** What the honest nodes had of it. */
+/** The effect of an attack on the honest nodes. */
 export interface AttackRun {
-  /** Of the messages that were to be told at honest nodes. */
+  /** The share of expected deliveries to honest nodes that happened. */
   readonly deliveredShare: number
   readonly p99Ms: number
   readonly maxMs: number
-  /** Of all links of honest nodes' meshes, in the end. */
+  /** The share of Sybils in the honest nodes' meshes at the end. */
   readonly sybilShare: number
 }
 
-/** The set-up, of libp2p/gossipsub-hardening, scaled down; an attack lasts until three minutes are over. */
-export const ATTACKED = {
-  /** A tenth of all honest nodes publish. */
+/** The setup of libp2p/gossipsub-hardening, scaled down. A run ends after three minutes. */
+export const ATTACK_SETUP = {
+  /** The fraction of honest nodes that publish. */
   publishers: 0.1,
   dials: 10,
   perSecond: 5,
@@ -47,13 +54,13 @@ export const ATTACKED = {
   lingerMs: 10_000,
 } as const
 
-/** Degrees of the report. */
+/** The mesh degrees used in the report. */
 const DEGREES = { d: 8, dLow: 6, dHigh: 12, dScore: 6, dOut: 2, dLazy: 12 }
 
-/** A Sybil's: everybody is wanted. It waits out back-offs, which v1.1 punishes else; v1.0 knows none. */
+/** A Sybil's settings: graft every peer. Sybils respect backoffs, because v1.1 penalizes violations; v1.0 has none. */
 const GREEDY = { d: 1000, dLow: 1000, dHigh: 1000, dScore: 0, dOut: 0, dontWantBytes: 0x40000000 }
 
-/** Version 1.1 with the report's scores. */
+/** The v1.1 score parameters used in the report. */
 const SCORES = peerScoreOptions({
   topicScoreCap: 0,
   gossipThreshold: -4000,
@@ -82,24 +89,28 @@ const TOPIC_SCORE = topicScoreOptions({
   invalidDecay: 0.9994,
 })
 
-/** Honest nodes and Sybils in one network. @param isDefended whether honest nodes are of v1.1, or of v1.0 */
+/**
+ * Runs an attack on a network of honest nodes.
+ *
+ * @param isDefended - Whether the honest nodes run v1.1 rather than v1.0.
+ */
 export function runAttack(
   seed: number,
   attack: Attack,
   isDefended: boolean,
-  endMs: number = ATTACKED.endMs,
+  endMs: number = ATTACK_SETUP.endMs,
 ): AttackRun {
-  const scene = new Scene(seed, attack, isDefended)
-  scene.play(endMs)
-  return scene.result()
+  const scenario = new AttackScenario(seed, attack, isDefended)
+  scenario.run(endMs)
+  return scenario.result()
 }
 
-class Scene {
+class AttackScenario {
   readonly #net: TopicNet
   readonly #attack: Attack
   readonly #rng: Rng
   readonly #isDefended: boolean
-  readonly #sybilsOf: readonly (readonly number[])[]
+  readonly #victimsBySybil: readonly (readonly number[])[]
   #expected = 0
 
   constructor(seed: number, attack: Attack, isDefended: boolean) {
@@ -107,36 +118,38 @@ class Scene {
     this.#isDefended = isDefended
     this.#rng = new Rng(deriveSeed(seed, 0x21))
     const { honest } = attack
-    const { dials, latencyMs } = ATTACKED
+    const { dials, latencyMs } = ATTACK_SETUP
     const links = randomLinks(seed, honest, dials)
     const outbound = links.map(
       (peers, node) => new Set([...peers].filter((peer) => (peer + node) % 2 === Number(peer > node))),
     )
-    this.#sybilsOf = this.#reached()
+    this.#victimsBySybil = this.#chooseVictims()
     const isEarly = attack.arriveMs === 0
-    const all = [...links, ...this.#sybilsOf.map((reached) => new Set(isEarly ? reached : []))]
+    const all = [...links, ...this.#victimsBySybil.map((victims) => new Set(isEarly ? victims : []))]
     if (isEarly)
-      for (const [i, reached] of this.#sybilsOf.entries()) for (const node of reached) links[node]?.add(honest + i)
+      for (const [i, victims] of this.#victimsBySybil.entries())
+        for (const node of victims) links[node]?.add(honest + i)
     this.#net = new TopicNet({
       seed,
       links: all,
       counted: honest,
       network: { latency: linkLatency(seed, latencyMs, latencyMs, 0.1) },
       configOf: (node) => honestConfig(isDefended, outbound[node] as ReadonlySet<number>),
-      other: (node, env) => (node < honest ? undefined : this.#sybil(node, env, all[node] as ReadonlySet<number>)),
+      customLayer: (node, env) =>
+        node < honest ? undefined : this.#sybil(node, env, all[node] as ReadonlySet<number>),
     })
     if (!isEarly) this.#net.sim.at(attack.arriveMs, () => this.#arrive())
   }
 
-  /** Publishes in turn until the end, then waits for what is late. */
-  play(endMs: number): void {
-    const { warmMs, perSecond, publishers, messageBytes, lingerMs } = ATTACKED
+  /** Publishes from each publisher in turn until `endMs`, then waits for late deliveries. */
+  run(endMs: number): void {
+    const { warmMs, perSecond, publishers, messageBytes, lingerMs } = ATTACK_SETUP
     const { honest } = this.#attack
     const { sim } = this.#net
     sim.run(warmMs)
     for (let i = 0; sim.now < endMs; i++) {
       const from = i % (publishers * honest)
-      const isCounted = from === 0 || !this.#isAboutTarget
+      const isCounted = from === 0 || !this.#isTargeted
       this.#net.publish(from, new Uint8Array(messageBytes), isCounted)
       if (isCounted) this.#expected += honest - 1
       sim.run(1000 / perSecond)
@@ -156,29 +169,31 @@ class Scene {
     }
   }
 
-  /** Whether only one publisher's messages are at stake. */
-  get #isAboutTarget(): boolean {
+  /** Whether the attack targets a single publisher's messages. */
+  get #isTargeted(): boolean {
     return this.#attack.reach === 'target' || this.#attack.drops === 'target'
   }
 
-  /** By Sybil: the honest nodes that it is connected to. */
-  #reached(): number[][] {
+  /** Returns the honest nodes that each Sybil connects to. */
+  #chooseVictims(): number[][] {
     const { honest, sybils, reach } = this.#attack
     const all = Array.from({ length: honest }, (_, node) => node)
     return Array.from({ length: Math.round(sybils * honest) }, () => {
-      return reach === 'target' ? [0] : drawn(all, Math.round(reach * honest), () => this.#rng.next())
+      return reach === 'target' ? [0] : sampleItems(all, Math.round(reach * honest), () => this.#rng.next())
     })
   }
 
-  /** Obeys the protocol but wants everybody in its mesh, and drops what it should pass on. */
+  /**
+   * Creates a Sybil, which follows the protocol but grafts every peer and drops messages instead of forwarding them.
+   */
   #sybil(node: number, env: Env<Rpc>, peers: ReadonlySet<number>): GossipSub {
     const own = new DroppingEnv(env, this.#attack, () => this.#rng.next()) as Env<Rpc>
-    const neighbours = Array.from(peers, (peer) => peer as PeerId)
+    const neighbors = Array.from(peers, (peer) => peer as PeerId)
     const layer = new GossipSub(
       own,
-      { neighbours, sample: () => [] },
+      { neighbors, sample: () => [] },
       {
-        policy: authored(Uint8Array.of(node >> 8, node & 255)),
+        policy: unsignedPolicy(Uint8Array.of(node >> 8, node & 255)),
         modes: { floodPublish: false },
         options: { ...GREEDY, ...(this.#isDefended ? {} : { pruneBackoffMs: 0 }) },
       },
@@ -187,14 +202,14 @@ class Scene {
     return layer
   }
 
-  /** Sybils connect to a network that has formed. */
+  /** Connects the Sybils to a network that has already formed. */
   #arrive(): void {
     const { sim } = this.#net
-    for (const [i, reached] of this.#sybilsOf.entries()) {
+    for (const [i, victims] of this.#victimsBySybil.entries()) {
       const sybil = this.#attack.honest + i
-      for (const node of reached) {
-        sim.nodes[node]?.layer.onEvent({ type: 'neighbour', peer: sybil, isUp: true } as never)
-        sim.nodes[sybil]?.layer.onEvent({ type: 'neighbour', peer: node, isUp: true } as never)
+      for (const node of victims) {
+        sim.nodes[node]?.layer.onEvent({ type: 'neighbor', peer: sybil, isUp: true } as never)
+        sim.nodes[sybil]?.layer.onEvent({ type: 'neighbor', peer: node, isUp: true } as never)
       }
     }
   }
@@ -206,7 +221,7 @@ function honestConfig(isDefended: boolean, outbound: ReadonlySet<number>): Gossi
     return {
       modes: { floodPublish: false },
       options: { ...options, dOut: 0, dLazy: 6, gossipFactor: 0, pruneBackoffMs: 0 },
-      sources: { isOutbound: () => true }, // v1.0 lets in whoever grafts, as this one does whom it has dialled
+      sources: { isOutbound: () => true }, // v1.0 accepts every graft, which v1.1 does only for outbound peers
     }
   }
   return {
@@ -216,15 +231,15 @@ function honestConfig(isDefended: boolean, outbound: ReadonlySet<number>): Gossi
   }
 }
 
-/** A Sybil's way out: from a moment on, messages and announcements do not pass. */
+/** Drops a Sybil's outgoing messages and IHAVE announcements once the attack has started. */
 class DroppingEnv extends WrappedEnv {
   readonly #attack: Attack
-  readonly #draw: () => number
+  readonly #random: () => number
 
-  constructor(outer: Env, attack: Attack, draw: () => number) {
+  constructor(outer: Env, attack: Attack, random: () => number) {
     super(outer)
     this.#attack = attack
-    this.#draw = draw
+    this.#random = random
   }
 
   override send(to: PeerId, message: Message, channel: Channel): void {
@@ -234,13 +249,13 @@ class DroppingEnv extends WrappedEnv {
     const isEmpty = publish !== undefined && publish.length === 0
     if (isEmpty && rpc.control === undefined) return
     const { ihave: _, ...control } = rpc.control ?? {}
-    const cut = { tag: PUBSUB_TAGS.rpc, ...(publish && { publish }), control }
-    super.send(to, { ...cut, ...(rpc.subscriptions && { subscriptions: rpc.subscriptions }) }, channel)
+    const filtered = { tag: PUBSUB_TAGS.rpc, ...(publish && { publish }), control }
+    super.send(to, { ...filtered, ...(rpc.subscriptions && { subscriptions: rpc.subscriptions }) }, channel)
   }
 
   #drops(from: Uint8Array | undefined): boolean {
     const { drops } = this.#attack
-    if (drops === 'half') return this.#draw() % 2 === 0
+    if (drops === 'half') return this.#random() % 2 === 0
     return drops === 'all' || (from?.[0] === 0 && from[1] === 0)
   }
 }

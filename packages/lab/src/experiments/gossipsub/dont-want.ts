@@ -1,55 +1,55 @@
-import { below, deriveSeed, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { GossipSubConfig } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
+import type { GossipSubConfig } from 'hearsay/protocols'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe, quantile } from '../measure.ts'
+import { yieldToEventLoop, quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TopicNet } from './topic-net.ts'
 
-const SET_UP = {
+const SETUP = {
   nodes: 200,
   dials: 20,
   messages: 20,
   everyMs: 4000,
   minLatencyMs: 45,
   maxLatencyMs: 130,
-  /** 25 Mbit/s, a home's: 128 KiB take 42 ms, less than any link. */
+  /** 25 Mbit/s, a home uplink: sending 128 KiB takes 42 ms, less than any link's latency. */
   bytesPerSecond: 3_125_000,
   largeBytes: 128 * 1024,
   smallBytes: 1000,
 } as const
 
-/** What v1.2's IDONTWANT saves, and where it does nothing. */
+/** Measures how many duplicates IDONTWANT (v1.2) saves for large messages, and that it leaves small ones alone. */
 export const gossipSubDontWant: Experiment = {
   id: 'gossipsub-dont-want',
-  title: 'GossipSub: large messages whose copies are told not to be wanted',
+  title: 'GossipSub: IDONTWANT suppresses duplicates of large messages',
   source: 'libp2p/specs, pubsub/gossipsub v1.2; Lighthouse and mainnet figures of 2025 for the direction',
   parameters: {
-    nodes: SET_UP.nodes,
-    'latency of a link': '45 to 130 ms',
-    'uplink of each': '25 Mbit/s, without limit of what waits',
+    nodes: SETUP.nodes,
+    'link latency': '45 to 130 ms',
+    'uplink per node': '25 Mbit/s, with an unbounded queue',
     messages: '20 of 128 KiB, 20 of 1000 bytes',
   },
   claims: [
     {
       id: 'fewer-duplicates',
-      text: 'Of messages of 128 KiB at least a fifth of the duplicates is saved (share)',
+      text: 'At least a fifth of the duplicates of 128 KiB messages are avoided (share)',
       measure: 'duplicates saved, large',
       provenance: 'pilot',
-      band: { least: 0.2 },
+      band: { min: 0.2 },
     },
     {
       id: 'no-later',
-      text: 'They come no later: the time in which 95 % have come (times)',
+      text: 'Delivery is no slower: 95th percentile latency relative to no IDONTWANT',
       measure: 'p95, large, times',
       provenance: 'pilot',
-      band: { most: 1.02 },
+      band: { max: 1.02 },
     },
     {
       id: 'small-alone',
-      text: 'Of messages below the threshold nothing is saved (share)',
+      text: 'No duplicates are avoided for messages below the size threshold (share)',
       measure: 'duplicates saved, small',
       published: 0,
       provenance: 'formula',
-      band: { least: 0, most: 0 },
+      band: { min: 0, max: 0 },
     },
     {
       id: 'delivered',
@@ -57,24 +57,28 @@ export const gossipSubDontWant: Experiment = {
       measure: 'delivered',
       published: 1,
       provenance: 'formula',
-      band: { least: 1, most: 1 },
+      band: { min: 1, max: 1 },
     },
   ],
   run: measure,
 }
 
 interface DontWantRun {
-  /** Copies beyond the first, for each delivery. */
+  /** Duplicate copies per delivery. */
   readonly duplicates: number
   readonly p95Ms: number
   readonly deliveredShare: number
 }
 
-/** @param dontWants whether copies are told not to be wanted, from the default size on */
-export function runDontWant(seed: number, bytes: number, dontWants: boolean, nodes: number): DontWantRun {
-  const { dials, messages, everyMs, minLatencyMs, maxLatencyMs, bytesPerSecond } = SET_UP
-  const never = { options: { dontWantBytes: 0x40000000 } }
-  const config: GossipSubConfig = { modes: { floodPublish: false }, ...(dontWants ? {} : never) }
+/**
+ * Publishes messages of `bytes` bytes and measures duplicates and latency.
+ *
+ * @param useDontWant - Whether IDONTWANT is enabled, with the default size threshold.
+ */
+export function runDontWant(seed: number, bytes: number, useDontWant: boolean, nodes: number): DontWantRun {
+  const { dials, messages, everyMs, minLatencyMs, maxLatencyMs, bytesPerSecond } = SETUP
+  const disabled = { options: { dontWantBytes: 0x40000000 } }
+  const config: GossipSubConfig = { modes: { floodPublish: false }, ...(useDontWant ? {} : disabled) }
   const net = new TopicNet({
     seed,
     links: randomLinks(seed, nodes, dials),
@@ -88,7 +92,7 @@ export function runDontWant(seed: number, bytes: number, dontWants: boolean, nod
   net.sim.run(10_000)
   for (let i = 0; i < messages; i++) {
     net.publish(
-      below(() => rng.next(), nodes),
+      randomInt(() => rng.next(), nodes),
       new Uint8Array(bytes).fill(i),
     )
     net.sim.run(everyMs)
@@ -103,14 +107,14 @@ export function runDontWant(seed: number, bytes: number, dontWants: boolean, nod
 }
 
 async function measure({ seed, scale, signal, progress }: RunContext): Promise<Record<string, Measurement>> {
-  const nodes = Math.max(40, Math.ceil(SET_UP.nodes * scale))
-  const run = async (bytes: number, dontWants: boolean): Promise<DontWantRun> => {
-    await breathe(signal)
-    return runDontWant(seed, bytes, dontWants, nodes)
+  const nodes = Math.max(40, Math.ceil(SETUP.nodes * scale))
+  const run = async (bytes: number, useDontWant: boolean): Promise<DontWantRun> => {
+    await yieldToEventLoop(signal)
+    return runDontWant(seed, bytes, useDontWant, nodes)
   }
-  const [before, after] = [await run(SET_UP.largeBytes, false), await run(SET_UP.largeBytes, true)]
+  const [before, after] = [await run(SETUP.largeBytes, false), await run(SETUP.largeBytes, true)]
   progress(0.5)
-  const [small, smallAfter] = [await run(SET_UP.smallBytes, false), await run(SET_UP.smallBytes, true)]
+  const [small, smallAfter] = [await run(SETUP.smallBytes, false), await run(SETUP.smallBytes, true)]
   progress(1)
   const shares = [before, after, small, smallAfter].map(({ deliveredShare }) => deliveredShare)
   return {

@@ -4,8 +4,8 @@ import { gossipSubParameters } from './parameters.ts'
 import { LAZY, runSimsub, VERSION_1_0, VERSION_1_1 } from './simsub-run.ts'
 import { linkLatency, randomLinks } from './topic-net.ts'
 
-describe('a random network', () => {
-  it('has links that both sides know, as many as were dialled', () => {
+describe('random topology', () => {
+  it('has symmetric links, at least as many as were dialed', () => {
     const links = randomLinks(1, 50, 5)
     for (const [node, peers] of links.entries()) {
       expect(peers.size).toBeGreaterThanOrEqual(5)
@@ -13,10 +13,10 @@ describe('a random network', () => {
       for (const peer of peers) expect(links[peer]?.has(node)).toBe(true)
     }
     const ends = links.reduce((sum, { size }) => sum + size, 0)
-    expect(ends / 50).toBeGreaterThan(9) // 10, less what was dialled from both sides
+    expect(ends / 50).toBeGreaterThan(9) // 10, minus links that both sides dialed
   })
 
-  it('has latencies that belong to links, and vary a little', () => {
+  it('has a latency per link, with a small jitter', () => {
     const latency = linkLatency(1, 10, 150, 0.1)
     const [there, back, other] = [
       latency(1 as never, 2 as never),
@@ -29,7 +29,7 @@ describe('a random network', () => {
 })
 
 describe('simsub', () => {
-  it('brings every message to every node, in each version, and with lazy links in hardly more than one copy', () => {
+  it('delivers every message to every node in each version, and with lazy links in fewer than two copies', () => {
     const [plain, flood, lazy] = [VERSION_1_0, VERSION_1_1, LAZY].map((config) => runSimsub(3, 40, config))
     expect([plain?.deliveredShare, flood?.deliveredShare, lazy?.deliveredShare]).toEqual([1, 1, 1])
     expect(plain?.copies).toBeGreaterThan(5)
@@ -38,10 +38,10 @@ describe('simsub', () => {
   }, 60_000)
 })
 
-describe('an attack', () => {
+describe('runAttack', () => {
   const attack: Attack = { name: 'eclipse', honest: 20, sybils: 1, reach: 0.5, arriveMs: 0, dropMs: 0, drops: 'all' }
 
-  it('fills the meshes of those who let everybody in, and not of the others, who expel who brings nothing', () => {
+  it('fills v1.0 meshes with Sybils, while v1.1 prunes peers that deliver nothing', () => {
     const [old, scored] = [false, true].map((isDefended) => runAttack(1, attack, isDefended, 75_000))
     expect(scored?.deliveredShare).toBe(1)
     expect(scored?.sybilShare).toBeLessThan(0.4)
@@ -49,8 +49,8 @@ describe('an attack', () => {
   }, 60_000)
 })
 
-describe('the settings', () => {
-  it('are what was published', async () => {
+describe('gossipsub-parameters experiment', () => {
+  it('matches the published values', async () => {
     const signal = new AbortController().signal
     const measured = await gossipSubParameters.run({ seed: 1, scale: 0.1, signal, progress: () => undefined })
     expect(measured['defaults that differ']?.value).toBe(0)

@@ -4,7 +4,7 @@ import { gossipSubDontWant } from './dont-want.ts'
 import { gossipSubParameters } from './parameters.ts'
 import { simsub } from './simsub.ts'
 
-/** GossipSub's settings, and what it was measured to do. */
+/** The GossipSub experiments. */
 export const gossipSubExperiments: readonly Experiment[] = [
   gossipSubParameters,
   simsub,

@@ -1,15 +1,20 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import { RecordingEnv } from '../../../../hearsay/src/core/recording-env.ts'
-import { PUBSUB_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { GossipSub, type Rpc } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import { GOSSIPSUB_DEFAULTS, type GossipSubOptions, gossipSubOptions } from '../../../../hearsay/src/protocols/dissemination/pubsub/options.ts'
-import { subnets } from '../../../../hearsay/src/protocols/dissemination/pubsub/subnets.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import {
+  GossipSub,
+  GOSSIPSUB_DEFAULTS,
+  gossipSubOptions,
+  type GossipSubOptions,
+  type PeerId,
+  PUBSUB_TAGS,
+  RecordingEnv,
+  type Rpc,
+  subnets,
+} from 'hearsay/protocols'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe, shareOf } from '../measure.ts'
+import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { TOPIC } from './topic-net.ts'
 
-/** Of the specification, v1.0 and v1.1. */
+/** The defaults in the v1.0 and v1.1 specifications. */
 const SPECIFIED: Partial<GossipSubOptions> = {
   d: 6,
   dLow: 4,
@@ -19,7 +24,7 @@ const SPECIFIED: Partial<GossipSubOptions> = {
   fanoutTtlMs: 60_000,
   historyLength: 5,
   historyGossip: 3,
-  seenMs: 120_000,
+  seenTtlMs: 120_000,
   gossipFactor: 0.25,
   pruneBackoffMs: 60_000,
   unsubscribeBackoffMs: 10_000,
@@ -29,7 +34,7 @@ const SPECIFIED: Partial<GossipSubOptions> = {
   opportunisticPeers: 2,
 }
 
-/** Of Ethereum's consensus layer (consensus-specs, phase0 p2p-interface). */
+/** The settings of Ethereum's consensus layer (consensus-specs, phase0 p2p-interface). */
 const ETHEREUM: Partial<GossipSubOptions> = {
   d: 8,
   dLow: 6,
@@ -39,40 +44,40 @@ const ETHEREUM: Partial<GossipSubOptions> = {
   fanoutTtlMs: 60_000,
   historyLength: 6,
   historyGossip: 3,
-  seenMs: 2 * 32 * 12_000,
+  seenTtlMs: 2 * 32 * 12_000,
 }
 
-/** The settings that the papers have, and what follows from them. */
+/** Checks the published GossipSub parameters and their consequences. */
 export const gossipSubParameters: Experiment = {
   id: 'gossipsub-parameters',
-  title: 'GossipSub: the settings of the specification and of Ethereum, and how surely gossip reaches a peer',
+  title: 'GossipSub: parameters of the specification and of Ethereum, and the probability that gossip reaches a peer',
   source: 'libp2p/specs, pubsub/gossipsub v1.0 and v1.1; ethereum/consensus-specs, phase0 p2p-interface',
   parameters: { 'peers outside of the mesh': 40, rounds: 3 },
   claims: [
     {
       id: 'defaults',
-      text: 'Our defaults are those of the specification (settings that differ)',
+      text: 'hearsay’s defaults match the specification (number of settings that differ)',
       measure: 'defaults that differ',
       published: 0,
       provenance: 'source',
-      band: { least: 0, most: 0 },
+      band: { min: 0, max: 0 },
     },
     {
       id: 'missed',
-      text: 'A peer outside of the mesh is missed by all three rounds of gossip with (3/4)³',
+      text: 'All three rounds of gossip miss a peer outside the mesh with probability (3/4)³',
       measure: 'missed by three rounds',
       published: 0.421_875,
       provenance: 'formula',
-      band: { least: 0.41, most: 0.434 },
+      band: { min: 0.41, max: 0.434 },
     },
     {
       id: 'ethereum',
-      text: 'A mesh with Ethereum’s settings is filled up to its D',
+      text: 'With Ethereum’s settings, the mesh fills up to D peers',
       measure: 'mesh with Ethereum’s settings',
       published: 8,
       unit: 'peers',
       provenance: 'source',
-      band: { least: 8, most: 8 },
+      band: { min: 8, max: 8 },
     },
     {
       id: 'subnets',
@@ -80,7 +85,7 @@ export const gossipSubParameters: Experiment = {
       measure: 'subnets',
       published: 64,
       provenance: 'source',
-      band: { least: 64, most: 64 },
+      band: { min: 64, max: 64 },
     },
   ],
   run: measure,
@@ -93,27 +98,27 @@ async function measure({ seed, scale, signal }: RunContext): Promise<Record<stri
   const trials = Math.ceil(TRIALS * scale)
   let missed = 0
   for (let i = 0; i < trials; i++) {
-    if (i % 50 === 0) await breathe(signal)
+    if (i % 50 === 0) await yieldToEventLoop(signal)
     missed += missedPeers(deriveSeed(seed, i))
   }
   const names = Object.keys(SPECIFIED) as (keyof GossipSubOptions)[]
   return {
     'defaults that differ': { value: names.filter((name) => GOSSIPSUB_DEFAULTS[name] !== SPECIFIED[name]).length },
-    'missed by three rounds': shareOf(missed, OTHERS * trials),
+    'missed by three rounds': proportionOf(missed, OTHERS * trials),
     'mesh with Ethereum’s settings': { value: meshSize(seed, ETHEREUM) },
     subnets: { value: subnets('attestations').count },
   }
 }
 
-/** How many of the peers outside of the mesh three heartbeats tell nothing of a message. */
+/** Returns how many peers outside the mesh receive no IHAVE for a message within three heartbeats. */
 function missedPeers(seed: number): number {
   const [layer, env] = node(seed, OTHERS + GOSSIPSUB_DEFAULTS.d, {})
   layer.publish(TOPIC, Uint8Array.of(1))
   env.takeSent()
   env.advance(layer, 3 * GOSSIPSUB_DEFAULTS.heartbeatMs)
-  const told = new Set<PeerId>()
-  for (const { to, message } of env.takeSent()) if ((message as Rpc).control?.ihave !== undefined) told.add(to)
-  return OTHERS - told.size
+  const notified = new Set<PeerId>()
+  for (const { to, message } of env.takeSent()) if ((message as Rpc).control?.ihave !== undefined) notified.add(to)
+  return OTHERS - notified.size
 }
 
 function meshSize(seed: number, options: Partial<GossipSubOptions>): number {
@@ -122,14 +127,14 @@ function meshSize(seed: number, options: Partial<GossipSubOptions>): number {
   return layer.meshOf(TOPIC).length
 }
 
-/** A node that wants the topic, as all of its neighbours do. */
+/** Creates a node that subscribes to the topic, as do all its neighbors. */
 function node(seed: number, peers: number, options: Partial<GossipSubOptions>): [GossipSub, RecordingEnv] {
   const env = new RecordingEnv({ seed })
-  const neighbours = Array.from({ length: peers }, (_, i) => (i + 1) as PeerId)
-  const layer = new GossipSub(env, { neighbours, sample: () => [] }, { options })
+  const neighbors = Array.from({ length: peers }, (_, i) => (i + 1) as PeerId)
+  const layer = new GossipSub(env, { neighbors, sample: () => [] }, { options })
   layer.start()
   const subscriptions = [{ isOn: true, topic: TOPIC }]
-  for (const peer of neighbours) layer.onMessage(peer, { tag: PUBSUB_TAGS.rpc, subscriptions })
+  for (const peer of neighbors) layer.onMessage(peer, { tag: PUBSUB_TAGS.rpc, subscriptions })
   layer.subscribe(TOPIC)
   return [layer, env]
 }

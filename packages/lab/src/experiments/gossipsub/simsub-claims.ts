@@ -1,6 +1,6 @@
 import type { Claim } from '../experiment.ts'
 
-/** What vyzo published of one run. */
+/** The results of one run published by vyzo. */
 interface Published {
   readonly version: 'v1.0' | 'v1.1'
   readonly nodes: number
@@ -34,81 +34,87 @@ const PUBLISHED: readonly Published[] = [
   { version: 'v1.1', nodes: 1000, messages: 381_920, announcements: 538_202, requests: 2645 },
 ]
 
-/** Why what depends on the simulator's own speed decides nothing. */
-const REAL_TIME =
-  'simsub runs in real time, all nodes in one process: the processor adds to every delay, and what is late is asked for more often'
-const DRAWN =
-  'simsub draws each peer with a probability of .25 and takes six at least, 8.1 of 31 on average; the specification and go take a quarter rounded down, 7'
+/** Why claims that depend on simsub's own speed are informative only. */
+const REAL_TIME_NOTE =
+  'simsub runs all nodes in one process in real time, so CPU time adds to every delay and late messages are requested more often'
+const SAMPLING_NOTE =
+  'simsub selects each peer with probability .25, with a minimum of six, which averages 8.1 of 31; the specification and the Go implementation select a quarter rounded down, which is 7'
 
 function claimsOf({ version, nodes, messages, announcements, requests, grafts, within200 }: Published): Claim[] {
-  const of = `${version}, ${nodes}`
+  const label = `${version}, ${nodes}`
   const id = `${version.replace('.', '-')}-${nodes}`
   const isSmallFlood = version === 'v1.1' && nodes === 250
   const claims: Claim[] = [
-    share(`${id}-delivered`, `${of} nodes: every message reaches every node`, `delivered, ${of}`),
-    count(`${id}-messages`, `${of} nodes: copies of messages sent`, `messages, ${of}`, messages, 1.06),
+    deliveryClaim(`${id}-delivered`, `${label} nodes: every message reaches every node`, `delivered, ${label}`),
+    countClaim(`${id}-messages`, `${label} nodes: message copies sent`, `messages, ${label}`, messages, 1.06),
     {
-      ...count(`${id}-announcements`, `${of} nodes: announcements sent`, `announcements, ${of}`, announcements, 1.12),
-      ...(isSmallFlood && { informative: DRAWN }),
+      ...countClaim(
+        `${id}-announcements`,
+        `${label} nodes: announcements sent`,
+        `announcements, ${label}`,
+        announcements,
+        1.12,
+      ),
+      ...(isSmallFlood && { informative: SAMPLING_NOTE }),
     },
     {
-      ...count(`${id}-requests`, `${of} nodes: requests sent`, `requests, ${of}`, requests, 2),
-      ...(isSmallFlood && { informative: REAL_TIME }),
+      ...countClaim(`${id}-requests`, `${label} nodes: requests sent`, `requests, ${label}`, requests, 2),
+      ...(isSmallFlood && { informative: REAL_TIME_NOTE }),
     },
     {
       id: `${id}-longest`,
-      text: `${of} nodes: no delivery takes more than 500 ms`,
-      measure: `longest, ${of}`,
+      text: `${label} nodes: no delivery takes more than 500 ms`,
+      measure: `longest, ${label}`,
       unit: 'ms',
       provenance: 'source',
-      band: { most: 500 },
+      band: { max: 500 },
     },
   ]
   if (grafts !== undefined)
-    claims.push(count(`${id}-grafts`, `${of} nodes: grafts sent`, `grafts, ${of}`, grafts, 1.12))
-  if (within200 !== undefined) claims.push(delay(id, of, within200))
+    claims.push(countClaim(`${id}-grafts`, `${label} nodes: grafts sent`, `grafts, ${label}`, grafts, 1.12))
+  if (within200 !== undefined) claims.push(delayClaim(id, label, within200))
   return claims
 }
 
-function share(id: string, text: string, measure: string): Claim {
-  return { id, text, measure, published: 1, provenance: 'source', band: { least: 1, most: 1 } }
+function deliveryClaim(id: string, text: string, measure: string): Claim {
+  return { id, text, measure, published: 1, provenance: 'source', band: { min: 1, max: 1 } }
 }
 
-/** A number that may be so many times more or less than published. */
-function count(id: string, text: string, measure: string, published: number, times: number): Claim {
+/** Creates a claim that a count matches the published value within a factor of `factor`. */
+function countClaim(id: string, text: string, measure: string, published: number, factor: number): Claim {
   return {
     id,
     text,
     measure,
     published,
     provenance: 'source',
-    band: { least: published * (times >= 2 ? 1 / times : 2 - times), most: published * times },
+    band: { min: published * (factor >= 2 ? 1 / factor : 2 - factor), max: published * factor },
   }
 }
 
-function delay(id: string, of: string, within200: number): Claim {
+function delayClaim(id: string, label: string, within200: number): Claim {
   return {
     id: `${id}-within-200`,
-    text: `${of} nodes: the share of deliveries within 200 ms`,
-    measure: `within 200 ms, ${of}`,
+    text: `${label} nodes: the share of deliveries within 200 ms`,
+    measure: `within 200 ms, ${label}`,
     published: within200,
     provenance: 'source',
-    band: { least: within200 - 0.07, most: within200 + 0.07 },
-    informative: REAL_TIME,
+    band: { min: within200 - 0.07, max: within200 + 0.07 },
+    informative: REAL_TIME_NOTE,
   }
 }
 
-function beats(nodes: number): Claim[] {
+function improvementClaims(nodes: number): Claim[] {
   return [
     {
       id: `flooding-${nodes}`,
-      text: `v1.1, ${nodes} nodes: flood publishing about triples what arrives within 100 ms, or more`,
+      text: `v1.1, ${nodes} nodes: flood publishing roughly triples the deliveries within 100 ms, or better`,
       measure: `within 100 ms by flooding, times, ${nodes}`,
       published: 3,
       provenance: 'source',
-      band: { least: 2.5 },
+      band: { min: 2.5 },
     },
-    share(
+    deliveryClaim(
       `lazy-${nodes}-delivered`,
       `Lazy links, ${nodes} nodes: every message reaches every node`,
       `delivered, lazy, ${nodes}`,
@@ -118,17 +124,20 @@ function beats(nodes: number): Claim[] {
       text: `Beyond the paper: with lazy links a delivery takes at most 3 copies, ${nodes} nodes (v1.0: 6.3)`,
       measure: `copies, lazy, ${nodes}`,
       provenance: 'pilot',
-      band: { most: 3 },
+      band: { max: 3 },
     },
     {
       id: `lazy-${nodes}-p99`,
-      text: `Beyond the paper: and 99 % arrive as early as with v1.0, ${nodes} nodes (times)`,
+      text: `Beyond the paper: 99th percentile latency with lazy links relative to v1.0, ${nodes} nodes`,
       measure: `p99 with lazy links, times, ${nodes}`,
       provenance: 'pilot',
-      band: { most: 1.05 },
+      band: { max: 1.05 },
     },
   ]
 }
 
-/** What a run of simsub must give. */
-export const simsubClaims: readonly Claim[] = [...PUBLISHED.flatMap(claimsOf), ...[250, 1000].flatMap(beats)]
+/** The claims of the simsub experiment. */
+export const simsubClaims: readonly Claim[] = [
+  ...PUBLISHED.flatMap(claimsOf),
+  ...[250, 1000].flatMap(improvementClaims),
+]

@@ -1,21 +1,21 @@
-import { deriveSeed, drawn, Rng } from '../../../../hearsay/src/base/rng.ts'
-import type { GossipSubConfig } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { deriveSeed, Rng, sampleItems } from 'hearsay/internal/base'
+import type { GossipSubConfig } from 'hearsay/protocols'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TopicNet } from './topic-net.ts'
 
-/** What one run of vyzo's simulation gives. */
+/** The results of one run of vyzo's simulation. */
 export interface SimsubRun {
-  /** Copies of messages that were sent. */
+  /** The number of message copies sent. */
   readonly messages: number
   readonly ihaves: number
   readonly iwants: number
   readonly grafts: number
   readonly prunes: number
-  /** Messages told, of those that should have been. */
+  /** The share of expected deliveries that happened. */
   readonly deliveredShare: number
-  /** Copies for each message told. */
+  /** Copies sent per delivery. */
   readonly copies: number
-  /** Messages told by 100 ms, and how many of all between 100 and 200 ms, and so on. */
+  /** Deliveries by latency, in 100 ms buckets. */
   readonly histogram: readonly number[]
   readonly p99Ms: number
   readonly maxMs: number
@@ -33,20 +33,20 @@ export const SIMSUB = {
   jitter: 0.1,
 } as const
 
-/** Its first form: the mesh alone, gossip to six. */
+/** simsub's v1.0 configuration: mesh only, with gossip to six peers. */
 export const VERSION_1_0: GossipSubConfig = {
   modes: { floodPublish: false },
   options: { gossipFactor: 0, dontWantBytes: 0x40000000 },
 }
-/** Its second form: flood publishing, and gossip to a quarter. */
+/** simsub's v1.1 configuration: flood publishing, with gossip to a quarter of the peers. */
 export const VERSION_1_1: GossipSubConfig = { options: { dontWantBytes: 0x40000000 } }
-/** Links of the mesh over which messages come twice get announcements. */
+/** Mesh links that deliver duplicates are switched to announcements. */
 export const LAZY: GossipSubConfig = {
   modes: { floodPublish: false, lazyMesh: true },
   options: { gossipFactor: 0, dontWantBytes: 0x40000000 },
 }
 
-/** vyzo's simulation of GossipSub: so many nodes, five of which publish, one message a second. */
+/** Runs vyzo's GossipSub simulation: five publishers, and one message per second in total. */
 export function runSimsub(seed: number, nodes: number, config: GossipSubConfig): SimsubRun {
   const { minLatencyMs, maxLatencyMs, jitter } = SIMSUB
   const net = new TopicNet({
@@ -57,7 +57,7 @@ export function runSimsub(seed: number, nodes: number, config: GossipSubConfig):
   })
   const rng = new Rng(deriveSeed(seed, 0x14))
   const all = Array.from({ length: nodes }, (_, node) => node)
-  const sources = drawn(all, SIMSUB.sources, () => rng.next())
+  const sources = sampleItems(all, SIMSUB.sources, () => rng.next())
   net.sim.run(SIMSUB.settleMs)
   for (let i = 0; i < SIMSUB.messages; i++) {
     net.publish(sources[i % sources.length] as number, Uint8Array.of(i))

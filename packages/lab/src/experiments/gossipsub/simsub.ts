@@ -1,22 +1,22 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import type { GossipSubConfig } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import type { GossipSubConfig } from 'hearsay/protocols'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe } from '../measure.ts'
+import { yieldToEventLoop } from '../measure.ts'
 import { simsubClaims } from './simsub-claims.ts'
 import { LAZY, runSimsub, SIMSUB, type SimsubRun, VERSION_1_0, VERSION_1_1 } from './simsub-run.ts'
 
-/** vyzo's simulation of GossipSub, with our layer. */
+/** Reproduces vyzo's GossipSub simulation with hearsay's layer. */
 export const simsub: Experiment = {
   id: 'gossipsub-simsub',
-  title: 'GossipSub: messages, gossip and delays of vyzo’s simulation; one copy a node with lazy links',
+  title: 'GossipSub: messages, gossip and latency in vyzo’s simulation, and one copy per node with lazy links',
   source: 'Vyzovitis, gerbil-simsub, GitHub 2018 to 2022, and its published runs of v1.0 and v1.1',
   parameters: {
     nodes: '250 and 1000',
-    'connections dialled by each': SIMSUB.dials,
-    'latency of a link': '10 to 150 ms, and up to 10 % more for each message',
+    'outbound connections per node': SIMSUB.dials,
+    'link latency': '10 to 150 ms, plus up to 10 % jitter per message',
     'D, D_low, D_high': '6, 4, 12',
     heartbeat: '1 s',
-    messages: '60 of 5 sources, one a second, after 10 s',
+    messages: '60 from 5 publishers, one per second, starting after 10 s',
   },
   claims: simsubClaims,
   run: measure,
@@ -24,7 +24,7 @@ export const simsub: Experiment = {
 
 const VERSIONS: Readonly<Record<string, GossipSubConfig>> = { 'v1.0': VERSION_1_0, 'v1.1': VERSION_1_1, lazy: LAZY }
 
-/** Of 250 nodes few deliveries take less than 100 ms: how many, one network says by chance. */
+/** Networks to sum over, by size. With 250 nodes few deliveries take under 100 ms, so one network is too noisy. */
 const NETWORKS: Readonly<Record<number, number>> = { 250: 8, 1000: 1 }
 
 async function measure(context: RunContext): Promise<Record<string, Measurement>> {
@@ -34,7 +34,7 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
   for (const [i, nodes] of sizes.entries()) {
     const runs = new Map<string, SimsubRun>()
     for (const [name, config] of Object.entries(VERSIONS)) {
-      await breathe(signal)
+      await yieldToEventLoop(signal)
       runs.set(name, runSimsub(deriveSeed(seed, nodes), Math.max(40, Math.ceil(nodes * scale)), config))
     }
     for (const [name, run] of runs) Object.assign(measured, measurementsOf(run, `${name}, ${nodes}`))
@@ -65,7 +65,7 @@ async function compared(
   const run = (name: string): SimsubRun => runs.get(name) as SimsubRun
   let [plain, flood] = [early(run('v1.0')), early(run('v1.1'))]
   for (let i = 1; i < (NETWORKS[nodes] as number) * scale; i++) {
-    await breathe(signal)
+    await yieldToEventLoop(signal)
     plain += early(runSimsub(deriveSeed(seed, nodes, i), nodes, VERSION_1_0))
     flood += early(runSimsub(deriveSeed(seed, nodes, i), nodes, VERSION_1_1))
   }
@@ -75,7 +75,7 @@ async function compared(
   }
 }
 
-/** Deliveries within 100 ms. */
+/** Returns the number of deliveries within 100 ms. */
 function early({ histogram }: SimsubRun): number {
   return histogram[0] ?? 0
 }

@@ -1,54 +1,61 @@
-import { below, deriveSeed, Rng, unit } from '../../../../hearsay/src/base/rng.ts'
-import { sizeOfRpc } from '../../../../hearsay/src/codec/libp2p/rpc-size.ts'
-import type { Channel, Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import type { TopicMessageEvent } from '../../../../hearsay/src/core/ports.ts'
-import { PUBSUB_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { WrappedEnv } from '../../../../hearsay/src/core/wrapped-env.ts'
-import { authored, GossipSub, type GossipSubConfig, type Rpc } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import { type NetworkOptions, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { sizeOfRpc } from 'hearsay/internal'
+import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
+import {
+  type Channel,
+  type Env,
+  GossipSub,
+  type GossipSubConfig,
+  type Layer,
+  type Message,
+  type PeerId,
+  PUBSUB_TAGS,
+  type Rpc,
+  type TopicMessageEvent,
+  unsignedPolicy,
+  WrappedEnv,
+} from 'hearsay/protocols'
+import { type NetworkOptions, Simulation } from 'hearsay/sim'
 
-/** The one topic of these experiments. */
+/** The topic used by all these experiments. */
 export const TOPIC = 't'
 
-/** A network in which every node wants one topic. */
+/** Options for {@link TopicNet}. */
 export interface TopicNetOptions {
   readonly seed: number
-  /** Who is connected with whom, both ways, whoever has dialled. */
+  /** The peers of each node. Connections are symmetric, regardless of which side dialed. */
   readonly links: readonly ReadonlySet<number>[]
   readonly network: NetworkOptions
   readonly configOf: (node: number) => GossipSubConfig
-  /** The first so many nodes are those whose delays count; default all. */
+  /** Delays are recorded only for the first `counted` nodes. Default: all nodes. */
   readonly counted?: number
-  /** What is no node of GossipSub; undefined if this one is. */
-  readonly other?: (node: number, env: Env<Rpc>) => Layer | undefined
+  /** Creates a custom layer for a node, or returns undefined to use a regular GossipSub layer. */
+  readonly customLayer?: (node: number, env: Env<Rpc>) => Layer | undefined
 }
 
-/** Nodes of GossipSub over kept links, as libp2p has them: nothing is lost, and everything takes one latency. */
+/** GossipSub nodes that all subscribe to one topic, over lossless persistent connections as in libp2p. */
 export class TopicNet {
   readonly sim: Simulation
-  /** By node; what is no GossipSub has none. */
+  /** The GossipSub layer of each node, or undefined for a node with a custom layer. */
   readonly layers: readonly (GossipSub | undefined)[]
-  /** Milliseconds from publishing to telling, of each message and node. */
+  /** The publish-to-delivery delay of each message at each node, in milliseconds. */
   readonly delays: number[] = []
   readonly #publishedAt = new Map<string, number>()
 
-  constructor({ seed, links, network, configOf, other, counted = links.length }: TopicNetOptions) {
+  constructor({ seed, links, network, configOf, customLayer, counted = links.length }: TopicNetOptions) {
     const sizeOf = (message: Message): number => (message.tag === PUBSUB_TAGS.rpc ? sizeOfRpc(message as Rpc) : 50)
     this.sim = new Simulation({ seed, network, sizeOf, packetBudget: Number.MAX_SAFE_INTEGER, trace: 'off' })
     this.sim.onEvent(({ index }, event) => {
-      if (event.type === 'topic-message' && index < counted) this.#onTold(event as TopicMessageEvent)
+      if (event.type === 'topic-message' && index < counted) this.#onDelivered(event as TopicMessageEvent)
     })
-    this.layers = links.map((neighbours, node) => {
+    this.layers = links.map((neighbors, node) => {
       let layer: GossipSub | undefined
       this.sim.addNode((env) => {
-        const own = new KeptLinks(env) as Env<Rpc>
-        const stranger = other?.(node, own)
-        if (stranger !== undefined) return stranger
-        const peers = Array.from(neighbours, (peer) => peer as PeerId)
-        const policy = authored(Uint8Array.of(node >> 8, node & 255))
-        layer = new GossipSub(own, { neighbours: peers, sample: () => [] }, { policy, ...configOf(node) })
+        const own = new PersistentConnections(env) as Env<Rpc>
+        const custom = customLayer?.(node, own)
+        if (custom !== undefined) return custom
+        const peers = Array.from(neighbors, (peer) => peer as PeerId)
+        const policy = unsignedPolicy(Uint8Array.of(node >> 8, node & 255))
+        layer = new GossipSub(own, { neighbors: peers, sample: () => [] }, { policy, ...configOf(node) })
         layer.subscribe(TOPIC)
         return layer
       })
@@ -56,41 +63,41 @@ export class TopicNet {
     })
   }
 
-  /** @param isCounted whether its delays are wanted */
+  /** Publishes a message, and records its delays if `isCounted` is true. */
   publish(from: number, data: Uint8Array, isCounted = true): void {
     const { id } = (this.layers[from] as GossipSub).publish(TOPIC, data)
     if (isCounted) this.#publishedAt.set(id, this.sim.now)
   }
 
-  /** A counter over all nodes. */
+  /** Returns a counter summed over all nodes. */
   count(name: keyof GossipSub['counters']): number {
     return this.layers.reduce((sum, layer) => sum + (layer?.counters[name] ?? 0), 0)
   }
 
-  #onTold({ id }: TopicMessageEvent): void {
+  #onDelivered({ id }: TopicMessageEvent): void {
     const at = this.#publishedAt.get(id)
     if (at !== undefined) this.delays.push(this.sim.now - at)
   }
 }
 
-/** A kept link has neither packets nor streams of its own. */
-class KeptLinks extends WrappedEnv {
+/** Models a persistent connection by sending every message as a lossless datagram, without stream setup. */
+class PersistentConnections extends WrappedEnv {
   override send(to: PeerId, message: Message, _channel: Channel): void {
     super.send(to, message, 'datagram')
   }
 }
 
-/** Each node dials `dials` others; links are known on both sides. */
+/** Creates a random topology in which each node dials `dials` others. Connections are symmetric. */
 export function randomLinks(seed: number, nodes: number, dials: number): Set<number>[] {
   const rng = new Rng(deriveSeed(seed, 0x11))
   const links = Array.from({ length: nodes }, () => new Set<number>())
   for (let node = 0; node < nodes; node++) {
-    const dialled = new Set<number>()
-    while (dialled.size < Math.min(dials, nodes - 1)) {
-      const peer = below(() => rng.next(), nodes)
-      if (peer !== node) dialled.add(peer)
+    const dialed = new Set<number>()
+    while (dialed.size < Math.min(dials, nodes - 1)) {
+      const peer = randomInt(() => rng.next(), nodes)
+      if (peer !== node) dialed.add(peer)
     }
-    for (const peer of dialled) {
+    for (const peer of dialed) {
       links[node]?.add(peer)
       links[peer]?.add(node)
     }
@@ -98,7 +105,10 @@ export function randomLinks(seed: number, nodes: number, dials: number): Set<num
   return links
 }
 
-/** Latencies that are drawn once for each link, uniformly, and vary by a share from message to message. */
+/**
+ * Returns a latency function: each link has a uniformly sampled base latency, plus per-message jitter as a fraction of
+ * it.
+ */
 export function linkLatency(
   seed: number,
   minMs: number,
@@ -106,15 +116,15 @@ export function linkLatency(
   jitter: number,
 ): (from: PeerId, to: PeerId) => number {
   const rng = new Rng(deriveSeed(seed, 0x12))
-  const known = new Map<number, number>()
+  const baseLatencies = new Map<number, number>()
   return (from, to) => {
     const key = Math.min(from, to) * 65_536 + Math.max(from, to)
-    let base = known.get(key)
+    let base = baseLatencies.get(key)
     if (base === undefined) {
       const own = new Rng(deriveSeed(seed, 0x13, key))
-      base = minMs + (maxMs - minMs) * unit(() => own.next())
-      known.set(key, base)
+      base = minMs + (maxMs - minMs) * randomFloat(() => own.next())
+      baseLatencies.set(key, base)
     }
-    return base * (1 + jitter * unit(() => rng.next()))
+    return base * (1 + jitter * randomFloat(() => rng.next()))
   }
 }

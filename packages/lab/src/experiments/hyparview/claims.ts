@@ -1,15 +1,15 @@
 import type { Band, Claim, Provenance } from '../experiment.ts'
 
-/** Percent of nodes that fail at once. */
+/** Percentages of nodes that fail at once. */
 export const FAILED = [10, 20, 30, 40, 50, 60, 70, 80, 90, 95] as const
-/** The same for Cyclon, which is cut to pieces beyond. */
+/** Failure percentages for Cyclon, whose overlay falls apart above 70%. */
 export const FAILED_CYCLON = [10, 20, 30, 40, 50, 60, 70] as const
-/** The same with acknowledged gossip. */
+/** Failure percentages for CyclonAcked. */
 export const FAILED_ACKED = [10, 30, 50, 70] as const
-/** The same for healing. */
+/** Failure percentages for the healing measurements. */
 export const FAILED_HEALING = [10, 30, 50, 70, 80, 90] as const
 
-/** Figure 2, read off: mean reliability of 1000 messages, percent. */
+/** Read from figure 2: the mean reliability of 1000 messages, in percent. */
 const CYCLON_RELIABILITY: Readonly<Record<number, number>> = {
   10: 97,
   20: 96,
@@ -20,7 +20,7 @@ const CYCLON_RELIABILITY: Readonly<Record<number, number>> = {
   70: 11.5,
 }
 const ACKED_RELIABILITY: Readonly<Record<number, number>> = { 10: 98.5, 30: 98.5, 50: 98, 70: 97 }
-/** Figure 3, read off: cycles until Cyclon is as reliable as before. */
+/** Read from figure 3: the cycles until Cyclon regains its previous reliability. */
 const CYCLON_HEALING: Readonly<Record<number, number>> = { 10: 42, 30: 51, 50: 72, 70: 102, 80: 107, 90: 159 }
 
 function claim(
@@ -28,29 +28,29 @@ function claim(
   text: string,
   measure: string,
   band: Band,
-  more: { published?: number; unit?: string; provenance?: Provenance; informative?: string } = {},
+  extra: { published?: number; unit?: string; provenance?: Provenance; informative?: string } = {},
 ): Claim {
-  return { id, text, measure, band, provenance: 'source', ...more }
+  return { id, text, measure, band, provenance: 'source', ...extra }
 }
 
-function around(value: number, off: number): Band {
-  return { least: value - off, most: value + off }
+function around(value: number, tolerance: number): Band {
+  return { min: value - tolerance, max: value + tolerance }
 }
 
-/** The band of HyParView is ours: the figure shows no loss, and whom nobody knows is lost to any protocol. */
+/** Not from the paper: its figure shows no loss, but no protocol can reach a node that is in no live node's view. */
 function hyParViewBand(failed: number): Band {
-  if (failed <= 80) return { least: 99.5, most: 100 }
-  return failed === 90 ? { least: 98, most: 100 } : { least: 80, most: 100 }
+  if (failed <= 80) return { min: 99.5, max: 100 }
+  return failed === 90 ? { min: 98, max: 100 } : { min: 80, max: 100 }
 }
 
 const NO_CONNECTIONS =
-  'not the paper’s set-up: here nobody is told of broken connections, and only what is sent shows who is dead'
+  'not the paper’s setup: broken connections are not reported, so nodes detect failures only when they send'
 
 const RELIABILITY: readonly Claim[] = [
   ...FAILED.map((failed) =>
     claim(
       `hyparview-${failed}`,
-      `${failed} % fail: HyParView's messages still reach all`,
+      `${failed} % of nodes fail: HyParView still reaches every node`,
       `hyparview: reliability, ${failed} % failed`,
       hyParViewBand(failed),
       { published: 100, unit: '%' },
@@ -59,7 +59,7 @@ const RELIABILITY: readonly Claim[] = [
   ...FAILED_CYCLON.map((failed) =>
     claim(
       `cyclon-${failed}`,
-      `${failed} % fail: Cyclon's messages reach ${CYCLON_RELIABILITY[failed]} % (4 points to 50 %, then 8)`,
+      `${failed} % of nodes fail: Cyclon reaches ${CYCLON_RELIABILITY[failed]} % (±4 points up to 50 % failed, ±8 above)`,
       `cyclon: reliability, ${failed} % failed`,
       around(CYCLON_RELIABILITY[failed] as number, failed <= 50 ? 4 : 8),
       { published: CYCLON_RELIABILITY[failed] as number, unit: '%' },
@@ -68,7 +68,7 @@ const RELIABILITY: readonly Claim[] = [
   ...FAILED_ACKED.map((failed) =>
     claim(
       `acked-${failed}`,
-      `${failed} % fail: with acknowledged gossip Cyclon's reach ${ACKED_RELIABILITY[failed]} %`,
+      `${failed} % of nodes fail: Cyclon with acknowledged gossip reaches ${ACKED_RELIABILITY[failed]} %`,
       `cyclon-acked: reliability, ${failed} % failed`,
       around(ACKED_RELIABILITY[failed] as number, 2),
       { published: ACKED_RELIABILITY[failed] as number, unit: '%' },
@@ -76,9 +76,9 @@ const RELIABILITY: readonly Claim[] = [
   ),
   claim(
     'unnoticed-50',
-    '50 % fail, and no connection tells of it: the first messages show it to all the same',
+    '50 % of nodes fail and broken connections are not reported: the first messages reveal the failures anyway',
     'hyparview without connections: reliability, 50 % failed',
-    { least: 95 },
+    { min: 95 },
     { unit: '%', informative: NO_CONNECTIONS },
   ),
 ]
@@ -86,23 +86,23 @@ const RELIABILITY: readonly Claim[] = [
 const HEALING: readonly Claim[] = FAILED_HEALING.flatMap((failed) => [
   claim(
     `healing-hyparview-${failed}`,
-    `${failed} % fail: HyParView heals within ${failed <= 70 ? 2 : 4} cycles`,
+    `${failed} % of nodes fail: HyParView heals within ${failed <= 70 ? 2 : 4} cycles`,
     `hyparview: cycles to heal, ${failed} % failed`,
-    { least: 1, most: failed <= 70 ? 2 : 4 },
+    { min: 1, max: failed <= 70 ? 2 : 4 },
     { unit: 'cycles' },
   ),
   claim(
     `healing-cyclon-${failed}`,
-    `${failed} % fail: Cyclon needs ${CYCLON_HEALING[failed]} cycles, ±35 %`,
+    `${failed} % of nodes fail: Cyclon heals in ${CYCLON_HEALING[failed]} cycles, ±35 %`,
     `cyclon: cycles to heal, ${failed} % failed`,
-    { least: (CYCLON_HEALING[failed] as number) * 0.65, most: (CYCLON_HEALING[failed] as number) * 1.35 },
+    { min: (CYCLON_HEALING[failed] as number) * 0.65, max: (CYCLON_HEALING[failed] as number) * 1.35 },
     { published: CYCLON_HEALING[failed] as number, unit: 'cycles' },
   ),
   claim(
     `healing-ratio-${failed}`,
-    `${failed} % fail: Cyclon needs at least 15 times as long`,
+    `${failed} % of nodes fail: Cyclon takes at least 15 times as long to heal as HyParView`,
     `healing, cyclon over hyparview, ${failed} % failed`,
-    { least: 15 },
+    { min: 15 },
     { unit: '×' },
   ),
 ])
@@ -111,25 +111,25 @@ const GRAPH: readonly Claim[] = [
   claim(
     'path',
     'HyParView: average shortest path',
-    'hyparview: path, either way',
-    { least: 6.2, most: 6.6 },
+    'hyparview: path, undirected',
+    { min: 6.2, max: 6.6 },
     {
       published: 6.38542,
       unit: 'hops',
     },
   ),
-  claim('clustering', 'HyParView: clustering', 'hyparview: clustering', { most: 0.0015 }, { published: 0.00092 }),
+  claim('clustering', 'HyParView: clustering', 'hyparview: clustering', { max: 0.0015 }, { published: 0.00092 }),
   claim(
     'regular',
-    'HyParView: nearly all nodes are known by five',
+    'HyParView: almost every node has an in-degree of five',
     'hyparview: nodes with in-degree 5',
-    { least: 90 },
+    { min: 90 },
     { unit: '%' },
   ),
-  claim('symmetric', 'HyParView: every link is known to both ends', 'hyparview: one-sided links', { most: 0 }),
+  claim('symmetric', 'HyParView: every link is symmetric', 'hyparview: one-sided links', { max: 0 }),
   claim(
     'last-hop',
-    'HyParView: hops until the last node has a message',
+    'HyParView: hops until the last node receives a message',
     'hyparview: last hop, fan-out 4',
     around(9, 1),
     { published: 9, unit: 'hops' },
@@ -138,21 +138,21 @@ const GRAPH: readonly Claim[] = [
     'cyclon-clustering',
     'Cyclon: clustering',
     'cyclon: clustering',
-    { least: 0.006, most: 0.0075 },
+    { min: 0.006, max: 0.0075 },
     {
       published: 0.006836,
     },
   ),
   claim(
     'cyclon-path',
-    'Cyclon: average shortest path, links taken either way',
-    'cyclon: path, either way',
-    { least: 2.55, most: 2.65 },
+    'Cyclon: average shortest path in the undirected graph',
+    'cyclon: path, undirected',
+    { min: 2.55, max: 2.65 },
     { published: 2.60426, unit: 'hops' },
   ),
   claim(
     'cyclon-last-hop',
-    'Cyclon: hops until the last node has a message',
+    'Cyclon: hops until the last node receives a message',
     'cyclon: last hop, fan-out 4',
     around(10.6, 1),
     { published: 10.6, unit: 'hops' },
@@ -160,32 +160,44 @@ const GRAPH: readonly Claim[] = [
 ]
 
 const FANOUT: readonly Claim[] = [
-  claim('fanout-4', 'Cyclon, nobody fails, fan-out 4', 'cyclon: reliability, fan-out 4', around(98.4, 0.5), {
-    published: 98.4,
-    unit: '%',
-  }),
+  claim(
+    'fanout-4',
+    'Cyclon without failures, fan-out 4: reliability',
+    'cyclon: reliability, fan-out 4',
+    around(98.4, 0.5),
+    {
+      published: 98.4,
+      unit: '%',
+    },
+  ),
   claim(
     'fanout-5',
-    'Cyclon, nobody fails, fan-out 5: above 99 %',
+    'Cyclon without failures, fan-out 5: reliability above 99 %',
     'cyclon: reliability, fan-out 5',
-    { least: 99 },
+    { min: 99 },
     {
       published: 99,
       unit: '%',
     },
   ),
-  claim('fanout-6', 'Cyclon, nobody fails, fan-out 6', 'cyclon: reliability, fan-out 6', around(99.9, 0.5), {
-    published: 99.9,
-    unit: '%',
-  }),
+  claim(
+    'fanout-6',
+    'Cyclon without failures, fan-out 6: reliability',
+    'cyclon: reliability, fan-out 6',
+    around(99.9, 0.5),
+    {
+      published: 99.9,
+      unit: '%',
+    },
+  ),
   claim(
     'fanout-hyparview',
-    'HyParView, nobody fails: all nodes',
+    'HyParView without failures reaches every node',
     'hyparview: reliability, fan-out 4',
-    { least: 99.999 },
+    { min: 99.999 },
     { published: 100, unit: '%' },
   ),
 ]
 
-/** Sections 5.2 to 5.4 of the paper; figures 1 to 3, table 1. */
+/** Claims from sections 5.2 to 5.4 of the paper: figures 1 to 3 and table 1. */
 export const hyParViewClaims: readonly Claim[] = [...RELIABILITY, ...HEALING, ...GRAPH, ...FANOUT]

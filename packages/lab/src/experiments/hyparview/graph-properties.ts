@@ -1,41 +1,44 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Measurement, RunContext } from '../experiment.ts'
-import { breathe, meanOf } from '../measure.ts'
-import { bothWays, clustering, inDegrees, meanPath, oneSidedLinks } from '../overlay/graph.ts'
-import { deviation } from '../overlay/moments.ts'
-import { continued, MESSAGE_MS, type Protocol } from './runs.ts'
-import type { Settled } from './setup.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
+import { toUndirected, clustering, inDegrees, meanPath, oneSidedLinks } from '../overlay/graph.ts'
+import { standardDeviation } from '../overlay/moments.ts'
+import { restoreOverlay, MESSAGE_MS, type Protocol } from './runs.ts'
+import type { SettledOverlays } from './setup.ts'
 
-/** Nodes from which shortest paths are looked for. */
+/** The number of source nodes sampled for shortest paths. */
 const PATH_SOURCES = 100
 const MESSAGES = 20
 const FANOUTS = [4, 5, 6] as const
 
-/** Table 1, figure 5 and figure 1: settled overlays as graphs, and messages while nobody fails. */
-export async function measureSettled(settled: Settled, context: RunContext): Promise<Record<string, Measurement>> {
+/** Measures the graph properties of settled overlays and broadcasts without failures (table 1, figures 1 and 5). */
+export async function measureSettled(
+  settled: SettledOverlays,
+  context: RunContext,
+): Promise<Record<string, Measurement>> {
   const measured: Record<string, Measurement> = {}
   for (const protocol of ['hyparview', 'cyclon'] as const) {
-    await breathe(context.signal)
-    Object.assign(measured, graphOf(protocol, settled, context.seed))
+    await yieldToEventLoop(context.signal)
+    Object.assign(measured, graphMetrics(protocol, settled, context.seed))
   }
   for (const fanout of FANOUTS) {
-    await breathe(context.signal)
-    Object.assign(measured, messagesOf('cyclon', settled, context.seed, fanout))
+    await yieldToEventLoop(context.signal)
+    Object.assign(measured, broadcastMetrics('cyclon', settled, context.seed, fanout))
   }
-  return { ...measured, ...messagesOf('hyparview', settled, context.seed) }
+  return { ...measured, ...broadcastMetrics('hyparview', settled, context.seed) }
 }
 
-function graphOf(protocol: Protocol, settled: Settled, seed: number): Record<string, Measurement> {
-  const run = continued(protocol, settled, { seed: deriveSeed(seed, 6), cycles: false })
+function graphMetrics(protocol: Protocol, settled: SettledOverlays, seed: number): Record<string, Measurement> {
+  const run = restoreOverlay(protocol, settled, { seed: deriveSeed(seed, 6), cycles: false })
   const { links } = run
-  const both = bothWays(links)
+  const undirected = toUndirected(links)
   const random = (): number => run.sim.workload.next()
   const degrees = inDegrees(links)
   return {
-    [`${protocol}: clustering`]: { value: clustering(both) },
-    [`${protocol}: path, either way`]: { value: meanPath(both, PATH_SOURCES, random), n: PATH_SOURCES },
-    [`${protocol}: path along links`]: { value: meanPath(links, PATH_SOURCES, random), n: PATH_SOURCES },
-    [`${protocol}: in-degree, s.d.`]: { value: deviation(degrees) },
+    [`${protocol}: clustering`]: { value: clustering(undirected) },
+    [`${protocol}: path, undirected`]: { value: meanPath(undirected, PATH_SOURCES, random), n: PATH_SOURCES },
+    [`${protocol}: path, directed`]: { value: meanPath(links, PATH_SOURCES, random), n: PATH_SOURCES },
+    [`${protocol}: in-degree, s.d.`]: { value: standardDeviation(degrees) },
     [`${protocol}: nodes with in-degree 5`]: {
       value: (100 * degrees.filter((degree) => degree === 5).length) / degrees.length,
     },
@@ -43,8 +46,13 @@ function graphOf(protocol: Protocol, settled: Settled, seed: number): Record<str
   }
 }
 
-function messagesOf(protocol: Protocol, settled: Settled, seed: number, fanout = 4): Record<string, Measurement> {
-  const run = continued(protocol, settled, { seed: deriveSeed(seed, 7, fanout), cycles: false, fanout })
+function broadcastMetrics(
+  protocol: Protocol,
+  settled: SettledOverlays,
+  seed: number,
+  fanout = 4,
+): Record<string, Measurement> {
+  const run = restoreOverlay(protocol, settled, { seed: deriveSeed(seed, 7, fanout), cycles: false, fanout })
   const deliveries = Array.from({ length: MESSAGES }, () => run.broadcast(MESSAGE_MS))
   return {
     [`${protocol}: reliability, fan-out ${fanout}`]: meanOf(deliveries.map((delivery) => run.reliability(delivery))),

@@ -1,85 +1,90 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { RunContext } from '../experiment.ts'
-import { breathe } from '../measure.ts'
+import { yieldToEventLoop } from '../measure.ts'
 import { deadShare } from '../overlay/graph.ts'
 import { HEALED_MESSAGES, isHealed } from '../overlay/is-healed.ts'
 import { CYCLE_MS, type HyParViewNode } from '../overlay/overlay-nodes.ts'
 import type { OverlayRun } from '../overlay/overlay-run.ts'
-import { continued, MESSAGE_MS } from './runs.ts'
-import type { Settled } from './setup.ts'
+import { restoreOverlay, MESSAGE_MS } from './runs.ts'
+import type { SettledOverlays } from './setup.ts'
 
-/** Messages whose mean says how reliable an overlay is in a cycle, and before the failure. */
+/** The number of messages averaged to estimate reliability in each cycle, and before the failure. */
 const MESSAGES = 10
 const MESSAGES_BEFORE = 40
-/** With so many links to the dead left the old level is out of reach: nothing is sent until there are fewer. */
-const DEAD_LINKS = 0.005
-/** No mean of ten catches up with so many points. */
-const HOPELESS = 0.5
-/** How far messages to n nodes differ in whom they reach, percent, times √n: that of a random graph with a fan-out of 4. */
-const SPREAD = 15
-/** When we stop to wait. */
+/** While a larger share of links is dead, the previous reliability is out of reach, so no messages are sent. */
+const MAX_DEAD_LINKS = 0.005
+/** If the first message falls this many percentage points short, a mean of ten cannot make up for it. */
+const MAX_SHORTFALL = 0.5
+/** The standard deviation of reliability in percent, times √n, for a random graph with a fan-out of 4. */
+const RELIABILITY_DEVIATION = 15
+/** The number of cycles after which the measurement gives up. */
 const MAX_CYCLES = 250
-/** Of 90 % failures every fifth leaves an overlay that has fallen apart, and never heals: then another one is made. */
-const TRIES = 4
+/** At 90% failures, one run in five leaves a disconnected overlay that never heals. Such a run is repeated. */
+const MAX_ATTEMPTS = 4
 
-/** How reliable Cyclon is before anybody fails, percent. */
-export function cyclonBefore(settled: Settled, { seed }: RunContext): number {
-  return meanReliability(continued('cyclon', settled, { seed: deriveSeed(seed, 4), cycles: false }), MESSAGES_BEFORE)
+/** Returns Cyclon's reliability before any failure, in percent. */
+export function cyclonBaseline(settled: SettledOverlays, { seed }: RunContext): number {
+  return meanReliability(
+    restoreOverlay('cyclon', settled, { seed: deriveSeed(seed, 4), cycles: false }),
+    MESSAGES_BEFORE,
+  )
 }
 
 /**
- * The first cycle after a mass failure in which messages are as reliable as before it, but for a standard error of
- * their mean: of few survivors it would otherwise be chance for how long one waits.
- * @param before percent
- * @throws the signal's reason when it is aborted
+ * Returns the first cycle after a mass failure in which reliability is back within one standard error of its earlier
+ * level. Without that margin, the result would be mostly noise when few nodes survive.
+ *
+ * @param before - The reliability before the failure, in percent.
+ * @throws The signal's reason if it is aborted.
  */
-export async function healingOfCyclon(
-  settled: Settled,
+export async function cyclonCyclesToHeal(
+  settled: SettledOverlays,
   failedPercent: number,
   before: number,
   { seed, signal }: RunContext,
 ): Promise<number> {
   let cycles = MAX_CYCLES
-  for (let i = 0; i < TRIES && cycles === MAX_CYCLES; i++) {
-    const run = continued('cyclon', settled, { seed: deriveSeed(seed, 4, failedPercent, i), cycles: true })
-    cycles = await healingOf(run, failedPercent, before, signal)
+  for (let i = 0; i < MAX_ATTEMPTS && cycles === MAX_CYCLES; i++) {
+    const run = restoreOverlay('cyclon', settled, { seed: deriveSeed(seed, 4, failedPercent, i), cycles: true })
+    cycles = await cyclesToRecover(run, failedPercent, before, signal)
   }
   return cycles
 }
 
-async function healingOf(
-  run: ReturnType<typeof continued>,
+async function cyclesToRecover(
+  run: ReturnType<typeof restoreOverlay>,
   failedPercent: number,
   before: number,
   signal: AbortSignal,
 ): Promise<number> {
   const failed = Math.round((run.nodes.length * failedPercent) / 100)
-  const enough = before - SPREAD / Math.sqrt(MESSAGES * (run.nodes.length - failed))
+  const target = before - RELIABILITY_DEVIATION / Math.sqrt(MESSAGES * (run.nodes.length - failed))
   run.crash(failed)
   for (let cycle = 1; cycle < MAX_CYCLES; cycle++) {
-    await breathe(signal)
+    await yieldToEventLoop(signal)
     run.sim.run(CYCLE_MS - MESSAGES * MESSAGE_MS)
-    const isWorthIt = deadShare(run.links) <= DEAD_LINKS && meanReliability(run, 1) > before - HOPELESS
-    if (isWorthIt && meanReliability(run, MESSAGES - 1) >= enough) return cycle
-    if (!isWorthIt) run.sim.run(MESSAGES * MESSAGE_MS)
+    const mayHaveHealed = deadShare(run.links) <= MAX_DEAD_LINKS && meanReliability(run, 1) > before - MAX_SHORTFALL
+    if (mayHaveHealed && meanReliability(run, MESSAGES - 1) >= target) return cycle
+    if (!mayHaveHealed) run.sim.run(MESSAGES * MESSAGE_MS)
   }
   return MAX_CYCLES
 }
 
 /**
- * The first cycle after a mass failure in which messages reach all.
- * @throws the signal's reason when it is aborted
+ * Returns the first cycle after a mass failure in which messages reach every node.
+ *
+ * @throws The signal's reason if it is aborted.
  */
-export async function healingOfHyParView(
-  settled: Settled,
+export async function hyParViewCyclesToHeal(
+  settled: SettledOverlays,
   failedPercent: number,
   { seed, signal }: RunContext,
 ): Promise<number> {
-  const run = continued('hyparview', settled, { seed: deriveSeed(seed, 5, failedPercent), cycles: true })
+  const run = restoreOverlay('hyparview', settled, { seed: deriveSeed(seed, 5, failedPercent), cycles: true })
   run.crash(Math.round((run.nodes.length * failedPercent) / 100))
   run.breakLinks()
   for (let cycle = 1; cycle < MAX_CYCLES; cycle++) {
-    await breathe(signal)
+    await yieldToEventLoop(signal)
     run.sim.run(CYCLE_MS - HEALED_MESSAGES * MESSAGE_MS)
     if (isHealed(run, MESSAGE_MS)) return cycle
   }

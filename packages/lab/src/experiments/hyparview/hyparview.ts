@@ -1,25 +1,25 @@
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { FAILED, FAILED_ACKED, FAILED_CYCLON, FAILED_HEALING, hyParViewClaims } from './claims.ts'
 import { measureSettled } from './graph-properties.ts'
-import { cyclonBefore, healingOfCyclon, healingOfHyParView } from './healing.ts'
+import { cyclonBaseline, cyclonCyclesToHeal, hyParViewCyclesToHeal } from './healing.ts'
 import { type FailureRun, reliabilityAfter } from './reliability.ts'
-import { type Settled, settle } from './setup.ts'
+import { type SettledOverlays, settle } from './setup.ts'
 
 const NODES = 10_000
 const MIN_NODES = 300
-/** Whole messages by share of live nodes: the fewer live, the cheaper each, and the more scatter they. */
+/** Messages to send, divided by the live share: with fewer survivors, each message is cheaper and varies more. */
 const FLOODS = 5
-/** The same from where on some nodes know nobody who lives. */
+/** The message count from SCATTERED_FROM percent failures up, where some nodes have no live peers. */
 const SCATTERED_FLOODS = 15
 const SCATTERED_FROM = 80
-/** After half of these all dead links have been tried: CyclonAcked's views have settled. */
+/** After half of these messages every dead link has been tried, so CyclonAcked's views have settled. */
 const ACKED_MESSAGES = 60
-const STAND_FOR = 1000
+const PAPER_MESSAGES = 1000
 
-/** HyParView against Cyclon: mass failure, healing, graphs, fan-out. */
+/** Compares HyParView with Cyclon: reliability after mass failure, healing time, graph properties and fan-out. */
 export const hyParView: Experiment = {
   id: 'hyparview',
-  title: 'HyParView: messages reach all after most nodes have failed at once',
+  title: 'HyParView: messages reach every node after most nodes fail at once',
   source:
     'Leitão, Pereira, Rodrigues, "HyParView: A Membership Protocol for Reliable Gossip-Based Broadcast", DSN 2007, sections 5.1 to 5.4, figures 1 to 3, table 1',
   parameters: {
@@ -27,14 +27,14 @@ export const hyParView: Experiment = {
     HyParView: 'active view 5, passive view 30, walks 6 and 3, shuffles of 3 + 4; messages flood over streams',
     Cyclon: 'view 35, shuffles of 14, walk 5; gossip with fan-out 4',
     settling: '50 cycles',
-    'messages after a failure': `HyParView ${FLOODS} by share of live nodes, ${SCATTERED_FLOODS} from ${SCATTERED_FROM} %; Cyclon 30 to 300; CyclonAcked ${ACKED_MESSAGES} for ${STAND_FOR}`,
+    'messages after a failure': `HyParView ${FLOODS} divided by the share of live nodes, or ${SCATTERED_FLOODS} from ${SCATTERED_FROM} % failed; Cyclon 30 to 300; CyclonAcked ${ACKED_MESSAGES}, extrapolated to ${PAPER_MESSAGES}`,
   },
   claims: hyParViewClaims,
   figures: [
     {
-      title: 'Reliability after a mass failure, before any cycle',
-      xLabel: 'nodes that fail, %',
-      yLabel: 'nodes that a message reaches, %',
+      title: 'Reliability after a mass failure, before the next cycle',
+      xLabel: 'failed nodes, %',
+      yLabel: 'nodes reached, %',
       series: [
         { label: 'HyParView', points: FAILED.map((x) => ({ x, measure: `hyparview: reliability, ${x} % failed` })) },
         { label: 'Cyclon', points: FAILED_CYCLON.map((x) => ({ x, measure: `cyclon: reliability, ${x} % failed` })) },
@@ -51,30 +51,30 @@ export const hyParView: Experiment = {
 async function measure(context: RunContext): Promise<Measurements> {
   const nodes = Math.max(MIN_NODES, Math.round(NODES * context.scale))
   const settled = await settle(nodes, context)
-  const part = partsOf(context)
-  part(0.15)
+  const report = cappedProgress(context)
+  report(0.15)
   const measured: Record<string, Measurement> = await measureSettled(settled, context)
   const failures = plannedFailures(context.scale)
   for (const [i, failure] of failures.entries()) {
     measured[nameOf(failure)] = await reliabilityAfter(settled, failure, context)
-    part(0.2 + (0.4 * (i + 1)) / failures.length)
+    report(0.2 + (0.4 * (i + 1)) / failures.length)
   }
-  const before = cyclonBefore(settled, context)
+  const before = cyclonBaseline(settled, context)
   for (const [i, failed] of FAILED_HEALING.entries()) {
     Object.assign(measured, await measureHealing(settled, failed, before, context))
-    part(0.6 + (0.4 * (i + 1)) / FAILED_HEALING.length)
+    report(0.6 + (0.4 * (i + 1)) / FAILED_HEALING.length)
   }
   return measured
 }
 
 async function measureHealing(
-  settled: Settled,
+  settled: SettledOverlays,
   failed: number,
   before: number,
   context: RunContext,
 ): Promise<Record<string, Measurement>> {
-  const cycles = await healingOfHyParView(settled, failed, context)
-  const cyclon = await healingOfCyclon(settled, failed, before, context)
+  const cycles = await hyParViewCyclesToHeal(settled, failed, context)
+  const cyclon = await cyclonCyclesToHeal(settled, failed, before, context)
   return {
     [`hyparview: cycles to heal, ${failed} % failed`]: { value: cycles },
     [`cyclon: cycles to heal, ${failed} % failed`]: { value: cyclon },
@@ -84,7 +84,7 @@ async function measureHealing(
 
 function plannedFailures(scale: number): FailureRun[] {
   const count = (messages: number): number => Math.max(6, Math.round(messages * Math.min(1, 4 * scale)))
-  const acked = { messages: count(ACKED_MESSAGES), standFor: STAND_FOR }
+  const acked = { messages: count(ACKED_MESSAGES), extrapolateTo: PAPER_MESSAGES }
   return [
     ...FAILED.map((failedPercent) => ({
       protocol: 'hyparview' as const,
@@ -101,7 +101,7 @@ function plannedFailures(scale: number): FailureRun[] {
   ]
 }
 
-/** Where messages die out at once now and then, more: the band is then three standard errors and more. */
+/** More messages where some die out immediately, so that the band is at least three standard errors wide. */
 const CYCLON_MESSAGES: Readonly<Record<number, number>> = {
   10: 30,
   20: 30,
@@ -116,7 +116,7 @@ function nameOf({ protocol, failedPercent, keepsConnections }: FailureRun): stri
   return `${protocol}${keepsConnections === false ? ' without connections' : ''}: reliability, ${failedPercent} % failed`
 }
 
-/** Tells how far a run is, never less than before. */
-function partsOf({ progress }: RunContext): (done: number) => void {
+/** Returns a progress callback that is capped at 1. */
+function cappedProgress({ progress }: RunContext): (done: number) => void {
   return (done) => progress(Math.min(1, done))
 }

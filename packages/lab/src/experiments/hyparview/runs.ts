@@ -1,35 +1,35 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { type CyclonNode, cyclonMaker, type HyParViewNode, hyParViewMaker } from '../overlay/overlay-nodes.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import { type CyclonNode, cyclonFactory, type HyParViewNode, hyParViewFactory } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
-import type { Settled } from './setup.ts'
+import type { SettledOverlays } from './setup.ts'
 
-/** The paper's protocols; CyclonAcked is Cyclon whose gossip is acknowledged, so that whom it does not reach is forgotten. */
+/** The protocols in the paper. CyclonAcked is Cyclon with acknowledged gossip, which drops unreachable peers. */
 export type Protocol = 'hyparview' | 'cyclon' | 'cyclon-acked'
 
-/** What is done with a settled overlay. */
-export interface Continuation {
+/** Options for {@link restoreOverlay}. */
+export interface RestoreOptions {
   readonly seed: number
-  /** Whether cycles go on, or stand still while messages are sent. */
+  /** Whether shuffle cycles keep running while messages are sent. */
   readonly cycles: boolean
-  /** Only for Cyclon; HyParView floods. Default 4. */
+  /** Applies only to Cyclon, because HyParView floods. Default: 4. */
   readonly fanout?: number
 }
 
-/** A settled overlay that goes on. */
-export function continued(
+/** Creates a new simulation whose nodes start from the views of a settled overlay. */
+export function restoreOverlay(
   protocol: Protocol,
-  settled: Settled,
-  plan: Continuation,
+  settled: SettledOverlays,
+  plan: RestoreOptions,
 ): OverlayRun<HyParViewNode | CyclonNode> {
   const hasCycles = plan.cycles
   const seed = deriveSeed(plan.seed, plan.cycles ? 1 : 0)
   const { fanout = 4 } = plan
   const run =
     protocol === 'hyparview'
-      ? new OverlayRun(seed, hyParViewMaker({ hasCycles, gossip: { channel: 'stream' }, views: settled.hyParView }))
+      ? new OverlayRun(seed, hyParViewFactory({ hasCycles, gossip: { channel: 'stream' }, views: settled.hyParView }))
       : new OverlayRun(
           seed,
-          cyclonMaker({
+          cyclonFactory({
             hasCycles,
             gossip: { channel: protocol === 'cyclon' ? 'datagram' : 'stream', fanout },
             views: settled.cyclon,
@@ -39,5 +39,5 @@ export function continued(
   return run
 }
 
-/** Time that a message is given, ms: some thirty hops over streams. */
+/** The time allowed for a message to spread, in milliseconds: about thirty hops over streams. */
 export const MESSAGE_MS = 100

@@ -1,23 +1,27 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import type { AgedPeer, HyParViewViews } from '../../../../hearsay/src/protocols/sampling/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import type { AgedPeer, HyParViewViews } from 'hearsay/protocols'
 import type { RunContext } from '../experiment.ts'
-import { cyclonMaker, hyParViewMaker, viewsOf } from '../overlay/overlay-nodes.ts'
+import { cyclonFactory, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
-import { settled } from '../overlay/settled.ts'
+import { growAndSettle } from '../overlay/grow-and-settle.ts'
 
-/** An overlay after settling, as what each of its nodes knows: whatever is measured begins from here. */
-export interface Settled {
+/** The view of every node after both overlays have settled. All measurements start from this snapshot. */
+export interface SettledOverlays {
   readonly hyParView: readonly HyParViewViews[]
   readonly cyclon: readonly (readonly AgedPeer[])[]
 }
 
-/** Lets both overlays grow one node at a time, and settle. @throws the signal's reason when it is aborted */
-export async function settle(nodes: number, { seed, signal }: RunContext): Promise<Settled> {
+/**
+ * Grows both overlays one node at a time and lets them settle.
+ *
+ * @throws The signal's reason if it is aborted.
+ */
+export async function settle(nodes: number, { seed, signal }: RunContext): Promise<SettledOverlays> {
   const shuffling = { hasCycles: true }
-  const hyParView = await settled(new OverlayRun(deriveSeed(seed, 1), hyParViewMaker(shuffling)), nodes, signal)
-  const cyclon = await settled(new OverlayRun(deriveSeed(seed, 2), cyclonMaker(shuffling)), nodes, signal)
+  const hyParView = await growAndSettle(new OverlayRun(deriveSeed(seed, 1), hyParViewFactory(shuffling)), nodes, signal)
+  const cyclon = await growAndSettle(new OverlayRun(deriveSeed(seed, 2), cyclonFactory(shuffling)), nodes, signal)
   return {
-    hyParView: hyParView.nodes.map(({ overlay }) => viewsOf(overlay)),
+    hyParView: hyParView.nodes.map(({ overlay }) => copyViews(overlay)),
     cyclon: cyclon.nodes.map(({ overlay }) => overlay.view),
   }
 }

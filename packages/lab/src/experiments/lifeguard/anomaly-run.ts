@@ -1,38 +1,38 @@
-import { shuffle } from '../../../../hearsay/src/base/rng.ts'
-import type { SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { NetworkOptions } from '../../../../hearsay/src/sim/index.ts'
+import type { SwimOptions } from 'hearsay'
+import { shuffle } from 'hearsay/internal/base'
+import type { NetworkOptions } from 'hearsay/sim'
 import { BlockedProcess } from '../cluster/blocked-process.ts'
 import { GatedProcess } from '../cluster/gated-process.ts'
-import { indexOf, type MakeGate, SwimCluster } from '../cluster/swim-cluster.ts'
+import { indexOf, type GateFactory, SwimCluster } from '../cluster/swim-cluster.ts'
 import { memberlistThreads } from './memberlist-threads.ts'
 
 /**
- * What a blocked member does. Either its threads stand where they send or have received something, as memberlist's did
- * in the paper; or only its mail is held, and it goes on judging by its time-outs.
+ * How a member is blocked. `threads`: its threads stall when they send or receive, as memberlist's did in the paper.
+ * `mail`: only its messages are held back, and its timeouts keep firing.
  */
 export type Blocking = 'threads' | 'mail'
 
-/** One cell of the paper's grid. */
+/** One cell of the paper's parameter grid. */
 export interface Anomaly {
-  /** C: members that are blocked, all at the same times. */
+  /** C: the number of members that are blocked at the same time. */
   readonly concurrent: number
-  /** D: how long they are blocked, ms. */
+  /** D: the duration of each block, in milliseconds. */
   readonly durationMs: number
-  /** I: how long they run between two blocks, ms. */
+  /** I: the interval between blocks, in milliseconds. */
   readonly intervalMs: number
 }
 
-/** What a run counted. Only healthy members can be a false positive. */
+/** The counts from one run. Only the death of a healthy member is a false positive. */
 export interface AnomalyOutcome {
-  /** Deaths of healthy members, told at any member. */
+  /** Deaths of healthy members, reported by any member. */
   readonly falsePositives: number
-  /** Of these, told at members that are healthy themselves. */
+  /** The false positives that were reported by healthy members. */
   readonly atHealthy: number
   readonly messages: number
   readonly bytes: number
 }
 
-/** A cluster of which some members can be blocked. */
+/** A cluster in which some members can be blocked. */
 export interface AnomalousCluster extends Pick<Anomaly, 'concurrent'> {
   readonly seed: number
   readonly members: number
@@ -41,36 +41,36 @@ export interface AnomalousCluster extends Pick<Anomaly, 'concurrent'> {
   readonly network?: NetworkOptions
 }
 
-/** What a run is made of. */
+/** The parameters of one run. */
 export interface AnomalyRun extends Anomaly, AnomalousCluster {
-  readonly lastsMs: number
+  readonly runMs: number
 }
 
-/** Members that are blocked again and again while a cluster runs. */
+/** Runs a cluster in which some members are blocked repeatedly, and counts the false positives. */
 export function runAnomaly(run: AnomalyRun): AnomalyOutcome {
-  const { cluster, anomalous } = settled(run)
+  const { cluster, anomalous } = createSettledCluster(run)
   const count = { falsePositives: 0, atHealthy: 0 }
   cluster.onEvent((node, event) => {
     if (event.type !== 'member-gone' || anomalous.has(indexOf(event.member))) return
     count.falsePositives++
     if (!anomalous.has(node)) count.atHealthy++
   })
-  block(cluster, [...anomalous], run, cluster.sim.now + run.lastsMs)
-  cluster.sim.run(run.lastsMs)
+  block(cluster, [...anomalous], run, cluster.sim.now + run.runMs)
+  cluster.sim.run(run.runMs)
   return { ...count, messages: cluster.messages, bytes: cluster.sim.counters.bytes }
 }
 
-/** A cluster that has run in peace for a while, and those of its members that are going to be blocked. */
-export function settled(plan: AnomalousCluster): { cluster: SwimCluster; anomalous: ReadonlySet<number> } {
+/** Creates a cluster, lets it settle, and selects the members that will be blocked. */
+export function createSettledCluster(plan: AnomalousCluster): { cluster: SwimCluster; anomalous: ReadonlySet<number> } {
   const { seed, members, swim, network, blocking } = plan
-  const gate = gateOf(blocking, swim)
+  const gate = gateFactory(blocking, swim)
   const cluster = new SwimCluster({ seed, size: members, swim, gate, ...(network && { network }) })
-  const anomalous = draw(cluster, plan.concurrent)
+  const anomalous = sampleMembers(cluster, plan.concurrent)
   cluster.sim.run(SETTLE_MS)
   return { cluster, anomalous }
 }
 
-function draw(cluster: SwimCluster, count: number): Set<number> {
+function sampleMembers(cluster: SwimCluster, count: number): Set<number> {
   const nodes = Array.from({ length: cluster.size }, (_, i) => i)
   shuffle(nodes, () => cluster.sim.faults.next())
   return new Set(nodes.slice(0, count))
@@ -79,14 +79,14 @@ function draw(cluster: SwimCluster, count: number): Set<number> {
 function block(cluster: SwimCluster, nodes: readonly number[], anomaly: Anomaly, untilMs: number): void {
   const { sim } = cluster
   if (sim.now >= untilMs) return
-  for (const node of nodes) cluster.gate(node).shut()
+  for (const node of nodes) cluster.gate(node).close()
   sim.at(sim.now + anomaly.durationMs, () => {
     for (const node of nodes) cluster.gate(node).open()
     sim.at(sim.now + anomaly.intervalMs, () => block(cluster, nodes, anomaly, untilMs))
   })
 }
 
-function gateOf(blocking: Blocking, { eagerGossip }: Partial<SwimOptions>): MakeGate {
+function gateFactory(blocking: Blocking, { eagerGossip }: Partial<SwimOptions>): GateFactory {
   if (blocking === 'mail') return (env, make) => new GatedProcess(env, make)
   const threads = memberlistThreads(eagerGossip !== false)
   return (env, make) => new BlockedProcess(env, make, threads)

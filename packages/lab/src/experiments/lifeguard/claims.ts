@@ -1,58 +1,82 @@
 import type { Claim } from '../experiment.ts'
 
-/** Why most counts at healthy members decide nothing. */
+/** Why most counts at healthy members are informative only. */
 const TOO_FEW =
-  'in the paper one false positive in 250 is told at a healthy member: a thinned grid has a handful of them, or one burst of a hundred, and their ratios are chance'
+  'in the paper only one false positive in 250 is reported by a healthy member; the reduced grid yields a handful, or one burst of a hundred, so their ratios are noise'
 
-/** Why the buddy system decides nothing. */
+/** Why the claims about the buddy system are informative only. */
 const NO_DIFFERENCE =
-  'it makes no difference here, in the grid as in longer runs: whoever probes a suspect knows of it by gossip, and so does the suspect (README.md)'
+  'the buddy system makes no difference here, in the grid or in longer runs: if the prober has learned of a suspicion by gossip, so has the suspect (README.md)'
 
 const FALSE_POSITIVES: readonly Claim[] = [
   percent('lifeguard-fp', 'Lifeguard has 1.53 % of the false positives of SWIM', 'lifeguard FP', 1.53, undefined, 4),
-  percent('suspicion-fp', 'LHA-Suspicion alone has 3 % of them', 'suspicion FP', 3, 1.5, 8),
-  percent('probe-fp', 'LHA-Probe alone has 67.72 % of them', 'probe FP', 67.72, 50, 85),
-  percent('buddy-fp', 'The buddy system alone has 94.08 % of them', 'buddy FP', 94.08, 85, 100, NO_DIFFERENCE),
+  percent('suspicion-fp', 'LHA-Suspicion alone has 3 % of the false positives of SWIM', 'suspicion FP', 3, 1.5, 8),
+  percent('probe-fp', 'LHA-Probe alone has 67.72 % of the false positives of SWIM', 'probe FP', 67.72, 50, 85),
+  percent(
+    'buddy-fp',
+    'The buddy system alone has 94.08 % of the false positives of SWIM',
+    'buddy FP',
+    94.08,
+    85,
+    100,
+    NO_DIFFERENCE,
+  ),
   percent(
     'lifeguard-healthy',
-    'At healthy members: Lifeguard 1.89 %',
+    'False positives at healthy members: Lifeguard has 1.89 % of SWIM’s',
     'lifeguard FP at healthy',
     1.89,
     undefined,
     6,
     TOO_FEW,
   ),
-  percent('probe-healthy', 'At healthy members: LHA-Probe 32.88 %', 'probe FP at healthy', 32.88, 20, 50, TOO_FEW),
+  percent(
+    'probe-healthy',
+    'False positives at healthy members: LHA-Probe has 32.88 % of SWIM’s',
+    'probe FP at healthy',
+    32.88,
+    20,
+    50,
+    TOO_FEW,
+  ),
   percent(
     'suspicion-healthy',
-    'At healthy members: LHA-Suspicion 6.71 %',
+    'False positives at healthy members: LHA-Suspicion has 6.71 % of SWIM’s',
     'suspicion FP at healthy',
     6.71,
     2,
     15,
     TOO_FEW,
   ),
-  percent('buddy-healthy', 'At healthy members: buddy system 44.57 %', 'buddy FP at healthy', 44.57, 30, 65, TOO_FEW),
+  percent(
+    'buddy-healthy',
+    'False positives at healthy members: the buddy system has 44.57 % of SWIM’s',
+    'buddy FP at healthy',
+    44.57,
+    30,
+    65,
+    TOO_FEW,
+  ),
   {
     id: 'order',
-    text: 'From most to fewest: SWIM, buddy system, LHA-Probe, LHA-Suspicion, Lifeguard (neighbours in order)',
-    measure: 'neighbours of five in order',
+    text: 'False positives decrease in the order SWIM, buddy system, LHA-Probe, LHA-Suspicion, Lifeguard (adjacent pairs in order)',
+    measure: 'adjacent pairs of five in order',
     published: 4,
     provenance: 'source',
-    band: { least: 4 },
+    band: { min: 4 },
     informative: NO_DIFFERENCE,
   },
   {
     id: 'order-of-four',
-    text: 'From most to fewest: SWIM, LHA-Probe, LHA-Suspicion, Lifeguard (neighbours in order)',
-    measure: 'neighbours of four in order',
+    text: 'False positives decrease in the order SWIM, LHA-Probe, LHA-Suspicion, Lifeguard (adjacent pairs in order)',
+    measure: 'adjacent pairs of four in order',
     published: 3,
     provenance: 'source',
-    band: { least: 3 },
+    band: { min: 3 },
   },
   percent(
     'healthy-share',
-    'Of the false positives of SWIM 0.39 % are told at healthy members',
+    'Healthy members report 0.39 % of the false positives of SWIM',
     'swim FP at healthy, share',
     0.39,
     undefined,
@@ -64,7 +88,7 @@ const FALSE_POSITIVES: readonly Claim[] = [
     measure: 'swim FP per run',
     published: 56.5,
     provenance: 'source',
-    band: { least: 28, most: 113 },
+    band: { min: 28, max: 113 },
   },
 ]
 
@@ -76,54 +100,89 @@ const LOAD: readonly Claim[] = [
     published: 67.2,
     unit: 'thousand',
     provenance: 'source',
-    band: { least: 45, most: 100 },
+    band: { min: 45, max: 100 },
   },
-  percent('messages', 'Lifeguard sends 110.59 % of the messages', 'lifeguard messages', 110.59, 100, 120),
-  percent('bytes', 'Lifeguard sends 97.97 % of the bytes', 'lifeguard bytes', 97.97, 90, 110),
+  percent('messages', 'Lifeguard sends 110.59 % as many messages as SWIM', 'lifeguard messages', 110.59, 100, 120),
+  percent('bytes', 'Lifeguard sends 97.97 % as many bytes as SWIM', 'lifeguard bytes', 97.97, 90, 110),
 ]
 
 const TUNING: readonly Claim[] = [
   {
     id: 'alpha-sweep',
-    text: 'False positives never rise with alpha: 2, 3, 4, 5 (steps that do not rise)',
+    text: 'False positives never increase as alpha goes from 2 to 5 (steps without an increase)',
     measure: 'alphas in order',
     provenance: 'source',
-    band: { least: 3 },
+    band: { min: 3 },
   },
   percent(
     'alpha5-latency',
-    'With alpha 5 all know of a failure as soon as under SWIM',
+    'With alpha 5, full detection takes as long as with SWIM',
     'latency at alpha 5',
     100,
     95,
     105,
   ),
-  percent('alpha4-latency', 'With alpha 4 in 84.5 % of the time', 'latency at alpha 4', 84.5, 79.5, 89.5),
-  percent('alpha2-latency', 'With alpha 2 in 57 % of the time', 'latency at alpha 2', 57, 50, 65),
+  percent(
+    'alpha4-latency',
+    'With alpha 4, full detection takes 84.5 % as long as with SWIM',
+    'latency at alpha 4',
+    84.5,
+    79.5,
+    89.5,
+  ),
+  percent(
+    'alpha2-latency',
+    'With alpha 2, full detection takes 57 % as long as with SWIM',
+    'latency at alpha 2',
+    57,
+    50,
+    65,
+  ),
   {
     id: 'swim-latency',
-    text: 'SWIM with alpha 5 detects in 11 to 13 s: half a period, 10.54 s, a tick',
+    text: 'SWIM with alpha 5 detects a crash in 11 to 13 s: half a period, a suspicion of 10.54 s, and one tick',
     measure: 'swim latency',
     unit: 's',
     provenance: 'formula',
-    band: { least: 11, most: 13 },
+    band: { min: 11, max: 13 },
   },
 ]
 
 const FORMULAS: readonly Claim[] = [
-  exact('suspicion-vectors', "memberlist's suspicion times", 'suspicion vectors, largest error', 'ms', { most: 1 }),
-  exact('retransmits', "memberlist's retransmit limits", 'wrong retransmit limits', 'limits', { most: 0 }),
-  exact('least-suspicion', '128 members, alpha 4: 8.43 s', 'least suspicion of 128, alpha 4', 's', {
-    least: 8.425,
-    most: 8.435,
+  exact(
+    'suspicion-vectors',
+    'Suspicion timeouts match memberlist’s test vectors',
+    'suspicion vectors, largest error',
+    'ms',
+    { max: 1 },
+  ),
+  exact('retransmits', 'Retransmit limits match memberlist’s test vectors', 'retransmit limit mismatches', 'limits', {
+    max: 0,
   }),
+  exact(
+    'least-suspicion',
+    'The minimum suspicion timeout for 128 members with alpha 4 is 8.43 s',
+    'minimum suspicion timeout of 128, alpha 4',
+    's',
+    {
+      min: 8.425,
+      max: 8.435,
+    },
+  ),
 ]
 
-const OURS: readonly Claim[] = [
-  percent('beat-fp', 'Beat: all that hearsay has on, against SWIM', 'hearsay FP', 1.53, undefined, 4),
+const OWN_CLAIMS: readonly Claim[] = [
+  percent(
+    'beat-fp',
+    'Beyond the paper: false positives with all of hearsay’s extensions, relative to SWIM',
+    'hearsay FP',
+    1.53,
+    undefined,
+    4,
+  ),
   percent(
     'beat-latency',
-    'Beat: hearsay detects a dead host no later than SWIM',
+    'Beyond the paper: hearsay detects a dead host no later than SWIM',
     'hearsay latency',
     100,
     undefined,
@@ -131,7 +190,7 @@ const OURS: readonly Claim[] = [
   ),
   percent(
     'beat-latency-refused',
-    'Beat: a dead process whose host refuses, in a third of the time',
+    'Beyond the paper: hearsay detects a crashed process whose host refuses connections in a third of the time',
     'hearsay latency, refused',
     35,
     undefined,
@@ -139,19 +198,19 @@ const OURS: readonly Claim[] = [
   ),
 ]
 
-/** What the paper and memberlist's tests say, and where hearsay stands. */
-export const lifeguardClaims: readonly Claim[] = [...FALSE_POSITIVES, ...LOAD, ...TUNING, ...FORMULAS, ...OURS]
+/** Claims from the paper and from memberlist's tests, and hearsay's own goals. */
+export const lifeguardClaims: readonly Claim[] = [...FALSE_POSITIVES, ...LOAD, ...TUNING, ...FORMULAS, ...OWN_CLAIMS]
 
 function percent(
   id: string,
   text: string,
   measure: string,
   published: number,
-  least: number | undefined,
-  most: number,
+  min: number | undefined,
+  max: number,
   informative?: string,
 ): Claim {
-  const band = least === undefined ? { most } : { least, most }
+  const band = min === undefined ? { max } : { min, max }
   return {
     id,
     text,

@@ -1,25 +1,25 @@
-import type { SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
+import type { SwimOptions } from 'hearsay'
 import { BusyProcess } from '../cluster/busy-process.ts'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 
-/** Members that have too little processor for some minutes. */
+/** A run in which some members are starved of CPU for several minutes. */
 export interface CpuRun {
   readonly seed: number
   readonly members: number
-  /** The first so many members are stressed. */
+  /** The number of stressed members, counted from the first. */
   readonly stressed: number
   readonly serviceMs: number
-  readonly lastsMs: number
+  readonly runMs: number
   readonly swim: Partial<SwimOptions>
 }
 
-/** Deaths of healthy members: told at any member, and at healthy ones. */
+/** Deaths of healthy members, as reported by any member and by healthy members. */
 export interface CpuOutcome {
   readonly falsePositives: number
   readonly atHealthy: number
 }
 
-/** The paper's section V-C: a stress programme on some members, counted while it lasts. */
+/** Stresses the CPU of some members and counts the false positives meanwhile (section V-C of the paper). */
 export function runStressed(run: CpuRun): CpuOutcome {
   const processes: BusyProcess[] = []
   const cluster = new SwimCluster({
@@ -40,7 +40,7 @@ export function runStressed(run: CpuRun): CpuOutcome {
   })
   cluster.sim.run(SETTLE_MS)
   for (const process of processes.slice(0, run.stressed)) process.serviceMs = run.serviceMs
-  cluster.sim.run(run.lastsMs)
+  cluster.sim.run(run.runMs)
   return count
 }
 

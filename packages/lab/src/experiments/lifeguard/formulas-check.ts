@@ -1,30 +1,30 @@
-import { dynamicSuspicionMs, retransmitLimit, suspicionTimeoutMs } from '../../../../hearsay/src/protocols/membership/swim/formulas.ts'
+import { dynamicSuspicionMs, retransmitLimit, suspicionTimeoutMs } from 'hearsay/protocols'
 
-/** The example of memberlist's suspicion_test.go: k 3, least 2 s, most 30 s; confirmations, seconds gone, seconds left. */
+/** From memberlist's suspicion_test.go (k 3, min 2 s, max 30 s): confirmations, seconds elapsed, seconds remaining. */
 const REMAINING: readonly (readonly [number, number, number])[] = [
   [0, 0, 30],
   [1, 2, 14],
   [2, 3, 4.81],
   [3, 4, -2],
 ]
-/** Its timer test: k 3, least 0.5 s, most 2 s; confirmations, seconds in all. */
+/** From memberlist's timer test (k 3, min 0.5 s, max 2 s): confirmations, total seconds. */
 const TOTALS: readonly (readonly [number, number])[] = [
   [0, 2],
   [1, 1.25],
   [2, 0.81],
   [3, 0.5],
 ]
-/** util_test.go: retransmitLimit(3, n). */
+/** From memberlist's util_test.go: n and retransmitLimit(3, n). */
 const RETRANSMITS: readonly (readonly [number, number])[] = [
   [0, 0],
   [1, 3],
   [99, 6],
 ]
 
-/** The largest distance, ms, from memberlist's vectors. */
+/** Returns the largest deviation from memberlist's test vectors, in milliseconds. */
 export function suspicionErrorMs(): number {
-  const remaining = REMAINING.map(([confirmed, gone, left]) =>
-    Math.abs(dynamicSuspicionMs(confirmed, 3, 2000, 30_000) - 1000 * (gone + left)),
+  const remaining = REMAINING.map(([confirmed, elapsed, left]) =>
+    Math.abs(dynamicSuspicionMs(confirmed, 3, 2000, 30_000) - 1000 * (elapsed + left)),
   )
   const totals = TOTALS.map(([confirmed, seconds]) =>
     Math.abs(dynamicSuspicionMs(confirmed, 3, 500, 2000) - 1000 * seconds),
@@ -32,12 +32,12 @@ export function suspicionErrorMs(): number {
   return Math.max(...remaining, ...totals)
 }
 
-/** How many of memberlist's retransmit limits come out differently. */
-export function wrongRetransmitLimits(): number {
+/** Returns the number of retransmit limits that differ from memberlist's test vectors. */
+export function retransmitLimitMismatches(): number {
   return RETRANSMITS.filter(([n, limit]) => retransmitLimit(3, n) !== limit).length
 }
 
-/** The least suspicion time of 128 members with alpha 4, s. */
+/** Returns the minimum suspicion timeout for 128 members with alpha 4, in seconds. */
 export function minSuspicionSeconds(): number {
   return suspicionTimeoutMs(4, 128, 1000) / 1000
 }

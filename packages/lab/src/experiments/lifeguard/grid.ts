@@ -1,14 +1,14 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { breathe } from '../measure.ts'
-import type { NetworkOptions } from '../../../../hearsay/src/sim/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import type { NetworkOptions } from 'hearsay/sim'
+import { yieldToEventLoop } from '../measure.ts'
 import { type Anomaly, type AnomalyOutcome, type Blocking, runAnomaly } from './anomaly-run.ts'
 import { type VariantName, VARIANTS } from './variants.ts'
 
-/** What a variant came to over all cells. */
+/** The counts of one variant, summed over all cells. */
 export type Totals = Record<keyof AnomalyOutcome, number>
 
-/** Every combination of the lists, so that the first cells already differ in everything. */
-export function cellsOf(
+/** Returns every combination of the parameters. `concurrent` varies fastest and `intervalsMs` slowest. */
+export function allCells(
   concurrent: readonly number[],
   durationsMs: readonly number[],
   intervalsMs: readonly number[],
@@ -18,38 +18,40 @@ export function cellsOf(
   )
 }
 
-/** Every other combination, as the white squares of a board: each value of a list meets half of the others'. */
-export function everyOtherCellOf(
+/** Returns every other combination in a checkerboard pattern, so that each value is paired with half of the others. */
+export function checkerboardCells(
   concurrent: readonly number[],
   durationsMs: readonly number[],
   intervalsMs: readonly number[],
 ): Anomaly[] {
-  const place = ({ concurrent: c, durationMs: d, intervalMs: i }: Anomaly): number =>
+  const position = ({ concurrent: c, durationMs: d, intervalMs: i }: Anomaly): number =>
     concurrent.indexOf(c) + durationsMs.indexOf(d) + intervalsMs.indexOf(i)
-  return cellsOf(concurrent, durationsMs, intervalsMs).filter((cell) => place(cell) % 2 === 0)
+  return allCells(concurrent, durationsMs, intervalsMs).filter((cell) => position(cell) % 2 === 0)
 }
 
-/** How to run cells. */
+/** Options for {@link runGrid}. */
 export interface GridRun {
   readonly seed: number
   readonly members: number
-  readonly lastsMs: number
+  readonly runMs: number
   readonly blocking: Blocking
   readonly network?: NetworkOptions
   readonly signal: AbortSignal
   readonly onCell?: (share: number) => void
 }
 
-/** Runs every variant on every cell; in one cell all variants have the same seed, and so the same anomalous members. */
+/**
+ * Runs every variant on every cell. Within a cell all variants share a seed, and therefore the same anomalous members.
+ */
 export async function runGrid<V extends VariantName>(
   variants: readonly V[],
   cells: readonly Anomaly[],
   grid: GridRun,
 ): Promise<Record<V, Totals>> {
-  const totals = Object.fromEntries(variants.map((name) => [name, nothing()])) as Record<V, Totals>
+  const totals = Object.fromEntries(variants.map((name) => [name, emptyTotals()])) as Record<V, Totals>
   for (const [i, cell] of cells.entries()) {
     for (const name of variants) {
-      await breathe(grid.signal)
+      await yieldToEventLoop(grid.signal)
       const seed = deriveSeed(grid.seed, i)
       addTo(totals[name], runAnomaly({ ...grid, ...cell, seed, swim: VARIANTS[name] }))
     }
@@ -58,7 +60,7 @@ export async function runGrid<V extends VariantName>(
   return totals
 }
 
-function nothing(): Totals {
+function emptyTotals(): Totals {
   return { falsePositives: 0, atHealthy: 0, messages: 0, bytes: 0 }
 }
 

@@ -1,17 +1,17 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
-import type { SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { firstTold } from '../cluster/first-told.ts'
+import type { SwimOptions } from 'hearsay'
+import { randomInt } from 'hearsay/internal/base'
+import { firstEventTimes } from '../cluster/first-event-times.ts'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
-import { type AnomalousCluster, settled } from './anomaly-run.ts'
+import { type AnomalousCluster, createSettledCluster } from './anomaly-run.ts'
 
-/** Milliseconds from each crash to the first verdict on it, wherever it falls; one crash after the other. */
+/** Crashes members one at a time and returns the milliseconds from each crash until any member declares it dead. */
 export function detectionTimes(seed: number, members: number, swim: Partial<SwimOptions>, crashes: number): number[] {
   const cluster = new SwimCluster({ seed, size: members, swim })
   const { sim } = cluster
-  const firstAt = firstTold(cluster, 'member-gone')
+  const firstAt = firstEventTimes(cluster, 'member-gone')
   sim.run(SETTLE_MS)
   return Array.from({ length: crashes }, (_, victim) => {
-    sim.run(below(() => sim.faults.next(), PHASE_MS)) // at any phase of the probe periods
+    sim.run(randomInt(() => sim.faults.next(), PHASE_MS)) // randomizes the phase relative to the probe periods
     const crashedAt = sim.now
     cluster.node(victim).crash()
     sim.runUntil(() => firstAt.has(victim), LIMIT_MS, 50)
@@ -20,21 +20,22 @@ export function detectionTimes(seed: number, members: number, swim: Partial<Swim
 }
 
 /**
- * The "full detection latency" of the authors' figure: members are blocked at the same moment and stay so.
- * @returns of each of them the milliseconds until every healthy member holds it for dead; Infinity if not all come to
+ * Measures the "full detection latency" of the paper's figure, by blocking several members at once and permanently.
+ *
+ * @returns For each blocked member, the milliseconds until every healthy member has declared it dead, or Infinity.
  */
 export function fullDetectionTimes(plan: AnomalousCluster): number[] {
-  const { cluster, anomalous } = settled(plan)
+  const { cluster, anomalous } = createSettledCluster(plan)
   const { sim } = cluster
   const blockedAt = sim.now
   const knownBy = new Map([...anomalous].map((member) => [member, new Set<number>()]))
   const times: number[] = []
   cluster.onEvent((node, event) => {
     if (event.type !== 'member-gone' || anomalous.has(node)) return
-    const knowers = knownBy.get(indexOf(event.member))
-    if (knowers?.add(node).size === plan.members - anomalous.size) times.push(sim.now - blockedAt)
+    const detectors = knownBy.get(indexOf(event.member))
+    if (detectors?.add(node).size === plan.members - anomalous.size) times.push(sim.now - blockedAt)
   })
-  for (const node of anomalous) cluster.gate(node).shut()
+  for (const node of anomalous) cluster.gate(node).close()
   sim.runUntil(() => times.length === anomalous.size, LIMIT_MS, 50)
   return Array.from(anomalous, (_, i) => times[i] ?? Number.POSITIVE_INFINITY)
 }

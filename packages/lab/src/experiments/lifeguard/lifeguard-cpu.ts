@@ -1,6 +1,6 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe } from '../measure.ts'
+import { yieldToEventLoop } from '../measure.ts'
 import { type CpuOutcome, runStressed } from './cpu-run.ts'
 import { ratio } from './ratio.ts'
 import { VARIANTS } from './variants.ts'
@@ -9,25 +9,26 @@ const MEMBERS = 100
 const FEW = [1, 4, 8] as const
 const MANY = 32
 const RUNS = 6
-const LASTS_MS = 300_000
+const RUN_MS = 300_000
 /**
- * A stressed member reads 8.5 messages a second: the 2 or 3 of a quiet cluster with ease, a burst of gossip not. The paper
- * gives a load and not a rate, so this is our choice: at 110 ms nothing happens to anybody, from 125 ms on 8 stressed
- * members drown under Lifeguard too in some runs.
+ * The processing time per message of a stressed member. At 8.5 messages per second it easily handles the 2 or 3 of an
+ * idle cluster, but not a burst of gossip. Not from the paper, which gives a CPU load rather than a rate; chosen
+ * because at 110 ms there are no false positives at all, and from 125 ms up 8 stressed members overwhelm Lifeguard too
+ * in some runs.
  */
 const SERVICE_MS = 118
 
-/** Lifeguard against plain SWIM where members starve for processor time. */
+/** Compares Lifeguard with plain SWIM when members are starved of CPU. */
 export const lifeguardCpu: Experiment = {
   id: 'lifeguard-cpu',
-  title: 'Lifeguard: false positives caused by starved processors',
+  title: 'Lifeguard: false positives caused by CPU starvation',
   source:
     'Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", DSN-W 2018, section V',
   parameters: {
     members: MEMBERS,
     stressed: [...FEW, MANY].join(', '),
     'ms per message of a stressed member': SERVICE_MS,
-    'virtual minutes': LASTS_MS / 60_000,
+    'virtual minutes': RUN_MS / 60_000,
     runs: RUNS,
   },
   claims: [
@@ -38,34 +39,34 @@ export const lifeguardCpu: Experiment = {
       published: 0,
       unit: 'deaths',
       provenance: 'source',
-      band: { most: 0 },
+      band: { max: 0 },
     },
     {
       id: 'half-at-32',
-      text: 'With 32 stressed it has fewer than half of those of SWIM (paper: 1270 of 3310)',
-      measure: 'Lifeguard of SWIM, 32 stressed',
+      text: 'With 32 stressed members, Lifeguard has fewer than half the false positives of SWIM (paper: 1270 of 3310)',
+      measure: 'Lifeguard relative to SWIM, 32 stressed',
       published: 38,
       unit: '%',
       provenance: 'source',
-      band: { most: 50 },
+      band: { max: 50 },
     },
     {
       id: 'healthy-at-32',
-      text: 'At healthy members fewer than 15 % (paper: at most 60 of 610)',
-      measure: 'Lifeguard of SWIM at healthy, 32 stressed',
+      text: 'At healthy members, Lifeguard has fewer than 15 % of the false positives of SWIM (paper: at most 60 of 610)',
+      measure: 'Lifeguard relative to SWIM at healthy, 32 stressed',
       published: 10,
       unit: '%',
       provenance: 'source',
-      band: { most: 15 },
+      band: { max: 15 },
     },
     {
       id: 'swim-suffers',
-      text: 'SWIM has some at healthy members, too',
+      text: 'SWIM has false positives even at healthy members',
       measure: 'SWIM at healthy, 32 stressed',
       published: 610,
       unit: 'deaths',
       provenance: 'source',
-      band: { least: 1 },
+      band: { min: 1 },
     },
   ],
   run: measure,
@@ -86,10 +87,10 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
     'Lifeguard, up to 8 stressed': { value: few, n: FEW.length * Math.ceil(runs / 3) },
     'SWIM, 32 stressed': { value: swim.falsePositives, n: runs },
     'SWIM at healthy, 32 stressed': { value: swim.atHealthy, n: runs },
-    'Lifeguard of SWIM, 32 stressed': ratio(lifeguard.falsePositives, swim.falsePositives),
-    'Lifeguard of SWIM at healthy, 32 stressed': ratio(lifeguard.atHealthy, swim.atHealthy),
-    'hearsay of SWIM, 32 stressed': ratio(hearsay.falsePositives, swim.falsePositives),
-    'hearsay of SWIM at healthy, 32 stressed': ratio(hearsay.atHealthy, swim.atHealthy),
+    'Lifeguard relative to SWIM, 32 stressed': ratio(lifeguard.falsePositives, swim.falsePositives),
+    'Lifeguard relative to SWIM at healthy, 32 stressed': ratio(lifeguard.atHealthy, swim.atHealthy),
+    'hearsay relative to SWIM, 32 stressed': ratio(hearsay.falsePositives, swim.falsePositives),
+    'hearsay relative to SWIM at healthy, 32 stressed': ratio(hearsay.atHealthy, swim.atHealthy),
   }
 }
 
@@ -100,16 +101,16 @@ async function stress(
   runs: number,
 ): Promise<CpuOutcome> {
   const sum = { falsePositives: 0, atHealthy: 0 }
-  const lastsMs = scale < SMALL ? LASTS_MS / 10 : LASTS_MS
+  const runMs = scale < SMOKE_TEST_SCALE ? RUN_MS / 10 : RUN_MS
   for (let run = 0; run < runs; run++) {
-    await breathe(signal)
-    const own = deriveSeed(seed, stressed, run)
+    await yieldToEventLoop(signal)
+    const runSeed = deriveSeed(seed, stressed, run)
     const outcome = runStressed({
-      seed: own,
+      seed: runSeed,
       members: MEMBERS,
       stressed,
       serviceMs: SERVICE_MS,
-      lastsMs,
+      runMs,
       swim: VARIANTS[name],
     })
     sum.falsePositives += outcome.falsePositives
@@ -118,5 +119,5 @@ async function stress(
   return sum
 }
 
-/** Below this scale it is only to be seen that it runs. */
-const SMALL = 0.2
+/** Below this scale the run is only a smoke test. */
+const SMOKE_TEST_SCALE = 0.2

@@ -1,9 +1,9 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe, quantile } from '../measure.ts'
+import { yieldToEventLoop, quantile } from '../measure.ts'
 import { lifeguardClaims } from './claims.ts'
-import { minSuspicionSeconds, suspicionErrorMs, wrongRetransmitLimits } from './formulas-check.ts'
-import { cellsOf, everyOtherCellOf, type GridRun, runGrid, type Totals } from './grid.ts'
+import { minSuspicionSeconds, suspicionErrorMs, retransmitLimitMismatches } from './formulas-check.ts'
+import { allCells, checkerboardCells, type GridRun, runGrid, type Totals } from './grid.ts'
 import { detectionTimes, fullDetectionTimes } from './latency.ts'
 import { ratio } from './ratio.ts'
 import { type VariantName, VARIANTS } from './variants.ts'
@@ -12,19 +12,19 @@ const MEMBERS = 128
 const CONCURRENT = [4, 16, 32] as const
 const DURATIONS_MS = [32_768, 16_384, 8192, 4096, 2048, 1024, 512, 256, 128] as const
 const INTERVALS_MS = [1, 4, 16, 64, 256, 1024, 4096, 16_384] as const
-/** The published totals are those of runs of about a minute (README.md). */
-const LASTS_MS = 60_000
-/** The members of the paper share a few machines: a datagram takes tens of microseconds. */
+/** The published totals correspond to runs of about a minute (see README.md). */
+const RUN_MS = 60_000
+/** In the paper the members share a few machines, so a datagram takes tens of microseconds. */
 const NETWORK = { latency: { kind: 'uniform', minMs: 0.03, maxMs: 0.1 } } as const
 const CRASHES = 60
-/** How many are blocked at once where full detection is timed: all nine of the paper, each so often. */
+/** For full detection latency: the paper's nine counts of concurrently blocked members, and the repeats of each. */
 const FULL_DETECTION = { concurrent: [1, 4, 8, 12, 16, 20, 24, 28, 32], repeats: 10 } as const
 const MAIN = ['swim', 'probe', 'suspicion', 'buddy', 'lifeguard', 'hearsay'] as const
 const SWEEP = ['alpha2', 'alpha3', 'alpha4', 'lifeguard'] as const
-/** Where the alpha sweep is run. */
+/** The cells on which the alpha sweep runs. */
 const SWEEP_CELLS = { concurrent: [16], durationsMs: [32_768, 16_384], intervalsMs: [256, 64, 1] } as const
 
-/** Lifeguard against plain SWIM, with members that are too slow for a while. */
+/** Compares Lifeguard with plain SWIM when members are temporarily slow. */
 export const lifeguard: Experiment = {
   id: 'lifeguard',
   title: 'Lifeguard: false positives caused by slow members',
@@ -35,10 +35,10 @@ export const lifeguard: Experiment = {
     'anomalous at once (C)': CONCURRENT.join(', '),
     'blocked for, ms (D)': DURATIONS_MS.join(', '),
     'between blocks, ms (I)': INTERVALS_MS.join(', '),
-    cells: 'every other one of these',
-    'virtual seconds per run': LASTS_MS / 1000,
+    cells: 'every other combination of C, D and I',
+    'virtual seconds per run': RUN_MS / 1000,
     'alpha, beta': '5, 6',
-    'crashes for each first detection': CRASHES,
+    'crashes per first-detection measurement': CRASHES,
     'blocked at once for full detection': `${FULL_DETECTION.concurrent.join(', ')}, ${FULL_DETECTION.repeats} times`,
   },
   claims: lifeguardClaims,
@@ -47,22 +47,22 @@ export const lifeguard: Experiment = {
 
 async function measure(context: RunContext): Promise<Record<string, Measurement>> {
   const { seed, scale, signal } = context
-  const all = everyOtherCellOf(CONCURRENT, DURATIONS_MS, INTERVALS_MS)
+  const all = checkerboardCells(CONCURRENT, DURATIONS_MS, INTERVALS_MS)
   const cells = all.slice(0, Math.max(1, Math.round(all.length * scale)))
-  const members = scale < SMALL ? MEMBERS / 4 : MEMBERS
+  const members = scale < SMOKE_TEST_SCALE ? MEMBERS / 4 : MEMBERS
   const grid: GridRun = {
     seed,
     members,
-    lastsMs: LASTS_MS,
+    runMs: RUN_MS,
     blocking: 'threads',
     network: NETWORK,
     signal,
     onCell: (done) => context.progress(0.8 * done),
   }
   const main = await runGrid(MAIN, cells, grid)
-  const rest = { ...grid, onCell: () => {}, lastsMs: scale < SMALL ? LASTS_MS / 4 : LASTS_MS }
-  const few = cellsOf(SWEEP_CELLS.concurrent, SWEEP_CELLS.durationsMs, SWEEP_CELLS.intervalsMs)
-  const sweep = await runGrid(SWEEP, few, rest)
+  const sweepGrid = { ...grid, onCell: () => {}, runMs: scale < SMOKE_TEST_SCALE ? RUN_MS / 4 : RUN_MS }
+  const sweepCells = allCells(SWEEP_CELLS.concurrent, SWEEP_CELLS.durationsMs, SWEEP_CELLS.intervalsMs)
+  const sweep = await runGrid(SWEEP, sweepCells, sweepGrid)
   return {
     ...ratios(main),
     ...perRun(main.swim, cells.length),
@@ -71,13 +71,13 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
     ...(await fullLatencies(grid, Math.max(1, Math.round(FULL_DETECTION.repeats * scale)))),
     ...(await latencies(seed, members, Math.max(2, Math.round(CRASHES * scale)), signal)),
     'suspicion vectors, largest error': { value: suspicionErrorMs() },
-    'wrong retransmit limits': { value: wrongRetransmitLimits() },
-    'least suspicion of 128, alpha 4': { value: minSuspicionSeconds() },
+    'retransmit limit mismatches': { value: retransmitLimitMismatches() },
+    'minimum suspicion timeout of 128, alpha 4': { value: minSuspicionSeconds() },
   }
 }
 
-/** Below this scale it is only to be seen that it runs. */
-const SMALL = 0.2
+/** Below this scale the run is only a smoke test. */
+const SMOKE_TEST_SCALE = 0.2
 
 function ratios(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const { swim } = totals
@@ -86,16 +86,16 @@ function ratios(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record
     'swim FP at healthy': { value: swim.atHealthy },
   }
   for (const name of MAIN.slice(1)) {
-    const own = totals[name]
-    measured[`${name} FP`] = ratio(own.falsePositives, swim.falsePositives)
-    measured[`${name} FP at healthy`] = ratio(own.atHealthy, swim.atHealthy)
-    measured[`${name} messages`] = ratio(own.messages, swim.messages)
-    measured[`${name} bytes`] = ratio(own.bytes, swim.bytes)
+    const variant = totals[name]
+    measured[`${name} FP`] = ratio(variant.falsePositives, swim.falsePositives)
+    measured[`${name} FP at healthy`] = ratio(variant.atHealthy, swim.atHealthy)
+    measured[`${name} messages`] = ratio(variant.messages, swim.messages)
+    measured[`${name} bytes`] = ratio(variant.bytes, swim.bytes)
   }
   return measured
 }
 
-/** What a run of SWIM comes to on average, to be compared with the paper's totals. */
+/** Returns SWIM's per-run averages, for comparison with the paper's totals. */
 function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: number): Record<string, Measurement> {
   return {
     'swim FP per run': { value: falsePositives / runs, n: runs },
@@ -105,15 +105,15 @@ function perRun({ messages, bytes, falsePositives, atHealthy }: Totals, runs: nu
   }
 }
 
-/** How many neighbours in the paper's order, from the most false positives to the fewest, are in that order here. */
+/** Counts the adjacent pairs of variants whose false positives are in the same order as in the paper. */
 function order(totals: Readonly<Record<(typeof MAIN)[number], Totals>>): Record<string, Measurement> {
   const inOrder = (names: readonly (typeof MAIN)[number][]): number => {
     const counts = names.map((name) => totals[name].falsePositives)
     return counts.slice(1).filter((count, i) => count < (counts[i] as number)).length
   }
   return {
-    'neighbours of five in order': { value: inOrder(['swim', 'buddy', 'probe', 'suspicion', 'lifeguard']) },
-    'neighbours of four in order': { value: inOrder(['swim', 'probe', 'suspicion', 'lifeguard']) },
+    'adjacent pairs of five in order': { value: inOrder(['swim', 'buddy', 'probe', 'suspicion', 'lifeguard']) },
+    'adjacent pairs of four in order': { value: inOrder(['swim', 'probe', 'suspicion', 'lifeguard']) },
   }
 }
 
@@ -126,7 +126,7 @@ function sweepOf(totals: Readonly<Record<(typeof SWEEP)[number], Totals>>): Reco
   }
 }
 
-/** The medians of three alphas against that of SWIM, as the authors' figure has them. */
+/** Returns the median full detection latency for three alphas relative to SWIM's, as in the paper's figure. */
 async function fullLatencies(grid: GridRun, repeats: number): Promise<Record<string, Measurement>> {
   const swim = await medianFullLatency('swim', grid, repeats)
   return {
@@ -140,7 +140,7 @@ async function medianFullLatency(name: VariantName, grid: GridRun, repeats: numb
   const times: number[] = []
   for (const concurrent of FULL_DETECTION.concurrent.filter((count) => count <= grid.members / 4)) {
     for (let repeat = 0; repeat < repeats; repeat++) {
-      await breathe(grid.signal)
+      await yieldToEventLoop(grid.signal)
       const seed = deriveSeed(grid.seed, FULL_LATENCY, concurrent, repeat)
       times.push(...fullDetectionTimes({ ...grid, seed, concurrent, swim: VARIANTS[name] }))
     }
@@ -148,7 +148,7 @@ async function medianFullLatency(name: VariantName, grid: GridRun, repeats: numb
   return quantile(times, 0.5)
 }
 
-/** Real crashes, until the first verdict. */
+/** Measures the time from a real crash to its first detection. */
 async function latencies(
   seed: number,
   members: number,
@@ -157,7 +157,7 @@ async function latencies(
 ): Promise<Record<string, Measurement>> {
   const medians: Partial<Record<VariantName, number>> = {}
   for (const name of ['swim', 'hearsay', 'hearsayUnrefused'] as const) {
-    await breathe(signal)
+    await yieldToEventLoop(signal)
     medians[name] = medianLatency(seed, members, name, crashes)
   }
   const { swim = 0, hearsay = 0, hearsayUnrefused = 0 } = medians
@@ -168,7 +168,7 @@ async function latencies(
   }
 }
 
-/** A few crashes in each of several clusters, so that they stay nearly full. */
+/** Spreads the crashes over several clusters, so that each stays close to its full size. */
 function medianLatency(seed: number, members: number, name: VariantName, crashes: number): number {
   const times: number[] = []
   for (let cluster = 0; times.length < crashes; cluster++) {

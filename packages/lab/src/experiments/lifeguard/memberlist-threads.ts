@@ -1,25 +1,28 @@
-import { TIMER } from '../../../../hearsay/src/protocols/membership/swim/context.ts'
-import { PROFILES } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { Threads } from '../cluster/blocked-process.ts'
+import { PROFILES } from 'hearsay'
+import { TIMER } from 'hearsay/protocols'
+import type { ThreadModel } from '../cluster/blocked-process.ts'
 
-/** The time-outs of a probe are waited for by the thread that probes. */
+/** Timers that the probing thread waits on. */
 const PROBING: ReadonlySet<number> = new Set([TIMER.probeTick, TIMER.probeTimeout, TIMER.probeEnd])
 const LOOPS: ReadonlySet<number> = new Set([TIMER.gossip, TIMER.pushPull])
 
 /**
- * memberlist's goroutines: one probes, one gossips, one exchanges, one reads datagrams. A suspicion's verdict falls in a
- * goroutine of its own, and a nack leaves in one.
- * @param isEager whether news is gossiped at once; else it waits for the next tick, also after a time without any
+ * Models memberlist's goroutines: one each for probing, gossip, push/pull and reading datagrams. Suspicion timeouts and
+ * nacks each run in a goroutine of their own.
+ *
+ * @param isEager - Whether updates are gossiped immediately. Otherwise they wait for the next tick, even after an idle
+ *   period.
  */
-export function memberlistThreads(isEager: boolean): Threads {
+export function memberlistThreads(isEager: boolean): ThreadModel {
   return { ...THREADS, tickerMs: (kind) => (kind === TIMER.gossip && !isEager ? PROFILES.lan.gossipIntervalMs : 0) }
 }
 
-const THREADS: Omit<Threads, 'tickerMs'> = {
-  of: (kind) => (PROBING.has(kind) ? TIMER.probeTick : LOOPS.has(kind) ? kind : undefined),
+const THREADS: Omit<ThreadModel, 'tickerMs'> = {
+  threadOf: (kind) => (PROBING.has(kind) ? TIMER.probeTick : LOOPS.has(kind) ? kind : undefined),
   isTick: (kind) => kind === TIMER.probeTick,
   /**
-   * Our choice: what a 2017 agent takes to read, decompress, decode and answer a datagram, within a factor of two (README.md).
+   * Not from the paper: an estimate, to within a factor of two, of the time that a 2017 agent takes to read,
+   * decompress, decode and respond to a datagram (see README.md).
    */
   readMs: 0.1,
   streamTimeoutMs: PROFILES.lan.streamTimeoutMs,

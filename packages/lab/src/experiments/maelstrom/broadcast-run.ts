@@ -1,54 +1,55 @@
-import { below, unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Env } from '../../../../hearsay/src/core/env.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { PostEvent } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import { type Latency, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { randomFloat, randomInt } from 'hearsay/internal/base'
+import type { Env, Layer, PublicationEvent } from 'hearsay/protocols'
+import { type Latency, Simulation } from 'hearsay/sim'
 import { StableLatency } from './stable-latency.ts'
 
-/** A node of the workload `broadcast`. */
+/** A node that serves Maelstrom's `broadcast` workload. */
 export interface BroadcastNode extends Layer {
   broadcast(value: number): void
   read(): ReadonlySet<number>
 }
 
-/** A test, as Maelstrom's command line has it. */
+/** The parameters of a test, mirroring Maelstrom's command line. */
 export interface BroadcastPlan {
   readonly seed: number
   readonly nodes: number
   readonly latency: Latency
-  /** Operations a second, half of them broadcasts. */
+  /** Operations per second. Half of them are broadcasts. */
   readonly rate: number
-  /** How long there are operations. Maelstrom waits 10 s more before every node is read. */
+  /** The duration of the workload. Like Maelstrom, the run then waits 10 s before a final read on every node. */
   readonly seconds: number
-  readonly make: (env: Env) => BroadcastNode
-  /** Sets up faults before the run. */
-  readonly disturb?: (sim: Simulation) => void
+  readonly createNode: (env: Env) => BroadcastNode
+  /** Schedules faults before the run. */
+  readonly injectFaults?: (sim: Simulation) => void
 }
 
-/** What came out. */
+/** The results of a test. */
 export interface BroadcastOutcome {
   readonly operations: number
   readonly messagesPerOperation: number
-  /** Stable latencies, ms. */
+  /** Stable latencies, in milliseconds. */
   readonly latencies: readonly number[]
-  /** From a post until every node has it, ms; empty where nodes do not tell of posts. */
+  /**
+   * Time from publishing until every node has the message, in milliseconds. Empty if the nodes emit no publication
+   * events.
+   */
   readonly spreadMs: readonly number[]
-  /** Values that some node lacks in the end. */
+  /** The number of values missing from at least one node at the end. */
   readonly missing: number
 }
 
-const REST_MS = 10_000
+const FINAL_READ_DELAY_MS = 10_000
 
-/** Runs a test in virtual time. Ways between clients and nodes take no time, as in Maelstrom. */
+/** Runs a test in virtual time. As in Maelstrom, there is no latency between clients and nodes. */
 export function runBroadcast(plan: BroadcastPlan): BroadcastOutcome {
   const sim = new Simulation({ seed: plan.seed, network: { latency: plan.latency }, sizeOf: () => 200 })
   const nodes: BroadcastNode[] = []
-  const spread = new Spread(sim, plan.nodes)
-  for (let i = 0; i < plan.nodes; i++) sim.addNode((env) => (nodes[i] = plan.make(env)))
-  plan.disturb?.(sim)
+  const spread = new SpreadTracker(sim, plan.nodes)
+  for (let i = 0; i < plan.nodes; i++) sim.addNode((env) => (nodes[i] = plan.createNode(env)))
+  plan.injectFaults?.(sim)
   const stable = new StableLatency()
   const operations = schedule(sim, plan, nodes, stable)
-  sim.run(1000 * plan.seconds + REST_MS)
+  sim.run(1000 * plan.seconds + FINAL_READ_DELAY_MS)
   const lastReads = nodes.map((node) => node.read())
   for (const values of lastReads) stable.read(values, sim.now, sim.now)
   return {
@@ -60,7 +61,7 @@ export function runBroadcast(plan: BroadcastPlan): BroadcastOutcome {
   }
 }
 
-/** Operations at random moments, 0 to 2/rate apart, each at a random node. @returns how many */
+/** Schedules operations on random nodes, between 0 and 2/rate seconds apart, and returns their number. */
 function schedule(
   sim: Simulation,
   plan: BroadcastPlan,
@@ -68,39 +69,39 @@ function schedule(
   stable: StableLatency,
 ): number {
   const random = (): number => sim.workload.next()
-  const step = (): number => (2000 * unit(random)) / plan.rate
+  const step = (): number => (2000 * randomFloat(random)) / plan.rate
   let count = 0
   for (let at = step(); at < 1000 * plan.seconds; at += step()) {
-    const node = below(random, plan.nodes)
-    const isRead = below(random, 2) === 0
+    const node = randomInt(random, plan.nodes)
+    const isRead = randomInt(random, 2) === 0
     const value = count++
     sim.at(at, () => {
-      const asked = nodes[node] as BroadcastNode
-      if (isRead) return stable.read(asked.read(), sim.now, sim.now)
+      const target = nodes[node] as BroadcastNode
+      if (isRead) return stable.read(target.read(), sim.now, sim.now)
       stable.invoke(value)
-      asked.broadcast(value)
+      target.broadcast(value)
       stable.acknowledge(value, sim.now)
     })
   }
   return count
 }
 
-/** When posts have reached everybody. */
-class Spread {
+/** Records how long each publication takes to reach every node. */
+class SpreadTracker {
   readonly times: number[] = []
-  readonly #posts = new Map<string, { readonly at: number; reached: number }>()
+  readonly #publications = new Map<string, { readonly at: number; reached: number }>()
 
   constructor(sim: Simulation, nodes: number) {
     sim.onEvent((_node, event) => {
-      if (event.type === 'post') this.#onPost((event as PostEvent).post, sim.now, nodes)
+      if (event.type === 'publication') this.#onPublication((event as PublicationEvent).publication, sim.now, nodes)
     })
   }
 
-  #onPost({ origin, sequence }: PostEvent['post'], now: number, nodes: number): void {
+  #onPublication({ origin, sequence }: PublicationEvent['publication'], now: number, nodes: number): void {
     const id = `${origin} ${sequence}`
-    const post = this.#posts.get(id) ?? { at: now, reached: 0 }
-    this.#posts.set(id, post)
-    post.reached++
-    if (post.reached === nodes) this.times.push(Math.round(1000 * (now - post.at)) / 1000) // whole µs
+    const entry = this.#publications.get(id) ?? { at: now, reached: 0 }
+    this.#publications.set(id, entry)
+    entry.reached++
+    if (entry.reached === nodes) this.times.push(Math.round(1000 * (now - entry.at)) / 1000) // rounds to whole microseconds
   }
 }

@@ -1,27 +1,26 @@
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
+import type { Env, Message, PeerId } from 'hearsay/protocols'
 import type { BroadcastNode } from './broadcast-run.ts'
 
 interface Flood extends Message {
   readonly value: number
 }
 
-/** None of the numbers of `core/tags.ts`: nothing else runs beside it. */
+/** Not a registered message tag. No other layer runs alongside this one. */
 const TAG = 1
 
-/** The baseline of Maelstrom's guide: who hears a value for the first time tells all neighbours but the one it is from. */
+/** The baseline from Maelstrom's guide: a node forwards each new value to all neighbors except the sender. */
 export class FloodNode implements BroadcastNode {
   readonly #env: Env
-  readonly #neighbours: readonly PeerId[]
+  readonly #neighbors: readonly PeerId[]
   readonly #values = new Set<number>()
 
-  constructor(env: Env, neighbours: readonly PeerId[]) {
+  constructor(env: Env, neighbors: readonly PeerId[]) {
     this.#env = env
-    this.#neighbours = neighbours
+    this.#neighbors = neighbors
   }
 
   broadcast(value: number): void {
-    this.#take(this.#env.self, value)
+    this.#receive(this.#env.self, value)
   }
 
   read(): ReadonlySet<number> {
@@ -31,17 +30,17 @@ export class FloodNode implements BroadcastNode {
   start(): void {}
 
   onMessage(from: PeerId, message: Message): void {
-    this.#take(from, (message as Flood).value)
+    this.#receive(from, (message as Flood).value)
   }
 
   onTimer(): void {}
 
   onEvent(): void {}
 
-  #take(from: PeerId, value: number): void {
+  #receive(from: PeerId, value: number): void {
     if (this.#values.has(value)) return
     this.#values.add(value)
     const message: Flood = { tag: TAG, value }
-    for (const peer of this.#neighbours) if (peer !== from) this.#env.send(peer, message, 'datagram')
+    for (const peer of this.#neighbors) if (peer !== from) this.#env.send(peer, message, 'datagram')
   }
 }

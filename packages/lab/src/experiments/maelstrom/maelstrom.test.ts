@@ -3,7 +3,7 @@ import type { PeerId } from '../../../../hearsay/src/core/env.ts'
 import { runBroadcast } from './broadcast-run.ts'
 import { FloodNode } from './flood-node.ts'
 import { maelstrom } from './maelstrom.ts'
-import { ShippingNode } from './shipping-node.ts'
+import { ProductionNode } from './production-node.ts'
 import { StableLatency } from './stable-latency.ts'
 import { grid, line, type Topology, total, tree4 } from './topologies.ts'
 
@@ -13,8 +13,8 @@ function linksOf(topology: Topology, size: number): number {
   )
 }
 
-describe('the topologies', () => {
-  it('have the links that they are known for, the same from both ends', () => {
+describe('topologies', () => {
+  it('are symmetric and have the expected number of links', () => {
     expect([grid, line, tree4, total].map((topology) => linksOf(topology, 25))).toEqual([40, 24, 24, 300])
     for (const topology of [grid, line, tree4, total]) {
       for (let self = 0; self < 25; self++) {
@@ -25,18 +25,18 @@ describe('the topologies', () => {
   })
 })
 
-describe('a stable latency', () => {
-  it('lasts from the acknowledgement to the beginning of the last read that lacks the value', () => {
+describe('StableLatency', () => {
+  it('measures from the acknowledgment to the start of the last read that misses the value', () => {
     const stable = new StableLatency()
     stable.invoke(1)
     stable.acknowledge(1, 10)
     stable.read(new Set(), 30, 31)
     stable.read(new Set([1]), 40, 41)
-    stable.read(new Set(), 25, 50) // has begun before
+    stable.read(new Set(), 25, 50) // started before the earlier reads
     expect(stable.latencies()).toEqual([20])
   })
 
-  it('is 0 for a value that no later read lacks, and counts from a read that saw it before its acknowledgement', () => {
+  it('is 0 if no later read misses the value, and starts at a read that precedes the acknowledgment', () => {
     const stable = new StableLatency()
     stable.invoke(1)
     stable.invoke(2)
@@ -47,7 +47,7 @@ describe('a stable latency', () => {
     expect(stable.latencies()).toEqual([0, 24])
   })
 
-  it('calls lost what was acknowledged and is not in a last read', () => {
+  it('reports an acknowledged value as lost if a final read misses it', () => {
     const stable = new StableLatency()
     for (const value of [1, 2, 3]) stable.invoke(value)
     for (const value of [1, 2]) stable.acknowledge(value, 0)
@@ -55,34 +55,36 @@ describe('a stable latency', () => {
   })
 })
 
-describe('a run', () => {
+describe('runBroadcast', () => {
   const plan = { seed: 3, nodes: 9, latency: 100, rate: 50, seconds: 4 }
 
-  it('counts the messages of flooding as the formula does', () => {
-    const outcome = runBroadcast({ ...plan, make: (env) => new FloodNode(env, grid(env.self, 9)) })
+  it('counts as many flooding messages as the formula predicts', () => {
+    const outcome = runBroadcast({ ...plan, createNode: (env) => new FloodNode(env, grid(env.self, 9)) })
     const broadcasts = outcome.latencies.length
     expect(outcome.messagesPerOperation * outcome.operations).toBeCloseTo(broadcasts * (2 * 12 - 8), 6)
     expect(Math.max(...outcome.latencies)).toBeLessThanOrEqual(400)
     expect(outcome.missing).toBe(0)
   })
 
-  it('finds values missing while a cut lasts to the end', () => {
+  it('reports missing values if a partition never heals', () => {
     const outcome = runBroadcast({
       ...plan,
-      make: (env) => new ShippingNode(env, 9, {}),
-      disturb: (sim) => sim.network.partition([0, 1, 2, 3], [4, 5, 6, 7, 8]),
+      createNode: (env) => new ProductionNode(env, 9, {}),
+      injectFaults: (sim) => sim.network.partition([0, 1, 2, 3], [4, 5, 6, 7, 8]),
     })
     expect(outcome.missing).toBeGreaterThan(10)
   })
 
-  it('is the same again with the same seed', () => {
-    const run = (): number[] => [...runBroadcast({ ...plan, make: (env) => new ShippingNode(env, 9, {}) }).latencies]
+  it('is deterministic for a seed', () => {
+    const run = (): number[] => [
+      ...runBroadcast({ ...plan, createNode: (env) => new ProductionNode(env, 9, {}) }).latencies,
+    ]
     expect(run()).toEqual(run())
   })
 })
 
-describe('the experiment', () => {
-  it('runs in its small form, and its claims speak of what it measures', async () => {
+describe('maelstrom experiment', () => {
+  it('measures every claim at a small scale', async () => {
     const { signal } = new AbortController()
     const done: number[] = []
     const measured = await maelstrom.run({ seed: 1, scale: 0.01, signal, progress: (share) => done.push(share) })

@@ -1,32 +1,32 @@
-/** What is known of one value. */
-interface Seen {
-  /** When it was acknowledged, or read for the first time, ms. */
+/** The history of one value. */
+interface ValueHistory {
+  /** When the value was acknowledged or first read, in milliseconds. */
   knownAt: number | undefined
-  /** When the last read began that did not have it, ms. */
+  /** The start time of the last read that did not contain the value, in milliseconds. */
   lastAbsentAt: number | undefined
 }
 
 /**
- * How long values take until no read lacks them any more, as Maelstrom reports it: Jepsen's checker `set-full`. A value
- * is known when its broadcast is acknowledged or any read has it; it is stable after the last read that lacks it; the time
- * between the two is its stable latency, 0 if every read since then had it.
+ * Computes stable latencies as Maelstrom does, with Jepsen's `set-full` checker. A value is known once its broadcast is
+ * acknowledged or any read contains it, and stable after the last read that misses it. The stable latency is the time
+ * between the two, or 0 if no later read misses the value.
  */
 export class StableLatency {
-  readonly #seen = new Map<number, Seen>()
+  readonly #seen = new Map<number, ValueHistory>()
   readonly #everRead = new Set<number>()
 
-  /** A client asks for it to be broadcast: reads from now on may be expected to have it. */
+  /** Records a client's request to broadcast a value. Later reads are checked for it. */
   invoke(value: number): void {
     this.#seen.set(value, { knownAt: undefined, lastAbsentAt: undefined })
   }
 
-  /** Its broadcast has been acknowledged. */
+  /** Records the acknowledgment of a broadcast. */
   acknowledge(value: number, at: number): void {
     const seen = this.#seen.get(value)
     if (seen !== undefined) seen.knownAt ??= at
   }
 
-  /** @param began when it was asked for, ms; what counts for values that it lacks */
+  /** Records a read. Missing values are timed from `began`, and present values from `ended`, both in milliseconds. */
   read(values: ReadonlySet<number>, began: number, ended: number): void {
     for (const [value, seen] of this.#seen) {
       if (values.has(value)) {
@@ -36,7 +36,7 @@ export class StableLatency {
     }
   }
 
-  /** Of all values that are known, ms, in the order of their broadcasts. */
+  /** Returns the stable latency of each known value in milliseconds, in broadcast order. */
   latencies(): number[] {
     const latencies: number[] = []
     for (const { knownAt, lastAbsentAt } of this.#seen.values()) {
@@ -45,7 +45,7 @@ export class StableLatency {
     return latencies
   }
 
-  /** Acknowledged, and in none of the reads that are given: each node's last. */
+  /** Returns the known values that are missing from any of `lastReads`, which holds the final read of each node. */
   lost(lastReads: readonly ReadonlySet<number>[]): number[] {
     const known = [...this.#seen].filter(([, { knownAt }]) => knownAt !== undefined)
     return known.map(([value]) => value).filter((value) => lastReads.some((values) => !values.has(value)))

@@ -1,9 +1,9 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** An overlay as a graph: of each node that lives, its neighbours. */
+/** An overlay as a directed graph: the neighbors of each live node. */
 export type Links = ReadonlyMap<number, readonly number[]>
 
-/** Links that only one side knows, or that lead to nobody who lives, in words. */
+/** Describes each link that has no reverse link, including links to dead nodes. */
 export function oneSidedLinks(links: Links): string[] {
   const knows = (node: number, peer: number): boolean => links.get(node)?.includes(peer) === true
   return [...links].flatMap(([node, peers]) =>
@@ -11,13 +11,13 @@ export function oneSidedLinks(links: Links): string[] {
   )
 }
 
-/** How many nodes a flood from the first one reaches. */
+/** Returns the number of nodes that a flood from the first node reaches. */
 export function reachedByFlood(links: Links): number {
   const [first] = links.keys()
   return first === undefined ? 0 : distancesFrom(links, first).size
 }
 
-/** How many links it takes from a node to each that can be reached from it, itself included. */
+/** Returns the distance in hops from `start` to each reachable node, including itself. */
 export function distancesFrom(links: Links, start: number): ReadonlyMap<number, number> {
   const distances = new Map([[start, 0]])
   for (const [node, distance] of distances) {
@@ -28,20 +28,20 @@ export function distancesFrom(links: Links, start: number): ReadonlyMap<number, 
   return distances
 }
 
-/** The mean length of shortest paths from `sources` random nodes to all others that they reach. */
+/** Returns the mean shortest path length from `sources` random nodes to all the nodes that they can reach. */
 export function meanPath(links: Links, sources: number, random: () => number): number {
   const nodes = [...links.keys()]
   let [sum, paths] = [0, 0]
   for (let i = 0; i < sources; i++) {
-    const distances = distancesFrom(links, nodes[below(random, nodes.length)] as number)
+    const distances = distancesFrom(links, nodes[randomInt(random, nodes.length)] as number)
     for (const distance of distances.values()) sum += distance
     paths += distances.size - 1
   }
   return sum / paths
 }
 
-/** The same links, known to both of their ends, and those to the dead left out. */
-export function bothWays(links: Links): Links {
+/** Returns the undirected graph, without links to dead nodes. */
+export function toUndirected(links: Links): Links {
   const peersOf = new Map([...links.keys()].map((node) => [node, new Set<number>()]))
   for (const [node, peers] of links) {
     for (const peer of peers) if (peersOf.get(peer)?.add(node) !== undefined) peersOf.get(node)?.add(peer)
@@ -50,8 +50,8 @@ export function bothWays(links: Links): Links {
 }
 
 /**
- * The mean over the nodes of the share of pairs of neighbours that are neighbours themselves (Watts and Strogatz, Nature
- * 393, 1998). Links must be known to both of their ends.
+ * Returns the mean clustering coefficient of an undirected graph: the share of a node's neighbor pairs that are linked
+ * themselves (Watts and Strogatz, Nature 393, 1998).
  */
 export function clustering(links: Links): number {
   let sum = 0
@@ -64,7 +64,7 @@ export function clustering(links: Links): number {
   return sum / links.size
 }
 
-/** By how many live nodes each is known. */
+/** Returns the in-degree of each live node. */
 export function inDegrees(links: Links): number[] {
   const degrees = new Map([...links.keys()].map((node) => [node, 0]))
   for (const peers of links.values()) {
@@ -76,7 +76,7 @@ export function inDegrees(links: Links): number[] {
   return [...degrees.values()]
 }
 
-/** The share of links that lead to nobody who lives. */
+/** Returns the share of links that point to dead nodes. */
 export function deadShare(links: Links): number {
   let [dead, all] = [0, 0]
   for (const peers of links.values()) {

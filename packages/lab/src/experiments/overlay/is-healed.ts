@@ -1,19 +1,19 @@
 import type { OverlayNode, OverlayRun } from './overlay-run.ts'
 
 /**
- * Percent of the live nodes from which on all are reached, as far as figures of papers can be read. With 90 % failed a few
- * nodes know nobody who lives, and no protocol can find them.
+ * The percentage of live nodes that counts as all of them, given the precision of the papers' figures. After 90% fail,
+ * a few nodes have no live peers, and no protocol can reach them.
  */
 const ALL_PERCENT = 99.5
 const MESSAGES = 3
 
-/** Whether messages of random nodes reach all: most of three do. */
+/** Returns whether at least two of three messages from random nodes reach every node. */
 export function isHealed(run: OverlayRun<OverlayNode>, messageMs: number): boolean {
-  const whole = Array.from({ length: MESSAGES }, () => run.reliability(run.broadcast(messageMs))).filter(
+  const complete = Array.from({ length: MESSAGES }, () => run.reliability(run.broadcast(messageMs))).filter(
     (percent) => percent >= ALL_PERCENT,
   )
-  return 2 * whole.length > MESSAGES
+  return 2 * complete.length > MESSAGES
 }
 
-/** Messages that {@link isHealed} sends. */
+/** The number of messages that {@link isHealed} sends. */
 export const HEALED_MESSAGES: number = MESSAGES

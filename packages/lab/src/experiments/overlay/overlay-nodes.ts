@@ -1,45 +1,48 @@
-import type { Env } from '../../../../hearsay/src/core/env.ts'
-import { Stack } from '../../../../hearsay/src/core/stack.ts'
-import { CYCLON_TAGS, EAGER_PUSH_TAGS, HYPARVIEW_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { EagerPush, type EagerPushOptions } from '../../../../hearsay/src/protocols/dissemination/index.ts'
 import {
   type AgedPeer,
   Cyclon,
+  CYCLON_TAGS,
   type CyclonOptions,
+  EAGER_PUSH_TAGS,
+  EagerPush,
+  type EagerPushOptions,
+  type Env,
   HyParView,
+  HYPARVIEW_TAGS,
   type HyParViewOptions,
   type HyParViewViews,
-} from '../../../../hearsay/src/protocols/sampling/index.ts'
-import { withCycles } from './still-env.ts'
+  Stack,
+} from 'hearsay/protocols'
+import { withCycles } from './no-shuffle-env.ts'
 
-/** Time between two shuffles, ms: the papers' cycle, far longer than a message takes. */
+/** The interval between shuffles (the papers' cycle), in milliseconds. Far longer than a message takes to spread. */
 export const CYCLE_MS = 100_000
 
-/** A node of HyParView that floods. */
+/** A HyParView node that floods. */
 export interface HyParViewNode {
   readonly stack: Stack
   readonly overlay: HyParView
   readonly gossip: EagerPush
 }
 
-/** A node of Cyclon that gossips. */
+/** A Cyclon node that gossips. */
 export interface CyclonNode {
   readonly stack: Stack
   readonly overlay: Cyclon
   readonly gossip: EagerPush
 }
 
-/** How nodes of one overlay are made: by an index, from what each knew before, if anything. */
+/** Options for creating the nodes of an overlay. `views` holds the initial view of each node, by index. */
 interface NodePlan<O, V> {
   readonly overlay?: Partial<O>
-  /** Whether shuffles go on; if not, all happens before the next one. */
+  /** Whether shuffles run. If false, everything happens within one cycle. */
   readonly hasCycles: boolean
   readonly gossip?: Partial<EagerPushOptions>
   readonly views?: readonly V[]
 }
 
-/** Makes nodes of HyParView: gossip goes to all neighbours over streams, as in the paper over TCP. */
-export function hyParViewMaker(plan: NodePlan<HyParViewOptions, HyParViewViews>): (env: Env) => HyParViewNode {
+/** Returns a factory for HyParView nodes, which flood to all neighbors. The paper does this over TCP. */
+export function hyParViewFactory(plan: NodePlan<HyParViewOptions, HyParViewViews>): (env: Env) => HyParViewNode {
   return (env) => {
     const stack = new Stack(env)
     const views = plan.views?.[env.self]
@@ -52,8 +55,8 @@ export function hyParViewMaker(plan: NodePlan<HyParViewOptions, HyParViewViews>)
   }
 }
 
-/** Makes nodes of Cyclon: gossip goes to some of the view. */
-export function cyclonMaker(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>): (env: Env) => CyclonNode {
+/** Returns a factory for Cyclon nodes, which gossip to a subset of their view. */
+export function cyclonFactory(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>): (env: Env) => CyclonNode {
   return (env) => {
     const stack = new Stack(env)
     const view = plan.views?.[env.self]
@@ -67,10 +70,10 @@ export function cyclonMaker(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>):
 }
 
 const CYCLE = { shuffleIntervalMs: CYCLE_MS }
-/** Messages are remembered while they are under way. */
-const GOSSIP: Partial<EagerPushOptions> = { rememberMs: 1000 }
+/** Message ids only need to be remembered while the message is spreading. */
+const GOSSIP: Partial<EagerPushOptions> = { seenTtlMs: 1000 }
 
-/** What a node of HyParView knows now. */
-export function viewsOf({ neighbours, reserves }: HyParViewViews): HyParViewViews {
-  return { neighbours: [...neighbours], reserves: [...reserves] }
+/** Returns a copy of a HyParView node's views. */
+export function copyViews({ neighbors, passivePeers }: HyParViewViews): HyParViewViews {
+  return { neighbors: [...neighbors], passivePeers: [...passivePeers] }
 }

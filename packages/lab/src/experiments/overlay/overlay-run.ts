@@ -1,59 +1,65 @@
-import { below, shuffle } from '../../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event, LinkEvent } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { DeliveredEvent, Dissemination, PeerSampler } from '../../../../hearsay/src/core/ports.ts'
-import { Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { randomInt, shuffle } from 'hearsay/internal/base'
+import type {
+  ConnectionEvent,
+  DeliveredEvent,
+  Dissemination,
+  Env,
+  Layer,
+  LayerEvent,
+  PeerId,
+  PeerSampler,
+} from 'hearsay/protocols'
+import { Simulation } from 'hearsay/sim'
 import type { Links } from './graph.ts'
 
-/** What runs on one node: an overlay, and above it what brings messages to all. */
+/** The layers of one node: an overlay, and a broadcast protocol on top of it. */
 export interface OverlayNode {
   readonly stack: Layer
   readonly overlay: PeerSampler & { join(contact: PeerId): void }
   readonly gossip: Dissemination
 }
 
-/** What became of one message. */
+/** The spread of one message. */
 export interface Delivery {
-  /** Nodes that it has reached, its sender included. */
+  /** The number of nodes reached, including the sender. */
   reached: number
-  /** Links that it had come over where it came last. */
+  /** The largest hop count of any delivery. */
   lastHop: number
 }
 
-/** One way takes this long, ms: each hop as long as any other, so that hops are what the papers' cycles count. */
+/** The one-way latency in milliseconds. It is constant so that time corresponds to the hops that the papers count. */
 export const HOP_MS = 1
-/** Between two joins, ms: a walk is over by then. */
+/** The interval between joins, in milliseconds. Long enough for a random walk to finish. */
 const JOIN_MS = 25
 
-/** An overlay of the layers that ship, in virtual time: it grows, loses nodes, and carries messages. */
+/** A simulated overlay that runs the production layers, and supports joins, crashes and broadcasts. */
 export class OverlayRun<N extends OverlayNode> {
   readonly sim: Simulation
   readonly nodes: N[] = []
-  readonly #make: (env: Env) => N
+  readonly #create: (env: Env) => N
   readonly #random: () => number
   readonly #deliveries = new Map<number, Delivery>()
   #live: number[] = []
 
-  /** @param make a node; each will run under its index as address */
-  constructor(seed: number, make: (env: Env) => N) {
+  /** @param create - Creates a node. Each node's address is its index. */
+  constructor(seed: number, create: (env: Env) => N) {
     this.sim = new Simulation({ seed, network: { latency: HOP_MS }, trace: 'off' })
-    this.#make = make
+    this.#create = create
     this.#random = () => this.sim.workload.next()
     this.sim.onEvent((_, event) => this.#onEvent(event))
   }
 
-  /** Nodes that have not crashed, by index. */
+  /** The indexes of the nodes that have not crashed. */
   get live(): readonly number[] {
     return this.#live
   }
 
-  /** Of each live node, its neighbours, those that are dead included. */
+  /** The neighbors of each live node, including dead neighbors. */
   get links(): Links {
-    return new Map(this.#live.map((node) => [node, (this.nodes[node] as N).overlay.neighbours]))
+    return new Map(this.#live.map((node) => [node, (this.nodes[node] as N).overlay.neighbors]))
   }
 
-  /** Adds nodes one by one, each joining through a random one of those before. */
+  /** Adds nodes one at a time. Each joins through a random existing node. */
   grow(count: number): void {
     for (let i = 0; i < count; i++) {
       const contact = this.#live.length === 0 ? undefined : this.randomLive()
@@ -63,17 +69,17 @@ export class OverlayRun<N extends OverlayNode> {
     }
   }
 
-  /** Adds one node that joins nobody. */
+  /** Adds one node without joining it to the overlay. */
   add(): void {
     this.#live.push(this.nodes.length)
     this.sim.addNode((env) => {
-      const node = this.#make(env)
+      const node = this.#create(env)
       this.nodes.push(node)
       return node.stack
     })
   }
 
-  /** Crashes so many random live nodes at once. */
+  /** Crashes `count` random live nodes at once. */
   crash(count: number): void {
     const order = [...this.#live]
     shuffle(order, this.#random)
@@ -82,53 +88,54 @@ export class OverlayRun<N extends OverlayNode> {
   }
 
   /**
-   * Lets every node know which of its neighbours' connections have broken: where a node keeps one to each of them, as the
-   * papers' do, a crash ends it.
+   * Notifies every live node that its connections to crashed neighbors have closed. In the papers, nodes keep a
+   * connection open to each neighbor, and a crash closes it.
    */
   breakLinks(): void {
     const isLive = new Set(this.#live)
     for (const node of this.#live) {
-      const dead = (this.nodes[node] as N).overlay.neighbours.filter((peer) => !isLive.has(peer))
-      for (const peer of dead) this.#tell(node, { type: 'link', peer, isOpen: false })
+      const dead = (this.nodes[node] as N).overlay.neighbors.filter((peer) => !isLive.has(peer))
+      for (const peer of dead) this.#notify(node, { type: 'connection', peer, isOpen: false })
     }
   }
 
-  #tell(node: number, event: LinkEvent): void {
+  #notify(node: number, event: ConnectionEvent): void {
     this.sim.nodes[node]?.layer.onEvent(event)
   }
 
   randomLive(): number {
-    return this.#live[below(this.#random, this.#live.length)] as number
+    return this.#live[randomInt(this.#random, this.#live.length)] as number
   }
 
   /**
-   * Lets a node send a message, and `ms` pass.
-   * @param from a random live node, unless it is given
-   * @returns what has become of it by then, and changes as it goes on
+   * Broadcasts a message and advances the simulation by `ms`.
+   *
+   * @param from - The sender. Default: a random live node.
+   * @returns The message's spread so far. The object is updated as the simulation continues.
    */
   broadcast(ms: number, from: number = this.randomLive()): Delivery {
     const delivery: Delivery = { reached: 0, lastHop: 0 }
-    this.#unnamed = delivery
-    const id = (this.nodes[from] as N).gossip.broadcast(PAYLOAD) // it tells itself before we know the number
-    this.#unnamed = undefined
+    this.#starting = delivery
+    const id = (this.nodes[from] as N).gossip.broadcast(PAYLOAD) // delivers locally before it returns the id
+    this.#starting = undefined
     this.#deliveries.set(id, delivery)
     this.sim.run(ms)
-    if (this.#deliveries.size > MAX_UNDER_WAY) this.#deliveries.delete(this.#deliveries.keys().next().value as number)
+    if (this.#deliveries.size > MAX_TRACKED) this.#deliveries.delete(this.#deliveries.keys().next().value as number)
     return delivery
   }
 
-  /** Percent of the live nodes that a message has reached. */
+  /** Returns the percentage of live nodes that a message has reached. */
   reliability({ reached }: Delivery): number {
     return (100 * reached) / this.#live.length
   }
 
-  /** A message whose number is not known yet. */
-  #unnamed: Delivery | undefined
+  /** The message being broadcast, whose id is not known yet. */
+  #starting: Delivery | undefined
 
-  #onEvent(event: Event): void {
+  #onEvent(event: LayerEvent): void {
     if (event.type !== 'delivered') return
     const { id, hops } = event as DeliveredEvent
-    const delivery = this.#deliveries.get(id) ?? this.#unnamed
+    const delivery = this.#deliveries.get(id) ?? this.#starting
     if (delivery === undefined) return
     delivery.reached++
     if (hops > delivery.lastHop) delivery.lastHop = hops
@@ -136,5 +143,5 @@ export class OverlayRun<N extends OverlayNode> {
 }
 
 const PAYLOAD = Uint8Array.of(1)
-/** Older ones have arrived. */
-const MAX_UNDER_WAY = 64
+/** The number of messages to track. Older messages have finished spreading. */
+const MAX_TRACKED = 64

@@ -1,17 +1,15 @@
-import { log10UpperTail } from '../../../../hearsay/src/base/normal-tail.ts'
-import { AkkaPhiAccrual } from '../../../../hearsay/src/protocols/detection/phi/akka-phi-accrual.ts'
-import type { AccrualDetector } from '../../../../hearsay/src/protocols/detection/phi/accrual-detector.ts'
-import { ArrivalWindow } from '../../../../hearsay/src/protocols/detection/phi/arrival-window.ts'
-import { PhiAccrual } from '../../../../hearsay/src/protocols/detection/phi/phi-accrual.ts'
+import { type AccrualDetector, AkkaPhiAccrual, PhiAccrual } from 'hearsay'
+import { log10UpperTail } from 'hearsay/internal/base'
+import { ArrivalWindow } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurements, RunContext } from '../experiment.ts'
 import { near } from './claims.ts'
 import { silenceUntil } from './silence.ts'
 
 const MEAN_MS = 1000
 const DEVIATION_MS = 100
-/** Silence and φ as the unit test has them. */
+/** φ by milliseconds of silence, from Akka's unit test. */
 const LOGISTIC = { 0: 0, 500: 0.1, 1000: 0.3, 1200: 1.6, 1400: 4.7, 1600: 10.8, 1700: 15.3 } as const
-/** Silence and φ by the normal tail itself. */
+/** φ by milliseconds of silence, from the exact normal tail. */
 const EXACT = { 1400: 4.5, 1600: 9.01, 1700: 11.89 } as const
 
 const logisticClaims = Object.entries(LOGISTIC).map(([silence, phi]) =>
@@ -22,21 +20,21 @@ const exactClaims = Object.entries(EXACT).map(([silence, phi]) =>
 )
 const thirdBeat: Claim = {
   id: 'first-at-3000',
-  text: 'φ is above 15 if nothing comes for 3 s after the first heartbeat',
+  text: 'φ exceeds 15 after 3 s of silence following the first heartbeat',
   measure: 'first-at-3000',
   provenance: 'source',
-  band: { least: 15 },
+  band: { min: 15 },
 }
 
-/** The published values of the logistic form, and how far the exact tail is from them. */
+/** Checks the published values of Akka's logistic approximation, and compares them with the exact normal tail. */
 export const phiAkka: Experiment = {
   id: 'phi-akka',
-  title: 'Akka’s approximation gives its published values; the exact tail is far lower where it matters',
+  title: 'Akka’s approximation matches its published values; the exact tail is much lower near the threshold',
   source: 'Akka and Apache Pekko: PhiAccrualFailureDetector.scala, AccrualFailureDetectorSpec.scala, reference.conf',
   parameters: {
     mean: `${MEAN_MS} ms`,
     deviation: `${DEVIATION_MS} ms`,
-    defaults: 'threshold 8, window 1000, least deviation 100 ms, acceptable pause 3 s, heartbeat 1 s',
+    defaults: 'threshold 8, window 1000, minimum deviation 100 ms, acceptable pause 3 s, heartbeat interval 1 s',
   },
   claims: [
     ...logisticClaims,
@@ -45,21 +43,21 @@ export const phiAkka: Experiment = {
     near('first-at-2000', 'φ 2 s after the first heartbeat', 4.5, 0.3, 'source'),
     thirdBeat,
     near('variance', 'variance of 100, 200, 125, 340, 130', 7584, 0.1, 'source'),
-    near('exact-z-of-8', 'the exact tail reaches Φ = 8 at this many deviations', 5.612, 0.005, 'formula'),
-    near('default-conviction', 'with the defaults, silence until conviction', 4522.6, 0.1, 'pilot', 'ms'),
+    near('exact-z-of-8', 'standard deviations at which the exact tail reaches Φ = 8', 5.612, 0.005, 'formula'),
+    near('default-conviction', 'silence until conviction with the defaults', 4522.6, 0.1, 'pilot', 'ms'),
   ],
   run: (context) => Promise.resolve(measure(context)),
 }
 
 function measure(context: RunContext): Measurements {
-  const logistic = regular(new AkkaPhiAccrual({ acceptablePauseMs: 0, windowSize: 100 }))
-  const exact = regular(new PhiAccrual({ minDeviationMs: DEVIATION_MS, windowSize: 100 }))
-  const defaults = regular(new AkkaPhiAccrual())
+  const logistic = withRegularHeartbeats(new AkkaPhiAccrual({ acceptablePauseMs: 0, windowSize: 100 }))
+  const exact = withRegularHeartbeats(new PhiAccrual({ minDeviationMs: DEVIATION_MS, windowSize: 100 }))
+  const defaults = withRegularHeartbeats(new AkkaPhiAccrual())
   context.progress(1)
   return {
     ...phisAt('logistic', logistic, Object.keys(LOGISTIC)),
     ...phisAt('exact', exact, Object.keys(EXACT)),
-    ...first(),
+    ...afterFirstHeartbeat(),
     variance: { value: varianceOf([100, 200, 125, 340, 130]) },
     'exact-z-of-8': { value: silenceUntil((z) => -log10UpperTail(z) >= 8, 100) },
     'default-conviction': {
@@ -72,7 +70,7 @@ function measure(context: RunContext): Measurements {
 const BEATS = 1200
 const LAST = MEAN_MS * (BEATS - 1)
 
-function regular<D extends AccrualDetector>(detector: D): D {
+function withRegularHeartbeats<D extends AccrualDetector>(detector: D): D {
   for (let i = 0; i < BEATS; i++) detector.heartbeat(MEAN_MS * i)
   return detector
 }
@@ -83,7 +81,7 @@ function phisAt(form: string, detector: AccrualDetector, silences: readonly stri
   )
 }
 
-function first(): Measurements {
+function afterFirstHeartbeat(): Measurements {
   const detector = new AkkaPhiAccrual({ acceptablePauseMs: 0 })
   detector.heartbeat(0)
   return Object.fromEntries([1000, 2000, 3000].map((at) => [`first-at-${at}`, { value: detector.phi(at) }]))

@@ -1,5 +1,5 @@
-import { deriveSeed, Rng, unit } from '../../../../hearsay/src/base/rng.ts'
-import { CassandraPhiAccrual } from '../../../../hearsay/src/protocols/detection/phi/cassandra-phi-accrual.ts'
+import { CassandraPhiAccrual } from 'hearsay'
+import { deriveSeed, randomFloat, Rng } from 'hearsay/internal/base'
 import type { Experiment, Measurements, RunContext } from '../experiment.ts'
 import { near } from './claims.ts'
 import { silenceUntil } from './silence.ts'
@@ -8,29 +8,44 @@ const THRESHOLDS = [5, 8, 12] as const
 const ARRIVALS = 2000
 const BAND = 0.01
 
-/** When Cassandra convicts, and what it leaves out of its average. */
+/** Checks when Cassandra's detector convicts, and which intervals it excludes from its mean. */
 export const phiCassandra: Experiment = {
   id: 'phi-cassandra',
-  title: 'Cassandra convicts after 18.4 mean intervals, and learns neither from long gaps nor after its own pauses',
+  title:
+    'Cassandra convicts after 18.4 mean intervals, ignores long gaps, and does not convict right after a local pause',
   source: 'Apache Cassandra: FailureDetector.java, Gossiper.java and ArrivalWindowTest.java',
   parameters: {
     phiConvictThreshold: THRESHOLDS.join(', '),
-    arrivals: `${ARRIVALS}, irregular, of a mean between 200 and 1500 ms`,
+    arrivals: `${ARRIVALS}, irregular, with a mean interval between 200 and 1500 ms`,
     firstInterval: '2000 ms',
-    longestLearnt: '2000 ms',
+    maxRecordedInterval: '2000 ms',
     localPause: '5000 ms',
   },
   claims: [
-    near('convicts-at-5', 'with 5, convicts after 11.51 mean intervals', 11.51, BAND, 'source', 'means'),
-    near('convicts-at-8', 'with 8, the default, convicts after 18.42 mean intervals', 18.42, BAND, 'source', 'means'),
-    near('convicts-at-12', 'with 12, convicts after 27.63 mean intervals', 27.63, BAND, 'source', 'means'),
-    near('ratio-at-666', 'ArrivalWindowTest: one interval after the last arrival φ is 1', 1, BAND, 'source'),
-    near('decimal-at-666', 'its older form: 0.4342', 0.4342, BAND, 'source'),
-    near('decimal-at-3000', 'its older form: 9.566 at 3000', 9.566, BAND, 'source'),
-    near('first-only', 'who was heard once is convicted after 18.42 first intervals', 18.42, BAND, 'formula', '× 2 s'),
-    near('mean-after-gap', 'a gap of 3 s between intervals of 1 s is not learnt', 1000, BAND, 'source', 'ms'),
-    near('convictions-after-pause', 'right after a pause of its own of 6 s it convicts nobody', 0, 0, 'source'),
-    near('convictions-later', '5 s later it does', 1, 0, 'source'),
+    near('convicts-at-5', 'threshold 5 convicts after 11.51 mean intervals', 11.51, BAND, 'source', 'means'),
+    near(
+      'convicts-at-8',
+      'threshold 8, the default, convicts after 18.42 mean intervals',
+      18.42,
+      BAND,
+      'source',
+      'means',
+    ),
+    near('convicts-at-12', 'threshold 12 convicts after 27.63 mean intervals', 27.63, BAND, 'source', 'means'),
+    near('ratio-at-666', 'ArrivalWindowTest: φ is 1 one interval after the last arrival', 1, BAND, 'source'),
+    near('decimal-at-666', 'older ArrivalWindowTest: φ is 0.4342 at 666', 0.4342, BAND, 'source'),
+    near('decimal-at-3000', 'older ArrivalWindowTest: φ is 9.566 at 3000', 9.566, BAND, 'source'),
+    near(
+      'first-only',
+      'a node with a single heartbeat is convicted after 18.42 initial intervals',
+      18.42,
+      BAND,
+      'formula',
+      '× 2 s',
+    ),
+    near('mean-after-gap', 'a 3 s gap among 1 s intervals does not change the mean', 1000, BAND, 'source', 'ms'),
+    near('convictions-after-pause', 'no node is convicted right after a local pause of 6 s', 0, 0, 'source'),
+    near('convictions-later', 'the silent node is convicted 5 s after the pause', 1, 0, 'source'),
   ],
   run: (context) => Promise.resolve(measure(context)),
 }
@@ -42,22 +57,22 @@ function measure(context: RunContext): Measurements {
     { value: meansUntilConviction(threshold, () => rng.next()) },
   ])
   context.progress(1)
-  return { ...Object.fromEntries(convictions), ...unitTest(), ...exceptions() }
+  return { ...Object.fromEntries(convictions), ...unitTest(), ...edgeCases() }
 }
 
-/** Silence until conviction, in means of the intervals that were heard last. */
+/** Returns the silence until conviction, in multiples of the mean of the most recent intervals. */
 function meansUntilConviction(threshold: number, random: () => number): number {
   const detector = new CassandraPhiAccrual({ threshold })
-  const meanMs = 200 + 1300 * unit(random)
+  const meanMs = 200 + 1300 * randomFloat(random)
   const arrivals = [0]
-  for (let i = 0; i < ARRIVALS; i++) arrivals.push((arrivals[i] as number) + meanMs * (0.75 + unit(random) / 2))
+  for (let i = 0; i < ARRIVALS; i++) arrivals.push((arrivals[i] as number) + meanMs * (0.75 + randomFloat(random) / 2))
   for (const arrival of arrivals) detector.heartbeat(arrival)
   const last = arrivals[ARRIVALS] as number
   const mean = (last - (arrivals[ARRIVALS - 1000] as number)) / 1000
   return silenceUntil((silence) => detector.phi(last + silence) > threshold, 3_600_000) / mean
 }
 
-/** The steps of ArrivalWindowTest. */
+/** Replays Cassandra's ArrivalWindowTest. */
 function unitTest(): Measurements {
   const detector = new CassandraPhiAccrual({ windowSize: 4 })
   for (const arrival of [111, 222, 333, 444, 555]) detector.heartbeat(arrival)
@@ -68,7 +83,7 @@ function unitTest(): Measurements {
   }
 }
 
-function exceptions(): Measurements {
+function edgeCases(): Measurements {
   const once = new CassandraPhiAccrual()
   once.heartbeat(0)
   const gap = new CassandraPhiAccrual({ windowSize: 100 })
@@ -80,7 +95,9 @@ function exceptions(): Measurements {
   }
 }
 
-/** A node is heard and judged each second; then this one does not run for 6 s, and the other is gone for good. */
+/**
+ * A peer sends a heartbeat and is checked every second. Then the local node pauses for 6 s, and the peer stays silent.
+ */
 function afterPause(): Measurements {
   const detector = new CassandraPhiAccrual({ windowSize: 10, threshold: 2 })
   for (let now = 0; now <= 60_000; now += 1000) {

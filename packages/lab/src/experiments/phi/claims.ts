@@ -1,6 +1,6 @@
 import type { Claim, Provenance } from '../experiment.ts'
 
-/** A claim that a measurement is a figure, give or take. */
+/** Creates a claim that a measurement equals `published`, within `tolerance`. */
 export function near(
   measure: string,
   text: string,
@@ -9,7 +9,7 @@ export function near(
   provenance: Provenance,
   unit?: string,
 ): Claim {
-  const band = { least: published - tolerance, most: published + tolerance }
+  const band = { min: published - tolerance, max: published + tolerance }
   const claim = { id: measure, text, measure, published, provenance, band }
   return unit === undefined ? claim : { ...claim, unit }
 }

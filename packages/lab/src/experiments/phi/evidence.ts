@@ -1,86 +1,90 @@
-import { below, deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import type { AccrualOptions } from '../../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { firstTold } from '../cluster/first-told.ts'
+import type { AccrualOptions } from 'hearsay'
+import { deriveSeed, randomInt } from 'hearsay/internal/base'
+import { firstEventTimes } from '../cluster/first-event-times.ts'
 import { SwimCluster } from '../cluster/swim-cluster.ts'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, meanOf, quantile } from '../measure.ts'
+import { yieldToEventLoop, meanOf, quantile } from '../measure.ts'
 
 const MEMBERS = 32
 const CRASHES = 180
-/** So many in each cluster, one after the other: most of it is there until the end. */
-const CRASHES_EACH = 6
+/** Crashes per cluster, one at a time. Few enough that most of the cluster survives. */
+const CRASHES_PER_CLUSTER = 6
 const LOSSES = [0, 0.05, 0.1] as const
 const QUIET_MS = 300_000
 const MIN_QUIET_MS = 5000
 
 /**
- * Who suspects: probes alone, or heartbeats beside them. In order: the defaults; two and a half times as
- * many heartbeats; and the defaults with as little patience as bears one loss.
+ * The heartbeat settings to compare: no heartbeats; the defaults; 2.5 times as many heartbeats; and the default rate
+ * with the shortest pause that tolerates one lost heartbeat.
  */
 const VARIANTS = {
   probes: undefined,
   defaults: {},
-  often: { intervalMs: 200, acceptablePauseMs: 600, minDeviationMs: 50 },
-  keen: { acceptablePauseMs: 500, minDeviationMs: 50 },
+  frequent: { intervalMs: 200, acceptablePauseMs: 600, minDeviationMs: 50 },
+  aggressive: { acceptablePauseMs: 500, minDeviationMs: 50 },
 } as const satisfies Readonly<Record<string, Partial<AccrualOptions> | undefined>>
 
-/** What heartbeats add to SWIM's probes when a host dies, and what they cost when datagrams are lost. */
+/**
+ * Measures how much sooner heartbeats detect a dead host than SWIM's probes alone, and their false suspicions under
+ * loss.
+ */
 export const phiEvidence: Experiment = {
   id: 'phi-evidence',
-  title: 'Heartbeats beside probes: when a dead host is suspected, and what loss makes of it',
-  source: 'ours: src/detection/phi/evidence beside src/membership/swim',
+  title: 'Heartbeats alongside probes: time to suspect a dead host, and the effect of packet loss',
+  source:
+    'hearsay’s own: packages/hearsay/src/protocols/detection/phi/evidence with packages/hearsay/src/protocols/membership/swim',
   parameters: {
     members: MEMBERS,
     crashes: CRASHES,
     'loss, %': LOSSES.map((loss) => loss * 100).join(', '),
-    'quiet virtual seconds at each loss': QUIET_MS / 1000,
+    'virtual seconds without crashes, per loss rate': QUIET_MS / 1000,
   },
   claims: [
     {
       id: 'suspected-sooner',
-      text: 'With heartbeats at their defaults a dead host is suspected sooner than by probes alone',
-      measure: 'defaults: first suspicion, share of that by probes',
+      text: 'With default heartbeats, a dead host is suspected sooner than with probes alone',
+      measure: 'defaults: first suspicion, relative to probes',
       provenance: 'pilot',
-      band: { most: 1 },
+      band: { max: 1 },
     },
     {
       id: 'no-late-ones',
-      text: 'The slowest of a hundred even more so',
-      measure: 'defaults: first suspicion, of 99 %, share of that by probes',
+      text: 'The improvement is larger at the 99th percentile',
+      measure: 'defaults: first suspicion, p99, relative to probes',
       provenance: 'pilot',
-      band: { most: 0.8 },
+      band: { max: 0.8 },
     },
     {
-      id: 'nobody-without-loss',
-      text: 'Where nothing is lost heartbeats accuse nobody',
-      measure: 'defaults: false suspicions per member and hour, loss 0 %',
+      id: 'no-false-suspicion-without-loss',
+      text: 'Without packet loss, heartbeats cause no false suspicions',
+      measure: 'defaults: false suspicions per member per hour, loss 0 %',
       unit: 'suspicions',
       provenance: 'pilot',
-      band: { most: 0 },
+      band: { max: 0 },
     },
     {
       id: 'loss-is-borne',
-      text: 'With 5 % loss they hardly ever do',
-      measure: 'defaults: false suspicions per member and hour, loss 5 %',
+      text: 'With 5 % loss, heartbeats cause almost no false suspicions',
+      measure: 'defaults: false suspicions per member per hour, loss 5 %',
       unit: 'suspicions',
       provenance: 'pilot',
-      band: { most: 1.5 },
+      band: { max: 1.5 },
     },
     {
-      id: 'nobody-dies',
-      text: 'Whatever is lost, whoever is suspected wrongly refutes it',
+      id: 'no-false-death',
+      text: 'At every loss rate, each falsely suspected member refutes the suspicion in time',
       measure: 'false deaths with heartbeats',
       unit: 'deaths',
       provenance: 'pilot',
-      band: { most: 0 },
+      band: { max: 0 },
     },
     {
       id: 'keenness-costs',
-      text: 'With as little patience as bears one loss, 10 % loss brings many false suspicions',
-      measure: 'keen: false suspicions per member and hour, loss 10 %',
+      text: 'With the shortest pause that tolerates one lost heartbeat, 10 % loss causes many false suspicions',
+      measure: 'aggressive: false suspicions per member per hour, loss 10 %',
       unit: 'suspicions',
       provenance: 'pilot',
-      band: { least: 5 },
+      band: { min: 5 },
     },
   ],
   run: measure,
@@ -90,21 +94,26 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<M
   const all: Record<string, Measurement> = {}
   const variants = Object.entries(VARIANTS)
   for (const [i, [variant, accrual]] of variants.entries()) {
-    const clusters: Death[][] = []
-    for (let left = Math.max(2, Math.round(CRASHES * scale)); left > 0; left -= CRASHES_EACH) {
-      clusters.push(deathsOf(deriveSeed(seed, left), accrual, Math.min(CRASHES_EACH, left)))
-      await breathe(signal)
+    const clusters: DetectionTimes[][] = []
+    for (let left = Math.max(2, Math.round(CRASHES * scale)); left > 0; left -= CRASHES_PER_CLUSTER) {
+      clusters.push(measureCrashes(deriveSeed(seed, left), accrual, Math.min(CRASHES_PER_CLUSTER, left)))
+      await yieldToEventLoop(signal)
     }
     const suspected = clusters.flat().map(({ suspectedMs }) => suspectedMs)
     all[`${variant}: first suspicion, ms`] = meanOfClusters(clusters, ({ suspectedMs }) => suspectedMs)
-    all[`${variant}: first suspicion, ms, of 99 %`] = { value: quantile(suspected, 0.99), n: suspected.length }
+    all[`${variant}: first suspicion, ms, p99`] = { value: quantile(suspected, 0.99), n: suspected.length }
     all[`${variant}: verdict, ms`] = meanOfClusters(clusters, ({ deadMs }) => deadMs)
     for (const loss of LOSSES) {
-      const { suspicions, deaths, datagrams } = livesOf(seed, accrual, loss, Math.max(MIN_QUIET_MS, QUIET_MS * scale))
-      all[`${variant}: false suspicions per member and hour, loss ${loss * 100} %`] = { value: suspicions }
+      const { suspicions, deaths, datagrams } = measureWithoutCrashes(
+        seed,
+        accrual,
+        loss,
+        Math.max(MIN_QUIET_MS, QUIET_MS * scale),
+      )
+      all[`${variant}: false suspicions per member per hour, loss ${loss * 100} %`] = { value: suspicions }
       all[`${variant}: false deaths, loss ${loss * 100} %`] = { value: deaths }
-      if (loss === 0) all[`${variant}: datagrams per member and s`] = { value: datagrams }
-      await breathe(signal)
+      if (loss === 0) all[`${variant}: datagrams per member per second`] = { value: datagrams }
+      await yieldToEventLoop(signal)
     }
     progress((i + 1) / variants.length)
   }
@@ -113,8 +122,11 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<M
   return { ...all, ...shares(all), 'false deaths with heartbeats': { value: sum } }
 }
 
-/** Deaths in one cluster are not independent: its members keep their phases. */
-function meanOfClusters(clusters: readonly (readonly Death[])[], timeOf: (death: Death) => number): Measurement {
+/** Averages per cluster first. Crashes within a cluster are not independent, because its members keep their phases. */
+function meanOfClusters(
+  clusters: readonly (readonly DetectionTimes[])[],
+  timeOf: (detection: DetectionTimes) => number,
+): Measurement {
   return meanOf(clusters.map((deaths) => meanOf(deaths.map(timeOf)).value))
 }
 
@@ -124,26 +136,26 @@ function shares(all: Measurements): Measurements {
     return { value: defaults.value / probes.value }
   }
   return {
-    'defaults: first suspicion, share of that by probes': share('first suspicion, ms'),
-    'defaults: first suspicion, of 99 %, share of that by probes': share('first suspicion, ms, of 99 %'),
+    'defaults: first suspicion, relative to probes': share('first suspicion, ms'),
+    'defaults: first suspicion, p99, relative to probes': share('first suspicion, ms, p99'),
   }
 }
 
-/** What became of one. */
-interface Death {
+/** The time from a crash to its first suspicion and to its first dead declaration. */
+interface DetectionTimes {
   readonly suspectedMs: number
   readonly deadMs: number
 }
 
-/** From each death of a host, process and network with it, to the first suspicion and to the first verdict. */
-function deathsOf(seed: number, accrual: Partial<AccrualOptions> | undefined, count: number): Death[] {
+/** Fails `count` hosts (process and network) one at a time, and times the detection of each. */
+function measureCrashes(seed: number, accrual: Partial<AccrualOptions> | undefined, count: number): DetectionTimes[] {
   const cluster = new SwimCluster({ seed, size: MEMBERS, ...(accrual && { accrual }) })
   const { sim } = cluster
-  const suspectedAt = firstTold(cluster, 'member-suspected')
-  const deadAt = firstTold(cluster, 'member-gone')
+  const suspectedAt = firstEventTimes(cluster, 'member-suspected')
+  const deadAt = firstEventTimes(cluster, 'member-gone')
   sim.run(SETTLE_MS)
   return Array.from({ length: count }, (_, victim) => {
-    sim.run(below(() => sim.faults.next(), PHASE_MS)) // at any phase of probes and heartbeats
+    sim.run(randomInt(() => sim.faults.next(), PHASE_MS)) // randomizes the phase relative to probes and heartbeats
     const diedAt = sim.now
     const others = Array.from({ length: MEMBERS }, (__, node) => node).filter((node) => node !== victim)
     sim.network.partition([victim], others)
@@ -159,10 +171,10 @@ const PHASE_MS = 4000
 const LIMIT_MS = 120_000
 
 /**
- * A life without deaths, where every suspicion is false: suspicions per member and hour, each counted once whoever hears
- * of it, verdicts, and datagrams per member and second.
+ * Runs a cluster without crashes, so that every suspicion is false. Returns distinct suspicions per member per hour,
+ * the number of dead declarations, and datagrams per member per second.
  */
-function livesOf(
+function measureWithoutCrashes(
   seed: number,
   accrual: Partial<AccrualOptions> | undefined,
   loss: number,

@@ -6,7 +6,7 @@ import { phiEvidence } from './evidence.ts'
 import { phiWanTrace } from './wan-trace.ts'
 import { phiWrongTail } from './wrong-tail.ts'
 
-/** What accrual failure detectors promise. */
+/** The accrual failure detector experiments. */
 export const phiExperiments: readonly Experiment[] = [
   phiDefinition,
   phiWanTrace,

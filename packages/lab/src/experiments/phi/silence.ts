@@ -1,4 +1,7 @@
-/** The least silence up to `maxMs` at which `isOver` holds, within a nanosecond; NaN if it never does. */
+/**
+ * Returns the shortest silence up to `maxMs` for which `isOver` is true, to within a nanosecond, or NaN if there is
+ * none.
+ */
 export function silenceUntil(isOver: (silenceMs: number) => boolean, maxMs: number): number {
   if (!isOver(maxMs)) return Number.NaN
   let [below, above] = [0, maxMs]

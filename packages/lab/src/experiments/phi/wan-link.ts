@@ -1,24 +1,23 @@
-import { ln } from '../../../../hearsay/src/base/logarithm.ts'
-import { normal } from '../../../../hearsay/src/base/normal.ts'
-import { unit } from '../../../../hearsay/src/base/rng.ts'
+import { ln, normal, randomFloat } from 'hearsay/internal/base'
 
-/** The moments of a link over which heartbeats go. */
+/** The statistical parameters of a link that carries heartbeats. */
 export interface WanMoments {
   readonly sentMeanMs: number
   readonly sentDeviationMs: number
   readonly delayMeanMs: number
   readonly delayDeviationMs: number
-  /** Chance that a burst of losses begins at a heartbeat. */
-  readonly burstChance: number
-  /** Chance that a burst is a long one, and the mean lengths of both kinds, in heartbeats. */
+  /** The probability that a loss burst starts at a given heartbeat. */
+  readonly burstProbability: number
+  /** The probability that a burst is long. `shortBurst` and `longBurst` are the mean lengths, in heartbeats. */
   readonly longShare: number
   readonly shortBurst: number
   readonly longBurst: number
 }
 
 /**
- * Heartbeats over a link: sending times with jitter, normal delays, and losses in bursts, by a Gilbert model with two
- * bad states, since one geometric length cannot have the mean and the spread of the measured one.
+ * Simulates heartbeats over a link, with jittered send times, normally distributed delays and bursty loss. Loss follows
+ * a Gilbert model with two bad states, because a single geometric distribution cannot match both the mean and the
+ * variance of the measured burst lengths.
  */
 export class WanLink {
   sent = 0
@@ -36,7 +35,7 @@ export class WanLink {
     this.#random = random
   }
 
-  /** When the next heartbeat arrives that is neither lost nor overtaken. */
+  /** Returns the arrival time of the next heartbeat that is neither lost nor overtaken. */
   next(): number {
     for (;;) {
       const at = this.#send()
@@ -46,12 +45,12 @@ export class WanLink {
     }
   }
 
-  /** @returns when it arrives; undefined if it is lost */
+  /** Sends a heartbeat and returns its arrival time, or undefined if it is lost. */
   #send(): number | undefined {
     const { sentMeanMs, sentDeviationMs, delayMeanMs, delayDeviationMs } = this.#moments
     this.#sentAt += sentMeanMs + sentDeviationMs * normal(this.#random)
     this.sent++
-    if (this.#lossesLeft === 0 && unit(this.#random) < this.#moments.burstChance) this.#beginBurst()
+    if (this.#lossesLeft === 0 && randomFloat(this.#random) < this.#moments.burstProbability) this.#beginBurst()
     if (this.#lossesLeft === 0) return this.#sentAt + Math.max(0, delayMeanMs + delayDeviationMs * normal(this.#random))
     this.#lossesLeft--
     this.lost++
@@ -60,14 +59,14 @@ export class WanLink {
 
   #beginBurst(): void {
     const { longShare, longBurst, shortBurst } = this.#moments
-    const mean = unit(this.#random) < longShare ? longBurst : shortBurst
+    const mean = randomFloat(this.#random) < longShare ? longBurst : shortBurst
     this.#lossesLeft = this.#geometric(mean)
     this.bursts++
     this.longest = Math.max(this.longest, this.#lossesLeft)
   }
 
-  /** 1, 2, 3… with the given mean. */
+  /** Samples a geometric distribution on 1, 2, 3, … with the given mean. */
   #geometric(mean: number): number {
-    return 1 + Math.floor(ln(1 - unit(this.#random)) / ln(1 - 1 / mean))
+    return 1 + Math.floor(ln(1 - randomFloat(this.#random)) / ln(1 - 1 / mean))
   }
 }

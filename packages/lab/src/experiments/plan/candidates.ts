@@ -1,29 +1,34 @@
-import { pushPullIntervalMs, retransmitLimit, suspicionTimeoutMs } from '../../../../hearsay/src/protocols/membership/swim/formulas.ts'
-import { PROFILES, swimOptions, type SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { type Conditions, LATENCIES_PER_PROBE, LONGEST_PROBE_INTERVAL_MS, type Targets } from './conditions.ts'
+import { PROFILES, type SwimOptions } from 'hearsay'
+import { pushPullIntervalMs, retransmitLimit, suspicionTimeoutMs, swimOptions } from 'hearsay/protocols'
+import { type Conditions, LATENCIES_PER_PROBE, MAX_PROBE_INTERVAL_MS, type Targets } from './conditions.ts'
 
-/** Settings that may be recommended, over the lan profile. */
+/** Candidate settings, as overrides of the LAN profile. */
 export type Settings = Partial<SwimOptions>
 
-/** What formulas expect of settings: good enough to choose what is worth simulating, no more. */
-export interface Expectation {
+/**
+ * An analytical estimate of the performance of some settings. It is only accurate enough to choose what to simulate.
+ */
+export interface Estimate {
   readonly detectMs: number
   readonly bytesPerSecond: number
   readonly eventMs: number
 }
 
-const PROBE_INTERVALS_MS = [200, 300, 500, 1000, 2000, LONGEST_PROBE_INTERVAL_MS]
+const PROBE_INTERVALS_MS = [200, 300, 500, 1000, 2000, MAX_PROBE_INTERVAL_MS]
 const SUSPICION_MULTS = [2, 3, 4, 5, 6]
 const GOSSIP_INTERVALS_MS = [50, 100, 200, 500]
-/** Bytes of a probe's two datagrams, those of IP and UDP included. */
+/** The size of a probe's two datagrams, including IP and UDP headers. */
 const PROBE_BYTES = 160
-/** Bytes of one member in a full exchange, and of one piece of news in a packet. */
+/** The size of one member in a push/pull exchange, and of one gossiped update. */
 const MEMBER_BYTES = 100
-const NEWS_BYTES = 70
-/** What one member's going and another one's coming make known: suspicion or intent, end, beginning and its intent. */
-const NEWS_PER_CHANGE = 4
+const UPDATE_BYTES = 70
+/**
+ * Updates per replaced member: the suspicion or leave intent, the death, the new member's alive message and its join
+ * intent.
+ */
+const UPDATES_PER_CHANGE = 4
 
-/** Every combination that is considered, memberlist's own first. */
+/** Returns all candidate settings, ordered by their distance from memberlist's defaults. */
 export function candidates({ latencyMs }: Conditions): Settings[] {
   const found = PROBE_INTERVALS_MS.flatMap((probeIntervalMs) =>
     SUSPICION_MULTS.flatMap((suspicionMult) =>
@@ -35,11 +40,13 @@ export function candidates({ latencyMs }: Conditions): Settings[] {
   )
   return found
     .filter(({ probeTimeoutMs }) => probeTimeoutMs >= LATENCIES_PER_PROBE * latencyMs)
-    .toSorted((a, b) => strangeness(a) - strangeness(b))
+    .toSorted((a, b) => distanceFromDefaults(a) - distanceFromDefaults(b))
 }
 
-/** How far settings are from the lan profile: of two that do, the better known one is recommended. */
-function strangeness(settings: Settings): number {
+/**
+ * Measures how far settings are from the LAN profile. If several settings meet the targets, the closest is recommended.
+ */
+function distanceFromDefaults(settings: Settings): number {
   const keys = ['probeIntervalMs', 'suspicionMult', 'gossipIntervalMs'] as const
   return keys.reduce(
     (sum, key) => sum + Math.abs(Math.log2((settings[key] ?? PROFILES.lan[key]) / PROFILES.lan[key])),
@@ -47,8 +54,8 @@ function strangeness(settings: Settings): number {
   )
 }
 
-/** What to expect, by the formulas of SWIM and of gossip. */
-export function expect(settings: Settings, conditions: Conditions): Expectation {
+/** Estimates the performance of settings from the formulas for SWIM and gossip. */
+export function estimate(settings: Settings, conditions: Conditions): Estimate {
   const { nodes } = conditions
   const options = swimOptions('lan', settings)
   const { probeIntervalMs, suspicionMult, gossipIntervalMs, gossipNodes } = options
@@ -62,32 +69,32 @@ export function expect(settings: Settings, conditions: Conditions): Expectation 
   }
 }
 
-/** Probes, full exchanges in which both sides tell all they know, and news of churn. */
+/** Sums the traffic of probes, push/pull exchanges (in which both sides send their full state) and churn updates. */
 function bytesPerSecond(options: SwimOptions, { nodes, churnPerHour }: Conditions): number {
   const { probeIntervalMs, retransmitMult, pushPullIntervalMs: interval } = options
   const exchangeMs = interval > 0 ? pushPullIntervalMs(interval, nodes) : Number.POSITIVE_INFINITY
-  const newsPerSecond = (NEWS_PER_CHANGE * churnPerHour) / 3600
+  const updatesPerSecond = (UPDATES_PER_CHANGE * churnPerHour) / 3600
   return (
     (1000 * PROBE_BYTES) / probeIntervalMs +
     (2000 * MEMBER_BYTES * nodes) / exchangeMs +
-    newsPerSecond * retransmitLimit(retransmitMult, nodes) * NEWS_BYTES
+    updatesPerSecond * retransmitLimit(retransmitMult, nodes) * UPDATE_BYTES
   )
 }
 
-/** A simulation may come out better than a formula by so much. */
-const HOPE = 1.5
+/** The factor by which a simulation may beat the estimate. */
+const ESTIMATE_MARGIN = 1.5
 
-/** Whether settings are worth simulating. */
-export function isHopeful(expected: Expectation, targets: Targets): boolean {
-  return isWithin(expected, targets, HOPE)
+/** Returns whether the estimate is close enough to the targets to be worth simulating. */
+export function isPlausible(expected: Estimate, targets: Targets): boolean {
+  return isWithin(expected, targets, ESTIMATE_MARGIN)
 }
 
-/** Whether settings should meet the targets. */
-export function isExpected(expected: Expectation, targets: Targets): boolean {
+/** Returns whether the estimate meets the targets. */
+export function meetsTargets(expected: Estimate, targets: Targets): boolean {
   return isWithin(expected, targets, 1)
 }
 
-function isWithin(expected: Expectation, targets: Targets, times: number): boolean {
+function isWithin(expected: Estimate, targets: Targets, times: number): boolean {
   const within = (value: number, target: number | undefined): boolean => target === undefined || value <= times * target
   return (
     within(expected.detectMs, targets.detectP99Ms) &&

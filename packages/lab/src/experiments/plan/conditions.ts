@@ -1,67 +1,70 @@
 import { ExperimentOptionError } from '../option-error.ts'
 
-/** The longest probe interval that a plan considers, ms: that of memberlist's WAN profile. */
-export const LONGEST_PROBE_INTERVAL_MS = 5000
+/** The longest probe interval that the planner considers, in milliseconds: that of memberlist's WAN profile. */
+export const MAX_PROBE_INTERVAL_MS = 5000
 
-/** How many latencies a probe must be allowed to take: its two ways, each up to one and a half of it, and some room. */
+/**
+ * The minimum probe timeout as a multiple of the latency: two one-way trips of up to 1.5 times the latency, plus a
+ * margin.
+ */
 export const LATENCIES_PER_PROBE = 4
 
-/** Every member holds a table of all: beyond this a simulation of all of them does not fit a machine. */
+/** Every member holds a full member table, so larger simulations do not fit in memory. */
 export const MAX_NODES = 2000
 
-/** The cluster and the network that a plan is for. */
+/** The cluster and network to plan for. */
 export interface Conditions {
   readonly nodes: number
-  /** Share of datagrams that are lost. */
+  /** The fraction of datagrams that are lost. */
   readonly loss: number
-  /** One way, ms: uniform from half to one and a half of it. */
+  /** The mean one-way latency in milliseconds. Latencies are uniform between 0.5 and 1.5 times this value. */
   readonly latencyMs: number
   /**
-   * Members that go each hour, as a Poisson process: every second one leaves, the others die with their host. For each
-   * that goes another one joins. A cluster of two has none: nobody would be left to see who dies.
+   * Departures per hour, as a Poisson process that alternates between graceful leaves and host failures. A new member
+   * replaces each one. Requires at least three nodes, so that a member remains to detect the failure.
    */
   readonly churnPerHour: number
 }
 
-/** What must come out; a target that is left out may come out as it likes. */
+/** Upper limits on performance metrics. An omitted metric is unconstrained. */
 export interface Targets {
-  /** Death of a host → every survivor knows: the 99th percentile, ms. */
+  /** The 99th percentile of the time from a host failure until every survivor detects it, in milliseconds. */
   readonly detectP99Ms?: number
-  /** Live members declared dead by somebody, per member and day. */
+  /** Live members declared dead by any node, per member per day. */
   readonly falseDeathsPerDay?: number
-  /** Sent by each member at rest, bytes a second, headers of IP and UDP included. Churn is part of rest. */
+  /** Bytes sent per member per second when idle, including IP and UDP headers and the traffic caused by churn. */
   readonly bytesPerSecond?: number
-  /** User event → every member has it: the 99th percentile, ms. */
+  /** The 99th percentile of the time until a user event reaches every member, in milliseconds. */
   readonly eventP99Ms?: number
 }
 
-/** @throws ExperimentOptionError naming the field and what it may be */
+/** Validates the conditions. @throws ExperimentOptionError naming the field and its allowed range */
 export function checkConditions(conditions: Conditions): Conditions {
   inRange('nodes', conditions.nodes, 2, MAX_NODES)
   inRange('loss', conditions.loss, 0, 0.5)
   inRange('latency', conditions.latencyMs, 0, MAX_LATENCY_MS)
   inRange('churn', conditions.churnPerHour, 0, MAX_CHURN * conditions.nodes)
-  if (conditions.churnPerHour > 0) inRange('nodes, with churn,', conditions.nodes, MIN_CHURNED, MAX_NODES)
+  if (conditions.churnPerHour > 0) inRange('nodes, with churn,', conditions.nodes, MIN_NODES_WITH_CHURN, MAX_NODES)
   return conditions
 }
 
-/** @throws ExperimentOptionError if there is none, or one that cannot be */
+/** Validates the targets. @throws ExperimentOptionError if there is no target, or one is out of range */
 export function checkTargets(targets: Targets): Targets {
-  const given = Object.entries(targets).filter((entry): entry is [string, number] => entry[1] !== undefined)
-  if (given.length === 0) throw new ExperimentOptionError('a plan needs at least one target')
-  for (const [name, value] of given) inRange(name, value, 0, Number.MAX_SAFE_INTEGER)
+  const specified = Object.entries(targets).filter((entry): entry is [string, number] => entry[1] !== undefined)
+  if (specified.length === 0) throw new ExperimentOptionError('a plan needs at least one target')
+  for (const [name, value] of specified) inRange(name, value, 0, Number.MAX_SAFE_INTEGER)
   return targets
 }
 
-/** Times an hour that each member goes: one that stays for less than two minutes is hardly ever a member. */
+/** The maximum departures per member per hour. Below a lifetime of two minutes, a node is hardly ever a member. */
 const MAX_CHURN = 30
-/** Churn spares the last two. */
-const MIN_CHURNED = 3
+/** Churn never removes the last two members. */
+const MIN_NODES_WITH_CHURN = 3
 
-/** Beyond this no probe that is considered could be answered in time. */
-const MAX_LATENCY_MS = LONGEST_PROBE_INTERVAL_MS / LATENCIES_PER_PROBE
+/** Above this latency, no candidate's probes could be acknowledged in time. */
+const MAX_LATENCY_MS = MAX_PROBE_INTERVAL_MS / LATENCIES_PER_PROBE
 
-function inRange(name: string, value: number, least: number, most: number): void {
-  if (value >= least && value <= most) return
-  throw new ExperimentOptionError(`${name} is ${value}, but must be from ${least} to ${most}`)
+function inRange(name: string, value: number, min: number, max: number): void {
+  if (value >= min && value <= max) return
+  throw new ExperimentOptionError(`${name} is ${value}, but must be from ${min} to ${max}`)
 }

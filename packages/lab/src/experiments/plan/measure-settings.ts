@@ -1,84 +1,84 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Measurement } from '../experiment.ts'
 import { meanOf } from '../measure.ts'
 import type { Conditions } from './conditions.ts'
-import type { Happenings, LifeFigures, LifeOrder } from './life.ts'
-import type { LiveThrough } from './life-threads.ts'
-import type { NodeSettings } from './living-cluster.ts'
+import type { TrialWorkload, TrialResult, TrialSpec } from './trial.ts'
+import type { TrialRunner } from './trial-pool.ts'
+import type { NodeSettings } from './dynamic-cluster.ts'
 import { quantileOf, rateOf } from './order-statistics.ts'
 
-/** What settings do, with what chance leaves open. */
+/** The measured performance of some settings, with confidence intervals. */
 export interface Performance {
   readonly detectP50Ms: Measurement
   readonly detectP99Ms: Measurement
-  /** Of processes that die on living hosts, whose refusals are evidence. */
+  /** The detection time for a process crash, where the host's refused connections serve as evidence. */
   readonly killP50Ms: Measurement
   readonly killP99Ms: Measurement
   readonly falseDeathsPerDay: Measurement
   readonly bytesPerSecond: Measurement
   readonly eventP50Ms: Measurement
   readonly eventP99Ms: Measurement
-  /** Every single value, so that what another cluster will do can be predicted from them. */
+  /** The raw samples, for computing prediction intervals. */
   readonly samples: Samples
 }
 
-/** What was measured, value by value. */
+/** The raw samples of all trials. */
 export interface Samples {
   readonly detectMs: readonly number[]
   readonly killMs: readonly number[]
   readonly eventMs: readonly number[]
-  /** One value for each cluster. */
+  /** One value per trial. */
   readonly bytesPerSecond: readonly number[]
 }
 
 /** How much to simulate. */
-export interface Effort extends Happenings {
-  /** Clusters, each from a seed of its own. */
+export interface Effort extends TrialWorkload {
+  /** The number of trials, each with its own seed. */
   readonly runs: number
   readonly seed: number
-  /** Told what share is done, from 0 to 1. */
+  /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
 }
 
 /**
- * Runs clusters of the code that ships, under these settings and conditions. The result depends on the seed alone, not
- * on who lives through them, nor on the order in which they end.
- * @throws what `live` rejects with
+ * Runs trials with the given settings and conditions, and aggregates their measurements. The result depends only on the
+ * seed, not on which threads run the trials or the order in which they finish.
  */
 export async function measureSettings(
   settings: NodeSettings,
   conditions: Conditions,
   effort: Effort,
-  live: LiveThrough,
+  runner: TrialRunner,
 ): Promise<Performance> {
   const { deaths, kills, events, runs, seed, progress } = effort
   const done = new Array<number>(runs).fill(0)
-  const lives = done.map((_, i) => {
-    const order: LifeOrder = { settings, conditions, happenings: { deaths, kills, events }, seed: deriveSeed(seed, i) }
-    return live(order, (share) => {
-      done[i] = share
-      progress(done.reduce((sum, one) => sum + one, 0) / runs)
+  const trials = done.map((_, i) => {
+    const spec: TrialSpec = { settings, conditions, workload: { deaths, kills, events }, seed: deriveSeed(seed, i) }
+    return runner(spec, (fraction) => {
+      done[i] = fraction
+      progress(done.reduce((sum, item) => sum + item, 0) / runs)
     })
   })
-  return performanceOf(await Promise.all(lives))
+  return performanceOf(await Promise.all(trials))
 }
 
-function performanceOf(lives: readonly LifeFigures[]): Performance {
+function performanceOf(trials: readonly TrialResult[]): Performance {
   const samples: Samples = {
-    detectMs: lives.flatMap((life) => life.detectMs),
-    killMs: lives.flatMap((life) => life.killMs),
-    eventMs: lives.flatMap((life) => life.eventMs),
-    bytesPerSecond: lives.map((life) => life.bytesPerSecond),
+    detectMs: trials.flatMap((trial) => trial.detectMs),
+    killMs: trials.flatMap((trial) => trial.killMs),
+    eventMs: trials.flatMap((trial) => trial.eventMs),
+    bytesPerSecond: trials.map((trial) => trial.bytesPerSecond),
   }
-  const total = (of: (life: LifeFigures) => number): number => lives.reduce((sum, life) => sum + of(life), 0)
+  const total = (select: (trial: TrialResult) => number): number =>
+    trials.reduce((sum, trial) => sum + select(trial), 0)
   return {
     detectP50Ms: quantileOf(samples.detectMs, 0.5),
     detectP99Ms: quantileOf(samples.detectMs, 0.99),
     killP50Ms: quantileOf(samples.killMs, 0.5),
     killP99Ms: quantileOf(samples.killMs, 0.99),
     falseDeathsPerDay: rateOf(
-      total((life) => life.falseDeaths),
-      total((life) => life.memberDays),
+      total((trial) => trial.falseDeaths),
+      total((trial) => trial.memberDays),
     ),
     bytesPerSecond: meanOf(samples.bytesPerSecond),
     eventP50Ms: quantileOf(samples.eventMs, 0.5),

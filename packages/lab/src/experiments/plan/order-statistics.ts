@@ -1,29 +1,30 @@
-import { Z95 } from '../../../../hearsay/src/base/wilson.ts'
+import { Z95 } from 'hearsay/internal/base'
 import type { Measurement } from '../experiment.ts'
+import { quantile } from '../measure.ts'
 
 /**
- * A quantile and its distribution-free 95 % interval from order statistics: with n values, the number of them below the
+ * Returns a quantile with a distribution-free 95 % interval from order statistics. The number of samples below the
  * true quantile is binomial, here in the normal approximation (David and Nagaraja, Order Statistics, 2003, 7.1). Where
- * the values are too few to bound it on one side, that end is infinite: no 99th percentile is bounded above by the
- * greatest of a dozen values.
+ * there are too few samples to bound one side, that end is infinite: a dozen samples, for example, give no upper bound
+ * on the 99th percentile.
  */
-export function quantileOf(values: readonly number[], share: number): Measurement {
+export function quantileOf(values: readonly number[], fraction: number): Measurement {
   const n = values.length
   if (n === 0) return { value: Number.NaN, n }
   const sorted = values.toSorted((a, b) => a - b)
-  const half = Z95 * Math.sqrt(n * share * (1 - share))
+  const half = Z95 * Math.sqrt(n * fraction * (1 - fraction))
   const at = (rank: number): number | undefined => sorted[rank - 1]
   return {
-    value: at(Math.max(1, Math.ceil(n * share))) as number,
-    low: at(Math.floor(n * share - half)) ?? Number.NEGATIVE_INFINITY,
-    high: at(Math.ceil(n * share + half) + 1) ?? Number.POSITIVE_INFINITY,
+    value: quantile(sorted, fraction),
+    low: at(Math.floor(n * fraction - half)) ?? Number.NEGATIVE_INFINITY,
+    high: at(Math.ceil(n * fraction + half) + 1) ?? Number.POSITIVE_INFINITY,
     n,
   }
 }
 
 /**
- * Events per unit of time, with an interval for a Poisson count (Garwood's limits in Byar's approximation; 0 events
- * leave 3.7 open).
+ * Returns events per unit of time, with a 95 % interval for a Poisson count (Garwood's limits in Byar's approximation).
+ * A count of 0 has an upper limit of 3.7.
  */
 export function rateOf(count: number, time: number): Measurement {
   const above = count + 1

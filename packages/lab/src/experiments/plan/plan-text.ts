@@ -2,37 +2,37 @@ import type { Measurement } from '../experiment.ts'
 import type { Settings } from './candidates.ts'
 import type { Conditions, Targets } from './conditions.ts'
 import type { Performance } from './measure-settings.ts'
-import type { PlanResult, Tried } from './search.ts'
+import type { PlanResult, Evaluation } from './search.ts'
 import type { JudgedTarget } from './verdict.ts'
 
-type Figure = Exclude<keyof Performance, 'samples'>
+type Metric = Exclude<keyof Performance, 'samples'>
 
-const FIGURES: readonly (readonly [key: Figure, what: string, unit: string])[] = [
-  ['detectP50Ms', 'a dead host is known to all, median', 'ms'],
-  ['detectP99Ms', 'the same, 99th percentile', 'ms'],
-  ['killP50Ms', 'a dead process on a living host, median', 'ms'],
-  ['killP99Ms', 'the same, 99th percentile', 'ms'],
-  ['falseDeathsPerDay', 'false deaths per member and day', ''],
+const METRICS: readonly (readonly [key: Metric, label: string, unit: string])[] = [
+  ['detectP50Ms', 'host failure detected by all, median', 'ms'],
+  ['detectP99Ms', 'host failure detected by all, p99', 'ms'],
+  ['killP50Ms', 'process crash detected by all, median', 'ms'],
+  ['killP99Ms', 'process crash detected by all, p99', 'ms'],
+  ['falseDeathsPerDay', 'false deaths per member per day', ''],
   ['bytesPerSecond', 'sent per member', 'bytes/s'],
-  ['eventP50Ms', 'an event has reached all, median', 'ms'],
-  ['eventP99Ms', 'the same, 99th percentile', 'ms'],
+  ['eventP50Ms', 'event delivered to all, median', 'ms'],
+  ['eventP99Ms', 'event delivered to all, p99', 'ms'],
 ]
 
-/** The plan as a configuration file of the agent: what was measured stands in its comments. */
+/** Formats a plan as an agent configuration file, with the measurements in comments. */
 export function planAsConfig(result: PlanResult): string {
-  const { conditions, targets, chosen, isFeasible, contradiction, tried } = result
+  const { conditions, targets, chosen, isFeasible, conflict, tried } = result
   const lines = [
     `# ${describeConditions(conditions)}`,
-    `# wanted: ${describeTargets(targets)}`,
-    ...(isFeasible ? [] : [`# NOT POSSIBLE: ${contradiction}. These settings come nearest.`]),
+    `# targets: ${describeTargets(targets)}`,
+    ...(isFeasible ? [] : [`# NOT FEASIBLE: ${conflict}. These settings come closest.`]),
     '#',
     '# measured in simulation, with 95 % intervals:',
-    ...FIGURES.map(([key, what, unit]) =>
-      `#   ${what.padEnd(40)} ${describe(chosen.performance[key])} ${unit}`.trimEnd(),
+    ...METRICS.map(([key, label, unit]) =>
+      `#   ${label.padEnd(40)} ${describe(chosen.performance[key])} ${unit}`.trimEnd(),
     ),
     '#',
     `# ${tried.length} settings were simulated:`,
-    ...tried.map((one) => `#   ${describeTried(one)}`),
+    ...tried.map((item) => `#   ${describeEvaluation(item)}`),
     'profile: lan',
     'swim:',
     ...Object.entries(chosen.settings).map(([key, value]) => `  ${key}: ${String(value)}`),
@@ -40,27 +40,29 @@ export function planAsConfig(result: PlanResult): string {
   return `${lines.join('\n')}\n`
 }
 
-/** What settings did, one figure a row: name, value with its interval, unit; target and verdict where there are. */
+/**
+ * Returns one table row per metric: name, value with interval, unit, and the target and verdict if there is a target.
+ */
 export function performanceRows(performance: Performance, judged: readonly JudgedTarget[]): string[][] {
-  return FIGURES.map(([key, what, unit]) => {
-    const target = judged.find((one) => one.target === key)
-    const verdict = target === undefined ? ['', ''] : [String(target.wanted), target.verdict]
-    return [what, describe(performance[key]), unit, ...verdict]
+  return METRICS.map(([key, label, unit]) => {
+    const target = judged.find((item) => item.target === key)
+    const verdict = target === undefined ? ['', ''] : [String(target.limit), target.verdict]
+    return [label, describe(performance[key]), unit, ...verdict]
   })
 }
 
-/** "500 members, 1 % loss, 1 ms one way, 12 members an hour replaced". */
+/** For example: "500 members, 1 % loss, 1 ms one way, 12 members replaced per hour". */
 function describeConditions({ nodes, loss, latencyMs, churnPerHour }: Conditions): string {
   const network = `${nodes} members, ${round(100 * loss)} % loss, ${round(latencyMs)} ms one way`
-  return churnPerHour === 0 ? network : `${network}, ${round(churnPerHour)} members an hour replaced`
+  return churnPerHour === 0 ? network : `${network}, ${round(churnPerHour)} members replaced per hour`
 }
 
 function describeTargets(targets: Targets): string {
   const names: Readonly<Record<keyof Targets, string>> = {
-    detectP99Ms: 'dead hosts known to all (p99, ms)',
-    falseDeathsPerDay: 'false deaths per member and day',
+    detectP99Ms: 'host failure detection (p99, ms)',
+    falseDeathsPerDay: 'false deaths per member per day',
     bytesPerSecond: 'bytes/s sent per member',
-    eventP99Ms: 'events to all (p99, ms)',
+    eventP99Ms: 'event delivery (p99, ms)',
   }
   return (Object.keys(names) as (keyof Targets)[])
     .filter((key) => targets[key] !== undefined)
@@ -68,7 +70,7 @@ function describeTargets(targets: Targets): string {
     .join('; ')
 }
 
-function describeTried({ settings, performance, judged }: Tried): string {
+function describeEvaluation({ settings, performance, judged }: Evaluation): string {
   const verdicts = judged.map(({ target, verdict }) => `${target} ${verdict}`).join(', ')
   return `${describeSettings(settings)}: detect p99 ${round(performance.detectP99Ms.value)} ms, ${round(performance.bytesPerSecond.value)} bytes/s, event p99 ${round(performance.eventP99Ms.value)} ms (${verdicts})`
 }

@@ -1,64 +1,66 @@
 import type { Measurement } from '../experiment.ts'
 
-/** How sure a prediction shall be. */
+/** Options for prediction intervals. */
 export interface PredictionOptions {
-  /** How surely the value will lie in the interval, above 0 and below 1. */
+  /** The probability that the interval contains the future value, between 0 and 1 (exclusive). */
   readonly level: number
 }
 
 /**
- * The interval in which a quantile of `future` values will lie if they come from where `past` came from, whatever their
- * distribution: of past and future values together every order is equally likely, so the number of past values below
- * the j-th of the future ones is negative hypergeometric (Fligner and Wolfe, "Some applications of sample analogues to
- * the probability integral transformation and a coverage property", 1976). Its `high` is infinite where there are too
- * few past values to say.
- * @param past at least one value, none below 0
- * @param share which quantile, above 0 to 1
+ * Returns a distribution-free prediction interval for a quantile of `future` new samples from the same distribution as
+ * `past`. `high` is infinite if there are too few past samples.
+ *
+ * Every ordering of the past and future samples is equally likely, so the number of past samples below the j-th future
+ * sample is negative hypergeometric (Fligner and Wolfe, "Some applications of sample analogues to the probability
+ * integral transformation and a coverage property", 1976).
+ *
+ * @param past - At least one sample, none negative.
+ * @param fraction - The quantile, above 0 and at most 1.
  */
 export function predictQuantile(
   past: readonly number[],
   future: number,
-  share: number,
+  fraction: number,
   { level }: PredictionOptions,
 ): Measurement {
   const n = past.length
   const sorted = past.toSorted((a, b) => a - b)
-  const rank = Math.max(1, Math.ceil(future * share))
+  const rank = Math.max(1, Math.ceil(future * fraction))
   const tail = (1 - level) / 2
-  const chances = chancesBelow(n, future, rank)
-  const below = ranksWithin(chances, tail)
-  const above = ranksWithin(chances.toReversed(), tail)
+  const probabilities = probabilitiesBelow(n, future, rank)
+  const below = ranksWithin(probabilities, tail)
+  const above = ranksWithin(probabilities.toReversed(), tail)
   return {
-    value: sorted[Math.min(n - 1, Math.max(0, Math.ceil(n * share) - 1))] as number,
+    value: sorted[Math.min(n - 1, Math.max(0, Math.ceil(n * fraction) - 1))] as number,
     low: below === 0 ? 0 : (sorted[below - 1] as number),
     high: above === 0 ? Number.POSITIVE_INFINITY : (sorted[n - above] as number),
     n,
   }
 }
 
-/** How likely it is that exactly 0, 1 … n past values lie below the future value of that rank. */
-function chancesBelow(n: number, future: number, rank: number): number[] {
-  let chance = 1
-  for (let k = 0; k < rank; k++) chance *= (future - k) / (n + future - k)
-  const chances = [chance]
+/** Returns the probabilities that exactly 0, 1, …, n past samples lie below the future sample of the given rank. */
+function probabilitiesBelow(n: number, future: number, rank: number): number[] {
+  let probability = 1
+  for (let k = 0; k < rank; k++) probability *= (future - k) / (n + future - k)
+  const probabilities = [probability]
   for (let i = 0; i < n; i++) {
-    chance *= ((i + rank) / (i + 1)) * ((n - i) / (n - i + future - rank))
-    chances.push(chance)
+    probability *= ((i + rank) / (i + 1)) * ((n - i) / (n - i + future - rank))
+    probabilities.push(probability)
   }
-  return chances
+  return probabilities
 }
 
-/** How many of the first chances add up to no more than `tail`. */
-function ranksWithin(chances: readonly number[], tail: number): number {
+/** Returns how many leading probabilities sum to at most `tail`. */
+function ranksWithin(probabilities: readonly number[], tail: number): number {
   let sum = 0
-  const first = chances.findIndex((chance) => (sum += chance) > tail)
-  return first === -1 ? chances.length - 1 : first
+  const first = probabilities.findIndex((probability) => (sum += probability) > tail)
+  return first === -1 ? probabilities.length - 1 : first
 }
 
 /**
- * The interval in which the next of some independent values will lie, if they are normally distributed: the mean and
- * Student's t times s·√(1 + 1/n).
- * @param past at least two values
+ * Returns a prediction interval for the next sample of a normal distribution: the mean ± Student's t · s·√(1 + 1/n).
+ *
+ * @param past - At least two independent samples.
  */
 export function predictNext(past: readonly number[], { level }: PredictionOptions): Measurement {
   const n = past.length
@@ -68,7 +70,9 @@ export function predictNext(past: readonly number[], { level }: PredictionOption
   return { value: mean, low: mean - half, high: mean + half, n }
 }
 
-/** What Student's t exceeds with chance `tail` (Abramowitz and Stegun 26.7.5; good from 4 degrees of freedom on). */
+/**
+ * Returns the upper `tail` quantile of Student's t (Abramowitz and Stegun 26.7.5; accurate from 4 degrees of freedom).
+ */
 function studentQuantile(tail: number, freedom: number): number {
   const z = normalQuantile(tail)
   const [z2, v] = [z * z, freedom]
@@ -80,7 +84,10 @@ function studentQuantile(tail: number, freedom: number): number {
   return terms.reduce((sum, term, i) => sum + term / v ** (i + 1), z)
 }
 
-/** What a standard normal value exceeds with chance `tail`, at most a half, to 0.0005 (Abramowitz and Stegun 26.2.23). */
+/**
+ * Returns the upper `tail` quantile of the standard normal, for `tail` ≤ 0.5, to within 0.0005 (Abramowitz and Stegun
+ * 26.2.23).
+ */
 function normalQuantile(tail: number): number {
   const t = Math.sqrt(-2 * Math.log(tail))
   const above = 2.515517 + t * (0.802853 + t * 0.010328)

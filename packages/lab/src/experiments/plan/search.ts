@@ -1,64 +1,69 @@
-import { candidates, expect, type Expectation, isExpected, isHopeful, type Settings } from './candidates.ts'
+import { candidates, estimate, type Estimate, meetsTargets, isPlausible, type Settings } from './candidates.ts'
 import { checkConditions, checkTargets, type Conditions, type Targets } from './conditions.ts'
-import type { Happenings } from './life.ts'
+import type { TrialWorkload } from './trial.ts'
 import type { Performance } from './measure-settings.ts'
 import { isAcceptable, type JudgedTarget, judgeTargets } from './verdict.ts'
 
-/** Settings that were simulated. */
-export interface Tried {
+/** Settings with their simulated performance. */
+export interface Evaluation {
   readonly settings: Settings
   readonly performance: Performance
   readonly judged: readonly JudgedTarget[]
 }
 
-/** What a search came to. */
+/** The result of {@link searchPlan}. */
 export interface PlanResult {
   readonly conditions: Conditions
   readonly targets: Targets
-  /** The settings to use, measured with full effort; the nearest ones if nothing does what was asked for. */
-  readonly chosen: Tried
+  /** The recommended settings, measured at full effort, or the closest settings if none meet the targets. */
+  readonly chosen: Evaluation
   readonly isFeasible: boolean
-  /** Everything that was simulated, in this order. */
-  readonly tried: readonly Tried[]
-  /** What stands against one another, if the targets cannot be met together. */
-  readonly contradiction: string | undefined
+  /** All simulated settings, in order. */
+  readonly tried: readonly Evaluation[]
+  /** Explains which targets conflict, if they cannot all be met. */
+  readonly conflict: string | undefined
 }
 
-/** How much is simulated for one candidate. */
-export interface Amount extends Happenings {
-  /** Clusters, one after the other. */
+/** How much to simulate for one candidate. */
+export interface SimulationBudget extends TrialWorkload {
+  /** The number of trials. */
   readonly runs: number
 }
 
-/** Measures settings; it may be asked for several at once. */
-export type Measure = (
+/** Measures the performance of some settings. May be called concurrently. */
+export type MeasureSettings = (
   settings: Settings,
   conditions: Conditions,
-  amount: Amount,
+  budget: SimulationBudget,
   progress: (done: number) => void,
 ) => Promise<Performance>
 
-/** How thorough a search is. */
+/** Options of {@link searchPlan}. */
 export interface SearchOptions {
-  /** Clusters that are run for the settings that are recommended. */
+  /** The number of trials used to confirm the recommended settings. */
   readonly runs: number
-  /** Told what is done, and how much of all, from 0 to 1. */
-  readonly progress: (what: string, done: number) => void
-  readonly measure: Measure
+  /** Receives the name of the current phase and its completed fraction, from 0 to 1. */
+  readonly progress: (label: string, done: number) => void
+  readonly measure: MeasureSettings
 }
 
-/** Settings that are simulated at once, and how often, before the nearest is taken: our choice. */
-const BATCH = 8
+/**
+ * Candidates per batch, and the number of batches before the search settles for the closest. Both are arbitrary limits.
+ */
+const BATCH_SIZE = 8
 const MAX_BATCHES = 4
-const LOOK: Amount = { runs: 1, deaths: 8, kills: 2, events: 8 }
-/** What happens to each cluster that is run for the settings to recommend. */
-export const FULL: Happenings = { deaths: 12, kills: 12, events: 12 }
+const SCREENING_BUDGET: SimulationBudget = { runs: 1, deaths: 8, kills: 2, events: 8 }
+/** The workload of each confirmation trial. */
+export const CONFIRMATION_WORKLOAD: TrialWorkload = { deaths: 12, kills: 12, events: 12 }
 
 /**
- * Looks for settings that meet every target: formulas say which are worth a simulation, simulation decides. Of several
- * that do, the one nearest to memberlist's own settings is taken. Candidates are measured all at once, so that what is
- * tried does not depend on how quickly any of them is.
- * @throws ExperimentOptionError; what `measure` rejects with
+ * Searches for settings that meet every target.
+ *
+ * Analytical estimates select the candidates, and simulation decides. If several candidates meet the targets, the one
+ * closest to memberlist's defaults wins. Each batch is measured in full, so the result does not depend on which trial
+ * finishes first.
+ *
+ * @throws ExperimentOptionError for invalid conditions or targets.
  */
 export async function searchPlan(
   conditions: Conditions,
@@ -75,12 +80,15 @@ class Search {
   readonly #conditions: Conditions
   readonly #targets: Targets
   readonly #options: SearchOptions
-  readonly #considered: readonly Considered[]
-  readonly #tried: Tried[] = []
+  readonly #candidates: readonly Candidate[]
+  readonly #tried: Evaluation[] = []
 
   constructor(conditions: Conditions, targets: Targets, options: SearchOptions) {
     this.#conditions = conditions
-    this.#considered = candidates(conditions).map((settings) => ({ settings, expected: expect(settings, conditions) }))
+    this.#candidates = candidates(conditions).map((settings) => ({
+      settings,
+      expected: estimate(settings, conditions),
+    }))
     this.#targets = targets
     this.#options = options
   }
@@ -89,7 +97,7 @@ class Search {
     for (let batch = 0; batch < MAX_BATCHES; batch++) {
       const next = this.#nextBatch()
       if (next.length === 0) break
-      for (const { settings } of await this.#lookAt(next)) {
+      for (const { settings } of await this.#screen(next)) {
         const confirmed = await this.#confirm(settings)
         if (isAcceptable(confirmed.judged)) return this.#result(confirmed, true)
       }
@@ -97,64 +105,70 @@ class Search {
     return this.#result(this.#nearest(), false)
   }
 
-  /** What is worth a simulation next: by formulas alone at first, then by formulas set right by what was simulated. */
-  #nextBatch(): Considered[] {
-    const isNew = ({ settings }: Considered): boolean => !this.#tried.some((one) => one.settings === settings)
-    const open = this.#considered.filter(isNew)
-    const hopeful = open.filter(({ expected }) => isHopeful(expected, this.#targets))
+  /**
+   * Selects the next candidates: first by the raw estimates, later by estimates calibrated against the simulations so
+   * far.
+   */
+  #nextBatch(): Candidate[] {
+    const isNew = ({ settings }: Candidate): boolean => !this.#tried.some((item) => item.settings === settings)
+    const open = this.#candidates.filter(isNew)
+    const plausible = open.filter(({ expected }) => isPlausible(expected, this.#targets))
     if (this.#tried.length === 0) {
-      return (hopeful.length > 0 ? hopeful : byDistance(open, this.#targets)).slice(0, BATCH)
+      return (plausible.length > 0 ? plausible : byDistance(open, this.#targets)).slice(0, BATCH_SIZE)
     }
-    const right = corrected(this.#considered, this.#tried)
-    const promising = hopeful.filter(({ expected }) => isExpected(right(expected), this.#targets))
-    return (promising.length > 0 ? promising : hopeful).slice(0, BATCH)
+    const calibrate = calibration(this.#candidates, this.#tried)
+    const promising = plausible.filter(({ expected }) => meetsTargets(calibrate(expected), this.#targets))
+    return (promising.length > 0 ? promising : plausible).slice(0, BATCH_SIZE)
   }
 
-  /** @returns those that may do, in the same order */
-  async #lookAt(considered: readonly Considered[]): Promise<Tried[]> {
+  /** Runs a short trial for each candidate, and returns the acceptable ones in order. */
+  async #screen(considered: readonly Candidate[]): Promise<Evaluation[]> {
     const done = considered.map(() => 0)
-    const looks = considered.map(({ settings }, i) =>
-      this.#measure(settings, LOOK, (share) => {
-        done[i] = share
-        this.#options.progress(`${done.length} settings`, done.reduce((sum, one) => sum + one, 0) / done.length)
+    const screenings = considered.map(({ settings }, i) =>
+      this.#measure(settings, SCREENING_BUDGET, (fraction) => {
+        done[i] = fraction
+        this.#options.progress(
+          `screening ${done.length} candidates`,
+          done.reduce((sum, item) => sum + item, 0) / done.length,
+        )
       }),
     )
-    const looked = await Promise.all(looks)
-    this.#tried.push(...looked)
-    return looked.filter(({ judged }) => isAcceptable(judged))
+    const screened = await Promise.all(screenings)
+    this.#tried.push(...screened)
+    return screened.filter(({ judged }) => isAcceptable(judged))
   }
 
-  async #confirm(settings: Settings): Promise<Tried> {
+  async #confirm(settings: Settings): Promise<Evaluation> {
     const { runs, progress } = this.#options
-    const confirmed = await this.#measure(settings, { ...FULL, runs }, (done) =>
-      progress('the settings to recommend', done),
+    const confirmed = await this.#measure(settings, { ...CONFIRMATION_WORKLOAD, runs }, (done) =>
+      progress('confirming the best candidate', done),
     )
     this.#tried.push(confirmed)
     return confirmed
   }
 
-  async #measure(settings: Settings, amount: Amount, progress: (done: number) => void): Promise<Tried> {
-    const performance = await this.#options.measure(settings, this.#conditions, amount, progress)
+  async #measure(settings: Settings, budget: SimulationBudget, progress: (done: number) => void): Promise<Evaluation> {
+    const performance = await this.#options.measure(settings, this.#conditions, budget, progress)
     return { settings, performance, judged: judgeTargets(performance, this.#targets) }
   }
 
-  #nearest(): Tried {
-    const excess = ({ judged }: Tried): number =>
-      Math.max(...judged.map(({ measured, wanted }) => overshoot(measured.value, wanted)))
-    return latest(this.#tried).toSorted((a, b) => excess(a) - excess(b))[0] as Tried
+  #nearest(): Evaluation {
+    const excess = ({ judged }: Evaluation): number =>
+      Math.max(...judged.map(({ measured, limit }) => overshoot(measured.value, limit)))
+    return latest(this.#tried).toSorted((a, b) => excess(a) - excess(b))[0] as Evaluation
   }
 
-  #result(chosen: Tried, isFeasible: boolean): PlanResult {
-    const contradiction = isFeasible ? undefined : contradictionOf(this.#tried, this.#targets)
+  #result(chosen: Evaluation, isFeasible: boolean): PlanResult {
+    const conflict = isFeasible ? undefined : explainConflict(this.#tried, this.#targets)
     const [conditions, targets, tried] = [this.#conditions, this.#targets, this.#tried]
-    return { conditions, targets, chosen, isFeasible, tried, contradiction }
+    return { conditions, targets, chosen, isFeasible, tried, conflict }
   }
 }
 
-/** Which targets some settings meet, but none together. */
-function contradictionOf(tried: readonly Tried[], targets: Targets): string {
+/** Explains why no settings met all targets. */
+function explainConflict(tried: readonly Evaluation[], targets: Targets): string {
   if (tried.some(({ judged }) => isAcceptable(judged))) {
-    return 'what looked as if it met every target did not when it was simulated for longer'
+    return 'settings that met every target in a short trial missed one when simulated for longer'
   }
   const names = Object.keys(targets).filter((name) => targets[name as keyof Targets] !== undefined)
   const isMet = (name: string): boolean =>
@@ -162,35 +176,35 @@ function contradictionOf(tried: readonly Tried[], targets: Targets): string {
       judged.some(({ target, verdict }) => target === name && verdict !== 'missed' && verdict !== 'unlikely'),
     )
   const never = names.filter((name) => !isMet(name))
-  if (never.length > 0) return `nothing that was tried comes to ${never.join(' or ')}, whatever the other targets`
+  if (never.length > 0) return `no candidate meets ${never.join(' or ')}, regardless of the other targets`
   return `${names.join(' and ')} can each be met, but not together`
 }
 
-/** Of settings that were measured twice the second time counts, which had more effort. */
-function latest(tried: readonly Tried[]): Tried[] {
-  return [...new Map(tried.map((one) => [one.settings, one])).values()]
+/** Keeps only the last, more thorough evaluation of settings that were measured twice. */
+function latest(tried: readonly Evaluation[]): Evaluation[] {
+  return [...new Map(tried.map((item) => [item.settings, item])).values()]
 }
 
-/** @returns what makes an expectation as much larger or smaller as simulations came out on average */
-function corrected(considered: readonly Considered[], tried: readonly Tried[]): (expected: Expectation) => Expectation {
-  const ratio = (of: (one: Expectation) => number, measured: (one: Performance) => number): number => {
+/** Returns a function that scales an estimate by the mean ratio of simulated to estimated values. */
+function calibration(considered: readonly Candidate[], tried: readonly Evaluation[]): (expected: Estimate) => Estimate {
+  const ratio = (select: (item: Estimate) => number, measured: (item: Performance) => number): number => {
     const ratios = latest(tried).map(({ settings, performance }) => {
-      const { expected } = considered.find((one) => one.settings === settings) as Considered
-      return measured(performance) / of(expected)
+      const { expected } = considered.find((item) => item.settings === settings) as Candidate
+      return measured(performance) / select(expected)
     })
-    return ratios.reduce((sum, one) => sum + one, 0) / ratios.length
+    return ratios.reduce((sum, item) => sum + item, 0) / ratios.length
   }
   const detect = ratio(
-    (one) => one.detectMs,
-    (one) => one.detectP99Ms.value,
+    (item) => item.detectMs,
+    (item) => item.detectP99Ms.value,
   )
   const bytes = ratio(
-    (one) => one.bytesPerSecond,
-    (one) => one.bytesPerSecond.value,
+    (item) => item.bytesPerSecond,
+    (item) => item.bytesPerSecond.value,
   )
   const event = ratio(
-    (one) => one.eventMs,
-    (one) => one.eventP99Ms.value,
+    (item) => item.eventMs,
+    (item) => item.eventP99Ms.value,
   )
   return ({ detectMs, bytesPerSecond, eventMs }) => ({
     detectMs: detect * detectMs,
@@ -199,14 +213,14 @@ function corrected(considered: readonly Considered[], tried: readonly Tried[]): 
   })
 }
 
-interface Considered {
+interface Candidate {
   readonly settings: Settings
-  readonly expected: Expectation
+  readonly expected: Estimate
 }
 
-/** Nothing is hopeful: what misses the targets least is worth showing. */
-function byDistance(all: readonly Considered[], targets: Targets): Considered[] {
-  const excess = ({ expected }: Considered): number =>
+/** Sorts candidates by how far their estimates miss the targets, for when none is promising. */
+function byDistance(all: readonly Candidate[], targets: Targets): Candidate[] {
+  const excess = ({ expected }: Candidate): number =>
     Math.max(
       overshoot(expected.detectMs, targets.detectP99Ms),
       overshoot(expected.bytesPerSecond, targets.bytesPerSecond),
@@ -215,7 +229,10 @@ function byDistance(all: readonly Considered[], targets: Targets): Considered[] 
   return all.toSorted((a, b) => excess(a) - excess(b))
 }
 
-/** Which part of a figure is too much, from 0 to 1: it grows with their ratio, and a target may be 0. */
+/**
+ * Returns the fraction of `value` that exceeds the target, from 0 to 1. Unlike a ratio, it also works for a target of
+ * 0.
+ */
 function overshoot(value: number, target: number = Number.POSITIVE_INFINITY): number {
   return value > target ? 1 - target / value : 0
 }

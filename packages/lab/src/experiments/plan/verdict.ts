@@ -2,13 +2,16 @@ import type { Measurement } from '../experiment.ts'
 import type { Targets } from './conditions.ts'
 import type { Performance } from './measure-settings.ts'
 
-/** `met` and `missed` are beyond chance; `likely` and `unlikely` are what the figure says and its interval leaves open. */
+/**
+ * `met` and `missed`: the whole confidence interval is on one side of the target. `likely` and `unlikely`: the interval
+ * includes the target, so only the measured value decides.
+ */
 export type TargetVerdict = 'met' | 'likely' | 'unlikely' | 'missed'
 
-/** One target and how settings stand to it. */
+/** A target with its measurement and verdict. */
 export interface JudgedTarget {
   readonly target: keyof Targets
-  readonly wanted: number
+  readonly limit: number
   readonly measured: Measurement
   readonly verdict: TargetVerdict
 }
@@ -20,23 +23,23 @@ const MEASURED: Readonly<Record<keyof Targets, Exclude<keyof Performance, 'sampl
   eventP99Ms: 'eventP99Ms',
 }
 
-/** Holds what was measured against every target that was given. */
+/** Compares the measured performance with each target that is set. */
 export function judgeTargets(performance: Performance, targets: Targets): JudgedTarget[] {
   return (Object.keys(MEASURED) as (keyof Targets)[]).flatMap((target) => {
-    const wanted = targets[target]
-    if (wanted === undefined) return []
+    const limit = targets[target]
+    if (limit === undefined) return []
     const measured = performance[MEASURED[target]]
-    return [{ target, wanted, measured, verdict: verdictOf(measured, wanted) }]
+    return [{ target, limit, measured, verdict: verdictOf(measured, limit) }]
   })
 }
 
-/** Whether every target is met or likely. */
+/** Returns whether every target is `met` or `likely`. */
 export function isAcceptable(judged: readonly JudgedTarget[]): boolean {
   return judged.every(({ verdict }) => verdict === 'met' || verdict === 'likely')
 }
 
-function verdictOf({ value, low = value, high = value }: Measurement, wanted: number): TargetVerdict {
-  if (high <= wanted) return 'met'
-  if (low > wanted) return 'missed'
-  return value <= wanted ? 'likely' : 'unlikely'
+function verdictOf({ value, low = value, high = value }: Measurement, limit: number): TargetVerdict {
+  if (high <= limit) return 'met'
+  if (low > limit) return 'missed'
+  return value <= limit ? 'likely' : 'unlikely'
 }

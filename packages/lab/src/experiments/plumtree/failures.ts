@@ -1,38 +1,39 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Measurement, RunContext } from '../experiment.ts'
-import { breathe, minOf, meanOf } from '../measure.ts'
+import { yieldToEventLoop, minOf, meanOf } from '../measure.ts'
 import { HEALED_MESSAGES, isHealed } from '../overlay/is-healed.ts'
 import { CYCLE_MS } from '../overlay/overlay-nodes.ts'
-import { MENDED_MS, MESSAGE_MS, type SettledViews, treesOn } from './setup.ts'
+import { REPAIR_MS, MESSAGE_MS, type SettledViews, createPlumtreeRun } from './setup.ts'
 
-/** Messages that build the tree before anybody fails. */
-const BUILDING = 5
-/** A message that reaches less of the live nodes than this percentage has hardly got away from its sender. */
+/** The number of messages that build the tree before any node fails. */
+const WARM_UP_MESSAGES = 5
+/** A message that reaches less than this percentage of the live nodes died out near its sender. */
 const SPREAD_PERCENT = 10
-/** Nobody waits long for an announced message: the tree is mended by grafts, one after the other along each way. */
-const QUICK = { graftAfterMs: 40, graftAgainMs: 20 }
-const QUICKLY_MENDED_MS = 1500
-/** When we stop to wait. */
+/** Short graft timeouts, because grafts repair the tree sequentially along each path. */
+const FAST_GRAFT = { graftTimeoutMs: 40, graftRetryMs: 20 }
+const FAST_REPAIR_MS = 1500
+/** The number of cycles after which the measurement gives up. */
 const MAX_CYCLES = 30
 
 /**
- * The percentage of live nodes that messages reach right after a mass failure: in datagrams, so that nobody learns who is
- * dead, and the tree is mended by announcements while the overlay is not.
- * @throws the signal's reason when it is aborted
+ * Measures the percentage of live nodes that messages reach right after a mass failure. Messages are sent as datagrams,
+ * so failures go undetected: announcements repair the tree, but the overlay is not repaired.
+ *
+ * @throws The signal's reason if it is aborted.
  */
-export async function rightAfter(
+export async function reliabilityAfterFailure(
   views: SettledViews,
   failedPercent: number,
   messages: number,
   { seed, signal }: RunContext,
 ): Promise<Record<string, Measurement>> {
-  const run = treesOn(views, { seed: deriveSeed(seed, 4, failedPercent), plumtree: QUICK })
-  for (let i = 0; i < BUILDING; i++) run.broadcast(MESSAGE_MS)
+  const run = createPlumtreeRun(views, { seed: deriveSeed(seed, 4, failedPercent), plumtree: FAST_GRAFT })
+  for (let i = 0; i < WARM_UP_MESSAGES; i++) run.broadcast(MESSAGE_MS)
   run.crash(Math.round((views.length * failedPercent) / 100))
   const shares: number[] = []
   for (let i = 0; i < messages; i++) {
-    await breathe(signal)
-    shares.push(run.reliability(run.broadcast(QUICKLY_MENDED_MS)))
+    await yieldToEventLoop(signal)
+    shares.push(run.reliability(run.broadcast(FAST_REPAIR_MS)))
   }
   const spread = shares.filter((share) => share > SPREAD_PERCENT)
   return {
@@ -43,8 +44,10 @@ export async function rightAfter(
 }
 
 /**
- * The first cycle after a mass failure in which messages reach all; over streams, with connections that break.
- * @throws the signal's reason when it is aborted
+ * Returns the first cycle after a mass failure in which messages reach every node. Messages are sent over streams, and
+ * nodes are notified of broken connections.
+ *
+ * @throws The signal's reason if it is aborted.
  */
 export async function cyclesToHeal(
   views: SettledViews,
@@ -52,22 +55,23 @@ export async function cyclesToHeal(
   { seed, signal }: RunContext,
 ): Promise<number> {
   const plumtree = { channel: 'stream' } as const
-  const run = treesOn(views, { seed: deriveSeed(seed, 5, failedPercent), plumtree, cycles: true })
-  for (let i = 0; i < BUILDING; i++) run.broadcast(MESSAGE_MS)
+  const run = createPlumtreeRun(views, { seed: deriveSeed(seed, 5, failedPercent), plumtree, cycles: true })
+  for (let i = 0; i < WARM_UP_MESSAGES; i++) run.broadcast(MESSAGE_MS)
   run.crash(Math.round((views.length * failedPercent) / 100))
   run.breakLinks()
   for (let cycle = 1; cycle < MAX_CYCLES; cycle++) {
-    await breathe(signal)
-    run.sim.run(CYCLE_MS - HEALED_MESSAGES * MENDED_MS)
-    if (isHealed(run, MENDED_MS)) return cycle
+    await yieldToEventLoop(signal)
+    run.sim.run(CYCLE_MS - HEALED_MESSAGES * REPAIR_MS)
+    if (isHealed(run, REPAIR_MS)) return cycle
   }
   return MAX_CYCLES
 }
 
 /**
- * Nodes that fail cycle after cycle, and one message in each.
- * @returns the least percentage of the live nodes that a message reached
- * @throws the signal's reason when it is aborted
+ * Fails some nodes and broadcasts one message in each cycle.
+ *
+ * @returns The minimum percentage of live nodes that a message reached.
+ * @throws The signal's reason if it is aborted.
  */
 export async function steadyFailures(
   views: SettledViews,
@@ -75,15 +79,15 @@ export async function steadyFailures(
   { seed, signal }: RunContext,
   progress: (done: number) => void,
 ): Promise<Measurement> {
-  const run = treesOn(views, { seed: deriveSeed(seed, 6), plumtree: { channel: 'stream' }, cycles: true })
-  for (let i = 0; i < BUILDING; i++) run.broadcast(MESSAGE_MS)
+  const run = createPlumtreeRun(views, { seed: deriveSeed(seed, 6), plumtree: { channel: 'stream' }, cycles: true })
+  for (let i = 0; i < WARM_UP_MESSAGES; i++) run.broadcast(MESSAGE_MS)
   const shares: number[] = []
   for (let cycle = 0; cycle < plan.cycles; cycle++) {
     run.crash(plan.failuresPerCycle)
     run.breakLinks()
-    run.sim.run(CYCLE_MS - MENDED_MS)
-    shares.push(run.reliability(run.broadcast(MENDED_MS)))
-    await breathe(signal)
+    run.sim.run(CYCLE_MS - REPAIR_MS)
+    shares.push(run.reliability(run.broadcast(REPAIR_MS)))
+    await yieldToEventLoop(signal)
     progress((cycle + 1) / plan.cycles)
   }
   return minOf(shares)

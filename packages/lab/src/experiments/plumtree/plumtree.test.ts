@@ -8,27 +8,27 @@ import { measureFlood, measureStable } from './stable.ts'
 const CONTEXT = { seed: 1, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
 const NODES = 200
 
-describe('a tree on a settled overlay', () => {
-  it('costs a payload for each node and no more, a flood about four', { timeout: 60_000 }, async () => {
+describe('Plumtree on a settled overlay', () => {
+  it('sends one payload per node, compared with about four for a flood', { timeout: 60_000 }, async () => {
     const views = await settleOverlay(NODES, CONTEXT)
-    const one = await measureStable(views, { name: 'one', senders: 'one', building: 5, counted: 3 }, CONTEXT)
+    const one = await measureStable(views, { name: 'one', senders: 'one', warmUp: 5, counted: 3 }, CONTEXT)
     expect(one['one: payloads beyond n - 1']?.value).toBe(0)
     expect(one['one: nodes missed']?.value).toBe(0)
     expect(measureFlood(views, 3, 1)['eager: redundancy']?.value).toBeCloseTo(3, 0)
   })
 
-  it('brings every message to all while a node fails in each cycle', { timeout: 60_000 }, async () => {
+  it('delivers every message to every node while nodes fail in each cycle', { timeout: 60_000 }, async () => {
     const views = await settleOverlay(NODES, CONTEXT)
     const done: number[] = []
     const plan = { cycles: 6, failuresPerCycle: 2 }
-    const least = await steadyFailures(views, plan, CONTEXT, (share) => done.push(share))
-    expect(least).toMatchObject({ value: 100, n: 6 })
+    const min = await steadyFailures(views, plan, CONTEXT, (share) => done.push(share))
+    expect(min).toMatchObject({ value: 100, n: 6 })
     expect(done).toHaveLength(6)
   })
 })
 
-describe('the experiment', () => {
-  it('measures at a small scale what its claims speak of', { timeout: 60_000 }, async () => {
+describe('plumtree experiment', () => {
+  it('measures every claim at a small scale and reports progress', { timeout: 60_000 }, async () => {
     const done: number[] = []
     const measured = await plumtree.run({ ...CONTEXT, progress: (share) => done.push(share) })
     expect(judge(plumtree, measured).every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
@@ -36,7 +36,7 @@ describe('the experiment', () => {
     expect(done.at(-1)).toBe(1)
   })
 
-  it('ends when it is told to', async () => {
+  it('stops when the signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'))
     await expect(plumtree.run({ ...CONTEXT, signal })).rejects.toThrow('enough')
   })

@@ -1,50 +1,63 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { Stack } from '../../../../hearsay/src/core/stack.ts'
-import { HYPARVIEW_TAGS, PLUMTREE_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { Plumtree, type PlumtreeCounters, type PlumtreeOptions } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import { HyParView, type HyParViewViews } from '../../../../hearsay/src/protocols/sampling/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import {
+  HyParView,
+  HYPARVIEW_TAGS,
+  type HyParViewViews,
+  Plumtree,
+  PLUMTREE_TAGS,
+  type PlumtreeCounters,
+  type PlumtreeOptions,
+  Stack,
+} from 'hearsay/protocols'
 import type { RunContext } from '../experiment.ts'
-import { CYCLE_MS, hyParViewMaker, viewsOf } from '../overlay/overlay-nodes.ts'
+import { CYCLE_MS, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'
-import { settled } from '../overlay/settled.ts'
-import { withCycles } from '../overlay/still-env.ts'
+import { growAndSettle } from '../overlay/grow-and-settle.ts'
+import { withCycles } from '../overlay/no-shuffle-env.ts'
 
-/** A node of Plumtree on HyParView. */
-export interface TreeNode {
+/** A node that runs Plumtree on HyParView. */
+export interface PlumtreeNode {
   readonly stack: Stack
   readonly overlay: HyParView
   readonly gossip: Plumtree
 }
 
-/** What each node of a settled overlay knows. */
+/** The views of each node in a settled overlay. */
 export type SettledViews = readonly HyParViewViews[]
 
-/** Lets HyParView grow and settle. @throws the signal's reason when it is aborted */
+/**
+ * Grows a HyParView overlay and lets it settle.
+ *
+ * @throws The signal's reason if it is aborted.
+ */
 export async function settleOverlay(nodes: number, { seed, signal }: RunContext): Promise<SettledViews> {
-  const maker = hyParViewMaker({ hasCycles: true })
-  const run = await settled(new OverlayRun(deriveSeed(seed, 1), maker), nodes, signal)
-  return run.nodes.map(({ overlay }) => viewsOf(overlay))
+  const factory = hyParViewFactory({ hasCycles: true })
+  const run = await growAndSettle(new OverlayRun(deriveSeed(seed, 1), factory), nodes, signal)
+  return run.nodes.map(({ overlay }) => copyViews(overlay))
 }
 
-/** What is done with a settled overlay. */
+/** Options for {@link createPlumtreeRun}. */
 export interface TreePlan {
   readonly seed: number
   readonly plumtree: Partial<PlumtreeOptions>
-  /** Whether shuffles go on; default no: while nobody fails they change no neighbour. */
+  /** Whether shuffles run. Default: false, because without failures they do not change any neighbors. */
   readonly cycles?: boolean
 }
 
-/** Plumtree on a settled overlay, all links of the tree as yet. */
-export function treesOn(views: SettledViews, { seed, plumtree, cycles = false }: TreePlan): OverlayRun<TreeNode> {
+/** Starts Plumtree on a settled overlay. Initially every link is part of the tree. */
+export function createPlumtreeRun(
+  views: SettledViews,
+  { seed, plumtree, cycles = false }: TreePlan,
+): OverlayRun<PlumtreeNode> {
   const shuffling = { shuffleIntervalMs: CYCLE_MS }
-  const run = new OverlayRun<TreeNode>(seed, (env) => {
+  const run = new OverlayRun<PlumtreeNode>(seed, (env) => {
     const stack = new Stack(env)
     const known = views[env.self]
     const overlay = stack.add(
       HYPARVIEW_TAGS,
       (own) => new HyParView(withCycles(own, cycles), shuffling, undefined, known),
     )
-    const gossip = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay, { ...LIKE_PAPER, ...plumtree }))
+    const gossip = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay, { ...PAPER_SETTINGS, ...plumtree }))
     return { stack, overlay, gossip }
   })
   for (let i = 0; i < views.length; i++) run.add()
@@ -52,18 +65,23 @@ export function treesOn(views: SettledViews, { seed, plumtree, cycles = false }:
 }
 
 /**
- * Every message that comes twice cuts a link at once; announcements are sent at once, one each, as they are counted in the
- * paper; a threshold never reached: no optimisation.
+ * Settings that match the paper: every duplicate prunes a link immediately, and each announcement is sent immediately
+ * in its own message, as the paper counts them. The threshold is never reached, which disables the optimization.
  */
-const LIKE_PAPER: Partial<PlumtreeOptions> = { settleMs: 0, announceAfterMs: 0, rememberMs: 5000, shorterBy: 1000 }
+const PAPER_SETTINGS: Partial<PlumtreeOptions> = {
+  settleMs: 0,
+  announceDelayMs: 0,
+  seenTtlMs: 5000,
+  optimizationThreshold: 1000,
+}
 
-/** Time that a message is given while nobody fails, ms: a hundred hops and more. */
+/** The time allowed for a message to spread without failures, in milliseconds: more than a hundred hops. */
 export const MESSAGE_MS = 250
-/** The same where announcements must mend the tree. */
-export const MENDED_MS = 5000
+/** The time allowed for a message to spread when announcements must repair the tree, in milliseconds. */
+export const REPAIR_MS = 5000
 
-/** What all nodes have sent so far. */
-export function traffic(run: OverlayRun<TreeNode>): Readonly<Record<'payload' | 'control', number>> {
+/** Returns the number of messages that all nodes have sent so far. */
+export function traffic(run: OverlayRun<PlumtreeNode>): Readonly<Record<'payload' | 'control', number>> {
   const sum = (of: (counters: PlumtreeCounters) => number): number =>
     run.nodes.reduce((all, { gossip }) => all + of(gossip.counters), 0)
   return {

@@ -1,25 +1,26 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** Rapid's two watermarks: reports about a process before it counts, and before it is certain. */
+/** Rapid's watermarks: a subject is unstable from `low` reports, and stable from `high` reports. */
 export interface Watermarks {
   readonly high: number
   readonly low: number
 }
 
-/** What orders of arrival are drawn for. */
+/** The scenario for which arrival orders are sampled. */
 export interface ConflictSetup {
-  /** F: processes that have failed. */
+  /** F: the number of failed processes. */
   readonly failures: number
-  /** K: observers of each process; each sends one alert about it. */
+  /** K: the number of observers per process. Each sends one alert about it. */
   readonly observers: number
   readonly watermarks: readonly Watermarks[]
 }
 
 /**
- * Draws orders in which one process hears all F·K alerts, each equally likely, and counts for each pair of watermarks
- * how often its first proposal is a strict subset of the failures: the conflicts of the paper's section 8.2.
+ * Samples uniformly random orders in which one process receives all F·K alerts. For each pair of watermarks, returns
+ * the number of orders whose first proposal is a strict subset of the failures. Section 8.2 of the paper calls these
+ * conflicts.
  *
- * A process proposes as soon as at least one subject has `high` reports and none has from `low` to `high` − 1.
+ * A process proposes as soon as at least one subject has `high` reports and none has between `low` and `high` − 1.
  */
 export function countConflicts(setup: ConflictSetup, orders: number, random: () => number): number[] {
   const alerts = alertsOf(setup)
@@ -28,26 +29,26 @@ export function countConflicts(setup: ConflictSetup, orders: number, random: () 
   for (let order = 0; order < orders; order++) {
     reports.fill(0)
     for (const detector of detectors) detector.reset()
-    hearAll(alerts, reports, detectors, random)
+    deliverAll(alerts, reports, detectors, random)
   }
   return detectors.map((detector) => detector.conflicts)
 }
 
-/** One order: the alerts are shuffled while they are heard, so that no second pass is needed. */
-function hearAll(
+/** Delivers the alerts in one random order. It shuffles while delivering, which avoids a second pass. */
+function deliverAll(
   alerts: Uint8Array,
   reports: Uint8Array,
   detectors: readonly CutDetector[],
   random: () => number,
 ): void {
   for (let left = alerts.length; left > 0; left--) {
-    const drawn = below(random, left)
-    const subject = alerts[drawn] as number
-    alerts[drawn] = alerts[left - 1] as number
+    const index = randomInt(random, left)
+    const subject = alerts[index] as number
+    alerts[index] = alerts[left - 1] as number
     alerts[left - 1] = subject
     const count = (reports[subject] as number) + 1
     reports[subject] = count
-    for (const detector of detectors) detector.hear(count)
+    for (const detector of detectors) detector.onReport(count)
   }
 }
 
@@ -55,15 +56,15 @@ function alertsOf({ failures, observers }: ConflictSetup): Uint8Array {
   return Uint8Array.from({ length: failures * observers }, (_, i) => Math.floor(i / observers))
 }
 
-/** The cut detection of one process for one pair of watermarks. */
+/** Rapid's cut detection at one process, for one pair of watermarks. */
 class CutDetector {
-  /** Orders so far whose first proposal missed a failure. */
+  /** The number of orders so far whose first proposal missed a failure. */
   conflicts = 0
   readonly #high: number
   readonly #low: number
   readonly #failures: number
-  #certain = 0
-  #doubtful = 0
+  #stable = 0
+  #unstable = 0
   #hasProposed = false
 
   constructor({ high, low }: Watermarks, failures: number) {
@@ -73,21 +74,21 @@ class CutDetector {
   }
 
   reset(): void {
-    this.#certain = 0
-    this.#doubtful = 0
+    this.#stable = 0
+    this.#unstable = 0
     this.#hasProposed = false
   }
 
-  /** One more report; its subject has `count` of them now. */
-  hear(count: number): void {
+  /** Handles a report that brings its subject's total to `count`. */
+  onReport(count: number): void {
     if (this.#hasProposed) return
-    if (count === this.#low) this.#doubtful++
+    if (count === this.#low) this.#unstable++
     if (count === this.#high) {
-      this.#doubtful--
-      this.#certain++
+      this.#unstable--
+      this.#stable++
     }
-    if (this.#certain === 0 || this.#doubtful > 0) return
+    if (this.#stable === 0 || this.#unstable > 0) return
     this.#hasProposed = true
-    if (this.#certain < this.#failures) this.conflicts++
+    if (this.#stable < this.#failures) this.conflicts++
   }
 }

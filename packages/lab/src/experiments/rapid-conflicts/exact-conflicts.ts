@@ -1,18 +1,18 @@
 import type { Watermarks } from './conflicts.ts'
 
 /**
- * The probability that a first proposal misses a failure, worked out over all orders: what is left of an order depends
- * only on how many subjects have how many reports.
+ * Returns the exact probability that a first proposal misses a failure. The recursion is memoized on the number of
+ * subjects with each report count, which fully determines the rest of an order.
  */
 export function exactConflicts(failures: number, observers: number, { high, low }: Watermarks): number {
-  const known = new Map<string, number>()
+  const cache = new Map<string, number>()
 
-  function from(subjectsWith: readonly number[]): number {
+  function probabilityFrom(subjectsWith: readonly number[]): number {
     const key = subjectsWith.join()
-    const before = known.get(key)
-    if (before !== undefined) return before
-    const probability = hasProposed(subjectsWith) ? Number(isShort(subjectsWith)) : next(subjectsWith)
-    known.set(key, probability)
+    const cached = cache.get(key)
+    if (cached !== undefined) return cached
+    const probability = hasProposed(subjectsWith) ? Number(isIncomplete(subjectsWith)) : next(subjectsWith)
+    cache.set(key, probability)
     return probability
   }
 
@@ -21,7 +21,7 @@ export function exactConflicts(failures: number, observers: number, { high, low 
     let probability = 0
     for (let reports = 0; reports < observers; reports++) {
       const alerts = (subjectsWith[reports] as number) * (observers - reports)
-      if (alerts > 0) probability += (alerts / left) * from(withOneMore(subjectsWith, reports))
+      if (alerts > 0) probability += (alerts / left) * probabilityFrom(withOneMore(subjectsWith, reports))
     }
     return probability
   }
@@ -30,11 +30,11 @@ export function exactConflicts(failures: number, observers: number, { high, low 
     return count(subjectsWith, high, observers) > 0 && count(subjectsWith, low, high - 1) === 0
   }
 
-  function isShort(subjectsWith: readonly number[]): boolean {
+  function isIncomplete(subjectsWith: readonly number[]): boolean {
     return count(subjectsWith, high, observers) < failures
   }
 
-  return from([failures, ...Array.from({ length: observers }, () => 0)])
+  return probabilityFrom([failures, ...Array.from({ length: observers }, () => 0)])
 }
 
 function withOneMore(subjectsWith: readonly number[], reports: number): number[] {
@@ -43,9 +43,9 @@ function withOneMore(subjectsWith: readonly number[], reports: number): number[]
     .with(reports + 1, (subjectsWith[reports + 1] as number) + 1)
 }
 
-/** Subjects with from `least` to `most` reports. */
-function count(subjectsWith: readonly number[], least: number, most: number): number {
+/** Returns the number of subjects with between `min` and `max` reports. */
+function count(subjectsWith: readonly number[], min: number, max: number): number {
   let sum = 0
-  for (let reports = least; reports <= most; reports++) sum += subjectsWith[reports] as number
+  for (let reports = min; reports <= max; reports++) sum += subjectsWith[reports] as number
   return sum
 }

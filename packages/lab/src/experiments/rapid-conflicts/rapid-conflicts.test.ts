@@ -11,17 +11,17 @@ function conflicts(failures: number, high: number, low: number, orders = 2000): 
 }
 
 describe('cut detection', () => {
-  it('never proposes too little for one failure', () => {
+  it('never proposes an incomplete cut for a single failure', () => {
     expect(conflicts(1, 9, 3)).toBe(0)
   })
 
-  it('nearly always proposes too little without a margin between its watermarks', () => {
+  it('always proposes an incomplete cut without a margin between the watermarks, and never with a wide margin', () => {
     expect(conflicts(16, 1, 1)).toBe(2000)
     expect(conflicts(16, 9, 1)).toBe(0)
   })
 
-  it('of two failures counts the orders in which one is certain before the other is doubtful', () => {
-    // H 2, L 2 of K 2: a conflict exactly if both alerts of one subject come before the second of the other, always
+  it('counts the orders in which one of two subjects becomes stable before the other becomes unstable', () => {
+    // With K = H = L = 2, one subject always gets both alerts before the other gets its second, which is a conflict.
     const rng = new Rng(3)
     const setup = {
       failures: 2,
@@ -33,20 +33,20 @@ describe('cut detection', () => {
     }
     const [always, third] = countConflicts(setup, 30_000, () => rng.next()) as [number, number]
     expect(always).toBe(30_000)
-    expect(third / 30_000).toBeCloseTo(1 / 3, 1) // aabb and bbaa of six orders
+    expect(third / 30_000).toBeCloseTo(1 / 3, 1) // aabb and bbaa, out of six orders
   })
 })
 
-describe('the exact probability', () => {
-  it('is that of all six orders of two alerts about two subjects', () => {
+describe('exactConflicts', () => {
+  it('matches the six orders of two alerts about each of two subjects', () => {
     expect(exactConflicts(2, 2, { high: 2, low: 2 })).toBeCloseTo(1, 12)
     expect(exactConflicts(2, 2, { high: 2, low: 1 })).toBeCloseTo(1 / 3, 12)
     expect(exactConflicts(1, 10, { high: 9, low: 3 })).toBe(0)
   })
 })
 
-describe('the experiment', () => {
-  it('runs in its small form, and its claims speak of what it measures', async () => {
+describe('rapid-conflicts experiment', () => {
+  it('measures every claim at a small scale', async () => {
     const done: number[] = []
     const context = {
       seed: 1,

@@ -1,12 +1,12 @@
-import { deriveSeed, Rng } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed, Rng } from 'hearsay/internal/base'
 import type { Claim, Experiment, Measurement, RunContext } from '../experiment.ts'
-import { breathe, maxOf, shareOf } from '../measure.ts'
+import { yieldToEventLoop, maxOf, proportionOf } from '../measure.ts'
 import { countConflicts, type Watermarks } from './conflicts.ts'
 import { exactConflicts } from './exact-conflicts.ts'
 
 const OBSERVERS = 10
 const ORDERS = 100_000
-/** Orders between two looks at the clock. */
+/** The number of orders between checks of the abort signal. */
 const BATCH = 5000
 const MAX_EXACT = 8
 const FAILURES = [2, 4, 8, 16] as const
@@ -18,7 +18,7 @@ const WATERMARKS: readonly Watermarks[] = [
   { high: 9, low: 3 },
 ]
 
-/** Percent of conflicts, by watermarks and failures. */
+/** The percentage of conflicts, by watermarks and number of failures. */
 const TABLE: readonly (readonly [string, number, number])[] = [
   ['6-4', 2, 36.9],
   ['6-4', 4, 37.1],
@@ -40,14 +40,14 @@ const TABLE: readonly (readonly [string, number, number])[] = [
   ['9-3', 4, 0.03],
 ]
 
-/** Why one cell of the pilot decides nothing. */
-const OFF_PILOT =
-  "the pilot drew too few orders here: the exact probability, which this experiment works out, is outside the pilot's band"
+/** Why one cell of the pilot is informative only. */
+const PILOT_NOTE =
+  "the pilot sampled too few orders for this cell: the exact probability, which this experiment computes, is outside the pilot's band"
 
-/** Rapid's almost-everywhere agreement: how rarely its cut detection proposes less than all that failed. */
+/** Rapid's almost-everywhere agreement: how rarely cut detection proposes only some of the failed processes. */
 export const rapidConflicts: Experiment = {
   id: 'rapid-conflicts',
-  title: 'Rapid: how often cut detection proposes too small a cut',
+  title: 'Rapid: how often cut detection proposes an incomplete cut',
   source:
     'Suresh, Malkhi, Gopalan, Porto Carreiro, Lokhandwala, "Stable and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 8, figure 11',
   parameters: { 'alerts per failure (K)': OBSERVERS, 'orders per cell': ORDERS, failures: FAILURES.join(', ') },
@@ -59,16 +59,16 @@ export const rapidConflicts: Experiment = {
       measure: 'largest distance from the exact probability',
       unit: 'standard errors',
       provenance: 'formula',
-      band: { most: 4.5 },
+      band: { max: 4.5 },
     },
     {
       id: 'two-percent',
-      text: 'With H − L = 5 and two failures about 2 % of the processes propose too little',
+      text: 'With H − L = 5 and two failures, about 2 % of the processes propose an incomplete cut',
       measure: conflictsIn('9-4', 2),
       published: 2,
       unit: '%',
       provenance: 'source',
-      band: { least: 1.84, most: 2.16 },
+      band: { min: 1.84, max: 2.16 },
     },
     {
       id: 'four-times-fewer',
@@ -77,13 +77,13 @@ export const rapidConflicts: Experiment = {
       published: 4,
       unit: '×',
       provenance: 'source',
-      band: { least: 2.9, most: 5 },
+      band: { min: 2.9, max: 5 },
     },
   ],
   run: measure,
 }
 
-/** Cells above 1 % may be off by 8 % of themselves, the others by 0.1 points. */
+/** The tolerance is 8% (relative) for cells above 1%, and 0.1 percentage points for the others. */
 function cellClaim([marks, failures, percent]: readonly [string, number, number]): Claim {
   const slack = percent > 1 ? 0.08 * percent : 0.1
   const [high, low] = marks.split('-')
@@ -94,8 +94,8 @@ function cellClaim([marks, failures, percent]: readonly [string, number, number]
     published: percent,
     unit: '%',
     provenance: 'pilot',
-    band: { least: Math.max(0, percent - slack), most: percent + slack },
-    ...(marks === '8-4' && failures === 4 && { informative: OFF_PILOT }),
+    band: { min: Math.max(0, percent - slack), max: percent + slack },
+    ...(marks === '8-4' && failures === 4 && { informative: PILOT_NOTE }),
   }
 }
 
@@ -122,7 +122,9 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
   return measured
 }
 
-/** In standard errors, of all cells for which the exact probability is quickly worked out. */
+/**
+ * Returns the deviation from the exact probability, in standard errors, for each cell where that is cheap to compute.
+ */
 function distances(measured: Readonly<Record<string, Measurement>>, orders: number): number[] {
   const all: number[] = []
   for (const failures of FAILURES.filter((count) => count <= MAX_EXACT)) {
@@ -143,7 +145,7 @@ async function countInBatches(
 ): Promise<number[]> {
   const totals = WATERMARKS.map(() => 0)
   for (let done = 0; done < orders; done += BATCH) {
-    await breathe(signal)
+    await yieldToEventLoop(signal)
     const setup = { failures, observers: OBSERVERS, watermarks: WATERMARKS }
     const counts = countConflicts(setup, Math.min(BATCH, orders - done), random)
     for (const [i, count] of counts.entries()) totals[i] = (totals[i] as number) + count
@@ -152,6 +154,6 @@ async function countInBatches(
 }
 
 function percentOf(hits: number, trials: number): Measurement {
-  const { value, low = 0, high = 1, n = trials } = shareOf(hits, trials)
+  const { value, low = 0, high = 1, n = trials } = proportionOf(hits, trials)
   return { value: 100 * value, low: 100 * low, high: 100 * high, n }
 }

@@ -1,19 +1,18 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { CodedSet, ItemSet } from '../../../../hearsay/src/protocols/state/index.ts'
-import { CodedSymbols } from '../../../../hearsay/src/protocols/state/reconcile/rateless/coded-symbols.ts'
-import { DifferenceDecoder } from '../../../../hearsay/src/protocols/state/reconcile/rateless/difference-decoder.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import { CodedSymbols, DifferenceDecoder } from 'hearsay/protocols'
+import { CodedSet, ItemSet } from 'hearsay/reconcile'
 import { RandomItems } from './random-items.ts'
 
-/** So fine are large differences measured: to a two-thousandth. */
+/** Large differences are measured to a resolution of 1/2000. */
 const STEPS = 2000
 
 /**
- * Coded symbols for each item that two sets differ in, taken one after the other until all items are known. What the
- * sets share falls out of every coded symbol, so only the difference is made.
+ * Returns the number of coded symbols needed per differing item, adding symbols until the difference decodes. Shared
+ * items cancel out of every coded symbol, so only the difference is generated.
  */
 export function codedOverhead(difference: number, seed: number): number {
   const set = new ItemSet()
-  const coded = new CodedSet(set, keyOf(seed), { rememberedChanges: 1 })
+  const coded = new CodedSet(set, keyOf(seed), { changeLogSize: 1 })
   for (const item of new RandomItems(deriveSeed(seed, 1)).take(difference)) set.add(item)
   const decoder = new DifferenceDecoder(coded.hasher, new CodedSymbols(coded.hasher.width))
   const step = Math.max(1, Math.floor(difference / STEPS))

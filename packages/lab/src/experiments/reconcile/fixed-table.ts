@@ -1,35 +1,37 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** A table of fixed size: an invertible Bloom lookup table. */
+/** The shape of a fixed-size invertible Bloom lookup table (IBLT). */
 export interface FixedTable {
-  /** Symbols that are in it: the difference. */
+  /** The number of symbols in the table, which is the size of the difference. */
   readonly symbols: number
-  /** Cells that each symbol is in, one in each of as many parts of equal size. */
+  /** The number of cells per symbol, one in each of as many equally sized subtables. */
   readonly hashes: number
-  /** Cells of a part. */
-  readonly part: number
+  readonly subtableCells: number
 }
 
 /**
- * Whether all symbols can be found by peeling: a cell with one symbol gives it away; taken out of its other cells, it
- * leaves more with one.
+ * Returns whether peeling recovers every symbol of a random table. A cell with a single symbol reveals that symbol, and
+ * removing it from its other cells may leave more such cells.
  */
-export function isDecodable({ symbols, hashes, part }: FixedTable, random: () => number): boolean {
-  const cells = Int32Array.from({ length: symbols * hashes }, (_, i) => (i % hashes) * part + below(random, part))
-  const [counts, sums] = [new Int32Array(hashes * part), new Int32Array(hashes * part)]
+export function isDecodable({ symbols, hashes, subtableCells }: FixedTable, random: () => number): boolean {
+  const cells = Int32Array.from(
+    { length: symbols * hashes },
+    (_, i) => (i % hashes) * subtableCells + randomInt(random, subtableCells),
+  )
+  const [counts, sums] = [new Int32Array(hashes * subtableCells), new Int32Array(hashes * subtableCells)]
   const change = (symbol: number, by: 1 | -1): void => {
     for (let i = symbol * hashes; i < (symbol + 1) * hashes; i++) {
       const cell = cells[i] as number
       counts[cell] = (counts[cell] as number) + by
       sums[cell] = (sums[cell] as number) ^ symbol
-      if (by === -1 && counts[cell] === 1) single.push(cell)
+      if (by === -1 && counts[cell] === 1) pureCells.push(cell)
     }
   }
-  const single: number[] = []
+  const pureCells: number[] = []
   for (let symbol = 0; symbol < symbols; symbol++) change(symbol, 1)
-  counts.forEach((count, cell) => count === 1 && single.push(cell))
+  counts.forEach((count, cell) => count === 1 && pureCells.push(cell))
   let left = symbols
-  for (let cell = single.pop(); cell !== undefined; cell = single.pop()) {
+  for (let cell = pureCells.pop(); cell !== undefined; cell = pureCells.pop()) {
     if (counts[cell] !== 1) continue
     change(sums[cell] as number, -1)
     left--

@@ -4,5 +4,5 @@ import { merkle } from './merkle.ts'
 import { ranges } from './ranges.ts'
 import { rateless } from './rateless.ts'
 
-/** How two replicas find what they differ in. */
+/** The set reconciliation experiments. */
 export const reconcileExperiments: readonly Experiment[] = [rateless, fixedSize, ranges, merkle]

@@ -1,22 +1,22 @@
-import type { ItemSet } from '../../../../hearsay/src/protocols/state/index.ts'
+import type { ItemSet } from 'hearsay/reconcile'
 
-/** A node of a binary tree over the ids: at a depth there are 2^depth, in order. */
-interface Place {
+/** A node of a binary tree over the id space. Each depth has 2^depth nodes, in id order. */
+interface TreePosition {
   readonly depth: number
   readonly index: number
 }
 
-/** What a repair by the leaves of a Merkle tree moves. */
+/** The data transferred by a leaf-level Merkle repair. */
 export interface LeafRepair {
-  /** Leaves that differ. */
+  /** The number of leaves that differ. */
   readonly leaves: number
-  /** Items that one side streams: all of those leaves. */
+  /** The number of items that one side streams: all items in the differing leaves. */
   readonly streamed: number
 }
 
 /**
- * A repair as Cassandra does it: binary Merkle trees of a fixed depth are compared from the root down, and of each leaf
- * that differs everything is streamed. The digests are the sums of ids that the shipping set keeps.
+ * Runs a Cassandra-style repair: compares fixed-depth binary Merkle trees from the root down, and streams every item of
+ * each differing leaf. The digests are the id sums that {@link ItemSet} maintains.
  */
 export function repairByLeaves(ours: ItemSet, theirs: ItemSet, depth: number): LeafRepair {
   const differing = [{ depth: 0, index: 0 }]
@@ -30,16 +30,16 @@ export function repairByLeaves(ours: ItemSet, theirs: ItemSet, depth: number): L
   return { leaves, streamed }
 }
 
-function childrenOf({ depth, index }: Place): Place[] {
+function childrenOf({ depth, index }: TreePosition): TreePosition[] {
   return [2 * index, 2 * index + 1].map((child) => ({ depth: depth + 1, index: child }))
 }
 
-function next({ depth, index }: Place): Place {
+function next({ depth, index }: TreePosition): TreePosition {
   return { depth, index: index + 1 }
 }
 
-/** How many items are before a node. */
-function startOf(set: ItemSet, { depth, index }: Place): number {
+/** Returns the number of items before a tree node. */
+function startOf(set: ItemSet, { depth, index }: TreePosition): number {
   if (index === 2 ** depth) return set.size
   const id = new Uint8Array(4)
   new DataView(id.buffer).setUint32(0, index * 2 ** (32 - depth))

@@ -1,9 +1,10 @@
-import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import { ID_BYTES, type Item } from '../../../../hearsay/src/protocols/state/reconcile/items/item.ts'
+import { Rng } from 'hearsay/internal/base'
+import { ID_BYTES } from 'hearsay/protocols'
+import type { Item } from 'hearsay/reconcile'
 
 const WORDS = ID_BYTES / 4
 
-/** Items whose ids look like hashes. */
+/** A source of items with hash-like ids. */
 export class RandomItems {
   readonly #random: Rng
 
@@ -11,7 +12,7 @@ export class RandomItems {
     this.#random = new Rng(seed)
   }
 
-  /** Others with each call, in the order of their ids: a million of them fill a set three times as fast. */
+  /** Returns `count` new items sorted by id. Sorted input fills a set of a million items three times as fast. */
   take(count: number): Item[] {
     const firsts = this.#words(count).sort()
     const ids = this.#words(count * WORDS)
@@ -20,7 +21,7 @@ export class RandomItems {
     return Array.from(firsts, (_, i) => ({ time: 0, id: new Uint8Array(ids.buffer, i * ID_BYTES, ID_BYTES) }))
   }
 
-  /** What a write makes of an item: another hash, in the same place of all keys. */
+  /** Returns the item after a write: a new hash with the same four-byte prefix, so that it keeps its position. */
   rewritten({ time, id }: Item): Item {
     const words = this.#words(WORDS)
     const next = new Uint8Array(words.buffer)

@@ -1,49 +1,49 @@
-import { RangeAnswerer, RangeAsker, type Reconciler } from '../../../../hearsay/src/protocols/state/index.ts'
+import { RangeInitiator, RangeResponder, type Reconciler } from 'hearsay/reconcile'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { maxOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
-import { reconciled } from './reconciled.ts'
-import { Replicas } from './replicas.ts'
+import { runReconciliation } from './run-reconciliation.ts'
+import { ReplicaPair } from './replica-pair.ts'
 
-/** Sets have from 2^5 to so many items. */
+/** Set sizes range from 2^5 to 2^MAX_LOG items. */
 const MAX_LOG = 17
 const DIFFERENCES = [1, 8, 64, 512, 4096]
-/** Parts of a range: Negentropy's. */
+/** log2 of the number of subranges per range, as in Negentropy. */
 const PARTS_LOG = 4
 
-/** Messages and bytes of reconciliation by ranges. */
+/** Measures the messages and bytes of range-based set reconciliation. */
 export const ranges: Experiment = {
   id: 'reconcile-ranges',
-  title: 'Reconciliation by ranges: few messages, bytes that grow with the difference',
+  title: 'Range-based reconciliation: few messages, and bytes that grow with the difference',
   source: 'Meyer, "Range-Based Set Reconciliation", 2022; hoytech/negentropy, protocol version 1',
   parameters: {
     items: `2^5 to 2^${MAX_LOG}, 32 bytes each`,
-    difference: `one key with another value; with 2^${MAX_LOG} items also ${DIFFERENCES.slice(1).join(', ')}`,
-    parts: `${2 ** PARTS_LOG} of each range; below ${2 * 2 ** PARTS_LOG} items all ids are sent`,
+    difference: `one key with a different value; with 2^${MAX_LOG} items also ${DIFFERENCES.slice(1).join(', ')} keys`,
+    parts: `${2 ** PARTS_LOG} per range; below ${2 * 2 ** PARTS_LOG} items, all ids are sent`,
   },
   claims: [
     {
       id: 'messages',
-      text: 'Messages, in both directions, beyond ⌈log16 n⌉ + 1: the most for any size',
+      text: 'Messages in both directions in excess of ⌈log16 n⌉ + 1 (maximum over all sizes)',
       measure: 'messages beyond the bound',
       published: 0,
       provenance: 'formula',
-      band: { most: 0 },
+      band: { max: 0 },
     },
     {
       id: 'bytes-follow-difference',
-      text: 'Bytes are proportional to d log(n/d): the greatest factor, in the least, over all differences',
-      measure: 'factors, greatest to least',
+      text: 'Bytes are proportional to d log(n/d): ratio of the largest to the smallest constant factor over all differences',
+      measure: 'largest factor / smallest factor',
       provenance: 'formula',
-      band: { most: 2 },
+      band: { max: 2 },
     },
     {
       id: 'found',
-      text: 'What differs is found: keys that are missing or too many',
-      measure: 'keys found wrongly',
+      text: 'The exact difference is found (missing or extra keys)',
+      measure: 'incorrect keys',
       published: 0,
       provenance: 'formula',
-      band: { least: 0, most: 0 },
+      band: { min: 0, max: 0 },
     },
   ],
   figures: [
@@ -70,28 +70,28 @@ async function measure(context: RunContext): Promise<Measurements> {
 }
 
 function measureSets(seed: number, maxLog: number): Measurements {
-  const replicas = new Replicas(seed, 0)
-  const beyond: number[] = []
+  const replicas = new ReplicaPair(seed, 0)
+  const excess: number[] = []
   for (let log = 5; log <= maxLog; log++) {
     replicas.grow(2 ** log)
-    beyond.push(2 * differ(replicas, 1).roundTrips - Math.ceil(log / PARTS_LOG) - 1)
+    excess.push(2 * reconcileDifference(replicas, 1).roundTrips - Math.ceil(log / PARTS_LOG) - 1)
   }
-  const runs = DIFFERENCES.map((difference) => ({ difference, run: differ(replicas, difference) }))
+  const runs = DIFFERENCES.map((difference) => ({ difference, run: reconcileDifference(replicas, difference) }))
   const factors = runs.map(({ difference, run }) => run.bytes / difference / (maxLog - Math.log2(difference)))
-  const wrong = runs.map(({ difference, run: { difference: found } }) =>
+  const errors = runs.map(({ difference, run: { difference: found } }) =>
     Math.max(Math.abs(found.have.length - difference), Math.abs(found.need.length - difference)),
   )
   return {
-    'messages beyond the bound': maxOf(beyond),
-    'factors, greatest to least': { value: Math.max(...factors) / Math.min(...factors) },
-    'keys found wrongly': maxOf(wrong),
+    'messages beyond the bound': maxOf(excess),
+    'largest factor / smallest factor': { value: Math.max(...factors) / Math.min(...factors) },
+    'incorrect keys': maxOf(errors),
     ...Object.fromEntries(
       runs.map(({ difference, run }): [string, Measurement] => [nameOf(difference), { value: run.bytes }]),
     ),
   }
 }
 
-function differ(replicas: Replicas, keys: number): Reconciler {
+function reconcileDifference(replicas: ReplicaPair, keys: number): Reconciler {
   const { ours, theirs } = replicas
-  return replicas.whileDiffering(keys, () => reconciled(new RangeAsker(ours), new RangeAnswerer(theirs)))
+  return replicas.whileDiffering(keys, () => runReconciliation(new RangeInitiator(ours), new RangeResponder(theirs)))
 }

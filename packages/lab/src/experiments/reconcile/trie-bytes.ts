@@ -1,41 +1,40 @@
-import type { ItemSet } from '../../../../hearsay/src/protocols/state/index.ts'
-import { ID_BYTES } from '../../../../hearsay/src/protocols/state/reconcile/items/item.ts'
-import { CHILDREN, childBounds, childOf, ROOT, type TreeNode } from '../../../../hearsay/src/protocols/state/reconcile/merkle/tree-node.ts'
+import { childBounds, childOf, CHILDREN, ID_BYTES, ROOT, type TreeNode } from 'hearsay/protocols'
+import type { ItemSet } from 'hearsay/reconcile'
 
 /**
- * Bytes by which a replica heals as Ethereum's nodes do: it asks for each node of a Patricia trie that differs by its hash
- * of 32 bytes, and gets the hashes of its children, or the one item that it holds.
+ * Returns the bytes needed to heal a replica as Ethereum nodes do: request each differing Patricia trie node by its
+ * 32-byte hash, and receive the hashes of its children or its single item.
  */
 export function trieBytes(ours: ItemSet, theirs: ItemSet): number {
-  const open: TreeNode[] = [ROOT]
+  const pending: TreeNode[] = [ROOT]
   let hashes = 0
-  for (let node = open.pop(); node !== undefined; node = open.pop()) {
-    const [own, other] = [childBounds(ours, node), childBounds(theirs, node)]
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    const [ourBounds, theirBounds] = [childBounds(ours, node), childBounds(theirs, node)]
     hashes++
-    if ((other[CHILDREN] as number) - (other[0] as number) === 1) hashes++
-    else hashes += addDiffering(node, { ours, own, theirs, other }, open)
+    if ((theirBounds[CHILDREN] as number) - (theirBounds[0] as number) === 1) hashes++
+    else hashes += addDiffering(node, { ours, ourBounds, theirs, theirBounds }, pending)
   }
   return hashes * ID_BYTES
 }
 
 interface Sides {
   readonly ours: ItemSet
-  /** Where the children of the node begin, and the last ends. */
-  readonly own: readonly number[]
+  /** The start index of each child of the node, followed by the end index of the last child. */
+  readonly ourBounds: readonly number[]
   readonly theirs: ItemSet
-  readonly other: readonly number[]
+  readonly theirBounds: readonly number[]
 }
 
-/** @returns how many children there are */
-function addDiffering(node: TreeNode, { ours, own, theirs, other }: Sides, open: TreeNode[]): number {
+/** Adds the differing children of `node` to `pending`, and returns the number of non-empty children. */
+function addDiffering(node: TreeNode, { ours, ourBounds, theirs, theirBounds }: Sides, pending: TreeNode[]): number {
   let children = 0
   for (let child = 0; child < CHILDREN; child++) {
-    const [from, to] = other.slice(child, child + 2) as [number, number]
+    const [from, to] = theirBounds.slice(child, child + 2) as [number, number]
     if (from === to) continue
     children++
     const sum = theirs.sum(from, to)
-    if (ours.sum(own[child] as number, own[child + 1] as number).some((word, i) => word !== sum[i]))
-      open.push(childOf(node, child))
+    if (ours.sum(ourBounds[child] as number, ourBounds[child + 1] as number).some((word, i) => word !== sum[i]))
+      pending.push(childOf(node, child))
   }
   return children
 }

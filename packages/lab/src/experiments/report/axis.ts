@@ -1,35 +1,36 @@
-import { withoutDust } from '../../../../hearsay/src/base/without-dust.ts'
+import { trimFloatNoise } from 'hearsay/internal/base'
 
-/** A line of numbers on the page. */
+/** Maps data values to plot coordinates. */
 export interface Axis {
-  /** Where a value lies, in the plot's units. Values beyond the ends lie at the ends. */
+  /** Returns the coordinate of a value. Values outside the range are clamped. */
   at(value: number): number
-  /** Round values to label, each within the ends. */
+  /** Round values to label, all within the range. */
   readonly ticks: readonly number[]
 }
 
 const MARGIN = 0.08
-/** Below this a number counts as 0: a fraction of it has no power of ten. */
+/** Smaller magnitudes are treated as 0, because a fraction of them would underflow. */
 const TINY = 1e-300
 
 /**
- * An axis on which all the values lie, with some room at both ends; values that are no finite numbers do not count.
- * @param from where it begins, in the plot's units
- * @param to where it ends; below `from` for an axis that goes up the page
+ * Returns a linear axis that covers all finite values, with a margin at both ends.
+ *
+ * @param from - The coordinate of the low end.
+ * @param to - The coordinate of the high end. Less than `from` for an axis that points up.
  */
 export function axisFor(values: readonly number[], from: number, to: number, wantedTicks = 5): Axis {
-  const finite = finiteOf(values, 0)
-  const [least, most] = [Math.min(...finite), Math.max(...finite)]
-  const room = most - least > TINY ? (most - least) * MARGIN : Math.abs(most) > TINY ? Math.abs(most) * 0.1 : 1
-  // what is never negative should not look as if it could be
-  const low = least >= 0 ? Math.max(0, least - room) : least - room
-  const high = most + room
+  const finite = finiteValues(values, 0)
+  const [min, max] = [Math.min(...finite), Math.max(...finite)]
+  const margin = max - min > TINY ? (max - min) * MARGIN : Math.abs(max) > TINY ? Math.abs(max) * 0.1 : 1
+  // Do not extend the axis below 0 for non-negative data.
+  const low = min >= 0 ? Math.max(0, min - margin) : min - margin
+  const high = max + margin
   return axisBetween(low, high, { from, to, wantedTicks })
 }
 
-/** An axis by powers of ten. @param values all above 0; those that are not finite do not count */
+/** Returns a logarithmic axis. All values must be positive; non-finite values are ignored. */
 export function logarithmicAxisFor(values: readonly number[], from: number, to: number): Axis {
-  const finite = finiteOf(values, 1)
+  const finite = finiteValues(values, 1)
   const low = Math.floor(Math.log10(Math.min(...finite)))
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...finite))))
   const ticks = Array.from({ length: high - low + 1 }, (_, i) => Number(`1e${low + i}`))
@@ -42,10 +43,10 @@ export function logarithmicAxisFor(values: readonly number[], from: number, to: 
   }
 }
 
-/** The finite ones, or one that stands for them where there are none. */
-function finiteOf(values: readonly number[], otherwise: number): readonly number[] {
+/** Returns the finite values, or `[fallback]` if there are none. */
+function finiteValues(values: readonly number[], fallback: number): readonly number[] {
   const finite = values.filter((value) => Number.isFinite(value))
-  return finite.length === 0 ? [otherwise] : finite
+  return finite.length === 0 ? [fallback] : finite
 }
 
 interface Span {
@@ -58,14 +59,14 @@ function axisBetween(low: number, high: number, { from, to, wantedTicks }: Span)
   const step = roundStep((high - low) / wantedTicks)
   const first = Math.ceil(low / step - 1e-9)
   const last = Math.floor(high / step + 1e-9)
-  const ticks = Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => withoutDust((first + i) * step))
+  const ticks = Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => trimFloatNoise((first + i) * step))
   return {
     ticks,
     at: (value) => rounded(from + ((Math.min(high, Math.max(low, value)) - low) / (high - low)) * (to - from)),
   }
 }
 
-/** The next 1, 2 or 5 times a power of ten. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 function roundStep(rough: number): number {
   const power = 10 ** Math.floor(Math.log10(rough))
   const factor = rough / power
@@ -74,6 +75,6 @@ function roundStep(rough: number): number {
   return factor <= 5 ? 5 * power : 10 * power
 }
 
-function rounded(place: number): number {
-  return Math.round(place * 100) / 100
+function rounded(coordinate: number): number {
+  return Math.round(coordinate * 100) / 100
 }

@@ -1,5 +1,5 @@
 import type { JudgedClaim } from '../judge.ts'
-import { bandText, quantityText } from '../number-text.ts'
+import { formatBand, formatQuantity } from '../format-number.ts'
 import { type Axis, axisFor } from './axis.ts'
 import { html, type Markup } from './markup.ts'
 import { axisTicks, diamond, measuredMark } from './marks.ts'
@@ -12,10 +12,10 @@ const RIGHT = WIDTH - 16
 const TOP = 28
 const BOTTOM = 72
 const MIDDLE = (TOP + BOTTOM) / 2
-/** Within this distance of an edge a label is written inwards. */
+/** Labels within this distance of an edge are aligned toward the center. */
 const EDGE = 60
 
-/** One claim: the band, what was published, and what was measured with its interval, on one line of numbers. */
+/** Plots one claim on a number line: its band, the published value, and the measured value with its interval. */
 export function claimPlot(judged: JudgedClaim, id: string): Markup {
   const { claim, measured, verdict } = judged
   const axis = axisFor(valuesOf(judged), LEFT, RIGHT)
@@ -31,22 +31,22 @@ ${Number.isNaN(measured.value) ? undefined : label(axis.at(measured.value), BOTT
 }
 
 function valuesOf({ claim, measured }: JudgedClaim): number[] {
-  const { least, most } = claim.band
-  const values = [measured.value, measured.low, measured.high, claim.published, least, most]
+  const { min, max } = claim.band
+  const values = [measured.value, measured.low, measured.high, claim.published, min, max]
   return values.filter((value) => value !== undefined)
 }
 
 function describe({ claim, measured }: JudgedClaim): string {
-  const published = claim.published === undefined ? '' : `, published ${quantityText(claim.published, claim.unit)}`
-  return `measured ${quantityText(measured.value, claim.unit)}${published}, band ${bandText(claim.band)}`
+  const published = claim.published === undefined ? '' : `, published ${formatQuantity(claim.published, claim.unit)}`
+  return `measured ${formatQuantity(measured.value, claim.unit)}${published}, band ${formatBand(claim.band)}`
 }
 
-/** Where the number must lie; a side without an end runs to the edge and has no line there. */
+/** Draws the band. An unbounded side extends to the edge and has no end line. */
 function band({ claim }: JudgedClaim, axis: Axis): Markup {
-  const { least, most } = claim.band
-  const from = least === undefined ? LEFT : axis.at(least)
-  const to = most === undefined ? RIGHT : axis.at(most)
-  const ends = [least, most].filter((end) => end !== undefined).map((end) => axis.at(end))
+  const { min, max } = claim.band
+  const from = min === undefined ? LEFT : axis.at(min)
+  const to = max === undefined ? RIGHT : axis.at(max)
+  const ends = [min, max].filter((end) => end !== undefined).map((end) => axis.at(end))
   return html`<rect class="band" x="${from}" y="${TOP}" width="${Math.max(1, to - from)}" height="${BOTTOM - TOP}"/><rect x="${from}" y="${TOP}" width="${Math.max(1, to - from)}" height="${BOTTOM - TOP}" fill="url(#hatch)"/>
 ${ends.map((x) => html`<line class="band-end" x1="${x}" x2="${x}" y1="${TOP}" y2="${BOTTOM}"/>`)}`
 }

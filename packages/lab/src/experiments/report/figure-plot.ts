@@ -1,6 +1,6 @@
 import type { Measurement, Measurements } from '../experiment.ts'
 import type { Figure, FigurePoint, FigureSeries } from '../figure.ts'
-import { intervalText, numberText, wholeText } from '../number-text.ts'
+import { formatInterval, formatNumber, formatRounded } from '../format-number.ts'
 import { type Axis, axisFor, logarithmicAxisFor } from './axis.ts'
 import { html, type Markup } from './markup.ts'
 import { axisTicks } from './marks.ts'
@@ -18,7 +18,7 @@ interface Axes {
   readonly isLogarithmic: boolean
 }
 
-/** Curves with their table. Each series has its own line and sign, so that colour is not needed to tell them apart. */
+/** Renders a figure with its data table. Each series has its own marker, so the plot does not rely on color. */
 export function figurePlot(figure: Figure, measurements: Measurements, id: string): Markup {
   return html`<figure class="curves"><figcaption>${figure.title}</figcaption>
 <div class="beside"><div>${plot(figure, measurements, id)}${legend(figure)}</div>
@@ -34,15 +34,15 @@ function plot(figure: Figure, measurements: Measurements, id: string): Markup {
 ${grid(axes.y)}${axisTicks(axes.x, BOTTOM, { from: LEFT, to: RIGHT })}
 <text class="axis-title" x="${(LEFT + RIGHT) / 2}" y="${HEIGHT - 22}" text-anchor="middle">${xLabel}</text>
 <text class="axis-title" transform="translate(15 ${(TOP + BOTTOM) / 2}) rotate(-90)" text-anchor="middle">${yLabel}</text>
-${series.map((one, index) => curve(one, index, axes, measurements))}
+${series.map((item, index) => curve(item, index, axes, measurements))}
 </svg>`
 }
 
 function axesOf({ series, isLogarithmic = false }: Figure, measurements: Measurements): Axes {
-  const points = series.flatMap((one) => one.points)
+  const points = series.flatMap((item) => item.points)
   const values = points.flatMap((point) => {
     const { value, low = value, high = value } = valueOf(point, measurements)
-    return isLogarithmic ? [value, high].filter((one) => one > 0) : [value, low, high]
+    return isLogarithmic ? [value, high].filter((item) => item > 0) : [value, low, high]
   })
   const xs = points.map(({ x }) => x)
   const y = isLogarithmic ? logarithmicAxisFor(values, BOTTOM, TOP) : axisFor(values, BOTTOM, TOP)
@@ -59,23 +59,23 @@ function valueOf({ measure, value }: FigurePoint, measurements: Measurements): M
 function grid(axis: Axis): Markup {
   const lines = axis.ticks.map((tick) => {
     const y = axis.at(tick)
-    return html`<line class="grid" x1="${LEFT}" x2="${RIGHT}" y1="${y}" y2="${y}"/><text class="tick" x="${LEFT - 8}" y="${y + 4}" text-anchor="end">${wholeText(tick)}</text>`
+    return html`<line class="grid" x1="${LEFT}" x2="${RIGHT}" y1="${y}" y2="${y}"/><text class="tick" x="${LEFT - 8}" y="${y + 4}" text-anchor="end">${formatRounded(tick)}</text>`
   })
   return html`${lines}`
 }
 
 function curve(series: FigureSeries, index: number, axes: Axes, measurements: Measurements): Markup {
   const { x, y, isLogarithmic } = axes
-  const places = series.points
+  const positions = series.points
     .map((point) => ({ at: x.at(point.x), ...valueOf(point, measurements) }))
     .filter(({ value }) => (isLogarithmic ? value > 0 : !Number.isNaN(value)))
-  const line = places.map(({ at, value }, i) => `${i === 0 ? 'M' : 'L'}${at} ${y.at(value)}`).join('')
-  const bars = places.flatMap(({ at, low, high }) =>
+  const line = positions.map(({ at, value }, i) => `${i === 0 ? 'M' : 'L'}${at} ${y.at(value)}`).join('')
+  const bars = positions.flatMap(({ at, low, high }) =>
     low === undefined || high === undefined
       ? []
       : [html`<path class="interval" d="M${at} ${y.at(low)}V${y.at(high)}"/>`],
   )
-  const signs = isMeasured(series) ? places.map(({ at, value }) => sign(index, at, y.at(value))) : []
+  const signs = isMeasured(series) ? positions.map(({ at, value }) => sign(index, at, y.at(value))) : []
   return html`<g class="${styleOf(series, index)}"><path class="curve" d="${line}"/>${bars}${signs}</g>`
 }
 
@@ -83,12 +83,12 @@ function isMeasured({ points }: FigureSeries): boolean {
   return points.some(({ measure }) => measure !== undefined)
 }
 
-/** What was worked out is dashed. */
+/** Computed series are dashed. */
 function styleOf(series: FigureSeries, index: number): string {
   return `series s${index % STYLES}${isMeasured(series) ? '' : ' theory'}`
 }
 
-/** How many styles of curves the style sheet has. */
+/** The number of series styles in the style sheet. */
 const STYLES = 4
 
 function sign(index: number, x: number, y: number): Markup {
@@ -99,15 +99,15 @@ function sign(index: number, x: number, y: number): Markup {
 }
 
 function legend({ series }: Figure): Markup {
-  const entries = series.map((one, index) => {
-    const mark = isMeasured(one) ? sign(index, 18, 7) : undefined
-    return html`<li><svg class="key" viewBox="0 0 36 14" aria-hidden="true"><g class="${styleOf(one, index)}"><path class="curve" d="M1 7H35"/>${mark}</g></svg> ${one.label}</li>`
+  const entries = series.map((item, index) => {
+    const mark = isMeasured(item) ? sign(index, 18, 7) : undefined
+    return html`<li><svg class="key" viewBox="0 0 36 14" aria-hidden="true"><g class="${styleOf(item, index)}"><path class="curve" d="M1 7H35"/>${mark}</g></svg> ${item.label}</li>`
   })
   return html`<ul class="legend">${entries}</ul>`
 }
 
 function table({ xLabel, series }: Figure, measurements: Measurements): Markup {
-  const xs = [...new Set(series.flatMap((one) => one.points.map(({ x }) => x)))].toSorted((a, b) => a - b)
+  const xs = [...new Set(series.flatMap((item) => item.points.map(({ x }) => x)))].toSorted((a, b) => a - b)
   const rows = xs.map((x) => {
     const cells = series.map(
       ({ points }) =>
@@ -116,7 +116,7 @@ function table({ xLabel, series }: Figure, measurements: Measurements): Markup {
           measurements,
         )}</td>`,
     )
-    return html`<tr><th scope="row">${numberText(x)}</th>${cells}</tr>`
+    return html`<tr><th scope="row">${formatNumber(x)}</th>${cells}</tr>`
   })
   return html`<table class="numbers"><thead><tr><th scope="col">${xLabel}</th>${series.map(({ label }) => html`<th scope="col">${label}</th>`)}</tr></thead><tbody>${rows}</tbody></table>`
 }
@@ -124,5 +124,5 @@ function table({ xLabel, series }: Figure, measurements: Measurements): Markup {
 function cell(point: FigurePoint | undefined, measurements: Measurements): Markup | undefined {
   if (point === undefined) return undefined
   const measured = valueOf(point, measurements)
-  return html`<span title="${intervalText(measured)}">${numberText(measured.value)}</span>`
+  return html`<span title="${formatInterval(measured)}">${formatNumber(measured.value)}</span>`
 }

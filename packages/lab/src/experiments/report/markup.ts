@@ -1,4 +1,4 @@
-/** Text that is HTML already. Only {@link html} makes it, so nothing gets into a page unescaped by oversight. */
+/** Trusted HTML. Create it with {@link html}, so that text cannot reach the page unescaped by accident. */
 export class Markup {
   readonly text: string
 
@@ -7,23 +7,23 @@ export class Markup {
   }
 }
 
-/** What may stand in a template: what is no markup yet is escaped, `undefined` is nothing. */
-export type Part = Markup | string | number | undefined | readonly Part[]
+/** A template value. Everything but `Markup` is escaped; `undefined` renders as nothing. */
+export type TemplateValue = Markup | string | number | undefined | readonly TemplateValue[]
 
-/** HTML or SVG with everything that is put into it escaped. */
-export function html(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
+/** A template tag for HTML or SVG that escapes the interpolated values. */
+export function html(pieces: TemplateStringsArray, ...parts: readonly TemplateValue[]): Markup {
   const text = pieces.map((piece, i) => (i === 0 ? piece : render(parts[i - 1]) + piece))
   return new Markup(text.join(''))
 }
 
-function render(part: Part): string {
+function render(part: TemplateValue): string {
   if (part === undefined) return ''
   if (part instanceof Markup) return part.text
   if (typeof part === 'string' || typeof part === 'number') return escape(String(part))
   return part.map(render).join('')
 }
 
-/** For element content and for attributes in quotes. */
+/** Escapes text for element content and quoted attributes. */
 function escape(text: string): string {
   return text.replace(/[&<>"']/g, (character) => ENTITIES[character] as string)
 }

@@ -1,6 +1,6 @@
 import type { Measurement } from '../experiment.ts'
 import type { JudgedClaim } from '../judge.ts'
-import { numberText } from '../number-text.ts'
+import { formatNumber } from '../format-number.ts'
 import { type Axis, axisFor } from './axis.ts'
 import { html, type Markup } from './markup.ts'
 import { axisTicks, measuredMark } from './marks.ts'
@@ -11,19 +11,19 @@ const LABELS = 270
 const RIGHT = WIDTH - 90
 const ROW = 26
 const TOP = 34
-/** Beyond these ratios a row would make all others unreadable; its own plot shows it. */
+/** Ratios are clamped to this range to keep the other rows readable. The claim's own plot shows the real value. */
 const MIN_RATIO = 0.2
 const MAX_RATIO = 5
 
-/** A claim with everything divided by what was published. */
+/** A claim's values, divided by the published value. */
 interface RatioRow {
   readonly judged: JudgedClaim
   readonly measured: Measurement
-  readonly least: number
-  readonly most: number
+  readonly min: number
+  readonly max: number
 }
 
-/** All claims of an experiment at one glance: measured ÷ published, each with its band; 1 is exactly as published. */
+/** Plots measured ÷ published for all claims of an experiment, each with its band. A ratio of 1 is an exact match. */
 export function ratioPlot(claims: readonly JudgedClaim[], id: string): Markup | undefined {
   const rows = claims.flatMap(ratioRow)
   if (rows.length < 2) return undefined
@@ -45,55 +45,55 @@ function ratioRow(judged: JudgedClaim): RatioRow[] {
   const { claim, measured } = judged
   const { published } = claim
   if (published === undefined || published <= 0 || !(measured.value > 0)) return []
-  const { least, most } = claim.band
+  const { min, max } = claim.band
   return [
     {
       judged,
       measured: divided(measured, published),
-      least: limited((least ?? 0) / published),
-      most: limited((most ?? Number.POSITIVE_INFINITY) / published),
+      min: clamp((min ?? 0) / published),
+      max: clamp((max ?? Number.POSITIVE_INFINITY) / published),
     },
   ]
 }
 
 function divided({ value, low, high }: Measurement, by: number): Measurement {
-  const ratio = limited(value / by)
+  const ratio = clamp(value / by)
   return low === undefined || high === undefined
     ? { value: ratio }
-    : { value: ratio, low: limited(low / by), high: limited(high / by) }
+    : { value: ratio, low: clamp(low / by), high: clamp(high / by) }
 }
 
-function limited(ratio: number): number {
+function clamp(ratio: number): number {
   return Math.min(MAX_RATIO, Math.max(MIN_RATIO, ratio))
 }
 
-/** A one-sided band does not stretch the axis. */
-function extent({ measured, least, most }: RatioRow): number[] {
-  const ends = [least, most].filter((end) => end !== MIN_RATIO && end !== MAX_RATIO)
+/** Returns the values that the axis must cover, without the clamped ends of a band. */
+function extent({ measured, min, max }: RatioRow): number[] {
+  const ends = [min, max].filter((end) => end !== MIN_RATIO && end !== MAX_RATIO)
   return [measured.value, measured.low ?? measured.value, measured.high ?? measured.value, ...ends]
 }
 
 function describe({ judged, measured }: RatioRow): string {
-  return `${judged.claim.id} ${numberText(measured.value)} (${judged.verdict})`
+  return `${judged.claim.id} ${formatNumber(measured.value)} (${judged.verdict})`
 }
 
-function drawRow({ judged, measured, least, most }: RatioRow, y: number, axis: Axis): Markup {
-  const [from, to] = [axis.at(least), axis.at(most)]
-  return html`<text class="row-label" x="${LABELS - 14}" y="${y + 4}" text-anchor="end">${verdictSign(judged.verdict)} ${shortened(judged.claim.id)}</text>
+function drawRow({ judged, measured, min, max }: RatioRow, y: number, axis: Axis): Markup {
+  const [from, to] = [axis.at(min), axis.at(max)]
+  return html`<text class="row-label" x="${LABELS - 14}" y="${y + 4}" text-anchor="end">${verdictSign(judged.verdict)} ${truncate(judged.claim.id)}</text>
 <rect class="band" x="${from}" y="${y - 8}" width="${Math.max(1, to - from)}" height="16"/><rect x="${from}" y="${y - 8}" width="${Math.max(1, to - from)}" height="16" fill="url(#hatch)"/>
 <text class="row-value" x="${RIGHT + 14}" y="${y + 4}">${ratioText(measured.value)}</text>`
 }
 
-/** A ratio beyond the plot is drawn at its edge, and said to be. */
+/** Formats a ratio, noting when it has been clamped. */
 function ratioText(ratio: number): string {
   if (ratio === MIN_RATIO) return `× ${ratio} or less`
   if (ratio === MAX_RATIO) return `× ${ratio} or more`
-  return `× ${numberText(Number(ratio.toPrecision(3)))}`
+  return `× ${formatNumber(Number(ratio.toPrecision(3)))}`
 }
 
-/** What has room beside the plot; the claim's own row has the whole name. */
-function shortened(id: string): string {
-  return id.length <= MAX_LETTERS ? id : `${id.slice(0, MAX_LETTERS - 1)}…`
+/** Truncates an id to fit the label column. */
+function truncate(id: string): string {
+  return id.length <= MAX_LABEL_LENGTH ? id : `${id.slice(0, MAX_LABEL_LENGTH - 1)}…`
 }
 
-const MAX_LETTERS = 34
+const MAX_LABEL_LENGTH = 34

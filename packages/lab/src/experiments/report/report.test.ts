@@ -9,20 +9,20 @@ import { reportPage } from './report-page.ts'
 const AT = new Date(Date.UTC(2030, 0, 2, 3, 4))
 const EVIL = '<img src=x onerror="alert(1)">&\'"</style><script>'
 
-function claimOf(more: Partial<Claim>): Claim {
+function claimOf(overrides: Partial<Claim>): Claim {
   return {
     id: 'c',
     text: 'x is 2',
     measure: 'x',
     published: 2,
     provenance: 'source',
-    band: { least: 1, most: 3 },
-    ...more,
+    band: { min: 1, max: 3 },
+    ...overrides,
   }
 }
 
 function experimentOf(
-  more: Partial<Experiment>,
+  overrides: Partial<Experiment>,
   measured: Measurements = { x: { value: 2, low: 1.5, high: 2.5, n: 9 } },
 ): Experiment {
   return {
@@ -32,7 +32,7 @@ function experimentOf(
     parameters: { members: 10 },
     claims: [claimOf({})],
     run: () => Promise.resolve(measured),
-    ...more,
+    ...overrides,
   }
 }
 
@@ -41,7 +41,7 @@ function runOf(...experiments: Experiment[]): Promise<ExperimentRun> {
 }
 
 describe('the report', () => {
-  it('shows set-up, source, claim, figures and verdict', async () => {
+  it('shows the setup, source, claim, values and verdict', async () => {
     const page = reportPage(await runOf(experimentOf({})), AT)
     for (const part of [
       'A title',
@@ -50,7 +50,7 @@ describe('the report', () => {
       'x is 2',
       '1.5 to 2.5',
       '1 to 3',
-      'holds',
+      'passes',
       'seed 3',
       '2030-01-02 03:04',
     ]) {
@@ -58,37 +58,37 @@ describe('the report', () => {
     }
   })
 
-  it('counts what holds, fails and stays open, and tells what broke off', async () => {
-    const claims = [claimOf({}), claimOf({ id: 'no', band: { most: 1 } }), claimOf({ id: 'm', provenance: 'memory' })]
-    const broken = experimentOf({ id: 'broken', run: () => Promise.reject(new Error('out of luck')) })
-    const page = reportPage(await runOf(experimentOf({ claims }), broken), AT)
-    expect(page).toContain('1 of 2 hold')
+  it('counts passing, failing and undecided claims, and shows errors', async () => {
+    const claims = [claimOf({}), claimOf({ id: 'no', band: { max: 1 } }), claimOf({ id: 'm', provenance: 'memory' })]
+    const failed = experimentOf({ id: 'broken', run: () => Promise.reject(new Error('out of luck')) })
+    const page = reportPage(await runOf(experimentOf({ claims }), failed), AT)
+    expect(page).toContain('1 of 2 pass')
     expect(page).toContain('1 undecided')
-    expect(page).toContain('It broke off: out of luck')
+    expect(page).toContain('The experiment failed: out of luck')
   })
 
-  it('lets no text of an experiment become markup', async () => {
+  it('escapes all text from experiments', async () => {
     const claims = [claimOf({ id: EVIL, text: EVIL, unit: EVIL, informative: EVIL }), claimOf({ id: `2${EVIL}` })]
     const figures = [
       { title: EVIL, xLabel: EVIL, yLabel: EVIL, series: [{ label: EVIL, points: [{ x: 1, measure: 'x' }] }] },
     ]
     const parameters = { [EVIL]: EVIL }
     const evil = experimentOf({ id: EVIL, title: EVIL, source: EVIL, parameters, claims, figures })
-    const broken = experimentOf({ run: () => Promise.reject(new Error(EVIL)) })
-    const page = reportPage(await runOf(evil, broken), AT)
+    const failed = experimentOf({ run: () => Promise.reject(new Error(EVIL)) })
+    const page = reportPage(await runOf(evil, failed), AT)
     expect(page).not.toContain('<img')
     expect(page).not.toContain('<script')
     expect(page.match(/<\/style>/g)).toHaveLength(1)
     expect(page.split('&lt;img').length).toBeGreaterThan(12)
   })
 
-  it('needs nothing from elsewhere, and forbids it', async () => {
+  it('loads no external resources, and forbids them', async () => {
     const page = reportPage(await runOf(experimentOf({})), AT)
     expect(page).not.toMatch(/https?:|\bsrc=|@import|<link|<script/)
     expect(page).toContain("default-src 'none'")
   })
 
-  it('gives each plot a title, a description and a table, and each id once', async () => {
+  it('gives each plot a title and a description, with unique ids', async () => {
     const figures = [
       {
         title: 'f',
@@ -118,12 +118,12 @@ describe('the report', () => {
     expect(page).not.toMatch(/NaN|Infinity|undefined/)
   })
 
-  it('draws whatever was measured, within the plot', async () => {
+  it('keeps all marks inside the plot for any finite value', async () => {
     const finite = fc.double({ min: -1e12, max: 1e12, noNaN: true })
     const some = fc.option(finite, { nil: undefined })
     await fc.assert(
-      fc.asyncProperty(finite, some, some, some, async (value, published, least, most) => {
-        const band = { ...(least === undefined ? {} : { least }), ...(most === undefined ? {} : { most }) }
+      fc.asyncProperty(finite, some, some, some, async (value, published, min, max) => {
+        const band = { ...(min === undefined ? {} : { min }), ...(max === undefined ? {} : { max }) }
         const { published: _, ...claim } = claimOf({ band })
         const claims = [published === undefined ? claim : { ...claim, published }, claimOf({ id: 'd' })]
         const page = reportPage(await runOf(experimentOf({ claims }, { x: { value } })), AT)
@@ -135,8 +135,8 @@ describe('the report', () => {
   })
 })
 
-describe('a plot of what was not measured', () => {
-  it('has no mark for it, and no place that is no number', async () => {
+describe('a plot of non-finite values', () => {
+  it('omits the mark for NaN, and has no invalid coordinates', async () => {
     const measured = {
       x: { value: Number.NaN, low: Number.NaN, high: Number.NaN, n: 1 },
       y: { value: 2, low: Number.NEGATIVE_INFINITY, high: Number.POSITIVE_INFINITY },
@@ -153,7 +153,7 @@ describe('a plot of what was not measured', () => {
 })
 
 describe('markup', () => {
-  it('escapes what is put in, once', () => {
+  it('escapes interpolated values exactly once', () => {
     expect(html`<b title="${'"'}">${html`<i>${'<&>'}</i>`}${[1, 'x']}${undefined}</b>`.text).toBe(
       '<b title="&quot;"><i>&lt;&amp;&gt;</i>1x</b>',
     )
@@ -161,7 +161,7 @@ describe('markup', () => {
 })
 
 describe('an axis', () => {
-  it('has few ticks, however near or small its values are', () => {
+  it('has few ticks, even for very close or very small values', () => {
     const finite = fc.oneof(
       fc.double({ min: -1e12, max: 1e12, noNaN: true }),
       fc.constantFrom(-3.5e-323, 0, 5e-324, 5 + 2 ** -50),
@@ -173,14 +173,14 @@ describe('an axis', () => {
     )
   })
 
-  it('has round ticks inside its ends, and keeps the order of values', () => {
+  it('has round ticks within its range, and preserves order', () => {
     const axis = axisFor([0.0096, 0.0104], 10, 110)
     expect(axis.ticks).toEqual([0.0096, 0.0098, 0.01, 0.0102, 0.0104])
     expect(axis.at(0.0096)).toBeLessThan(axis.at(0.0104))
     expect([axis.at(-5), axis.at(5)]).toEqual([10, 110])
   })
 
-  it('goes by powers of ten where it is asked to', () => {
+  it('can be logarithmic', () => {
     const axis = logarithmicAxisFor([0.002, 1], 100, 0)
     expect(axis.ticks).toEqual([0.001, 0.01, 0.1, 1])
     expect([axis.at(1), axis.at(0.001), axis.at(0)]).toEqual([0, 100, 100])

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { STYLE } from './style.ts'
 
-/** The variables of each ":root": light, dark, print. */
+/** The CSS variables of each `:root` rule: light, dark and print. */
 const schemes = [...STYLE.matchAll(/:root \{([^}]*)\}/g)].map(
   ([, body]) =>
-    new Map([...(body ?? '').matchAll(/--([\w-]+): (#[0-9a-f]+)/g)].map(([, name, colour]) => [name, colour])),
+    new Map([...(body ?? '').matchAll(/--([\w-]+): (#[0-9a-f]+)/g)].map(([, name, color]) => [name, color])),
 )
 
-/** What is written on what. */
+/** Pairs of text color and background color. */
 const TEXT: readonly [string, string][] = [
   ['text', 'page'],
   ['text', 'card'],
@@ -18,16 +18,16 @@ const TEXT: readonly [string, string][] = [
   ['measured', 'card'],
   ['measured', 'page'],
   ['fails', 'card'],
-  ['holds', 'holds-back'],
+  ['passes', 'passes-back'],
   ['fails', 'fails-back'],
   ['open', 'open-back'],
 ]
-/** Marks beside what they lie on. */
+/** Pairs of mark color and background color. */
 const MARKS: readonly [string, string][] = [
   ['measured', 'band'],
   ['published', 'band'],
   ['fails', 'band'],
-  ['holds', 'card'],
+  ['passes', 'card'],
 ]
 
 /** WCAG 2.2, "contrast ratio". */
@@ -36,8 +36,8 @@ function contrast(a: string, b: string): number {
   return (high + 0.05) / (low + 0.05)
 }
 
-function luminance(colour: string): number {
-  const hex = colour.length === 4 ? colour.replace(/[0-9a-f]/g, '$&$&') : colour
+function luminance(color: string): number {
+  const hex = color.length === 4 ? color.replace(/[0-9a-f]/g, '$&$&') : color
   const [red, green, blue] = [1, 3, 5].map((at) => {
     const part = Number.parseInt(hex.slice(at, at + 2), 16) / 255
     return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4
@@ -45,8 +45,8 @@ function luminance(colour: string): number {
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue
 }
 
-describe('the colours of the report', () => {
-  it('are those of light, dark and paper, each with every variable', () => {
+describe('the report colors', () => {
+  it('define the same variables for light, dark and print', () => {
     const names = schemes.map((scheme) => [...scheme.keys()].map(String).toSorted((a, b) => (a < b ? -1 : 1)))
     expect(names).toHaveLength(3)
     expect(names[1]).toEqual(names[0])
@@ -55,11 +55,11 @@ describe('the colours of the report', () => {
 
   for (const [index, scheme] of schemes.entries()) {
     const where = ['light', 'dark', 'print'][index] ?? ''
-    it(`${where}: text has a contrast of 4.5 and marks of 3 at least (WCAG 2.2, 1.4.3 and 1.4.11)`, () => {
+    it(`${where}: contrast is at least 4.5 for text and 3 for marks (WCAG 2.2, 1.4.3 and 1.4.11)`, () => {
       const low = [
         ...TEXT.map((pair) => [...pair, 4.5] as const),
         ...MARKS.map((pair) => [...pair, 3] as const),
-      ].filter(([front, back, least]) => contrast(scheme.get(front) ?? '', scheme.get(back) ?? '') < least)
+      ].filter(([front, back, min]) => contrast(scheme.get(front) ?? '', scheme.get(back) ?? '') < min)
       expect(low).toEqual([])
     })
   }

@@ -1,17 +1,17 @@
-/** The report's style sheet: both colour schemes, narrow screens, print. */
+/** The report's style sheet, covering light and dark modes, narrow screens and print. */
 export const STYLE = `
 :root {
   --page: #f6f7f9; --card: #ffffff; --text: #1a2230; --quiet: #566072; --line: #d5dae2;
   --band: #d9e6f8; --hatch: #9dbae2; --band-end: #5f86bd;
   --published: #8a4500; --measured: #0b4aa2;
-  --holds: #14632f; --holds-back: #dff3e5; --fails: #a3160d; --fails-back: #fde4e1; --open: #4d4a7a; --open-back: #e9e8f7;
+  --passes: #14632f; --passes-back: #dff3e5; --fails: #a3160d; --fails-back: #fde4e1; --open: #4d4a7a; --open-back: #e9e8f7;
 }
 @media (prefers-color-scheme: dark) {
   :root {
     --page: #10141a; --card: #1a2029; --text: #e8ecf2; --quiet: #a3adbd; --line: #353e4c;
     --band: #20354f; --hatch: #45699a; --band-end: #7fa6dd;
     --published: #ffb868; --measured: #86bdff;
-    --holds: #7fdc9f; --holds-back: #173524; --fails: #ff9b92; --fails-back: #45201d; --open: #c1bdf5; --open-back: #2b2947;
+    --passes: #7fdc9f; --passes-back: #173524; --fails: #ff9b92; --fails-back: #45201d; --open: #c1bdf5; --open-back: #2b2947;
   }
 }
 * { box-sizing: border-box; }
@@ -31,7 +31,7 @@ header > p, .quiet, .source { color: var(--quiet); }
 .tiles { list-style: none; padding: 0; margin: 1.5rem 0; display: flex; flex-wrap: wrap; gap: .75rem; }
 .tile { flex: 1 1 8rem; padding: .7rem 1rem .8rem; border-radius: .6rem; display: flex; flex-direction: column; }
 .tile b { font-size: 2.2rem; line-height: 1.1; font-variant-numeric: tabular-nums; }
-.holds.tile, .holds.badge { background: var(--holds-back); color: var(--holds); }
+.passes.tile, .passes.badge { background: var(--passes-back); color: var(--passes); }
 .fails.tile, .fails.badge { background: var(--fails-back); color: var(--fails); }
 .open.tile, .open.badge { background: var(--open-back); color: var(--open); }
 .none.tile { background: none; border: 1px solid var(--line); color: var(--quiet); }
@@ -68,7 +68,7 @@ svg text { font-family: system-ui, sans-serif; font-size: 12.5px; fill: var(--te
 .series .curve { fill: none; stroke-width: 2; stroke: var(--measured); }
 .series .sign { fill: var(--measured); stroke: var(--card); }
 .s1 .curve, .s1 .interval { stroke: var(--published); } .s1 .sign { fill: var(--published); }
-.s2 .curve, .s2 .interval { stroke: var(--holds); } .s2 .sign { fill: var(--holds); }
+.s2 .curve, .s2 .interval { stroke: var(--passes); } .s2 .sign { fill: var(--passes); }
 .s3 .curve, .s3 .interval { stroke: var(--open); } .s3 .sign { fill: var(--open); }
 .theory .curve { stroke-dasharray: 7 4; }
 .legend { list-style: none; display: flex; flex-wrap: wrap; gap: .2rem 1.2rem; padding: 0; margin: 0; font-size: .9rem; }
@@ -83,9 +83,9 @@ svg text { font-family: system-ui, sans-serif; font-size: 12.5px; fill: var(--te
 .claim { border-top: 1px solid var(--line); padding: .9rem 0; display: grid; gap: .6rem 1.6rem; align-items: center;
   grid-template-columns: minmax(0, 4fr) minmax(0, 6fr) minmax(0, 4fr); }
 .claim p { margin: .4rem 0 0; font-size: .95rem; }
-.facts { font-size: .85rem; width: 100%; }
-.facts th { width: 9.5rem; color: var(--quiet); font-weight: 400; padding: .1rem .7rem .1rem 0; white-space: nowrap; vertical-align: top; }
-.facts td { padding: .1rem 0; }
+.details { font-size: .85rem; width: 100%; }
+.details th { width: 9.5rem; color: var(--quiet); font-weight: 400; padding: .1rem .7rem .1rem 0; white-space: nowrap; vertical-align: top; }
+.details td { padding: .1rem 0; }
 @media (max-width: 40rem) {
   .beside, .claim { grid-template-columns: minmax(0, 1fr); }
   section { padding: 1rem; }
@@ -94,7 +94,7 @@ svg text { font-family: system-ui, sans-serif; font-size: 12.5px; fill: var(--te
 }
 @media print {
   :root { --page: #fff; --card: #fff; --text: #000; --quiet: #444; --line: #bbb; --band: #e6eef9; --hatch: #9dbae2; --band-end: #5f86bd;
-    --published: #8a4500; --measured: #0b4aa2; --holds: #14632f; --holds-back: #fff; --fails: #a3160d; --fails-back: #fff;
+    --published: #8a4500; --measured: #0b4aa2; --passes: #14632f; --passes-back: #fff; --fails: #a3160d; --fails-back: #fff;
     --open: #4d4a7a; --open-back: #fff; }
   body { max-width: none; padding: 0; font-size: 10.5pt; }
   section { border: 0; padding: 0; margin-top: 2rem; }
@@ -102,7 +102,7 @@ svg text { font-family: system-ui, sans-serif; font-size: 12.5px; fill: var(--te
   .scroll { max-height: none; overflow: visible; border: 0; }
   .numbers thead th { position: static; }
   .beside { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr); }
-  .numbers, .facts { font-size: 7.5pt; } .numbers th, .numbers td { padding: .15rem .4rem; } .facts th { width: auto; }
+  .numbers, .details { font-size: 7.5pt; } .numbers th, .numbers td { padding: .15rem .4rem; } .details th { width: auto; }
   .claim, figure, tr, .tiles { break-inside: avoid; } h2 { break-after: avoid; }
 }
 `

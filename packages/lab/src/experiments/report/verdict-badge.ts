@@ -1,38 +1,38 @@
 import type { Verdict } from '../judge.ts'
 import { html, type Markup } from './markup.ts'
 
-/** How a verdict looks: a sign, its words, and a class for the colour, which never says anything alone. */
-interface Look {
+/** The symbol and CSS class of a verdict. Color is never the only indicator. */
+interface VerdictStyle {
   readonly sign: string
   readonly css: string
 }
 
-const LOOKS: Readonly<Record<Verdict | 'failed', Look>> = {
-  holds: { sign: '✓', css: 'holds' },
+const VERDICT_STYLES: Readonly<Record<Verdict | 'failed', VerdictStyle>> = {
+  passes: { sign: '✓', css: 'passes' },
   fails: { sign: '✕', css: 'fails' },
   'unverified figure': { sign: '?', css: 'open' },
   informative: { sign: 'i', css: 'open' },
   failed: { sign: '!', css: 'fails' },
 }
 
-/** A verdict as sign and words. */
+/** Renders a verdict as a badge with a symbol and text. */
 export function verdictBadge(verdict: Verdict): Markup {
-  const { sign, css } = LOOKS[verdict]
+  const { sign, css } = VERDICT_STYLES[verdict]
   return html`<span class="badge ${css}"><span aria-hidden="true">${sign}</span> ${verdict}</span>`
 }
 
-/** A count of something with its verdict's sign, for the summary. */
-export function countTile(count: number, verdict: Verdict | 'failed', words: string): Markup {
-  const { sign, css } = LOOKS[verdict]
-  return html`<li class="tile ${count === 0 ? 'none' : css}"><b>${count}</b><span><span aria-hidden="true">${sign}</span> ${words}</span></li>`
+/** Renders a summary tile with a count. */
+export function countTile(count: number, verdict: Verdict | 'failed', text: string): Markup {
+  const { sign, css } = VERDICT_STYLES[verdict]
+  return html`<li class="tile ${count === 0 ? 'none' : css}"><b>${count}</b><span><span aria-hidden="true">${sign}</span> ${text}</span></li>`
 }
 
-/** The class by which a claim's marks are coloured. */
+/** Returns the CSS class that colors a claim's marks. */
 export function verdictClass(verdict: Verdict): string {
-  return LOOKS[verdict].css
+  return VERDICT_STYLES[verdict].css
 }
 
-/** A verdict in one character. */
+/** Returns the one-character symbol of a verdict. */
 export function verdictSign(verdict: Verdict): string {
-  return LOOKS[verdict].sign
+  return VERDICT_STYLES[verdict].sign
 }

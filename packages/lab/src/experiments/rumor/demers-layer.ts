@@ -9,10 +9,10 @@ import {
   demersClaims,
   demersLaw,
 } from '../spreading/demers-tables.ts'
-import { fourErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
+import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 
-/** How one run scatters (standard deviations, of 1,500 runs of the model in `population`), and how many runs there are. */
-interface Scatter {
+/** Standard deviations of a single run, from 1,500 runs of the `population` model, and the number of runs to make. */
+interface Deviations {
   readonly residue: number
   readonly traffic: number
   readonly tAve: number
@@ -20,42 +20,43 @@ interface Scatter {
   readonly runs: number
 }
 
-function scatter(figures: string, runs = 100): Scatter {
+function deviations(figures: string, runs = 100): Deviations {
   const [residue, traffic, tAve, tLast] = figures.split(' ').map(Number) as [number, number, number, number]
   return { residue, traffic, tAve, tLast, runs }
 }
 
-/** By table and k. A short run scatters more, and a row in which few sites are lost needs more of them. */
-const SCATTER: Readonly<Record<string, Scatter>> = {
-  't1-k1': scatter('.0158 .0367 .152 1.27'),
-  't1-k2': scatter('.0064 .0339 .090 1.13'),
-  't1-k3': scatter('.0034 .0349 .084 1.16'),
-  't1-k4': scatter('.00191 .0367 .085 1.13'),
-  't1-k5': scatter('.00114 .0397 .084 1.23'),
-  't2-k1': scatter('.0201 .0201 10.1 20.1', 800),
-  't2-k2': scatter('.0461 .110 2.05 4.59', 150),
-  't2-k3': scatter('.0100 .0937 1.17 4.03', 150),
-  't2-k4': scatter('.00515 .119 .884 4.85', 150),
-  't2-k5': scatter('.00292 .150 .735 5.87', 150),
-  't3-k1': scatter('.00646 .0367 1.25 2.01'),
-  't3-k2': scatter('.00077 .0365 1.24 1.81', 150),
-  't3-k3': scatter('.0000682 .0414 1.24 1.36', 150),
-  'push-feedback-coin-k2': scatter('.00794 .0588 .124 2.31'),
-  'push-blind-counter-k2': scatter('.0162 .0324 .242 2.35'),
+/** Keyed by table and k. Rows with short runs vary more, and rows with a small residue need more runs. */
+const DEVIATIONS: Readonly<Record<string, Deviations>> = {
+  't1-k1': deviations('.0158 .0367 .152 1.27'),
+  't1-k2': deviations('.0064 .0339 .090 1.13'),
+  't1-k3': deviations('.0034 .0349 .084 1.16'),
+  't1-k4': deviations('.00191 .0367 .085 1.13'),
+  't1-k5': deviations('.00114 .0397 .084 1.23'),
+  't2-k1': deviations('.0201 .0201 10.1 20.1', 800),
+  't2-k2': deviations('.0461 .110 2.05 4.59', 150),
+  't2-k3': deviations('.0100 .0937 1.17 4.03', 150),
+  't2-k4': deviations('.00515 .119 .884 4.85', 150),
+  't2-k5': deviations('.00292 .150 .735 5.87', 150),
+  't3-k1': deviations('.00646 .0367 1.25 2.01'),
+  't3-k2': deviations('.00077 .0365 1.24 1.81', 150),
+  't3-k3': deviations('.0000682 .0414 1.24 1.36', 150),
+  'push-feedback-coin-k2': deviations('.00794 .0588 .124 2.31'),
+  'push-blind-counter-k2': deviations('.0162 .0324 .242 2.35'),
 }
 
-/** Demers' tables 1 to 3, by the layer. */
+/** Reproduces tables 1 to 3 of Demers et al. with the production rumor layer. */
 export const demersLayer: Experiment = {
   id: 'rumor-layer-demers',
-  title: 'Rumour mongering with the layer that ships: what is left and what it costs',
+  title: 'Rumor mongering with the production layer: residue and traffic',
   source: DEMERS_SOURCE,
   parameters: {
     sites: DEMERS_NODES,
-    layer: 'src/dissemination/rumor, options judge "cycle-start", phase "in-step", bodies "at-once"',
-    network: 'latencies of 5 to 20 % of a cycle, so that every contact ends in the cycle in which it begins',
-    traffic: 'tellings in calls and answers per site, empty pulls not counted',
-    runs: '100 to 150; 800 of blind, coin, k = 1',
-    bands: 'those of 2,000 runs of the model, or four standard errors of the runs made here where that is wider',
+    layer:
+      'packages/hearsay/src/protocols/dissemination/rumor, options judge "cycle-start", phase "in-step", bodies "at-once"',
+    network: 'latencies of 5 to 20 % of a cycle, so that every contact completes within its cycle',
+    traffic: 'rumor transmissions in requests and responses per site, not counting empty pulls',
+    runs: '100 to 150; 800 for blind, coin, k = 1',
+    bands: 'those of 2,000 runs of the model, or four standard errors of these runs if that is wider',
   },
   claims: [
     ...DEMERS_TABLES.flatMap((table) =>
@@ -69,25 +70,25 @@ export const demersLayer: Experiment = {
 }
 
 function errorsOf(id: string, residue: string): DemersErrors {
-  const one = SCATTER[id] as Scatter
+  const one = DEVIATIONS[id] as Deviations
   return {
-    residue: fourErrors(one.residue, one.runs),
-    traffic: fourErrors(one.traffic, one.runs),
-    tAve: fourErrors(one.tAve, one.runs),
-    tLast: fourErrors(one.tLast, one.runs),
-    law: fourErrors(one.residue / Number(residue), one.runs),
+    residue: fourStandardErrors(one.residue, one.runs),
+    traffic: fourStandardErrors(one.traffic, one.runs),
+    tAve: fourStandardErrors(one.tAve, one.runs),
+    tLast: fourStandardErrors(one.tLast, one.runs),
+    law: fourStandardErrors(one.residue / Number(residue), one.runs),
   }
 }
 
-/** Beat: what the paper sends every time goes to each site once. */
+/** An improvement on the paper, which sends the payload with every transmission: each site receives it only once. */
 function payloadsClaim(id: string): Claim {
   return {
     id: `${id}-payloads`,
-    text: `Beat: ${id} with payloads on request: payloads sent per site that has it, beside the first`,
+    text: `Beyond the paper: ${id} with payloads on request: payloads sent per informed site other than the origin`,
     measure: `${id}-payloads`,
     published: 1,
     provenance: 'formula',
-    band: { least: 1, most: 1 },
+    band: { min: 1, max: 1 },
   }
 }
 
@@ -115,21 +116,21 @@ function seriesOfAll(): [id: string, series: RumorSeries][] {
 }
 
 function seriesOf(id: string, options: RumorSeries['plan']['options']): RumorSeries {
-  const { runs } = SCATTER[id] as Scatter
+  const { runs } = DEVIATIONS[id] as Deviations
   return { plan: { nodes: DEMERS_NODES, options: { ...options, bodies: 'at-once' } }, runs }
 }
 
 async function measureRow(repeater: RumorRepeater, id: string, series: RumorSeries): Promise<Measurements> {
   const runs = await repeater.run(series)
   const residue = meanOfRuns(runs, ({ missed }) => missed / DEMERS_NODES)
-  const traffic = meanOfRuns(runs, ({ tellings }) => tellings / DEMERS_NODES)
-  const least = 1 / (DEMERS_NODES * runs.length) // of few runs none may leave anybody out
+  const traffic = meanOfRuns(runs, ({ transmissions }) => transmissions / DEMERS_NODES)
+  const minResidue = 1 / (DEMERS_NODES * runs.length) // a few runs may all reach every site, and ln 0 is undefined
   return {
     [`${id}-residue`]: residue,
     [`${id}-traffic`]: traffic,
     [`${id}-t-last`]: meanOfRuns(runs, ({ tLast }) => tLast),
     [`${id}-t-ave`]: meanOfRuns(runs, ({ tAve }) => tAve),
-    [`${id}-law`]: { value: Math.log(Math.max(residue.value, least)) + traffic.value, n: runs.length },
+    [`${id}-law`]: { value: Math.log(Math.max(residue.value, minResidue)) + traffic.value, n: runs.length },
   }
 }
 

@@ -1,7 +1,7 @@
-import { reachAllChance } from '../../population/index.ts'
+import { reachAllProbability } from '../../population/index.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import type { Figure } from '../figure.ts'
-import { shareOf } from '../measure.ts'
+import { proportionOf } from '../measure.ts'
 import {
   INFECT_AND_DIE_SOURCE,
   INFECT_FANOUTS,
@@ -10,66 +10,67 @@ import {
   type InfectErrors,
   LOSSY_INFECT,
 } from '../spreading/infect-figures.ts'
-import { fourErrors, meanOfRuns, RumorRepeater } from './repeat-rumors.ts'
+import { fourStandardErrors, meanOfRuns, RumorRepeater } from './repeat-rumors.ts'
 import type { RumorPlan, RumorRun } from './rumor-cluster.ts'
 
 const RUNS = 300
-/** Standard deviations of one run of the model in `population`. */
+/** Standard deviations of the coverage of a single run, from the `population` model. */
 const COVERAGE_DEVIATION: Readonly<Record<number, number>> = { 2: 0.0166, 3: 0.0083, 4: 0.0047, 5: 0.0027, 6: 0.0017 }
-/** The same of the last hop. */
+/** Standard deviations of the last hop. */
 const HOP_DEVIATION: Readonly<Record<number, number>> = { 3: 0.78, 4: 0.53, 6: 0.35 }
-/** Every message takes as long, so the first that comes has come the shortest way. */
+/** The latency is constant, so the first copy to arrive took the shortest path. */
 const HOP_MS = 10
-/** Mean fan-outs of Murmur. */
+/** The mean fan-outs for Murmur. */
 const MURMUR_MEANS = [6, 7, 8, 9, 10]
 
 const ERRORS: InfectErrors = {
-  coverage: (fanout) => fourErrors(COVERAGE_DEVIATION[fanout] as number, RUNS),
-  all: (fanout) => shareError(reachAllChance(INFECT_NODES, fanout)),
-  lastHop: (fanout) => fourErrors(HOP_DEVIATION[fanout] as number, RUNS),
+  coverage: (fanout) => fourStandardErrors(COVERAGE_DEVIATION[fanout] as number, RUNS),
+  all: (fanout) => shareError(reachAllProbability(INFECT_NODES, fanout)),
+  lastHop: (fanout) => fourStandardErrors(HOP_DEVIATION[fanout] as number, RUNS),
 }
 
-/** Infect and die, and Murmur, by the layer. */
+/** Measures infect-and-die and Murmur with the production rumor layer. */
 export const infectAndDieLayer: Experiment = {
   id: 'rumor-layer-infect-and-die',
-  title: 'Infect and die with the layer that ships, and Murmur, whose fan-outs are Poisson numbers',
+  title: 'Infect-and-die with the production layer, and Murmur with Poisson-distributed fan-outs',
   source: `${INFECT_AND_DIE_SOURCE}; Guerraoui, Kuznetsov, Monti, Pavlovič, Seredinschi: Scalable Byzantine reliable broadcast, DISC 2019, section 3 (Murmur)`,
   parameters: {
     nodes: INFECT_NODES,
-    layer: 'src/dissemination/rumor, stop "infect-and-die"; Murmur: fanoutLaw "poisson"',
-    network: 'every message takes as long',
-    runs: `${RUNS} of each fan-out`,
-    bands: 'those of 2,000 runs, or four standard errors of the runs made here where that is wider',
+    layer:
+      'packages/hearsay/src/protocols/dissemination/rumor, stop "infect-and-die"; Murmur: fanoutDistribution "poisson"',
+    network: 'constant latency',
+    runs: `${RUNS} per fan-out`,
+    bands: 'those of 2,000 runs, or four standard errors of these runs if that is wider',
   },
   claims: [...infectAndDieClaims(ERRORS), ...MURMUR_MEANS.map(murmurClaim)],
   figures: [murmurFigure()],
   run,
 }
 
-function shareError(chance: number): number {
-  return fourErrors(Math.sqrt(chance * (1 - chance)), RUNS)
+function shareError(probability: number): number {
+  return fourStandardErrors(Math.sqrt(probability * (1 - probability)), RUNS)
 }
 
 function murmurClaim(mean: number): Claim {
-  const chance = reachAllChance(INFECT_NODES, mean)
-  const off = Math.max(0.03, shareError(chance))
+  const probability = reachAllProbability(INFECT_NODES, mean)
+  const tolerance = Math.max(0.03, shareError(probability))
   return {
     id: `murmur-g${mean}`,
-    text: `Murmur, G = ${mean}: chance that all hear it, e^(-n e^-G)`,
+    text: `Murmur, G = ${mean}: probability of reaching every node, e^(-n e^-G)`,
     measure: `murmur-g${mean}`,
-    published: chance,
+    published: probability,
     provenance: 'formula',
-    band: { least: chance - off, most: chance + off },
+    band: { min: probability - tolerance, max: probability + tolerance },
   }
 }
 
 function murmurFigure(): Figure {
   const series = [
     { label: 'Murmur, measured', points: MURMUR_MEANS.map((x) => ({ x, measure: `murmur-g${x}` })) },
-    { label: 'theory', points: MURMUR_MEANS.map((x) => ({ x, value: reachAllChance(INFECT_NODES, x) })) },
+    { label: 'theory', points: MURMUR_MEANS.map((x) => ({ x, value: reachAllProbability(INFECT_NODES, x) })) },
   ]
   return {
-    title: 'Runs in which every member hears it',
+    title: 'Runs that reach every member',
     xLabel: 'mean fan-out G',
     yLabel: 'share of the runs',
     series,
@@ -94,8 +95,8 @@ async function run(context: RunContext): Promise<Measurements> {
   return all
 }
 
-function planOf(fanout: number, fanoutLaw: 'fixed' | 'poisson'): RumorPlan {
-  const options = { mode: 'push', stop: 'infect-and-die', bodies: 'at-once', fanout, fanoutLaw } as const
+function planOf(fanout: number, fanoutDistribution: 'fixed' | 'poisson'): RumorPlan {
+  const options = { mode: 'push', stop: 'infect-and-die', bodies: 'at-once', fanout, fanoutDistribution } as const
   return { nodes: INFECT_NODES, options, latency: HOP_MS }
 }
 
@@ -104,5 +105,5 @@ function coverage({ missed }: RumorRun): number {
 }
 
 function reachedAll(runs: readonly RumorRun[]): Measurement {
-  return shareOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
+  return proportionOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
 }

@@ -1,5 +1,5 @@
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { maxOf, meanOf, quantile, shareOf } from '../measure.ts'
+import { maxOf, meanOf, quantile, proportionOf } from '../measure.ts'
 import {
   allClaim,
   COUNTERS,
@@ -10,66 +10,78 @@ import {
   sentClaim,
   SILENT_WITHIN,
 } from '../spreading/karp-figures.ts'
-import { fourErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
+import { fourStandardErrors, meanOfRuns, RumorRepeater, type RumorSeries } from './repeat-rumors.ts'
 import type { RumorRun } from './rumor-cluster.ts'
 
-/** By the power of two of nodes. */
+/** The number of runs, keyed by log2 of the cluster size. */
 const RUNS: Readonly<Record<number, number>> = { 10: 60, 12: 12 }
 const POWERS = [10, 12] as const
-/** How the rounds of one run scatter, by the model in `population`: with all calls, and with four of five. */
+/** The standard deviation of rounds per run in the `population` model, without loss and with 20% of calls lost. */
 const DEVIATION = 0.53
 const LOSSY_DEVIATION = 0.79
 const LOSS = 0.2
 const LOSSY_COUNTER = 3
 const LIMITED_NODES = 10_000
 const LIMITED_RUNS = 4
-/** Without a cut-off: long enough to see who goes on for ever. */
-const NO_CUT_OFF = 150 // cycles after which it is clear
-/** One run in about twelve has a node that never loses interest. */
+/** A cut-off so late that it reveals the nodes that would never stop. */
+const NO_CUT_OFF = 150 // in cycles
+/** About one run in twelve has a node that never stops spreading. */
 const ENDLESS_RUNS = 60
 
-/** Karp's rule by the layer. */
+/** Measures the median-counter rule of Karp et al. with the production rumor layer. */
 export const medianCounterLayer: Experiment = {
   id: 'rumor-layer-median-counter',
-  title: 'The median counter with the layer that ships',
+  title: 'The median counter with the production layer',
   source: KARP_SOURCE,
   parameters: {
     nodes: '2^10 and 2^12, complete graph',
-    layer: 'src/dissemination/rumor, stop "median-counter", judge "cycle-start", phase "in-step", bodies "at-once"',
+    layer:
+      'packages/hearsay/src/protocols/dissemination/rumor, stop "median-counter", judge "cycle-start", phase "in-step", bodies "at-once"',
     'cut-off': `${SILENT_WITHIN} log2 n cycles`,
-    sent: 'tellings in calls and answers, needed or not',
-    runs: `${RUNS[10]} at 2^10, ${RUNS[12]} at 2^12; ${LIMITED_RUNS} with an answer limit, without, at ${LIMITED_NODES}`,
-    bands: 'those of many runs, or four standard errors of the runs made here where that is wider',
+    sent: 'rumor transmissions in requests and responses, needed or not',
+    runs: `${RUNS[10]} at 2^10, ${RUNS[12]} at 2^12; ${LIMITED_RUNS} each with and without a call limit at ${LIMITED_NODES}`,
+    bands: 'those of many runs, or four standard errors of these runs if that is wider',
   },
   claims: [
     ...COUNTERS.map((ctrMax) => sentClaim(ctrMax)),
     ...COUNTERS.slice(1).map(allClaim),
     ...POWERS.flatMap(roundsClaims),
     {
-      ...{ id: 'sent-flat', text: 'sent per node, ctrMax = 2: change from 2^10 to 2^12 nodes', measure: 'sent-change' },
-      ...{ published: 0, provenance: 'pilot', band: { least: -0.01, most: 0.01 } },
+      ...{
+        id: 'sent-flat',
+        text: 'transmissions per node, ctrMax = 2: change from 2^10 to 2^12 nodes',
+        measure: 'sent-change',
+      },
+      ...{ published: 0, provenance: 'pilot', band: { min: -0.01, max: 0.01 } },
     },
     {
-      ...{ id: 'lossy-all', text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach all` },
-      ...{ measure: 'lossy-all', published: 1, provenance: 'pilot', band: { least: 1 } },
+      ...{ id: 'lossy-all', text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node` },
+      ...{ measure: 'lossy-all', published: 1, provenance: 'pilot', band: { min: 1 } },
     },
     {
-      ...{ id: 'silent', text: 'with the cut-off: latest silence, in units of log2 n', measure: 'silent' },
-      // the cycle in which the age is reached is told to its end
-      ...{ provenance: 'source', band: { most: SILENT_WITHIN + 0.1 } },
+      ...{
+        id: 'silent',
+        text: 'with the cut-off: maximum rounds until spreading stops, in units of log2 n',
+        measure: 'silent',
+      },
+      // A node finishes the cycle in which the rumor reaches the cut-off age.
+      ...{ provenance: 'source', band: { max: SILENT_WITHIN + 0.1 } },
     },
     {
-      ...{ id: 'cut-off-needed', text: `ctrMax = ${LOSSY_COUNTER}, 20 % lost, no cut-off: latest silence` },
-      ...{ measure: 'endless', unit: 'rounds', provenance: 'pilot', band: { least: 100 } },
+      ...{
+        id: 'cut-off-needed',
+        text: `ctrMax = ${LOSSY_COUNTER}, 20 % lost, no cut-off: maximum rounds until spreading stops`,
+      },
+      ...{ measure: 'endless', unit: 'rounds', provenance: 'pilot', band: { min: 100 } },
     },
     {
-      ...{ id: 'silent-by-itself', text: 'ctrMax = 2: rounds from the last receipt to silence, median run' },
-      ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { least: 4, most: 12 } },
+      ...{ id: 'silent-by-itself', text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run' },
+      ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { min: 4, max: 12 } },
     },
     {
       id: 'answer-limit',
-      text: `push-pull, ${LIMITED_NODES} nodes that take one call a round: rounds more than without a limit`,
-      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { least: 3 } },
+      text: `push-pull, ${LIMITED_NODES} nodes that accept one call per round: additional rounds compared with no limit`,
+      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
     },
   ],
   run,
@@ -77,12 +89,12 @@ export const medianCounterLayer: Experiment = {
 
 function roundsClaims(power: (typeof POWERS)[number]): Claim[] {
   const runs = RUNS[power] as number
-  const off = Math.max(0.2, fourErrors(DEVIATION, runs))
-  const lossyOff = Math.max(0.3, fourErrors(LOSSY_DEVIATION, runs))
+  const tolerance = Math.max(0.2, fourStandardErrors(DEVIATION, runs))
+  const lossyTolerance = Math.max(0.3, fourStandardErrors(LOSSY_DEVIATION, runs))
   const lossy = `2^${power} nodes, 20 % of calls lost`
   return [
-    roundsClaim(`rounds-${power}`, `2^${power} nodes`, KARP_ROUNDS[power] as number, off),
-    roundsClaim(`lossy-rounds-${power}`, lossy, KARP_LOSSY_ROUNDS[power] as number, lossyOff),
+    roundsClaim(`rounds-${power}`, `2^${power} nodes`, KARP_ROUNDS[power] as number, tolerance),
+    roundsClaim(`lossy-rounds-${power}`, lossy, KARP_LOSSY_ROUNDS[power] as number, lossyTolerance),
   ]
 }
 
@@ -106,7 +118,7 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return all
 }
 
-/** @param small the runs of 2^10 nodes with the same counter */
+/** @param small - The runs with 2^10 nodes and the same counter limit. */
 async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[]): Promise<Measurements> {
   const large = await repeater.run(seriesOf(12, 2))
   const silences = [...small.map((one) => one.silentAfter / 10), ...large.map((one) => one.silentAfter / 12)]
@@ -122,24 +134,24 @@ async function measureSizes(repeater: RumorRepeater, small: readonly RumorRun[])
 
 async function measureLoss(repeater: RumorRepeater): Promise<Measurements> {
   const all: Record<string, Measurement> = {}
-  const every: RumorRun[] = []
+  const allRuns: RumorRun[] = []
   for (const power of POWERS) {
     const runs = await repeater.run(seriesOf(power, LOSSY_COUNTER, LOSS))
     all[`lossy-rounds-${power}`] = roundsToAll(runs)
-    every.push(...runs)
+    allRuns.push(...runs)
   }
   const { plan } = seriesOf(10, LOSSY_COUNTER, LOSS)
   const endless = { ...plan, options: { ...plan.options, cutOff: NO_CUT_OFF } }
   const latest = maxOf(
     (await repeater.run({ plan: endless, runs: ENDLESS_RUNS })).map(({ silentAfter }) => silentAfter),
   )
-  return { ...all, 'lossy-all': reachedAll(every), endless: latest }
+  return { ...all, 'lossy-all': reachedAll(allRuns), endless: latest }
 }
 
 async function measureLimit(repeater: RumorRepeater): Promise<Measurements> {
   const rounds: number[] = []
-  for (const answerLimit of [1, 16]) {
-    const options = { mode: 'push-pull', stop: 'no-end', bodies: 'at-once', answerLimit } as const
+  for (const maxIncomingCalls of [1, 16]) {
+    const options = { mode: 'push-pull', stop: 'no-end', bodies: 'at-once', maxIncomingCalls } as const
     const series = { plan: { nodes: LIMITED_NODES, options }, runs: LIMITED_RUNS, perCluster: 1 }
     rounds.push(meanOfRuns(await repeater.run({ ...series, until: 'all-know' }), ({ tLast }) => tLast).value)
   }
@@ -153,14 +165,14 @@ function seriesOf(power: 10 | 12, ctrMax: number, lostCalls = 0): RumorSeries {
 }
 
 function sentPerNode(runs: readonly RumorRun[], power: number): Measurement {
-  return meanOfRuns(runs, ({ tellings }) => tellings / 2 ** power)
+  return meanOfRuns(runs, ({ transmissions }) => transmissions / 2 ** power)
 }
 
 function reachedAll(runs: readonly RumorRun[]): Measurement {
-  return shareOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
+  return proportionOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
 }
 
-/** Of the runs that reached all. */
+/** Returns the mean rounds of the runs that reached every node. */
 function roundsToAll(runs: readonly RumorRun[]): Measurement {
   return meanOf(runs.filter(({ missed }) => missed === 0).map(({ tLast }) => tLast))
 }

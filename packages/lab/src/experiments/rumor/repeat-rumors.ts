@@ -3,27 +3,31 @@ import { meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 import { RumorCluster, type RumorPlan, type RumorRun } from './rumor-cluster.ts'
 
-/** What is run again and again. */
+/** A series of runs with the same plan. */
 export interface RumorSeries {
   readonly plan: RumorPlan
-  /** At full scale. */
+  /** The number of runs at full scale. */
   readonly runs: number
-  /** Rumours that a cluster spreads, one after the other, before there is a new one. Default 50. */
+  /** The number of consecutive rumors to spread in one cluster before creating a new one. Default: 50. */
   readonly perCluster?: number
-  /** Default 'silence'. */
+  /** Default: 'silence'. */
   readonly until?: 'silence' | 'all-know'
 }
 
-/** Runs series of rumours, telling how far it is. */
+/** Runs series of rumors and reports progress. */
 export class RumorRepeater {
   readonly #runner: SeriesRunner
 
-  /** @param series how many series there will be */
+  /** @param series - The total number of series, for progress reporting. */
   constructor(context: RunContext, series: number) {
     this.#runner = new SeriesRunner(context, series)
   }
 
-  /** The rumours of one series. @throws the signal's reason when it is aborted */
+  /**
+   * Runs one series.
+   *
+   * @throws The signal's reason if it is aborted.
+   */
   run({ plan, runs, perCluster = 50, until }: RumorSeries): Promise<RumorRun[]> {
     let cluster: RumorCluster | undefined
     return this.#runner.run(runs, 1, (run, seed) => {
@@ -33,12 +37,12 @@ export class RumorRepeater {
   }
 }
 
-/** The mean of something over runs. */
-export function meanOfRuns(runs: readonly RumorRun[], of: (run: RumorRun) => number): Measurement {
-  return meanOf(runs.map(of))
+/** Returns the mean of a value over runs. */
+export function meanOfRuns(runs: readonly RumorRun[], select: (run: RumorRun) => number): Measurement {
+  return meanOf(runs.map(select))
 }
 
-/** Four standard errors of a mean over so many runs. @param deviation of one run */
-export function fourErrors(deviation: number, runs: number): number {
+/** Returns four standard errors of a mean over `runs` runs, given the standard deviation of one run. */
+export function fourStandardErrors(deviation: number, runs: number): number {
   return (4 * deviation) / Math.sqrt(runs)
 }

@@ -1,75 +1,82 @@
-import { below, unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import type { DeliveredEvent, PeerSampler } from '../../../../hearsay/src/core/ports.ts'
-import { RUMOR_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { Rumor, type RumorFeedback, type RumorMessage, type RumorOptions } from '../../../../hearsay/src/protocols/dissemination/index.ts'
-import { UniformSampler } from '../../../../hearsay/src/protocols/sampling/index.ts'
-import { type Latency, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { randomFloat, randomInt } from 'hearsay/internal/base'
+import {
+  type DeliveredEvent,
+  type Env,
+  type Message,
+  type PeerId,
+  type PeerSampler,
+  Rumor,
+  RUMOR_TAGS,
+  type RumorFeedback,
+  type RumorMessage,
+  type RumorOptions,
+  UniformSampler,
+} from 'hearsay/protocols'
+import { type Latency, Simulation } from 'hearsay/sim'
 import { rumorSize } from './rumor-size.ts'
 import { TappedEnv } from './tapped-env.ts'
-import { type Watch, WatchedRumor } from './watched-rumor.ts'
+import { type ReceiveListener, WatchedRumor } from './watched-rumor.ts'
 
-/** Whom a node may call. */
-export type MakeSampler = (env: Env, nodes: number) => Pick<PeerSampler, 'sample'>
+/** Creates the sampler from which a node chooses the peers to call. */
+export type SamplerFactory = (env: Env, nodes: number) => Pick<PeerSampler, 'sample'>
 
-/** A cluster of rumour layers, their cycles in step. */
+/** The configuration of a cluster of rumor layers with synchronized cycles. */
 export interface RumorPlan {
   readonly nodes: number
   readonly options: Partial<RumorOptions>
-  /** The share of calls that are lost, with all that would have followed from them. Default 0. */
+  /** The fraction of calls that are lost, along with their responses. Default: 0. */
   readonly lostCalls?: number
-  /** Default anybody else, uniformly. */
-  readonly sampler?: MakeSampler
-  /** Told of every message that a node has read, and whether it has taken it: a call may be one too many. */
-  readonly watch?: Watch
-  /** Of every message, 20 ms at most. Default 5 and more: which of two comes first is chance. */
+  /** Default: a uniform choice among all other nodes. */
+  readonly sampler?: SamplerFactory
+  /** Called for every received message, with whether the node accepted it. A call may exceed the node's limit. */
+  readonly watch?: ReceiveListener
+  /** The latency of each message, at most 20 ms. Default: uniform from 5 to 20 ms, so that arrival order is random. */
   readonly latency?: Latency
 }
 
-/** How one rumour spread. */
+/** The spread of one rumor. */
 export interface RumorRun {
-  /** Nodes that never had it. */
+  /** The number of nodes that never received the rumor. */
   readonly missed: number
-  /** Tellings in calls and answers: the rumour or its number, needed or not, lost or not. */
-  readonly tellings: number
-  /** Payloads sent. */
+  /** Transmissions of the rumor or its id in calls and responses, including redundant and lost ones. */
+  readonly transmissions: number
+  /** The number of payloads sent. */
   readonly bodies: number
-  /** Times that feedback named it. */
-  readonly fedBack: number
-  /** Cycles from its beginning to the receipt, mean over those who were told it. */
+  /** The number of times the rumor's id appeared in feedback. */
+  readonly feedbackCount: number
+  /** The mean number of cycles from the start of the rumor to its receipt, over the nodes that received it. */
   readonly tAve: number
-  /** Cycles to the last receipt. */
+  /** The number of cycles until the last receipt. */
   readonly tLast: number
-  /** Links that the longest way had. */
+  /** The hop count of the longest path. */
   readonly lastHop: number
-  /** Cycles until nobody told it any more. */
+  /** The number of cycles until no node was spreading the rumor. */
   readonly silentAfter: number
 }
 
-/** One cycle, virtual ms. */
+/** The length of a cycle, in virtual milliseconds. */
 const CYCLE_MS = 100
-const LONGEST_MS = 20
-/** What a cycle begins (a call, an answer, a feedback, a payload) ends in it. */
-const LATENCY = { kind: 'uniform', minMs: 5, maxMs: LONGEST_MS } as const
-/** When in a cycle a rumour begins: after all messages. */
-const BEGIN = 0.9
+const MAX_LATENCY_MS = 20
+/** Short enough that a whole exchange (call, response, feedback, payload) completes within its cycle. */
+const LATENCY = { kind: 'uniform', minMs: 5, maxMs: MAX_LATENCY_MS } as const
+/** The point in a cycle at which a rumor starts, after all of the cycle's messages have arrived. */
+const START_PHASE = 0.9
 const MAX_CYCLES = 5000
-/** Stands for the number of the rumour that is being made. */
-const BEGINNING = -2
+/** A placeholder for the id of the rumor that is being created. */
+const PENDING_ID = -2
 
-/** Runs rumours, one after the other, in the simulator: the layer that ships, in cycles as synchronous as the papers'. */
+/** Simulates rumors one at a time on the production layer, in synchronous cycles as the papers assume. */
 export class RumorCluster {
   readonly sim: Simulation
   readonly layers: Rumor[] = []
   readonly #plan: RumorPlan
   #id = -1
-  #beganIn = 0
-  #tellings = 0
+  #startCycle = 0
+  #transmissions = 0
   #bodies = 0
-  #fedBack = 0
-  /** When a message last named the rumour. */
-  #namedAt = 0
+  #feedbackCount = 0
+  /** The last time a message mentioned the rumor. */
+  #lastMentionAt = 0
   readonly #receipts: { readonly cycle: number; readonly hops: number }[] = []
 
   constructor(seed: number, plan: RumorPlan) {
@@ -77,41 +84,43 @@ export class RumorCluster {
     this.sim = new Simulation({ seed, network: { latency: plan.latency ?? LATENCY }, sizeOf })
     this.sim.onEvent((_node, event) => {
       const { type, id, hops } = event as DeliveredEvent
-      if (type === 'delivered' && id === this.#id) this.#receipts.push({ cycle: this.#cycle - this.#beganIn, hops })
+      if (type === 'delivered' && id === this.#id) this.#receipts.push({ cycle: this.#cycle - this.#startCycle, hops })
     })
-    const sampler = plan.sampler ?? uniformly
+    const sampler = plan.sampler ?? uniformSampler
     for (let i = 0; i < plan.nodes; i++) {
       this.sim.addNode((env) => {
         const layer = this.#layer(new TappedEnv(env, this.#tap), sampler(env, plan.nodes))
         return plan.watch === undefined ? layer : new WatchedRumor(layer, env.self, plan.watch)
       })
     }
-    this.sim.run(BEGIN * CYCLE_MS)
+    this.sim.run(START_PHASE * CYCLE_MS)
   }
 
-  /** How many nodes tell rumours now. */
-  get tellers(): number {
-    return this.layers.reduce((sum, { carried }) => sum + Math.min(1, carried), 0)
+  /** The number of nodes that are currently spreading a rumor. */
+  get activeNodes(): number {
+    return this.layers.reduce((sum, { active }) => sum + Math.min(1, active), 0)
   }
 
-  /** Lets so many cycles pass. */
-  pass(cycles: number): void {
+  /** Advances the simulation by `cycles` cycles. */
+  runCycles(cycles: number): void {
     this.sim.run(cycles * CYCLE_MS)
   }
 
   /**
-   * Lets a rumour of this node, or of a random one, spread.
-   * @param until 'silence': nobody tells it; 'all-know': everybody has it, or nobody tells it
+   * Spreads a rumor from the node `from`, or from a random node.
+   *
+   * @param until - With 'silence', runs until no node spreads the rumor. With 'all-know', also stops once every node
+   *   has it.
    */
   spread(until: 'silence' | 'all-know' = 'silence', from?: number): RumorRun {
     const { nodes } = this.#plan
     this.#receipts.length = 0
-    this.#tellings = 0
+    this.#transmissions = 0
     this.#bodies = 0
-    this.#fedBack = 0
-    this.#beganIn = this.#cycle
-    const origin = from ?? below(() => this.sim.workload.next(), nodes)
-    this.#id = BEGINNING // what is told at once is told before the number is known
+    this.#feedbackCount = 0
+    this.#startCycle = this.#cycle
+    const origin = from ?? randomInt(() => this.sim.workload.next(), nodes)
+    this.#id = PENDING_ID // an immediate transmission happens before the id is returned
     this.#id = (this.layers[origin] as Rumor).broadcast(Uint8Array.of(1))
     let cycles = 0
     const isOver = (): boolean => this.#isSilent || (until === 'all-know' && this.#receipts.length === nodes - 1)
@@ -124,14 +133,14 @@ export class RumorCluster {
     return Math.floor(this.sim.now / CYCLE_MS)
   }
 
-  /** Nobody tells it, and no message that names it is under way. Of others there may be some: who pulls always asks. */
+  /** Whether no node spreads the rumor and no message mentions it. Empty pull requests may still be in flight. */
   get #isSilent(): boolean {
-    return this.tellers === 0 && this.sim.now - this.#namedAt > LONGEST_MS
+    return this.activeNodes === 0 && this.sim.now - this.#lastMentionAt > MAX_LATENCY_MS
   }
 
   #layer(env: Env, sampler: Pick<PeerSampler, 'sample'>): Rumor {
     const { options } = this.#plan
-    const ages = { cutOff: MAX_CYCLES, rememberMs: 2 * MAX_CYCLES * CYCLE_MS, ...options }
+    const ages = { cutOff: MAX_CYCLES, seenTtlMs: 2 * MAX_CYCLES * CYCLE_MS, ...options }
     const layer = new Rumor(env, sampler, { judge: 'cycle-start', phase: 'in-step', ...ages, cycleMs: CYCLE_MS })
     this.layers.push(layer)
     return layer
@@ -142,14 +151,14 @@ export class RumorCluster {
     else this.#count(message)
     const { lostCalls = 0 } = this.#plan
     const isCall = message.tag === RUMOR_TAGS.call
-    return !isCall || lostCalls === 0 || unit(() => this.sim.workload.next()) >= lostCalls
+    return !isCall || lostCalls === 0 || randomFloat(() => this.sim.workload.next()) >= lostCalls
   }
 
   #count({ tag, rumors }: Exclude<RumorMessage, RumorFeedback>): void {
     for (const { id, payload } of rumors) {
-      if (id !== this.#id && this.#id !== BEGINNING) continue
-      this.#namedAt = this.sim.now
-      if (tag !== RUMOR_TAGS.bodies) this.#tellings++
+      if (id !== this.#id && this.#id !== PENDING_ID) continue
+      this.#lastMentionAt = this.sim.now
+      if (tag !== RUMOR_TAGS.bodies) this.#transmissions++
       if (payload !== undefined) this.#bodies++
     }
   }
@@ -157,22 +166,22 @@ export class RumorCluster {
   #countFeedback({ needed, needless, wanted }: RumorFeedback): void {
     for (const id of [...needed, ...needless, ...wanted]) {
       if (id !== this.#id) continue
-      this.#namedAt = this.sim.now
-      this.#fedBack++
+      this.#lastMentionAt = this.sim.now
+      this.#feedbackCount++
     }
   }
 
   #result(silentAfter: number): RumorRun {
     const receipts = this.#receipts
-    const told = receipts.length // the origin's own is not among them
+    const informed = receipts.length // excludes the origin
     return {
-      missed: this.#plan.nodes - 1 - told,
-      tellings: this.#tellings,
+      missed: this.#plan.nodes - 1 - informed,
+      transmissions: this.#transmissions,
       bodies: this.#bodies,
-      fedBack: this.#fedBack,
-      tAve: told === 0 ? 0 : receipts.reduce((sum, { cycle }) => sum + cycle, 0) / told,
-      tLast: receipts.reduce((most, { cycle }) => Math.max(most, cycle), 0),
-      lastHop: receipts.reduce((most, { hops }) => Math.max(most, hops), 0),
+      feedbackCount: this.#feedbackCount,
+      tAve: informed === 0 ? 0 : receipts.reduce((sum, { cycle }) => sum + cycle, 0) / informed,
+      tLast: receipts.reduce((max, { cycle }) => Math.max(max, cycle), 0),
+      lastHop: receipts.reduce((max, { hops }) => Math.max(max, hops), 0),
       silentAfter,
     }
   }
@@ -182,15 +191,15 @@ function sizeOf(message: Message): number {
   return rumorSize(message as RumorMessage)
 }
 
-/** The sampler that ships, over a membership in which everybody is live for ever. */
-function uniformly(env: Env, nodes: number): PeerSampler {
+/** Returns the production sampler over a fixed membership in which every node is live. */
+function uniformSampler(env: Env, nodes: number): PeerSampler {
   return new UniformSampler({
     node: '',
     liveCount: nodes,
     members: () => [],
     randomLive: () => {
-      const drawn = below(() => env.random(), nodes - 1)
-      return (drawn < env.self ? drawn : drawn + 1) as PeerId
+      const sampled = randomInt(() => env.random(), nodes - 1)
+      return (sampled < env.self ? sampled : sampled + 1) as PeerId
     },
   })
 }

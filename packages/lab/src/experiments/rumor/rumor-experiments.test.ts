@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { Experiment } from '../experiment.ts'
 import { judge } from '../judge.ts'
 import { demersLayer } from './demers-layer.ts'
-import { fewestTellings } from './fewest-tellings.ts'
+import { fewestTransmissions } from './fewest-transmissions.ts'
 import { infectAndDieLayer } from './infect-and-die-layer.ts'
 import { medianCounterLayer } from './median-counter-layer.ts'
 import { roundsLayer } from './rounds-layer.ts'
@@ -17,11 +17,11 @@ const EXPERIMENTS: readonly Experiment[] = [
   roundsLayer,
   medianCounterLayer,
   infectAndDieLayer,
-  fewestTellings,
+  fewestTransmissions,
 ]
 
 describe.each(EXPERIMENTS)('$id', (experiment) => {
-  it('measures what its claims speak of, at the smallest scale', { timeout: 120_000 }, async () => {
+  it('measures every claim at the smallest scale', { timeout: 120_000 }, async () => {
     const progress: number[] = []
     const context = { scale: 1e-6, seed: 5, signal: new AbortController().signal }
     const measured = await experiment.run({ ...context, progress: (done) => progress.push(done) })
@@ -33,8 +33,8 @@ describe.each(EXPERIMENTS)('$id', (experiment) => {
   })
 })
 
-describe('a cluster of rumour layers', () => {
-  it('gives the same run for the same seed, and another for another', () => {
+describe('RumorCluster', () => {
+  it('is deterministic for a seed and varies between seeds', () => {
     const plan = { nodes: 100, options: { mode: 'push', k: 2 } } as const
     const spread = (seed: number): unknown => {
       const cluster = new RumorCluster(seed, plan)
@@ -44,23 +44,23 @@ describe('a cluster of rumour layers', () => {
     expect(spread(1)).not.toEqual(spread(2))
   })
 
-  it('tells one node a cycle of a rumour that nobody pushes twice', () => {
+  it('sends one transmission per informed node with a blind counter of 1', () => {
     const plan = { nodes: 100, options: { mode: 'push', stop: 'blind-counter', k: 1, bodies: 'at-once' } } as const
-    const { missed, tellings, bodies, fedBack } = new RumorCluster(3, plan).spread()
-    expect([tellings, bodies, fedBack]).toEqual([100 - missed, 100 - missed, 0]) // each who has it tells one
+    const { missed, transmissions, bodies, feedbackCount } = new RumorCluster(3, plan).spread()
+    expect([transmissions, bodies, feedbackCount]).toEqual([100 - missed, 100 - missed, 0]) // each informed node sends once
   })
 
-  it('loses calls where it is told to', () => {
+  it('drops calls according to lostCalls', () => {
     const options = { mode: 'push', stop: 'infect-and-die', fanout: 3, bodies: 'at-once' } as const
     expect(new RumorCluster(1, { nodes: 100, options, lostCalls: 1 }).spread()).toMatchObject({
       missed: 99,
-      tellings: 3,
+      transmissions: 3,
     })
   })
 })
 
-describe('maps', () => {
-  it('count links between sites, over the long one where they must', () => {
+describe('site maps', () => {
+  it('measure distances in links, across the long-distance link where necessary', () => {
     const map = twoContinents()
     expect([map.sites, map.first]).toEqual([309, 256])
     expect([map.crosses(0, 255), map.crosses(255, 256)]).toEqual([false, true])
@@ -74,7 +74,7 @@ describe('maps', () => {
     expect(map.distance(0, 256)).toBe(8 + 1 + 3)
   })
 
-  it('give each distance its share of the sorted list', () => {
+  it('weight each distance by the sorted-list distribution', () => {
     const weights = sortedListWeights(line(5), 0, 2)
     // (1/Q(d−1) − 1/Q(d)) with one site at each distance and Q counted from 1
     expect(weights.map((weight) => Math.round(1000 * weight))).toEqual([0, 500, 167, 83, 50])

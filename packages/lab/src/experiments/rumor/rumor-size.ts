@@ -1,13 +1,14 @@
-import { RUMOR_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import type { RumorMessage } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { RUMOR_TAGS, type RumorMessage } from 'hearsay/protocols'
 
-/** Bytes that a message about rumours would take: 8 for itself, 9 for a number, 5 more for hops, age and counter. */
+/**
+ * Returns the nominal size of a rumor message: an 8-byte header, 9 bytes per id, and 5 more for hops, age and counter.
+ */
 export function rumorSize(message: RumorMessage): number {
   if (message.tag === RUMOR_TAGS.feedback) {
-    return HEAD + NUMBER * (message.needed.length + message.needless.length + message.wanted.length)
+    return HEADER_BYTES + ID_BYTES * (message.needed.length + message.needless.length + message.wanted.length)
   }
-  return message.rumors.reduce((sum, { payload }) => sum + NUMBER + 5 + (payload?.length ?? 0), HEAD)
+  return message.rumors.reduce((sum, { payload }) => sum + ID_BYTES + 5 + (payload?.length ?? 0), HEADER_BYTES)
 }
 
-const HEAD = 8
-const NUMBER = 9
+const HEADER_BYTES = 8
+const ID_BYTES = 9

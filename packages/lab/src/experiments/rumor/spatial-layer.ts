@@ -1,26 +1,25 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { RUMOR_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import type { RumorOptions } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import { RUMOR_TAGS, type RumorOptions } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, shareOf } from '../measure.ts'
+import { yieldToEventLoop, proportionOf } from '../measure.ts'
 import { DEMERS_SOURCE } from '../spreading/demers-tables.ts'
 import { meanOfRuns, RumorRepeater } from './repeat-rumors.ts'
 import { RumorCluster, type RumorPlan } from './rumor-cluster.ts'
 import { powerWeights, sortedListWeights, weightedBy } from './spatial-sampler.ts'
 import { line, twoContinents } from './two-continents.ts'
-import type { Watch } from './watched-rumor.ts'
+import type { ReceiveListener } from './watched-rumor.ts'
 
 const MAP = twoContinents()
 const SECOND = MAP.sites - MAP.first
-/** Crossings per cycle if everybody calls anybody: 2·n1·n2/(n − 1), for nobody calls itself. */
+/** Crossings per cycle with uniform peer selection: 2·n1·n2/(n − 1), since a node never calls itself. */
 const CROSSINGS = (2 * MAP.first * SECOND) / (MAP.sites - 1)
-/** Exponents of tables 4 and 5; 0 stands for the uniform choice. */
+/** The exponents of tables 4 and 5. 0 stands for uniform selection. */
 const EXPONENTS = [0, 1.2, 1.4, 1.6, 1.8, 2]
-/** The ends of the tables decide. */
+/** The claims depend on the first and last rows, so those get the most runs. */
 const RUNS: Readonly<Record<number, number>> = { 0: 150, 1.2: 10, 1.4: 10, 1.6: 10, 1.8: 10, 2: 80 }
 const LIMITS = { free: 1000, limited: 1 } as const
 type Limit = keyof typeof LIMITS
-/** Length of the links' law, by exponent: traffic grows as n to this. */
+/** How the traffic per link on a line grows with n, for each exponent `a`: as n to the given power. */
 const LINE_LAWS = [
   { a: 0.5, law: 'O(n)', power: 1 },
   { a: 1.5, law: 'O(n^(2 − a))', power: 0.5 },
@@ -28,31 +27,34 @@ const LINE_LAWS = [
 ]
 const LINE_SIZES = [64, 128, 256, 512]
 const LINE_CYCLES = 60
-/** With a = 2 few calls make most of the way: so many times more cycles for the same precision. */
-const RARE = 12
-/** With this k of push all but one rumour in some thousand reach all sites if anybody is called. */
+/**
+ * With a = 2, rare long-distance calls dominate the traffic, so the same precision needs this many times more cycles.
+ */
+const CYCLE_FACTOR_A2 = 12
+/** With this k and uniform selection, push misses a site in only one of several thousand rumors. */
 const UNIFORM_K = 12
 const SPATIAL_A = 1.2
 const TRIALS = 1000
 
-/** Demers' tables 4 and 5: nearer partners spare the long links. */
+/** Reproduces tables 4 and 5 of Demers et al.: preferring nearby peers reduces the load on long-distance links. */
 export const spatialLayer: Experiment = {
   id: 'rumor-layer-spatial',
-  title: 'Spatial distributions with the layer that ships: what the long link carries',
+  title: 'Spatial distributions with the production layer: traffic on the long-distance link',
   source: DEMERS_SOURCE.replace('section 1.4, tables 1-3', 'section 3, tables 4-5'),
   parameters: {
-    map: `${MAP.first} and ${SECOND} sites on two continents, one link between; the paper's map is not published, so shapes are compared`,
-    layer: 'src/dissemination/rumor, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
-    partners: 'WeightedSampler with the sorted-list form of the paper',
-    'compare traffic': 'calls that are taken and cross the link, per cycle',
-    'update traffic': 'payloads that cross the link, per rumour',
-    'connection limit 1': 'a site takes one call a cycle, others are not heard (hunt 0)',
-    runs: `${RUNS[0]} uniform, ${RUNS[2]} with a = 2, ${RUNS[1.2]} between; ${TRIALS} of the rumours that end`,
+    map: `${MAP.first} and ${SECOND} sites on two continents joined by one link; the paper's topology is not published, so only trends are compared`,
+    layer:
+      'packages/hearsay/src/protocols/dissemination/rumor, push-pull, stop "no-end", payloads on request: rounds of anti-entropy',
+    peers: 'WeightedSampler with the paper’s sorted-list distribution',
+    'compare traffic': 'accepted calls that cross the link, per cycle',
+    'update traffic': 'payloads that cross the link, per rumor',
+    'connection limit 1': 'a site accepts one call per cycle and rejects the rest (hunt limit 0)',
+    runs: `${RUNS[0]} uniform, ${RUNS[2]} with a = 2, ${RUNS[1.2]} for the exponents in between; ${TRIALS} for rumors with a stopping rule`,
   },
-  claims: [...tableClaims(), ...limitClaims(), ...LINE_LAWS.map(lineClaim), logClaim(), ...enoughClaims()],
+  claims: [...tableClaims(), ...limitClaims(), ...LINE_LAWS.map(lineClaim), logClaim(), ...counterClaims()],
   figures: [
     {
-      title: 'Comparisons over the long link',
+      title: 'Comparisons across the long-distance link',
       xLabel: 'exponent a (0: uniform)',
       yLabel: 'per cycle',
       isLogarithmic: true,
@@ -68,12 +70,12 @@ export const spatialLayer: Experiment = {
 function tableClaims(): Claim[] {
   return [
     {
-      ...{ id: 'uniform-crossings', text: 'uniform: comparisons over the link, 2·n1·n2/(n1 + n2) a cycle' },
+      ...{ id: 'uniform-crossings', text: 'uniform: comparisons across the link, 2·n1·n2/(n1 + n2) per cycle' },
       ...{ measure: 'compare-free-a0', published: CROSSINGS, provenance: 'formula' },
-      band: { least: 0.95 * CROSSINGS, most: 1.05 * CROSSINGS },
+      band: { min: 0.95 * CROSSINGS, max: 1.05 * CROSSINGS },
     },
-    shape('spared', 'uniform over a = 2: comparisons on the link', 31, { least: 20 }),
-    shape('slower', 'a = 2 over uniform: last receipt', 1.71, { least: 1.5, most: 2.1 }),
+    ratioClaim('spared', 'comparisons across the link, uniform relative to a = 2', 31, { min: 20 }),
+    ratioClaim('slower', 'last receipt, a = 2 relative to uniform', 1.71, { min: 1.5, max: 2.1 }),
     ...[
       { measure: 't-last-free-a0', text: 'uniform, no limit: last receipt', published: 7.8 },
       { measure: 't-ave-free-a0', text: 'uniform, no limit: mean receipt', published: 5.3 },
@@ -83,64 +85,73 @@ function tableClaims(): Claim[] {
   ]
 }
 
-function shape(measure: string, text: string, published: number, band: Claim['band']): Claim {
+function ratioClaim(measure: string, text: string, published: number, band: Claim['band']): Claim {
   return { id: measure, text, measure, published, provenance: 'source', band }
 }
 
-/** Where anybody is called the map does not matter, but for its size. */
+/** With uniform selection, only the size of the topology matters. */
 function uniformTime({ measure, text, published }: { measure: string; text: string; published: number }): Claim {
   return {
     ...{ id: measure, text, measure, published, unit: 'cycles', provenance: 'source' },
-    ...{ band: { least: published - 0.3, most: published + 0.3 } },
-    informative: 'the number of sites of the paper’s map is only said to be several hundred',
+    ...{ band: { min: published - 0.3, max: published + 0.3 } },
+    informative: 'the paper gives the number of sites only as several hundred',
   }
 }
 
 function limitClaims(): Claim[] {
-  const falls = 'uniform: comparisons without over with a connection limit of 1'
+  const text = 'uniform: comparisons without a connection limit relative to a limit of 1'
   return [
-    shape('limit-spares', falls, 1.6, { least: 1.4, most: 1.8 }),
-    shape('limit-updates', 'uniform: updates over the link, with the limit over without', 1.01, {
-      least: 0.95,
-      most: 1.05,
+    ratioClaim('limit-spares', text, 1.6, { min: 1.4, max: 1.8 }),
+    ratioClaim('limit-updates', 'uniform: updates across the link with the limit relative to without', 1.01, {
+      min: 0.95,
+      max: 1.05,
     }),
-    shape('limited-slower', 'connection limit 1, a = 2 over uniform: last receipt', 2.24, { least: 1.5, most: 2.5 }),
+    ratioClaim('limited-slower', 'connection limit 1: last receipt, a = 2 relative to uniform', 2.24, {
+      min: 1.5,
+      max: 2.5,
+    }),
   ]
 }
 
 function lineClaim({ a, law, power }: (typeof LINE_LAWS)[number]): Claim {
   return {
     id: `line-a${a}`,
-    text: `a line, a = ${a}: calls over a link grow as ${law}: fitted power`,
+    text: `line, a = ${a}: calls per link grow as ${law} (fitted exponent)`,
     measure: `line-a${a}`,
     published: power,
     provenance: 'source',
-    band: { least: power - 0.15, most: power + 0.15 },
+    band: { min: power - 0.15, max: power + 0.15 },
   }
 }
 
 function logClaim(): Claim {
   return {
-    ...{ id: 'line-a2', text: 'a line, a = 2: O(log n): growth by the last doubling over that by the first' },
-    ...{ measure: 'line-a2', published: 1, provenance: 'source', band: { least: 0.6, most: 1.4 } },
+    ...{
+      id: 'line-a2',
+      text: 'line, a = 2: calls per link grow as O(log n) (increase in the last doubling relative to the first)',
+    },
+    ...{ measure: 'line-a2', published: 1, provenance: 'source', band: { min: 0.6, max: 1.4 } },
   }
 }
 
-function enoughClaims(): Claim[] {
+function counterClaims(): Claim[] {
   return [
     {
-      ...{ id: 'uniform-k', text: `push rumour, k = ${UNIFORM_K}, uniform: rumours that reach all` },
-      ...{ measure: 'uniform-k', published: 1, provenance: 'pilot', band: { least: 0.995 } },
+      ...{ id: 'uniform-k', text: `push rumor, k = ${UNIFORM_K}, uniform: rumors that reach every node` },
+      ...{ measure: 'uniform-k', published: 1, provenance: 'pilot', band: { min: 0.995 } },
     },
     {
-      ...{ id: 'spatial-k', text: `the same with a = ${SPATIAL_A} and three times that k: rumours that reach all` },
-      ...{ measure: 'spatial-k', provenance: 'source', band: { most: 0.99 } },
+      ...{ id: 'spatial-k', text: `push rumor, k = ${3 * UNIFORM_K}, a = ${SPATIAL_A}: rumors that reach every node` },
+      ...{ measure: 'spatial-k', provenance: 'source', band: { max: 0.99 } },
     },
     {
-      ...{ id: 'spatial-asks', text: `push-pull, where all ask, a = ${SPATIAL_A}, k = 4: rumours that reach all` },
-      ...{ measure: 'spatial-asks', published: 0, provenance: 'source', band: { most: 1 - 1 / TRIALS } },
+      ...{
+        id: 'spatial-asks',
+        text: `push-pull in which every site polls, a = ${SPATIAL_A}, k = 4: rumors that reach every node`,
+      },
+      ...{ measure: 'spatial-asks', published: 0, provenance: 'source', band: { max: 1 - 1 / TRIALS } },
       informative:
-        'the paper needs k = 36 on its own map with push-pull; here who knows nothing asks in every cycle, and k = 4 is enough',
+        'the paper needs k = 36 with push-pull on its own topology; here uninformed sites poll in every cycle, and k = 4 is enough',
     },
   ]
 }
@@ -151,18 +162,18 @@ async function run(context: RunContext): Promise<Measurements> {
   for (const limit of ['free', 'limited'] as const) {
     for (const a of EXPONENTS) Object.assign(table, await measureRow(repeater, limit, a))
   }
-  return { ...table, ...shapes(table), ...(await measureEnough(repeater)), ...(await measureLines(context)) }
+  return { ...table, ...ratios(table), ...(await measureCounters(repeater)), ...(await measureLines(context)) }
 }
 
-/** One row of table 4 or 5. */
+/** Measures one row of table 4 or 5. */
 async function measureRow(repeater: RumorRepeater, limit: Limit, a: number): Promise<Measurements> {
   let [calls, bodies] = [0, 0]
-  const watch: Watch = (from, to, { tag }, isTaken) => {
-    if (!isTaken || !MAP.crosses(from, to)) return
+  const watch: ReceiveListener = (from, to, { tag }, isAccepted) => {
+    if (!isAccepted || !MAP.crosses(from, to)) return
     if (tag === RUMOR_TAGS.call) calls++
     else if (tag === RUMOR_TAGS.bodies) bodies++
   }
-  const options = { mode: 'push-pull', stop: 'no-end', answerLimit: LIMITS[limit] } as const
+  const options = { mode: 'push-pull', stop: 'no-end', maxIncomingCalls: LIMITS[limit] } as const
   const plan = { ...planOf(options, a), watch }
   const runs = await repeater.run({ plan, runs: RUNS[a] as number, perCluster: 1, until: 'all-know' })
   const cycles = runs.reduce((sum, { silentAfter }) => sum + silentAfter, 0)
@@ -180,9 +191,9 @@ function planOf(options: Partial<RumorOptions>, a: number): RumorPlan {
   return { nodes: MAP.sites, options, ...(a === 0 ? {} : { sampler: weighted }) }
 }
 
-function shapes(table: Measurements): Measurements {
-  const ratio = (over: string, under: string): Measurement => ({
-    value: (table[over] as Measurement).value / (table[under] as Measurement).value,
+function ratios(table: Measurements): Measurements {
+  const ratio = (numerator: string, denominator: string): Measurement => ({
+    value: (table[numerator] as Measurement).value / (table[denominator] as Measurement).value,
   })
   return {
     spared: ratio('compare-free-a0', 'compare-free-a2'),
@@ -193,12 +204,12 @@ function shapes(table: Measurements): Measurements {
   }
 }
 
-/** How large a counter has to be for everybody to hear. */
-async function measureEnough(repeater: RumorRepeater): Promise<Measurements> {
+/** Measures how large the counter limit must be for a rumor to reach every site. */
+async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   const share = async (mode: 'push' | 'push-pull', k: number, a: number): Promise<Measurement> => {
     const plan = planOf({ mode, stop: 'feedback-counter', k }, a)
     const runs = await repeater.run({ plan, runs: TRIALS })
-    return shareOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
+    return proportionOf(runs.filter(({ missed }) => missed === 0).length, runs.length)
   }
   return {
     'uniform-k': await share('push', UNIFORM_K, 0),
@@ -211,16 +222,16 @@ async function measureLines(context: RunContext): Promise<Measurements> {
   const all: Record<string, Measurement> = {}
   for (const { a } of LINE_LAWS) {
     const traffic = await lineTraffic(context, a)
-    const [least, most] = [traffic[0] as number, traffic.at(-1) as number]
+    const [first, last] = [traffic[0] as number, traffic.at(-1) as number]
     all[`line-a${a}`] = {
-      value: Math.log(most / least) / Math.log((LINE_SIZES.at(-1) as number) / (LINE_SIZES[0] as number)),
+      value: Math.log(last / first) / Math.log((LINE_SIZES.at(-1) as number) / (LINE_SIZES[0] as number)),
     }
   }
   const [one, two, three, four] = (await lineTraffic(context, 2)) as [number, number, number, number]
   return { ...all, 'line-a2': { value: (four - three) / (two - one) } }
 }
 
-/** Calls over a link of a line in a cycle, mean of its links, by length of the line. */
+/** Returns the mean number of calls per link per cycle, for each line length. */
 async function lineTraffic({ seed, scale, signal }: RunContext, a: number): Promise<number[]> {
   const traffic: number[] = []
   for (const sites of LINE_SIZES) {
@@ -234,10 +245,10 @@ async function lineTraffic({ seed, scale, signal }: RunContext, a: number): Prom
         if (tag === RUMOR_TAGS.call) links += map.distance(from, to)
       },
     })
-    const cycles = Math.max(2, Math.round(LINE_CYCLES * scale * (a === 2 ? RARE : 1)))
-    cluster.pass(cycles)
+    const cycles = Math.max(2, Math.round(LINE_CYCLES * scale * (a === 2 ? CYCLE_FACTOR_A2 : 1)))
+    cluster.runCycles(cycles)
     traffic.push(links / (cycles * (sites - 1)))
-    await breathe(signal)
+    await yieldToEventLoop(signal)
   }
   return traffic
 }

@@ -1,15 +1,12 @@
-import { exp } from '../../../../hearsay/src/base/exponential.ts'
-import { ln } from '../../../../hearsay/src/base/logarithm.ts'
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { PeerSampler } from '../../../../hearsay/src/core/ports.ts'
-import { WeightedSampler } from '../../../../hearsay/src/protocols/sampling/index.ts'
-import type { MakeSampler } from './rumor-cluster.ts'
+import { exp, ln } from 'hearsay/internal/base'
+import { type Env, type PeerId, type PeerSampler, WeightedSampler } from 'hearsay/protocols'
+import type { SamplerFactory } from './rumor-cluster.ts'
 import type { SiteMap } from './two-continents.ts'
 
 /**
- * Demers' distribution by sorted lists (section 3.1): a site at distance d is chosen with weight
- * [Q(d−1)^(1−a) − Q(d)^(1−a)] / [Q(d) − Q(d−1)], where Q(d) counts the sites up to d, and one more against the pole.
- * @returns the weight by site, seen from `self`; 0 of itself
+ * Returns the weight of each site as seen from `self`, using the sorted-list distribution of Demers et al. (section
+ * 3.1). A site at distance d has the weight [Q(d−1)^(1−a) − Q(d)^(1−a)] / [Q(d) − Q(d−1)], where Q(d) is the number of
+ * sites within distance d, plus one to avoid the singularity at 0. The weight of `self` is 0.
  */
 export function sortedListWeights(map: SiteMap, self: number, a: number): number[] {
   const distances = Array.from({ length: map.sites }, (_, other) => map.distance(self, other))
@@ -25,19 +22,19 @@ export function sortedListWeights(map: SiteMap, self: number, a: number): number
   return distances.map((d, other) => (other === self ? 0 : (weights.get(d) as number)))
 }
 
-/** Weights d^−a. */
+/** Returns weights proportional to d^−a. */
 export function powerWeights(map: SiteMap, self: number, a: number): number[] {
   return Array.from({ length: map.sites }, (_, other) => (other === self ? 0 : power(map.distance(self, other), -a)))
 }
 
-/** The weighted sampler that ships, without its floor, over everybody. */
-export function weightedBy(weightsOf: (self: number) => number[]): MakeSampler {
+/** Returns a factory for the production weighted sampler over all nodes, with its weight floor disabled. */
+export function weightedBy(weightsOf: (self: number) => number[]): SamplerFactory {
   return (env: Env, nodes: number): PeerSampler => {
     const weights = weightsOf(env.self)
-    const neighbours = Array.from({ length: nodes }, (_, i) => i as PeerId).filter((peer) => peer !== env.self)
-    const everybody: PeerSampler = { neighbours, sample: () => [] }
+    const neighbors = Array.from({ length: nodes }, (_, i) => i as PeerId).filter((peer) => peer !== env.self)
+    const allPeers: PeerSampler = { neighbors, sample: () => [] }
     return new WeightedSampler(
-      everybody,
+      allPeers,
       (peer) => weights[peer] as number,
       () => env.random(),
       { floor: 0 },

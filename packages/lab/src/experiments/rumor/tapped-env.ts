@@ -1,11 +1,9 @@
-import type { Channel, Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import { WrappedEnv } from '../../../../hearsay/src/core/wrapped-env.ts'
-import type { RumorMessage } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import { type Channel, type Env, type PeerId, type RumorMessage, WrappedEnv } from 'hearsay/protocols'
 
-/** Sees what a rumour layer sends. @returns whether it goes out at all */
+/** Inspects an outgoing rumor message and returns whether to send it. */
 export type Tap = (message: RumorMessage) => boolean
 
-/** An environment in which somebody looks at each message of a rumour layer before it is sent. */
+/** An environment that passes each outgoing message through a {@link Tap}. */
 export class TappedEnv extends WrappedEnv {
   readonly #tap: Tap
 

@@ -1,26 +1,26 @@
-/** Sites at places, and how far they are from one another in links. */
+/** A set of sites and their distances, in links. */
 export interface SiteMap {
   readonly sites: number
   distance(a: number, b: number): number
 }
 
-/** Two continents that one long link joins. */
+/** Two continents joined by one long-distance link. */
 export interface TwoContinents extends SiteMap {
-  /** Sites of the first continent, which come first. */
+  /** The number of sites on the first continent. They have the lowest indexes. */
   readonly first: number
-  /** Whether the way between two sites goes over the long link. */
+  /** Returns whether the path between two sites crosses the long-distance link. */
   crosses(a: number, b: number): boolean
 }
 
-interface Place {
+interface Point {
   readonly x: number
   readonly y: number
 }
 
 const FIRST_SIDE = 16
 const SECOND_SIDE = 7
-/** Sites of the second continent lie far from everybody: those of the Corporate Internet's ends. */
-const OUTPOSTS: readonly Place[] = [
+/** Remote sites of the second continent, which model the far ends of the Corporate Internet. */
+const OUTPOSTS: readonly Point[] = [
   { x: 40, y: 3 },
   { x: -40, y: 3 },
   { x: 3, y: 40 },
@@ -28,35 +28,36 @@ const OUTPOSTS: readonly Place[] = [
 ]
 
 /**
- * A map in place of Demers' Xerox Corporate Internet, which was not published: two squares of 256 and 49 sites and four
- * outposts; on a continent links go straight and across, the long link lies between the middles.
+ * Returns a stand-in for the unpublished Xerox Corporate Internet topology of Demers et al.: two square grids of 256
+ * and 49 sites, plus four outposts. Links within a grid run straight and diagonally. The long-distance link joins the
+ * two centers.
  */
 export function twoContinents(): TwoContinents {
-  const places = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...OUTPOSTS]
+  const points = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...OUTPOSTS]
   const first = FIRST_SIDE * FIRST_SIDE
-  const gates = [middle(FIRST_SIDE), middle(SECOND_SIDE)] as const
-  const gate = (site: number): Place => (site < first ? gates[0] : gates[1])
+  const gateways = [middle(FIRST_SIDE), middle(SECOND_SIDE)] as const
+  const gateway = (site: number): Point => (site < first ? gateways[0] : gateways[1])
   const crosses = (a: number, b: number): boolean => a < first !== b < first
   const distance = (a: number, b: number): number => {
-    const [from, to] = [places[a] as Place, places[b] as Place]
-    return crosses(a, b) ? steps(from, gate(a)) + 1 + steps(gate(b), to) : steps(from, to)
+    const [from, to] = [points[a] as Point, points[b] as Point]
+    return crosses(a, b) ? steps(from, gateway(a)) + 1 + steps(gateway(b), to) : steps(from, to)
   }
-  return { sites: places.length, first, crosses, distance }
+  return { sites: points.length, first, crosses, distance }
 }
 
-/** Sites in a row, a link between neighbours. */
+/** Returns sites on a line, with a link between adjacent sites. */
 export function line(sites: number): SiteMap {
   return { sites, distance: (a, b) => Math.abs(a - b) }
 }
 
-function square(side: number): Place[] {
+function square(side: number): Point[] {
   return Array.from({ length: side * side }, (_, i) => ({ x: i % side, y: Math.floor(i / side) }))
 }
 
-function middle(side: number): Place {
+function middle(side: number): Point {
   return { x: Math.floor(side / 2), y: Math.floor(side / 2) }
 }
 
-function steps(a: Place, b: Place): number {
+function steps(a: Point, b: Point): number {
   return Math.max(Math.abs(a.x - b.x), Math.abs(a.y - b.y))
 }

@@ -1,18 +1,15 @@
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import type { Rumor, RumorMessage } from '../../../../hearsay/src/protocols/dissemination/index.ts'
+import type { Layer, LayerEvent, PeerId, Rumor, RumorMessage } from 'hearsay/protocols'
 
-/** Told of every message that a node has read. @param isTaken false for a call that was one too many in its cycle */
-export type Watch = (from: PeerId, to: PeerId, message: RumorMessage, isTaken: boolean) => void
+/** Called for every received message. `isAccepted` is false for a call that exceeded the node's limit for the cycle. */
+export type ReceiveListener = (from: PeerId, to: PeerId, message: RumorMessage, isAccepted: boolean) => void
 
-/** A rumour layer whose reading is watched. */
+/** Wraps a rumor layer and reports every message that it receives. */
 export class WatchedRumor implements Layer<RumorMessage> {
   readonly #layer: Rumor
   readonly #self: PeerId
-  readonly #watch: Watch
+  readonly #watch: ReceiveListener
 
-  constructor(layer: Rumor, self: PeerId, watch: Watch) {
+  constructor(layer: Rumor, self: PeerId, watch: ReceiveListener) {
     this.#layer = layer
     this.#self = self
     this.#watch = watch
@@ -23,16 +20,16 @@ export class WatchedRumor implements Layer<RumorMessage> {
   }
 
   onMessage(from: PeerId, message: RumorMessage): void {
-    const before = this.#layer.counters.turnedAway
+    const before = this.#layer.counters.rejectedCalls
     this.#layer.onMessage(from, message)
-    this.#watch(from, this.#self, message, this.#layer.counters.turnedAway === before)
+    this.#watch(from, this.#self, message, this.#layer.counters.rejectedCalls === before)
   }
 
   onTimer(kind: number, key: number): void {
     this.#layer.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     this.#layer.onEvent(event)
   }
 }

@@ -1,13 +1,13 @@
-import { OptionError } from '../../../../hearsay/src/base/option-error.ts'
-import { type AccrualOptions, accrualOptions } from '../../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { type SwimOptions, swimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { list, object, shown, wholeWithin } from '../../../../hearsay/src/sim/check.ts'
-import { checkSchedule, type Fault, type NetworkOptions, Simulation } from '../../../../hearsay/src/sim/index.ts'
-import { checkProperties, USUAL_PROPERTIES } from './property.ts'
-import { refuseOthers } from './refuse-others.ts'
+import type { AccrualOptions, SwimOptions } from 'hearsay'
+import { formatValue, integerInRange, list, object } from 'hearsay/internal'
+import { OptionError } from 'hearsay/internal/base'
+import { accrualOptions, swimOptions } from 'hearsay/protocols'
+import { checkSchedule, type Fault, type NetworkOptions, Simulation } from 'hearsay/sim'
+import { checkProperties, DEFAULT_PROPERTIES } from './property.ts'
+import { rejectUnknownFields } from './reject-unknown-fields.ts'
 import type { Scenario, ScenarioEvent } from './scenario.ts'
 
-/** Under Serf's part every member holds a table of all. */
+/** With the Serf stack, every member holds its own full member table. */
 const MAX_NODES = { serf: 5000, swim: 100_000 }
 const MAX_DURATION_MS = 86_400_000
 const NETWORK_KEYS = [
@@ -21,7 +21,7 @@ const NETWORK_KEYS = [
   'streamTimeoutMs',
   'receiveBuffer',
 ]
-/** Every field of a scenario. */
+/** All fields of a scenario. */
 export const SCENARIO_KEYS: readonly (keyof Scenario)[] = [
   'seed',
   'stack',
@@ -37,57 +37,58 @@ export const SCENARIO_KEYS: readonly (keyof Scenario)[] = [
 const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 
 /**
- * Fills in what is not said, and refuses what cannot be.
- * @throws RangeError that begins with the path of the field, or OptionError: see {@link isRefusal}
+ * Validates a scenario and applies its defaults.
+ *
+ * @throws RangeError whose message starts with the field's path, or OptionError. See {@link isValidationError}.
  */
 export function checkScenario(value: unknown): Scenario {
-  const given = object(value ?? {}, 'scenario')
-  refuseOthers(given, SCENARIO_KEYS)
-  const stack = checkStack(given['stack'] ?? 'serf')
-  const nodes = checkNodes(given['nodes'] ?? 10, stack)
-  const durationMs = wholeWithin(given['durationMs'] ?? 60_000, 1, MAX_DURATION_MS, 'durationMs')
+  const input = object(value ?? {}, 'scenario')
+  rejectUnknownFields(input, SCENARIO_KEYS)
+  const stack = checkStack(input['stack'] ?? 'serf')
+  const nodes = checkNodes(input['nodes'] ?? 10, stack)
+  const durationMs = integerInRange(input['durationMs'] ?? 60_000, 1, MAX_DURATION_MS, 'durationMs')
   const scenario: Scenario = {
-    seed: wholeWithin(given['seed'] ?? 1, 0, Number.MAX_SAFE_INTEGER, 'seed'),
+    seed: integerInRange(input['seed'] ?? 1, 0, Number.MAX_SAFE_INTEGER, 'seed'),
     stack,
     nodes,
     durationMs,
-    swim: checkSwim(given['swim']),
-    ...(given['accrual'] !== undefined && { accrual: checkAccrual(given['accrual']) }),
-    network: object(given['network'] ?? {}, 'network'),
-    faults: checkFaults(given['faults'] ?? [], nodes),
-    events: checkEvents(given['events'] ?? [], nodes, durationMs),
-    properties: checkProperties(given['properties'] ?? USUAL_PROPERTIES, durationMs),
+    swim: checkSwim(input['swim']),
+    ...(input['accrual'] !== undefined && { accrual: checkAccrual(input['accrual']) }),
+    network: object(input['network'] ?? {}, 'network'),
+    faults: checkFaults(input['faults'] ?? [], nodes),
+    events: checkEvents(input['events'] ?? [], nodes, durationMs),
+    properties: checkProperties(input['properties'] ?? DEFAULT_PROPERTIES, durationMs),
   }
   assertNetwork(scenario.network)
-  if (stack === 'swim') assertSwimAlone(scenario)
+  if (stack === 'swim') assertSwimOnly(scenario)
   return scenario
 }
 
-/** Whether an error says that a scenario cannot be. */
-export function isRefusal(error: unknown): error is Error {
+/** Returns whether an error comes from validating a scenario. */
+export function isValidationError(error: unknown): error is Error {
   return error instanceof RangeError || error instanceof OptionError
 }
 
 function checkStack(value: unknown): Scenario['stack'] {
   if (value === 'serf' || value === 'swim') return value
-  throw new RangeError(`stack: ${shown(value)} is no stack; there are serf and swim`)
+  throw new RangeError(`stack: ${formatValue(value)} is not a valid stack; use serf or swim`)
 }
 
 function checkNodes(value: unknown, stack: Scenario['stack']): number {
-  const most = MAX_NODES[stack]
-  if (stack === 'swim' || !(typeof value === 'number' && value > most)) return wholeWithin(value, 2, most, 'nodes')
-  const other = `"stack: swim" takes up to ${MAX_NODES.swim}`
-  throw new RangeError(`nodes: ${value} is not a whole number from 2 to ${most}; ${other}`)
+  const max = MAX_NODES[stack]
+  if (stack === 'swim' || !(typeof value === 'number' && value > max)) return integerInRange(value, 2, max, 'nodes')
+  const other = `"stack: swim" supports up to ${MAX_NODES.swim}`
+  throw new RangeError(`nodes: ${value} is not an integer from 2 to ${max}; ${other}`)
 }
 
-function assertSwimAlone({ events, accrual }: Scenario): void {
+function assertSwimOnly({ events, accrual }: Scenario): void {
   const field = events.length > 0 ? 'events' : accrual && 'accrual'
-  if (field !== undefined) throw new RangeError(`${field}: it needs "stack: serf"; these nodes run SWIM alone`)
+  if (field !== undefined) throw new RangeError(`${field}: it needs "stack: serf"; these nodes run only SWIM`)
 }
 
-/** A simulation refuses a network that cannot be, by the field's name. */
+/** The `Simulation` constructor validates the network options. */
 function assertNetwork(network: NetworkOptions): void {
-  refuseOthers(network, NETWORK_KEYS, 'network')
+  rejectUnknownFields(network, NETWORK_KEYS, 'network')
   void new Simulation({ seed: 1, network }).now
 }
 
@@ -101,29 +102,31 @@ function checkAccrual(value: unknown): AccrualOptions {
   return accrualOptions(object(value, 'accrual'))
 }
 
-/** Faults of nodes that are not there do nothing; whoever writes them has made a mistake. */
+/** A fault on a nonexistent node would have no effect, so it is rejected as a mistake. */
 function checkFaults(value: unknown, nodes: number): readonly Fault[] {
   const faults = checkSchedule(value, 'faults')
   for (const [i, fault] of faults.entries()) {
-    for (const [key, given] of Object.entries(fault)) {
-      if (!Array.isArray(given)) continue
-      const stranger = (given as number[]).flat().find((node) => node >= nodes)
-      if (stranger === undefined) continue
-      throw new RangeError(`faults[${i}].${key}: there is no node ${String(stranger)}; there are 0 to ${nodes - 1}`)
+    for (const [key, input] of Object.entries(fault)) {
+      if (!Array.isArray(input)) continue
+      const unknownNode = (input as number[]).flat().find((node) => node >= nodes)
+      if (unknownNode === undefined) continue
+      throw new RangeError(
+        `faults[${i}].${key}: there is no node ${String(unknownNode)}; the nodes are 0 to ${nodes - 1}`,
+      )
     }
   }
   return faults
 }
 
-/** What is to happen after the end never does; whoever writes it has made a mistake. */
+/** An event after the end of the run would never fire, so it is rejected as a mistake. */
 function checkEvents(value: unknown, nodes: number, durationMs: number): ScenarioEvent[] {
   return list(value, 'events').map((entry, i) => {
-    const given = object(entry, `events[${i}]`)
-    refuseOthers(given, EVENT_KEYS, `events[${i}]`)
-    const { at, node } = given
+    const input = object(entry, `events[${i}]`)
+    rejectUnknownFields(input, EVENT_KEYS, `events[${i}]`)
+    const { at, node } = input
     return {
-      at: wholeWithin(at, 0, durationMs, `events[${i}].at`),
-      node: wholeWithin(node, 0, nodes - 1, `events[${i}].node`),
+      at: integerInRange(at, 0, durationMs, `events[${i}].at`),
+      node: integerInRange(node, 0, nodes - 1, `events[${i}].node`),
     }
   })
 }

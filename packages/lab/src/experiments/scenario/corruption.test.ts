@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { readScenario } from './read-scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
-/** Runs eight members, of whose datagrams bits are flipped for a minute. */
+/** Runs eight members whose datagrams suffer bit flips for one minute. */
 function run(seed: number, more = ''): ScenarioRun {
   const scenario = readScenario(
     `
@@ -22,20 +22,20 @@ properties:
   return cluster
 }
 
-describe('members whose datagrams are corrupted', () => {
-  it('get over it: they refuse some of it, believe the rest, and see each other as they are afterwards', () => {
+describe('datagram corruption', () => {
+  it('is survived: members reject some datagrams, accept the rest, and agree afterwards', () => {
     for (const seed of [1, 2, 3]) {
-      const { datagramsCorrupted, datagramsLost } = run(seed).sim.counters // it would throw if they did not agree
+      const { datagramsCorrupted, datagramsLost } = run(seed).sim.counters // throws if the members do not agree
       expect(datagramsLost).toBeGreaterThan(0)
       expect(datagramsCorrupted).toBeGreaterThan(2 * datagramsLost)
     }
   })
 
-  it('are so in the same way in every run', () => {
+  it('is deterministic', () => {
     expect(run(4).sim.traceHash).toBe(run(4).sim.traceHash)
   })
 
-  it('may be those of some links only', () => {
+  it('can be limited to some links', () => {
     expect(run(1, ', from: [2], to: [3]').sim.counters.datagramsCorrupted).toBeLessThan(20)
   })
 })

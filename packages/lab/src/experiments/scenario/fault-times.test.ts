@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import type { Fault } from '../../../../hearsay/src/sim/index.ts'
 import { readScenario } from './read-scenario.ts'
-import { readScenarioCapsule, scenarioCapsule } from './scenario-capsule.ts'
+import { readScenarioReplay, createScenarioReplay } from './scenario-replay.ts'
 import { type ScenarioOutcome, ScenarioRun } from './scenario-run.ts'
 import { shrinkScenario } from './shrink-scenario.ts'
 import type { Scenario } from './scenario.ts'
 
-/** A node crashes; when its death is told, another one is cut off, and one is slow again and again. */
+/** A node crashes, and the first report of its death triggers a partition. Another node pauses periodically. */
 const CHAIN = read(`
 seed: 2
 nodes: 8
@@ -35,11 +35,11 @@ function run(scenario: Scenario): ScenarioOutcome {
   return new ScenarioRun(scenario, 'full').finish()
 }
 
-function begun({ faults }: ScenarioOutcome, kind: Fault['kind']): number[] {
+function startTimes({ faults }: ScenarioOutcome, kind: Fault['kind']): number[] {
   return faults.filter((fault) => fault.kind === kind).map(({ at }) => at)
 }
 
-function refusal(fault: string): string {
+function errorFor(fault: string): string {
   try {
     read(`nodes: 4\nfaults:\n  - { kind: heal, at: 5 }\n  - ${fault}`)
   } catch (error) {
@@ -48,25 +48,25 @@ function refusal(fault: string): string {
   return 'none'
 }
 
-describe('the faults of a scenario', () => {
-  it('may wait for what nodes tell, and may come again and again', () => {
+describe('scenario faults', () => {
+  it('can be triggered by member events, and can repeat', () => {
     const outcome = run(CHAIN)
-    const firstDeath = outcome.facts.find(({ what }) => what === 'dead')
-    expect(firstDeath).toMatchObject({ of: 'n7' })
-    expect(begun(outcome, 'partition')).toEqual([firstDeath?.at])
-    expect(begun(outcome, 'pause')).toHaveLength(6)
-    expect([outcome.faultsBegun, outcome.violation]).toEqual([8, undefined])
+    const firstDeath = outcome.memberEvents.find(({ type }) => type === 'dead')
+    expect(firstDeath).toMatchObject({ member: 'n7' })
+    expect(startTimes(outcome, 'partition')).toEqual([firstDeath?.at])
+    expect(startTimes(outcome, 'pause')).toHaveLength(6)
+    expect([outcome.faultsStarted, outcome.violation]).toEqual([8, undefined])
   })
 
-  it('happen again from the capsule as they did', () => {
+  it('replay identically from a replay file', () => {
     const { sim } = run(CHAIN)
-    const capsule = scenarioCapsule(CHAIN, { fingerprint: null, traceHash: sim.traceHash }, 'some version')
-    const { scenario } = readScenarioCapsule(JSON.stringify(capsule), 'c.json')
+    const replayFile = createScenarioReplay(CHAIN, { fingerprint: null, traceHash: sim.traceHash }, 'some version')
+    const { scenario } = readScenarioReplay(JSON.stringify(replayFile), 'c.json')
     expect(scenario.faults).toEqual(CHAIN.faults)
     expect(run(scenario).sim.traceHash).toBe(sim.traceHash)
   })
 
-  it('are made as simple as the failure allows', () => {
+  it('lose their triggers and repetitions when shrunk', () => {
     const cut: Fault = {
       kind: 'cut',
       at: 20_000,
@@ -83,7 +83,7 @@ describe('the faults of a scenario', () => {
     expect(scenario.faults[0]).not.toHaveProperty('when')
   })
 
-  it('swizzle, of all nodes if none are named, and leave a cluster that agrees', () => {
+  it('swizzle all nodes by default, after which the cluster agrees', () => {
     const { faults, disagreements, sim } = run(
       read('nodes: 12\ndurationMs: 90000\nfaults: [{ kind: swizzle, at: 15000, durationMs: 40000 }]'),
     )
@@ -92,14 +92,14 @@ describe('the faults of a scenario', () => {
     expect(held > 2 && held < 10).toBe(true)
   })
 
-  it('are refused with line and path where their times cannot be', () => {
-    expect(refusal('{ kind: heal, at: 1, every: 5 }')).toMatch(/^s\.yaml:4: faults\[1\]\.every: 5 is not an object/)
-    expect(refusal('kind: heal\n    at: 1\n    every:\n      periodMs: 5\n      times: 0')).toMatch(
-      /^s\.yaml:8: faults\[1\]\.every\.times: 0 is not a whole number of at least 1/,
+  it('with invalid timing are rejected with the line and field path', () => {
+    expect(errorFor('{ kind: heal, at: 1, every: 5 }')).toMatch(/^s\.yaml:4: faults\[1\]\.every: 5 is not an object/)
+    expect(errorFor('kind: heal\n    at: 1\n    every:\n      periodMs: 5\n      times: 0')).toMatch(
+      /^s\.yaml:8: faults\[1\]\.every\.times: 0 is not an integer of at least 1/,
     )
-    expect(refusal('{ kind: heal, at: 1, when: { dead: 1 } }')).toMatch(/when\.dead: a trigger has no such field/)
-    expect(refusal('{ kind: heal, at: 1, when: { untilMs: 9 } }')).toMatch(/when: .* there are joins, suspicions,/)
-    expect(refusal('{ kind: swizzle, at: 1 }')).toMatch(/^s\.yaml:4: faults\[1\]\.durationMs: undefined is not/)
-    expect(refusal('{ kind: swizzle, at: 1, durationMs: 9, nodes: [4] }')).toMatch(/there is no node 4/)
+    expect(errorFor('{ kind: heal, at: 1, when: { dead: 1 } }')).toMatch(/when\.dead: a trigger has no such field/)
+    expect(errorFor('{ kind: heal, at: 1, when: { untilMs: 9 } }')).toMatch(/when: .* use joins, suspicions,/)
+    expect(errorFor('{ kind: swizzle, at: 1 }')).toMatch(/^s\.yaml:4: faults\[1\]\.durationMs: undefined is not/)
+    expect(errorFor('{ kind: swizzle, at: 1, durationMs: 9, nodes: [4] }')).toMatch(/there is no node 4/)
   })
 })

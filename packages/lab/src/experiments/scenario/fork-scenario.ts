@@ -1,33 +1,34 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
-import { InvariantError, type Moment, type Share, shareOf, type Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { deriveSeed } from 'hearsay/internal/base'
+import { InvariantError, type Moment, type Share, shareOf, type Simulation } from 'hearsay/sim'
 import { ExperimentOptionError } from '../option-error.ts'
-import { inSteps } from './in-steps.ts'
+import { runInSteps } from './run-in-steps.ts'
 import type { Scenario } from './scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
-/** What {@link forkScenario} needs besides the scenario. */
+/** Options of {@link forkScenario}. */
 export interface ForkScenarioOptions {
   readonly moment: Moment
-  /** How many continuations are tried. */
+  /** The number of continuations to run. */
   readonly forks: number
-  /** Of the continuations. */
+  /** The seed from which the continuations' seeds are derived. */
   readonly seed: number
   readonly signal: AbortSignal
-  /** Told the share that is done, from 0 to 1. */
+  /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
 }
 
-/** How often continuations of one moment violated each property. A run ends at its first violation. */
+/** How often the continuations violated each property. A run stops at its first violation. */
 export interface Forks {
-  /** By any property. */
+  /** Violations of any property. */
   readonly all: Share
-  /** By fingerprint, the most frequent first. */
+  /** Violations by fingerprint, most frequent first. */
   readonly byFingerprint: ReadonlyMap<string, Share>
 }
 
 /**
- * Continues a scenario from a moment, each time with the chance of another seed.
- * @throws ExperimentOptionError if a property is violated before the moment; the signal's reason
+ * Runs a scenario up to a point, then continues it with a different seed, once per fork.
+ *
+ * @throws ExperimentOptionError if a property is violated before that point; the signal's reason if it aborts.
  */
 export async function forkScenario(scenario: Scenario, options: ForkScenarioOptions): Promise<Forks> {
   const counts = new Map<string, number>()
@@ -42,7 +43,7 @@ export async function forkScenario(scenario: Scenario, options: ForkScenarioOpti
   return { all: shareOf(failures, options.forks), byFingerprint: new Map(shares) }
 }
 
-/** @returns the fingerprint of what was violated */
+/** Returns the fingerprint of the violated property, if any. */
 async function continueOnce(
   scenario: Scenario,
   { moment, signal }: ForkScenarioOptions,
@@ -52,7 +53,7 @@ async function continueOnce(
   await runUpTo(sim, moment, signal)
   sim.reseed(seed)
   try {
-    await inSteps((events) => sim.runEvents(events, scenario.durationMs), signal)
+    await runInSteps((events) => sim.runEvents(events, scenario.durationMs), signal)
     sim.finish()
   } catch (error) {
     if (error instanceof InvariantError) return error.fingerprint
@@ -62,11 +63,11 @@ async function continueOnce(
 }
 
 async function runUpTo(sim: Simulation, moment: Moment, signal: AbortSignal): Promise<void> {
-  const [untilMs, most] = 'atMs' in moment ? [moment.atMs, undefined] : [Number.POSITIVE_INFINITY, moment.event]
+  const [untilMs, max] = 'atMs' in moment ? [moment.atMs, undefined] : [Number.POSITIVE_INFINITY, moment.event]
   try {
-    await inSteps((events) => sim.runEvents(events, untilMs), signal, most)
+    await runInSteps((events) => sim.runEvents(events, untilMs), signal, max)
   } catch (error) {
     if (!(error instanceof InvariantError)) throw error
-    throw new ExperimentOptionError(`the run fails before that moment, at ${error.at} ms: fork it earlier`)
+    throw new ExperimentOptionError(`the run fails before the fork point, at ${error.at} ms; fork earlier`)
   }
 }

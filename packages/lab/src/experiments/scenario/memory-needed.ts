@@ -1,36 +1,42 @@
-import { swimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { Fault } from '../../../../hearsay/src/sim/index.ts'
+import { swimOptions } from 'hearsay/protocols'
+import type { Fault } from 'hearsay/sim'
 import type { Scenario } from './scenario.ts'
 
-/** The program itself, the facts that it keeps, and room for young objects. */
+/** Covers the program, the recorded member events and the young generation. */
 const BASE_BYTES = 100 * 2 ** 20
 /**
- * Every member knows every other one, and has that to tell while all join. Measured with 200 and 500 nodes: up to 960 bytes
- * then, 310 to 420 later. The rest is room for the collector.
+ * Memory per pair of members, which peaks while all members join. Measured with 200 and 500 nodes: up to 960 bytes
+ * during the join and 310 to 420 afterwards. The rest is headroom for the garbage collector.
  */
 const PAIR_BYTES = 1300
 /**
- * Where tables are shared: a node itself; what it notes of each member that it has probed; and, of each member that a fault
- * strikes, a suspicion with its timers and its news. Measured with 500 to 3,000 nodes at rest, with crashes,
- * pauses and a partition: at most seven tenths of this.
+ * Memory per node with shared member tables: the node itself, its state for each member it has probed, and a suspicion
+ * with timers and updates for each member affected by a fault. Measured with 500 to 3,000 nodes (idle, and with
+ * crashes, pauses and a partition), the actual usage was at most 70 % of this.
  */
-const SHARING = { nodeBytes: 8000, probedBytes: 80, struckBytes: 700 }
+const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 700 }
 
-/** Bytes of heap that a scenario takes at most, without a full trace; it grows with `nodes`. */
+/** Returns an upper bound on a scenario's heap usage in bytes, excluding a full trace. It increases with `nodes`. */
 export function memoryNeeded({ stack, nodes, durationMs, swim, faults }: Scenario): number {
   if (stack === 'serf') return BASE_BYTES + PAIR_BYTES * nodes * nodes
   const probed = Math.min(nodes, durationMs / swimOptions('lan', swim).probeIntervalMs)
-  const struck = Math.min(nodes, struckBy(faults))
-  return BASE_BYTES + nodes * (SHARING.nodeBytes + SHARING.probedBytes * probed + SHARING.struckBytes * struck)
+  const affected = Math.min(nodes, affectedBy(faults))
+  return (
+    BASE_BYTES +
+    nodes *
+      (SHARED_TABLE_COSTS.nodeBytes +
+        SHARED_TABLE_COSTS.probedBytes * probed +
+        SHARED_TABLE_COSTS.affectedBytes * affected)
+  )
 }
 
-/** How many members the faults may bring under suspicion. */
-function struckBy(faults: readonly Fault[]): number {
+/** Returns how many members the faults could cause to be suspected. */
+function affectedBy(faults: readonly Fault[]): number {
   const named = faults.filter(({ kind }) => kind !== 'heal').map(namedIn)
   return named.includes(undefined) ? Number.POSITIVE_INFINITY : new Set(named.flat()).size
 }
 
-/** @returns undefined for everybody */
+/** Returns the nodes that a fault names, or `undefined` if it applies to all nodes. */
 function namedIn(fault: Fault): readonly number[] | undefined {
   if ('groups' in fault) return fault.groups.flat()
   if ('nodes' in fault) return fault.nodes

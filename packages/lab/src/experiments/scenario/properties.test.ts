@@ -3,14 +3,14 @@ import { compareRuns } from '../../../../hearsay/src/sim/index.ts'
 import { forkScenario } from './fork-scenario.ts'
 import { readScenario } from './read-scenario.ts'
 import { runScenario } from './run-scenario.ts'
-import { readScenarioCapsule, scenarioCapsule } from './scenario-capsule.ts'
+import { readScenarioReplay, createScenarioReplay } from './scenario-replay.ts'
 import type { Scenario } from './scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 import { shrinkScenario } from './shrink-scenario.ts'
 
 const OPTIONS = { signal: new AbortController().signal, progress: () => {} }
 
-/** A partition long enough for wrong deaths, among faults that have no part in them. */
+/** A partition long enough to cause wrong deaths, among faults that do not contribute to them. */
 const FAILING = read(`
 seed: 5
 nodes: 9
@@ -29,7 +29,7 @@ function read(text: string): Scenario {
   return readScenario(text, 's.yaml')
 }
 
-function refusal(properties: string): string {
+function errorFor(properties: string): string {
   try {
     read(`nodes: 4\nproperties:\n  - ${properties}`)
   } catch (error) {
@@ -42,22 +42,22 @@ async function violated(scenario: Scenario): Promise<string | undefined> {
   return (await runScenario(scenario, OPTIONS)).violation?.fingerprint
 }
 
-describe('a property of a scenario', () => {
-  it('of kind never ends the run at once, and says who told what', async () => {
+describe('a scenario property', () => {
+  it('`never` stops the run immediately and names the reporting node', async () => {
     const { violation, sim } = await runScenario(FAILING, OPTIONS)
     expect(violation?.fingerprint).toBe('never/wrong-death')
-    expect(violation?.detail).toMatch(/^n\d tells that n\d is dead, which is up$/)
+    expect(violation?.detail).toMatch(/^n\d reports that n\d is dead, but it is up$/)
     expect(violation?.at).toBeGreaterThan(20_000)
     expect(sim.now).toBe(violation?.at)
   })
 
-  it('of kind sometimes is violated by a run in which it never happens', async () => {
+  it('`sometimes` is violated if the incident never occurs', async () => {
     const calm = read('nodes: 5\ndurationMs: 20000\nproperties: [{ sometimes: death }]')
     expect(await violated(calm)).toBe('sometimes/death')
     expect(await violated({ ...calm, faults: [{ kind: 'crash', at: 5000, nodes: [4] }] })).toBeUndefined()
   })
 
-  it('of kind eventually is judged at the end, or by its deadline', async () => {
+  it('`eventually` is checked at the end of the run, or by its deadline', async () => {
     const late = read('nodes: 5\ndurationMs: 30000\nfaults: [{ kind: crash, at: 29500, nodes: [4] }]')
     const { violation: atEnd, disagreements } = await runScenario(late, OPTIONS)
     expect([atEnd?.fingerprint, atEnd?.at]).toEqual(['eventually/agreement', 30_000])
@@ -68,7 +68,7 @@ describe('a property of a scenario', () => {
     expect(await violated(tight)).toBe('eventually/agreement by 29600 ms')
   })
 
-  it('does not change the run that it watches', async () => {
+  it('does not affect the run', async () => {
     const free: Scenario = { ...FAILING, properties: [] }
     const watched: Scenario = {
       ...FAILING,
@@ -78,36 +78,34 @@ describe('a property of a scenario', () => {
     expect(other.sim.traceHash).toBe(one.sim.traceHash)
   })
 
-  it('that cannot be is refused with line, field and what may be', () => {
-    expect(refusal('never: wrong-deaths')).toMatch(/^s\.yaml:3: properties\[0\]\.never: .*did you mean wrong-death\?/)
-    expect(refusal('always: agreement')).toMatch(
+  it('is rejected with the line, field and allowed values if it is invalid', () => {
+    expect(errorFor('never: wrong-deaths')).toMatch(/^s\.yaml:3: properties\[0\]\.never: .*did you mean wrong-death\?/)
+    expect(errorFor('always: agreement')).toMatch(
       /properties\[0\]: it needs exactly one of never, sometimes, eventually/,
     )
-    expect(refusal('{ never: death, byMs: 5 }')).toMatch(/properties\[0\]\.byMs: no such field here/)
-    expect(refusal('{ eventually: agreement, byMs: 60001 }')).toMatch(
-      /byMs: 60001 is not a whole number from 0 to 60000/,
-    )
-    expect(refusal('{ eventually: agreement, afterMs: 5 }')).toMatch(/afterMs: it needs byMs/)
+    expect(errorFor('{ never: death, byMs: 5 }')).toMatch(/properties\[0\]\.byMs: unknown field/)
+    expect(errorFor('{ eventually: agreement, byMs: 60001 }')).toMatch(/byMs: 60001 is not an integer from 0 to 60000/)
+    expect(errorFor('{ eventually: agreement, afterMs: 5 }')).toMatch(/afterMs: it needs byMs/)
   })
 })
 
-describe('the capsule of a scenario', () => {
-  it('holds all that it takes to see the run again, whatever the defaults become', async () => {
+describe('a replay file', () => {
+  it('contains every setting needed to reproduce the run', async () => {
     const { violation, sim } = await runScenario(FAILING, OPTIONS)
     const end = { fingerprint: violation?.fingerprint ?? null, traceHash: sim.traceHash }
-    const written = JSON.stringify(scenarioCapsule(FAILING, end, 'some version'))
-    const { capsule, scenario } = readScenarioCapsule(written, 'c.json')
-    expect(capsule.options['swim']).toMatchObject({ probeIntervalMs: 1000 })
-    expect(capsule.options['network']).toMatchObject({ loss: 0.02, streamTimeoutMs: 10_000 })
+    const written = JSON.stringify(createScenarioReplay(FAILING, end, 'some version'))
+    const { replayFile, scenario } = readScenarioReplay(written, 'c.json')
+    expect(replayFile.options['swim']).toMatchObject({ probeIntervalMs: 1000 })
+    expect(replayFile.options['network']).toMatchObject({ loss: 0.02, streamTimeoutMs: 10_000 })
     const again = await runScenario(scenario, OPTIONS)
-    expect([again.violation?.fingerprint, again.sim.traceHash]).toEqual([capsule.fingerprint, capsule.traceHash])
+    expect([again.violation?.fingerprint, again.sim.traceHash]).toEqual([replayFile.fingerprint, replayFile.traceHash])
   })
 
-  it('that is broken is refused by file and field', () => {
-    const good = scenarioCapsule(FAILING, { fingerprint: null, traceHash: '0123456789abcdef' }, 'some version')
+  it('is rejected with the file and field if it is invalid', () => {
+    const good = createScenarioReplay(FAILING, { fingerprint: null, traceHash: '0123456789abcdef' }, 'some version')
     const message = (change: object, options: object = {}): string => {
       try {
-        readScenarioCapsule(JSON.stringify({ ...good, options: { ...good.options, ...options }, ...change }), 'c.json')
+        readScenarioReplay(JSON.stringify({ ...good, options: { ...good.options, ...options }, ...change }), 'c.json')
       } catch (error) {
         return (error as Error).message
       }
@@ -115,15 +113,15 @@ describe('the capsule of a scenario', () => {
     }
     expect(message({ seed: 'x' })).toMatch(/^c\.json: seed: /)
     expect(message({ options: { loss: 0 } })).toMatch(/^c\.json: options\.nodes: it is missing/)
-    expect(message({}, { nodes: 1 })).toMatch(/^c\.json: options\.nodes: 1 is not a whole number from 2/)
+    expect(message({}, { nodes: 1 })).toMatch(/^c\.json: options\.nodes: 1 is not an integer from 2/)
     expect(message({}, { swim: { probeIntervalMs: -1 } })).toMatch(/^c\.json: options\.swim\.probeIntervalMs/)
     expect(message({ schedule: [{ kind: 'crash', at: 1, nodes: [99] }] })).toMatch(/^c\.json: schedule\[0\]\.nodes: /)
-    expect(() => readScenarioCapsule('{', 'c.json')).toThrow('c.json: it is no JSON')
+    expect(() => readScenarioReplay('{', 'c.json')).toThrow('c.json: it is not valid JSON')
   })
 })
 
 describe('shrinking a scenario', () => {
-  it('leaves the one fault that matters, in a smaller cluster, and it still fails', async () => {
+  it('keeps only the relevant fault, in a smaller cluster that still fails', async () => {
     let runs = 0
     const { scenario, shrunk } = shrinkScenario(FAILING, 'never/wrong-death', () => runs++)
     expect(scenario.faults.map(({ kind }) => kind)).toEqual(['partition'])
@@ -140,7 +138,7 @@ describe('shrinking a scenario', () => {
 })
 
 describe('forking a scenario', () => {
-  it('fails in no continuation before the cause, and in all once the die is cast', async () => {
+  it('never fails without the causing fault, and always fails after it has started', async () => {
     const options = { ...OPTIONS, forks: 5, seed: 1 }
     const calm: Scenario = { ...FAILING, faults: FAILING.faults.slice(0, 2) }
     const { all } = await forkScenario(calm, { ...options, moment: { atMs: 5000 } })
@@ -151,14 +149,14 @@ describe('forking a scenario', () => {
     ])
   })
 
-  it('refuses a moment after the failure', async () => {
+  it('rejects a fork point after the failure', async () => {
     const forks = forkScenario(FAILING, { ...OPTIONS, forks: 1, seed: 1, moment: { atMs: 59_000 } })
-    await expect(forks).rejects.toThrow(/fails before that moment, at \d+/)
+    await expect(forks).rejects.toThrow(/fails before the fork point, at \d+/)
   })
 })
 
 describe('a run that is stopped early', () => {
-  it('is the whole run up to there, by time or by number of events', async () => {
+  it('is the same whether it stops by time or by event count', async () => {
     const byTime = await runScenario(FAILING, { ...OPTIONS, until: { atMs: 7000 } })
     expect([byTime.sim.now, byTime.violation]).toEqual([7000, undefined])
     const { events } = byTime.sim.counters
@@ -166,7 +164,7 @@ describe('a run that is stopped early', () => {
     expect([byNumber.sim.counters.events, byNumber.sim.traceHash]).toEqual([events, byTime.sim.traceHash])
   })
 
-  it('is not judged', async () => {
+  it('skips the end-of-run checks', async () => {
     const never = read('nodes: 3\nproperties: [{ sometimes: death }]')
     const { violation } = await runScenario(never, { ...OPTIONS, until: { atMs: 1000 } })
     expect(violation).toBeUndefined()
@@ -174,7 +172,7 @@ describe('a run that is stopped early', () => {
 })
 
 describe('a scenario', () => {
-  it('runs the same way twice', () => {
+  it('is deterministic', () => {
     const bare: Scenario = { ...FAILING, properties: [], durationMs: 25_000 }
     expect(compareRuns((trace) => new ScenarioRun(bare, trace).sim, 25_000).isEqual).toBe(true)
   })

@@ -1,31 +1,31 @@
-import { eventually, type Invariant, type Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { eventually, type Invariant, type Simulation } from 'hearsay/sim'
 import type { Agreement } from './agreement.ts'
-import type { EventualAgreement, Happening, ScenarioProperty } from './property.ts'
+import type { EventualAgreement, Incident, ScenarioProperty } from './property.ts'
 
-/** What properties are judged by. */
-export interface Witness {
+/** The observations that properties are checked against. */
+export interface Observations {
   readonly agreement: Agreement
-  /** What happened first of its kind, in words; undefined if nothing did. */
-  first(happening: Happening): string | undefined
+  /** Describes the first incident of a kind, or returns `undefined` if none has occurred. */
+  first(incident: Incident): string | undefined
 }
 
-/** A property as the simulation checks it. Its name is a part of the fingerprint. */
-export function invariantOf(property: ScenarioProperty, witness: Witness): Invariant<Simulation> {
+/** Converts a property to a simulator invariant. The invariant's name is part of the violation's fingerprint. */
+export function invariantOf(property: ScenarioProperty, observations: Observations): Invariant<Simulation> {
   if ('never' in property) {
-    return { kind: 'never', name: property.never, check: () => witness.first(property.never) }
+    return { kind: 'never', name: property.never, check: () => observations.first(property.never) }
   }
-  if ('eventually' in property) return agreementInvariant(property, witness.agreement)
+  if ('eventually' in property) return agreementInvariant(property, observations.agreement)
   const { sometimes: name } = property
-  const atEnd = (): string | undefined => (witness.first(name) === undefined ? 'it has never happened' : undefined)
+  const atEnd = (): string | undefined => (observations.first(name) === undefined ? 'it never happened' : undefined)
   return { kind: 'sometimes', name, check: () => undefined, atEnd }
 }
 
 function agreementInvariant({ afterMs = 0, byMs }: EventualAgreement, agreement: Agreement): Invariant<Simulation> {
   if (byMs !== undefined) {
     const bound = { healedAtMs: afterMs, withinMs: byMs - afterMs }
-    return eventually(`agreement by ${byMs} ms`, () => agreement.holds(), bound, 1)
+    return eventually(`agreement by ${byMs} ms`, () => agreement.isReached(), bound, 1)
   }
-  const atEnd = (): string | undefined => (agreement.holds() ? undefined : summary(agreement.disagreements()))
+  const atEnd = (): string | undefined => (agreement.isReached() ? undefined : summary(agreement.disagreements()))
   return { kind: 'eventually', name: 'agreement', check: () => undefined, atEnd }
 }
 

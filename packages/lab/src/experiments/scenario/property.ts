@@ -1,23 +1,23 @@
-import { nearest } from '../../../../hearsay/src/base/nearest.ts'
-import { list, object, wholeWithin } from '../../../../hearsay/src/sim/check.ts'
-import { refuseOthers } from './refuse-others.ts'
+import { integerInRange, list, object } from 'hearsay/internal'
+import { nearest } from 'hearsay/internal/base'
+import { rejectUnknownFields } from './reject-unknown-fields.ts'
 
-/** What may come about in a run: some node tells it of another. A death is wrong if the dead is up. */
-const HAPPENINGS = ['suspicion', 'refutation', 'death', 'wrong-death'] as const
+/** The incidents that nodes can report. A `wrong-death` is a death reported for a node that is up. */
+const INCIDENTS = ['suspicion', 'refutation', 'death', 'wrong-death'] as const
 
-/** Something that may come about in a run, and has then come about for good. */
-export type Happening = (typeof HAPPENINGS)[number]
+/** A kind of incident that a property can refer to. */
+export type Incident = (typeof INCIDENTS)[number]
 
-/** What must hold of a scenario's run, as data. */
+/** A property that a scenario's run must satisfy. */
 export type ScenarioProperty =
-  | { readonly never: Happening }
-  /** A run in which it does not happen has not tested what it should. */
-  | { readonly sometimes: Happening }
+  | { readonly never: Incident }
+  /** Fails if the incident never occurs, because the run would then not have tested what it should. */
+  | { readonly sometimes: Incident }
   | EventualAgreement
 
 /**
- * All nodes that are up see every node as it is: at the end of the run or, with `byMs`, at least once from `afterMs`
- * (default 0) to then. Virtual ms.
+ * Requires every running node to have a correct view of every node. Checked at the end of the run or, if `byMs` is set,
+ * at least once between `afterMs` (default 0) and `byMs`, in virtual milliseconds.
  */
 export interface EventualAgreement {
   readonly eventually: 'agreement'
@@ -25,10 +25,10 @@ export interface EventualAgreement {
   readonly byMs?: number
 }
 
-/** What a scenario demands that names no properties. */
-export const USUAL_PROPERTIES: readonly ScenarioProperty[] = [{ eventually: 'agreement' }]
+/** The properties of a scenario that specifies none. */
+export const DEFAULT_PROPERTIES: readonly ScenarioProperty[] = [{ eventually: 'agreement' }]
 
-/** @throws RangeError that begins with the path of the field */
+/** Validates a scenario's properties. @throws RangeError whose message starts with the field's path */
 export function checkProperties(value: unknown, durationMs: number): readonly ScenarioProperty[] {
   return list(value, 'properties').map((entry, i) => checkProperty(entry, `properties[${i}]`, durationMs))
 }
@@ -36,14 +36,14 @@ export function checkProperties(value: unknown, durationMs: number): readonly Sc
 const KINDS = ['never', 'sometimes', 'eventually'] as const
 
 function checkProperty(value: unknown, field: string, durationMs: number): ScenarioProperty {
-  const given = object(value, field)
-  const kinds = KINDS.filter((kind) => kind in given)
+  const input = object(value, field)
+  const kinds = KINDS.filter((kind) => kind in input)
   if (kinds.length !== 1) throw new RangeError(`${field}: it needs exactly one of ${KINDS.join(', ')}`)
   const kind = kinds[0] as (typeof KINDS)[number]
-  refuseOthers(given, kind === 'eventually' ? [kind, 'afterMs', 'byMs'] : [kind], field)
-  if (kind === 'eventually') return checkAgreement(given, field, durationMs)
-  const happening = oneOf(given[kind], HAPPENINGS, `${field}.${kind}`)
-  return kind === 'never' ? { never: happening } : { sometimes: happening }
+  rejectUnknownFields(input, kind === 'eventually' ? [kind, 'afterMs', 'byMs'] : [kind], field)
+  if (kind === 'eventually') return checkAgreement(input, field, durationMs)
+  const incident = oneOf(input[kind], INCIDENTS, `${field}.${kind}`)
+  return kind === 'never' ? { never: incident } : { sometimes: incident }
 }
 
 function checkAgreement(
@@ -53,17 +53,17 @@ function checkAgreement(
 ): EventualAgreement {
   oneOf(eventually, ['agreement'], `${field}.eventually`)
   if (byMs === undefined) {
-    if (afterMs !== undefined) throw new RangeError(`${field}.afterMs: it needs byMs beside it`)
+    if (afterMs !== undefined) throw new RangeError(`${field}.afterMs: it needs byMs as well`)
     return { eventually: 'agreement' }
   }
-  const by = wholeWithin(byMs, 0, durationMs, `${field}.byMs`) // whole, because that is when it is looked at
+  const by = integerInRange(byMs, 0, durationMs, `${field}.byMs`) // an integer, because the property is checked at whole milliseconds
   return afterMs === undefined
     ? { eventually: 'agreement', byMs: by }
-    : { eventually: 'agreement', afterMs: wholeWithin(afterMs, 0, by, `${field}.afterMs`), byMs: by }
+    : { eventually: 'agreement', afterMs: integerInRange(afterMs, 0, by, `${field}.afterMs`), byMs: by }
 }
 
 function oneOf<T extends string>(value: unknown, known: readonly T[], field: string): T {
   if (known.includes(value as T)) return value as T
   const hint = nearest(String(value), known)
-  throw new RangeError(`${field}: ${JSON.stringify(value)} is none of ${known.join(', ')}; did you mean ${hint}?`)
+  throw new RangeError(`${field}: ${JSON.stringify(value)} is not one of ${known.join(', ')}; did you mean ${hint}?`)
 }

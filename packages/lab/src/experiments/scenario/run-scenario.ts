@@ -1,27 +1,27 @@
-import type { Moment, TraceMode } from '../../../../hearsay/src/sim/index.ts'
-import { inSteps } from './in-steps.ts'
+import type { Moment, TraceMode } from 'hearsay/sim'
+import { runInSteps } from './run-in-steps.ts'
 import type { Scenario } from './scenario.ts'
 import { type ScenarioOutcome, ScenarioRun } from './scenario-run.ts'
 
-/** What a run may be told. */
-export interface RunOptions {
-  /** Default 'hash'. */
+/** Options of {@link runScenario}. */
+export interface RunScenarioOptions {
+  /** Defaults to `'hash'`. */
   readonly trace?: TraceMode
-  /** Facts that are kept; default 100,000. */
-  readonly maxFacts?: number
-  /** Stops there; what is judged at the end of a run is then not judged. */
+  /** The maximum number of member events to record. Defaults to 100,000. */
+  readonly maxMemberEvents?: number
+  /** Stops the run early. Properties that are checked at the end of a run are then skipped. */
   readonly until?: Moment | undefined
   readonly signal: AbortSignal
-  /** Told the share that is done, from 0 to 1. */
+  /** Receives the completed fraction, from 0 to 1. */
   readonly progress: (done: number) => void
 }
 
-/** How often the progress is told. */
+/** The number of progress reports per run. */
 const STEPS = 200
 
-/** Runs a scenario with the nodes that ship, until it is over or a property is violated. @throws the signal's reason */
-export async function runScenario(scenario: Scenario, options: RunOptions): Promise<ScenarioOutcome> {
-  const run = new ScenarioRun(scenario, options.trace ?? 'hash', options.maxFacts)
+/** Runs a scenario until it ends or a property is violated. @throws The signal's reason if it aborts */
+export async function runScenario(scenario: Scenario, options: RunScenarioOptions): Promise<ScenarioOutcome> {
+  const run = new ScenarioRun(scenario, options.trace ?? 'hash', options.maxMemberEvents)
   const { until } = options
   if (until === undefined) {
     await runToTime(run, scenario.durationMs, options)
@@ -32,14 +32,14 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   return run.outcome()
 }
 
-async function runToTime(run: ScenarioRun, untilMs: number, { progress, signal }: RunOptions): Promise<void> {
-  for (let step = 1; step <= STEPS && run.isSound; step++) {
-    await inSteps((events) => run.advance(events, (untilMs * step) / STEPS), signal)
+async function runToTime(run: ScenarioRun, untilMs: number, { progress, signal }: RunScenarioOptions): Promise<void> {
+  for (let step = 1; step <= STEPS && run.isPassing; step++) {
+    await runInSteps((events) => run.advance(events, (untilMs * step) / STEPS), signal)
     progress(step / STEPS)
   }
 }
 
-async function runToEvent(run: ScenarioRun, event: number, { progress, signal }: RunOptions): Promise<void> {
+async function runToEvent(run: ScenarioRun, event: number, { progress, signal }: RunScenarioOptions): Promise<void> {
   let done = 0
   const advance = (events: number): number => {
     const more = run.advance(events, Number.POSITIVE_INFINITY)
@@ -47,5 +47,5 @@ async function runToEvent(run: ScenarioRun, event: number, { progress, signal }:
     progress(done / event)
     return more
   }
-  await inSteps(advance, signal, event)
+  await runInSteps(advance, signal, event)
 }

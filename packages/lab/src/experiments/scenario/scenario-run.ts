@@ -1,122 +1,121 @@
-import { encodeUtf8 } from '../../../../hearsay/src/base/utf8.ts'
-import { simWire } from '../../../../hearsay/src/codec/index.ts'
-import type { MembershipEvent } from '../../../../hearsay/src/core/ports.ts'
-import type { SerfEvent } from '../../../../hearsay/src/protocols/membership/serf/events.ts'
-import { applySchedule, type Fault, InvariantError, Simulation, type SimNode, type TraceMode } from '../../../../hearsay/src/sim/index.ts'
-import { formedNodeMaker } from '../cluster/formed-node.ts'
-import { nodeMaker, nodeName, type SimStack } from '../cluster/full-node.ts'
+import { simWire } from 'hearsay/internal'
+import { encodeUtf8 } from 'hearsay/internal/base'
+import type { MembershipEvent, SerfEvent } from 'hearsay/protocols'
+import { applySchedule, type Fault, InvariantError, type SimNode, Simulation, type TraceMode } from 'hearsay/sim'
+import { preformedNodeFactory } from '../cluster/preformed-node.ts'
+import { fullNodeFactory, nodeName, type SimStack } from '../cluster/full-node.ts'
 import { Agreement } from './agreement.ts'
-import type { Happening } from './property.ts'
+import type { Incident } from './property.ts'
 import { invariantOf } from './property-invariant.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Something that one node told of another. */
-export interface ScenarioFact {
+/** A membership change that one node observed. */
+export interface ScenarioMemberEvent {
   readonly at: number
-  readonly by: string
-  readonly what: 'joined' | 'suspected' | 'refuted' | 'dead' | 'left'
-  readonly of: string
+  readonly observer: string
+  readonly type: 'joined' | 'suspected' | 'refuted' | 'dead' | 'left'
+  readonly member: string
 }
 
-/** How a user event spread. */
+/** The propagation of a user event. */
 interface EventSpread {
   readonly firedAt: number
-  readonly by: string
-  /** Nodes that have it. */
+  readonly sender: string
+  /** The number of nodes that received the event. */
   readonly reached: number
-  /** Until the last of them had it, ms. */
+  /** The time until the last of them received it, in milliseconds. */
   readonly afterMs: number
 }
 
-/** What became of a scenario. */
+/** The outcome of a scenario run. */
 export interface ScenarioOutcome {
   readonly sim: Simulation
-  /** In the order in which they were told; the first of very many. */
-  readonly facts: readonly ScenarioFact[]
-  /** How often each was told, those that are not kept included. */
-  readonly told: Readonly<Partial<Record<ScenarioFact['what'], number>>>
+  /** In chronological order, up to the recording limit. */
+  readonly memberEvents: readonly ScenarioMemberEvent[]
+  /** The number of member events of each type, including those beyond the recording limit. */
+  readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
-  /** How many faults have begun, each as often as it did. */
-  readonly faultsBegun: number
-  /** These faults, at the times when they began; only beside a full trace. */
+  /** The number of faults that started, counting each repetition. */
+  readonly faultsStarted: number
+  /** The faults that started, with their actual start times. Only recorded with a full trace. */
   readonly faults: readonly Fault[]
-  /** Nodes that are up at the end. */
+  /** The number of nodes that are up at the end. */
   readonly up: number
-  /** What nodes see otherwise than it is at the end; empty if all agree. */
+  /** The incorrect views at the end. Empty if all nodes agree. */
   readonly disagreements: readonly string[]
-  /** The first property that did not hold; the run ended there. */
+  /** The first violated property, which stopped the run. */
   readonly violation: InvariantError | undefined
 }
 
-/** Facts that are kept, some 10 MB: n members tell n² of having joined alone. */
-const MAX_FACTS = 100_000
+/** Limits the recording to about 10 MB: n members emit n² join events alone. */
+const MAX_MEMBER_EVENTS = 100_000
 
-/** A scenario under way: the nodes that ship, in a simulation, and what they tell. */
+/** A running scenario: a simulation of production nodes, and the events that they emit. */
 export class ScenarioRun {
   readonly sim: Simulation
   readonly #durationMs: number
   readonly #agreement: Agreement
-  readonly #maxFacts: number
-  readonly #facts: ScenarioFact[] = []
-  readonly #told: Partial<Record<ScenarioFact['what'], number>> = {}
-  readonly #events: { firedAt: number; by: string; reached: number; afterMs: number }[] = []
+  readonly #maxMemberEvents: number
+  readonly #memberEvents: ScenarioMemberEvent[] = []
+  readonly #eventCounts: Partial<Record<ScenarioMemberEvent['type'], number>> = {}
+  readonly #events: { firedAt: number; sender: string; reached: number; afterMs: number }[] = []
   readonly #faults: Fault[] = []
-  #faultsBegun = 0
-  /** Members of whom anything was told. */
-  readonly #toldOf = new Set<number>()
-  readonly #first = new Map<Happening, string>()
+  #faultsStarted = 0
+  /** The members that have been the subject of any member event. */
+  readonly #reportedMembers = new Set<number>()
+  readonly #first = new Map<Incident, string>()
   #violation: InvariantError | undefined
 
-  constructor(scenario: Scenario, trace: TraceMode, maxFacts: number = MAX_FACTS) {
+  constructor(scenario: Scenario, trace: TraceMode, maxMemberEvents: number = MAX_MEMBER_EVENTS) {
     const { seed, stack, nodes, durationMs, swim, accrual, network, faults, events, properties } = scenario
-    this.#maxFacts = maxFacts
+    this.#maxMemberEvents = maxMemberEvents
     const { sizeOf, packetBudget, wire } = simWire(nodes)
-    const hasBits = (network.corruption ?? 0) > 0 || faults.some(({ kind }) => kind === 'corruption')
+    const hasCorruption = (network.corruption ?? 0) > 0 || faults.some(({ kind }) => kind === 'corruption')
     this.#durationMs = durationMs
-    this.sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...(hasBits && { wire }) })
+    this.sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...(hasCorruption && { wire }) })
     this.sim.onEvent((node, event) => this.#onEvent(node, event as MembershipEvent | SerfEvent))
-    const make = stack === 'swim' ? formedNodeMaker(this.sim, nodes, swim) : nodeMaker(swim, accrual)
+    const make = stack === 'swim' ? preformedNodeFactory(this.sim, nodes, swim) : fullNodeFactory(swim, accrual)
     for (let i = 0; i < nodes; i++) this.sim.addNode(make)
     const onBegin = (fault: Fault): void => {
-      this.#faultsBegun++
+      this.#faultsStarted++
       if (trace === 'full') this.#faults.push(fault)
     }
     applySchedule(this.sim, faults, { restart: make, onBegin })
     for (const { at, node } of events) this.sim.at(at, () => this.#fire(node))
-    const isAsAtFirst = ({ index, state, processes }: SimNode): boolean =>
-      state === 'up' && processes === 1 && !this.#toldOf.has(index)
-    this.#agreement = new Agreement(this.sim, stack === 'swim' ? isAsAtFirst : undefined)
-    const witness = { agreement: this.#agreement, first: (happening: Happening) => this.#first.get(happening) }
-    for (const property of properties) this.sim.addInvariant(invariantOf(property, witness))
+    const isUntouched = ({ index, state, processes }: SimNode): boolean =>
+      state === 'up' && processes === 1 && !this.#reportedMembers.has(index)
+    this.#agreement = new Agreement(this.sim, stack === 'swim' ? isUntouched : undefined)
+    const observations = { agreement: this.#agreement, first: (incident: Incident) => this.#first.get(incident) }
+    for (const property of properties) this.sim.addInvariant(invariantOf(property, observations))
   }
 
-  /** Whether no property has been violated; after that nothing more happens. */
-  get isSound(): boolean {
+  /** Whether no property has been violated. The run does not advance after a violation. */
+  get isPassing(): boolean {
     return this.#violation === undefined
   }
 
-  /** Goes on, up to so many events and not beyond a virtual time. @returns how many there were */
+  /** Runs at most `events` events, up to the virtual time `untilMs`. Returns the number of events run. */
   advance(events: number, untilMs: number): number {
     const before = this.sim.counters.events
-    if (this.isSound) this.#guarded(() => this.sim.runEvents(events, Math.min(untilMs, this.#durationMs)))
+    if (this.isPassing) this.#guarded(() => this.sim.runEvents(events, Math.min(untilMs, this.#durationMs)))
     return this.sim.counters.events - before
   }
 
-  /** Goes on to the end, and judges the whole. */
+  /** Runs to the end and checks the end-of-run properties. */
   finish(): ScenarioOutcome {
     this.advance(Number.POSITIVE_INFINITY, this.#durationMs)
-    if (this.isSound) this.#guarded(() => this.sim.finish())
+    if (this.isPassing) this.#guarded(() => this.sim.finish())
     return this.outcome()
   }
 
-  /** What has become of it so far. */
+  /** Returns the outcome so far. */
   outcome(): ScenarioOutcome {
     return {
       sim: this.sim,
-      facts: this.#facts,
-      told: this.#told,
+      memberEvents: this.#memberEvents,
+      eventCounts: this.#eventCounts,
       events: this.#events,
-      faultsBegun: this.#faultsBegun,
+      faultsStarted: this.#faultsStarted,
       faults: this.#faults,
       up: this.sim.nodes.filter((node) => node.state === 'up').length,
       disagreements: this.#agreement.disagreements(),
@@ -136,31 +135,37 @@ export class ScenarioRun {
   #fire(index: number): void {
     const node = this.sim.nodes[index] as SimNode
     if (node.state !== 'up') return
-    const id = this.#events.push({ firedAt: this.sim.now, by: nodeName(index), reached: 0, afterMs: 0 }) - 1
+    const id = this.#events.push({ firedAt: this.sim.now, sender: nodeName(index), reached: 0, afterMs: 0 }) - 1
     ;(node.layer as SimStack).serf.sendEvent(`event-${id}`, encodeUtf8(''), false)
   }
 
   #onEvent(node: SimNode, event: MembershipEvent | SerfEvent): void {
     if (event.type === 'user-event') return this.#onUserEvent(event.name)
-    const what = WORDS[event.type]
+    const what = EVENT_TYPES[event.type]
     if (what === undefined || !('member' in event)) return
-    const said = what === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : what
-    const fact: ScenarioFact = { at: this.sim.now, by: nodeName(node.index), what: said, of: event.member.node }
-    this.#told[said] = (this.#told[said] ?? 0) + 1
-    this.#toldOf.add(event.member.peer)
-    if (this.#facts.length < this.#maxFacts) this.#facts.push(fact)
-    this.#note(fact, this.sim.nodes[event.member.peer]?.state === 'up')
+    const type = what === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : what
+    const memberEvent: ScenarioMemberEvent = {
+      at: this.sim.now,
+      observer: nodeName(node.index),
+      type,
+      member: event.member.node,
+    }
+    this.#eventCounts[type] = (this.#eventCounts[type] ?? 0) + 1
+    this.#reportedMembers.add(event.member.peer)
+    if (this.#memberEvents.length < this.#maxMemberEvents) this.#memberEvents.push(memberEvent)
+    this.#recordIncidents(memberEvent, this.sim.nodes[event.member.peer]?.state === 'up')
   }
 
-  #note({ by, what, of }: ScenarioFact, isUp: boolean): void {
-    const happening = HAPPENING[what]
-    if (happening === undefined) return
-    this.#noteFirst(happening, `${by} tells that ${of} is ${what}`)
-    if (what === 'dead' && isUp) this.#noteFirst('wrong-death', `${by} tells that ${of} is dead, which is up`)
+  #recordIncidents({ observer, type, member }: ScenarioMemberEvent, isUp: boolean): void {
+    const incident = INCIDENT_BY_TYPE[type]
+    if (incident === undefined) return
+    this.#recordFirst(incident, `${observer} reports that ${member} is ${type}`)
+    if (type === 'dead' && isUp)
+      this.#recordFirst('wrong-death', `${observer} reports that ${member} is dead, but it is up`)
   }
 
-  #noteFirst(happening: Happening, words: string): void {
-    if (!this.#first.has(happening)) this.#first.set(happening, words)
+  #recordFirst(incident: Incident, description: string): void {
+    if (!this.#first.has(incident)) this.#first.set(incident, description)
   }
 
   #onUserEvent(name: string): void {
@@ -171,13 +176,13 @@ export class ScenarioRun {
   }
 }
 
-const HAPPENING: Readonly<Partial<Record<ScenarioFact['what'], Happening>>> = {
+const INCIDENT_BY_TYPE: Readonly<Partial<Record<ScenarioMemberEvent['type'], Incident>>> = {
   suspected: 'suspicion',
   refuted: 'refutation',
   dead: 'death',
 }
 
-const WORDS: Readonly<Record<string, 'joined' | 'suspected' | 'refuted' | 'gone'>> = {
+const EVENT_TYPES: Readonly<Record<string, 'joined' | 'suspected' | 'refuted' | 'gone'>> = {
   'member-joined': 'joined',
   'member-suspected': 'suspected',
   'member-refuted': 'refuted',

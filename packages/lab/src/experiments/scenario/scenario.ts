@@ -1,34 +1,33 @@
-import type { AccrualOptions } from '../../../../hearsay/src/protocols/detection/phi/evidence/options.ts'
-import type { SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { FaultSchedule, NetworkOptions } from '../../../../hearsay/src/sim/index.ts'
+import type { AccrualOptions, SwimOptions } from 'hearsay'
+import type { FaultSchedule, NetworkOptions } from 'hearsay/sim'
 import type { ScenarioProperty } from './property.ts'
 
-/** A cluster, its network and what happens to it, as data. */
+/** A simulated cluster, its network, its faults and the properties to check. */
 export interface Scenario {
   readonly seed: number
   /**
-   * What nodes run. 'serf': SWIM and Serf's part, as a real node; they begin as strangers, and join. 'swim': SWIM alone; all
-   * know one another from the beginning and share what their tables have in common, so that there may be 10^5.
+   * The protocol stack. `serf`: SWIM and Serf, as in a real node; nodes start alone and join. `swim`: SWIM only; nodes
+   * know each other from the start and share their member tables' common data, which allows 10^5 nodes.
    */
   readonly stack: 'serf' | 'swim'
-  /** Members, all started at once. */
+  /** The number of nodes. All start at once. */
   readonly nodes: number
-  /** How long it lives, virtual ms. */
+  /** The length of the run in virtual milliseconds. */
   readonly durationMs: number
-  /** Over memberlist's LAN settings. */
+  /** Overrides of memberlist's LAN profile. */
   readonly swim: Partial<SwimOptions>
-  /** Heartbeats as evidence beside probes, over their defaults; without it there are none. */
+  /** Enables heartbeats in addition to probes, with these overrides. Disabled if absent. */
   readonly accrual?: Partial<AccrualOptions>
   readonly network: NetworkOptions
-  /** Times count from the start. */
+  /** Times are relative to the start of the run. */
   readonly faults: FaultSchedule
-  /** User events: which node fires when. */
+  /** The user events to send. */
   readonly events: readonly ScenarioEvent[]
-  /** What must hold. */
+  /** The properties to check. */
   readonly properties: readonly ScenarioProperty[]
 }
 
-/** A user event that a node fires. */
+/** A user event that `node` sends at the virtual time `at`, in milliseconds. */
 export interface ScenarioEvent {
   readonly at: number
   readonly node: number

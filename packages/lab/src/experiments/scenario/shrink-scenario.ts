@@ -1,20 +1,21 @@
-import { shrink, type ShrinkCase, type Shrunk } from '../../../../hearsay/src/sim/index.ts'
+import { shrink, type ShrinkCase, type ShrinkResult } from 'hearsay/sim'
 import type { Scenario } from './scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
-/** A failing scenario, made small. */
+/** The result of {@link shrinkScenario}. */
 export interface ShrunkScenario {
   readonly scenario: Scenario
-  readonly shrunk: Shrunk
+  readonly shrunk: ShrinkResult
 }
 
-/** The first three nodes are everybody's seeds. */
+/** The first three nodes are the seeds. */
 const MIN_NODES = 3
 
 /**
- * Makes a failing scenario small: fewer faults, fewer nodes, shorter faults.
- * @param onRun told before each run how many there were
- * @throws Error if the scenario does not fail by that property
+ * Minimizes a failing scenario: fewer faults, fewer nodes and shorter faults.
+ *
+ * @param onRun - Called before each run with the number of runs so far.
+ * @throws Error if the scenario does not violate the given property.
  */
 export function shrinkScenario(
   scenario: Scenario,

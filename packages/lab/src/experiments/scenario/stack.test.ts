@@ -1,28 +1,28 @@
 import { describe, expect, it } from 'vitest'
 import { Agreement } from './agreement.ts'
 import { readScenario } from './read-scenario.ts'
-import { readScenarioCapsule, scenarioCapsule } from './scenario-capsule.ts'
+import { readScenarioReplay, createScenarioReplay } from './scenario-replay.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
 function run(text: string): ScenarioRun {
   return new ScenarioRun(readScenario(`stack: swim\n${text}`, 's.yaml'), 'hash')
 }
 
-describe('a scenario of SWIM alone', () => {
-  it('begins with members that know one another, more than could have a table each', () => {
+describe('a scenario with the swim stack', () => {
+  it('starts pre-formed, with more members than separate tables would allow', () => {
     const faults = 'faults: [{ kind: crash, at: 0, nodes: [77] }]'
-    const { told, up, violation } = run(`nodes: 6000\ndurationMs: 8000\n${faults}`).finish()
-    expect([told.joined, told.dead, up, violation]).toEqual([undefined, 5999, 5999, undefined])
+    const { eventCounts, up, violation } = run(`nodes: 6000\ndurationMs: 8000\n${faults}`).finish()
+    expect([eventCounts.joined, eventCounts.dead, up, violation]).toEqual([undefined, 5999, 5999, undefined])
   })
 
-  it('takes back a member that restarts, which does not bring back who has died meanwhile', () => {
+  it('readmits a restarted member, which does not resurrect members that died meanwhile', () => {
     const faults =
       'faults: [{ kind: crash, at: 1000, nodes: [3], durationMs: 20000 }, { kind: crash, at: 5000, nodes: [4] }]'
-    const { told, disagreements } = run(`nodes: 40\ndurationMs: 90000\n${faults}`).finish()
-    expect([told.joined, disagreements]).toEqual([38, []])
+    const { eventCounts, disagreements } = run(`nodes: 40\ndurationMs: 90000\n${faults}`).finish()
+    expect([eventCounts.joined, disagreements]).toEqual([38, []])
   })
 
-  it('finds every disagreement that a look at all pairs finds, whenever it is asked', () => {
+  it('always finds the same disagreements as a scan of all pairs', () => {
     const faults = `faults:
   - { kind: crash, at: 1000, nodes: [1] }
   - { kind: crash, at: 1100, nodes: [6], durationMs: 50 }
@@ -35,31 +35,35 @@ describe('a scenario of SWIM alone', () => {
       running.advance(Number.POSITIVE_INFINITY, ms)
       const all = new Agreement(running.sim).disagreements()
       expect(running.outcome().disagreements).toEqual(all)
-      for (const words of all) found.add(words)
+      for (const description of all) found.add(description)
     }
     expect([...found]).toEqual(
       expect.arrayContaining([
-        'n5 sees n1 alive, which is crashed',
-        'n6 sees n7 unknown, which is up',
-        'n5 sees n0 dead, which is up',
+        'n5 sees n1 as alive, but it is crashed',
+        'n6 sees n7 as unknown, but it is up',
+        'n5 sees n0 as dead, but it is up',
       ]),
     )
   })
 
-  it('is the same scenario out of its capsule; a capsule that names no stack has the usual one', () => {
-    const capsule = scenarioCapsule(readScenario('stack: swim', 's.yaml'), { fingerprint: null, traceHash: HASH }, 'v')
-    const { stack: _, ...options } = capsule.options
-    expect(readScenarioCapsule(JSON.stringify(capsule), 'c').scenario.stack).toBe('swim')
-    expect(readScenarioCapsule(JSON.stringify({ ...capsule, options }), 'c').scenario.stack).toBe('serf')
+  it('keeps its stack in a replay file, which defaults to serf', () => {
+    const replayFile = createScenarioReplay(
+      readScenario('stack: swim', 's.yaml'),
+      { fingerprint: null, traceHash: HASH },
+      'v',
+    )
+    const { stack: _, ...options } = replayFile.options
+    expect(readScenarioReplay(JSON.stringify(replayFile), 'c').scenario.stack).toBe('swim')
+    expect(readScenarioReplay(JSON.stringify({ ...replayFile, options }), 'c').scenario.stack).toBe('serf')
   })
 
   it.each([
-    ['stack: gossip', /^s\.yaml:1: stack: "gossip" is no stack; there are serf and swim/],
-    ['nodes: 6000', /^s\.yaml:1: nodes: 6000 is not .* to 5000; "stack: swim" takes up to 100000/],
-    ['stack: swim\nnodes: 100001', /^s\.yaml:2: nodes: 100001 is not a whole number from 2 to 100000$/],
+    ['stack: gossip', /^s\.yaml:1: stack: "gossip" is not a valid stack; use serf or swim/],
+    ['nodes: 6000', /^s\.yaml:1: nodes: 6000 is not .* to 5000; "stack: swim" supports up to 100000/],
+    ['stack: swim\nnodes: 100001', /^s\.yaml:2: nodes: 100001 is not an integer from 2 to 100000$/],
     ['stack: swim\nevents: [{ at: 1, node: 1 }]', /^s\.yaml:2: events: it needs "stack: serf"/],
     ['stack: swim\naccrual: {}', /^s\.yaml:2: accrual: it needs "stack: serf"/],
-  ])('is refused with line and reason: %j', (text, message) => {
+  ])('is rejected with the line and reason: %j', (text, message) => {
     expect(() => readScenario(text, 's.yaml')).toThrow(message)
   })
 })

@@ -1,24 +1,25 @@
-import type { Scuttlebutt } from '../../../../hearsay/src/protocols/state/index.ts'
+import type { Scuttlebutt } from 'hearsay/protocols'
 
-/** Of nodes that should hold the same maps: what two of them hold differently, if anything. */
-export function disagreementOf(layers: readonly Scuttlebutt[]): string | undefined {
-  // digests differ nearly always if anything does, and are had for less
-  return differenceOf(layers.map(digestOf)) ?? differenceOf(layers.map(mapsOf))
+/** Describes a difference between nodes that should have identical maps, or returns undefined if they agree. */
+export function findDisagreement(layers: readonly Scuttlebutt[]): string | undefined {
+  // Digests are cheaper to compare, and they reveal almost every difference.
+  return findDifference(layers.map(digestOf)) ?? findDifference(layers.map(mapsOf))
 }
 
-function differenceOf(held: readonly ReadonlyMap<number, string>[]): string | undefined {
-  const [first, ...others] = held
+function findDifference(states: readonly ReadonlyMap<number, string>[]): string | undefined {
+  const [first, ...others] = states
   if (first === undefined) return undefined
   for (const other of others) {
     const peers = new Set([...first.keys(), ...other.keys()])
     const peer = [...peers].find((one) => first.get(one) !== other.get(one))
-    if (peer !== undefined) return `participant ${peer} is held as ${first.get(peer)} and as ${other.get(peer)}`
+    if (peer !== undefined)
+      return `participant ${peer} is ${first.get(peer)} on one node and ${other.get(peer)} on another`
   }
   return undefined
 }
 
 function digestOf(layer: Scuttlebutt): Map<number, string> {
-  return new Map(layer.digest().map(({ peer, life, version }) => [peer, `life ${life} up to ${version}`]))
+  return new Map(layer.digest().map(({ peer, instance, version }) => [peer, `instance ${instance} up to ${version}`]))
 }
 
 function mapsOf(layer: Scuttlebutt): Map<number, string> {

@@ -1,42 +1,47 @@
-import { below, unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Env, PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import type { PeerSampler } from '../../../../hearsay/src/core/ports.ts'
-import { Simulation } from '../../../../hearsay/src/sim/index.ts'
-import { type KeyChangedEvent, Scuttlebutt, type ScuttlebuttOptions } from '../../../../hearsay/src/protocols/state/index.ts'
+import { randomFloat, randomInt } from 'hearsay/internal/base'
+import {
+  type Env,
+  type KeyChangedEvent,
+  type Message,
+  type PeerId,
+  type PeerSampler,
+  Scuttlebutt,
+  type ScuttlebuttOptions,
+} from 'hearsay/protocols'
+import { Simulation } from 'hearsay/sim'
 
-/** A cluster in which applications update keys all the time. */
+/** Options for {@link LoadedCluster}. */
 export interface LoadedOptions {
   readonly seed: number
   readonly participants: number
   readonly keys: number
   readonly valueBytes: number
   readonly settings: Partial<ScuttlebuttOptions>
-  /** What a message takes of an exchange's bytes. */
+  /** Returns how much of an exchange's budget a message uses. */
   readonly sizeOf: (message: Message) => number
-  /** What each participant's rate begins with. */
-  readonly firstRate: (random: () => number) => number
+  /** Returns a participant's initial update rate. */
+  readonly initialRate: (random: () => number) => number
 }
 
-/** How stale what is known of others is. */
+/** How stale the nodes' copies of other participants are. */
 export interface Staleness {
-  /** The longest time, ms, since when somebody lacks an update. */
+  /** The age of the oldest update that some node is missing, in milliseconds. */
   readonly maxMs: number
-  /** Participants of whom a node lacks something, on average over nodes. */
+  /** The mean number of participants per node for which an update is missing. */
   readonly participants: number
-  /** Mappings that are not the latest, on average over nodes. */
+  /** The mean number of outdated mappings per node. */
   readonly mappings: number
 }
 
-/** Scuttlebutt's layers in virtual time, each with an application above that updates its keys at random. */
+/** A simulated Scuttlebutt cluster in which each node runs an application that updates random keys. */
 export class LoadedCluster {
   readonly sim: Simulation
   readonly layers: Scuttlebutt[] = []
   readonly #options: LoadedOptions
   readonly #keys: readonly string[]
-  /** When each participant made its updates: version 1 first. */
-  readonly #madeAt: number[][]
-  readonly #lastOf: Map<string, number>[]
+  /** The time of each participant's updates, starting at version 1. */
+  readonly #updateTimes: number[][]
+  readonly #latestVersions: Map<string, number>[]
   #perSecond = 0
   readonly #random: () => number
 
@@ -44,8 +49,8 @@ export class LoadedCluster {
     this.#options = options
     const { seed, participants, keys, sizeOf } = options
     this.#keys = Array.from({ length: keys }, (_, i) => `key-${i}`)
-    this.#madeAt = Array.from({ length: participants }, () => [])
-    this.#lastOf = Array.from({ length: participants }, () => new Map<string, number>())
+    this.#updateTimes = Array.from({ length: participants }, () => [])
+    this.#latestVersions = Array.from({ length: participants }, () => new Map<string, number>())
     const network = { latency: { kind: 'uniform', minMs: 0.5, maxMs: 10 } } as const
     this.sim = new Simulation({ seed, network, sizeOf })
     this.#random = () => this.sim.workload.next()
@@ -53,36 +58,36 @@ export class LoadedCluster {
       if (event.type === 'key-changed') this.#onChange(index, event as KeyChangedEvent)
     })
     for (let i = 0; i < participants; i++) this.sim.addNode((env) => this.#layer(env))
-    for (let i = 0; i < participants; i++) this.#updateLater(i)
+    for (let i = 0; i < participants; i++) this.#scheduleUpdate(i)
   }
 
-  /** From now on each application wants to make so many updates per second. */
+  /** Sets the number of updates per second that each application attempts from now on. */
   load(perSecond: number): void {
     this.#perSecond = perSecond
   }
 
-  /** Updates that were really made, of each participant. */
-  get made(): number[] {
-    return this.#madeAt.map((times) => times.length)
+  /** The number of updates that each participant has actually applied. */
+  get updateCounts(): number[] {
+    return this.#updateTimes.map((times) => times.length)
   }
 
-  /** Updates per second that each participant may make. */
+  /** The update rate that each participant is allowed, per second. */
   get rates(): number[] {
     return this.layers.map(({ updateRate }) => updateRate)
   }
 
-  /** Looks at everybody's view of everybody. */
+  /** Measures staleness over every node's view of every participant. */
   staleness(): Staleness {
     let [oldest, participants, mappings] = [this.sim.now, 0, 0]
     for (const layer of this.layers) {
       const known = new Map(layer.digest().map(({ peer, version }) => [peer as number, version]))
       for (let peer = 0; peer < this.layers.length; peer++) {
-        const made = this.#madeAt[peer] as number[]
+        const updateCounts = this.#updateTimes[peer] as number[]
         const version = known.get(peer) ?? 0
-        if (version >= made.length) continue
-        oldest = Math.min(oldest, made[version] as number)
+        if (version >= updateCounts.length) continue
+        oldest = Math.min(oldest, updateCounts[version] as number)
         participants++
-        for (const last of (this.#lastOf[peer] as Map<string, number>).values()) if (last > version) mappings++
+        for (const last of (this.#latestVersions[peer] as Map<string, number>).values()) if (last > version) mappings++
       }
     }
     const nodes = this.layers.length
@@ -90,42 +95,42 @@ export class LoadedCluster {
   }
 
   #layer(env: Env): Scuttlebutt {
-    const { settings, firstRate } = this.#options
-    const layer = new Scuttlebutt(env, this.#sampler(env), { ...settings, rate: firstRate(this.#random) })
+    const { settings, initialRate } = this.#options
+    const layer = new Scuttlebutt(env, this.#sampler(env), { ...settings, rate: initialRate(this.#random) })
     this.layers[env.self] = layer
     return layer
   }
 
-  /** Everybody else, each as likely as any other. */
+  /** Returns a sampler that picks uniformly among the other nodes. */
   #sampler(env: Env): PeerSampler {
     const { participants } = this.#options
     const others = Array.from({ length: participants }, (_, i) => i as PeerId).filter((peer) => peer !== env.self)
-    const draw = (): PeerId => others[below(() => env.random(), others.length)] as PeerId
-    return { neighbours: others, sample: (count) => Array.from({ length: Math.min(1, count) }, draw) }
+    const pick = (): PeerId => others[randomInt(() => env.random(), others.length)] as PeerId
+    return { neighbors: others, sample: (count) => Array.from({ length: Math.min(1, count) }, pick) }
   }
 
-  /** Updates come evenly but for chance: once in each interval, anywhere in it. */
-  #updateLater(node: number): void {
+  /** Schedules the next update after a uniformly random delay whose mean is the update interval. */
+  #scheduleUpdate(node: number): void {
     const intervalMs = this.#perSecond > 0 ? 1000 / this.#perSecond : IDLE_MS
     const isIdle = this.#perSecond === 0
-    this.sim.at(this.sim.now + 2 * unit(this.#random) * intervalMs, () => {
+    this.sim.at(this.sim.now + 2 * randomFloat(this.#random) * intervalMs, () => {
       if (!isIdle) this.#update(node)
-      this.#updateLater(node)
+      this.#scheduleUpdate(node)
     })
   }
 
   #update(node: number): void {
-    const key = this.#keys[below(this.#random, this.#keys.length)] as string
+    const key = this.#keys[randomInt(this.#random, this.#keys.length)] as string
     this.layers[node]?.set(key, new Uint8Array(this.#options.valueBytes))
   }
 
   #onChange(node: number, { peer, key }: KeyChangedEvent): void {
     if (peer !== node) return
-    const made = this.#madeAt[node] as number[]
-    made.push(this.sim.now)
-    this.#lastOf[node]?.set(key, made.length)
+    const updateCounts = this.#updateTimes[node] as number[]
+    updateCounts.push(this.sim.now)
+    this.#latestVersions[node]?.set(key, updateCounts.length)
   }
 }
 
-/** How often an application without work looks for some, ms. */
+/** How often an idle application checks for a new load, in milliseconds. */
 const IDLE_MS = 500

@@ -1,55 +1,62 @@
-import { unit } from '../../../../hearsay/src/base/rng.ts'
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import type { ScuttlebuttMessage, ScuttlebuttOptions } from '../../../../hearsay/src/protocols/state/index.ts'
-import { breathe } from '../measure.ts'
+import { randomFloat } from 'hearsay/internal/base'
+import type { Message, ScuttlebuttMessage, ScuttlebuttOptions } from 'hearsay/protocols'
+import { yieldToEventLoop } from '../measure.ts'
 import { LoadedCluster, type Staleness } from './loaded-cluster.ts'
 import { scuttlebuttSize } from './size-of.ts'
 
-/** Keys of each participant, the paper's. */
+/** Keys per participant, as in the paper. */
 export const KEYS = 64
-/** Bytes of each value (our choice). */
+/** The size of each value. Not from the paper. */
 export const VALUE_BYTES = 8
-/** Bytes of updates in a message: what a packet of memberlist's carries. */
+/** The bytes available for updates in a message, which is the payload of a memberlist packet. */
 export const MTU_BYTES = 1398
-/** So many updates of these sizes are that, if nothing else were in the message. */
+/** The number of updates that fit into MTU_BYTES without any overhead. */
 export const MTU_UPDATES: number = Math.floor(MTU_BYTES / 22)
-/** Virtual seconds: to settle, then from the overload's beginning to its end, then until the end. */
+/**
+ * In virtual seconds: the settling time, then the start and end of the overload and the end of the run after settling.
+ */
 export const TIMES = { settle: 15, begin: 15, end: 75, over: 120 } as const
-/** What is offered, as shares of what the MTU admits: each node sends and is sent about two messages a second. */
+/**
+ * The offered load as a multiple of what the MTU admits. Each node sends and receives about two messages per second.
+ */
 export const OFFERED = { before: 0.25, during: 2 } as const
-/** What a rate begins with, updates per second: anything in between, so that there is something to make equal. */
-export const FIRST_RATES = { least: 0.2, most: 1.8 } as const
+/**
+ * The range of initial update rates, per second. Rates start out different so that flow control has to equalize them.
+ */
+export const INITIAL_RATES = { min: 0.2, max: 1.8 } as const
 
-/** What was seen at one moment. */
+/** The cluster's state at one point in time. */
 export interface Sample extends Staleness {
-  /** Seconds since the cluster had settled. */
+  /** Seconds since the cluster settled. */
   readonly at: number
-  /** Jain's index of the rates: 1 if all are equal. */
+  /** Jain's fairness index of the update rates, which is 1 if they are all equal. */
   readonly fairness: number
-  /** Updates made since the beginning, by all. */
-  readonly made: number
+  /** The total number of updates applied so far. */
+  readonly updates: number
 }
 
-/** One run of the paper's overload. */
+/** Options for one run of the paper's overload experiment. */
 export interface OverloadRun {
   readonly seed: number
   readonly participants: number
   readonly ordering: ScuttlebuttOptions['ordering']
   readonly flowControl: boolean
-  /** Whether the MTU counts updates, as the paper's does, and not bytes. */
+  /** Whether the MTU counts updates, as in the paper, rather than bytes. */
   readonly countsUpdates?: boolean
   readonly signal: AbortSignal
 }
 
-/** Offers little, then twice what the MTU admits, then little again, and looks once a second. */
+/**
+ * Offers a light load, then twice what the MTU admits, then the light load again. Samples the cluster once per second.
+ */
 export async function overload(run: OverloadRun): Promise<Sample[]> {
   const { seed, participants } = run
   const byCount = { sizeOf: updatesIn, exchangeBytes: MTU_UPDATES }
   const { sizeOf, exchangeBytes } = run.countsUpdates ? byCount : { sizeOf: scuttlebuttSize, exchangeBytes: MTU_BYTES }
   const { ordering, flowControl } = run
   const settings = { ordering, flowControl, exchangeBytes, rate: 1, burst: 1 }
-  const firstRate = (random: () => number): number =>
-    FIRST_RATES.least + (FIRST_RATES.most - FIRST_RATES.least) * unit(random)
+  const initialRate = (random: () => number): number =>
+    INITIAL_RATES.min + (INITIAL_RATES.max - INITIAL_RATES.min) * randomFloat(random)
   const cluster = new LoadedCluster({
     seed,
     participants,
@@ -57,38 +64,38 @@ export async function overload(run: OverloadRun): Promise<Sample[]> {
     valueBytes: VALUE_BYTES,
     settings,
     sizeOf,
-    firstRate,
+    initialRate,
   })
   const admitted = (2 * MTU_UPDATES) / participants
-  const look = (at: number): Sample => {
-    return { at, ...cluster.staleness(), fairness: jain(cluster.rates), made: sum(cluster.made) }
+  const takeSample = (at: number): Sample => {
+    return { at, ...cluster.staleness(), fairness: jain(cluster.rates), updates: sum(cluster.updateCounts) }
   }
-  const samples = [look(-TIMES.settle)]
+  const samples = [takeSample(-TIMES.settle)]
   for (let at = -TIMES.settle; at < TIMES.over; at++) {
-    const isOver = at >= TIMES.begin && at < TIMES.end
-    cluster.load(admitted * (isOver ? OFFERED.during : OFFERED.before))
+    const isOverloaded = at >= TIMES.begin && at < TIMES.end
+    cluster.load(admitted * (isOverloaded ? OFFERED.during : OFFERED.before))
     cluster.sim.run(1000)
-    samples.push(look(at + 1))
-    if (at % 10 === 0) await breathe(run.signal)
+    samples.push(takeSample(at + 1))
+    if (at % 10 === 0) await yieldToEventLoop(run.signal)
   }
   return samples
 }
 
-/** Jain, Chiu, Hawe, DEC-TR-301 (1984): (Σx)² / n·Σx². */
+/** Returns Jain's fairness index, (Σx)² / n·Σx² (Jain, Chiu, Hawe, DEC-TR-301, 1984). */
 export function jain(values: readonly number[]): number {
   const squares = values.reduce((all, value) => all + value * value, 0)
   return (sum(values) * sum(values)) / (values.length * squares)
 }
 
-/** The slope of a line through points, by least squares. */
+/** Returns the slope of the least-squares line through the points. */
 export function slopeOf(points: readonly (readonly [x: number, y: number])[]): number {
   const meanX = sum(points.map(([x]) => x)) / points.length
   const meanY = sum(points.map(([, y]) => y)) / points.length
-  const below = sum(points.map(([x]) => (x - meanX) * (x - meanX)))
-  return sum(points.map(([x, y]) => (x - meanX) * (y - meanY))) / below
+  const spreadX = sum(points.map(([x]) => (x - meanX) * (x - meanX)))
+  return sum(points.map(([x, y]) => (x - meanX) * (y - meanY))) / spreadX
 }
 
-/** The sum of all. */
+/** Returns the sum of the values. */
 export function sum(values: readonly number[]): number {
   return values.reduce((all, value) => all + value, 0)
 }

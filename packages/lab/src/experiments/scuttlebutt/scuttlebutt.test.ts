@@ -9,7 +9,7 @@ import { scuttlebuttSize } from './size-of.ts'
 
 function cluster(flowControl: boolean): LoadedCluster {
   const settings = { flowControl, burst: 1, increase: 0.001 }
-  const firstRate = (): number => 1
+  const initialRate = (): number => 1
   return new LoadedCluster({
     seed: 1,
     participants: 8,
@@ -17,12 +17,12 @@ function cluster(flowControl: boolean): LoadedCluster {
     valueBytes: 8,
     settings,
     sizeOf: scuttlebuttSize,
-    firstRate,
+    initialRate,
   })
 }
 
-describe('a loaded cluster', () => {
-  it('is not stale at all when nobody has written, nor some time after', () => {
+describe('LoadedCluster', () => {
+  it('has no staleness before any write or some time after the last', () => {
     const loaded = cluster(false)
     loaded.sim.run(5000)
     expect(loaded.staleness()).toEqual({ maxMs: 0, participants: 0, mappings: 0 })
@@ -34,19 +34,19 @@ describe('a loaded cluster', () => {
     expect(loaded.staleness()).toEqual({ maxMs: 0, participants: 0, mappings: 0 })
   })
 
-  it('writes as much as is offered, or as the rate allows', () => {
-    for (const [flowControl, least, most] of [[false, 80, 120] as const, [true, 20, 40] as const]) {
+  it('writes at the offered load, or at the allowed rate with flow control', () => {
+    for (const [flowControl, min, max] of [[false, 80, 120] as const, [true, 20, 40] as const]) {
       const loaded = cluster(flowControl)
       loaded.load(4)
       loaded.sim.run(25_000)
-      for (const made of loaded.made) {
-        expect(made).toBeGreaterThan(least)
-        expect(made).toBeLessThan(most)
+      for (const count of loaded.updateCounts) {
+        expect(count).toBeGreaterThan(min)
+        expect(count).toBeLessThan(max)
       }
     }
   })
 
-  it('counts what is stale by hand', () => {
+  it('reports the staleness computed by hand', () => {
     const loaded = cluster(false)
     loaded.sim.run(5000)
     loaded.layers[3]?.set('a', new Uint8Array(8))
@@ -56,33 +56,33 @@ describe('a loaded cluster', () => {
   })
 })
 
-describe('the arithmetic', () => {
-  it('gives Jain’s index and the slope of a line', () => {
+describe('helpers', () => {
+  it('computes Jain’s index and the least-squares slope', () => {
     expect([jain([2, 2, 2]), jain([1, 0, 0, 0])]).toEqual([1, 0.25])
     expect(slopeOf([1, 2, 5].map((x) => [x, 3 * x + 7]))).toBeCloseTo(3, 12)
   })
 
-  it('counts bytes by what a message holds', () => {
-    const group = { peer: 1, life: 2, base: 3, updates: [{ key: 'über', value: new Uint8Array(10), version: 4 }] }
+  it('computes a message’s size from its contents', () => {
+    const group = { peer: 1, instance: 2, base: 3, updates: [{ key: 'über', value: new Uint8Array(10), version: 4 }] }
     const deltas = { tag: SCUTTLEBUTT_TAGS.deltas, groups: [group, group], gain: 0 } as Message
     const digest = { tag: SCUTTLEBUTT_TAGS.digest, lines: [{}, {}, {}], rates: {} } as Message
     expect([scuttlebuttSize(deltas), scuttlebuttSize(digest)]).toEqual([7 + 2 * (20 + 8 + 15), 11 + 3 * 22])
   })
 })
 
-describe('the experiment', () => {
-  it('runs in its small form, and what it claims shows there already', { timeout: 300_000 }, async () => {
+describe('scuttlebutt experiment', () => {
+  it('runs at a small scale, where its main claims already pass', { timeout: 300_000 }, async () => {
     const done: number[] = []
     const context = { seed: 5, scale: 0.05, signal: new AbortController().signal }
     const measured = await scuttlebutt.run({ ...context, progress: (share) => done.push(share) })
     const judged = judge(scuttlebutt, measured)
     expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    const holds = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
-    expect(holds).toEqual(expect.arrayContaining(['no-gap', 'rates-begin-unequal', 'rates-become-equal']))
+    const passing = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
+    expect(passing).toEqual(expect.arrayContaining(['no-gap', 'rates-begin-unequal', 'rates-become-equal']))
     expect(done.at(-1)).toBe(1)
   })
 
-  it('ends when it is told to', async () => {
+  it('stops when the signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'))
     await expect(scuttlebutt.run({ seed: 1, scale: 0.01, signal, progress: () => {} })).rejects.toThrow('enough')
   })

@@ -1,9 +1,9 @@
-import { deriveSeed } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed } from 'hearsay/internal/base'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { breathe, minOf } from '../measure.ts'
+import { yieldToEventLoop, minOf } from '../measure.ts'
 import { scuttlebuttClaims } from './claims.ts'
 import {
-  FIRST_RATES,
+  INITIAL_RATES,
   KEYS,
   MTU_BYTES,
   MTU_UPDATES,
@@ -20,12 +20,12 @@ import { runSchedule } from './schedule.ts'
 
 const PARTICIPANTS = 128
 const SCHEDULES = 10_000
-/** Seconds that flow control has to make rates equal. */
+/** The time that flow control is given to equalize the rates, in seconds. */
 const EQUAL_AFTER = 20
-/** Seconds until the backlog shows. */
+/** The time until the backlog becomes visible, in seconds. */
 const GROWS_AFTER = 10
 
-/** Scuttlebutt's own measurements: invariants, overload with and without flow control, the two orderings. */
+/** Scuttlebutt's invariants, its behavior under overload with and without flow control, and its two orderings. */
 export const scuttlebutt: Experiment = {
   id: 'scuttlebutt',
   title: 'Scuttlebutt: no gaps, staleness under overload, flow control, depth and breadth',
@@ -35,10 +35,10 @@ export const scuttlebutt: Experiment = {
     participants: PARTICIPANTS,
     keys: KEYS,
     value: `${VALUE_BYTES} bytes`,
-    exchanges: 'each node begins one a second, with a random other',
-    MTU: `${MTU_BYTES} bytes; ${MTU_UPDATES} updates where updates are counted`,
+    exchanges: 'each node starts one per second with a random peer',
+    MTU: `${MTU_BYTES} bytes, or ${MTU_UPDATES} updates when counting updates`,
     offered: `${OFFERED.before} × what the MTU admits; from ${TIMES.begin} to ${TIMES.end} s ${OFFERED.during} ×`,
-    'rates at first': `${FIRST_RATES.least} to ${FIRST_RATES.most} updates a second`,
+    'initial rates': `${INITIAL_RATES.min} to ${INITIAL_RATES.max} updates per second`,
     schedules: SCHEDULES,
   },
   claims: scuttlebuttClaims,
@@ -47,11 +47,11 @@ export const scuttlebutt: Experiment = {
 
 async function measure(context: RunContext): Promise<Measurements> {
   const { seed, scale, signal } = context
-  const wrong = await wrongSchedules(seed, Math.ceil(SCHEDULES * scale), signal)
+  const violations = await countViolations(seed, Math.ceil(SCHEDULES * scale), signal)
   context.progress(0.2)
   const participants = Math.max(24, Math.round(PARTICIPANTS * Math.min(1, 2 * scale)))
-  const run = (more: Pick<OverloadRun, 'ordering' | 'flowControl' | 'countsUpdates'>): Promise<Sample[]> =>
-    overload({ seed: deriveSeed(seed, 1), participants, signal, ...more })
+  const run = (options: Pick<OverloadRun, 'ordering' | 'flowControl' | 'countsUpdates'>): Promise<Sample[]> =>
+    overload({ seed: deriveSeed(seed, 1), participants, signal, ...options })
   const controlled = await run({ ordering: 'depth', flowControl: true })
   context.progress(0.4)
   const depth = await run({ ordering: 'depth', flowControl: false })
@@ -61,7 +61,7 @@ async function measure(context: RunContext): Promise<Measurements> {
   const breadthByCount = await run({ ordering: 'breadth', flowControl: false, countsUpdates: true })
   context.progress(1)
   return {
-    'schedules that go wrong': wrong,
+    'schedules with a violation': violations,
     ...measureGrowth(depth),
     ...measureControl(controlled),
     ...compare(depth, breadth, ''),
@@ -69,58 +69,58 @@ async function measure(context: RunContext): Promise<Measurements> {
   }
 }
 
-async function wrongSchedules(seed: number, schedules: number, signal: AbortSignal): Promise<Measurement> {
-  let wrong = 0
+async function countViolations(seed: number, schedules: number, signal: AbortSignal): Promise<Measurement> {
+  let violations = 0
   for (let i = 0; i < schedules; i++) {
-    if (i % 500 === 0) await breathe(signal)
-    if (runSchedule(deriveSeed(seed, 2, i)) !== undefined) wrong++
+    if (i % 500 === 0) await yieldToEventLoop(signal)
+    if (runSchedule(deriveSeed(seed, 2, i)) !== undefined) violations++
   }
-  return { value: wrong, n: schedules, extreme: 'greatest' }
+  return { value: violations, n: schedules, extreme: 'max' }
 }
 
 function measureGrowth(samples: readonly Sample[]): Measurements {
   const during = between(samples, TIMES.begin + GROWS_AFTER, TIMES.end)
   const growth = slopeOf(during.map(({ at, maxMs }) => [at, maxMs / 1000]))
   return {
-    'growth of the greatest staleness, no flow control': { value: growth, n: during.length },
-    'greatest staleness, no flow control': { value: greatest(during) / 1000 },
+    'growth of the maximum staleness, no flow control': { value: growth, n: during.length },
+    'maximum staleness, no flow control': { value: maxStaleness(during) / 1000 },
   }
 }
 
 function measureControl(samples: readonly Sample[]): Measurements {
   const before = between(samples, 0, TIMES.begin)
   const during = between(samples, TIMES.begin, TIMES.end)
-  const usual = mean(before.map(({ maxMs }) => maxMs))
+  const baseline = mean(before.map(({ maxMs }) => maxMs))
   const equal = between(samples, TIMES.begin + EQUAL_AFTER, TIMES.end)
-  const made = (equal.at(-1)?.made ?? 0) - (equal[0]?.made ?? 0)
+  const updates = (equal.at(-1)?.updates ?? 0) - (equal[0]?.updates ?? 0)
   return {
-    'greatest staleness before, flow control': { value: usual / 1000 },
-    'greatest staleness, flow control': { value: greatest(during) / 1000 },
-    'greatest staleness to that before, flow control': { value: greatest(during) / usual },
-    'fairness at first': { value: samples[0]?.fairness ?? Number.NaN },
-    'fairness, least': minOf(equal.map(({ fairness }) => fairness)),
-    'updates made, share of what is admitted': { value: made / (equal.length - 1) / (2 * MTU_UPDATES) },
+    'maximum staleness before, flow control': { value: baseline / 1000 },
+    'maximum staleness, flow control': { value: maxStaleness(during) / 1000 },
+    'maximum staleness relative to before, flow control': { value: maxStaleness(during) / baseline },
+    'initial fairness': { value: samples[0]?.fairness ?? Number.NaN },
+    'minimum fairness': minOf(equal.map(({ fairness }) => fairness)),
+    'updates applied, share of capacity': { value: updates / (equal.length - 1) / (2 * MTU_UPDATES) },
   }
 }
 
-/** While there is too much, and until the end. */
-function compare(depth: readonly Sample[], breadth: readonly Sample[], how: string): Measurements {
+/** Compares the two orderings from the start of the overload to the end of the run. */
+function compare(depth: readonly Sample[], breadth: readonly Sample[], suffix: string): Measurements {
   const ratio = (of: (sample: Sample) => number): Measurement => {
     const [ours, theirs] = [depth, breadth].map((samples) => mean(between(samples, TIMES.begin, TIMES.over).map(of)))
     return { value: (ours as number) / (theirs as number) }
   }
   return {
-    [`stale participants, depth to breadth${how}`]: ratio(({ participants }) => participants),
-    [`stale mappings, depth to breadth${how}`]: ratio(({ mappings }) => mappings),
+    [`stale participants, depth to breadth${suffix}`]: ratio(({ participants }) => participants),
+    [`stale mappings, depth to breadth${suffix}`]: ratio(({ mappings }) => mappings),
   }
 }
 
-/** After one moment, up to the other. */
+/** Returns the samples in the interval (from, to]. */
 function between(samples: readonly Sample[], from: number, to: number): Sample[] {
   return samples.filter(({ at }) => at > from && at <= to)
 }
 
-function greatest(samples: readonly Sample[]): number {
+function maxStaleness(samples: readonly Sample[]): number {
   return Math.max(...samples.map(({ maxMs }) => maxMs))
 }
 

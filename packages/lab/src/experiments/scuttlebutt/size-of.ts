@@ -1,19 +1,19 @@
-import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { utf8Length } from '../../../../hearsay/src/base/utf8.ts'
-import type { DeltaGroup, ScuttlebuttMessage } from '../../../../hearsay/src/protocols/state/index.ts'
+import { utf8Length } from 'hearsay/internal/base'
+import type { DeltaGroup, Message, ScuttlebuttMessage } from 'hearsay/protocols'
 
 /**
- * Bytes that Scuttlebutt's messages would take in a plain binary form: addresses of IPv4, lives of 8 bytes, versions and
- * marks of 4, lengths and counts of 2, rates of 4.
+ * Returns the size of a Scuttlebutt message in a plain binary encoding: IPv4 addresses, 8-byte instance ids, 4-byte
+ * versions, checksums and rates, and 2-byte lengths and counts.
  */
 export function scuttlebuttSize(message: Message): number {
   const parts = message as Partial<Extract<ScuttlebuttMessage, { lines: unknown }> & { groups: readonly DeltaGroup[] }>
-  if (parts.lines !== undefined) return TAG + COUNT + 2 * RATE + parts.lines.length * (ADDRESS + LIFE + VERSION + MARK)
+  if (parts.lines !== undefined)
+    return TAG + COUNT + 2 * RATE + parts.lines.length * (ADDRESS + INSTANCE + VERSION + CHECKSUM)
   return (parts.groups ?? []).reduce((sum, group) => sum + groupSize(group), TAG + COUNT + RATE)
 }
 
 function groupSize({ updates }: DeltaGroup): number {
-  let size = ADDRESS + LIFE + VERSION + COUNT
+  let size = ADDRESS + INSTANCE + VERSION + COUNT
   for (const { key, value } of updates) size += VERSION + COUNT + utf8Length(key) + COUNT + value.length
   return size
 }
@@ -22,6 +22,6 @@ const TAG = 1
 const COUNT = 2
 const RATE = 4
 const ADDRESS = 6
-const LIFE = 8
+const INSTANCE = 8
 const VERSION = 4
-const MARK = 4
+const CHECKSUM = 4

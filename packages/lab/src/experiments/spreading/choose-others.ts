@@ -1,11 +1,11 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** Writes `out.length` different members of 0 … n − 1 into `out`, none of them `self`; n must exceed their number. */
+/** Fills `out` with distinct random members of 0 … n − 1, excluding `self`. `n` must be greater than `out.length`. */
 export function chooseOthers(random: () => number, n: number, self: number, out: number[]): void {
   for (let i = 0; i < out.length; i++) {
     for (;;) {
-      const drawn = below(random, n - 1)
-      const other = drawn < self ? drawn : drawn + 1
+      const sampled = randomInt(random, n - 1)
+      const other = sampled < self ? sampled : sampled + 1
       if (isNew(out, i, other)) {
         out[i] = other
         break
@@ -14,7 +14,7 @@ export function chooseOthers(random: () => number, n: number, self: number, out:
   }
 }
 
-/** Fan-outs are small: looking through the list beats a set. */
+/** Fan-outs are small, so a linear scan is faster than a set. */
 function isNew(chosen: readonly number[], count: number, candidate: number): boolean {
   for (let i = 0; i < count; i++) if (chosen[i] === candidate) return false
   return true

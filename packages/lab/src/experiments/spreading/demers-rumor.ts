@@ -11,19 +11,20 @@ import {
 } from './demers-tables.ts'
 import { meanOver, sentPerNode, SpreadRepeater } from './repeat-spread.ts'
 
-/** Demers' tables 1 to 3. */
+/** Reproduces tables 1 to 3 of Demers et al. */
 export const demersRumor: Experiment = {
   id: 'demers-rumor-tables',
-  title: 'Rumour mongering: what is left and what it costs',
+  title: 'Rumor mongering: residue and traffic',
   source: DEMERS_SOURCE,
   parameters: {
     sites: DEMERS_NODES,
-    contacts: 'one a cycle, uniform among the others, complete graph',
-    cycles: 'synchronous; a contact is judged by the state at the start of the cycle',
-    'feedback and counter': 'a needless cycle counts, a useful one starts the count again; removed at k',
-    'blind and coin': 'removed with chance 1/k after each cycle',
+    contacts: 'one per cycle, chosen uniformly among the other sites, complete graph',
+    cycles: 'synchronous; a contact is evaluated against the state at the start of the cycle',
+    'feedback and counter':
+      'a cycle with only redundant contacts increments the counter and a useful one resets it; the site stops at k',
+    'blind and coin': 'the site stops with probability 1/k after each cycle',
     traffic: 'updates sent per site, empty pulls not counted',
-    runs: '2,000; more where few sites are lost or a run is short',
+    runs: '2,000; more where the residue is small or runs are short',
   },
   claims: [
     ...DEMERS_TABLES.flatMap((table) => table.rows.flatMap((entry) => demersClaims(table, entry))),

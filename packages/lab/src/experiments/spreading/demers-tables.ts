@@ -1,14 +1,14 @@
 import type { SpreadMode, StopRule } from '../../population/index.ts'
 import type { Claim } from '../experiment.ts'
 
-/** The paper, as experiments name it. */
+/** The citation for the experiments based on Demers et al. */
 export const DEMERS_SOURCE =
   'Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart, Terry: Epidemic algorithms for replicated database maintenance, PODC 1987 (Xerox PARC CSL-89-1), section 1.4, tables 1-3'
 
-/** Sites of all three tables. */
+/** The number of sites in all three tables. */
 export const DEMERS_NODES = 1000
 
-/** A row of a table as printed. */
+/** A table row, with its figures as printed in the paper. */
 export interface DemersRow {
   readonly k: number
   readonly residue: string
@@ -18,24 +18,27 @@ export interface DemersRow {
   readonly runs: number
 }
 
-/** A table of the paper. */
+/** A table from the paper. */
 export interface DemersTable {
   readonly id: string
   readonly name: string
   readonly mode: SpreadMode
   readonly kind: Extract<StopRule, { k: number }>['kind']
   readonly rows: readonly DemersRow[]
-  /** Most that t_last may be off, but for rounding. */
+  /** The tolerance for t_last, in addition to rounding. */
   readonly tLastBand: number
 }
 
-/** A row, its figures separated by spaces in the order of the paper. */
+/** Parses a row whose figures are separated by spaces, in the paper's column order. */
 function row(figures: string, runs = 2000): DemersRow {
   const [k, residue, traffic, tAve, tLast] = figures.split(' ') as [string, string, string, string, string]
   return { k: Number(k), residue, traffic, tAve, tLast, runs }
 }
 
-/** Where few sites are lost, or a run is short and its length scatters, more runs are needed for the same certainty. */
+/**
+ * Tables 1 to 3. Rows with a small residue, or with short runs of varying length, need more runs for the same
+ * precision.
+ */
 export const DEMERS_TABLES: readonly DemersTable[] = [
   {
     ...{ id: 't1', name: 'push, feedback, counter', mode: 'push', kind: 'feedback-counter', tLastBand: 0.3 },
@@ -63,27 +66,27 @@ export const DEMERS_TABLES: readonly DemersTable[] = [
   },
 ]
 
-/** The two rules that the paper names but gives no table for. */
+/** The two stopping rules that the paper mentions without giving a table. */
 export const DEMERS_MIXED = [
   { id: 'push-feedback-coin', kind: 'feedback-coin' },
   { id: 'push-blind-counter', kind: 'blind-counter' },
 ] as const
-/** Their k. */
+/** The k used for {@link DEMERS_MIXED}. */
 export const DEMERS_MIXED_K = 2
 
-/** Four standard errors of what a few runs measure of a row: where that is more than the band for many runs, it counts. */
+/** Four standard errors of each figure, for an experiment with few runs. They replace the default band where wider. */
 export interface DemersErrors {
   readonly residue: number
   readonly traffic: number
   readonly tAve: number
   readonly tLast: number
-  /** Of |ln s + m|. */
+  /** The error of |ln s + m|. */
   readonly law: number
 }
 
 const NO_ERRORS: DemersErrors = { residue: 0, traffic: 0, tAve: 0, tLast: 0, law: 0 }
 
-/** What a row says. */
+/** Returns the claims for one table row. */
 export function demersClaims(table: DemersTable, entry: DemersRow, errors: DemersErrors = NO_ERRORS): Claim[] {
   const id = `${table.id}-k${entry.k}`
   const text = `${table.name}, k = ${entry.k}`
@@ -93,19 +96,19 @@ export function demersClaims(table: DemersTable, entry: DemersRow, errors: Demer
       id: `${id}-residue`,
       text: `${text}: residue`,
       figure: residue,
-      most: Math.max(errors.residue, residueBand(Number(residue))),
+      tolerance: Math.max(errors.residue, residueBand(Number(residue))),
     }),
     claim({
       id: `${id}-traffic`,
       text: `${text}: updates sent per site`,
       figure: traffic,
-      most: Math.max(errors.traffic, 0.02 * Number(traffic)),
+      tolerance: Math.max(errors.traffic, 0.02 * Number(traffic)),
     }),
     claim({
       id: `${id}-t-last`,
       text: `${text}: last receipt`,
       figure: tLast,
-      most: Math.max(errors.tLast, table.tLastBand),
+      tolerance: Math.max(errors.tLast, table.tLastBand),
       unit: 'cycles',
     }),
     {
@@ -113,56 +116,58 @@ export function demersClaims(table: DemersTable, entry: DemersRow, errors: Demer
         id: `${id}-t-ave`,
         text: `${text}: mean receipt`,
         figure: tAve,
-        most: Math.max(errors.tAve, 0.3),
+        tolerance: Math.max(errors.tAve, 0.3),
         unit: 'cycles',
       }),
-      ...undefinedMean(table),
+      ...meanCaveat(table),
     },
   ]
   return table.mode === 'push' ? [...claims, demersLaw(id, errors.law)] : claims
 }
 
-function undefinedMean({ mode }: DemersTable): { informative?: string } {
+function meanCaveat({ mode }: DemersTable): { informative?: string } {
   if (mode === 'pull') return {}
   return {
     informative:
-      'by the stated definition (cycles from injection to receipt) these means do not come out, while t_last and table 3 do',
+      'the paper’s stated definition (cycles from injection to receipt) does not reproduce these means, although it reproduces t_last and table 3',
   }
 }
 
-/** A figure as printed, and how far off the measured one may be beside the rounding. */
-interface Figure {
+/** A figure as printed, and the tolerance in addition to rounding. */
+interface PrintedFigure {
   readonly id: string
   readonly text: string
   readonly figure: string
-  readonly most: number
+  readonly tolerance: number
   readonly unit?: string
 }
 
-function claim({ id, text, figure, most, unit }: Figure): Claim {
+function claim({ id, text, figure, tolerance, unit }: PrintedFigure): Claim {
   const published = Number(figure)
-  const off = most + rounding(figure)
-  const band = { least: published - off, most: published + off }
+  const margin = tolerance + rounding(figure)
+  const band = { min: published - margin, max: published + margin }
   return { id, text, measure: id, published, provenance: 'source', band, ...(unit === undefined ? {} : { unit }) }
 }
 
-/** Half a unit of the last digit. */
+/** Returns half a unit in the last printed digit. */
 function rounding(figure: string): number {
   const decimals = figure.split('.')[1]?.length ?? 0
   return 0.5 * Number(`1e-${decimals}`)
 }
 
-/** Residues scatter more the smaller they are; of the smallest a hundred sites are lost in all runs. */
+/** Smaller residues have larger relative errors. The smallest amounts to about a hundred missed sites over all runs. */
 function residueBand(residue: number): number {
   if (residue >= 0.01) return 0.06 * residue
   return (residue >= 1e-4 ? 0.12 : 0.4) * residue
 }
 
-/** Each push misses a given site with chance 1 - 1/n, whatever the rule. */
+/**
+ * Claims that residue = e^-traffic. Each push misses a given site with probability 1 - 1/n, under any stopping rule.
+ */
 export function demersLaw(id: string, error = 0): Claim {
-  const off = Math.max(0.05, error)
+  const margin = Math.max(0.05, error)
   return {
     ...{ id: `${id}-law`, text: `${id}: residue = e^-traffic (|ln s + m|)`, measure: `${id}-law` },
-    ...{ published: 0, provenance: 'source', band: { least: -off, most: off } },
+    ...{ published: 0, provenance: 'source', band: { min: -margin, max: margin } },
   }
 }

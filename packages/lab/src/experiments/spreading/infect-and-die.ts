@@ -1,7 +1,7 @@
-import { infectAndDieCoverage, reachAllChance, type SpreadPlan } from '../../population/index.ts'
+import { infectAndDieCoverage, reachAllProbability, type SpreadOptions } from '../../population/index.ts'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import type { Figure } from '../figure.ts'
-import { shareOf } from '../measure.ts'
+import { proportionOf } from '../measure.ts'
 import {
   INFECT_AND_DIE_SOURCE,
   INFECT_FANOUTS,
@@ -11,21 +11,21 @@ import {
 } from './infect-figures.ts'
 import { meanOver, SpreadRepeater } from './repeat-spread.ts'
 
-/** Everybody tells f others once, when it first hears the news. */
+/** Infect-and-die: each node sends the update to f peers once, when it first receives it. */
 export const infectAndDie: Experiment = {
   id: 'infect-and-die',
-  title: 'Infect and die: whom f calls each reach',
+  title: 'Infect-and-die: coverage by fan-out',
   source: INFECT_AND_DIE_SOURCE,
   parameters: {
     nodes: INFECT_NODES,
-    calls: 'f, once, at the first receipt, to nodes drawn independently among the others',
+    calls: 'f, sent once on first receipt, to peers sampled independently',
     runs: '10,000 per fan-out',
     engine: 'count chain',
   },
   claims: infectAndDieClaims(),
   figures: [
-    figureOf('Members that hear the news', 'share of the members', 'coverage', infectAndDieCoverage),
-    figureOf('Runs in which every member hears it', 'share of the runs', 'all', (f) => reachAllChance(INFECT_NODES, f)),
+    figureOf('Members reached', 'share of the members', 'coverage', infectAndDieCoverage),
+    figureOf('Runs that reach every member', 'share of the runs', 'all', (f) => reachAllProbability(INFECT_NODES, f)),
   ],
   run,
 }
@@ -44,7 +44,7 @@ async function run(context: RunContext): Promise<Measurements> {
   for (const fanout of INFECT_FANOUTS) {
     const results = await repeater.run({ plan: planOf({ fanout }), runs: 10_000, engine: 'counts' })
     all[`coverage-f${fanout}`] = meanOver(results, ({ coverage }) => coverage)
-    all[`all-f${fanout}`] = shareOf(results.filter(({ residue }) => residue === 0).length, results.length)
+    all[`all-f${fanout}`] = proportionOf(results.filter(({ residue }) => residue === 0).length, results.length)
     all[`last-hop-f${fanout}`] = meanOver(results, ({ tLast }) => tLast)
   }
   const lossy = await repeater.run({ plan: planOf(LOSSY_INFECT), runs: 10_000, engine: 'counts' })
@@ -52,6 +52,6 @@ async function run(context: RunContext): Promise<Measurements> {
   return all
 }
 
-function planOf(calls: { fanout: number; loss?: number }): Omit<SpreadPlan, 'seed'> {
+function planOf(calls: { fanout: number; loss?: number }): Omit<SpreadOptions, 'seed'> {
   return { nodes: INFECT_NODES, mode: 'push', stop: { kind: 'blind-counter', k: 1 }, ...calls }
 }

@@ -1,20 +1,20 @@
-import { infectAndDieCoverage, reachAllChance } from '../../population/index.ts'
+import { infectAndDieCoverage, reachAllProbability } from '../../population/index.ts'
 import type { Claim } from '../experiment.ts'
 
-/** The paper, as experiments name it. */
+/** The citation for the infect-and-die experiments. */
 export const INFECT_AND_DIE_SOURCE =
   'Kermarrec, Massoulié, Ganesh: Probabilistic reliable dissemination in large-scale systems, IEEE TPDS 14(3), 2003'
-/** Nodes of all its runs here. */
+/** The cluster size in every run. */
 export const INFECT_NODES = 1000
 const COVERAGE_FANOUTS = [2, 3, 4, 5, 6]
 const REACH_FANOUTS = [6, 7, 8, 9, 10, 12]
 const LAST_HOPS: Readonly<Record<number, number>> = { 3: 10.6, 4: 8.25, 6: 6.1 }
-/** Calls that are lost, beside those that are not. */
+/** The fan-out and loss rate of the run with message loss. */
 export const LOSSY_INFECT = { fanout: 5, loss: 0.2 }
-/** Every fan-out that a claim speaks of. */
+/** Every fan-out that a claim refers to. */
 export const INFECT_FANOUTS: readonly number[] = [...new Set([...COVERAGE_FANOUTS, ...REACH_FANOUTS])]
 
-/** Four standard errors of what a few runs measure: where that is more than the band for many runs, it counts. */
+/** Four standard errors of each figure, for an experiment with few runs. They replace the default band where wider. */
 export interface InfectErrors {
   coverage(fanout: number): number
   all(fanout: number): number
@@ -23,13 +23,13 @@ export interface InfectErrors {
 
 const NO_ERRORS: InfectErrors = { coverage: () => 0, all: () => 0, lastHop: () => 0 }
 
-/** What f calls each reach. */
+/** Returns the claims about coverage and hop counts for each fan-out. */
 export function infectAndDieClaims(errors: InfectErrors = NO_ERRORS): Claim[] {
   return [
     ...COVERAGE_FANOUTS.map((fanout) =>
       formulaClaim(
         `coverage-f${fanout}`,
-        `f = ${fanout}: share that hears it, x = 1 - e^-fx`,
+        `f = ${fanout}: share of nodes reached, x = 1 - e^-fx`,
         infectAndDieCoverage(fanout),
         Math.max(0.002, errors.coverage(fanout)),
       ),
@@ -37,8 +37,8 @@ export function infectAndDieClaims(errors: InfectErrors = NO_ERRORS): Claim[] {
     ...REACH_FANOUTS.map((fanout) =>
       formulaClaim(
         `all-f${fanout}`,
-        `f = ${fanout}: chance that all hear it, e^(-n e^-f)`,
-        reachAllChance(INFECT_NODES, fanout),
+        `f = ${fanout}: probability of reaching every node, e^(-n e^-f)`,
+        reachAllProbability(INFECT_NODES, fanout),
         Math.max(0.03, errors.all(fanout)),
       ),
     ),
@@ -47,21 +47,21 @@ export function infectAndDieClaims(errors: InfectErrors = NO_ERRORS): Claim[] {
     ),
     formulaClaim(
       'coverage-lossy',
-      `f = ${LOSSY_INFECT.fanout} with ${100 * LOSSY_INFECT.loss} % of calls lost is f = ${LOSSY_INFECT.fanout * (1 - LOSSY_INFECT.loss)}: share that hears it`,
+      `f = ${LOSSY_INFECT.fanout} with ${100 * LOSSY_INFECT.loss} % of calls lost behaves like f = ${LOSSY_INFECT.fanout * (1 - LOSSY_INFECT.loss)}: share of nodes reached`,
       infectAndDieCoverage(LOSSY_INFECT.fanout * (1 - LOSSY_INFECT.loss)),
       Math.max(0.002, errors.coverage(LOSSY_INFECT.fanout * (1 - LOSSY_INFECT.loss))),
     ),
   ]
 }
 
-function formulaClaim(id: string, text: string, value: number, off: number): Claim {
-  const band = { least: value - off, most: value + off }
+function formulaClaim(id: string, text: string, value: number, tolerance: number): Claim {
+  const band = { min: value - tolerance, max: value + tolerance }
   return { id, text, measure: id, published: value, provenance: 'formula', band }
 }
 
-/** @param off ours: what the pilot may have been off by, and its rounding. */
-function lastHopClaim(fanout: string, hop: number, off: number): Claim {
+/** @param tolerance - Covers the pilot's sampling error and rounding. */
+function lastHopClaim(fanout: string, hop: number, tolerance: number): Claim {
   const id = `last-hop-f${fanout}`
-  const band = { least: hop - off, most: hop + off }
+  const band = { min: hop - tolerance, max: hop + tolerance }
   return { id, text: `f = ${fanout}: last hop`, measure: id, published: hop, unit: 'hops', provenance: 'pilot', band }
 }

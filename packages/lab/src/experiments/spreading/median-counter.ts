@@ -1,6 +1,6 @@
-import type { SpreadPlan, SpreadResult } from '../../population/index.ts'
+import type { SpreadOptions, SpreadResult } from '../../population/index.ts'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
-import { maxOf, meanOf, quantile, shareOf } from '../measure.ts'
+import { maxOf, meanOf, quantile, proportionOf } from '../measure.ts'
 import {
   allClaim,
   COUNTERS,
@@ -13,31 +13,35 @@ import {
 } from './karp-figures.ts'
 import { meanOver, sentPerNode, SpreadRepeater, type SpreadSeries } from './repeat-spread.ts'
 
-/** Runs by the power of two; great clusters scatter little. */
+/** The number of runs, keyed by log2 of the cluster size. Large clusters vary less. */
 const RUNS: Readonly<Record<number, number>> = { 10: 1000, 12: 300, 14: 150, 16: 100, 18: 40 }
 const LIMITED_NODES = 10_000
-/** With calls lost, two steps of the counter are too few for certainty; the paper's log2 ln n is three at 2^10. */
+/** With lost calls, a counter limit of 2 is not reliable. The paper's log2 ln n is 3 at 2^10. */
 const LOSSY_COUNTER = 3
 
-/** Karp's rule that makes push-pull stop by itself. */
+/** Measures the median-counter rule of Karp et al., which lets push-pull terminate without coordination. */
 export const medianCounter: Experiment = {
   id: 'karp-median-counter',
-  title: 'The median counter: push-pull that stops by itself',
+  title: 'The median counter: self-terminating push-pull',
   source: KARP_SOURCE,
   parameters: {
     nodes: '2^10 to 2^18, complete graph',
-    calls: 'one per node and round, uniform among the others, both ways',
-    sent: 'the news, both ways of a call, needed or not',
+    calls: 'one per node per round, to a uniformly random peer, in both directions',
+    sent: 'transmissions of the rumor in either direction of a call, needed or not',
     'state C': 'lasts ctrMax + 1 rounds',
-    'state D': 'counts as behind, in the median',
+    'state D': 'counts as a lower counter when computing the median',
     'cut-off': `${SILENT_WITHIN} log2 n rounds`,
     runs: '1,000 at 2^10 down to 40 at 2^18',
   },
   claims: [
     ...COUNTERS.map((ctrMax) => sentClaim(ctrMax)),
     {
-      ...{ id: 'sent-flat', text: 'sent per node, ctrMax = 2: change from 2^12 to 2^18 nodes', measure: 'sent-change' },
-      ...{ published: 0, provenance: 'pilot', band: { least: -0.01, most: 0.01 } },
+      ...{
+        id: 'sent-flat',
+        text: 'transmissions per node, ctrMax = 2: change from 2^12 to 2^18 nodes',
+        measure: 'sent-change',
+      },
+      ...{ published: 0, provenance: 'pilot', band: { min: -0.01, max: 0.01 } },
     },
     ...COUNTERS.slice(1).map(allClaim),
     ...Object.entries(KARP_ROUNDS).map(([power, rounds]) =>
@@ -47,24 +51,28 @@ export const medianCounter: Experiment = {
       roundsClaim(`lossy-rounds-${power}`, `2^${power} nodes, 20 % of calls lost`, rounds, 0.3),
     ),
     {
-      ...{ id: 'lossy-all', text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach all` },
-      ...{ measure: 'lossy-all', published: 1, provenance: 'pilot', band: { least: 1 } },
+      ...{ id: 'lossy-all', text: `ctrMax = ${LOSSY_COUNTER}, 20 % of calls lost: runs that reach every node` },
+      ...{ measure: 'lossy-all', published: 1, provenance: 'pilot', band: { min: 1 } },
     },
     {
-      ...{ id: 'silent', text: 'ctrMax = 2, with the cut-off: latest silence over log2 n', measure: 'silent' },
-      ...{ provenance: 'source', band: { most: SILENT_WITHIN }, informative: 'the cut-off makes it so' },
+      ...{
+        id: 'silent',
+        text: 'ctrMax = 2, with the cut-off: maximum rounds until spreading stops, in units of log2 n',
+        measure: 'silent',
+      },
+      ...{ provenance: 'source', band: { max: SILENT_WITHIN }, informative: 'the cut-off guarantees this' },
     },
     {
       ...{
         id: 'silent-by-itself',
-        text: 'ctrMax = 2: rounds from the last receipt to silence, median run (pilot: 5 to 11, by counter)',
+        text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run (pilot: 5 to 11, by counter)',
       },
-      ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { least: 4, most: 12 } },
+      ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { min: 4, max: 12 } },
     },
     {
       id: 'answer-limit',
-      text: `push-pull, ${LIMITED_NODES} nodes that take one call a round: rounds more than without a limit`,
-      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { least: 3 } },
+      text: `push-pull, ${LIMITED_NODES} nodes that accept one call per round: additional rounds compared with no limit`,
+      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
     },
   ],
   run,
@@ -114,35 +122,35 @@ async function measureSizes(repeater: SpreadRepeater): Promise<Measurements> {
 
 async function measureLoss(repeater: SpreadRepeater): Promise<Measurements> {
   const all: Record<string, Measurement> = {}
-  const every: SpreadResult[] = []
+  const allResults: SpreadResult[] = []
   for (const power of Object.keys(KARP_LOSSY_ROUNDS).map(Number)) {
     const { plan, runs } = seriesOf(power, LOSSY_COUNTER)
     const results = await repeater.run({ plan: { ...plan, loss: 0.2 }, runs })
     all[`lossy-rounds-${power}`] = roundsToAll(results)
-    every.push(...results)
+    allResults.push(...results)
   }
-  return { ...all, 'lossy-all': shareThatReachedAll(every) }
+  return { ...all, 'lossy-all': shareThatReachedAll(allResults) }
 }
 
 async function measureLimit(repeater: SpreadRepeater): Promise<Measurement> {
   const plan = { nodes: LIMITED_NODES, mode: 'push-pull' } as const
   const free = await repeater.run({ plan, runs: 200, engine: 'contacts' })
-  const limited = await repeater.run({ plan: { ...plan, answerLimit: 1 }, runs: 200, engine: 'contacts' })
+  const limited = await repeater.run({ plan: { ...plan, maxIncomingCalls: 1 }, runs: 200, engine: 'contacts' })
   const means = [limited, free].map((results) => meanOver(results, ({ rounds }) => rounds).value) as [number, number]
   return { value: means[0] - means[1], n: limited.length }
 }
 
 function seriesOf(power: number, ctrMax: number): SpreadSeries {
   const stop = { kind: 'median-counter', ctrMax, cutOff: SILENT_WITHIN * power } as const
-  const plan: Omit<SpreadPlan, 'seed'> = { nodes: 2 ** power, mode: 'push-pull', stop }
+  const plan: Omit<SpreadOptions, 'seed'> = { nodes: 2 ** power, mode: 'push-pull', stop }
   return { plan, runs: RUNS[power] as number, engine: 'contacts' }
 }
 
 function shareThatReachedAll(results: readonly SpreadResult[]): Measurement {
-  return shareOf(results.filter(({ residue }) => residue === 0).length, results.length)
+  return proportionOf(results.filter(({ residue }) => residue === 0).length, results.length)
 }
 
-/** Of the runs that reached all. */
+/** Returns the mean rounds of the runs that reached every node. */
 function roundsToAll(results: readonly SpreadResult[]): Measurement {
   return meanOf(results.filter(({ residue }) => residue === 0).map(({ tLast }) => tLast))
 }

@@ -1,31 +1,31 @@
-import { exp } from '../../../../hearsay/src/base/exponential.ts'
-import { ln } from '../../../../hearsay/src/base/logarithm.ts'
-import { deriveSeed, Rng } from '../../../../hearsay/src/base/rng.ts'
+import { deriveSeed, exp, ln, Rng } from 'hearsay/internal/base'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import type { Figure } from '../figure.ts'
-import { breathe, meanOf } from '../measure.ts'
+import { yieldToEventLoop, meanOf } from '../measure.ts'
 import { type Calls, SynchronousSpread } from './synchronous-spread.ts'
 
 const N = 1000
 const RUNS = 2000
-/** Cycles of the curve from half: long enough for push to leave nobody in most runs. */
+/** The length of the curve that starts with half of the sites informed. Long enough for push to finish in most runs. */
 const CYCLES = 10
 const HALF = 500
-/** Sites that do not know at the beginning of the end phase. */
+/** The number of uninformed sites at the start of the final phase. */
 const TAIL = 100
 /** p(1 − 1/n)^(n(1 − p)). */
 const TAIL_AFTER_PUSH = (TAIL / N) * exp((N - TAIL) * ln(1 - 1 / N))
 
-/** The end of anti-entropy: pull squares the share that does not know, push only divides it by e. */
+/**
+ * The final phase of anti-entropy: each cycle of pull squares the uninformed share, while push only divides it by e.
+ */
 export const pullSurvival: Experiment = {
   id: 'pull-survival',
-  title: 'Pull leaves the square of what it finds, push its e-th part',
+  title: 'Pull squares the uninformed share in each cycle; push divides it by e',
   source: 'Demers et al., Epidemic algorithms for replicated database maintenance, PODC 1987, section 1.3',
   parameters: {
     sites: N,
     'runs of each kind': RUNS,
-    start: '900 of 1000 know (claims on a tenth); 500 know (curve)',
-    contacts: 'one other site per cycle, uniformly; judged by the state when the cycle began',
+    start: '900 of 1000 informed (claims about a tenth); 500 informed (curve)',
+    contacts: 'one uniformly random site per cycle, evaluated against the state at the start of the cycle',
   },
   claims: claims(),
   figures: [curve()],
@@ -36,20 +36,21 @@ function claims(): Claim[] {
   return [
     {
       id: 'pull-squares',
-      text: 'One cycle of pull turns the share p that does not know into p²: a tenth into a hundredth',
+      text: 'One cycle of pull turns the uninformed share p into p²: a tenth becomes a hundredth',
       measure: 'pullAfter1',
       published: 0.01,
       provenance: 'formula',
-      // n is finite: (1/10)·(99/999); four standard errors around it and the limit
-      band: { least: 0.0096, most: 0.0104 },
+      // For finite n the expectation is (1/10)·(99/999). The band covers four standard errors around that and the
+      // limit.
+      band: { min: 0.0096, max: 0.0104 },
     },
     {
       id: 'pull-squares-again',
-      text: 'The next cycle squares it again: a tenth is a ten-thousandth after two cycles',
+      text: 'The next cycle squares it again: a tenth becomes a ten-thousandth after two cycles',
       measure: 'pullAfter2',
       published: 0.0001,
       provenance: 'formula',
-      band: { least: 0.00007, most: 0.00013 },
+      band: { min: 0.00007, max: 0.00013 },
     },
     {
       id: 'push-divides',
@@ -57,15 +58,15 @@ function claims(): Claim[] {
       measure: 'pushAfter1',
       published: TAIL_AFTER_PUSH,
       provenance: 'formula',
-      band: { least: 0.04, most: 0.0413 },
+      band: { min: 0.04, max: 0.0413 },
     },
     {
       id: 'pull-ends',
-      text: 'From half of the sites, five cycles of pull leave the 32nd power of a half: nobody of a thousand',
+      text: 'Starting from half of the sites, five cycles of pull leave a share of 2^-32 uninformed: none of a thousand',
       measure: 'pullCurve5',
       provenance: 'formula',
-      // two sites in all 2000 runs
-      band: { most: 0.000001 },
+      // Allows two uninformed sites over all 2000 runs.
+      band: { max: 0.000001 },
     },
   ]
 }
@@ -73,19 +74,19 @@ function claims(): Claim[] {
 function curve(): Figure {
   const cycles = Array.from({ length: CYCLES + 1 }, (_, cycle) => cycle)
   return {
-    title: 'Sites that do not know yet, from half of them',
+    title: 'Uninformed sites, starting from half',
     xLabel: 'cycle',
-    yLabel: 'share that does not know',
+    yLabel: 'uninformed share',
     isLogarithmic: true,
     series: [
       { label: 'pull, measured', points: cycles.map((x) => ({ x, measure: `pullCurve${x}` })) },
       { label: 'push, measured', points: cycles.map((x) => ({ x, measure: `pushCurve${x}` })) },
-      { label: 'p² a cycle (theory)', points: squares(cycles) },
+      { label: 'p² per cycle (theory)', points: squares(cycles) },
     ],
   }
 }
 
-/** As far as shares of N sites mean something. */
+/** Returns the theoretical curve, down to the smallest share that the runs can resolve. */
 function squares(cycles: readonly number[]): { x: number; value: number }[] {
   let share = 1 - HALF / N
   const points = cycles.map((x) => {
@@ -116,7 +117,11 @@ interface Series {
   readonly runs: number
 }
 
-/** Runs of one kind: the share that does not know, by cycle. @param from where its quarter of the progress begins */
+/**
+ * Returns the uninformed share after each cycle of each run.
+ *
+ * @param from - The overall progress at the start of this series, which accounts for a quarter.
+ */
 async function repeat({ seed, signal, progress }: RunContext, series: Series, from: number): Promise<number[][]> {
   const all: number[][] = []
   for (let run = 0; run < series.runs; run++) {
@@ -124,7 +129,7 @@ async function repeat({ seed, signal, progress }: RunContext, series: Series, fr
     all.push(sharesOf(series, () => rng.next()))
     if (run % 50 === 49) {
       progress(from + (0.25 * run) / series.runs)
-      await breathe(signal)
+      await yieldToEventLoop(signal)
     }
   }
   return all
@@ -140,7 +145,7 @@ function sharesOf({ calls, informed, cycles }: Series, random: () => number): nu
   return shares
 }
 
-/** The normal approximation does not know that a share cannot be negative. */
+/** Clamps the confidence interval at 0, because the normal approximation can go negative. */
 function meanAt(shares: readonly number[][], cycle: number): Measurement {
   const mean = meanOf(shares.map((run) => run[cycle] as number))
   return mean.low === undefined ? mean : { ...mean, low: Math.max(0, mean.low) }

@@ -1,37 +1,41 @@
-import { spread, type SpreadEngine, type SpreadPlan, type SpreadResult } from '../../population/index.ts'
+import { spread, type SpreadEngine, type SpreadOptions, type SpreadResult } from '../../population/index.ts'
 import type { Measurement, RunContext } from '../experiment.ts'
 import { meanOf } from '../measure.ts'
 import { SeriesRunner } from '../series-runner.ts'
 
-/** What is run again and again with other seeds. */
+/** A series of runs with the same plan and different seeds. */
 export interface SpreadSeries {
-  readonly plan: Omit<SpreadPlan, 'seed'>
-  /** At full scale. */
+  readonly plan: Omit<SpreadOptions, 'seed'>
+  /** The number of runs at full scale. */
   readonly runs: number
   readonly engine?: SpreadEngine
 }
 
-/** Runs series of spreads with seeds of their own, telling how far it is. */
+/** Runs series of population-model spreads and reports progress. */
 export class SpreadRepeater {
   readonly #runner: SeriesRunner
 
-  /** @param series how many series there will be */
+  /** @param series - The total number of series, for progress reporting. */
   constructor(context: RunContext, series: number) {
     this.#runner = new SeriesRunner(context, series)
   }
 
-  /** The results of one series. @throws the signal's reason when it is aborted */
+  /**
+   * Runs one series.
+   *
+   * @throws The signal's reason if it is aborted.
+   */
   run({ plan, runs, engine }: SpreadSeries): Promise<SpreadResult[]> {
     return this.#runner.run(runs, 2, (_run, seed) => spread({ ...plan, seed }, engine))
   }
 }
 
-/** The mean of something over results. */
-export function meanOver(results: readonly SpreadResult[], of: (result: SpreadResult) => number): Measurement {
-  return meanOf(results.map(of))
+/** Returns the mean of a value over results. */
+export function meanOver(results: readonly SpreadResult[], select: (result: SpreadResult) => number): Measurement {
+  return meanOf(results.map(select))
 }
 
-/** The news sent, pushed or answered, per node. */
+/** Returns a function that computes the transmissions per node, counting pushes and pull responses. */
 export function sentPerNode(nodes: number): (result: SpreadResult) => number {
-  return ({ messages }) => (messages.pushes + messages.answers) / nodes
+  return ({ messages }) => (messages.pushes + messages.responses) / nodes
 }

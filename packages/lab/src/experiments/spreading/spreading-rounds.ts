@@ -7,31 +7,35 @@ const SIZES = ['1e3', '1e4', '1e5', '1e6', '1e7']
 /** log2 10 + ln 10. */
 const PUSH_PER_DECADE = 5.6245
 
-/** How many rounds until everybody knows. */
+/** Measures the rounds needed to inform every node. */
 export const spreadingRounds: Experiment = {
   id: 'spreading-rounds',
-  title: 'Rounds until everybody knows: push, pull, push-pull',
+  title: 'Rounds to inform every node: push, pull and push-pull',
   source: ROUNDS_SOURCE,
   parameters: {
     nodes: SIZES.join(', '),
-    calls: 'one per node and round (claims of fan-out: two and three), uniform among the others, complete graph',
+    calls: 'one per node per round (two or three for the fan-out claims), to uniformly random peers, complete graph',
     start: 'one node',
-    end: 'when everybody knows; those that know do not ask',
+    end: 'when every node is informed; informed nodes do not pull',
     runs: '2,000 per size',
-    engine: 'every call made for 1,000 nodes, count chain above',
+    engine: 'individual contacts for 1,000 nodes, count chain for larger sizes',
   },
   claims: [
     ...SIZES.map(doerrClaim),
     ...Object.entries(ROUNDS).flatMap(([size, means]) => pilotRounds(size, means)),
     ...Object.entries(FANOUT_ROUNDS).flatMap(([fanout, means]) => pilotRounds(`1e3-f${fanout}`, means)),
     ...Object.entries(SENT).flatMap(([size, [push, pushPull]]) => [
-      pilotClaim(`push-${size}-sent`, `push, ${size} nodes: sent per node`, push, 0.15),
-      pilotClaim(`push-pull-${size}-sent`, `push-pull, ${size} nodes: sent per node`, pushPull, 0.15),
+      pilotClaim(`push-${size}-sent`, `push, ${size} nodes: transmissions per node`, push, 0.15),
+      pilotClaim(`push-pull-${size}-sent`, `push-pull, ${size} nodes: transmissions per node`, pushPull, 0.15),
     ]),
     {
-      ...{ id: 'push-slope', text: 'push: rounds more per factor of ten, log2 10 + ln 10', measure: 'push-slope' },
+      ...{
+        id: 'push-slope',
+        text: 'push: additional rounds per tenfold increase in size, log2 10 + ln 10',
+        measure: 'push-slope',
+      },
       ...{ published: PUSH_PER_DECADE, unit: 'rounds', provenance: 'formula' },
-      band: { least: PUSH_PER_DECADE - 0.15, most: PUSH_PER_DECADE + 0.15 },
+      band: { min: PUSH_PER_DECADE - 0.15, max: PUSH_PER_DECADE + 0.15 },
     },
     driftClaim('push', 'log2 n + ln n + O(1)', 'memory'),
     driftClaim('pull', 'log2 n + log2 ln n + O(1)', 'formula'),
@@ -41,29 +45,29 @@ export const spreadingRounds: Experiment = {
 }
 
 function doerrClaim(size: string): Claim {
-  const { least, most } = pushRoundsBounds(Number(size))
+  const { min, max } = pushRoundsBounds(Number(size))
   return {
     ...{ id: `doerr-${size}`, text: `push, ${size} nodes: mean rounds between Doerr and Künnemann's bounds` },
-    ...{ measure: `push-${size}`, unit: 'rounds', provenance: 'source', band: { least, most } },
+    ...{ measure: `push-${size}`, unit: 'rounds', provenance: 'source', band: { min, max } },
   }
 }
 
 function pilotRounds(key: string, means: readonly number[]): Claim[] {
-  const off = key === '1e5' ? 0.3 : 0.15
+  const tolerance = key === '1e5' ? 0.3 : 0.15
   return SPREAD_MODES.map((mode, i) =>
-    pilotClaim(`${mode}-${key}`, `${mode}, ${key}: mean rounds`, means[i] as number, off),
+    pilotClaim(`${mode}-${key}`, `${mode}, ${key}: mean rounds`, means[i] as number, tolerance),
   )
 }
 
-function pilotClaim(measure: string, text: string, published: number, off: number): Claim {
-  const band = { least: published - off, most: published + off }
+function pilotClaim(measure: string, text: string, published: number, tolerance: number): Claim {
+  const band = { min: published - tolerance, max: published + tolerance }
   return { id: `pilot-${measure}`, text, measure, published, provenance: 'pilot', band }
 }
 
-/** Between 10^3 and 10^6 the estimate must not drift away from what is measured. */
+/** Claims that the formula's offset from the measurement stays constant between 10^3 and 10^6 nodes. */
 function driftClaim(mode: SpreadMode, law: string, provenance: 'memory' | 'formula'): Claim {
-  const band = { least: -0.4, most: 0.4 }
-  const text = `${mode}: rounds are ${law}; how far O(1) moves from 10^3 to 10^6 nodes`
+  const band = { min: -0.4, max: 0.4 }
+  const text = `${mode}: rounds are ${law}; change in the O(1) term from 10^3 to 10^6 nodes`
   return { id: `${mode}-law`, text, measure: `${mode}-drift`, published: 0, unit: 'rounds', provenance, band }
 }
 

@@ -15,14 +15,14 @@ function context(seed: number): RunContext {
   return { seed, scale: 0.01, signal: new AbortController().signal, progress: () => undefined }
 }
 
-describe('news in rounds', () => {
-  it('takes one round between two members, whoever calls', () => {
+describe('SynchronousSpread', () => {
+  it('takes one round for two members in every mode', () => {
     for (const calls of ['push', 'pull', 'push-pull'] as const) {
       expect(new SynchronousSpread({ n: 2, calls, random: randomOf(1) }).runToEnd()).toBe(1)
     }
   })
 
-  it('goes one hop a round: who hears it in a round does not pass it on in the same one', () => {
+  it('advances one hop per round', () => {
     const next = (self: number, out: number[]): void => {
       out[0] = (self + 1) % 8
     }
@@ -31,7 +31,7 @@ describe('news in rounds', () => {
     expect(spread.messages).toBe(1 + 2 + 3 + 4 + 5 + 6 + 7)
   })
 
-  it('is known to nobody twice, and to all in the end', () => {
+  it('counts each member once and eventually informs all of them', () => {
     for (const calls of ['push', 'pull', 'push-pull'] satisfies Calls[]) {
       const spread = new SynchronousSpread({ n: 200, calls, fanout: 3, random: randomOf(5) })
       spread.runToEnd()
@@ -39,14 +39,14 @@ describe('news in rounds', () => {
     }
   })
 
-  it('stops where it is told to', () => {
+  it('stops after maxRounds', () => {
     const spread = new SynchronousSpread({ n: 1000, calls: 'push', random: randomOf(1) })
     expect([spread.runToEnd(3), spread.informed < 1000]).toEqual([3, true])
   })
 })
 
-describe('chosen members', () => {
-  it('are others, and different ones', () => {
+describe('chooseOthers', () => {
+  it('picks distinct members other than the caller', () => {
     const random = randomOf(3)
     const out = [0, 0, 0, 0]
     for (let self = 0; self < 5; self++) {
@@ -56,9 +56,9 @@ describe('chosen members', () => {
   })
 })
 
-describe('the experiments on spreading', () => {
+describe('spreading experiments', () => {
   for (const experiment of [pullSurvival, infectAndDie]) {
-    it(`${experiment.id} measures what its claims and figures speak of, and the same again with the same seed`, async () => {
+    it(`${experiment.id} measures every claim and figure point, and is deterministic for a seed`, async () => {
       const measured = await experiment.run(context(1))
       const points = (experiment.figures ?? []).flatMap(({ series }) => series.flatMap((one) => one.points))
       const names = points.flatMap(({ measure }) => (measure === undefined ? [] : [measure]))
@@ -70,7 +70,7 @@ describe('the experiments on spreading', () => {
     })
   }
 
-  it('end when they are told to', async () => {
+  it('stop when the signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'))
     await expect(pullSurvival.run({ ...context(1), scale: 0.1, signal })).rejects.toThrow('enough')
   })

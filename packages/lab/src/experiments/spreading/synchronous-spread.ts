@@ -1,77 +1,79 @@
 import { chooseOthers } from './choose-others.ts'
 
-/** Who tells whom in a call: the caller, the called, or both. */
+/** The direction in which a call transfers the update: from the caller, to the caller, or both. */
 export type Calls = 'push' | 'pull' | 'push-pull'
 
-/** How one piece of news spreads in rounds. */
+/** Options for {@link SynchronousSpread}. */
 export interface SpreadOptions {
   readonly n: number
   readonly calls: Calls
-  /** Members that each one calls per round; default 1. */
+  /** The number of peers that each member calls per round. Default: 1. */
   readonly fanout?: number
-  /** How many know at the beginning; default 1. */
+  /** The number of members that are informed at the start. Default: 1. */
   readonly informed?: number
-  /** Uniform 32-bit integers. */
+  /** A source of uniform 32-bit integers. */
   readonly random: () => number
-  /** Whom a member calls; default anybody else. It fills the list. */
+  /** Fills `out` with the peers that a member calls. Default: uniformly random peers. */
   readonly choose?: (self: number, out: number[]) => void
 }
 
 /**
- * News among n members in synchronous rounds, as the theory of rumour spreading has it (Demers et al. 1987, section
- * 1.3; Karp et al. 2000): every call is judged by what was known when the round began.
+ * Spreads one update among n members in synchronous rounds, as in the theory of rumor spreading (Demers et al. 1987,
+ * section 1.3; Karp et al. 2000). Every call is evaluated against the state at the start of the round.
  */
 export class SynchronousSpread {
-  /** How many know. */
+  /** The number of informed members. */
   informed: number
-  /** Transmissions of the news: each telling by one who knows, heard before or not; each answer that was news. */
+  /**
+   * Transmissions of the update: every push by an informed member, redundant or not, and every pull response with it.
+   */
   messages = 0
   round = 0
-  readonly #heardIn: Int32Array
+  readonly #informedIn: Int32Array
   readonly #options: SpreadOptions
   readonly #called: number[]
 
   constructor(options: SpreadOptions) {
     this.#options = options
     this.informed = options.informed ?? 1
-    this.#heardIn = new Int32Array(options.n).fill(NEVER)
-    this.#heardIn.fill(0, 0, this.informed)
+    this.#informedIn = new Int32Array(options.n).fill(NEVER)
+    this.#informedIn.fill(0, 0, this.informed)
     this.#called = new Array<number>(options.fanout ?? 1).fill(0)
   }
 
-  /** One round. */
+  /** Runs one round. */
   step(): void {
     this.round++
     const { n, calls } = this.#options
     for (let self = 0; self < n; self++) {
-      const knows = this.#knew(self)
-      if (calls === (knows ? 'pull' : 'push')) continue // nothing could come of its calls
+      const isInformed = this.#wasInformed(self)
+      if (calls === (isInformed ? 'pull' : 'push')) continue // its calls could not transfer anything
       this.#choose(self)
-      for (const other of this.#called) this.#call(self, other, knows)
+      for (const other of this.#called) this.#call(self, other, isInformed)
     }
   }
 
-  /** Rounds until all know, the ones so far included. @param most gives up after so many */
-  runToEnd(most: number = Number.POSITIVE_INFINITY): number {
-    while (this.informed < this.#options.n && this.round < most) this.step()
+  /** Runs until every member is informed or `maxRounds` is reached, and returns the total number of rounds. */
+  runToEnd(maxRounds: number = Number.POSITIVE_INFINITY): number {
+    while (this.informed < this.#options.n && this.round < maxRounds) this.step()
     return this.round
   }
 
-  #call(self: number, other: number, knows: boolean): void {
-    if (knows) this.#tell(other)
-    else if (this.#knew(other) && this.#options.calls !== 'push') this.#tell(self)
+  #call(self: number, other: number, isInformed: boolean): void {
+    if (isInformed) this.#transmit(other)
+    else if (this.#wasInformed(other) && this.#options.calls !== 'push') this.#transmit(self)
   }
 
-  #tell(member: number): void {
+  #transmit(member: number): void {
     this.messages++
-    if (this.#heardIn[member] !== NEVER) return
-    this.#heardIn[member] = this.round
+    if (this.#informedIn[member] !== NEVER) return
+    this.#informedIn[member] = this.round
     this.informed++
   }
 
-  #knew(member: number): boolean {
-    const heardIn = this.#heardIn[member] as number
-    return heardIn !== NEVER && heardIn < this.round
+  #wasInformed(member: number): boolean {
+    const informedIn = this.#informedIn[member] as number
+    return informedIn !== NEVER && informedIn < this.round
   }
 
   #choose(self: number): void {

@@ -1,11 +1,11 @@
-import { PLAIN_SWIM, type SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
+import { PLAIN_SWIM, type SwimOptions } from 'hearsay'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 
-/** The paper's SWIM: news rides on probes only, and there are no full exchanges. */
+/** SWIM as in the paper: updates are only piggybacked on probes, and there is no push/pull. */
 export const PAPER_SWIM: Partial<SwimOptions> = { ...PLAIN_SWIM, gossipNodes: 0, pushPullIntervalMs: 0 }
 
-/** Messages that a member sends in a period. */
-export function loadOf(
+/** Returns the mean number of messages that a member sends per period. */
+export function measureMessageLoad(
   seed: number,
   members: number,
   periods: number,
@@ -20,7 +20,10 @@ export function loadOf(
   return (cluster.messages - before) / members / periods
 }
 
-/** The share of periods in which a member sends fewer than 5 messages: its own ping, and an ack for each it gets. */
+/**
+ * Returns the share of periods in which a member sends fewer than 5 messages: its own ping, plus an ack per ping
+ * received.
+ */
 export function shareBelowFive(seed: number, members: number, periods: number): number {
   const cluster = new SwimCluster({ seed, size: members, swim: PAPER_SWIM })
   const sent = new Int32Array(members)
@@ -38,9 +41,9 @@ export function shareBelowFive(seed: number, members: number, periods: number): 
 }
 
 /**
- * What a period costs with `helpers` helpers when each datagram is lost with probability `loss`: a ping and perhaps an
- * ack; and if either was lost, for each helper the request, its ping, the ack and the ack that it passes on, as far as
- * they get.
+ * Returns the expected messages per member per period when each datagram is lost with probability `loss`. A probe is a
+ * ping and an ack. If either is lost, each helper adds a ping-req, a ping, an ack and a forwarded ack, up to the first
+ * one that is lost.
  */
 export function expectedLoad(helpers: number, loss: number): number {
   const passed = 1 - loss
@@ -48,7 +51,7 @@ export function expectedLoad(helpers: number, loss: number): number {
   return 1 + passed + failed * helpers * (1 + passed + passed * passed + passed * passed * passed)
 }
 
-/** The slope of the least-squares line through the points. */
+/** Returns the slope of the least-squares line through the points. */
 export function slope(points: readonly (readonly [number, number])[]): number {
   const meanX = points.reduce((sum, [x]) => sum + x, 0) / points.length
   const meanY = points.reduce((sum, [, y]) => sum + y, 0) / points.length

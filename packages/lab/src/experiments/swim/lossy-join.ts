@@ -1,22 +1,22 @@
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
+import type { SwimOptions } from 'hearsay'
+import type { PeerId } from 'hearsay/protocols'
 import { SwimCluster } from '../cluster/swim-cluster.ts'
-import { type Manner, MortalProcess } from './mortal-process.ts'
+import { type ProtocolVariant, MortalProcess } from './mortal-process.ts'
 
-/** How the script is run. */
+/** Options for {@link membersSeen}. */
 export interface LossyJoin {
   readonly seed: number
   readonly swim: Partial<SwimOptions>
-  /** Left out: our own way, in which whoever lives comes back. */
-  readonly manner?: Manner
+  /** The paper's protocol variant. If omitted, hearsay's behavior applies and falsely accused members can rejoin. */
+  readonly variant?: ProtocolVariant
 }
 
 /**
- * The paper's script of section 5.3: one process after the other joins, a tenth of the datagrams is lost, and after 175 s
- * it is over.
- * @returns how many members the first process that still takes part sees at the end, itself included
+ * Runs the scenario of section 5.3 of the paper: processes join one at a time with 10% datagram loss, for 175 s.
+ *
+ * @returns The number of members, including itself, that the first remaining process sees at the end.
  */
-export function membersSeen({ seed, swim, manner }: LossyJoin): number {
+export function membersSeen({ seed, swim, variant }: LossyJoin): number {
   const processes: MortalProcess[] = []
   const cluster = new SwimCluster({
     seed,
@@ -24,9 +24,9 @@ export function membersSeen({ seed, swim, manner }: LossyJoin): number {
     swim,
     network: { loss: LOSS },
     startsAt: (node) => node * JOIN_EVERY_MS,
-    ...(manner && {
+    ...(variant && {
       wrap: (env, make) => {
-        const process = new MortalProcess(env, make, manner)
+        const process = new MortalProcess(env, make, variant)
         processes[env.self] = process
         return process
       },
@@ -39,9 +39,9 @@ export function membersSeen({ seed, swim, manner }: LossyJoin): number {
   return cluster.swim(contactOf(processes, PROCESSES)).liveCount
 }
 
-/** The first process that is not out. */
+/** Returns the first process that has not been expelled. */
 function contactOf(processes: readonly MortalProcess[], before: number): PeerId {
-  const found = processes.slice(0, before).findIndex((process) => !process.isOut)
+  const found = processes.slice(0, before).findIndex((process) => !process.isExpelled)
   return Math.max(0, found) as PeerId
 }
 

@@ -1,39 +1,49 @@
-import type { Channel, Env, PeerId, TimerId } from '../../../../hearsay/src/core/env.ts'
-import type { Event } from '../../../../hearsay/src/core/event.ts'
-import type { Layer } from '../../../../hearsay/src/core/layer.ts'
-import { type Message, PACKET, type Packet, packet } from '../../../../hearsay/src/core/message.ts'
-import type { MembershipEvent } from '../../../../hearsay/src/core/ports.ts'
-import { SWIM_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { WrappedEnv } from '../../../../hearsay/src/core/wrapped-env.ts'
-import { nodeName } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import { TIMER } from '../../../../hearsay/src/protocols/membership/swim/context.ts'
-import type { Alive, Dead, SwimMessage } from '../../../../hearsay/src/protocols/membership/swim/messages.ts'
-import { BARE_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
+import {
+  type Alive,
+  BARE_VERSIONS,
+  type Channel,
+  type Dead,
+  type Env,
+  type Layer,
+  type LayerEvent,
+  type MembershipEvent,
+  type Message,
+  nodeName,
+  packet,
+  type Packet,
+  PACKET,
+  type PeerId,
+  SWIM_TAGS,
+  type SwimMessage,
+  TIMER,
+  type TimerId,
+  WrappedEnv,
+} from 'hearsay/protocols'
 
-/** What the paper varies in its section 5.3. */
-export interface Manner {
-  /** Off: whoever fails a probe is declared dead at once. */
+/** The protocol variants compared in section 5.3 of the paper. */
+export interface ProtocolVariant {
+  /** If false, a member that fails a probe is declared dead immediately. */
   readonly suspects: boolean
-  /** Off: joins and deaths are sent once to everybody, and nothing rides on probes. */
+  /** If false, joins and deaths are multicast once instead of being piggybacked on probes. */
   readonly infects: boolean
 }
 
 /**
- * The layer as the paper's processes are: a member that was declared dead never comes back, under no incarnation. Who
- * hears that it was itself declared dead is out, and says and hears nothing any more.
+ * Wraps the SWIM layer to behave like the paper's processes: a member that is declared dead never returns, at any
+ * incarnation. A process that learns of its own death is expelled, and stops sending and receiving.
  */
 export class MortalProcess implements Layer {
-  readonly #world: MortalEnv
+  readonly #env: MortalEnv
   readonly #inner: Layer
 
-  constructor(env: Env, make: (env: Env) => Layer, manner: Manner) {
-    this.#world = new MortalEnv(env, manner)
-    this.#inner = make(this.#world)
+  constructor(env: Env, create: (env: Env) => Layer, variant: ProtocolVariant) {
+    this.#env = new MortalEnv(env, variant)
+    this.#inner = create(this.#env)
   }
 
-  /** Whether it knows that it was declared dead. */
-  get isOut(): boolean {
-    return this.#world.isOut
+  /** Whether this process has learned that it was declared dead. */
+  get isExpelled(): boolean {
+    return this.#env.isExpelled
   }
 
   start(): void {
@@ -42,34 +52,34 @@ export class MortalProcess implements Layer {
 
   onMessage(from: PeerId, message: Message): void {
     const parts = message.tag === PACKET ? (message as Packet).parts : [message]
-    if (parts.some((part) => this.#world.isOwnDeath(part as SwimMessage))) this.#world.isOut = true
-    const credible = parts.filter((part) => this.#world.isCredible(part as SwimMessage))
-    if (this.isOut || this.#world.isDead(nodeName(from)) || credible.length === 0) return
-    this.#world.isListening = true
-    this.#inner.onMessage(from, credible.length === 1 ? (credible[0] as Message) : packet(credible))
-    this.#world.isListening = false
+    if (parts.some((part) => this.#env.isOwnDeath(part as SwimMessage))) this.#env.isExpelled = true
+    const accepted = parts.filter((part) => this.#env.isAcceptable(part as SwimMessage))
+    if (this.isExpelled || this.#env.isDead(nodeName(from)) || accepted.length === 0) return
+    this.#env.isReceiving = true
+    this.#inner.onMessage(from, accepted.length === 1 ? (accepted[0] as Message) : packet(accepted))
+    this.#env.isReceiving = false
   }
 
   onTimer(kind: number, key: number): void {
-    if (!this.isOut) this.#inner.onTimer(kind, key)
+    if (!this.isExpelled) this.#inner.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
-    if (!this.isOut) this.#inner.onEvent(event)
+  onEvent(event: LayerEvent): void {
+    if (!this.isExpelled) this.#inner.onEvent(event)
   }
 }
 
 class MortalEnv extends WrappedEnv {
-  isOut = false
-  /** Whether what happens now was heard from others. */
-  isListening = false
-  readonly #manner: Manner
+  isExpelled = false
+  /** Whether the current event was caused by an incoming message. */
+  isReceiving = false
+  readonly #variant: ProtocolVariant
   readonly #dead = new Set<string>()
   readonly #known = new Set<PeerId>()
 
-  constructor(env: Env, manner: Manner) {
+  constructor(env: Env, variant: ProtocolVariant) {
     super(env)
-    this.#manner = manner
+    this.#variant = variant
   }
 
   isDead(node: string): boolean {
@@ -80,40 +90,40 @@ class MortalEnv extends WrappedEnv {
     return message.tag === SWIM_TAGS.dead && message.node === nodeName(this.self)
   }
 
-  /** Nobody listens to news of those who are dead. */
-  isCredible(message: SwimMessage): boolean {
-    const isNews = message.tag === SWIM_TAGS.alive || message.tag === SWIM_TAGS.suspect
-    return !(isNews && this.isDead(message.node))
+  /** Returns false for updates about members that are already dead. */
+  isAcceptable(message: SwimMessage): boolean {
+    const isUpdate = message.tag === SWIM_TAGS.alive || message.tag === SWIM_TAGS.suspect
+    return !(isUpdate && this.isDead(message.node))
   }
 
   override send(to: PeerId, message: Message, channel: Channel): void {
-    const isPacket = message.tag === PACKET && !this.#manner.infects
+    const isPacket = message.tag === PACKET && !this.#variant.infects
     super.send(to, isPacket ? ((message as Packet).parts[0] as Message) : message, channel)
   }
 
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
-    const isVerdict = kind === TIMER.suspicion && !this.#manner.suspects
-    return super.setTimer(isVerdict ? 0 : delayMs, kind, key)
+    const isImmediate = kind === TIMER.suspicion && !this.#variant.suspects
+    return super.setTimer(isImmediate ? 0 : delayMs, kind, key)
   }
 
-  override emit(event: Event): void {
-    this.#note(event as MembershipEvent)
+  override emit(event: LayerEvent): void {
+    this.#observe(event as MembershipEvent)
     super.emit(event)
   }
 
-  #note(fact: MembershipEvent): void {
-    if (fact.type === 'member-joined') this.#known.add(fact.member.peer)
-    if (fact.type === 'joined') this.#multicast(this.#ownAlive())
-    if (fact.type !== 'member-gone') return
-    const { node, peer, incarnation } = fact.member
-    if (!this.isListening) this.#multicast({ tag: SWIM_TAGS.dead, node, incarnation, from: nodeName(this.self) })
+  #observe(event: MembershipEvent): void {
+    if (event.type === 'member-joined') this.#known.add(event.member.peer)
+    if (event.type === 'joined') this.#multicast(this.#ownAlive())
+    if (event.type !== 'member-gone') return
+    const { node, peer, incarnation } = event.member
+    if (!this.isReceiving) this.#multicast({ tag: SWIM_TAGS.dead, node, incarnation, from: nodeName(this.self) })
     this.#dead.add(node)
     this.#known.delete(peer)
   }
 
-  /** The basic protocol's way: once, to everybody, the one whom it is about included. */
-  #multicast(news: Alive | Dead): void {
-    if (!this.#manner.infects) for (const peer of this.#known) super.send(peer, news, 'datagram')
+  /** Disseminates as the basic protocol does: once, to every member, including the subject of the update. */
+  #multicast(update: Alive | Dead): void {
+    if (!this.#variant.infects) for (const peer of this.#known) super.send(peer, update, 'datagram')
   }
 
   #ownAlive(): Alive {

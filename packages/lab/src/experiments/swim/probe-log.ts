@@ -1,15 +1,15 @@
-import { PLAIN_SWIM } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
+import { PLAIN_SWIM } from 'hearsay'
 import { indexOf, SwimCluster } from '../cluster/swim-cluster.ts'
 
-/** One moment of a healthy cluster at which members might crash: how many probes each member had begun. */
+/** A moment at which a member could crash, with the number of probes that each member had started by then. */
 interface Snapshot {
   readonly at: number
-  readonly begun: Int32Array
+  readonly started: Int32Array
 }
 
 /**
- * Who probed whom and when in a healthy cluster of the layer that ships. A crash changes nothing about the probes until
- * somebody notices it, so each snapshot can be asked how soon the crash of any member at that moment would be noticed.
+ * Records every probe in a healthy cluster running the production layer. A crash does not affect probing until it is
+ * detected, so each snapshot yields the detection time for a hypothetical crash of any member at that moment.
  */
 export class ProbeLog {
   readonly members: number
@@ -17,7 +17,10 @@ export class ProbeLog {
   readonly #startedAt: number[][]
   readonly #snapshots: Snapshot[] = []
 
-  /** @param everyMs between two snapshots; not a multiple of the period, so that all phases occur */
+  /**
+   * @param everyMs - The interval between snapshots. It should not be a multiple of the period, so that all phases
+   *   occur.
+   */
   constructor(seed: number, members: number, snapshots: number, everyMs: number) {
     this.members = members
     this.#targets = Array.from({ length: members }, () => [])
@@ -28,10 +31,10 @@ export class ProbeLog {
       this.#targets[node]?.push(indexOf(event.member))
       this.#startedAt[node]?.push(cluster.sim.now - event.rttMs)
     })
-    cluster.sim.run(members * PERIOD_MS * (members > MANY ? SHARE_OF_CYCLE : 1)) // away from the common start
+    cluster.sim.run(members * PERIOD_MS * (members > LARGE_GROUP ? SHARE_OF_CYCLE : 1)) // moves past the synchronized start
     for (let i = 0; i < snapshots; i++) {
       cluster.sim.run(everyMs)
-      this.#snapshots.push({ at: cluster.sim.now, begun: Int32Array.from(this.#targets, (list) => list.length) })
+      this.#snapshots.push({ at: cluster.sim.now, started: Int32Array.from(this.#targets, (list) => list.length) })
     }
     cluster.sim.run(TAIL_PERIODS * PERIOD_MS)
   }
@@ -40,40 +43,45 @@ export class ProbeLog {
     return this.#snapshots.length
   }
 
-  /** The count of its own probes at which `member` first probes `victim` after the crash, or undefined. */
+  /**
+   * Returns how many probes `member` starts after the snapshot, up to and including its first of `victim`, or
+   * undefined.
+   */
   periodsUntil(snapshot: number, member: number, victim: number): number | undefined {
-    const begun = this.#snapshots[snapshot]?.begun[member] ?? 0
-    const found = (this.#targets[member] as number[]).indexOf(victim, begun)
-    return found === -1 ? undefined : found - begun + 1
+    const started = this.#snapshots[snapshot]?.started[member] ?? 0
+    const found = (this.#targets[member] as number[]).indexOf(victim, started)
+    return found === -1 ? undefined : found - started + 1
   }
 
-  /** Periods until the first member has probed the victim, its own period included: the paper's definition. */
+  /**
+   * Returns the periods until any member has probed the victim, including that period. This is the paper's definition.
+   */
   firstDetection(snapshot: number, victim: number): number {
-    return this.#least(victim, (member) => this.periodsUntil(snapshot, member, victim))
+    return this.#minOverPeers(victim, (member) => this.periodsUntil(snapshot, member, victim))
   }
 
-  /** Periods from the crash to the moment at which the first probe of the victim starts, whatever the phases. */
+  /** Returns the time from the crash to the start of the first probe of the victim, in fractional periods. */
   firstProbe(snapshot: number, victim: number): number {
-    const { at, begun } = this.#snapshots[snapshot] as Snapshot
+    const { at, started } = this.#snapshots[snapshot] as Snapshot
     const startedAfter = (member: number): number | undefined => {
-      const found = (this.#targets[member] as number[]).indexOf(victim, begun[member])
+      const found = (this.#targets[member] as number[]).indexOf(victim, started[member])
       return found === -1 ? undefined : ((this.#startedAt[member]?.[found] ?? 0) - at) / PERIOD_MS
     }
-    return this.#least(victim, startedAfter)
+    return this.#minOverPeers(victim, startedAfter)
   }
 
-  #least(victim: number, periods: (member: number) => number | undefined): number {
-    let least = Number.POSITIVE_INFINITY
+  #minOverPeers(victim: number, periods: (member: number) => number | undefined): number {
+    let min = Number.POSITIVE_INFINITY
     for (let member = 0; member < this.members; member++) {
-      if (member !== victim) least = Math.min(least, periods(member) ?? Number.POSITIVE_INFINITY)
+      if (member !== victim) min = Math.min(min, periods(member) ?? Number.POSITIVE_INFINITY)
     }
-    return least
+    return min
   }
 }
 
 const PERIOD_MS = 1000
-/** Nobody waits longer for the first of many probes: e^-15 is 3 in ten million. */
+/** Long enough for a first probe to occur: the probability of a longer wait is about e^-15, or 3 in ten million. */
 const TAIL_PERIODS = 16
-/** From so many members on a part of a cycle is enough to begin with. */
-const MANY = 100
+/** Above this size, the warm-up covers only part of a round-robin cycle. */
+const LARGE_GROUP = 100
 const SHARE_OF_CYCLE = 0.02

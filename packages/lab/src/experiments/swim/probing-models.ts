@@ -1,26 +1,29 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
+import { randomInt } from 'hearsay/internal/base'
 
-/** SWIM as its analysis has it (section 3.1): each period every member probes one random other member. */
+/**
+ * Samples the first detection period in SWIM's analytical model (section 3.1), where each member probes one random peer
+ * per period.
+ */
 export function randomFirstDetection(members: number, random: () => number): number {
   for (let period = 1; ; period++) {
-    for (let member = 1; member < members; member++) if (below(random, members - 1) === 0) return period
+    for (let member = 1; member < members; member++) if (randomInt(random, members - 1) === 0) return period
   }
 }
 
-/** The period in which one member that probes at random reaches one other. */
+/** Samples the period in which a member that probes at random first reaches a given peer. */
 export function randomWait(members: number, random: () => number): number {
-  for (let period = 1; ; period++) if (below(random, members - 1) === 0) return period
+  for (let period = 1; ; period++) if (randomInt(random, members - 1) === 0) return period
 }
 
-/** The mean of the first detection with random probing: 1 / (1 − (1 − 1/(n−1))^(n−1)). */
+/** Returns the mean first detection time with random probing: 1 / (1 − (1 − 1/(n−1))^(n−1)). */
 export function meanOfRandom(members: number): number {
   return 1 / (1 - (1 - 1 / (members - 1)) ** (members - 1))
 }
 
 /**
- * The mean of the first detection with round-robin probing, when all members have probed equally many of their turn:
- * a member that has `done` of m behind it has probed the victim already with probability done/m, and will not again
- * before its next turn.
+ * Returns the mean first detection time with round-robin probing, when all members are at the same position in their
+ * cycle. A member that has probed `done` of m peers has already probed the victim with probability done/m, and will not
+ * do so again until its next cycle.
  */
 export function meanOfRoundRobin(members: number): number {
   const others = members - 1

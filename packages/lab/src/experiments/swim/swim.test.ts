@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest'
-import { believedAfter, overrides } from './beliefs.ts'
-import { expectedLoad, loadOf, slope } from './load.ts'
+import { stateAfter, overrides } from './override-rules.ts'
+import { expectedLoad, measureMessageLoad, slope } from './load.ts'
 import { membersSeen } from './lossy-join.ts'
 import { ProbeLog } from './probe-log.ts'
 import { meanOfRandom, meanOfRoundRobin } from './probing-models.ts'
-import { crashOne, paperPeriods, suspectingLikePaper } from './suspicion.ts'
+import { crashOne, paperPeriods, paperSuspicionOptions } from './suspicion.ts'
 import { swim } from './swim.ts'
 
-describe('the models of probing', () => {
-  it('agree with what can be counted by hand for three members', () => {
+describe('probing models', () => {
+  it('match a manual calculation for three members', () => {
     expect(meanOfRandom(3)).toBeCloseTo(1 / (1 - 1 / 4), 12)
-    // both others have probed 0 or 1 of their 2: 1 + 1/4 + 0, and 1 + 1/4 + (1/4)^2 + 0
+    // Both peers have probed 0 or 1 of their 2 targets: 1 + 1/4 + 0, and 1 + 1/4 + (1/4)^2 + 0.
     expect(meanOfRoundRobin(3)).toBeCloseTo((1.25 + 1.25 + 1 / 16) / 2, 12)
   })
 
-  it('come together in large groups', () => {
+  it('converge to e/(e−1) in large groups', () => {
     expect(meanOfRoundRobin(200)).toBeCloseTo(Math.E / (Math.E - 1), 1)
     expect(meanOfRandom(200)).toBeCloseTo(Math.E / (Math.E - 1), 1)
   })
 })
 
-describe('a log of probes', () => {
-  it('has every member probe every other within two turns', () => {
+describe('ProbeLog', () => {
+  it('shows every member probing every peer within two cycles', () => {
     const log = new ProbeLog(5, 5, 20, 2137)
     const waits = [1, 2, 3, 4].flatMap((member) =>
       Array.from({ length: log.snapshots }, (_, i) => log.periodsUntil(i, member, 0) ?? 99),
@@ -30,7 +30,7 @@ describe('a log of probes', () => {
     expect(Math.min(...waits)).toBe(1)
   })
 
-  it('dates the first probe not later than the end of the period that detects', () => {
+  it('places the first probe no later than the end of the detecting period', () => {
     const log = new ProbeLog(6, 8, 10, 3137)
     for (let i = 0; i < log.snapshots; i++) {
       expect(log.firstProbe(i, 3)).toBeGreaterThanOrEqual(0)
@@ -39,15 +39,15 @@ describe('a log of probes', () => {
   })
 })
 
-describe('the load', () => {
-  it('is two messages, and more if some are lost', () => {
-    expect(loadOf(1, 8, 5)).toBe(2)
+describe('message load', () => {
+  it('is two messages per period, and more with packet loss', () => {
+    expect(measureMessageLoad(1, 8, 5)).toBe(2)
     expect(expectedLoad(3, 0)).toBe(2)
-    expect(expectedLoad(1, 1)).toBe(2) // a ping and one request, and nothing arrives
-    expect(loadOf(1, 8, 30, 0.3, { suspicionMult: 30 })).toBeGreaterThan(2)
+    expect(expectedLoad(1, 1)).toBe(2) // one ping and one ping-req, both lost
+    expect(measureMessageLoad(1, 8, 30, 0.3, { suspicionMult: 30 })).toBeGreaterThan(2)
   })
 
-  it('has the slope of a line', () => {
+  it('computes a least-squares slope', () => {
     expect(
       slope([
         [1, 3],
@@ -59,39 +59,39 @@ describe('the load', () => {
 })
 
 describe('suspicion', () => {
-  it('lasts as long as in figure 3c, in the formula and in the layer', () => {
+  it('lasts as long as in figure 3c, in both the formula and the layer', () => {
     expect([8, 19, 20, 53, 54].map(paperPeriods)).toEqual([9, 9, 12, 12, 15])
-    expect(crashOne(1, 8, suspectingLikePaper(8)).suspectedFor).toBeCloseTo(9, 6)
+    expect(crashOne(1, 8, paperSuspicionOptions(8)).suspectedFor).toBeCloseTo(9, 6)
   })
 
-  it('is news to half of the others after a period or two on probes, and at once by gossip of its own', () => {
-    expect(crashOne(1, 24, suspectingLikePaper(24)).medianInfection).toBeGreaterThan(0.5)
+  it('reaches half of the members in a period or two when piggybacked, and almost immediately with dedicated gossip', () => {
+    expect(crashOne(1, 24, paperSuspicionOptions(24)).medianInfection).toBeGreaterThan(0.5)
     expect(crashOne(1, 24, {}).medianInfection).toBeLessThan(0.1)
-    const slow = { ...suspectingLikePaper(24), retransmitMult: 1 } // each passes it on twice only
+    const slow = { ...paperSuspicionOptions(24), retransmitMult: 1 } // each member forwards it only twice
     expect(crashOne(1, 24, slow).medianInfection).toBeGreaterThan(crashOne(1, 24, {}).medianInfection + 1)
   })
 })
 
-describe('the script with lost datagrams', () => {
-  it('leaves nobody where the wrongly accused cannot answer, and everybody where they can', () => {
-    const mortal = { ...suspectingLikePaper(17), probeIntervalMs: 2000, indirectChecks: 1 }
-    expect(membersSeen({ seed: 1, swim: mortal, manner: { suspects: false, infects: true } })).toBeLessThan(9)
-    expect(membersSeen({ seed: 1, swim: mortal, manner: { suspects: false, infects: false } })).toBeLessThan(9)
-    expect(membersSeen({ seed: 1, swim: mortal, manner: { suspects: true, infects: true } })).toBe(17)
+describe('lossy join scenario', () => {
+  it('loses most members without suspicion, and none with it', () => {
+    const mortal = { ...paperSuspicionOptions(17), probeIntervalMs: 2000, indirectChecks: 1 }
+    expect(membersSeen({ seed: 1, swim: mortal, variant: { suspects: false, infects: true } })).toBeLessThan(9)
+    expect(membersSeen({ seed: 1, swim: mortal, variant: { suspects: false, infects: false } })).toBeLessThan(9)
+    expect(membersSeen({ seed: 1, swim: mortal, variant: { suspects: true, infects: true } })).toBe(17)
     expect(membersSeen({ seed: 1, swim: {} })).toBe(17)
   })
 })
 
-describe('the rules', () => {
-  it('are those of the table: a suspicion of the same incarnation wins, an equal alive does not', () => {
+describe('override rules', () => {
+  it('let suspect override alive at the same incarnation, but not the reverse', () => {
     expect(overrides({ kind: 'suspect', incarnation: 2 }, { kind: 'alive', incarnation: 2 })).toBe(true)
     expect(overrides({ kind: 'alive', incarnation: 2 }, { kind: 'suspect', incarnation: 2 })).toBe(false)
-    expect(believedAfter([{ kind: 'suspect', incarnation: 3 }])).toEqual({ kind: 'suspect', incarnation: 3 })
+    expect(stateAfter([{ kind: 'suspect', incarnation: 3 }])).toEqual({ kind: 'suspect', incarnation: 3 })
   })
 })
 
-describe('the experiment', () => {
-  it('runs in its small form', async () => {
+describe('swim experiment', () => {
+  it('measures every claim at a small scale', async () => {
     const done: number[] = []
     const context = {
       seed: 1,
@@ -101,11 +101,11 @@ describe('the experiment', () => {
     }
     const measured = await swim.run(context)
     expect(swim.claims.filter((claim) => measured[claim.measure] === undefined)).toEqual([])
-    expect(measured['pairs that override otherwise']?.value).toBe(0)
+    expect(measured['override rule violations']?.value).toBe(0)
     expect(done.at(-1)).toBe(1)
   })
 
-  it('ends when it is told to', async () => {
+  it('stops when the signal is aborted', async () => {
     const signal = AbortSignal.abort(new Error('enough'))
     await expect(swim.run({ seed: 1, scale: 0.02, signal, progress: () => {} })).rejects.toThrow('enough')
   })

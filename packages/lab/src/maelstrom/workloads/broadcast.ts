@@ -1,13 +1,16 @@
 import * as v from 'valibot'
 import type { Body } from '../envelope.ts'
-import { anyValue, fieldsOf, notSupported, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
+import { anyValue, parseFields, notSupported, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
 import { ValueSet } from './value-set.ts'
 
 const message = v.object({ message: anyValue })
 const topologyRequest = v.object({ topology: v.record(v.string(), v.array(v.string())) })
 
-/** `broadcast`: what one node is told all have soon. The topology that Maelstrom suggests is heard, and not followed. */
-export class Broadcast implements Workload {
+/**
+ * The `broadcast` workload: every value reaches all nodes. The topology that Maelstrom suggests is acknowledged but
+ * ignored.
+ */
+export class BroadcastWorkload implements Workload {
   readonly #values = new ValueSet()
   readonly #context: WorkloadContext
 
@@ -22,22 +25,22 @@ export class Broadcast implements Workload {
       case 'read':
         return { type: 'read_ok', messages: this.#values.list() }
       case 'topology':
-        fieldsOf(topologyRequest, body)
+        parseFields(topologyRequest, body)
         return { type: 'topology_ok' }
       default:
         throw notSupported(body)
     }
   }
 
-  onNews(news: unknown): void {
-    const read = v.safeParse(message, news)
+  onUpdate(update: unknown): void {
+    const read = v.safeParse(message, update)
     if (read.success) this.#values.add(read.output.message)
   }
 
   #broadcast(body: Body): Reply {
-    const read = fieldsOf(message, body)
-    this.#values.checkRoom()
-    if (!this.#values.has(read.message)) this.#context.tell({ message: read.message })
+    const read = parseFields(message, body)
+    this.#values.checkCapacity()
+    if (!this.#values.has(read.message)) this.#context.publish({ message: read.message })
     return { type: 'broadcast_ok' }
   }
 }

@@ -1,15 +1,15 @@
 import * as v from 'valibot'
 import type { Body } from '../envelope.ts'
-import { anyValue, fieldsOf, notSupported, type Reply, type Workload } from '../workload.ts'
+import { anyValue, parseFields, notSupported, type Reply, type Workload } from '../workload.ts'
 
 const echoRequest = v.object({ echo: anyValue })
 
-/** `echo`: what comes goes back. */
-export class Echo implements Workload {
+/** The `echo` workload: returns the request's value. */
+export class EchoWorkload implements Workload {
   request(body: Body): Reply {
     if (body.type !== 'echo') throw notSupported(body)
-    return { type: 'echo_ok', echo: fieldsOf(echoRequest, body).echo }
+    return { type: 'echo_ok', echo: parseFields(echoRequest, body).echo }
   }
 
-  onNews(): void {}
+  onUpdate(): void {}
 }

@@ -1,19 +1,19 @@
 import type { Workload, WorkloadContext } from '../workload.ts'
-import { Broadcast } from './broadcast.ts'
-import { Counter } from './counter.ts'
-import { Echo } from './echo.ts'
+import { BroadcastWorkload } from './broadcast.ts'
+import { CounterWorkload } from './counter.ts'
+import { EchoWorkload } from './echo.ts'
 import { GSet } from './g-set.ts'
 import { TxnRwRegister } from './txn-rw-register.ts'
 import { UniqueIds } from './unique-ids.ts'
 
-/** A workload of Maelstrom that gossip can honestly pass. */
-interface Offer {
-  readonly make: (context: WorkloadContext) => Workload
-  /** Whether nodes tell one another anything. */
+/** A supported Maelstrom workload. */
+interface WorkloadDefinition {
+  readonly create: (context: WorkloadContext) => Workload
+  /** Whether the nodes exchange updates. */
   readonly gossips: boolean
 }
 
-/** The name of a workload that a node can do. */
+/** The name of a supported workload. */
 export type WorkloadName =
   | 'echo'
   | 'unique-ids'
@@ -23,32 +23,29 @@ export type WorkloadName =
   | 'pn-counter'
   | 'txn-rw-register'
 
-/** The workloads that a node can do. */
-export const WORKLOADS: Readonly<Record<WorkloadName, Offer>> = {
-  echo: { make: () => new Echo(), gossips: false },
-  'unique-ids': { make: (context) => new UniqueIds(context), gossips: false },
-  broadcast: { make: (context) => new Broadcast(context), gossips: true },
-  'g-set': { make: (context) => new GSet(context), gossips: true },
-  'g-counter': { make: (context) => new Counter(context, false), gossips: true },
-  'pn-counter': { make: (context) => new Counter(context, true), gossips: true },
-  'txn-rw-register': { make: (context) => new TxnRwRegister(context), gossips: true },
+/** The supported workloads. */
+export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadDefinition>> = {
+  echo: { create: () => new EchoWorkload(), gossips: false },
+  'unique-ids': { create: (context) => new UniqueIds(context), gossips: false },
+  broadcast: { create: (context) => new BroadcastWorkload(context), gossips: true },
+  'g-set': { create: (context) => new GSet(context), gossips: true },
+  'g-counter': { create: (context) => new CounterWorkload(context, false), gossips: true },
+  'pn-counter': { create: (context) => new CounterWorkload(context, true), gossips: true },
+  'txn-rw-register': { create: (context) => new TxnRwRegister(context), gossips: true },
 }
 
-/** Whether there is such a workload here. */
+/** Returns whether a workload is supported. */
 export function isWorkload(name: string): name is WorkloadName {
   return Object.hasOwn(WORKLOADS, name)
 }
 
-/** Maelstrom's other workloads, and why nodes that only gossip cannot pass them honestly. */
-export const REFUSED: Readonly<Record<string, string>> = {
+/** Maelstrom's other workloads, with the reason why gossip alone cannot pass them. */
+export const UNSUPPORTED_WORKLOADS: Readonly<Record<string, string>> = {
   'lin-kv':
-    'its registers must be linearizable: a read must see what was written anywhere before, and of two that compare and set one must win. Nodes that answer at once out of what they have heard cannot know that; a majority must agree first',
-  'lin-mutex':
-    'a lock is held by one alone, which nodes can only know after a majority has agreed; two that are cut off from one another would both give it away',
-  'lin-tso':
-    'every timestamp must be greater than all given out before, anywhere: somebody must be in charge, or a majority agree',
-  kafka:
-    'the offsets of a log must be given once each, in one order for all; two nodes that are cut off from one another would give the same one',
+    'its registers must be linearizable: a read must see every earlier write, and only one of two concurrent compare-and-sets may succeed. That requires consensus, which nodes that respond from local state do not have',
+  'lin-mutex': 'a lock must have a single holder, which requires consensus; two partitioned nodes would both grant it',
+  'lin-tso': 'every timestamp must be greater than all earlier ones on any node, which requires a leader or consensus',
+  kafka: 'log offsets must be unique and totally ordered; two partitioned nodes would assign the same offset',
   'txn-list-append':
-    'all must see the appends to a list in one order and for good; news that arrives later would have to go in the middle of what was read already',
+    'all nodes must see the appends to a list in one final order; a late update would have to be inserted before elements that were already read',
 }

@@ -2,44 +2,45 @@ import * as v from 'valibot'
 import type { Body } from '../envelope.ts'
 import type { Json } from '../json.ts'
 import { RpcError } from '../rpc-error.ts'
-import { anyValue, fieldsOf, notSupported, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
+import { anyValue, parseFields, notSupported, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
 
-/** Registers that a node takes at most, and operations of one transaction. Our choice. */
+/** Arbitrary limits on the registers per node and the operations per transaction. */
 const MAX_KEYS = 1_000_000
 const MAX_OPERATIONS = 10_000
 
 const operation = v.tuple([v.picklist(['r', 'w']), anyValue, v.nullish(anyValue)])
 const transaction = v.object({ txn: v.pipe(v.array(operation), v.maxLength(MAX_OPERATIONS)) })
 const write = v.tuple([anyValue, anyValue])
-const news = v.object({
+/** On the wire, `life` is the publisher's instance id. */
+const updateSchema = v.object({
   time: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
   life: v.pipe(v.string(), v.maxLength(1024)),
   writes: v.pipe(v.array(write), v.maxLength(MAX_OPERATIONS)),
 })
 
-/** When a transaction wrote: a Lamport time, and who, which decides between equal ones. */
-interface Stamp {
+/** A write's Lamport timestamp, with the writer's instance id as the tiebreaker. */
+interface Timestamp {
   readonly time: number
   readonly life: string
 }
 
-/** The last written value of a register. */
-interface Register extends Stamp {
+/** A register's latest value. */
+interface Register extends Timestamp {
   readonly value: Json
 }
 
 /**
- * `txn-rw-register`, totally available: a transaction reads and writes what this node has, and is told to all as one
- * piece. Of two writes of a register the one with the later stamp lasts (Lamport, "Time, Clocks, and the Ordering of
+ * The `txn-rw-register` workload, totally available. A transaction runs against local state, and its writes are
+ * broadcast as one update. The write with the later timestamp wins (Lamport, "Time, Clocks, and the Ordering of
  * Events", CACM 21(7), 1978).
  *
- * Stamps order all transactions that write; a transaction's stamp is later than all that it has read; nobody sees a
- * write that its own transaction has replaced, nor half a transaction. So none of the phenomena G0, G1a, G1b, G1c can
- * happen: it is read committed (Adya, PL-2), with atomic visibility besides. It is no more: updates can be lost.
+ * Timestamps totally order the writing transactions, a transaction's timestamp is later than everything it read, and
+ * neither intermediate writes nor partial transactions are visible. This rules out G0, G1a, G1b and G1c, so the
+ * isolation level is read committed (Adya's PL-2) with atomic visibility. Lost updates are possible.
  */
 export class TxnRwRegister implements Workload {
   readonly #context: WorkloadContext
-  /** By the key's JSON text. */
+  /** Keyed by the JSON text of the register's key. */
   readonly #registers = new Map<string, Register>()
   #time = 0
 
@@ -49,7 +50,7 @@ export class TxnRwRegister implements Workload {
 
   request(body: Body): Reply {
     if (body.type !== 'txn') throw notSupported(body)
-    const { txn } = fieldsOf(transaction, body)
+    const { txn } = parseFields(transaction, body)
     const writes = new Map<string, [Json, Json]>()
     const done = txn.map(([kind, key, value]): Json => {
       const name = JSON.stringify(key)
@@ -60,8 +61,8 @@ export class TxnRwRegister implements Workload {
     return { type: 'txn_ok', txn: done }
   }
 
-  onNews(told: unknown): void {
-    const read = v.safeParse(news, told)
+  onUpdate(update: unknown): void {
+    const read = v.safeParse(updateSchema, update)
     if (!read.success) return
     const { time, life, writes } = read.output
     this.#time = Math.max(this.#time, time)
@@ -76,9 +77,9 @@ export class TxnRwRegister implements Workload {
   #commit(writes: [Json, Json][]): void {
     if (writes.length === 0) return
     if (this.#registers.size + writes.length > MAX_KEYS) {
-      throw new RpcError('temporarily-unavailable', `${MAX_KEYS} registers are the most`)
+      throw new RpcError('temporarily-unavailable', `the limit of ${MAX_KEYS} registers has been reached`)
     }
-    this.#context.tell({ time: this.#time + 1, life: this.#context.life, writes })
+    this.#context.publish({ time: this.#time + 1, life: this.#context.instanceId, writes })
   }
 
   #write(name: string, next: Register): void {
@@ -87,6 +88,6 @@ export class TxnRwRegister implements Workload {
   }
 }
 
-function isLater(a: Stamp, b: Stamp): boolean {
+function isLater(a: Timestamp, b: Timestamp): boolean {
   return a.time === b.time ? a.life > b.life : a.time > b.time
 }

@@ -1,19 +1,19 @@
 import type { Body } from '../envelope.ts'
 import { notSupported, type Reply, type Workload, type WorkloadContext } from '../workload.ts'
 
-/** `unique-ids`: this life's name, which nobody else has, and a number of its own. Nobody is asked. */
+/** The `unique-ids` workload: combines the node's instance id with a counter, so it needs no coordination. */
 export class UniqueIds implements Workload {
-  readonly #life: string
+  readonly #instanceId: string
   #last = 0
 
-  constructor({ life }: WorkloadContext) {
-    this.#life = life
+  constructor({ instanceId }: WorkloadContext) {
+    this.#instanceId = instanceId
   }
 
   request(body: Body): Reply {
     if (body.type !== 'generate') throw notSupported(body)
-    return { type: 'generate_ok', id: `${this.#life}-${++this.#last}` }
+    return { type: 'generate_ok', id: `${this.#instanceId}-${++this.#last}` }
   }
 
-  onNews(): void {}
+  onUpdate(): void {}
 }

@@ -1,12 +1,12 @@
 import type { Json } from '../json.ts'
 import { RpcError } from '../rpc-error.ts'
 
-/** Values that a node takes at most. Our choice: Maelstrom's longest tests have some thousand. */
+/** An arbitrary limit, far above the few thousand values in Maelstrom's longest tests. */
 const MAX_VALUES = 1_000_000
 
-/** A set that only grows: joined with another it is their union, so it may be told in parts, in any order, and again. */
+/** A grow-only set of JSON values. Merging is a union, so updates may arrive in any order and more than once. */
 export class ValueSet {
-  /** By JSON text. */
+  /** Keyed by JSON text. */
   readonly #values = new Map<string, Json>()
 
   has(value: Json): boolean {
@@ -17,10 +17,10 @@ export class ValueSet {
     this.#values.set(JSON.stringify(value), value)
   }
 
-  /** @throws RpcError 11 if clients have put in as much as may be */
-  checkRoom(): void {
+  /** @throws RpcError 11 if the set is full */
+  checkCapacity(): void {
     if (this.#values.size >= MAX_VALUES)
-      throw new RpcError('temporarily-unavailable', `${MAX_VALUES} values are the most`)
+      throw new RpcError('temporarily-unavailable', `the limit of ${MAX_VALUES} values has been reached`)
   }
 
   list(): Json[] {

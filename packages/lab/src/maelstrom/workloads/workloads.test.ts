@@ -2,33 +2,33 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Json } from '../json.ts'
 import type { Workload, WorkloadContext } from '../workload.ts'
-import { Counter } from './counter.ts'
+import { CounterWorkload } from './counter.ts'
 import { GSet } from './g-set.ts'
 import { TxnRwRegister } from './txn-rw-register.ts'
 
-/** Workloads of several nodes; news of each reaches it at once, and the others when the test says so. */
+/** One workload per node. An update reaches its own node immediately, and the others when the test delivers it. */
 class Nodes<W extends Workload> {
   readonly all: W[]
-  readonly news: Json[] = []
+  readonly updates: Json[] = []
 
-  constructor(count: number, make: (context: WorkloadContext) => W) {
+  constructor(count: number, create: (context: WorkloadContext) => W) {
     this.all = Array.from({ length: count }, (_, i) =>
-      make({
-        life: `n${i}`,
-        tell: (news) => {
-          this.news.push(news)
-          this.all[i]?.onNews(news)
+      create({
+        instanceId: `n${i}`,
+        publish: (update) => {
+          this.updates.push(update)
+          this.all[i]?.onUpdate(update)
         },
       }),
     )
   }
 
-  /** Brings everything to everybody, by each node in an order of its own, some of it twice. */
+  /** Delivers all updates to every node, in a different order per node and with some duplicates. */
   spread(orders: readonly (readonly number[])[]): void {
     for (const [i, node] of this.all.entries()) {
       const order = orders[i] ?? []
-      const places = this.news.map((_, place) => place).sort((a, b) => (order[a] ?? 0) - (order[b] ?? 0))
-      for (const place of [...places, ...places.slice(0, 3)]) node.onNews(this.news[place])
+      const places = this.updates.map((_, place) => place).sort((a, b) => (order[a] ?? 0) - (order[b] ?? 0))
+      for (const place of [...places, ...places.slice(0, 3)]) node.onUpdate(this.updates[place])
     }
   }
 
@@ -40,12 +40,12 @@ class Nodes<W extends Workload> {
 const NODES = 3
 const orders = fc.array(fc.array(fc.nat(), { minLength: 30, maxLength: 30 }), { minLength: NODES, maxLength: NODES })
 
-describe('what is told', () => {
-  it('makes counters agree on the sum, in any order and again', () => {
+describe('updates in any order and with duplicates', () => {
+  it('make counters converge on the sum', () => {
     const adds = fc.array(fc.tuple(fc.nat(NODES - 1), fc.integer({ min: -9, max: 9 })), { maxLength: 30 })
     fc.assert(
       fc.property(adds, orders, (list, order) => {
-        const nodes = new Nodes(NODES, (context) => new Counter(context, true))
+        const nodes = new Nodes(NODES, (context) => new CounterWorkload(context, true))
         for (const [node, delta] of list) nodes.all[node]?.request({ type: 'add', delta })
         nodes.spread(order)
         const sum = list.reduce((total, [, delta]) => total + delta, 0)
@@ -54,7 +54,7 @@ describe('what is told', () => {
     )
   })
 
-  it('makes sets agree on the union', () => {
+  it('make sets converge on the union', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(NODES - 1), fc.nat(20)), { maxLength: 30 }), orders, (list, order) => {
         const nodes = new Nodes(NODES, (context) => new GSet(context))
@@ -66,7 +66,7 @@ describe('what is told', () => {
     )
   })
 
-  it('makes registers agree on one of the last writes', () => {
+  it('make registers converge on a written value', () => {
     const writes = fc.array(fc.tuple(fc.nat(NODES - 1), fc.nat(2), fc.nat(2)), { maxLength: 20 })
     const look = { type: 'txn', txn: [0, 1, 2].map((key) => ['r', key, null]) }
     fc.assert(
@@ -91,19 +91,19 @@ describe('what is told', () => {
 })
 
 describe('transactions', () => {
-  it('of which one has read the other win over it everywhere, whichever comes first', () => {
+  it('that causally follow another win on every node, in any delivery order', () => {
     for (const isReversed of [false, true]) {
       const nodes = new Nodes(3, (context) => new TxnRwRegister(context))
       const [a, b, c] = nodes.all as [TxnRwRegister, TxnRwRegister, TxnRwRegister]
       b.request({ type: 'txn', txn: [['w', 1, 'first']] })
-      a.onNews(nodes.news[0])
+      a.onUpdate(nodes.updates[0])
       a.request({ type: 'txn', txn: [['w', 1, 'second']] })
-      for (const news of isReversed ? nodes.news.toReversed() : nodes.news) c.onNews(news)
+      for (const update of isReversed ? nodes.updates.toReversed() : nodes.updates) c.onUpdate(update)
       expect(c.request({ type: 'txn', txn: [['r', 1, null]] })['txn']).toEqual([['r', 1, 'second']])
     }
   })
 
-  it('read their own writes, and leave only the last of them behind', () => {
+  it('read their own writes, and publish only the last write to a register', () => {
     const nodes = new Nodes(1, (context) => new TxnRwRegister(context))
     const txn = [
       ['r', 1, null],
@@ -117,22 +117,22 @@ describe('transactions', () => {
       ['r', 1, 5],
       ['w', 1, 6],
     ])
-    expect(nodes.news).toEqual([{ time: 1, life: 'n0', writes: [[1, 6]] }])
+    expect(nodes.updates).toEqual([{ time: 1, life: 'n0', writes: [[1, 6]] }])
   })
 
-  it('that only read tell nobody', () => {
+  it('that only read publish nothing', () => {
     const nodes = new Nodes(1, (context) => new TxnRwRegister(context))
     nodes.all[0]?.request({ type: 'txn', txn: [['r', 1, null]] })
-    expect(nodes.news).toEqual([])
+    expect(nodes.updates).toEqual([])
   })
 })
 
-describe('news of another kind', () => {
-  it('is left alone', () => {
-    const context: WorkloadContext = { life: 'n0', tell: () => {} }
-    for (const workload of [new Counter(context, true), new GSet(context)]) {
+describe('a malformed update', () => {
+  it('is ignored', () => {
+    const context: WorkloadContext = { instanceId: 'n0', publish: () => {} }
+    for (const workload of [new CounterWorkload(context, true), new GSet(context)]) {
       const before = workload.request({ type: 'read' })
-      for (const news of [null, 5, { life: 'x', plus: -1, minus: 0 }, { time: 'x' }]) workload.onNews(news)
+      for (const update of [null, 5, { life: 'x', plus: -1, minus: 0 }, { time: 'x' }]) workload.onUpdate(update)
       expect(workload.request({ type: 'read' })).toEqual(before)
     }
   })

@@ -1,42 +1,52 @@
-import { exp } from '../../../../hearsay/src/base/exponential.ts'
-import { ln } from '../../../../hearsay/src/base/logarithm.ts'
+import { exp, ln } from 'hearsay/internal/base'
 
 /** Writes dy/dt at time t into `out`. */
 export type Derivative = (t: number, y: Float64Array, out: Float64Array) => void
 
-/** How far to integrate, and how well. */
+/** The range and accuracy of an integration. */
 export interface IntegrateOptions {
+  /** The start time. */
   readonly from: number
+  /** The end time, not before `from`. */
   readonly to: number
-  /** Error of a step relative to the value; default 1e-9. */
-  readonly relative?: number
-  /** Error of a step at values near 0; default 1e-12. */
-  readonly absolute?: number
-  /** Asked after each step; the integration ends where it says so. */
+  /** The allowed error per step, relative to the value. Defaults to 1e-9. */
+  readonly relativeTolerance?: number
+  /** The allowed error per step for values near 0. Defaults to 1e-12. */
+  readonly absoluteTolerance?: number
+  /** Called before each step. Returning `true` ends the integration early. */
   readonly until?: (t: number, y: Float64Array) => boolean
 }
 
-/** The state at one time. */
+/** The state `y` at time `t`. */
 export interface OdePoint {
   readonly t: number
   readonly y: Float64Array
 }
 
 /**
- * Integrates an ordinary differential equation by Dormand and Prince's pair of orders 5 and 4 ("A family of embedded
- * Runge-Kutta formulae", JCAM 1980), the step's size following the error between the two.
- * @returns the start, every step, and the end
- * @throws RangeError if `to` is before `from`, if one is no finite number, or if the steps become too small to go on
+ * Integrates a system of ordinary differential equations with the adaptive Dormand–Prince 5(4) method ("A family of
+ * embedded Runge-Kutta formulae", JCAM 1980).
+ *
+ * @param start - The state at `options.from`.
+ * @returns The initial state, followed by the state after every step.
+ * @throws RangeError if the time range is reversed or not finite, or if the step size underflows.
+ * @example
+ * // dy/dt = -y
+ * const points = integrate((t, y, out) => out.set([-y[0]]), [1], { from: 0, to: 1 })
+ * points.at(-1).y[0] // 0.3679
  */
 export function integrate(derivative: Derivative, start: readonly number[], options: IntegrateOptions): OdePoint[] {
   const { from, to } = options
   if (!(from <= to && Number.isFinite(to - from))) {
-    throw new RangeError(`an equation is integrated forward over a finite time, not from ${from} to ${to}`)
+    throw new RangeError(`the time range must be finite and ascending, not from ${from} to ${to}`)
   }
   return new Integration(derivative, Float64Array.from(start), options).run()
 }
 
-/** Row i: how the slopes before it make up the i-th stage. The last row is the formula of order 5. */
+/**
+ * The Butcher tableau: row i holds the weights of the earlier slopes in stage i. The last row is the fifth-order
+ * solution.
+ */
 const STAGES: readonly (readonly number[])[] = [
   [],
   [1 / 5],
@@ -47,7 +57,7 @@ const STAGES: readonly (readonly number[])[] = [
   [35 / 384, 0, 500 / 1113, 125 / 192, -2187 / 6784, 11 / 84],
 ]
 const TIMES: readonly number[] = [0, 1 / 5, 3 / 10, 4 / 5, 8 / 9, 1, 1]
-/** Order 5 minus order 4. */
+/** The fifth-order weights minus the fourth-order weights. */
 const ERROR: readonly number[] = [71 / 57600, 0, -71 / 16695, 71 / 1920, -17253 / 339200, 22 / 525, -1 / 40]
 
 class Integration {
@@ -60,7 +70,7 @@ class Integration {
 
   constructor(derivative: Derivative, start: Float64Array, options: IntegrateOptions) {
     this.#derivative = derivative
-    this.#options = { relative: 1e-9, absolute: 1e-12, until: () => false, ...options }
+    this.#options = { relativeTolerance: 1e-9, absoluteTolerance: 1e-12, until: () => false, ...options }
     this.#slopes = STAGES.map(() => new Float64Array(start.length))
     this.#t = options.from
     this.#y = start
@@ -77,7 +87,7 @@ class Integration {
     return points
   }
 
-  /** One step that is good enough. */
+  /** Takes one step, shrinking it until its error is within the tolerance. */
   #advance(to: number): void {
     for (;;) {
       const isLast = this.#t + this.#step >= to
@@ -93,7 +103,7 @@ class Integration {
     }
   }
 
-  /** Fills the slopes; the last stage is the result. */
+  /** Computes the slopes, and returns the last stage, which is the solution. */
   #stages(step: number): Float64Array {
     let y = this.#y
     STAGES.forEach((weights, stage) => {
@@ -103,13 +113,13 @@ class Integration {
     return y
   }
 
-  /** Root mean square of the error in units of what is allowed. */
+  /** Returns the root mean square of the error, relative to the tolerance. */
   #error(step: number, y: Float64Array): number {
-    const { relative, absolute } = this.#options
+    const { relativeTolerance, absoluteTolerance } = this.#options
     let sum = 0
     for (let i = 0; i < y.length; i++) {
       const size = Math.max(Math.abs(y[i] as number), Math.abs(this.#y[i] as number))
-      const error = (step * weighted(ERROR, this.#slopes, i)) / (absolute + relative * size)
+      const error = (step * weighted(ERROR, this.#slopes, i)) / (absoluteTolerance + relativeTolerance * size)
       sum += error * error
     }
     return Math.sqrt(sum / y.length)
@@ -124,7 +134,7 @@ function weighted(weights: readonly number[], slopes: readonly Float64Array[], i
   return sum
 }
 
-/** How much longer the next step may be: the error grows with its fifth power. */
+/** Returns the factor for the next step size. The error grows with the fifth power of the step. */
 function factor(error: number): number {
   if (!(error < Number.POSITIVE_INFINITY)) return 0.2
   return error === 0 ? 5 : Math.min(5, Math.max(0.2, 0.9 * exp(-ln(error) / 5)))

@@ -1,35 +1,46 @@
 import { integrate, type OdePoint } from './dormand-prince.ts'
 
-/** Shares of the population at one time. */
+/** The state of an epidemic at time `t`, in fractions of the population. */
 export interface EpidemicPoint {
   readonly t: number
-  /** Has not heard it. */
+  /** The fraction that has not received the rumor. */
   readonly susceptible: number
-  /** Spreads it. */
+  /** The fraction that is spreading the rumor. */
   readonly infective: number
 }
 
-/** What both models start from and how they end. */
+/** The initial state and end conditions of an epidemic model. */
 export interface EpidemicOptions {
-  /** The share that spreads it at the start. */
+  /** The initial infective fraction. The rest of the population is susceptible. */
   readonly infective: number
-  /** Ends the run when fewer spread it; default 1e-9. */
-  readonly over?: number
-  /** Default 10,000. */
+  /** The run ends when the infective fraction drops below this. Defaults to 1e-9. */
+  readonly minInfective?: number
+  /** The run ends at this time at the latest. Defaults to 10,000. */
   readonly maxTime?: number
 }
 
 /**
- * Kermack and McKendrick's model ("A contribution to the mathematical theory of epidemics", 1927): ds/dt = -β s i,
- * di/dt = β s i - γ i. Blind rumour mongering: β calls a time, and a chance γ a time to stop.
+ * Solves the SIR model, ds/dt = -β s i and di/dt = β s i - γ i (Kermack and McKendrick, "A contribution to the
+ * mathematical theory of epidemics", 1927). It describes blind rumor mongering.
+ *
+ * @param beta - Calls per node per unit of time.
+ * @param gamma - The rate at which infective nodes stop.
+ * @returns The state after every integration step.
+ * @example
+ * sir(2, 1, { infective: 1e-6 }).at(-1).susceptible // 0.2032
  */
 export function sir(beta: number, gamma: number, options: EpidemicOptions): EpidemicPoint[] {
   return epidemic((s, i) => [-beta * s * i, beta * s * i - gamma * i], options)
 }
 
 /**
- * Demers et al. 1987, section 1.4: ds/dt = -s i, di/dt = s i - (1/k)(1-s) i. Push with feedback and coin, one call a
- * time, its residue s = e^{-(k+1)(1-s)}.
+ * Solves the rumor-mongering model, ds/dt = -s i and di/dt = s i - (1/k)(1-s) i (Demers et al. 1987, section 1.4). It
+ * describes push with feedback and a coin, at one call per unit of time. Its residue satisfies s = e^{-(k+1)(1-s)}.
+ *
+ * @param k - A node stops with probability 1/k after each unnecessary contact.
+ * @returns The state after every integration step.
+ * @example
+ * rumor(2, { infective: 1e-6 }).at(-1).susceptible // 0.0595
  */
 export function rumor(k: number, options: EpidemicOptions): EpidemicPoint[] {
   return epidemic((s, i) => [-s * i, s * i - ((1 - s) * i) / k], options)
@@ -37,11 +48,14 @@ export function rumor(k: number, options: EpidemicOptions): EpidemicPoint[] {
 
 type Rates = (susceptible: number, infective: number) => [number, number]
 
-function epidemic(rates: Rates, { infective, over = 1e-9, maxTime = 10_000 }: EpidemicOptions): EpidemicPoint[] {
+function epidemic(
+  rates: Rates,
+  { infective, minInfective = 1e-9, maxTime = 10_000 }: EpidemicOptions,
+): EpidemicPoint[] {
   const points = integrate((_t, y, out) => out.set(rates(y[0] as number, y[1] as number)), [1 - infective, infective], {
     from: 0,
     to: maxTime,
-    until: (_t, y) => (y[1] as number) < over,
+    until: (_t, y) => (y[1] as number) < minInfective,
   })
   return points.map(pointOf)
 }

@@ -8,9 +8,9 @@ describe('the integrator', () => {
     out[0] = -(y[0] as number)
   }
 
-  it('meets the solution that is known, ever better with a smaller tolerance', () => {
-    const errorAt = (relative: number): number => {
-      const end = integrate(decay, [1], { from: 0, to: 5, relative }).at(-1) as OdePoint
+  it('approaches the exact solution as the tolerance shrinks', () => {
+    const errorAt = (relativeTolerance: number): number => {
+      const end = integrate(decay, [1], { from: 0, to: 5, relativeTolerance }).at(-1) as OdePoint
       return Math.abs((end.y[0] as number) / Math.exp(-5) - 1)
     }
     expect(errorAt(1e-6)).toBeLessThan(1e-5)
@@ -21,14 +21,14 @@ describe('the integrator', () => {
     const end = integrate((_t, y, out) => out.set([y[1] as number, -(y[0] as number)]), [1, 0], {
       from: 0,
       to: 2 * Math.PI,
-      relative: 1e-11,
+      relativeTolerance: 1e-11,
     })
     expect(end.length).toBeLessThan(600)
     expect((end.at(-1) as OdePoint).y[0]).toBeCloseTo(1, 9)
     expect((end.at(-1) as OdePoint).y[1]).toBeCloseTo(0, 9)
   })
 
-  it('lets time enter, and ends where it is told to', () => {
+  it('supports time-dependent equations, and stops early on request', () => {
     const points = integrate((t, _y, out) => out.set([2 * t]), [0], {
       from: 0,
       to: 9,
@@ -39,7 +39,7 @@ describe('the integrator', () => {
     expect(t).toBeLessThan(9)
   })
 
-  it('refuses times that it would never reach', () => {
+  it('rejects a reversed or infinite time range', () => {
     for (const [from, to] of [
       [0, Number.POSITIVE_INFINITY],
       [Number.NaN, 1],
@@ -48,7 +48,7 @@ describe('the integrator', () => {
       expect(() => integrate(decay, [1], { from, to })).toThrow(`not from ${from} to ${to}`)
   })
 
-  it('gives up where the solution ends', () => {
+  it('throws at a singularity', () => {
     const blowUp = (): unknown => integrate((_t, y, out) => out.set([(y[0] as number) ** 2]), [1], { from: 0, to: 2 })
     expect(blowUp).toThrow('cannot be integrated beyond t = 0.99999')
   })
@@ -62,7 +62,7 @@ describe('the epidemic models', () => {
     for (const r of [1.5, 2, 4]) expect(end(sir(r, 1, { infective: 1e-9 }))).toBeCloseTo(finalResidue(r), 7)
   })
 
-  it('lose nobody: each share stays between 0 and 1, and the susceptible never grow', () => {
+  it('keep each fraction between 0 and 1, with a decreasing susceptible fraction', () => {
     const points = sir(3, 1, { infective: 0.01 })
     expect(
       points.every(({ susceptible, infective }) => susceptible > 0 && infective > 0 && susceptible + infective <= 1),

@@ -1,10 +1,10 @@
 import { isMap, isScalar, isSeq, type YAMLMap } from 'yaml'
-import { withoutDust } from '../../../../hearsay/src/base/without-dust.ts'
+import { trimFloatNoise } from 'hearsay/internal/base'
 
-/** What is wrong with a value, to be told with its line. */
-export class ValueProblem extends Error {}
+/** An invalid value. The caller adds the file and line. */
+export class InvalidValueError extends Error {}
 
-/** Values whose number is known before they are made. */
+/** A lazily generated list of values whose size is known in advance. */
 export interface ValueSource {
   readonly size: number
   /** @throws ValueProblem */
@@ -12,32 +12,34 @@ export interface ValueSource {
 }
 
 /**
- * The values of an axis: a list, or so many from one to another with equal steps.
- * @throws ValueProblem
+ * Parses an axis: either a list, or evenly spaced values given as `{ from, to, steps }`.
+ *
+ * @throws InvalidValueError
  */
 export function readAxis(node: unknown): ValueSource {
   if (isMap(node)) return spaced(node)
-  if (!isSeq(node)) throw new ValueProblem('must be a list, or {from, to, steps}; a single value belongs under "fixed"')
+  if (!isSeq(node))
+    throw new InvalidValueError('must be a list, or {from, to, steps}; a single value belongs under "fixed"')
   return listed(node.items, readNumber)
 }
 
-/** The seeds: so many, from 1 on, or a list. @throws ValueProblem */
+/** Parses the seeds: either a list, or a count N for the seeds 1 to N. @throws InvalidValueError */
 export function readSeeds(node: unknown): ValueSource {
   if (isSeq(node)) return listed(node.items, (item) => readCount(item, 0, 'must be whole numbers from 0'))
-  const size = readCount(node, 1, 'must be how many seeds, or a list of them')
+  const size = readCount(node, 1, 'must be a number of seeds or a list of seeds')
   return { size, values: () => Array.from({ length: size }, (_, i) => i + 1) }
 }
 
-/** A number. A switch may be written true or false. @throws ValueProblem */
+/** Parses a number. `true` and `false` are read as 1 and 0. @throws InvalidValueError */
 export function readNumber(node: unknown): number {
   const value = isScalar(node) ? node.value : undefined
   if (typeof value === 'boolean') return value ? 1 : 0
   if (typeof value === 'number' && Number.isFinite(value)) return value
-  throw new ValueProblem('must be a number')
+  throw new InvalidValueError('must be a number')
 }
 
 function listed(items: readonly unknown[], read: (item: unknown) => number): ValueSource {
-  if (items.length === 0) throw new ValueProblem('has no value')
+  if (items.length === 0) throw new InvalidValueError('has no value')
   return { size: items.length, values: () => distinct(items.map(read)) }
 }
 
@@ -46,24 +48,24 @@ const STEP_KEYS = ['from', 'to', 'steps']
 function spaced(node: YAMLMap): ValueSource {
   const keys = node.items.map(({ key }) => String(isScalar(key) ? key.value : key))
   if (keys.length !== STEP_KEYS.length || STEP_KEYS.some((key) => !keys.includes(key))) {
-    throw new ValueProblem('must have from, to and steps, and nothing else')
+    throw new InvalidValueError('must have from, to and steps, and nothing else')
   }
   const [from, to] = [readNumber(node.get('from', true)), readNumber(node.get('to', true))]
   const size = readCount(node.get('steps', true), 2, 'needs at least 2 steps, a whole number')
-  const at = (i: number): number => withoutDust(from + ((to - from) * i) / (size - 1))
+  const at = (i: number): number => trimFloatNoise(from + ((to - from) * i) / (size - 1))
   return { size, values: () => distinct(Array.from({ length: size }, (_, i) => at(i))) }
 }
 
-function readCount(node: unknown, least: number, what: string): number {
+function readCount(node: unknown, min: number, label: string): number {
   const value = isScalar(node) ? node.value : undefined
-  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= least) return value
-  throw new ValueProblem(what)
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min) return value
+  throw new InvalidValueError(label)
 }
 
 function distinct(values: number[]): number[] {
   const seen = new Set<number>()
   for (const value of values) {
-    if (seen.has(value)) throw new ValueProblem(`has ${value} twice`)
+    if (seen.has(value)) throw new InvalidValueError(`has ${value} twice`)
     seen.add(value)
   }
   return values

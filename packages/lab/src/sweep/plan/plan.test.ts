@@ -7,7 +7,7 @@ function parse(text: string): SweepPlan {
   return parseSweep(text, 's.yaml')
 }
 
-function refusal(text: string): string {
+function problem(text: string): string {
   try {
     parse(text)
   } catch (error) {
@@ -28,7 +28,7 @@ fixed:
 `
 
 describe('a sweep file', () => {
-  it('is a grid of points, seeds fastest, in the order of the file', () => {
+  it('expands to a grid in file order, with seeds varying fastest', () => {
     const plan = parse(GOOD)
     expect(pointCount(plan)).toBe(24)
     const points = Array.from({ length: 24 }, (_, i) => pointAt(plan, i))
@@ -46,31 +46,31 @@ describe('a sweep file', () => {
     expect(new Set(points.map((point) => JSON.stringify(point))).size).toBe(24)
   })
 
-  it('may be JSON, with seeds as a list, or have nothing but a task', () => {
+  it('may be JSON, list its seeds, or contain only a task', () => {
     const plan = parse('{"task": "spread", "seeds": [9, 4]}')
     expect([0, 1].map((i) => pointAt(plan, i).seed)).toEqual([9, 4])
     expect(pointCount(parse('task: spread'))).toBe(1)
   })
 
-  it('steps without the dust of rounding', () => {
+  it('generates steps without floating-point noise', () => {
     const plan = parse('task: spread\ngrid: { loss: { from: 0, to: 0.7, steps: 8 } }')
     expect(plan.axes[0]?.values).toEqual([0, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7])
   })
 
-  it('says where something is wrong, and what is meant', () => {
-    expect(refusal('task: spraed')).toMatch(/^s\.yaml:1: unknown task "spraed"; did you mean "spread"\?/)
-    expect(refusal('task: spread\ngrid:\n  nods: [3]')).toMatch(/^s\.yaml:3: unknown parameter "nods"; .*"nodes"/)
-    expect(refusal('task: spread\nfixed:\n  los: 0.1')).toMatch(/^s\.yaml:3: unknown parameter "los"; .*"loss"/)
-    expect(refusal('task: spread\nseed: 3')).toMatch(/^s\.yaml:2: unknown key "seed"; did you mean "seeds"/)
-    expect(refusal('grid: {}')).toMatch(/^s\.yaml: lacks "task": one of /)
-    expect(refusal('- 1')).toBe('s.yaml:1: must be a map, as in "task: spread"')
-    expect(refusal('task: spread\ngrid:')).toBe('s.yaml:2: grid must be a map, as in "nodes: [8, 16]"')
-    expect(refusal('task: spread\nfixed: 3')).toBe('s.yaml:2: fixed must be a map, as in "nodes: 8"')
-    expect(refusal('task: spread\n  x: [')).toMatch(/^s\.yaml:\d/)
+  it('reports the line of an error, with a suggestion', () => {
+    expect(problem('task: spraed')).toMatch(/^s\.yaml:1: unknown task "spraed"; did you mean "spread"\?/)
+    expect(problem('task: spread\ngrid:\n  nods: [3]')).toMatch(/^s\.yaml:3: unknown parameter "nods"; .*"nodes"/)
+    expect(problem('task: spread\nfixed:\n  los: 0.1')).toMatch(/^s\.yaml:3: unknown parameter "los"; .*"loss"/)
+    expect(problem('task: spread\nseed: 3')).toMatch(/^s\.yaml:2: unknown key "seed"; did you mean "seeds"/)
+    expect(problem('grid: {}')).toMatch(/^s\.yaml: lacks "task": one of /)
+    expect(problem('- 1')).toBe('s.yaml:1: must be a map, as in "task: spread"')
+    expect(problem('task: spread\ngrid:')).toBe('s.yaml:2: grid must be a map, as in "nodes: [8, 16]"')
+    expect(problem('task: spread\nfixed: 3')).toBe('s.yaml:2: fixed must be a map, as in "nodes: 8"')
+    expect(problem('task: spread\n  x: [')).toMatch(/^s\.yaml:\d/)
   })
 
-  it('refuses values that cannot be, with their line', () => {
-    const grid = (text: string): string => refusal(`task: spread\ngrid:\n  ${text}`)
+  it('rejects invalid values with their line', () => {
+    const grid = (text: string): string => problem(`task: spread\ngrid:\n  ${text}`)
     expect(grid('nodes: [3, 2]')).toBe('s.yaml:3: nodes is 2, but must be a whole number from 3 to 1000')
     expect(grid('nodes: 3')).toMatch(/^s\.yaml:3: nodes must be a list/)
     expect(grid('nodes: []')).toBe('s.yaml:3: nodes has no value')
@@ -78,17 +78,15 @@ describe('a sweep file', () => {
     expect(grid('nodes: [three]')).toBe('s.yaml:3: nodes must be a number')
     expect(grid('loss: { from: 0, to: 1 }')).toMatch(/^s\.yaml:3: loss must have from, to and steps/)
     expect(grid('loss: { from: 0, to: 0.5, steps: 1 }')).toMatch(/at least 2 steps/)
-    expect(refusal('task: spread\nseeds: 0')).toMatch(/^s\.yaml:2: seeds must be how many seeds/)
-    expect(refusal('task: spread\nseeds: [1.5]')).toMatch(/^s\.yaml:2: seeds must be whole numbers/)
-    expect(refusal('task: spread\ngrid: { loss: [0] }\nfixed: { loss: 0 }')).toBe(
-      's.yaml:3: loss stands in the grid too',
-    )
+    expect(problem('task: spread\nseeds: 0')).toMatch(/^s\.yaml:2: seeds must be a number of seeds/)
+    expect(problem('task: spread\nseeds: [1.5]')).toMatch(/^s\.yaml:2: seeds must be whole numbers/)
+    expect(problem('task: spread\ngrid: { loss: [0] }\nfixed: { loss: 0 }')).toBe('s.yaml:3: loss is also in the grid')
   })
 
-  it('is refused with its size when it is too large, before its points exist', () => {
+  it('is rejected if it is too large, before its points are generated', () => {
     const axis = '{ from: 0, to: 0.9, steps: 9000000000000 }'
-    expect(refusal(`task: spread\ngrid: { loss: ${axis} }\nseeds: 1000000`)).toBe(
-      's.yaml: has 9000000000000000000 points, the most is 1000000',
+    expect(problem(`task: spread\ngrid: { loss: ${axis} }\nseeds: 1000000`)).toBe(
+      's.yaml: has 9000000000000000000 points, but the limit is 1000000',
     )
   })
 })

@@ -1,11 +1,11 @@
-/** A sweep that cannot be: the message says where it stands, what is wrong and what to write. */
+/** An invalid sweep. The message gives the location and the problem. */
 export class SweepError extends Error {
   readonly code = 'ERR_BAD_SWEEP'
-  /** Where the wrong value stands: a file, "file:line" or a flag. */
+  /** The location of the problem: a file, `file:line` or a flag. */
   readonly where: string
 
-  constructor(where: string, what: string, options?: ErrorOptions) {
-    super(`${where}: ${what}`, options)
+  constructor(where: string, label: string, options?: ErrorOptions) {
+    super(`${where}: ${label}`, options)
     this.name = 'SweepError'
     this.where = where
   }

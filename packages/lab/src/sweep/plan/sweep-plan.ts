@@ -1,39 +1,39 @@
-import { complete, type Parameters, type SweepTask } from '../tasks/task.ts'
+import { withDefaults, type Parameters, type SweepTask } from '../tasks/task.ts'
 
-/** More points than this are a mistake more often than a plan; a larger sweep is several files. */
+/** A larger sweep is usually a mistake. If it is intended, split it into several files. */
 export const MAX_POINTS = 1_000_000
 
-/** The values that one parameter goes through. */
+/** The values of one swept parameter. */
 export interface Axis {
   readonly name: string
   readonly values: readonly number[]
 }
 
-/** A grid of measurements. */
+/** A task, and the grid of parameters and seeds to run it with. */
 export interface SweepPlan {
   readonly task: SweepTask
-  /** The last one changes fastest. */
+  /** The last axis varies fastest. */
   readonly axes: readonly Axis[]
   readonly fixed: Parameters
-  /** Each point of the grid is measured once with each; they change faster than any axis. */
+  /** Every grid point runs once per seed. Seeds vary faster than any axis. */
   readonly seeds: readonly number[]
 }
 
-/** One measurement of a plan. */
+/** One combination of parameters and seed. */
 export interface SweepPoint {
-  /** Its place in the plan, from 0. */
+  /** The zero-based position in the plan. */
   readonly index: number
-  /** Every parameter of the task. */
+  /** All of the task's parameters, including defaults. */
   readonly parameters: Parameters
   readonly seed: number
 }
 
-/** How many measurements a plan has. */
+/** Returns the number of points in a plan. */
 export function pointCount({ axes, seeds }: SweepPlan): number {
   return axes.reduce((product, axis) => product * axis.values.length, seeds.length)
 }
 
-/** The measurement of a place, worked out from the place alone. */
+/** Computes the point at an index. */
 export function pointAt({ task, axes, fixed, seeds }: SweepPlan, index: number): SweepPoint {
   const seed = seeds[index % seeds.length] as number
   let rest = Math.floor(index / seeds.length)
@@ -42,19 +42,20 @@ export function pointAt({ task, axes, fixed, seeds }: SweepPlan, index: number):
     chosen[name] = values[rest % values.length] as number
     rest = Math.floor(rest / values.length)
   }
-  return { index, parameters: complete(task, { ...fixed, ...chosen }), seed }
+  return { index, parameters: withDefaults(task, { ...fixed, ...chosen }), seed }
 }
 
-/** Places from `from` up to, not including, `to`. */
+/** The point indexes from `from` (inclusive) to `to` (exclusive). */
 export interface PointRange {
   readonly from: number
   readonly to: number
 }
 
 /**
- * The part of a plan that one of several machines does: neighbouring points, so that the result files of all shards,
- * one after the other, are the file of the whole.
- * @param shard from 1 to `shards`
+ * Returns a shard's range of points. Ranges are contiguous, so concatenating the shards' result files gives the full
+ * result file.
+ *
+ * @param shard - From 1 to `shards`.
  */
 export function shardRange(points: number, shard: number, shards: number): PointRange {
   const edge = (i: number): number => Math.floor((points * i) / shards)

@@ -1,87 +1,87 @@
 import { randomUUID } from 'node:crypto'
 import type { JobsOptions, Queue, QueueEvents } from 'bullmq'
 import type { SweepPoint } from '../plan/sweep-plan.ts'
-import type { Backend, Measured } from '../run/backend.ts'
+import type { Backend, BatchResult } from '../run/backend.ts'
 import type { SweepTask } from '../tasks/task.ts'
-import { type QueueJob, queueName, readMeasured } from './queue-job.ts'
-import { load, RedisLink } from './redis-link.ts'
+import { type QueueJob, queueName, readBatchResult } from './queue-job.ts'
+import { importOptional, RedisConnections } from './redis-connections.ts'
 
-/** Where jobs go. */
-export interface QueuePlace {
+/** Identifies a queue. */
+export interface QueueOptions {
   /** redis://HOST:PORT */
   readonly url: string
-  /** Of several queues on one Redis. */
+  /** Distinguishes queues on the same Redis server. */
   readonly name: string
-  /** The version of hearsay; workers of another one refuse. */
-  readonly software: string
+  /** The hearsay version. Workers of another version reject the jobs. */
+  readonly version: string
 }
 
-/** A job costs about 0.2 ms in Redis and 1.5 ms on its way; a hundred times that makes it worthwhile. */
+/** A job costs about 0.2 ms in Redis and 1.5 ms in transit, which is negligible for batches of this length. */
 const BATCH_MS = 100
-/** Jobs at once, before and after it is known how long a point takes. */
+/** The number of jobs in flight before and after the time per point is known. */
 const FIRST_JOBS = 8
 const MAX_JOBS = 1024
-/** How often jobs that nothing was heard of are looked after, and how many of them, oldest first. */
-const LOOK_MS = 1000
-const MAX_LOOKS = 64
-/** A look that takes longer means that Redis hangs. */
-const LOOK_LIMIT_MS = 15_000
-/** What nobody fetches is forgotten after so many jobs or seconds. */
-const KEPT = { age: 3600, count: 10_000 }
-const OPTIONS: JobsOptions = { attempts: 1, removeOnComplete: KEPT, removeOnFail: KEPT }
+/** How often overdue jobs are polled, and how many per poll, oldest first. */
+const POLL_MS = 1000
+const MAX_POLLED_JOBS = 64
+/** If a poll takes longer, Redis is considered unreachable. */
+const POLL_TIMEOUT_MS = 15_000
+/** Finished jobs are removed from Redis after this many seconds or jobs. */
+const RETENTION = { age: 3600, count: 10_000 }
+const OPTIONS: JobsOptions = { attempts: 1, removeOnComplete: RETENTION, removeOnFail: RETENTION }
 
-interface Asked {
+interface PendingJob {
   readonly job: QueueJob
   readonly since: number
-  resolve(measured: Measured): void
+  resolve(measured: BatchResult): void
   reject(error: Error): void
 }
 
 /**
- * Has points measured by the workers of a BullMQ queue. Every batch is answered once: whatever comes a second time is
- * not waited for any more, and what Redis has lost is asked again.
+ * Sends batches to the workers of a BullMQ queue. Each batch settles once: duplicate results are ignored, and jobs that
+ * Redis has lost are resubmitted.
  */
 export class QueueBackend implements Backend {
   readonly batchMs: number = BATCH_MS
-  /** Jobs whose worker was lost, so that another one did them. */
+  /** The number of jobs that were reassigned because their worker was lost. */
   stalled = 0
-  readonly #link: RedisLink
+  readonly #redis: RedisConnections
   readonly #queue: Queue
   readonly #events: QueueEvents
-  readonly #software: string
+  readonly #version: string
   readonly #run = randomUUID()
-  readonly #asked = new Map<string, Asked>()
+  readonly #pending = new Map<string, PendingJob>()
   readonly #timer: NodeJS.Timeout
   #unsent: string[] = []
   #count = 0
   #hasMeasured = false
-  #isLooking = false
+  #isPolling = false
   #lost: Error | undefined
 
-  private constructor(link: RedisLink, queue: Queue, events: QueueEvents, software: string) {
-    this.#link = link
+  private constructor(redis: RedisConnections, queue: Queue, events: QueueEvents, version: string) {
+    this.#redis = redis
     this.#queue = queue
     this.#events = events
-    this.#software = software
-    this.#timer = setInterval(() => void this.#lookAfter(), LOOK_MS)
-    queue.on('error', () => {}) // a broken connection is the link's business
+    this.#version = version
+    this.#timer = setInterval(() => void this.#pollOverdueJobs(), POLL_MS)
+    queue.on('error', () => {}) // `RedisConnections` handles connection failures
     events.on('error', () => {})
-    events.on('completed', ({ jobId, returnvalue }) => this.#onAnswer(jobId, returnvalue))
+    events.on('completed', ({ jobId, returnvalue }) => this.#onResult(jobId, returnvalue))
     events.on('failed', ({ jobId, failedReason }) => this.#settle(jobId)?.reject(new Error(failedReason)))
-    events.on('stalled', ({ jobId }) => (this.stalled += this.#asked.has(jobId) ? 1 : 0))
-    link.lost.catch((error: Error) => this.#onLost(error))
+    events.on('stalled', ({ jobId }) => (this.stalled += this.#pending.has(jobId) ? 1 : 0))
+    redis.lost.catch((error: Error) => this.#onLost(error))
   }
 
   /** @throws QueueUnreachableError, SweepError */
-  static async open({ url, name, software }: QueuePlace): Promise<QueueBackend> {
-    const inRedis = queueName(name)
-    const bullmq = await load(() => import('bullmq'))
-    const link = await RedisLink.open(url)
-    const queue = new bullmq.Queue(inRedis, { connection: link.connect() })
-    const events = new bullmq.QueueEvents(inRedis, { connection: link.connect() })
-    const backend = new QueueBackend(link, queue, events, software)
+  static async open({ url, name, version }: QueueOptions): Promise<QueueBackend> {
+    const redisName = queueName(name)
+    const bullmq = await importOptional(() => import('bullmq'))
+    const redis = await RedisConnections.open(url)
+    const queue = new bullmq.Queue(redisName, { connection: redis.connect() })
+    const events = new bullmq.QueueEvents(redisName, { connection: redis.connect() })
+    const backend = new QueueBackend(redis, queue, events, version)
     try {
-      await Promise.race([Promise.all([queue.waitUntilReady(), events.waitUntilReady()]), link.lost])
+      await Promise.race([Promise.all([queue.waitUntilReady(), events.waitUntilReady()]), redis.lost])
     } catch (error) {
       await backend.close()
       throw error
@@ -89,33 +89,33 @@ export class QueueBackend implements Backend {
     return backend
   }
 
-  get depth(): number {
+  get maxInFlight(): number {
     return this.#hasMeasured ? MAX_JOBS : FIRST_JOBS
   }
 
-  measure(task: SweepTask, points: readonly SweepPoint[]): Promise<Measured> {
+  measure(task: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult> {
     if (this.#lost !== undefined) return Promise.reject(this.#lost)
     const id = `${this.#run}-${++this.#count}`
-    const job = { software: this.#software, task: task.name, points }
+    const job = { software: this.#version, task: task.name, points }
     return new Promise((resolve, reject) => {
-      this.#asked.set(id, { job, since: performance.now(), resolve, reject })
+      this.#pending.set(id, { job, since: performance.now(), resolve, reject })
       this.#send(id)
     })
   }
 
-  /** How many workers serve the queue; undefined where Redis does not tell. */
+  /** Returns the number of connected workers, or `undefined` if Redis does not report it. */
   countWorkers(): Promise<number | undefined> {
-    return Promise.race([this.#queue.getWorkersCount(), this.#link.lost]).catch(() => undefined)
+    return Promise.race([this.#queue.getWorkersCount(), this.#redis.lost]).catch(() => undefined)
   }
 
   async close(): Promise<void> {
     clearInterval(this.#timer)
     await Promise.race([this.#withdraw(), pause(CLOSE_LIMIT_MS)])
     await Promise.race([Promise.allSettled([this.#events.close(), this.#queue.close()]), pause(CLOSE_LIMIT_MS)])
-    this.#link.close()
+    this.#redis.close()
   }
 
-  /** What is asked in one turn is sent at once. */
+  /** Collects the jobs of one event-loop turn into a single bulk request. */
   #send(id: string): void {
     this.#unsent.push(id)
     if (this.#unsent.length === 1) setImmediate(() => void this.#sendAll())
@@ -123,8 +123,8 @@ export class QueueBackend implements Backend {
 
   async #sendAll(): Promise<void> {
     const jobs = this.#unsent.flatMap((id) => {
-      const asked = this.#asked.get(id)
-      return asked === undefined ? [] : [{ name: 'points', data: asked.job, opts: { ...OPTIONS, jobId: id } }]
+      const pending = this.#pending.get(id)
+      return pending === undefined ? [] : [{ name: 'points', data: pending.job, opts: { ...OPTIONS, jobId: id } }]
     })
     this.#unsent = []
     try {
@@ -134,62 +134,64 @@ export class QueueBackend implements Backend {
     }
   }
 
-  #onAnswer(id: string, value: unknown): void {
-    const asked = this.#settle(id)
+  #onResult(id: string, value: unknown): void {
+    const pending = this.#settle(id)
     try {
-      asked?.resolve(readMeasured(typeof value === 'string' ? JSON.parse(value) : value))
+      pending?.resolve(readBatchResult(typeof value === 'string' ? JSON.parse(value) : value))
       this.#hasMeasured = true
     } catch (error) {
-      asked?.reject(error as Error)
+      pending?.reject(error as Error)
     }
   }
 
-  /** The one who waits for a job; from now on nobody does. */
-  #settle(id: string): Asked | undefined {
-    const asked = this.#asked.get(id)
-    this.#asked.delete(id)
-    return asked
+  /** Removes and returns a pending job. */
+  #settle(id: string): PendingJob | undefined {
+    const pending = this.#pending.get(id)
+    this.#pending.delete(id)
+    return pending
   }
 
-  /** Events may be missed while a connection is broken; what was measured lies in Redis all the same. */
-  async #lookAfter(): Promise<void> {
-    if (this.#isLooking) return
-    this.#isLooking = true
-    const limit = setTimeout(() => this.#link.lose(), LOOK_LIMIT_MS)
+  /** Polls overdue jobs, because completion events can be missed while a connection is down. */
+  async #pollOverdueJobs(): Promise<void> {
+    if (this.#isPolling) return
+    this.#isPolling = true
+    const limit = setTimeout(() => this.#redis.markLost(), POLL_TIMEOUT_MS)
     try {
-      const old = [...this.#asked].filter(([, { since }]) => performance.now() - since > LOOK_MS).slice(0, MAX_LOOKS)
-      await Promise.all(old.map(([id]) => this.#lookAt(id)))
+      const old = [...this.#pending]
+        .filter(([, { since }]) => performance.now() - since > POLL_MS)
+        .slice(0, MAX_POLLED_JOBS)
+      await Promise.all(old.map(([id]) => this.#pollJob(id)))
     } catch {
-      // if Redis does not come back, the link says so
+      // `RedisConnections` reports the loss if Redis stays down
     } finally {
       clearTimeout(limit)
-      this.#isLooking = false
+      this.#isPolling = false
     }
   }
 
-  async #lookAt(id: string): Promise<void> {
+  async #pollJob(id: string): Promise<void> {
     const job = await this.#queue.getJob(id)
     if (job === undefined) this.#send(id)
     else if (job.finishedOn === undefined) return
     else if (job.failedReason) this.#settle(id)?.reject(new Error(job.failedReason))
-    else this.#onAnswer(id, job.returnvalue)
+    else this.#onResult(id, job.returnvalue)
   }
 
   #onLost(error: Error): void {
     this.#lost = error
-    for (const asked of this.#asked.values()) asked.reject(error)
-    this.#asked.clear()
+    for (const pending of this.#pending.values()) pending.reject(error)
+    this.#pending.clear()
   }
 
-  /** Takes back what nobody has begun. */
+  /** Removes the jobs that no worker has started. */
   async #withdraw(): Promise<void> {
-    const ids = [...this.#asked.keys()]
-    this.#asked.clear()
+    const ids = [...this.#pending.keys()]
+    this.#pending.clear()
     await Promise.allSettled(ids.map((id) => this.#queue.remove(id)))
   }
 }
 
-/** Saying goodbye takes no longer, ms. */
+/** The time limit for each step of closing. */
 const CLOSE_LIMIT_MS = 2000
 
 function pause(ms: number): Promise<void> {

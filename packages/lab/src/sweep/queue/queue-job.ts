@@ -1,14 +1,14 @@
 import * as v from 'valibot'
 import { SweepError } from '../plan/sweep-error.ts'
 import type { SweepPoint } from '../plan/sweep-plan.ts'
-import { MAX_PER_BATCH } from '../run/batch-sizer.ts'
-import type { Measured } from '../run/backend.ts'
+import { MAX_BATCH_POINTS } from '../run/batch-sizer.ts'
+import type { BatchResult } from '../run/backend.ts'
 import { findTask } from '../tasks/index.ts'
-import { refuseValue, type SweepTask } from '../tasks/task.ts'
+import { validateValue, type SweepTask } from '../tasks/task.ts'
 
-/** What is asked of a worker: all that it needs to know. */
+/** A job in the queue: a batch of points for one task. */
 export interface QueueJob {
-  /** The version of hearsay, since another one may measure otherwise. */
+  /** The hearsay version, because another version may produce different results. */
   readonly software: string
   readonly task: string
   readonly points: readonly SweepPoint[]
@@ -25,45 +25,46 @@ const JOB = v.object({
         seed: v.pipe(v.number(), v.safeInteger()),
       }),
     ),
-    v.maxLength(MAX_PER_BATCH),
+    v.maxLength(MAX_BATCH_POINTS),
   ),
 })
 
 const MEASURED = v.object({
-  results: v.pipe(v.array(v.record(v.string(), v.nullable(v.number()))), v.maxLength(MAX_PER_BATCH)),
+  results: v.pipe(v.array(v.record(v.string(), v.nullable(v.number()))), v.maxLength(MAX_BATCH_POINTS)),
   ms: v.pipe(v.number(), v.minValue(0)),
 })
 
 /**
- * Reads what came out of a queue.
- * @throws Error if it is no job, or none that this version can do
+ * Validates a job from the queue.
+ *
+ * @throws Error if it is malformed or from another version.
  */
-export function readJob(data: unknown, software: string): { task: SweepTask; points: readonly SweepPoint[] } {
+export function readJob(data: unknown, version: string): { task: SweepTask; points: readonly SweepPoint[] } {
   const job = v.parse(JOB, data)
-  if (job.software !== software) {
-    throw new Error(`the sweep is run by hearsay ${job.software}, but this worker is ${software}`)
+  if (job.software !== version) {
+    throw new Error(`the sweep is run by hearsay ${job.software}, but this worker is ${version}`)
   }
   const task = findTask(job.task)
-  if (task === undefined) throw new Error(`there is no task "${job.task}"`)
+  if (task === undefined) throw new Error(`unknown task "${job.task}"`)
   for (const { parameters } of job.points) checkParameters(task, parameters)
   return { task, points: job.points }
 }
 
-/** Reads what a worker answered. @throws Error if it is no measurement */
-export function readMeasured(value: unknown): Measured {
+/** Validates a worker's result. @throws Error if it is malformed */
+export function readBatchResult(value: unknown): BatchResult {
   return v.parse(MEASURED, value)
 }
 
-/** The name of the queue in Redis. @throws SweepError for a name that could be mistaken */
+/** Returns the queue's name in Redis. @throws SweepError for an invalid name */
 export function queueName(name: string): string {
   if (/^[a-z0-9][a-z0-9-]{0,62}$/.test(name)) return `hearsay-sweep-${name}`
-  throw new SweepError('--name', `"${name}" must be small letters, digits and hyphens, at most 63`)
+  throw new SweepError('--name', `"${name}" must consist of at most 63 lowercase letters, digits and hyphens`)
 }
 
 function checkParameters(task: SweepTask, parameters: Readonly<Record<string, number>>): void {
   for (const [name, value] of Object.entries(parameters)) {
     const spec = Object.hasOwn(task.parameters, name) ? task.parameters[name] : undefined
-    const refusal = spec === undefined ? 'is not known' : refuseValue(value, spec)
-    if (refusal !== undefined) throw new Error(`${task.name}: ${name} = ${value} ${refusal}`)
+    const problem = spec === undefined ? 'is not known' : validateValue(value, spec)
+    if (problem !== undefined) throw new Error(`${task.name}: ${name} = ${value} ${problem}`)
   }
 }

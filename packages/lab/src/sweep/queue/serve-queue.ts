@@ -1,43 +1,43 @@
 import type { Worker } from 'bullmq'
-import type { Measured } from '../run/backend.ts'
-import { ThreadPool } from '../run/thread-pool.ts'
-import type { QueuePlace } from './queue-backend.ts'
+import type { BatchResult } from '../run/backend.ts'
+import { ThreadBackend } from '../run/thread-backend.ts'
+import type { QueueOptions } from './queue-backend.ts'
 import { queueName, readJob } from './queue-job.ts'
-import { load, RedisLink } from './redis-link.ts'
+import { importOptional, RedisConnections } from './redis-connections.ts'
 
-/** How a worker works. */
-export interface ServeOptions extends QueuePlace {
-  /** Default one a core. */
+/** Options of {@link serveQueue}. */
+export interface ServeOptions extends QueueOptions {
+  /** Defaults to one per CPU core. */
   readonly threads?: number
-  /** Ends the worker once the jobs that it has begun are done. */
+  /** Stops the worker once its running jobs have finished. */
   readonly signal: AbortSignal
-  /** Ends the worker when it has had nothing to do for so long. */
+  /** Stops the worker after this many milliseconds without a job. */
   readonly idleMs?: number
-  /** Told when it is ready, and of every job. */
-  readonly onStep?: (step: WorkerStep) => void
+  /** Called when the worker is ready, and when each job starts and ends. */
+  readonly onEvent?: (step: QueueWorkerEvent) => void
 }
 
-/** What a worker does. */
-export interface WorkerStep {
-  readonly type: 'ready' | 'begun' | 'done' | 'failed'
-  /** Points of the job. */
+/** A worker's lifecycle event. */
+export interface QueueWorkerEvent {
+  readonly type: 'ready' | 'started' | 'done' | 'failed'
+  /** The number of points in the job. */
   readonly points: number
 }
 
-/** What a worker did. */
-export interface Served {
+/** The totals of the jobs that a worker completed. */
+export interface WorkerTotals {
   readonly jobs: number
   readonly points: number
 }
 
 /**
- * Of a worker that was killed nothing is heard, so its jobs are given to others when their locks have run out. Short
- * ones, that a kill is noticed within seconds; BullMQ's own are 30 s. Points are measured in threads, so nothing keeps
- * a living worker from renewing its locks.
+ * A killed worker's jobs are reassigned when their locks expire. The locks are much shorter than BullMQ's default of 30
+ * s, so that this happens within seconds. Points run on threads, so nothing blocks a live worker from renewing its
+ * locks.
  */
 const LOCK_MS = 3000
 const STALLED_CHECK_MS = 1000
-/** A job that so many workers did not survive has something to do with it. */
+/** A job that has outlived this many workers is probably what kills them. */
 const MAX_STALLS = 5
 const WORKER_OPTIONS = {
   lockDuration: LOCK_MS,
@@ -45,32 +45,38 @@ const WORKER_OPTIONS = {
   maxStalledCount: MAX_STALLS,
   drainDelay: 1,
 }
-const IDLE_LOOK_MS = 100
+const IDLE_POLL_MS = 100
 
 /**
- * Measures what comes out of a queue, until it is told to end.
- * @throws QueueUnreachableError if Redis is gone; RangeError for a number of threads that cannot be; SweepError
+ * Processes jobs from a queue until the signal aborts or the idle timeout expires.
+ *
+ * @throws QueueUnreachableError if Redis is unreachable; RangeError for an invalid thread count; SweepError for an
+ *   invalid name or URL.
  */
-export async function serveQueue(options: ServeOptions): Promise<Served> {
-  const inRedis = queueName(options.name)
-  const bullmq = await load(() => import('bullmq'))
-  const link = await RedisLink.open(options.url)
+export async function serveQueue(options: ServeOptions): Promise<WorkerTotals> {
+  const redisName = queueName(options.name)
+  const bullmq = await importOptional(() => import('bullmq'))
+  const redis = await RedisConnections.open(options.url)
   try {
     return await withThreads(options.threads, async (pool) => {
-      const desk = new Desk(options, pool)
-      const connection = link.connect()
-      const how = { ...WORKER_OPTIONS, connection, concurrency: pool.threads }
-      const worker = new bullmq.Worker<unknown, Measured>(inRedis, ({ data }) => desk.do(data), how)
-      await workUntilEnd(worker, desk, link, options)
-      return desk.served
+      const processor = new JobProcessor(options, pool)
+      const connection = redis.connect()
+      const workerOptions = { ...WORKER_OPTIONS, connection, concurrency: pool.threads }
+      const worker = new bullmq.Worker<unknown, BatchResult>(
+        redisName,
+        ({ data }) => processor.process(data),
+        workerOptions,
+      )
+      await workUntilEnd(worker, processor, redis, options)
+      return processor.totals
     })
   } finally {
-    link.close()
+    redis.close()
   }
 }
 
-async function withThreads<T>(threads: number | undefined, run: (pool: ThreadPool) => Promise<T>): Promise<T> {
-  const pool = new ThreadPool(threads)
+async function withThreads<T>(threads: number | undefined, run: (pool: ThreadBackend) => Promise<T>): Promise<T> {
+  const pool = new ThreadBackend(threads)
   try {
     return await run(pool)
   } finally {
@@ -78,53 +84,58 @@ async function withThreads<T>(threads: number | undefined, run: (pool: ThreadPoo
   }
 }
 
-async function workUntilEnd(worker: Worker, desk: Desk, link: RedisLink, { onStep }: ServeOptions): Promise<void> {
-  worker.on('error', () => {}) // a broken connection is the link's business
+async function workUntilEnd(
+  worker: Worker,
+  processor: JobProcessor,
+  redis: RedisConnections,
+  { onEvent }: ServeOptions,
+): Promise<void> {
+  worker.on('error', () => {}) // `RedisConnections` handles connection failures
   let isLost = true
   try {
-    await Promise.race([worker.waitUntilReady(), link.lost])
-    onStep?.({ type: 'ready', points: 0 })
-    await Promise.race([desk.untilEnd(), link.lost])
+    await Promise.race([worker.waitUntilReady(), redis.lost])
+    onEvent?.({ type: 'ready', points: 0 })
+    await Promise.race([processor.untilEnd(), redis.lost])
     isLost = false
   } finally {
-    desk.close()
+    processor.close()
     await close(worker, isLost)
   }
 }
 
-/** With Redis gone there is nobody to say goodbye to. */
+/** If Redis is lost, a graceful close would never finish. */
 async function close(worker: Worker, isLost: boolean): Promise<void> {
   if (isLost) void worker.close(true).catch(() => {})
   else await worker.close()
 }
 
-/** Where a worker does its jobs and counts them. */
-class Desk {
-  served: Served = { jobs: 0, points: 0 }
+/** Runs jobs and keeps their totals. */
+class JobProcessor {
+  totals: WorkerTotals = { jobs: 0, points: 0 }
   readonly #options: ServeOptions
-  readonly #pool: ThreadPool
+  readonly #pool: ThreadBackend
   #open = 0
   #timer: NodeJS.Timeout | undefined
   #idleSince = performance.now()
 
-  constructor(options: ServeOptions, pool: ThreadPool) {
+  constructor(options: ServeOptions, pool: ThreadBackend) {
     this.#options = options
     this.#pool = pool
   }
 
-  async do(data: unknown): Promise<Measured> {
+  async process(data: unknown): Promise<BatchResult> {
     this.#open++
     let count = 0
     try {
-      const { task, points } = readJob(data, this.#options.software)
+      const { task, points } = readJob(data, this.#options.version)
       count = points.length
-      this.#options.onStep?.({ type: 'begun', points: count })
+      this.#options.onEvent?.({ type: 'started', points: count })
       const measured = await this.#pool.measure(task, points)
-      this.served = { jobs: this.served.jobs + 1, points: this.served.points + count }
-      this.#options.onStep?.({ type: 'done', points: count })
+      this.totals = { jobs: this.totals.jobs + 1, points: this.totals.points + count }
+      this.#options.onEvent?.({ type: 'done', points: count })
       return measured
     } catch (error) {
-      this.#options.onStep?.({ type: 'failed', points: count })
+      this.#options.onEvent?.({ type: 'failed', points: count })
       throw error
     } finally {
       this.#open--
@@ -132,7 +143,7 @@ class Desk {
     }
   }
 
-  /** Resolves when the signal is given, or nothing has come for too long. */
+  /** Resolves when the signal aborts or the idle timeout expires. */
   untilEnd(): Promise<void> {
     const { signal, idleMs = Number.POSITIVE_INFINITY } = this.#options
     this.#idleSince = performance.now()
@@ -140,7 +151,7 @@ class Desk {
       const isIdle = (): boolean => this.#open === 0 && performance.now() - this.#idleSince >= idleMs
       this.#timer = setInterval(() => {
         if (signal.aborted || isIdle()) resolve()
-      }, IDLE_LOOK_MS)
+      }, IDLE_POLL_MS)
     })
   }
 

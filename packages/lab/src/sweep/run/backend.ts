@@ -1,21 +1,21 @@
 import type { SweepPoint } from '../plan/sweep-plan.ts'
 import type { Results, SweepTask } from '../tasks/task.ts'
 
-/** What was measured at some points, in their order. */
-export interface Measured {
+/** The results of a batch, in the order of its points. */
+export interface BatchResult {
   readonly results: readonly Results[]
-  /** How long measuring took, ms. */
+  /** The time taken, in milliseconds. */
   readonly ms: number
 }
 
-/** Where points are measured: threads of this process, or other machines. */
+/** Measures batches of points, on local threads or on other machines. */
 export interface Backend {
-  /** How many batches it is worth to give it at once. It may change while it works. */
-  readonly depth: number
-  /** A batch that takes less than this is not worth its way, ms. */
+  /** How many batches to keep in flight. May change during a run. */
+  readonly maxInFlight: number
+  /** The target duration of a batch in milliseconds, long enough to amortize the cost of sending it. */
   readonly batchMs: number
-  /** Measures some points. Batches may come back in any order. */
-  measure(task: SweepTask, points: readonly SweepPoint[]): Promise<Measured>
-  /** Gives back what it holds; what is being measured is lost. */
+  /** Measures a batch. Batches may complete in any order. */
+  measure(task: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult>
+  /** Releases all resources. Batches in flight are abandoned. */
   close(): Promise<void>
 }

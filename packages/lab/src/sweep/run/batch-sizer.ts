@@ -1,9 +1,9 @@
-/** A batch holds no more points than this, so that a lost one costs little and a message stays small. */
-export const MAX_PER_BATCH = 100
-/** How much the latest batch says about the next one; points of a grid differ, so the past is forgotten slowly. */
+/** Keeps messages small, and limits the work lost with a batch. */
+export const MAX_BATCH_POINTS = 100
+/** The weight of the latest batch in the moving average. It is low because the points of a grid vary in cost. */
 const WEIGHT = 0.2
 
-/** Chooses how many points make a batch that is worth its way. */
+/** Chooses batch sizes so that a batch takes about the target duration. */
 export class BatchSizer {
   readonly #batchMs: number
   #pointMs: number | undefined
@@ -12,15 +12,15 @@ export class BatchSizer {
     this.#batchMs = batchMs
   }
 
-  /** Points for the next batch; one as long as nothing is known. */
+  /** The size of the next batch: 1 until a batch has been timed. */
   get size(): number {
     if (this.#pointMs === undefined) return 1
     const wanted = Math.ceil(this.#batchMs / Math.max(this.#pointMs, 1e-6))
-    return Math.min(MAX_PER_BATCH, Math.max(1, wanted))
+    return Math.min(MAX_BATCH_POINTS, Math.max(1, wanted))
   }
 
-  /** Learns how long a batch took. */
-  learn(points: number, ms: number): void {
+  /** Records how long a batch took. */
+  record(points: number, ms: number): void {
     const pointMs = ms / points
     this.#pointMs = this.#pointMs === undefined ? pointMs : this.#pointMs + WEIGHT * (pointMs - this.#pointMs)
   }

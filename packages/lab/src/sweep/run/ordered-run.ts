@@ -1,34 +1,34 @@
 import { type PointRange, pointAt, type SweepPlan, type SweepPoint } from '../plan/sweep-plan.ts'
-import type { Backend, Measured } from './backend.ts'
+import type { Backend, BatchResult } from './backend.ts'
 import { BatchSizer } from './batch-sizer.ts'
 import { resultLine } from './result-line.ts'
 
-/** So many points at most are measured or under way ahead of the first that is missing: about 30 MB of lines. */
+/** How far dispatch may run ahead of the first unwritten point. Bounds the buffered lines to about 30 MB. */
 const MAX_AHEAD = 50_000
 
-/** What an ordered run is told and tells. */
+/** Options of an {@link OrderedRun}. */
 export interface OrderedRunOptions {
   readonly backend: Backend
   readonly signal: AbortSignal
-  /** Takes the lines of the next points, in order. */
+  /** Receives the result lines of the next points, in order. */
   write(lines: string, points: number): void
 }
 
 /**
- * Measures a range of points on a backend and writes their lines in order, whatever the order in which they come back.
- * Hands out no more than it can hold while one point keeps the others waiting.
+ * Measures a range of points on a backend, and writes their results in order even if batches complete out of order.
+ * Dispatch pauses when too many results are buffered behind a slow point.
  */
 export class OrderedRun {
   readonly #plan: SweepPlan
   readonly #range: PointRange
   readonly #options: OrderedRunOptions
   readonly #sizer: BatchSizer
-  /** Lines that wait for their turn, by the first point of their batch. */
+  /** Buffered lines, keyed by the index of their batch's first point. */
   readonly #waiting = new Map<number, { readonly lines: string; readonly points: number }>()
   #next: number
   #written: number
   #inFlight = 0
-  #isOver = false
+  #isFinished = false
   #failure: { readonly error: unknown } | undefined
   #wake: () => void = () => {}
 
@@ -42,9 +42,10 @@ export class OrderedRun {
   }
 
   /**
-   * Resolves when every point is written, or the signal was given. Afterwards nothing is written any more, even if the
-   * backend still answers.
-   * @throws what the backend rejects with
+   * Resolves when all points are written or the signal aborts. Nothing is written afterwards, even if more batches
+   * complete.
+   *
+   * @throws The backend's error if a batch fails.
    */
   async run(): Promise<void> {
     const { signal } = this.#options
@@ -54,18 +55,18 @@ export class OrderedRun {
       while (this.#written < this.#range.to && !signal.aborted) {
         if (this.#failure !== undefined) throw this.#failure.error
         const woken = new Promise<void>((resolve) => (this.#wake = resolve))
-        this.#handOut()
+        this.#dispatch()
         await woken
       }
     } finally {
-      this.#isOver = true
+      this.#isFinished = true
       signal.removeEventListener('abort', onAbort)
     }
   }
 
-  #handOut(): void {
+  #dispatch(): void {
     const { backend } = this.#options
-    while (this.#inFlight < backend.depth && this.#next < this.#range.to) {
+    while (this.#inFlight < backend.maxInFlight && this.#next < this.#range.to) {
       const room = MAX_AHEAD - (this.#next - this.#written)
       const size = Math.min(this.#sizer.size, this.#range.to - this.#next, room)
       if (size <= 0) return
@@ -80,7 +81,7 @@ export class OrderedRun {
   async #measure(points: readonly SweepPoint[]): Promise<void> {
     try {
       const measured = await this.#options.backend.measure(this.#plan.task, points)
-      this.#sizer.learn(points.length, measured.ms)
+      this.#sizer.record(points.length, measured.ms)
       this.#keep(points, measured)
       this.#flush()
     } catch (error) {
@@ -90,15 +91,15 @@ export class OrderedRun {
     this.#wake()
   }
 
-  #keep(points: readonly SweepPoint[], { results }: Measured): void {
+  #keep(points: readonly SweepPoint[], { results }: BatchResult): void {
     if (results.length !== points.length) throw new Error(`${points.length} points gave ${results.length} results`)
     const lines = points.map((point, i) => resultLine(this.#plan.task, point, results[i] ?? {}))
     this.#waiting.set((points[0] as SweepPoint).index, { lines: lines.join(''), points: points.length })
   }
 
-  /** What comes back after the end is not written: by then the file may be closed, and its number another file's. */
+  /** Writes nothing after the run has ended, because the file descriptor may have been closed and reused. */
   #flush(): void {
-    if (this.#isOver || this.#options.signal.aborted) return
+    if (this.#isFinished || this.#options.signal.aborted) return
     for (let ready = this.#waiting.get(this.#written); ready !== undefined; ready = this.#waiting.get(this.#written)) {
       this.#waiting.delete(this.#written)
       this.#options.write(ready.lines, ready.points)

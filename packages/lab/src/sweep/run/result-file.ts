@@ -1,53 +1,80 @@
 import { closeSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
+import { lock } from 'proper-lockfile'
 import { SweepError } from '../plan/sweep-error.ts'
 import { type PointRange, pointAt, type SweepPlan } from '../plan/sweep-plan.ts'
-import { lockFile } from './file-lock.ts'
 import { linePrefix } from './result-line.ts'
 
-/** No line is longer; what is, is no result file. */
+/** A longer line means that this is not a result file. */
 const MAX_LINE_BYTES = 1 << 20
 const CHUNK_BYTES = 1 << 16
 
-/** The results of a sweep, one line a point, in the order of the plan. It only grows, so it shows how far a run came. */
+/**
+ * The lock is refreshed every second, and is stale after five. A new process retries for longer than that, so that it
+ * takes over the lock of a process that was killed.
+ */
+const LOCK_OPTIONS = { update: 1000, stale: 5000, retries: { retries: 26, factor: 1, minTimeout: 250 } }
+
+/** A sweep's append-only result file: one JSON line per point, in plan order. Its length is the sweep's progress. */
 export class ResultFile {
   readonly #fd: number
-  readonly #release: () => void
-  /** How many points it has. */
-  readonly points: number
+  readonly #path: string
+  #release: (() => Promise<void>) | undefined
+  #points = 0
+
+  private constructor(path: string) {
+    this.#path = path
+    this.#fd = openFile(path)
+  }
 
   /**
-   * Opens or creates it, and cuts off a last line that was not written to its end.
-   * @param fresh whether to begin anew
-   * @throws SweepError if it holds anything but the first points of this part of the plan; then nothing of it is lost
+   * Opens or creates the file, locks it, and truncates an incomplete last line.
+   *
+   * @param fresh - Whether to discard the existing contents.
+   * @throws SweepError if another process is writing the file, or if it contains anything but the first points of
+   * `range`. The file is then left unchanged.
    */
-  constructor(path: string, plan: SweepPlan, range: PointRange, fresh = false) {
-    this.#release = lockFile(path)
+  static async open(path: string, plan: SweepPlan, range: PointRange, fresh = false): Promise<ResultFile> {
+    const file = new ResultFile(path)
     try {
-      this.#fd = openFile(path)
+      await file.#lock()
+      if (fresh) ftruncateSync(file.#fd, 0)
+      const { points, bytes } = verifyExistingLines(file.#fd, path, plan, range)
+      ftruncateSync(file.#fd, bytes)
+      file.#points = points
+      return file
     } catch (error) {
-      this.#release()
-      throw error
-    }
-    try {
-      if (fresh) ftruncateSync(this.#fd, 0)
-      const { points, bytes } = readBack(this.#fd, path, plan, range)
-      ftruncateSync(this.#fd, bytes)
-      this.points = points
-    } catch (error) {
-      this.close()
+      await file.close()
       throw error
     }
   }
 
-  /** Adds whole lines. */
+  /** The number of points that the file contained when it was opened. */
+  get points(): number {
+    return this.#points
+  }
+
+  /** Appends complete lines. @throws SweepError if the lock has been lost */
   append(lines: string): void {
+    if (this.#release === undefined)
+      throw new SweepError(this.#path, 'its lock was removed or taken by another process')
     const bytes = Buffer.from(lines)
-    for (let at = 0; at < bytes.length; ) at += writeSync(this.#fd, bytes, at)
+    for (let offset = 0; offset < bytes.length; ) offset += writeSync(this.#fd, bytes, offset)
   }
 
-  close(): void {
+  async close(): Promise<void> {
     closeSync(this.#fd)
-    this.#release()
+    await this.#release?.()
+  }
+
+  async #lock(): Promise<void> {
+    const onCompromised = (): void => (this.#release = undefined)
+    try {
+      this.#release = await lock(this.#path, { ...LOCK_OPTIONS, onCompromised })
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException
+      const problem = code === 'ELOCKED' ? 'is being written by another process' : `cannot be locked: ${message}`
+      throw new SweepError(this.#path, problem, { cause: error })
+    }
   }
 }
 
@@ -59,15 +86,20 @@ function openFile(path: string): number {
   }
 }
 
-/** Compares what is there with what the plan says. @returns how many points it has, and where the last one ends */
-function readBack(fd: number, path: string, plan: SweepPlan, range: PointRange): { points: number; bytes: number } {
+/** Checks the existing lines against the plan. Returns the number of complete lines and their length in bytes. */
+function verifyExistingLines(
+  fd: number,
+  path: string,
+  plan: SweepPlan,
+  range: PointRange,
+): { points: number; bytes: number } {
   let points = 0
   let bytes = 0
   for (const { text, isWhole } of linesOf(fd, path)) {
     const index = range.from + points
     const isOurs =
-      index < range.to && (isWhole ? isLineOf : isBeginningOf)(text, linePrefix(plan.task, pointAt(plan, index)))
-    if (!isOurs) throw new SweepError(`${path}:${points + 1}`, FOREIGN)
+      index < range.to && (isWhole ? isLineOf : isPartialLine)(text, linePrefix(plan.task, pointAt(plan, index)))
+    if (!isOurs) throw new SweepError(`${path}:${points + 1}`, FOREIGN_LINE_MESSAGE)
     if (!isWhole) break
     points++
     bytes += Buffer.byteLength(text) + 1
@@ -75,7 +107,7 @@ function readBack(fd: number, path: string, plan: SweepPlan, range: PointRange):
   return { points, bytes }
 }
 
-const FOREIGN = 'is not a line of this sweep; give another --out, or --fresh to begin anew'
+const FOREIGN_LINE_MESSAGE = 'is not a line of this sweep; choose another --out, or pass --fresh to start over'
 
 function isLineOf(line: string, prefix: string): boolean {
   if (!line.startsWith(prefix)) return false
@@ -87,12 +119,12 @@ function isLineOf(line: string, prefix: string): boolean {
   }
 }
 
-/** Whether this is how far a line was written. What else has no line break is somebody else's file. */
-function isBeginningOf(text: string, prefix: string): boolean {
+/** Returns whether `text` could be a partly written result line. Anything else belongs to an unrelated file. */
+function isPartialLine(text: string, prefix: string): boolean {
   return text.startsWith(prefix) || prefix.startsWith(text)
 }
 
-/** The lines without their line breaks; what follows the last one is not whole. */
+/** Yields the file's lines without their newlines. Text after the last newline is marked incomplete. */
 function* linesOf(fd: number, path: string): Generator<{ readonly text: string; readonly isWhole: boolean }> {
   const chunk = Buffer.alloc(CHUNK_BYTES)
   let rest = Buffer.alloc(0)
@@ -102,7 +134,7 @@ function* linesOf(fd: number, path: string): Generator<{ readonly text: string; 
       yield { text: text.toString('utf8', 0, end), isWhole: true }
       text = text.subarray(end + 1)
     }
-    if (text.length > MAX_LINE_BYTES) throw new SweepError(path, FOREIGN)
+    if (text.length > MAX_LINE_BYTES) throw new SweepError(path, FOREIGN_LINE_MESSAGE)
     rest = text
   }
   if (rest.length > 0) yield { text: rest.toString('utf8'), isWhole: false }

@@ -1,12 +1,12 @@
 import type { SweepPoint } from '../plan/sweep-plan.ts'
 import type { Results, SweepTask } from '../tasks/task.ts'
 
-/** A point's line in the result file: all that is needed to measure it again, and what was measured. */
+/** Formats a point's result line, which includes everything needed to reproduce it. */
 export function resultLine(task: SweepTask, point: SweepPoint, results: Results): string {
   return `${linePrefix(task, point)}${JSON.stringify(results)}}\n`
 }
 
-/** How the line of a point begins; with it a file shows which sweep it belongs to. */
+/** Returns the part of a point's line before its results, which identifies the sweep that a file belongs to. */
 export function linePrefix({ name }: SweepTask, { index, seed, parameters }: SweepPoint): string {
   const known = JSON.stringify({ point: index, task: name, seed, parameters })
   return `${known.slice(0, -1)},"results":`

@@ -1,15 +1,25 @@
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
-import { hostname, tmpdir } from 'node:os'
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterAll, describe, expect, it } from 'vitest'
-import { below, Rng } from '../../../../hearsay/src/base/rng.ts'
+import { afterAll, describe, expect, it, vi } from 'vitest'
+import { randomInt, Rng } from '../../../../hearsay/src/base/rng.ts'
 import { pointCount, shardRange, type SweepPlan, type SweepPoint } from '../plan/sweep-plan.ts'
 import type { SweepTask } from '../tasks/task.ts'
-import type { Backend, Measured } from './backend.ts'
+import type { Backend, BatchResult } from './backend.ts'
 import { BatchSizer } from './batch-sizer.ts'
 import { measurePoints } from './measure-points.ts'
 import { OrderedRun } from './ordered-run.ts'
+import { ResultFile } from './result-file.ts'
 import { runSweep, type RunSweepOptions } from './run-sweep.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-sweep-'))
@@ -18,11 +28,11 @@ let files = 0
 
 const task: SweepTask = {
   name: 'sum',
-  about: '',
-  parameters: { x: { default: 0, least: 0, most: 100, about: '' } },
+  description: '',
+  parameters: { x: { default: 0, min: 0, max: 100, description: '' } },
   results: { sum: '' },
   run: ({ x }, seed) => {
-    if (x === 66) throw new Error('66 cannot be')
+    if (x === 66) throw new Error('66 is invalid')
     return { sum: (x as number) + seed, never: null }
   },
 }
@@ -32,22 +42,22 @@ function planOf(values: number, seeds = 2): SweepPlan {
   return { task, axes, fixed: {}, seeds: Array.from({ length: seeds }, (_, i) => i + 1) }
 }
 
-/** Answers in an order that chance decides. */
+/** Completes batches in random order. */
 class ShuffledBackend implements Backend {
-  readonly depth: number
+  readonly maxInFlight: number
   readonly batchMs: number
-  most = 0
+  max = 0
   closed = 0
   readonly #open: (() => void)[] = []
   readonly #rng: Rng
 
-  constructor(seed: number, depth = 8, batchMs = 0) {
+  constructor(seed: number, maxInFlight = 8, batchMs = 0) {
     this.#rng = new Rng(seed)
-    this.depth = depth
+    this.maxInFlight = maxInFlight
     this.batchMs = batchMs
   }
 
-  measure(asked: SweepTask, points: readonly SweepPoint[]): Promise<Measured> {
+  measure(asked: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult> {
     return new Promise((resolve, reject) => {
       this.#open.push(() => {
         try {
@@ -56,7 +66,7 @@ class ShuffledBackend implements Backend {
           reject(error)
         }
       })
-      this.most = Math.max(this.most, this.#open.length)
+      this.max = Math.max(this.max, this.#open.length)
       setImmediate(() => this.#answerOne())
     })
   }
@@ -67,7 +77,7 @@ class ShuffledBackend implements Backend {
   }
 
   #answerOne(): void {
-    const i = below(() => this.#rng.next(), this.#open.length)
+    const i = randomInt(() => this.#rng.next(), this.#open.length)
     this.#open.splice(i, 1)[0]?.()
   }
 }
@@ -83,7 +93,7 @@ async function run(plan: SweepPlan, options: Partial<RunSweepOptions> = {}): Pro
 }
 
 describe('a sweep', () => {
-  it('writes one line a point in order, whatever the order of the answers and the size of the batches', async () => {
+  it('writes one line per point in order, for any completion order and batch size', async () => {
     const whole = await run(planOf(20))
     const lines = whole
       .trimEnd()
@@ -94,35 +104,35 @@ describe('a sweep', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const backend = new ShuffledBackend(seed, 1 + (seed % 7), seed % 5)
       expect(await run(planOf(20), { backend })).toBe(whole)
-      expect(backend.most).toBeLessThanOrEqual(backend.depth)
+      expect(backend.max).toBeLessThanOrEqual(backend.maxInFlight)
       expect(backend.closed).toBe(0)
     }
   })
 
-  it('goes on where the file ends, wherever that is', async () => {
+  it('resumes from a file truncated at any position', async () => {
     const plan = planOf(10)
     const whole = await run(plan)
     await fc.assert(
       fc.asyncProperty(fc.nat(whole.length), async (length) => {
         const resultFile = newFile()
         writeFileSync(resultFile, whole.slice(0, length))
-        const told: number[] = []
-        const text = await run(plan, { resultFile, onProgress: ({ resumed }) => told.push(resumed) })
+        const reported: number[] = []
+        const text = await run(plan, { resultFile, onProgress: ({ resumed }) => reported.push(resumed) })
         expect(text).toBe(whole)
-        expect(told[0]).toBe(whole.slice(0, length).split('\n').length - 1)
+        expect(reported[0]).toBe(whole.slice(0, length).split('\n').length - 1)
       }),
       { numRuns: 50 },
     )
   })
 
-  it('has the same lines when shards do it, one file after the other', async () => {
+  it('produces the same lines from concatenated shards', async () => {
     const plan = planOf(10)
     const parts: string[] = []
     for (let i = 1; i <= 3; i++) parts.push(await run(plan, { range: shardRange(pointCount(plan), i, 3) }))
     expect(parts.join('')).toBe(await run(plan))
   })
 
-  it('that is aborted leaves whole lines, and can be gone on with', async () => {
+  it('leaves complete lines when aborted, and can be resumed', async () => {
     const plan = planOf(30)
     const resultFile = newFile()
     const end = new AbortController()
@@ -137,17 +147,17 @@ describe('a sweep', () => {
     expect(await run(plan, { resultFile })).toBe(await run(plan))
   })
 
-  it('ends with the point that cannot be measured, and keeps those before it', async () => {
+  it('stops at a failing point and keeps the earlier results', async () => {
     const resultFile = newFile()
     const options = { backend: new ShuffledBackend(1, 1), resultFile }
-    await expect(runSweep(planOf(80, 1), options)).rejects.toThrow('point 66 (seed 1, {"x":66}): 66 cannot be')
+    await expect(runSweep(planOf(80, 1), options)).rejects.toThrow('point 66 (seed 1, {"x":66}): 66 is invalid')
     expect(readFileSync(resultFile, 'utf8').trimEnd().split('\n')).toHaveLength(66)
   })
 
-  it('writes nothing after its end, even if a batch comes back then', async () => {
+  it('writes nothing after it has ended, even if a batch completes later', async () => {
     const answers: (() => void)[] = []
     const backend: Backend = {
-      depth: 2,
+      maxInFlight: 2,
       batchMs: 0,
       measure: (asked, points) =>
         answers.length > 0
@@ -166,7 +176,7 @@ describe('a sweep', () => {
 })
 
 describe('a result file', () => {
-  it('of another sweep is not touched, unless it shall be begun anew', async () => {
+  it('of another sweep is left unchanged, unless fresh is set', async () => {
     const resultFile = newFile()
     const other = await run(planOf(5), { resultFile, fresh: true })
     await expect(run(planOf(5, 3), { resultFile })).rejects.toThrow(`${resultFile}:3: is not a line of this sweep`)
@@ -174,7 +184,7 @@ describe('a result file', () => {
     expect(await run(planOf(5, 3), { resultFile, fresh: true })).toBe(await run(planOf(5, 3)))
   })
 
-  it('with more lines than points, or with a line that is no JSON, is refused', async () => {
+  it('with extra lines or invalid JSON is rejected', async () => {
     const resultFile = newFile()
     await run(planOf(2), { resultFile })
     appendFileSync(resultFile, '{"point":4}\n')
@@ -184,7 +194,7 @@ describe('a result file', () => {
     await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:1: is not a line of this sweep`)
   })
 
-  it('that is nothing of ours is not touched, even if it has no line break', async () => {
+  it('with unrelated contents is left unchanged, even without a newline', async () => {
     for (const foreign of ['{"all":"my data"}', 'x', '{"point":0,"task":"other"']) {
       const resultFile = newFile()
       writeFileSync(resultFile, foreign)
@@ -198,37 +208,43 @@ describe('a result file', () => {
     expect(readFileSync(whole, 'utf8')).toBe(`${lines}and more`)
   })
 
-  it('is written by one process at a time; the lock of a dead one does not matter', async () => {
+  it('is not written while another run holds its lock', async () => {
     const resultFile = newFile()
-    const lock = `${resultFile}.lock`
-    const first = run(planOf(2), { resultFile })
-    await expect(run(planOf(2), { resultFile })).rejects.toThrow(`is being written by process ${process.pid}`)
-    await first
-    writeFileSync(lock, `1@another-${hostname()}`)
-    await expect(run(planOf(2), { resultFile })).rejects.toThrow('remove')
-    writeFileSync(lock, '') // between being made and being signed
-    await expect(run(planOf(2), { resultFile })).rejects.toThrow(
-      'is being written by a process that has only just begun',
-    )
-    writeFileSync(lock, `4194304@${hostname()}`) // above the greatest pid of Linux
-    await run(planOf(2), { resultFile })
-    expect(existsSync(lock)).toBe(false)
+    const holder = await ResultFile.open(resultFile, planOf(2), { from: 0, to: 4 })
+    await expect(run(planOf(2), { resultFile })).rejects.toThrow('is being written by another process')
+    await holder.close()
+    expect(existsSync(`${resultFile}.lock`)).toBe(false)
   })
 
-  it('that cannot be written is named', async () => {
+  it('is resumed right after the process that held its lock was killed', async () => {
+    const resultFile = newFile()
+    mkdirSync(`${resultFile}.lock`)
+    await run(planOf(2), { resultFile })
+    expect(existsSync(`${resultFile}.lock`)).toBe(false)
+  })
+
+  it('is no longer written once its lock is lost', async () => {
+    const resultFile = newFile()
+    const file = await ResultFile.open(resultFile, planOf(2), { from: 0, to: 4 })
+    rmSync(`${resultFile}.lock`, { recursive: true })
+    await vi.waitFor(() => expect(() => file.append('')).toThrow('its lock was removed'), 10_000)
+    await file.close()
+  })
+
+  it('that cannot be written causes an error', async () => {
     await expect(run(planOf(2), { resultFile: join(folder, 'no', 'such') })).rejects.toThrow('cannot be written')
   })
 })
 
-describe('the size of a batch', () => {
-  it('is one until something is known, then what makes it worth its way, within bounds', () => {
+describe('BatchSizer', () => {
+  it('starts at 1, then adapts to the target duration within its limits', () => {
     const sizer = new BatchSizer(100)
     expect(sizer.size).toBe(1)
-    sizer.learn(1, 10)
+    sizer.record(1, 10)
     expect(sizer.size).toBe(10)
-    for (let i = 0; i < 100; i++) sizer.learn(10, 2000)
+    for (let i = 0; i < 100; i++) sizer.record(10, 2000)
     expect(sizer.size).toBe(1)
-    for (let i = 0; i < 100; i++) sizer.learn(10, 0)
+    for (let i = 0; i < 100; i++) sizer.record(10, 0)
     expect(sizer.size).toBe(100)
   })
 })

@@ -2,48 +2,49 @@ import { type PointRange, pointCount, type SweepPlan } from '../plan/sweep-plan.
 import type { Backend } from './backend.ts'
 import { OrderedRun } from './ordered-run.ts'
 import { ResultFile } from './result-file.ts'
-import { ThreadPool } from './thread-pool.ts'
+import { ThreadBackend } from './thread-backend.ts'
 
-/** How far a sweep is. */
+/** The progress of a sweep. */
 export interface SweepProgress {
-  /** Points of this range that are in the file. */
+  /** The number of points in the result file. */
   readonly done: number
   readonly points: number
-  /** How many were there before this run. */
+  /** The number of points that were already in the file before this run. */
   readonly resumed: number
 }
 
-/** How a sweep is run. */
+/** Options of {@link runSweep}. */
 export interface RunSweepOptions {
-  /** One line of JSON a point, in the order of the plan. What is there is gone on with. */
+  /** The path of the result file. If it contains results, the sweep resumes after them. */
   readonly resultFile: string
-  /** Threads; default one a core. */
+  /** The number of threads. Defaults to one per CPU core. */
   readonly workers?: number
-  /** Instead of threads of this process; the caller closes it. */
+  /** Replaces the local threads. The caller must close it. */
   readonly backend?: Backend
-  /** The part of the plan to do; default all. */
+  /** The points to measure. Defaults to all. */
   readonly range?: PointRange
-  /** Whether to begin anew even if the file has points. */
+  /** Whether to discard existing results. */
   readonly fresh?: boolean
-  /** Ends the run early; it can be gone on with. */
+  /** Stops the run early. It can be resumed later. */
   readonly signal?: AbortSignal
-  /** Told at the start, and whenever points were written. */
+  /** Called at the start and after every write. */
   readonly onProgress?: (progress: SweepProgress) => void
 }
 
 /**
- * Measures every point of a plan. The file is the same, byte for byte, whatever the number of workers and however
- * often the run was interrupted.
- * @returns how far it came
- * @throws SweepError if the file belongs to another sweep; Error if a point cannot be measured
+ * Measures every point of a plan. The result file is byte-identical regardless of the number of workers and
+ * interruptions.
+ *
+ * @returns The final progress, which is incomplete if the signal aborted.
+ * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails.
  */
 export async function runSweep(plan: SweepPlan, options: RunSweepOptions): Promise<SweepProgress> {
   const range = options.range ?? { from: 0, to: pointCount(plan) }
-  const file = new ResultFile(options.resultFile, plan, range, options.fresh)
+  const file = await ResultFile.open(options.resultFile, plan, range, options.fresh)
   try {
     return await measureRest(plan, range, file, options)
   } finally {
-    file.close()
+    await file.close()
   }
 }
 
@@ -56,7 +57,7 @@ async function measureRest(
   let progress = { done: file.points, points: range.to - range.from, resumed: file.points }
   options.onProgress?.(progress)
   if (progress.done === progress.points) return progress
-  const backend = options.backend ?? new ThreadPool(options.workers)
+  const backend = options.backend ?? new ThreadBackend(options.workers)
   const write = (lines: string, points: number): void => {
     file.append(lines)
     progress = { ...progress, done: progress.done + points }

@@ -1,29 +1,28 @@
-import { simWire } from '../../../../hearsay/src/codec/index.ts'
-import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import { type NodeStack, nodeStack } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import type { Joining } from '../../../../hearsay/src/protocols/membership/serf/seed-joiner.ts'
-import { type SwimOptions, swimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
-import { type SimNode, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import type { SwimOptions } from 'hearsay'
+import { simWire } from 'hearsay/internal'
+import { nodeStack, type NodeStack, type PeerId, type SeedJoinOptions, swimOptions } from 'hearsay/protocols'
+import { type SimNode, Simulation } from 'hearsay/sim'
 
-/** What a cluster is made of. */
+/** Options of {@link formCluster}. */
 export interface ClusterOptions {
   readonly nodes: number
   readonly seed: number
   readonly loss: number
-  /** Median one-way latency; each message takes from half to one and a half of it. */
+  /** The median one-way latency. Latencies are uniform between 0.5 and 1.5 times this value. */
   readonly latencyMs: number
   readonly swim: Partial<SwimOptions>
 }
 
-/** Everybody joins the first node, until it is not alone any more. */
-const JOINING: Joining = { seeds: [0 as PeerId], alone: [1000, 2000] }
+/** Every node retries joining the first node until it succeeds. */
+const JOINING: SeedJoinOptions = { seeds: [0 as PeerId], alone: [1000, 2000] }
 
-/** Longest that nodes may take to find each other, virtual ms. */
+/** The time limit for forming the cluster, in virtual milliseconds. */
 const FORMING_LIMIT_MS = 120_000
 
 /**
- * Nodes with the real SWIM and Serf layers, once all have found each other and had `restMs` of peace.
- * @throws Error if they do not find each other
+ * Starts nodes with the production SWIM and Serf layers, waits until all know each other, then runs idle for `restMs`.
+ *
+ * @throws Error if the cluster does not form in time.
  */
 export function formCluster(options: ClusterOptions, restMs: number): Simulation {
   const { nodes, seed, loss, latencyMs } = options
@@ -39,17 +38,17 @@ export function formCluster(options: ClusterOptions, restMs: number): Simulation
   return sim
 }
 
-/** The layers of one node. */
+/** Returns a node's protocol stack. */
 export function layersOf(node: SimNode): NodeStack {
   return node.layer as NodeStack
 }
 
-/** Virtual ms between two moments, without the dust of floating point: the simulator's clock has microseconds. */
+/** Returns the virtual milliseconds between two times, rounded to the simulator's microsecond resolution. */
 export function msBetween(from: number, to: number): number {
   return Math.round((to - from) * 1000) / 1000
 }
 
-/** Sizes as they are on the wire; nothing is encoded, since nobody reads the bytes. */
+/** Uses real wire sizes without encoding the messages. */
 function sizesOf(nodes: number): Pick<ReturnType<typeof simWire>, 'sizeOf' | 'packetBudget'> {
   const { sizeOf, packetBudget } = simWire(nodes)
   return { sizeOf, packetBudget }

@@ -1,18 +1,18 @@
-import { PLAIN_SWIM, PROFILES, type SwimOptions } from '../../../../hearsay/src/protocols/membership/swim/options.ts'
+import { PLAIN_SWIM, PROFILES, type SwimOptions } from 'hearsay'
 import type { ClusterOptions } from './cluster.ts'
 import type { ParameterSpec } from './task.ts'
 
 const LAN = PROFILES.lan
-/** A day: longer times are a mistake. */
+/** One day. Longer times are a mistake. */
 const MAX_MS = 86_400_000
 
-/** The names of the parameters of every task that runs a cluster. */
+/** The parameter names shared by all cluster tasks. */
 export type ClusterParameter =
   | 'nodes'
   | 'loss'
   | 'latencyMs'
   | 'probeIntervalMs'
-  | 'probeTimeoutShare'
+  | 'probeTimeoutRatio'
   | 'indirectChecks'
   | 'suspicionMult'
   | 'suspicionMaxTimeoutMult'
@@ -21,62 +21,90 @@ export type ClusterParameter =
   | 'retransmitMult'
   | 'plain'
 
-/** The parameters of every task that runs a cluster; defaults are those of the lan profile. */
+/** The parameters shared by all cluster tasks. Defaults come from the LAN profile. */
 export const CLUSTER_PARAMETERS: Readonly<Record<ClusterParameter, ParameterSpec>> = {
-  nodes: { default: 16, least: 3, most: 1000, whole: true, about: 'how many nodes; time grows with their square' },
-  loss: { default: 0, least: 0, most: 0.9, about: 'probability that a datagram is lost' },
-  latencyMs: { default: 1, least: 0, most: 10_000, about: 'median time of one way; each takes half to one and a half' },
-  probeIntervalMs: { default: LAN.probeIntervalMs, least: 10, most: MAX_MS, about: 'time between two probes' },
-  probeTimeoutShare: {
-    default: LAN.probeTimeoutMs / LAN.probeIntervalMs,
-    least: 0.001,
-    most: 1,
-    about: 'how long a direct probe may take, as a share of the interval',
+  nodes: {
+    default: 16,
+    min: 3,
+    max: 1000,
+    integer: true,
+    description: 'number of nodes; the run time is quadratic in it',
   },
-  indirectChecks: { default: LAN.indirectChecks, least: 0, most: 100, whole: true, about: 'helpers of a failed probe' },
+  loss: { default: 0, min: 0, max: 0.9, description: 'probability that a datagram is lost' },
+  latencyMs: {
+    default: 1,
+    min: 0,
+    max: 10_000,
+    description: 'median one-way latency; each message takes 0.5 to 1.5 times as long',
+  },
+  probeIntervalMs: { default: LAN.probeIntervalMs, min: 10, max: MAX_MS, description: 'time between two probes' },
+  probeTimeoutRatio: {
+    default: LAN.probeTimeoutMs / LAN.probeIntervalMs,
+    min: 0.001,
+    max: 1,
+    description: 'timeout of a direct probe, as a fraction of the probe interval',
+  },
+  indirectChecks: {
+    default: LAN.indirectChecks,
+    min: 0,
+    max: 100,
+    integer: true,
+    description: 'number of indirect probes after a failed probe',
+  },
   suspicionMult: {
     default: LAN.suspicionMult,
-    least: 1,
-    most: 100,
-    about: 'least suspicion time, in log10(n) intervals',
+    min: 1,
+    max: 100,
+    description: 'minimum suspicion timeout, in units of log10(n) probe intervals',
   },
   suspicionMaxTimeoutMult: {
     default: LAN.suspicionMaxTimeoutMult,
-    least: 1,
-    most: 100,
-    about: 'greatest suspicion time, in least ones',
+    min: 1,
+    max: 100,
+    description: 'maximum suspicion timeout, as a multiple of the minimum',
   },
-  gossipIntervalMs: { default: LAN.gossipIntervalMs, least: 1, most: MAX_MS, about: 'time between two gossip rounds' },
-  gossipNodes: { default: LAN.gossipNodes, least: 1, most: 100, whole: true, about: 'members told per round' },
+  gossipIntervalMs: {
+    default: LAN.gossipIntervalMs,
+    min: 1,
+    max: MAX_MS,
+    description: 'time between two gossip rounds',
+  },
+  gossipNodes: {
+    default: LAN.gossipNodes,
+    min: 1,
+    max: 100,
+    integer: true,
+    description: 'peers contacted per gossip round',
+  },
   retransmitMult: {
     default: LAN.retransmitMult,
-    least: 1,
-    most: 100,
-    whole: true,
-    about: 'sendings of one piece of news, in log10(n + 1)',
+    min: 1,
+    max: 100,
+    integer: true,
+    description: 'transmissions of each update, in units of log10(n + 1)',
   },
   plain: {
     default: 0,
-    least: 0,
-    most: 1,
-    whole: true,
-    about: '1: SWIM as its paper has it, without Lifeguard and our additions',
+    min: 0,
+    max: 1,
+    integer: true,
+    description: '1: SWIM as published, without Lifeguard or other extensions',
   },
 }
 
-/** What a cluster is made of, from a task's parameters. */
+/** Converts a task's parameters to cluster options. */
 export function clusterOptions(parameters: Readonly<Record<ClusterParameter, number>>, seed: number): ClusterOptions {
   const { nodes, loss, latencyMs, plain } = parameters
   return { nodes, seed, loss, latencyMs, swim: { ...(plain === 1 ? PLAIN_SWIM : {}), ...timing(parameters) } }
 }
 
 function timing(parameters: Readonly<Record<ClusterParameter, number>>): Partial<SwimOptions> {
-  const { probeIntervalMs, probeTimeoutShare, indirectChecks, suspicionMult, suspicionMaxTimeoutMult } = parameters
+  const { probeIntervalMs, probeTimeoutRatio, indirectChecks, suspicionMult, suspicionMaxTimeoutMult } = parameters
   const { gossipIntervalMs, gossipNodes, retransmitMult } = parameters
   return {
     probeIntervalMs,
-    // a time-out below 1 ms is none that SWIM takes
-    probeTimeoutMs: Math.max(1, probeIntervalMs * probeTimeoutShare),
+    // SWIM rejects a timeout below 1 ms
+    probeTimeoutMs: Math.max(1, probeIntervalMs * probeTimeoutRatio),
     indirectChecks,
     suspicionMult,
     suspicionMaxTimeoutMult,

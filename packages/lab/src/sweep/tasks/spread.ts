@@ -1,36 +1,35 @@
-import { below } from '../../../../hearsay/src/base/rng.ts'
-import { SERF_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import type { SerfEvent } from '../../../../hearsay/src/protocols/membership/serf/events.ts'
-import type { SimNode, Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { randomInt } from 'hearsay/internal/base'
+import { SERF_TAGS, type SerfEvent } from 'hearsay/protocols'
+import type { SimNode, Simulation } from 'hearsay/sim'
 import { formCluster, layersOf, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'
 import type { ParameterSpec, Results, SweepTask } from './task.ts'
 import { countTraffic } from './traffic.ts'
 
-/** What Serf lets an event hold is 512 bytes, its name and its frame included. */
+/** Serf limits an event to 512 bytes, including its name and framing. */
 const MAX_PAYLOAD = 400
 
 type Name = ClusterParameter | 'payloadBytes' | 'restMs' | 'watchMs'
 
 const PARAMETERS: Readonly<Record<Name, ParameterSpec>> = {
   ...CLUSTER_PARAMETERS,
-  payloadBytes: { default: 64, least: 0, most: MAX_PAYLOAD, whole: true, about: 'what the event carries' },
-  restMs: { default: 5000, least: 0, most: 3_600_000, about: 'peace before the event' },
-  watchMs: { default: 5000, least: 1, most: 3_600_000, about: 'how long is measured from the event on' },
+  payloadBytes: { default: 64, min: 0, max: MAX_PAYLOAD, integer: true, description: 'payload size of the event' },
+  restMs: { default: 5000, min: 0, max: 3_600_000, description: 'idle time before the event' },
+  watchMs: { default: 5000, min: 1, max: 3_600_000, description: 'observation time after the event' },
 }
 
-/** A user event spreads by gossip: how fast, and at what cost. */
+/** Measures the latency and cost of gossiping one user event. */
 export const spreadTask: SweepTask<Name> = {
   name: 'spread',
-  about: 'a user event in a simulated cluster: when half and when all have it, and how often it was sent',
+  description: 'latency and traffic of gossiping one user event through a simulated cluster',
   parameters: PARAMETERS,
   results: {
-    halfMs: 'until half of the nodes had it',
-    allMs: 'until all had it',
-    reached: 'nodes that had it in the end, its sender included',
-    copies: 'times that the event was sent from one node to another',
-    messages: 'datagrams and streams of all kinds meanwhile',
-    bytes: 'their bytes, without IP and UDP headers',
+    halfMs: 'time until half of the nodes received the event',
+    allMs: 'time until all nodes received the event',
+    reached: 'nodes that received the event, including the sender',
+    copies: 'transmissions of the event',
+    messages: 'datagrams and streams of all kinds during the observation',
+    bytes: 'size of those messages, without IP and UDP headers',
   },
   run,
 }
@@ -42,7 +41,7 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
   const arrivals = watchArrivals(sim)
   const copiesBefore = copiesSent(sim)
   const traffic = countTraffic(sim)
-  const sender = sim.nodes[below(() => sim.workload.next(), options.nodes)] as SimNode
+  const sender = sim.nodes[randomInt(() => sim.workload.next(), options.nodes)] as SimNode
   sim.at(sim.now, () => layersOf(sender).serf.sendEvent('sweep', new Uint8Array(payloadBytes), false))
   sim.run(watchMs)
   const { messages, bytes } = traffic()
@@ -56,7 +55,7 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
   }
 }
 
-/** When each node had the event, ms from now. */
+/** Returns an array that fills with each node's arrival time, in milliseconds from now. */
 function watchArrivals(sim: Simulation): number[] {
   const arrivals: number[] = []
   const since = sim.now

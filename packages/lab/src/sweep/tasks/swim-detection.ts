@@ -1,7 +1,6 @@
-import { unit } from '../../../../hearsay/src/base/rng.ts'
-import type { MembershipEvent } from '../../../../hearsay/src/core/ports.ts'
-import { nodeName } from '../../../../hearsay/src/protocols/membership/serf/node-stack.ts'
-import type { Simulation } from '../../../../hearsay/src/sim/index.ts'
+import { randomFloat } from 'hearsay/internal/base'
+import { type MembershipEvent, nodeName } from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
 import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'
 import type { ParameterSpec, Results, SweepTask } from './task.ts'
@@ -11,23 +10,29 @@ type Name = ClusterParameter | 'silent' | 'restMs' | 'watchMs'
 
 const PARAMETERS: Readonly<Record<Name, ParameterSpec>> = {
   ...CLUSTER_PARAMETERS,
-  silent: { default: 0, least: 0, most: 1, whole: true, about: '1: the host is gone too, so that nobody is refused' },
-  restMs: { default: 5000, least: 0, most: 3_600_000, about: 'peace before the death' },
-  watchMs: { default: 20_000, least: 1, most: 3_600_000, about: 'how long is measured from the death on' },
+  silent: {
+    default: 0,
+    min: 0,
+    max: 1,
+    integer: true,
+    description: '1: the host fails too, so connections time out instead of being refused',
+  },
+  restMs: { default: 5000, min: 0, max: 3_600_000, description: 'idle time before the crash' },
+  watchMs: { default: 20_000, min: 1, max: 3_600_000, description: 'observation time after the crash' },
 }
 
-/** One of n nodes dies: who notices when, who else is blamed, and what it costs. */
+/** Crashes one node, and measures the detection time, false positives and traffic. */
 export const swimDetectionTask: SweepTask<Name> = {
   name: 'swim-detection',
-  about: 'SWIM and Serf in a simulated cluster: one node dies; when it is found, who is blamed wrongly, the traffic',
+  description: 'detection time, false positives and traffic when one node of a simulated cluster crashes',
   parameters: PARAMETERS,
   results: {
-    firstMs: 'from the death to the first verdict',
-    fullMs: 'from the death to the verdict of the last survivor',
-    detectedBy: 'survivors that found it',
-    falsePositives: 'verdicts on the living',
+    firstMs: 'time from the crash until the first survivor detects it',
+    fullMs: 'time from the crash until the last survivor detects it',
+    detectedBy: 'survivors that detected the crash',
+    falsePositives: 'reports of live members as dead',
     messagesPerNodeSecond: 'datagrams sent and streams opened',
-    bytesPerNodeSecond: 'without IP and UDP headers',
+    bytesPerNodeSecond: 'bytes sent, without IP and UDP headers',
   },
   run,
 }
@@ -36,10 +41,10 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
   const options = clusterOptions(parameters, seed)
   const { restMs, watchMs, silent, probeIntervalMs } = parameters
   const sim = formCluster(options, restMs)
-  // at any moment of a probe interval, since probes of nodes that started together are in step
-  sim.run(unit(() => sim.workload.next()) * probeIntervalMs)
+  // Crash at a random point of the probe interval, because nodes that started together probe in step.
+  sim.run(randomFloat(() => sim.workload.next()) * probeIntervalMs)
   const victim = sim.nodes.length - 1
-  const verdicts = watchVerdicts(sim, nodeName(victim))
+  const detections = watchDetections(sim, nodeName(victim))
   if (silent === 1) sim.nodes[victim]?.pause()
   else sim.nodes[victim]?.crash()
   const traffic = countTraffic(sim)
@@ -48,33 +53,33 @@ function run(parameters: Readonly<Record<Name, number>>, seed: number): Results 
   const { ms, messages, bytes } = traffic()
   const nodeSeconds = (survivors * ms) / 1000
   return {
-    firstMs: verdicts.right[0] ?? null,
-    fullMs: verdicts.right[survivors - 1] ?? null,
-    detectedBy: verdicts.right.length,
-    falsePositives: verdicts.wrong,
+    firstMs: detections.detectionTimes[0] ?? null,
+    fullMs: detections.detectionTimes[survivors - 1] ?? null,
+    detectedBy: detections.detectionTimes.length,
+    falsePositives: detections.falsePositives,
     messagesPerNodeSecond: messages / nodeSeconds,
     bytesPerNodeSecond: bytes / nodeSeconds,
   }
 }
 
-interface Verdicts {
-  /** When each survivor found the dead, ms from now; each counts once. */
-  readonly right: number[]
-  wrong: number
+interface Detections {
+  /** When each survivor first detected the crash, in milliseconds from now. */
+  readonly detectionTimes: number[]
+  falsePositives: number
 }
 
-function watchVerdicts(sim: Simulation, dead: string): Verdicts {
-  const verdicts: Verdicts = { right: [], wrong: 0 }
-  const finders = new Set<number>()
+function watchDetections(sim: Simulation, dead: string): Detections {
+  const detections: Detections = { detectionTimes: [], falsePositives: 0 }
+  const detectors = new Set<number>()
   const since = sim.now
   sim.onEvent((node, event) => {
-    const fact = event as MembershipEvent
-    if (fact.type !== 'member-gone' || fact.member.state !== 'dead') return
-    if (fact.member.node !== dead) verdicts.wrong++
-    else if (!finders.has(node.index)) {
-      finders.add(node.index)
-      verdicts.right.push(msBetween(since, sim.now))
+    const membershipEvent = event as MembershipEvent
+    if (membershipEvent.type !== 'member-gone' || membershipEvent.member.state !== 'dead') return
+    if (membershipEvent.member.node !== dead) detections.falsePositives++
+    else if (!detectors.has(node.index)) {
+      detectors.add(node.index)
+      detections.detectionTimes.push(msBetween(since, sim.now))
     }
   })
-  return verdicts
+  return detections
 }

@@ -1,51 +1,56 @@
-/** A number that a task may be given. A switch is 0 or 1. */
+/** A numeric task parameter. Boolean parameters use 0 and 1. */
 export interface ParameterSpec {
   readonly default: number
-  readonly least: number
-  readonly most: number
-  /** Whether only whole numbers make sense. */
-  readonly whole?: boolean
-  /** What it is, in one line. */
-  readonly about: string
+  readonly min: number
+  readonly max: number
+  /** Whether the value must be an integer. */
+  readonly integer?: boolean
+  /** A one-line description. */
+  readonly description: string
 }
 
-/** Values of every parameter of a task, by name. */
+/** Parameter values by name. */
 export type Parameters = Readonly<Record<string, number>>
 
-/** What was measured, by name; null is what did not happen, such as a death that nobody noticed. */
+/** Results by name. `null` means that the measured event did not occur, such as a crash that was never detected. */
 export type Results = Readonly<Record<string, number | null>>
 
-/** A measurement that a sweep repeats: equal parameters and seed give equal results, on every machine. */
+/**
+ * A measurement that a sweep runs at every point. The same parameters and seed give the same results on every machine.
+ */
 export interface SweepTask<Name extends string = string> {
   /** Kebab-case. */
   readonly name: string
-  /** What it measures, in one line. */
-  readonly about: string
+  /** A one-line description. */
+  readonly description: string
   readonly parameters: Readonly<Record<Name, ParameterSpec>>
-  /** Every result, with what it is. */
+  /** A description of each result, by name. */
   readonly results: Readonly<Record<string, string>>
-  /** Measures, synchronously. It is given every parameter; see {@link measure}. */
+  /** Runs the measurement synchronously, with all parameters set. See {@link measure}. */
   run(parameters: Readonly<Record<Name, number>>, seed: number): Results
 }
 
-/** @returns what is wrong with a value, or undefined */
-export function refuseValue(value: number, { least, most, whole }: ParameterSpec): string | undefined {
-  const fits = value >= least && value <= most && (whole !== true || Number.isInteger(value))
-  return fits ? undefined : `must be a ${whole === true ? 'whole ' : ''}number from ${least} to ${most}`
+/** Returns why a value is invalid, or `undefined` if it is valid. */
+export function validateValue(value: number, { min, max, integer }: ParameterSpec): string | undefined {
+  const fits = value >= min && value <= max && (integer !== true || Number.isInteger(value))
+  return fits ? undefined : `must be a ${integer === true ? 'whole ' : ''}number from ${min} to ${max}`
 }
 
-/** The value of every parameter of a task: those given, and defaults for the others. */
-export function complete(task: SweepTask, given: Parameters): Parameters {
-  return Object.fromEntries(Object.entries(task.parameters).map(([name, spec]) => [name, given[name] ?? spec.default]))
+/** Returns all of a task's parameters, with defaults for those not overridden. */
+export function withDefaults(task: SweepTask, overrides: Parameters): Parameters {
+  return Object.fromEntries(
+    Object.entries(task.parameters).map(([name, spec]) => [name, overrides[name] ?? spec.default]),
+  )
 }
 
 /**
  * Runs a task once.
- * @throws Error if it fails, or gives what is no number
+ *
+ * @throws Error if the task fails or returns a non-finite number.
  */
-export function measure(task: SweepTask, given: Parameters, seed: number): Results {
-  const results = task.run(complete(task, given), seed)
-  const wrong = Object.entries(results).find(([, value]) => value !== null && !Number.isFinite(value))
-  if (wrong !== undefined) throw new Error(`${task.name} gave ${wrong[0]} = ${wrong[1]}`)
+export function measure(task: SweepTask, overrides: Parameters, seed: number): Results {
+  const results = task.run(withDefaults(task, overrides), seed)
+  const invalid = Object.entries(results).find(([, value]) => value !== null && !Number.isFinite(value))
+  if (invalid !== undefined) throw new Error(`${task.name} gave ${invalid[0]} = ${invalid[1]}`)
   return results
 }

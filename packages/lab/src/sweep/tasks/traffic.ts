@@ -1,13 +1,13 @@
-import type { Simulation } from '../../../../hearsay/src/sim/index.ts'
+import type { Simulation } from 'hearsay/sim'
 
-/** What went over the network between two moments. Bytes are without IP and UDP headers. */
+/** The network traffic during a period. Bytes exclude IP and UDP headers. */
 export interface Traffic {
   readonly ms: number
   readonly messages: number
   readonly bytes: number
 }
 
-/** Starts to count. @returns what tells the traffic since */
+/** Starts counting traffic. Returns a function that reports the traffic since then. */
 export function countTraffic(sim: Simulation): () => Traffic {
   const messagesNow = (): number => sim.counters.datagramsSent + sim.counters.streamsOpened
   const before = { now: sim.now, messages: messagesNow(), bytes: sim.counters.bytes }

@@ -1,44 +1,51 @@
 import { OptionError } from '../../../base/option-error.ts'
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 
-/** The settings of {@link AdaptiveThreshold}. Defaults are our choice. */
+/** Options for {@link AdaptiveThreshold}. The defaults are not from a paper. */
 export interface AdaptiveThresholdOptions {
-  /** One false alarm in this much time of observation is what is wanted, ms. Default an hour. */
+  /** The target mean observation time between false alarms, in milliseconds. Default: one hour. */
   readonly targetIntervalMs: number
-  /** The threshold at first. Default 8, Akka's and Cassandra's. */
+  /** The initial threshold. Default: 8, as in Akka and Cassandra. */
   readonly start: number
-  /** It never falls below; default 1, where one silence in ten would already be suspicious. */
-  readonly least: number
-  /** It never rises above, so that detection is never switched off; default 16. */
-  readonly most: number
-  /** What one false alarm adds; default 0.5. Greater follows faster, and trembles more. */
+  /** The lower bound. Default: 1, at which one interval in ten is already suspicious. */
+  readonly min: number
+  /** The upper bound, which keeps detection from being disabled entirely. Default: 16. */
+  readonly max: number
+  /** The increase per false alarm. Larger steps adapt faster but fluctuate more. Default: 0.5. */
   readonly step: number
 }
 
-/** The defaults of {@link AdaptiveThreshold}. */
+/** The default options of {@link AdaptiveThreshold}. */
 export const ADAPTIVE_THRESHOLD_DEFAULTS: AdaptiveThresholdOptions = {
   targetIntervalMs: 3_600_000,
   start: 8,
-  least: 1,
-  most: 16,
+  min: 1,
+  max: 16,
   step: 0.5,
 }
 
-const PHI = { least: 0, most: 1000 }
+const PHI = { min: 0, max: 1000 }
 const LIMITS = {
-  targetIntervalMs: { least: 1, most: Number.POSITIVE_INFINITY },
+  targetIntervalMs: { min: 1, max: Number.POSITIVE_INFINITY },
   start: PHI,
-  least: PHI,
-  most: PHI,
-  step: { least: 1e-6, most: 1000 },
+  min: PHI,
+  max: PHI,
+  step: { min: 1e-6, max: 1000 },
 }
 
 /**
- * A threshold that finds the level at which false alarms are as rare as wanted: each one raises it by a step, and
- * observation lowers it, by a step in each target interval. So it stands still exactly where the rate is the target,
- * whatever the arrivals are like (Robbins and Monro, "A stochastic approximation method", 1951; with a fixed step the
- * count is bounded for any sequence at all, see README.md). It knows no clock: time of observation is told to it, and
- * that of several peers adds up.
+ * A φ threshold that adapts to reach a target false alarm rate.
+ *
+ * Each false alarm raises the threshold by one step, and each target interval of observation lowers it by one step. The
+ * threshold is therefore stable exactly at the target rate, for any arrival distribution (Robbins and Monro, "A
+ * stochastic approximation method", 1951). The class has no clock: the caller reports observation time, summed over all
+ * peers.
+ *
+ * @example
+ * const threshold = new AdaptiveThreshold({ targetIntervalMs: 600_000 })
+ * threshold.observe(1000)
+ * threshold.onFalseAlarm()
+ * console.log(threshold.value)
  */
 export class AdaptiveThreshold {
   readonly #options: AdaptiveThresholdOptions
@@ -46,42 +53,48 @@ export class AdaptiveThreshold {
   #falseAlarms = 0
   #observedMs = 0
 
-  /** @throws OptionError */
+  /** @throws {OptionError} If an option is invalid. */
   constructor(options: Partial<AdaptiveThresholdOptions> = {}) {
-    this.#options = checkedNumbers('AdaptiveThreshold', ADAPTIVE_THRESHOLD_DEFAULTS, LIMITS, options)
-    const { start, least, most } = this.#options
-    if (start < least || start > most) {
-      throw new OptionError('AdaptiveThreshold', 'start', start, `from least (${least}) to most (${most})`)
+    this.#options = resolveNumericOptions('AdaptiveThreshold', ADAPTIVE_THRESHOLD_DEFAULTS, LIMITS, options)
+    const { start, min, max } = this.#options
+    if (start < min || start > max) {
+      throw new OptionError('AdaptiveThreshold', 'start', start, `from min (${min}) to max (${max})`)
     }
     this.#value = start
   }
 
-  /** The threshold now. */
+  /** The current threshold. */
   get value(): number {
     return this.#value
   }
 
-  /** False alarms so far. */
+  /** The total number of false alarms. */
   get falseAlarms(): number {
     return this.#falseAlarms
   }
 
-  /** Time of observation so far, ms. */
+  /** The total observation time, in milliseconds. */
   get observedMs(): number {
     return this.#observedMs
   }
 
-  /** Live peers were watched for this long, ms; of several peers the sum. @throws RangeError for what is no duration */
+  /**
+   * Records time spent monitoring live peers, which lowers the threshold.
+   *
+   * @param ms - The duration in milliseconds, summed over all peers.
+   * @throws {RangeError} If `ms` is negative or not finite.
+   */
   observe(ms: number): void {
-    if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) throw new RangeError(`nobody can be watched for ${ms} ms`)
-    const { step, targetIntervalMs, least } = this.#options
+    if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY))
+      throw new RangeError(`the observation time must be finite and non-negative, got ${ms} ms`)
+    const { step, targetIntervalMs, min } = this.#options
     this.#observedMs += ms
-    this.#value = Math.max(least, this.#value - (step * ms) / targetIntervalMs)
+    this.#value = Math.max(min, this.#value - (step * ms) / targetIntervalMs)
   }
 
-  /** Somebody was suspected, and it was wrong. Tell each suspicion once. */
+  /** Records a false suspicion, which raises the threshold. Call it once per suspicion. */
   onFalseAlarm(): void {
     this.#falseAlarms++
-    this.#value = Math.min(this.#options.most, this.#value + this.#options.step)
+    this.#value = Math.min(this.#options.max, this.#value + this.#options.step)
   }
 }

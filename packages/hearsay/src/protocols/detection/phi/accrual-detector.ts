@@ -1,23 +1,28 @@
 /**
- * Watches one stream of arrivals and says how suspicious its silence is, on a scale that means the same everywhere: at
- * φ the chance that the next arrival is merely late is 10^-φ, if the detector's model of the arrivals is right
- * (Hayashibara, Défago, Yared, Katayama, "The φ accrual failure detector", SRDS 2004). What to do at which φ
- * is up to the application. Times are in milliseconds, of any clock that does not go back.
+ * A φ accrual failure detector for one stream of heartbeats (Hayashibara, Défago, Yared and Katayama, "The φ accrual
+ * failure detector", SRDS 2004).
+ *
+ * The suspicion level φ means that the next heartbeat is merely late with probability 10^-φ, assuming the detector's
+ * model of arrivals is correct. The application decides which φ to act on. Times are in milliseconds, from any
+ * monotonic clock.
  */
 export interface AccrualDetector {
-  /** Whether anything has arrived yet; before, φ is 0. */
+  /** Whether a heartbeat has arrived. Until then, φ is 0. */
   readonly hasStarted: boolean
-  /** The φ from which {@link isAvailable} says no. */
+  /** The φ at which {@link isAvailable} starts returning `false`. */
   readonly threshold: number
-  /** Something arrived. @throws RangeError for a time that is no number */
+  /**
+   * Records a heartbeat.
+   * @throws {RangeError} If `now` is not finite.
+   */
   heartbeat(now: number): void
-  /** How suspicious the silence is, from 0 up. Between two arrivals it never falls, but by rounding. */
+  /** Returns the suspicion level, 0 or higher. Apart from rounding errors, it never decreases between heartbeats. */
   phi(now: number): number
-  /** The verdict at this detector's own threshold. */
+  /** Returns whether the peer counts as alive at this detector's threshold. */
   isAvailable(now: number): boolean
   /**
-   * This side could not listen until `now`, so the silence up to here says nothing, and is not learnt.
-   * @throws RangeError for a time that is no number
+   * Reports that the local process was paused until `now`. The silence up to that time is neither counted nor sampled.
+   * @throws {RangeError} If `now` is not finite.
    */
   resume(now: number): void
 }

@@ -1,23 +1,25 @@
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { logisticPhi } from './logistic-tail.ts'
 import { NormalAccrual } from './normal-accrual.ts'
 
-/** The settings of {@link AkkaPhiAccrual}; defaults are those of Akka Cluster (reference.conf, failure-detector). */
+/**
+ * Options for {@link AkkaPhiAccrual}. The defaults are those of Akka Cluster (`failure-detector` in reference.conf).
+ */
 export interface AkkaPhiOptions {
-  /** From which φ the stream counts as dead (threshold). Default 8. */
+  /** The φ at which the peer counts as failed (`threshold`). Default: 8. */
   readonly threshold: number
-  /** Intervals that are remembered (max-sample-size). Default 1000. */
+  /** The number of intervals in the sampling window (`max-sample-size`). Default: 1000. */
   readonly windowSize: number
-  /** Least standard deviation, ms (min-std-deviation). Default 100. */
+  /** The minimum standard deviation, in milliseconds (`min-std-deviation`). Default: 100. */
   readonly minDeviationMs: number
-  /** Silence that is normal on top of the mean, ms (acceptable-heartbeat-pause). Default 3000. */
+  /** The delay tolerated on top of the mean interval, in milliseconds (`acceptable-heartbeat-pause`). Default: 3000. */
   readonly acceptablePauseMs: number
-  /** What the first interval is expected to be, ms (heartbeat-interval). Default 1000. */
+  /** The initial estimate of the interval, in milliseconds (`heartbeat-interval`). Default: 1000. */
   readonly firstIntervalMs: number
 }
 
-/** The defaults of {@link AkkaPhiAccrual}, which are Akka Cluster's. */
+/** The default options of {@link AkkaPhiAccrual}, as in Akka Cluster. */
 export const AKKA_PHI_DEFAULTS: AkkaPhiOptions = {
   threshold: 8,
   windowSize: 1000,
@@ -35,15 +37,20 @@ const LIMITS = {
 }
 
 /**
- * The detector of Akka and Pekko: a logistic approximation of the normal tail, a silence that is always accepted, and
- * no learning from the silence of a stream that already counted as dead.
+ * The φ accrual detector of Akka and Pekko. It uses a logistic approximation of the normal tail, tolerates a fixed
+ * pause, and does not sample intervals during which the peer already counted as failed.
+ *
+ * @example
+ * const detector = new AkkaPhiAccrual({ acceptablePauseMs: 1000 })
+ * detector.heartbeat(performance.now())
+ * console.log(detector.isAvailable(performance.now()))
  */
 export class AkkaPhiAccrual extends NormalAccrual {
   readonly #acceptablePauseMs: number
 
-  /** @throws OptionError */
+  /** @throws {OptionError} If an option is invalid. */
   constructor(options: Partial<AkkaPhiOptions> = {}) {
-    const checked = checkedNumbers('AkkaPhiAccrual', AKKA_PHI_DEFAULTS, LIMITS, options)
+    const checked = resolveNumericOptions('AkkaPhiAccrual', AKKA_PHI_DEFAULTS, LIMITS, options)
     super(checked)
     this.#acceptablePauseMs = checked.acceptablePauseMs
   }
@@ -52,7 +59,7 @@ export class AkkaPhiAccrual extends NormalAccrual {
     return logisticPhi((lateMs - this.#acceptablePauseMs) / deviationMs)
   }
 
-  protected override learns(intervalMs: number): boolean {
+  protected override shouldSample(intervalMs: number): boolean {
     return this.phiAfter(intervalMs) < this.threshold
   }
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Rng, unit } from '../../../base/rng.ts'
+import { Rng, randomFloat } from '../../../base/rng.ts'
 import { ArrivalWindow } from './arrival-window.ts'
 
 function momentsOf(values: readonly number[]): { mean: number; variance: number } {
@@ -8,7 +8,7 @@ function momentsOf(values: readonly number[]): { mean: number; variance: number 
   return { mean, variance: values.reduce((sum, value) => sum + (value - mean) * (value - mean), 0) / values.length }
 }
 
-/** What denormal numbers may round to. */
+/** A tolerance for denormal rounding. */
 const TINY = 1e-300
 
 function fill(size: number, values: Iterable<number>): ArrivalWindow {
@@ -23,8 +23,8 @@ const interval = fc.oneof(
   fc.double({ min: 0, max: 1e12, noNaN: true }),
 )
 
-describe('the window of arrivals', () => {
-  it('has the mean and the variance of the last intervals, whatever came before', () => {
+describe('ArrivalWindow', () => {
+  it('reports the mean and variance of the most recent intervals', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), fc.array(interval, { minLength: 1, maxLength: 80 }), (size, all) => {
         const window = fill(size, all)
@@ -39,9 +39,9 @@ describe('the window of arrivals', () => {
     )
   })
 
-  it('does not drift in a million arrivals', () => {
+  it('does not drift over a million arrivals', () => {
     const rng = new Rng(7)
-    const all = Array.from({ length: 1_000_000 }, () => 1e6 + unit(() => rng.next()))
+    const all = Array.from({ length: 1_000_000 }, () => 1e6 + randomFloat(() => rng.next()))
     const window = fill(1000, all.slice(0, 999_983))
     for (const value of all.slice(999_983)) window.add(value)
     const { mean, variance } = momentsOf(all.slice(-1000))
@@ -49,14 +49,14 @@ describe('the window of arrivals', () => {
     expect(Math.abs(window.variance / variance - 1)).toBeLessThan(1e-6)
   })
 
-  it('keeps no trace of a huge interval that has left it', () => {
+  it('is unaffected by a huge interval once it has left the window', () => {
     const regular = (count: number): number[] => Array.from({ length: count }, (_, i) => 100 + (i % 2))
     const window = fill(10, [...regular(13), 1e15, ...regular(10)])
     expect(window.mean).toBeCloseTo(100.5, 9)
     expect(window.variance).toBeCloseTo(0.25, 9)
   })
 
-  it('of equal intervals has no variance', () => {
+  it('has zero variance for equal intervals', () => {
     expect(fill(7, new Array<number>(1000).fill(0.1)).variance).toBeLessThan(1e-30)
     expect([new ArrivalWindow(3).mean, new ArrivalWindow(3).variance]).toEqual([0, 0])
   })

@@ -1,23 +1,23 @@
 import { Column } from '../../../base/columns.ts'
 
-/** Below this share of its greatest value, what is left of a running sum is rounding, and it is made anew. */
-const WORN_OUT = 1e-6
+/** Below this fraction of its peak, the running sum is dominated by rounding error and is recomputed. */
+const RECOMPUTE_RATIO = 1e-6
 
 /**
- * The last intervals between arrivals, with their mean and variance. Each arrival costs O(1): Welford's update, with
- * the oldest interval taken out. Its rounding cannot pile up, since the sums are made anew from the window each time
- * that it has been gone through once, and when a great interval has left it.
+ * A sliding window of inter-arrival times with their mean and variance, updated in O(1) with Welford's algorithm. To
+ * keep rounding errors from accumulating, the sums are recomputed after each full pass through the window and after a
+ * large interval leaves it.
  */
 export class ArrivalWindow {
   readonly #intervals: Column<Float64Array>
   readonly #size: number
   #next = 0
   #mean = 0
-  /** Sum of the squared distances from the mean, and its greatest value since it was made anew. */
+  /** The sum of squared deviations from the mean, and its peak since the last recomputation. */
   #squares = 0
-  #greatest = 0
+  #peakSquares = 0
 
-  /** @param size most intervals that are remembered */
+  /** @param size - The maximum number of intervals. */
   constructor(size: number) {
     this.#size = size
     this.#intervals = new Column((length) => new Float64Array(length), Math.min(16, size))
@@ -27,12 +27,12 @@ export class ArrivalWindow {
     return this.#intervals.length
   }
 
-  /** 0 as long as nothing was added. */
+  /** 0 while the window is empty. */
   get mean(): number {
     return this.#mean
   }
 
-  /** Of the window itself (population variance, as Akka's), not of what it was drawn from. */
+  /** The population variance of the window, as in Akka. */
   get variance(): number {
     return this.count === 0 ? 0 : Math.max(0, this.#squares) / this.count
   }
@@ -41,15 +41,15 @@ export class ArrivalWindow {
     if (this.count < this.#size) this.#grow(interval)
     else this.#replace(interval)
     this.#next = (this.#next + 1) % this.#size
-    this.#greatest = Math.max(this.#greatest, this.#squares)
-    if (this.#next === 0 || this.#squares < this.#greatest * WORN_OUT) this.#sumAnew()
+    this.#peakSquares = Math.max(this.#peakSquares, this.#squares)
+    if (this.#next === 0 || this.#squares < this.#peakSquares * RECOMPUTE_RATIO) this.#recompute()
   }
 
   #grow(interval: number): void {
     this.#intervals.push(interval)
-    const off = interval - this.#mean
-    this.#mean += off / this.count
-    this.#squares += off * (interval - this.#mean)
+    const delta = interval - this.#mean
+    this.#mean += delta / this.count
+    this.#squares += delta * (interval - this.#mean)
   }
 
   #replace(interval: number): void {
@@ -60,15 +60,15 @@ export class ArrivalWindow {
     this.#squares += (interval - oldest) * (interval - this.#mean + (oldest - meanBefore))
   }
 
-  #sumAnew(): void {
+  #recompute(): void {
     let sum = 0
     for (let i = 0; i < this.count; i++) sum += this.#intervals.get(i)
     this.#mean = sum / this.count
     this.#squares = 0
     for (let i = 0; i < this.count; i++) {
-      const off = this.#intervals.get(i) - this.#mean
-      this.#squares += off * off
+      const delta = this.#intervals.get(i) - this.#mean
+      this.#squares += delta * delta
     }
-    this.#greatest = this.#squares
+    this.#peakSquares = this.#squares
   }
 }

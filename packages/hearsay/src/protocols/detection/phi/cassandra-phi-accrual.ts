@@ -1,29 +1,34 @@
-import { PER_LN10 } from '../../../base/logarithm.ts'
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
+import { LOG10_E } from '../../../base/logarithm.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 import type { AccrualDetector } from './accrual-detector.ts'
 import { ArrivalWindow } from './arrival-window.ts'
-import { Arrivals } from './arrivals.ts'
+import { ArrivalTracker } from './arrival-tracker.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { LocalPauseGuard } from './local-pause-guard.ts'
 
-/** The settings of {@link CassandraPhiAccrual}; defaults are those of Cassandra (FailureDetector.java, Gossiper.java). */
+/**
+ * Options for {@link CassandraPhiAccrual}. The defaults are those of Cassandra (FailureDetector.java, Gossiper.java).
+ */
 export interface CassandraPhiOptions {
-  /** Beyond which φ the stream counts as dead (phi_convict_threshold). Default 8. */
+  /** The φ above which the peer counts as failed (`phi_convict_threshold`). Default: 8. */
   readonly threshold: number
-  /** Intervals that are remembered (SAMPLE_SIZE). Default 1000. */
+  /** The number of intervals in the sampling window (`SAMPLE_SIZE`). Default: 1000. */
   readonly windowSize: number
-  /** What is put into the window at the first arrival, ms. Default 2000: two rounds of Cassandra's gossip. */
+  /** The initial estimate of the interval, in milliseconds. Default: 2000, two rounds of Cassandra's gossip. */
   readonly firstIntervalMs: number
-  /** Longer intervals are not learnt, ms (MAX_INTERVAL). Default 2000: the first interval. */
+  /**
+   * The longest interval that is sampled, in milliseconds (`MAX_INTERVAL`). Default: 2000, the same as the initial
+   * estimate.
+   */
   readonly maxIntervalMs: number
   /**
-   * After a longer time without a question nobody is convicted for as long again, ms (MAX_LOCAL_PAUSE). Default 5000; 0
-   * and Infinity switch the guard off.
+   * If `isAvailable()` is not called for longer than this many milliseconds, the detector assumes a local pause and
+   * reports no failure for the same duration (`MAX_LOCAL_PAUSE`). 0 or `Infinity` disables the guard. Default: 5000.
    */
   readonly maxLocalPauseMs: number
 }
 
-/** The defaults of {@link CassandraPhiAccrual}, which are Cassandra's. */
+/** The default options of {@link CassandraPhiAccrual}, as in Cassandra. */
 export const CASSANDRA_PHI_DEFAULTS: CassandraPhiOptions = {
   threshold: 8,
   windowSize: 1000,
@@ -40,22 +45,28 @@ const LIMITS = {
   maxLocalPauseMs: MS,
 }
 
-/** Ours: arrivals all at one moment have a mean of 0, and nothing is to be divided by that. */
+/** Not in Cassandra. Avoids division by zero when all heartbeats arrive at the same instant. */
 const MIN_MEAN_MS = 1e-3
 
 /**
- * Cassandra's detector: intervals are taken as exponentially distributed, so φ is silence over mean, in decades. It
- * forgives far more than a normal tail: at the default threshold 18.4 mean intervals.
+ * Cassandra's φ accrual detector. It models intervals as exponentially distributed, so φ is proportional to the silence
+ * divided by the mean interval. It is far more tolerant than a normal model: the default threshold allows 18.4 mean
+ * intervals.
+ *
+ * @example
+ * const detector = new CassandraPhiAccrual()
+ * detector.heartbeat(performance.now())
+ * console.log(detector.phi(performance.now()))
  */
 export class CassandraPhiAccrual implements AccrualDetector {
   readonly #options: CassandraPhiOptions
-  readonly #arrivals = new Arrivals()
+  readonly #arrivals = new ArrivalTracker()
   readonly #window: ArrivalWindow
   readonly #guard: LocalPauseGuard
 
-  /** @throws OptionError */
+  /** @throws {OptionError} If an option is invalid. */
   constructor(options: Partial<CassandraPhiOptions> = {}) {
-    this.#options = checkedNumbers('CassandraPhiAccrual', CASSANDRA_PHI_DEFAULTS, LIMITS, options)
+    this.#options = resolveNumericOptions('CassandraPhiAccrual', CASSANDRA_PHI_DEFAULTS, LIMITS, options)
     this.#window = new ArrivalWindow(this.#options.windowSize)
     this.#guard = new LocalPauseGuard(this.#options.maxLocalPauseMs)
   }
@@ -75,19 +86,24 @@ export class CassandraPhiAccrual implements AccrualDetector {
     else if (interval !== undefined && interval <= this.#options.maxIntervalMs) this.#window.add(interval)
   }
 
-  /** The exponential tail in decades: Cassandra's factor is called PHI_FACTOR. */
+  /** Returns -log10 of the exponential tail: {@link ratio} times Cassandra's `PHI_FACTOR`. */
   phi(now: number): number {
-    return PER_LN10 * this.ratio(now)
+    return LOG10_E * this.ratio(now)
   }
 
-  /** Silence in mean intervals: what Cassandra itself calls φ nowadays; its factor comes in with the verdict. */
+  /**
+   * Returns the silence divided by the mean interval. Current Cassandra calls this value φ, and applies its factor only
+   * when comparing with the threshold.
+   */
   ratio(now: number): number {
     return this.#arrivals.silence(now) / Math.max(MIN_MEAN_MS, this.#window.mean)
   }
 
-  /** Asks the guard, for which each call counts: without questions for a while it takes this side for paused. */
+  /**
+   * Returns whether the peer counts as alive. Call it regularly: a long gap between calls is treated as a local pause.
+   */
   isAvailable(now: number): boolean {
-    return this.#guard.holds(now) || this.phi(now) <= this.#options.threshold
+    return this.#guard.shouldSuppress(now) || this.phi(now) <= this.#options.threshold
   }
 
   resume(now: number): void {

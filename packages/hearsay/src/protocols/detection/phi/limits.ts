@@ -1,10 +1,10 @@
-import type { Limit } from '../../../base/checked-numbers.ts'
+import type { NumberRange } from '../../../base/numeric-options.ts'
 
-/** A φ to act at. Above 1000 nothing would ever be noticed. */
-export const THRESHOLD: Limit = { least: 1e-3, most: 1000 }
-/** Intervals in a window: 8 bytes each. */
-export const COUNT: Limit = { least: 1, most: 100_000, whole: true }
-/** A time that may be 0, or without end. */
-export const MS: Limit = { least: 0, most: Number.POSITIVE_INFINITY }
-/** A time that something is divided by: at least a nanosecond, at most what a timer takes. */
-export const POSITIVE_MS: Limit = { least: 1e-6, most: 2_147_483_647 }
+/** The range of a φ threshold. Above 1000, no failure would ever be detected. */
+export const THRESHOLD: NumberRange = { min: 1e-3, max: 1000 }
+/** The range of a count, such as the window size (8 bytes per interval). */
+export const COUNT: NumberRange = { min: 1, max: 100_000, integer: true }
+/** The range of a duration that may be zero or infinite. */
+export const MS: NumberRange = { min: 0, max: Number.POSITIVE_INFINITY }
+/** The range of a duration used as a divisor: from one nanosecond to the maximum timer delay. */
+export const POSITIVE_MS: NumberRange = { min: 1e-6, max: 2_147_483_647 }

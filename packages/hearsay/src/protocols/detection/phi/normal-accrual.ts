@@ -1,9 +1,9 @@
 import type { AccrualDetector } from './accrual-detector.ts'
 import { ArrivalWindow } from './arrival-window.ts'
-import { Arrivals } from './arrivals.ts'
+import { ArrivalTracker } from './arrival-tracker.ts'
 import { seedWindow } from './seed-window.ts'
 
-/** What detectors with a normal model have in common to set. */
+/** Settings shared by the detectors that use a normal model. */
 export interface NormalSettings {
   readonly threshold: number
   readonly windowSize: number
@@ -12,13 +12,13 @@ export interface NormalSettings {
 }
 
 /**
- * Intervals are taken as normally distributed, with the mean and the variance of the window. How a tail is worked out
- * and which intervals are learnt is up to each detector.
+ * The base class of detectors that model intervals as normally distributed, with the window's mean and variance.
+ * Subclasses define the tail function and which intervals are sampled.
  */
 export abstract class NormalAccrual implements AccrualDetector {
   readonly threshold: number
   readonly #settings: NormalSettings
-  readonly #arrivals = new Arrivals()
+  readonly #arrivals = new ArrivalTracker()
   readonly #window: ArrivalWindow
 
   constructor(settings: NormalSettings) {
@@ -35,7 +35,7 @@ export abstract class NormalAccrual implements AccrualDetector {
     const isFirst = !this.hasStarted
     const interval = this.#arrivals.arrive(now)
     if (isFirst) seedWindow(this.#window, this.#settings.firstIntervalMs)
-    else if (interval !== undefined && this.learns(interval)) this.#window.add(interval)
+    else if (interval !== undefined && this.shouldSample(interval)) this.#window.add(interval)
   }
 
   phi(now: number): number {
@@ -50,15 +50,15 @@ export abstract class NormalAccrual implements AccrualDetector {
     this.#arrivals.resume(now)
   }
 
-  /** φ after so long a silence, ms. */
+  /** Returns φ after the given silence, in milliseconds. */
   protected phiAfter(silenceMs: number): number {
     const deviationMs = Math.max(this.#settings.minDeviationMs, Math.sqrt(this.#window.variance))
     return this.tail(silenceMs - this.#window.mean, deviationMs)
   }
 
-  /** -log10 of the chance that an arrival is even later than `lateMs` after the mean. */
+  /** Returns -log10 of the probability that a heartbeat arrives more than `lateMs` after the mean. */
   protected abstract tail(lateMs: number, deviationMs: number): number
 
-  /** Whether an interval that has just ended, ms, goes into the window. */
-  protected abstract learns(intervalMs: number): boolean
+  /** Returns whether an interval should be added to the window. */
+  protected abstract shouldSample(intervalMs: number): boolean
 }

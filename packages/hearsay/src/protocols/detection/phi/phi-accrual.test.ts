@@ -5,23 +5,23 @@ import { AkkaPhiAccrual } from './akka-phi-accrual.ts'
 import { CassandraPhiAccrual } from './cassandra-phi-accrual.ts'
 import { PhiAccrual } from './phi-accrual.ts'
 
-type Make = (windowSize?: number) => AccrualDetector
+type DetectorFactory = (windowSize?: number) => AccrualDetector
 
-const VARIANTS: readonly (readonly [name: string, make: Make])[] = [
+const VARIANTS: readonly (readonly [name: string, make: DetectorFactory])[] = [
   ['PhiAccrual', (windowSize = 1000) => new PhiAccrual({ windowSize })],
   ['AkkaPhiAccrual', (windowSize = 1000) => new AkkaPhiAccrual({ windowSize })],
   ['CassandraPhiAccrual', (windowSize = 1000) => new CassandraPhiAccrual({ windowSize })],
 ]
 
-/** A detector that has heard arrivals one second apart up to `last`, in seconds. */
+/** Feeds the detector one heartbeat per second, up to second `last`. */
 function regular<D extends AccrualDetector>(detector: D, last: number): D {
   for (let second = 0; second <= last; second++) detector.heartbeat(1000 * second)
   return detector
 }
 
-describe.each(VARIANTS)('%s', (_name, make) => {
-  it('suspects nothing before the first arrival, and convicts who ends after it', () => {
-    const detector = make()
+describe.each(VARIANTS)('%s', (_name, create) => {
+  it('suspects nothing before the first heartbeat, and detects a failure after it', () => {
+    const detector = create()
     expect([detector.hasStarted, detector.phi(1e9), detector.isAvailable(1e9)]).toEqual([false, 0, true])
     detector.heartbeat(1e9)
     detector.isAvailable(1e9)
@@ -29,8 +29,8 @@ describe.each(VARIANTS)('%s', (_name, make) => {
     expect([detector.hasStarted, detector.isAvailable(1e9 + 60_000)]).toEqual([true, false])
   })
 
-  it('trusts again after the next arrival', () => {
-    const detector = regular(make(), 10)
+  it('trusts the peer again after the next heartbeat', () => {
+    const detector = regular(create(), 10)
     for (let now = 10_000; now <= 90_000; now += 1000) detector.isAvailable(now)
     expect(detector.isAvailable(90_000)).toBe(false)
     detector.heartbeat(90_000)
@@ -38,12 +38,12 @@ describe.each(VARIANTS)('%s', (_name, make) => {
     expect(detector.isAvailable(90_001)).toBe(true)
   })
 
-  it('has a φ that never falls in silence but by rounding, is never negative and never NaN, for any arrivals', () => {
+  it('keeps φ non-decreasing during silence, non-negative and never NaN', () => {
     const gaps = fc.array(fc.oneof(fc.integer({ min: 0, max: 5000 }), fc.double({ min: 0, max: 1e15, noNaN: true })))
     const silences = fc.array(fc.double({ min: 0, max: 1e15, noNaN: true }), { minLength: 2, maxLength: 20 })
     fc.assert(
       fc.property(gaps, silences, fc.integer({ min: 1, max: 20 }), (all, waits, windowSize) => {
-        const detector = make(windowSize)
+        const detector = create(windowSize)
         let now = 0
         for (const gap of all) detector.heartbeat((now += gap))
         const phis = waits.sort((a, b) => a - b).map((wait) => detector.phi(now + wait))
@@ -52,8 +52,8 @@ describe.each(VARIANTS)('%s', (_name, make) => {
     )
   })
 
-  it('learns nothing from a time in which this side could not listen', () => {
-    const [paused, steady] = [regular(make(), 50), regular(make(), 50)]
+  it('does not sample intervals from a local pause', () => {
+    const [paused, steady] = [regular(create(), 50), regular(create(), 50)]
     paused.resume(950_000)
     expect(paused.phi(950_100)).toBe(steady.phi(50_100))
     for (let i = 0; i < 20; i++) paused.heartbeat(950_000)
@@ -65,30 +65,30 @@ describe.each(VARIANTS)('%s', (_name, make) => {
     }
   })
 
-  it('takes a clock that was set back as a new beginning', () => {
-    const detector = regular(make(), 100)
+  it('restarts the silence when the clock goes backwards', () => {
+    const detector = regular(create(), 100)
     detector.heartbeat(5000)
     expect(detector.phi(5001)).toBeLessThan(0.5)
     for (let now = 5000; now <= 60_000; now += 1000) detector.isAvailable(now)
     expect(detector.isAvailable(61_000)).toBe(false)
   })
 
-  it('refuses a time that is no number', () => {
-    const detector = regular(make(), 10)
-    expect(() => detector.heartbeat(Number.NaN)).toThrow('a heartbeat cannot come at NaN ms')
-    expect(() => detector.resume(Number.NaN)).toThrow('nobody can resume at NaN ms')
+  it('rejects a time that is not finite', () => {
+    const detector = regular(create(), 10)
+    expect(() => detector.heartbeat(Number.NaN)).toThrow('the heartbeat time must be finite, got NaN')
+    expect(() => detector.resume(Number.NaN)).toThrow('the resume time must be finite, got NaN')
     expect(detector.hasStarted).toBe(true)
   })
 
-  it('checks its settings', () => {
-    expect(() => make(0)).toThrow('windowSize is 0, but must be an integer from 1 to 100000')
+  it('validates its options', () => {
+    expect(() => create(0)).toThrow('windowSize is 0, but must be an integer from 1 to 100000')
   })
 })
 
 describe('PhiAccrual', () => {
   const detector = regular(new PhiAccrual({ windowSize: 50, minDeviationMs: 100 }), 100)
 
-  it('is exact in the tail, where the approximation is not', () => {
+  it('is exact far into the tail', () => {
     const phis = [1000, 1200, 1400, 1600, 1700].map((silence) => detector.phi(100_000 + silence))
     for (const [i, known] of [0.30103, 1.643016, 4.499335, 9.0059, 11.892854].entries()) {
       expect(phis[i]).toBeCloseTo(known, 4)
@@ -100,7 +100,7 @@ describe('PhiAccrual', () => {
     expect(detector.phi(101_000 + 100_000)).toBeGreaterThan(200_000)
   })
 
-  it('can leave long pauses out of what it learns', () => {
+  it('excludes intervals above maxIntervalMs from the window', () => {
     const capped = regular(new PhiAccrual({ maxIntervalMs: 5000 }), 50)
     const poisoned = regular(new PhiAccrual(), 50)
     for (const each of [capped, poisoned]) {
@@ -113,14 +113,14 @@ describe('PhiAccrual', () => {
 })
 
 describe('AkkaPhiAccrual', () => {
-  it('does not learn from the silence of who was already dead', () => {
+  it('does not sample an interval during which the peer counted as failed', () => {
     const detector = regular(new AkkaPhiAccrual(), 50)
     const before = detector.phi(50_000 + 4300)
     detector.heartbeat(500_000)
     expect(detector.phi(500_000 + 4300)).toBe(before)
   })
 
-  it('accepts a pause', () => {
+  it('tolerates acceptablePauseMs of extra silence', () => {
     const [with3s, without] = [3000, 0].map((acceptablePauseMs) =>
       regular(new AkkaPhiAccrual({ acceptablePauseMs }), 50),
     )
@@ -130,7 +130,7 @@ describe('AkkaPhiAccrual', () => {
 })
 
 describe('CassandraPhiAccrual', () => {
-  it('does not learn intervals above its cap', () => {
+  it('does not sample intervals above maxIntervalMs', () => {
     const detector = regular(new CassandraPhiAccrual({ windowSize: 20 }), 50)
     detector.heartbeat(53_000)
     expect(detector.ratio(54_000)).toBeCloseTo(1, 9)
@@ -138,14 +138,14 @@ describe('CassandraPhiAccrual', () => {
     expect(detector.ratio(54_500 + 1025)).toBeCloseTo(1, 9)
   })
 
-  it('holds its verdict after a pause of its own, and as long again', () => {
+  it('reports no failure for maxLocalPauseMs after a local pause', () => {
     const detector = regular(new CassandraPhiAccrual({ windowSize: 20 }), 50)
     detector.isAvailable(50_000)
     const verdicts = [80_000, 82_000, 84_000, 84_999, 85_000].map((now) => detector.isAvailable(now))
     expect(verdicts).toEqual([true, true, true, true, false])
   })
 
-  it('judges at once after a pause if its guard is off', () => {
+  it('reports a failure immediately after a pause if the guard is disabled', () => {
     for (const maxLocalPauseMs of [0, Number.POSITIVE_INFINITY]) {
       const detector = regular(new CassandraPhiAccrual({ windowSize: 20, maxLocalPauseMs }), 50)
       detector.isAvailable(50_000)

@@ -1,26 +1,29 @@
 import { log10UpperTail } from '../../../base/normal-tail.ts'
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from './limits.ts'
 import { NormalAccrual } from './normal-accrual.ts'
 
-/** The settings of {@link PhiAccrual}. */
+/** Options for {@link PhiAccrual}. */
 export interface PhiAccrualOptions {
-  /** From which φ the stream counts as dead. Default 8, as in Akka; the paper leaves it to the application. */
+  /** The φ at which the peer counts as failed. Default: 8, as in Akka; the paper leaves it to the application. */
   readonly threshold: number
-  /** Intervals that are remembered. Default 1000 (the paper's experiments). */
+  /** The number of intervals in the sampling window. Default: 1000, as in the paper's experiments. */
   readonly windowSize: number
   /**
-   * Least standard deviation, ms: without one, a very regular stream is dead the moment that it is late. The paper has
-   * none; default 10, our choice: about what timers and a busy event loop are late by.
+   * The minimum standard deviation, in milliseconds. Without it, a very regular peer would count as failed as soon as
+   * it is late. Not from the paper. Default: 10, about the jitter of timers on a busy event loop.
    */
   readonly minDeviationMs: number
-  /** What the first interval is expected to be, ms: a stream that ends after one arrival is noticed too. Default 1000 (Akka). */
+  /**
+   * The initial estimate of the interval, in milliseconds, so that a peer that fails after one heartbeat is detected.
+   * Default: 1000, as in Akka.
+   */
   readonly firstIntervalMs: number
-  /** Longer intervals are not learnt, ms. Default: all are, as in the paper. */
+  /** The longest interval that is sampled, in milliseconds. Default: `Infinity`, as in the paper. */
   readonly maxIntervalMs: number
 }
 
-/** The defaults of {@link PhiAccrual}; where each is from, {@link PhiAccrualOptions} says. */
+/** The default options of {@link PhiAccrual}. */
 export const PHI_ACCRUAL_DEFAULTS: PhiAccrualOptions = {
   threshold: 8,
   windowSize: 1000,
@@ -38,15 +41,20 @@ const LIMITS = {
 }
 
 /**
- * The detector of Hayashibara, Défago, Yared and Katayama (SRDS 2004): intervals are taken as normally distributed, with
- * the mean and the variance of the window, and φ is the exact logarithm of the tail, however far out.
+ * The φ accrual failure detector of Hayashibara, Défago, Yared and Katayama (SRDS 2004). It models intervals as
+ * normally distributed, and computes φ from the exact tail without saturating.
+ *
+ * @example
+ * const detector = new PhiAccrual({ threshold: 8 })
+ * socket.on('message', () => detector.heartbeat(performance.now()))
+ * setInterval(() => console.log(detector.phi(performance.now())), 1000)
  */
 export class PhiAccrual extends NormalAccrual {
   readonly #maxIntervalMs: number
 
-  /** @throws OptionError */
+  /** @throws {OptionError} If an option is invalid. */
   constructor(options: Partial<PhiAccrualOptions> = {}) {
-    const checked = checkedNumbers('PhiAccrual', PHI_ACCRUAL_DEFAULTS, LIMITS, options)
+    const checked = resolveNumericOptions('PhiAccrual', PHI_ACCRUAL_DEFAULTS, LIMITS, options)
     super(checked)
     this.#maxIntervalMs = checked.maxIntervalMs
   }
@@ -55,7 +63,7 @@ export class PhiAccrual extends NormalAccrual {
     return -log10UpperTail(lateMs / deviationMs)
   }
 
-  protected override learns(intervalMs: number): boolean {
+  protected override shouldSample(intervalMs: number): boolean {
     return intervalMs <= this.#maxIntervalMs
   }
 }

@@ -1,6 +1,6 @@
 import type { ArrivalWindow } from './arrival-window.ts'
 
-/** What Akka puts into a window at the first arrival: the estimate, less and plus a quarter, which is rounded down. */
+/** Seeds an empty window as Akka does, with the estimate minus and plus a quarter (rounded down). */
 export function seedWindow(window: ArrivalWindow, estimateMs: number): void {
   const quarter = Math.floor(estimateMs / 4)
   window.add(estimateMs - quarter)

@@ -1,8 +1,8 @@
 import { toHex } from '../../../base/hex.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event, RuntimeEvent } from '../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { Meetings, MembershipEvent, MetEvent } from '../../../core/ports.ts'
+import type { PeerDiscovery, MembershipEvent, PeersFoundEvent } from '../../../core/ports.ts'
 import { BULK_TAGS } from '../../../core/tags.ts'
 import { ChunkHashes } from './chunk-hashes.ts'
 import type { BulkEvent } from './events.ts'
@@ -10,47 +10,48 @@ import { decodeManifest, encodeManifest, type Manifest, type Sha256 } from './ma
 import type { BulkMessage, Have, Part } from './messages.ts'
 import { type BulkOptions, bulkOptions } from './options.ts'
 import type { PartSource, PartStore } from './part-store.ts'
-import type { Partner } from './partner.ts'
+import type { TransferPeer } from './transfer-peer.ts'
 import { Transfer } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 
-const TIMER = { tell: 0, look: 1 } as const
+const TIMER = { announce: 0, poll: 1 } as const
 
-/** What the layer counts, for metrics. */
+/** Counters of the bulk transfer layer, for metrics. */
 export interface BulkCounters {
   partsSent: number
   partsReceived: number
-  /** Parts that had come already, or that nobody had asked for. */
+  /** Parts that were duplicates or were not needed. */
   unwanted: number
-  /** Parts that were not what they should be. */
+  /** Parts that failed verification. */
   bad: number
-  /** Parts that did not come in time. */
+  /** Parts whose request timed out. */
   stalled: number
 }
 
 /**
- * Large payloads, as BitTorrent brings them (Cohen, "Incentives Build Robustness in BitTorrent", 2003): cut into parts,
- * each known by its hash, fetched from whoever has them, so that every node passes on what it has while it still
- * fetches, and each part comes once. Those who take part in a payload find one another by its id.
+ * BitTorrent-style transfer of large payloads (Cohen, "Incentives Build Robustness in BitTorrent", 2003).
+ *
+ * A payload is split into parts that are verified by hash and fetched from any peer that has them. A node serves the
+ * parts it has while it is still fetching, and receives each part once. Peers find each other by the payload's id.
  */
 export class Bulk implements Layer<BulkMessage> {
-  readonly hears: readonly string[] = ['met', 'member-gone']
+  readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']
   readonly #env: Env<BulkMessage>
-  readonly #meetings: Meetings
+  readonly #tracker: PeerDiscovery
   readonly #sha256: Sha256
   readonly #options: BulkOptions
   readonly #transfers = new Map<string, Transfer>()
-  /** Ids of payloads whose manifest is looked for. */
-  readonly #sought = new Map<string, Uint8Array>()
+  /** Ids of the payloads whose manifest is being looked up. */
+  readonly #lookups = new Map<string, Uint8Array>()
   readonly #uploads: Uploads
   readonly #counters: BulkCounters = { partsSent: 0, partsReceived: 0, unwanted: 0, bad: 0, stalled: 0 }
-  #isTelling = false
-  #isLooking = false
+  #isAnnounceScheduled = false
+  #isPollScheduled = false
 
-  /** @throws OptionError */
-  constructor(env: Env<BulkMessage>, meetings: Meetings, sha256: Sha256, options: Partial<BulkOptions> = {}) {
+  /** @throws {OptionError} If an option is invalid. */
+  constructor(env: Env<BulkMessage>, tracker: PeerDiscovery, sha256: Sha256, options: Partial<BulkOptions> = {}) {
     this.#env = env
-    this.#meetings = meetings
+    this.#tracker = tracker
     this.#sha256 = sha256
     this.#options = bulkOptions(options)
     this.#uploads = new Uploads((to, { id }, part, bytes) => {
@@ -63,72 +64,77 @@ export class Bulk implements Layer<BulkMessage> {
     return this.#counters
   }
 
-  /** Looks for the manifest of a payload until it is here, or {@link close}. */
-  seek(id: Uint8Array): void {
-    this.#sought.set(toHex(id), id)
-    this.#meetings.look(id)
-    this.#lookLater()
+  /** Looks up the manifest of a payload until it is found or {@link close} is called. */
+  lookUp(id: Uint8Array): void {
+    this.#lookups.set(toHex(id), id)
+    this.#tracker.lookup(id)
+    this.#schedulePoll()
   }
 
   /**
-   * Gives a payload that is here. Each may be offered or fetched once at a time.
-   * @param hashes of all chunks
-   * @throws RangeError if there are too many
+   * Starts serving a complete payload. A payload may have only one transfer at a time.
+   *
+   * @param hashes - The concatenated hashes of all chunks.
+   * @throws {RangeError} If `maxTransfers` is exceeded.
    */
   offer(manifest: Manifest, hashes: Uint8Array, source: PartSource): void {
     const transfer = this.#begin(manifest, source, undefined, hashes)
     transfer.complete()
-    this.#meetings.attend(transfer.id)
+    this.#tracker.register(transfer.id)
   }
 
-  /** Fetches a payload, and gives what is here of it. @throws RangeError if there are too many */
+  /**
+   * Fetches a payload and serves the parts received so far.
+   *
+   * @throws {RangeError} If `maxTransfers` is exceeded.
+   */
   fetch(manifest: Manifest, store: PartStore): void {
     const transfer = this.#begin(manifest, store, store)
-    this.#meetings.attend(transfer.id)
-    this.#lookLater()
-    if (transfer.hashes.isWhole) this.#resume(transfer) // there are none
+    this.#tracker.register(transfer.id)
+    this.#schedulePoll()
+    if (transfer.hashes.isComplete) this.#resume(transfer) // an empty payload has no hashes to fetch
   }
 
-  /** Takes part no longer, and looks for it no longer. */
+  /** Stops serving, fetching or looking up a payload. */
   close(key: string): void {
-    this.#sought.delete(key)
+    this.#lookups.delete(key)
     const transfer = this.#transfers.get(key)
     if (transfer === undefined) return
     this.#transfers.delete(key)
-    this.#meetings.leave(transfer.id)
-    for (const peer of transfer.partners.keys()) this.#sayBye(peer, transfer.id)
+    this.#tracker.leave(transfer.id)
+    for (const peer of transfer.peers.keys()) this.#sendBye(peer, transfer.id)
   }
 
   start(): void {}
 
   onMessage(from: PeerId, message: BulkMessage): void {
-    if (!this.#meetings.includes(from)) return
+    if (!this.#tracker.includes(from)) return
     if (message.tag === BULK_TAGS.manifest) return this.#onManifest(message.bytes)
     const transfer = this.#transfers.get(toHex(message.id))
-    if (message.tag === BULK_TAGS.bye) return transfer && this.#lose(transfer, from)
-    if (transfer === undefined) return this.#sayBye(from, message.id)
-    if (message.tag === BULK_TAGS.ask) {
+    if (message.tag === BULK_TAGS.bye) return transfer && this.#removePeer(transfer, from)
+    if (transfer === undefined) return this.#sendBye(from, message.id)
+    if (message.tag === BULK_TAGS.request) {
       return this.#send(from, { tag: BULK_TAGS.manifest, bytes: encodeManifest(transfer.manifest) })
     }
-    const partner = this.#partnerFor(transfer, from, message)
-    if (partner === undefined) return this.#sayBye(from, message.id)
+    const remote = this.#peerState(transfer, from, message)
+    if (remote === undefined) return this.#sendBye(from, message.id)
     if (message.tag === BULK_TAGS.want) return this.#uploads.add(from, transfer, message.parts)
-    if (message.tag === BULK_TAGS.part) return this.#onPart(transfer, from, partner, message)
-    if (message.tag === BULK_TAGS.got) for (const part of message.parts) partner.has.add(part)
-    else this.#onHave(transfer, from, partner, message)
-    this.#ask(transfer, from)
+    if (message.tag === BULK_TAGS.part) return this.#onPart(transfer, from, remote, message)
+    if (message.tag === BULK_TAGS.got) for (const part of message.parts) remote.has.add(part)
+    else this.#onHave(transfer, from, remote, message)
+    this.#requestParts(transfer, from)
   }
 
   onTimer(kind: number): void {
-    if (kind === TIMER.tell) this.#tellNews()
-    else this.#lookAround()
+    if (kind === TIMER.announce) this.#announceNewParts()
+    else this.#poll()
   }
 
-  onEvent(event: Event): void {
-    const fact = event as MetEvent | MembershipEvent | RuntimeEvent
-    if (fact.type === 'met') this.#onMet(fact)
-    else if (fact.type === 'undeliverable') this.#loseEverywhere(fact.to)
-    else if (fact.type === 'member-gone') this.#loseEverywhere(fact.member.peer)
+  onEvent(event: LayerEvent): void {
+    const layerEvent = event as PeersFoundEvent | MembershipEvent | RuntimeEvent
+    if (layerEvent.type === 'peers-found') this.#onMet(layerEvent)
+    else if (layerEvent.type === 'undeliverable') this.#removePeerFromAll(layerEvent.to)
+    else if (layerEvent.type === 'member-gone') this.#removePeerFromAll(layerEvent.member.peer)
   }
 
   #begin(manifest: Manifest, source: PartSource, store?: PartStore, hashes?: Uint8Array): Transfer {
@@ -141,167 +147,167 @@ export class Bulk implements Layer<BulkMessage> {
     return transfer
   }
 
-  /** Some who take part in a payload. */
-  #onMet({ interest, peers }: MetEvent): void {
+  /** Handles the peers that the rendezvous layer found for a payload. */
+  #onMet({ interest, peers }: PeersFoundEvent): void {
     const key = toHex(interest)
-    if (this.#sought.has(key)) {
-      for (const peer of peers.slice(0, MAX_ASKED)) this.#send(peer, { tag: BULK_TAGS.ask, id: interest })
+    if (this.#lookups.has(key)) {
+      for (const peer of peers.slice(0, MANIFEST_FANOUT)) this.#send(peer, { tag: BULK_TAGS.request, id: interest })
     }
     const transfer = this.#transfers.get(key)
     if (transfer === undefined || transfer.have.isComplete) return
-    const { partners, maxPartners } = this.#options
-    const most = transfer.wanted === 0 ? maxPartners : partners // those that we have may have nothing for us
+    const { targetPeers, maxPeers } = this.#options
+    const limit = transfer.inFlight === 0 ? maxPeers : targetPeers // the current peers may have nothing useful
     for (const peer of peers) {
-      if (transfer.partners.size >= most || transfer.partners.has(peer)) continue
-      transfer.meet(peer)
-      this.#tellAll(transfer, peer, true)
+      if (transfer.peers.size >= limit || transfer.peers.has(peer)) continue
+      transfer.addPeer(peer)
+      this.#sendBitfield(transfer, peer, true)
     }
   }
 
   #onManifest(bytes: Uint8Array): void {
-    if (this.#sought.size === 0) return
+    if (this.#lookups.size === 0) return
     const key = toHex(this.#sha256(bytes))
-    const manifest = this.#sought.has(key) ? decodeManifest(bytes) : undefined
+    const manifest = this.#lookups.has(key) ? decodeManifest(bytes) : undefined
     if (manifest === undefined) return
-    this.#sought.delete(key)
+    this.#lookups.delete(key)
     this.#emit({ type: 'bulk-found', key, manifest })
   }
 
-  /** Who turns to us is a partner from now on, if there is room. */
-  #partnerFor(transfer: Transfer, from: PeerId, message: BulkMessage): Partner | undefined {
-    const partner = transfer.partners.get(from)
-    if (message.tag !== BULK_TAGS.have || !message.isQuestion) return partner
-    const hasRoom = partner !== undefined || transfer.partners.size < this.#options.maxPartners
-    return hasRoom ? transfer.meet(from) : undefined
+  /** Returns the state of the sender. An opening `have` message adds the sender as a peer if the limit allows. */
+  #peerState(transfer: Transfer, from: PeerId, message: BulkMessage): TransferPeer | undefined {
+    const remote = transfer.peers.get(from)
+    if (message.tag !== BULK_TAGS.have || !message.isQuestion) return remote
+    const hasCapacity = remote !== undefined || transfer.peers.size < this.#options.maxPeers
+    return hasCapacity ? transfer.addPeer(from) : undefined
   }
 
-  #onHave(transfer: Transfer, from: PeerId, { has }: Partner, { first, bits, isQuestion }: Have): void {
+  #onHave(transfer: Transfer, from: PeerId, { has }: TransferPeer, { first, bits, isQuestion }: Have): void {
     has.addBits(first, bits)
-    if (isQuestion) this.#tellAll(transfer, from, false)
+    if (isQuestion) this.#sendBitfield(transfer, from, false)
   }
 
-  #onPart(transfer: Transfer, from: PeerId, partner: Partner, { part, bytes }: Part): void {
-    const verdict = transfer.receive(partner, part, bytes, this.#env.now())
+  #onPart(transfer: Transfer, from: PeerId, remote: TransferPeer, { part, bytes }: Part): void {
+    const verdict = transfer.receive(remote, part, bytes, this.#env.now())
     if (verdict !== 'good') {
       this.#counters[verdict]++
-      return this.#ask(transfer, from)
+      return this.#requestParts(transfer, from)
     }
-    partner.stalls = 0
+    remote.stalls = 0
     this.#counters.partsReceived++
-    const wasHashed = transfer.hashes.isWhole
-    transfer.keep(part, bytes, () => this.#isOpen(transfer) && this.#onKept(transfer, from))
-    if (!wasHashed && transfer.hashes.isWhole) this.#resume(transfer)
+    const wasHashed = transfer.hashes.isComplete
+    transfer.storePart(part, bytes, () => this.#isOpen(transfer) && this.#onStored(transfer, from))
+    if (!wasHashed && transfer.hashes.isComplete) this.#resume(transfer)
   }
 
-  /** A store may call back after the end of the transfer. */
+  /** A store may call back after the transfer has been closed. */
   #isOpen(transfer: Transfer): boolean {
     return this.#transfers.get(transfer.key) === transfer
   }
 
-  #onKept(transfer: Transfer, from: PeerId): void {
+  #onStored(transfer: Transfer, from: PeerId): void {
     if (transfer.have.isComplete) this.#onDone(transfer)
-    else this.#ask(transfer, from)
-    if (this.#isTelling) return
-    this.#isTelling = true
-    this.#env.setTimer(this.#options.tellAfterMs, TIMER.tell, 0)
+    else this.#requestParts(transfer, from)
+    if (this.#isAnnounceScheduled) return
+    this.#isAnnounceScheduled = true
+    this.#env.setTimer(this.#options.announceDelayMs, TIMER.announce, 0)
   }
 
-  /** All hashes are here: what lies here already can be told from what must be fetched. */
+  /** Once all hashes are known, checks which chunks are stored locally and requests the rest. */
   #resume(transfer: Transfer): void {
     transfer.resume(() => {
       if (!this.#isOpen(transfer)) return
-      for (const peer of transfer.partners.keys()) this.#tellAll(transfer, peer, false)
+      for (const peer of transfer.peers.keys()) this.#sendBitfield(transfer, peer, false)
       if (transfer.have.isComplete) this.#onDone(transfer)
-      else this.#askAll(transfer)
+      else this.#requestFromAll(transfer)
     })
   }
 
-  /** Who has all too is needed no more, nor are we. */
+  /** Disconnects from peers that are also complete, and emits `bulk-done`. */
   #onDone(transfer: Transfer): void {
-    for (const [peer, { has }] of transfer.partners) {
+    for (const [peer, { has }] of transfer.peers) {
       if (!has.isComplete) continue
-      transfer.part(peer)
-      this.#sayBye(peer, transfer.id)
+      transfer.removePeer(peer)
+      this.#sendBye(peer, transfer.id)
     }
     this.#emit({ type: 'bulk-done', key: transfer.key })
   }
 
-  #ask(transfer: Transfer, peer: PeerId): void {
-    const partner = transfer.partners.get(peer)
-    if (partner === undefined || partner.bad >= MAX_BAD) return
-    const { window, maxWanted } = this.#options
-    const room = Math.min(window - partner.asked.size, maxWanted - transfer.wanted)
-    const parts = transfer.choose(partner, room, this.#env.now(), () => this.#env.random())
+  #requestParts(transfer: Transfer, peer: PeerId): void {
+    const remote = transfer.peers.get(peer)
+    if (remote === undefined || remote.corruptParts >= MAX_CORRUPT_PARTS) return
+    const { window, maxInFlight } = this.#options
+    const capacity = Math.min(window - remote.requested.size, maxInFlight - transfer.inFlight)
+    const parts = transfer.choose(remote, capacity, this.#env.now(), () => this.#env.random())
     if (parts.length > 0) this.#send(peer, { tag: BULK_TAGS.want, id: transfer.id, parts })
   }
 
-  #askAll(transfer: Transfer): void {
-    for (const peer of transfer.byPatience()) this.#ask(transfer, peer)
+  #requestFromAll(transfer: Transfer): void {
+    for (const peer of transfer.peersByStalls()) this.#requestParts(transfer, peer)
   }
 
-  #tellAll(transfer: Transfer, peer: PeerId, isQuestion: boolean): void {
-    for (const { first, bits } of transfer.have.pieces(PIECE_BYTES)) {
+  #sendBitfield(transfer: Transfer, peer: PeerId, isQuestion: boolean): void {
+    for (const { first, bits } of transfer.have.slices(MAX_BITFIELD_BYTES)) {
       this.#send(peer, { tag: BULK_TAGS.have, id: transfer.id, first, bits, isQuestion: isQuestion && first === 0 })
     }
   }
 
-  #tellNews(): void {
-    this.#isTelling = false
+  #announceNewParts(): void {
+    this.#isAnnounceScheduled = false
     for (const transfer of this.#transfers.values()) {
-      const news = transfer.news.splice(0)
-      for (let at = 0; at < news.length; at += MAX_GOT) {
-        const got: BulkMessage = { tag: BULK_TAGS.got, id: transfer.id, parts: news.slice(at, at + MAX_GOT) }
-        for (const [peer, { has }] of transfer.partners) if (!has.isComplete) this.#send(peer, got)
+      const newParts = transfer.unannounced.splice(0)
+      for (let at = 0; at < newParts.length; at += MAX_GOT) {
+        const got: BulkMessage = { tag: BULK_TAGS.got, id: transfer.id, parts: newParts.slice(at, at + MAX_GOT) }
+        for (const [peer, { has }] of transfer.peers) if (!has.isComplete) this.#send(peer, got)
       }
     }
   }
 
-  #lookLater(): void {
-    if (this.#isLooking) return
-    this.#isLooking = true
-    this.#env.setTimer(this.#options.lookMs, TIMER.look, 0)
+  #schedulePoll(): void {
+    if (this.#isPollScheduled) return
+    this.#isPollScheduled = true
+    this.#env.setTimer(this.#options.lookupIntervalMs, TIMER.poll, 0)
   }
 
-  /** Asks elsewhere for what does not come, and looks for others where there is nobody to ask. */
-  #lookAround(): void {
-    this.#isLooking = false
+  /** Reassigns stalled requests, and looks up more peers for transfers that have none to request from. */
+  #poll(): void {
+    this.#isPollScheduled = false
     const fetching = [...this.#transfers.values()].filter((transfer) => !transfer.have.isComplete)
-    if (fetching.length > 0 || this.#sought.size > 0) this.#lookLater()
+    if (fetching.length > 0 || this.#lookups.size > 0) this.#schedulePoll()
     for (const transfer of fetching) {
-      const hasStalled = this.#giveUpStalled(transfer)
-      this.#askAll(transfer)
-      if (transfer.isFetching && (hasStalled || transfer.wanted === 0)) this.#meetings.look(transfer.id)
+      const hasStalled = this.#releaseStalled(transfer)
+      this.#requestFromAll(transfer)
+      if (transfer.isFetching && (hasStalled || transfer.inFlight === 0)) this.#tracker.lookup(transfer.id)
     }
-    for (const id of this.#sought.values()) this.#meetings.look(id)
+    for (const id of this.#lookups.values()) this.#tracker.lookup(id)
   }
 
-  #giveUpStalled(transfer: Transfer): boolean {
-    const isStalled = (partner: Partner): boolean => partner.isStalled(this.#env.now(), this.#options.stallMs)
-    const stalled = [...transfer.partners.values()].filter(isStalled)
-    for (const partner of stalled) {
-      partner.stalls++
-      this.#counters.stalled += transfer.release(partner)
+  #releaseStalled(transfer: Transfer): boolean {
+    const isStalled = (remote: TransferPeer): boolean => remote.isStalled(this.#env.now(), this.#options.stallTimeoutMs)
+    const stalled = [...transfer.peers.values()].filter(isStalled)
+    for (const remote of stalled) {
+      remote.stalls++
+      this.#counters.stalled += transfer.release(remote)
     }
     return stalled.length > 0
   }
 
-  #lose(transfer: Transfer, peer: PeerId): void {
+  #removePeer(transfer: Transfer, peer: PeerId): void {
     this.#uploads.drop(peer, transfer)
-    if (!transfer.partners.has(peer)) return
-    transfer.part(peer)
-    this.#askAll(transfer)
+    if (!transfer.peers.has(peer)) return
+    transfer.removePeer(peer)
+    this.#requestFromAll(transfer)
   }
 
-  #loseEverywhere(peer: PeerId): void {
-    for (const transfer of this.#transfers.values()) this.#lose(transfer, peer)
+  #removePeerFromAll(peer: PeerId): void {
+    for (const transfer of this.#transfers.values()) this.#removePeer(transfer, peer)
   }
 
-  #sayBye(to: PeerId, id: Uint8Array): void {
+  #sendBye(to: PeerId, id: Uint8Array): void {
     this.#send(to, { tag: BULK_TAGS.bye, id })
   }
 
   #send(to: PeerId, message: BulkMessage): void {
-    this.#env.send(to, message, 'link')
+    this.#env.send(to, message, 'connection')
   }
 
   #emit(event: BulkEvent): void {
@@ -309,11 +315,11 @@ export class Bulk implements Layer<BulkMessage> {
   }
 }
 
-/** Of those who take part, so many are asked for the manifest at a time. */
-const MAX_ASKED = 3
-/** A partner that sent so many parts that were none is asked no more. */
-const MAX_BAD = 3
-/** Bytes of bits in one message. */
-const PIECE_BYTES = 16_384
-/** Parts in one piece of news. */
+/** Number of peers asked for a manifest at a time. */
+const MANIFEST_FANOUT = 3
+/** A peer that has sent this many corrupt parts gets no more requests. */
+const MAX_CORRUPT_PARTS = 3
+/** Maximum size of the bitfield in one `have` message, in bytes. */
+const MAX_BITFIELD_BYTES = 16_384
+/** Maximum parts in one `got` message. */
 const MAX_GOT = 256

@@ -1,29 +1,29 @@
-import { chunksOf, HASH_BYTES, type Manifest, PAGE_CHUNKS, pagesOf, partSize, type Sha256 } from './manifest.ts'
+import { chunkCount, HASH_BYTES, type Manifest, PAGE_CHUNKS, pageCount, partSize, type Sha256 } from './manifest.ts'
 
-/** The hashes of a payload's chunks, which come page by page: by them each part is known. */
+/** The hashes of a payload's chunks, fetched page by page and used to verify parts. */
 export class ChunkHashes {
-  /** One after the other; valid where the page is here. */
+  /** The concatenated hashes. Only the ranges of received pages are valid. */
   readonly all: Uint8Array
   readonly #manifest: Manifest
   readonly #sha256: Sha256
   #missingPages: number
 
-  /** @param all if they are here already */
+  /** @param all - The complete hashes, if they are already known. */
   constructor(manifest: Manifest, sha256: Sha256, all?: Uint8Array) {
     this.#manifest = manifest
     this.#sha256 = sha256
-    this.#missingPages = all === undefined ? pagesOf(manifest) : 0
-    this.all = all ?? new Uint8Array(chunksOf(manifest) * HASH_BYTES)
+    this.#missingPages = all === undefined ? pageCount(manifest) : 0
+    this.all = all ?? new Uint8Array(chunkCount(manifest) * HASH_BYTES)
   }
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#missingPages === 0
   }
 
-  /** Whether a part is what it should be; undefined if that cannot be said yet, or there is no such part. */
-  judge(part: number, bytes: Uint8Array): boolean | undefined {
-    const chunks = chunksOf(this.#manifest)
-    if (part < chunks && !this.isWhole) return undefined
+  /** Returns whether a part matches its hash, or `undefined` if the hash is not known yet or there is no such part. */
+  verify(part: number, bytes: Uint8Array): boolean | undefined {
+    const chunks = chunkCount(this.#manifest)
+    if (part < chunks && !this.isComplete) return undefined
     const hashes = part < chunks ? this.all : this.#manifest.pages
     const at = HASH_BYTES * (part < chunks ? part : part - chunks)
     if (at >= hashes.length) return undefined
@@ -31,19 +31,19 @@ export class ChunkHashes {
     return this.#sha256(bytes).every((byte, i) => byte === hashes[at + i])
   }
 
-  /** Takes in a page that is not here yet and was found good. */
+  /** Stores a new, verified page. */
   addPage(part: number, bytes: Uint8Array): void {
-    this.all.set(bytes, this.#startOf(part))
+    this.all.set(bytes, this.#offset(part))
     this.#missingPages--
   }
 
-  /** A page that is here. */
+  /** Returns a page that has been received. */
   page(part: number): Uint8Array {
-    const start = this.#startOf(part)
+    const start = this.#offset(part)
     return this.all.subarray(start, start + partSize(this.#manifest, part))
   }
 
-  #startOf(page: number): number {
-    return (page - chunksOf(this.#manifest)) * PAGE_CHUNKS * HASH_BYTES
+  #offset(page: number): number {
+    return (page - chunkCount(this.#manifest)) * PAGE_CHUNKS * HASH_BYTES
   }
 }

@@ -1,19 +1,19 @@
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Manifest } from './manifest.ts'
 
-/** The manifest of a payload that was looked for is here. */
-export interface BulkFoundEvent extends Event {
+/** Emitted when a manifest lookup succeeds. */
+export interface BulkFoundEvent extends LayerEvent {
   readonly type: 'bulk-found'
-  /** What the payload is called by: the hash of its manifest, in hexadecimal. */
+  /** The payload id: the hash of the manifest, in hexadecimal. */
   readonly key: string
   readonly manifest: Manifest
 }
 
-/** All of a payload is here, and checked. */
-export interface BulkDoneEvent extends Event {
+/** Emitted when a payload has been fetched and verified completely. */
+export interface BulkDoneEvent extends LayerEvent {
   readonly type: 'bulk-done'
   readonly key: string
 }
 
-/** What the layer tells. */
+/** The events emitted by the bulk transfer layer. */
 export type BulkEvent = BulkFoundEvent | BulkDoneEvent

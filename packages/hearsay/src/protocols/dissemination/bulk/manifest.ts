@@ -1,32 +1,34 @@
 import { toHex } from '../../../base/hex.ts'
 import { varintLength, VarintReader, writeVarint } from '../../../base/varint.ts'
 
-/** Bytes of a chunk, but for the last one: with what is added it fits into one packet of a link. Our choice. */
+/**
+ * Size of every chunk but the last, in bytes. Chosen so that a chunk and its headers fit in one packet on a connection.
+ */
 export const CHUNK_BYTES = 65_536
-/** Bytes of a SHA-256 hash. */
+/** Size of a SHA-256 hash, in bytes. */
 export const HASH_BYTES = 32
-/** Chunks whose hashes stand on one page: 32 KiB. */
+/** Number of chunk hashes per page (32 KiB). */
 export const PAGE_CHUNKS = 1024
-/** Pages that a manifest may have, which then fits into one message. */
+/** Maximum number of pages, chosen so that the manifest fits in one message. */
 export const MAX_PAGES = 1760
-/** Bytes of the largest payload: 110 GiB. */
+/** Maximum payload size, in bytes (110 GiB). */
 export const MAX_BYTES: number = MAX_PAGES * PAGE_CHUNKS * CHUNK_BYTES
 const PAGE_BYTES = PAGE_CHUNKS * HASH_BYTES
 const VERSION = 1
 
-/** What a large payload is: enough to know each of its parts when one sees it. */
+/** Describes a large payload in enough detail to verify each of its parts. */
 export interface Manifest {
-  /** Bytes of the payload. */
+  /** The payload size, in bytes. */
   readonly size: number
-  /** The hashes of the pages, one after the other; a page holds the hashes of its chunks. */
+  /** The concatenated hashes of the pages. Each page holds the hashes of its chunks. */
   readonly pages: Uint8Array
 }
 
-/** SHA-256, given by the runtime. */
+/** A SHA-256 implementation, supplied by the runtime. */
 export type Sha256 = (bytes: Uint8Array) => Uint8Array
 
-/** The manifest of a payload whose chunks have these hashes, one after the other. */
-export function manifestOf(size: number, hashes: Uint8Array, sha256: Sha256): Manifest {
+/** Creates a manifest from the concatenated hashes of a payload's chunks. */
+export function createManifest(size: number, hashes: Uint8Array, sha256: Sha256): Manifest {
   const pages = new Uint8Array(Math.ceil(hashes.length / PAGE_BYTES) * HASH_BYTES)
   for (let page = 0; page * PAGE_BYTES < hashes.length; page++) {
     pages.set(sha256(hashes.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES)), page * HASH_BYTES)
@@ -34,52 +36,52 @@ export function manifestOf(size: number, hashes: Uint8Array, sha256: Sha256): Ma
   return { size, pages }
 }
 
-/** How many chunks a payload has. */
-export function chunksOf({ size }: Manifest): number {
+/** Returns the number of chunks in a payload. */
+export function chunkCount({ size }: Manifest): number {
   return Math.ceil(size / CHUNK_BYTES)
 }
 
-/** How many pages of hashes it has. */
-export function pagesOf({ pages }: Manifest): number {
+/** Returns the number of hash pages of a payload. */
+export function pageCount({ pages }: Manifest): number {
   return pages.length / HASH_BYTES
 }
 
-/** How many parts there are to fetch: chunks, then pages. */
-export function partsOf(manifest: Manifest): number {
-  return chunksOf(manifest) + pagesOf(manifest)
+/** Returns the number of parts to fetch. Chunks are numbered first, then pages. */
+export function partCount(manifest: Manifest): number {
+  return chunkCount(manifest) + pageCount(manifest)
 }
 
-/** Bytes of a part. */
+/** Returns the size of a part, in bytes. */
 export function partSize(manifest: Manifest, part: number): number {
-  const chunks = chunksOf(manifest)
+  const chunks = chunkCount(manifest)
   if (part < chunks) return Math.min(CHUNK_BYTES, manifest.size - part * CHUNK_BYTES)
   return HASH_BYTES * Math.min(PAGE_CHUNKS, chunks - (part - chunks) * PAGE_CHUNKS)
 }
 
-/** The part that holds the hash of a chunk. */
+/** Returns the part number of the page that holds a chunk's hash. */
 export function pagePart(manifest: Manifest, chunk: number): number {
-  return chunksOf(manifest) + Math.floor(chunk / PAGE_CHUNKS)
+  return chunkCount(manifest) + Math.floor(chunk / PAGE_CHUNKS)
 }
 
-/** The manifest in bytes: version 1, the size, the hashes of the pages. Its own hash is what the payload is called by. */
+/** Encodes a manifest: version (1), size, page hashes. The hash of these bytes is the payload id. */
 export function encodeManifest({ size, pages }: Manifest): Uint8Array {
   const bytes = new Uint8Array(1 + varintLength(size) + pages.length)
   bytes.set(pages, writeVarint(size, bytes, writeVarint(VERSION, bytes, 0)))
   return bytes
 }
 
-/** The manifest of bytes, or undefined if they are none: there is a page for each 64 MiB, no more and no less. */
+/** Decodes a manifest. Returns `undefined` if it is malformed or does not have exactly one page per 64 MiB. */
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const reader = new VarintReader(bytes)
   if (reader.next() !== VERSION) return undefined
   const size = reader.next()
   if (Number.isNaN(size)) return undefined
   const manifest = { size, pages: reader.rest().slice() }
-  const pages = Math.ceil(chunksOf(manifest) / PAGE_CHUNKS)
+  const pages = Math.ceil(chunkCount(manifest) / PAGE_CHUNKS)
   return pages <= MAX_PAGES && manifest.pages.length === pages * HASH_BYTES ? manifest : undefined
 }
 
-/** What a payload is called by: the hash of its manifest, in hexadecimal. */
-export function idOf(manifest: Manifest, sha256: Sha256): string {
+/** Returns the payload id: the hash of the manifest, in hexadecimal. */
+export function payloadId(manifest: Manifest, sha256: Sha256): string {
   return toHex(sha256(encodeManifest(manifest)))
 }

@@ -1,56 +1,58 @@
 import type { Message } from '../../../core/message.ts'
 import type { BULK_TAGS } from '../../../core/tags.ts'
 
-/** What messages of a transfer begin with: the hash of the manifest. */
-interface OfPayload extends Message {
+/** A message about one payload, identified by the hash of its manifest. */
+interface PayloadMessage extends Message {
   readonly id: Uint8Array
 }
 
-/** Asks for the manifest. */
-export interface Ask extends OfPayload {
-  readonly tag: typeof BULK_TAGS.ask
+/** Requests the manifest. */
+export interface Ask extends PayloadMessage {
+  readonly tag: typeof BULK_TAGS.request
 }
 
-/** The manifest in bytes; its hash says of what. */
+/** An encoded manifest. Its hash identifies the payload. */
 export interface ManifestMessage extends Message {
   readonly tag: typeof BULK_TAGS.manifest
   readonly bytes: Uint8Array
 }
 
-/** Which parts a node has: a bit each, the lowest first. */
-export interface Have extends OfPayload {
+/** A bitfield of the parts that the sender has, least significant bit first. */
+export interface Have extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.have
-  /** The part of the first bit, a multiple of 8. */
+  /** The part number of the first bit, a multiple of 8. */
   readonly first: number
   readonly bits: Uint8Array
-  /** Whether the sender turns to the other anew: it forgets what it had heard, and says what it has. */
+  /**
+   * Whether this message opens an exchange: the receiver resets its state for the sender and sends its own bitfield.
+   */
   readonly isQuestion: boolean
 }
 
-/** Parts that a node has got since. */
-export interface Got extends OfPayload {
+/** Announces parts that the sender has received since its last announcement. */
+export interface Got extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.got
   readonly parts: readonly number[]
 }
 
-/** Asks for parts. */
-export interface Want extends OfPayload {
+/** Requests parts. */
+export interface Want extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.want
   readonly parts: readonly number[]
 }
 
-/** A part itself. */
-export interface Part extends OfPayload {
+/** The data of one part. */
+export interface Part extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.part
   readonly part: number
-  /** For who sends it only valid during the call: there are so many of them that a runtime keeps none. */
+  /** On the sending side, valid only during the call to `send`: the buffer is reused, so a runtime must not keep it. */
   readonly bytes: Uint8Array
 }
 
-/** The sender takes no part in the payload, or needs the other for it no more. */
-export interface Bye extends OfPayload {
+/** Ends an exchange: the sender has no transfer for the payload, or no longer needs the receiver. */
+export interface Bye extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.bye
 }
 
-/** Everything that nodes say to one another of large payloads. */
+/** The messages of the bulk transfer protocol. */
 export type BulkMessage = Ask | ManifestMessage | Have | Got | Want | Part | Bye

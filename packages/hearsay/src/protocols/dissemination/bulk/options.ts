@@ -1,51 +1,60 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** Settings of large payloads. Defaults are our choice. */
+/** Options for large payload transfers. The defaults are not from the paper. */
 export interface BulkOptions {
-  /** Parts that a node asks one peer for at a time. Default 4: 256 KiB on the way. */
+  /** Maximum outstanding part requests per peer. Default: 4 (256 KiB in flight). */
   readonly window: number
-  /** Parts that it waits for at a time, of all peers together, for each payload. Default 24: 1.5 MiB. */
-  readonly maxWanted: number
-  /** Peers to whom it turns, for each payload, while they have something for it. Default 12. */
-  readonly partners: number
-  /** Peers with whom it exchanges a payload at most, those who turned to it among them. Default 48. */
-  readonly maxPartners: number
-  /** A peer that sends none of the parts that it was asked for in so long is given up, and has twice the time when it is asked again, ms. Default 5000. */
-  readonly stallMs: number
-  /** How often a node looks for others while it has nobody to ask, ms. Default 500. */
-  readonly lookMs: number
-  /** How long news of parts waits for more, ms. Default 20. */
-  readonly tellAfterMs: number
-  /** Payloads that a node sends or fetches at a time, at most. Default 256. */
+  /** Maximum outstanding part requests per payload, across all peers. Default: 24 (1.5 MiB). */
+  readonly maxInFlight: number
+  /** Number of peers contacted per payload, as long as they have useful parts. Default: 12. */
+  readonly targetPeers: number
+  /** Maximum number of peers per payload, including those that contacted this node. Default: 48. */
+  readonly maxPeers: number
+  /**
+   * How long a peer may send none of the requested parts before they are requested elsewhere, in milliseconds. Doubles
+   * each time the peer stalls. Default: 5000.
+   */
+  readonly stallTimeoutMs: number
+  /**
+   * Interval between lookups for more peers while there are none to request parts from, in milliseconds. Default: 500.
+   */
+  readonly lookupIntervalMs: number
+  /** How long announcements of new parts are batched, in milliseconds. Default: 20. */
+  readonly announceDelayMs: number
+  /** Maximum number of payloads served or fetched at once. Default: 256. */
   readonly maxTransfers: number
 }
 
-/** The defaults of {@link BulkOptions}. */
+/** The default {@link BulkOptions}. */
 export const BULK_DEFAULTS: BulkOptions = {
   window: 4,
-  maxWanted: 24,
-  partners: 12,
-  maxPartners: 48,
-  stallMs: 5000,
-  lookMs: 500,
-  tellAfterMs: 20,
+  maxInFlight: 24,
+  targetPeers: 12,
+  maxPeers: 48,
+  stallTimeoutMs: 5000,
+  lookupIntervalMs: 500,
+  announceDelayMs: 20,
   maxTransfers: 256,
 }
 
-const MS: Limit = { least: 1, most: 100_000_000 }
-const COUNT: Limit = { least: 1, most: 1000, whole: true }
+const MS: NumberRange = { min: 1, max: 100_000_000 }
+const COUNT: NumberRange = { min: 1, max: 1000, integer: true }
 const LIMITS = {
-  window: { least: 1, most: 64, whole: true },
-  maxWanted: COUNT,
-  partners: COUNT,
-  maxPartners: COUNT,
-  stallMs: MS,
-  lookMs: MS,
-  tellAfterMs: MS,
+  window: { min: 1, max: 64, integer: true },
+  maxInFlight: COUNT,
+  targetPeers: COUNT,
+  maxPeers: COUNT,
+  stallTimeoutMs: MS,
+  lookupIntervalMs: MS,
+  announceDelayMs: MS,
   maxTransfers: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function bulkOptions(given: Partial<BulkOptions> = {}): BulkOptions {
-  return checkedNumbers('bulk', BULK_DEFAULTS, LIMITS, given)
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function bulkOptions(overrides: Partial<BulkOptions> = {}): BulkOptions {
+  return resolveNumericOptions('bulk', BULK_DEFAULTS, LIMITS, overrides)
 }

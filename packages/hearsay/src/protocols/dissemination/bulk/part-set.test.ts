@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PartSet } from './part-set.ts'
 
-describe('a set of parts', () => {
-  it('holds what was added, travels as bits in pieces, and finds what is missing', () => {
+describe('PartSet', () => {
+  it('stores parts, round-trips through bitfield slices, and finds missing parts', () => {
     const cases = fc
       .integer({ min: 1, max: 200 })
       .chain((parts) =>
@@ -20,14 +20,14 @@ describe('a set of parts', () => {
         }
         expect([set.count, set.isComplete]).toEqual([expected.size, expected.size === parts])
         const copy = new PartSet(parts)
-        for (const { first, bits } of set.pieces(3)) copy.addBits(first, bits)
+        for (const { first, bits } of set.slices(3)) copy.addBits(first, bits)
         const all = Array.from({ length: parts }, (_, part) => part)
         expect(all.filter((part) => copy.has(part))).toEqual(all.filter((part) => expected.has(part)))
         const other = new PartSet(parts)
         for (const part of all) if (part % 3 !== 0) other.add(part)
         const lacking = all.filter((part) => part >= start && part % 3 !== 0 && !expected.has(part))
-        expect(set.firstLacking(other, start, parts)).toBe(lacking[0])
-        expect(set.firstLacking(other, start, lacking[0] ?? 0)).toBeUndefined()
+        expect(set.firstMissing(other, start, parts)).toBe(lacking[0])
+        expect(set.firstMissing(other, start, lacking[0] ?? 0)).toBeUndefined()
         for (const part of all.filter((i) => i % 2 === 0)) set.delete(part)
         expect(all.filter((part) => set.has(part))).toEqual(all.filter((part) => part % 2 === 1 && expected.has(part)))
         expect(set.count).toBe([...expected].filter((part) => part % 2 === 1).length)
@@ -37,7 +37,7 @@ describe('a set of parts', () => {
     )
   })
 
-  it('passes over bits of parts that there are not', () => {
+  it('ignores bits beyond the last part', () => {
     const set = new PartSet(5)
     set.addBits(0, new Uint8Array(9).fill(255))
     set.addBits(80, Uint8Array.of(255))

@@ -1,4 +1,4 @@
-/** Some parts of a payload: a bit each, as they travel. */
+/** A set of part numbers, stored as the bitfield that is sent on the wire. */
 export class PartSet {
   readonly #bits: Uint8Array
   readonly #parts: number
@@ -21,7 +21,7 @@ export class PartSet {
     return ((this.#bits[part >>> 3] ?? 0) & (1 << (part & 7))) !== 0
   }
 
-  /** @returns whether it is new, and a part that there is */
+  /** Adds a part. Returns `false` if it is already present or out of range. */
   add(part: number): boolean {
     if (!(part >= 0 && part < this.#parts) || this.has(part)) return false
     this.#bits[part >>> 3] = (this.#bits[part >>> 3] as number) | (1 << (part & 7))
@@ -40,27 +40,27 @@ export class PartSet {
     this.#count = 0
   }
 
-  /** Adds the parts of bits that begin with part `first`; what there is none of is passed over. */
+  /** Adds the parts in a bitfield that starts at part `first`. Bits out of range are ignored. */
   addBits(first: number, bits: Uint8Array): void {
     for (let i = 0; i < bits.length && first + 8 * i < this.#parts; i++) {
       for (let bit = 0; bit < 8; bit++) if (((bits[i] as number) >>> bit) & 1) this.add(first + 8 * i + bit)
     }
   }
 
-  /** Its bits in pieces of at most so many bytes, each with its first part; an empty one if there are no parts. */
-  *pieces(maxBytes: number): Iterable<{ readonly first: number; readonly bits: Uint8Array }> {
+  /** Yields the bitfield in slices of at most `maxBytes`. Yields one empty slice if there are no parts. */
+  *slices(maxBytes: number): Iterable<{ readonly first: number; readonly bits: Uint8Array }> {
     for (let at = 0; at === 0 || at < this.#bits.length; at += maxBytes) {
       yield { first: 8 * at, bits: this.#bits.slice(at, at + maxBytes) }
     }
   }
 
-  /** The first part in [from, to) that `other` has and this set lacks; undefined if there is none. */
-  firstLacking(other: PartSet, from: number, to: number): number | undefined {
+  /** Returns the first part in `[from, to)` that is in `other` but not in this set, if any. */
+  firstMissing(other: PartSet, from: number, to: number): number | undefined {
     for (let part = from; part < to; part++) {
-      const lacking = (other.#bits[part >>> 3] as number) & ~(this.#bits[part >>> 3] as number)
-      if (lacking === 0)
-        part |= 7 // none of these eight
-      else if (lacking & (1 << (part & 7))) return part
+      const missing = (other.#bits[part >>> 3] as number) & ~(this.#bits[part >>> 3] as number)
+      if (missing === 0)
+        part |= 7 // skip the rest of this byte
+      else if (missing & (1 << (part & 7))) return part
     }
     return undefined
   }

@@ -1,25 +1,25 @@
 import type { PeerId } from '../../../core/env.ts'
 
-/**
- * Where the chunks of a payload are read. It may take its time and calls back, at once or later, as an input of the node.
- */
+/** Reads the chunks of a payload. Callbacks may run synchronously or later, and run as an input to the node. */
 export interface PartSource {
   /**
-   * Reads a chunk that is to go to a peer.
-   * @param done is given it when there is room for it on the way to the peer: so a slow one makes nobody hold much. The
-   * bytes are only valid during the call, and undefined if it cannot be read
+   * Reads a chunk to send to a peer.
+   *
+   * @param done - Called once the connection to the peer has drained, so that a slow peer does not cause buffering. The
+   *   bytes are valid only during the call, and are `undefined` if the read failed.
    */
   read(chunk: number, to: PeerId, done: (bytes: Uint8Array | undefined) => void): void
 }
 
-/** Where the chunks of a payload that is fetched are kept. If that fails, its owner closes the transfer. */
+/** Stores the chunks of a payload that is being fetched. If storing fails, the store's owner closes the transfer. */
 export interface PartStore extends PartSource {
   /**
-   * Comes first.
-   * @param hashes of all chunks, one after the other
-   * @param done is told the chunks that are here already and are what they should be
+   * Finds the valid chunks that are already stored. Called before any other method.
+   *
+   * @param hashes - The concatenated hashes of all chunks.
+   * @param done - Called with the indexes of the valid chunks.
    */
   check(hashes: Uint8Array, done: (chunks: Iterable<number>) => void): void
-  /** Keeps a chunk that was checked. @param done is called when that has happened, and not if it cannot be kept */
+  /** Stores a verified chunk. Calls `done` only on success. */
   write(chunk: number, bytes: Uint8Array, done: () => void): void
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { Stack } from '../../../core/stack.ts'
 import { BULK_TAGS, RENDEZVOUS_TAGS } from '../../../core/tags.ts'
@@ -9,14 +9,14 @@ import { Participants, Rendezvous } from '../../sampling/index.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Bulk } from './bulk.ts'
 import type { BulkEvent } from './events.ts'
-import { CHUNK_BYTES, encodeManifest, HASH_BYTES, type Manifest, manifestOf, partsOf } from './manifest.ts'
+import { CHUNK_BYTES, encodeManifest, HASH_BYTES, type Manifest, createManifest, partCount } from './manifest.ts'
 import type { BulkMessage } from './messages.ts'
 import type { BulkOptions } from './options.ts'
 import type { PartStore } from './part-store.ts'
 
 const sha256 = (bytes: Uint8Array): Uint8Array => new Uint8Array(createHash('sha256').update(bytes).digest())
 
-/** A payload of as many whole chunks, and a little more. */
+/** A payload of `chunks` full chunks plus 100 bytes. */
 class Payload {
   readonly chunks: Uint8Array[]
   readonly hashes: Uint8Array
@@ -27,17 +27,17 @@ class Payload {
     const bytes = new Uint8Array(chunks * CHUNK_BYTES + 100).map((_, i) => (i * 31 + (i >> 16)) & 255)
     this.chunks = Array.from({ length: chunks + 1 }, (_, i) => bytes.subarray(i * CHUNK_BYTES, (i + 1) * CHUNK_BYTES))
     this.hashes = new Uint8Array(Buffer.concat(this.chunks.map(sha256)))
-    this.manifest = manifestOf(bytes.length, this.hashes, sha256)
+    this.manifest = createManifest(bytes.length, this.hashes, sha256)
     this.id = sha256(encodeManifest(this.manifest))
   }
 }
 
-/** A store in memory, on a disk that takes a millisecond. */
-class Shelf implements PartStore {
+/** An in-memory store that takes one millisecond per operation. */
+class MemoryStore implements PartStore {
   readonly chunks: (Uint8Array | undefined)[]
   readonly #env: Env
-  /** Chunks that peers wait for; let go one after the other. */
-  readonly #acts: (() => void)[] = []
+  /** Pending disk operations, completed in order. */
+  readonly #pending: (() => void)[] = []
 
   constructor(env: Env, chunks: readonly (Uint8Array | undefined)[]) {
     this.#env = env
@@ -62,20 +62,20 @@ class Shelf implements PartStore {
     })
   }
 
-  /** The disk is done with what came first. */
+  /** Completes the oldest pending operation. */
   work(): void {
-    this.#acts.shift()?.()
+    this.#pending.shift()?.()
   }
 
-  #later(act: () => void): void {
-    this.#acts.push(act)
+  #later(operation: () => void): void {
+    this.#pending.push(operation)
     this.#env.setTimer(1, 255, 0)
   }
 }
 
-/** Lets a shelf work by its node's timers. */
+/** Drives a store from the node's timers. */
 class Disk implements Layer {
-  shelf: Shelf | undefined
+  store: MemoryStore | undefined
   readonly env: Env
 
   constructor(env: Env) {
@@ -87,12 +87,12 @@ class Disk implements Layer {
   onEvent(): void {}
 
   onTimer(): void {
-    this.shelf?.work()
+    this.store?.work()
   }
 }
 
-/** Nodes that all know one another, of which some want one payload. */
-class Town {
+/** A simulated cluster with full membership and one payload. */
+class Cluster {
   readonly sim: Simulation
   readonly bulks: Bulk[] = []
   readonly disks: Disk[] = []
@@ -112,186 +112,193 @@ class Town {
     this.#options = options
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 5 } } })
     this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as BulkEvent))
-    for (let i = 0; i < size; i++) this.sim.addNode(others[i] ?? ((env) => this.make(env)))
+    for (let i = 0; i < size; i++) this.sim.addNode(others[i] ?? ((env) => this.createStack(env)))
   }
 
-  /** A node that knows everybody. */
-  make(env: Env): Stack {
+  /** Creates a node that knows all members. */
+  createStack(env: Env): Stack {
     const stack = new Stack(env)
     const participants = stack.add({}, (own) => new Participants(own))
-    const meetings = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, `n${env.self}`, participants))
-    this.bulks[env.self] = stack.add(BULK_TAGS, (own) => new Bulk(own, meetings, sha256, this.#options))
+    const tracker = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, `n${env.self}`, participants))
+    this.bulks[env.self] = stack.add(BULK_TAGS, (own) => new Bulk(own, tracker, sha256, this.#options))
     this.disks[env.self] = stack.add({}, (own) => new Disk(own))
     for (let peer = 0; peer < this.#size; peer++) if (peer !== env.self) stack.onEvent(joined(peer))
     return stack
   }
 
-  give(node: number): void {
+  offer(node: number): void {
     const { manifest, hashes, chunks } = this.payload
-    this.bulks[node]?.offer(manifest, hashes, this.#shelf(node, chunks))
+    this.bulks[node]?.offer(manifest, hashes, this.#createStore(node, chunks))
     this.done.add(node)
   }
 
-  /** A node looks for the payload, and fetches it. */
+  /** Makes a node look up and fetch the payload. */
   fetch(node: number, has: readonly (Uint8Array | undefined)[] = []): void {
-    this.#shelf(node, has)
-    this.bulks[node]?.seek(this.payload.id)
+    this.#createStore(node, has)
+    this.bulks[node]?.lookUp(this.payload.id)
   }
 
-  /** Until all of these have it. */
+  /** Runs until all the given nodes have the payload. */
   run(...nodes: number[]): void {
     this.sim.runUntil(() => nodes.every((node) => this.done.has(node)), 300_000)
-    for (const node of nodes) expect([node, this.isWhole(node)]).toEqual([node, true])
+    for (const node of nodes) expect([node, this.isComplete(node)]).toEqual([node, true])
   }
 
-  isWhole(node: number): boolean {
+  isComplete(node: number): boolean {
     return this.payload.chunks.every((chunk, i) => Buffer.from(this.chunksOf(node)[i] ?? []).equals(chunk))
   }
 
   chunksOf(node: number): readonly (Uint8Array | undefined)[] {
-    return this.disks[node]?.shelf?.chunks ?? []
+    return this.disks[node]?.store?.chunks ?? []
   }
 
   sum(key: keyof Bulk['counters']): number {
     return this.bulks.reduce((total, bulk) => total + bulk.counters[key], 0)
   }
 
-  #shelf(node: number, chunks: readonly (Uint8Array | undefined)[]): Shelf {
+  #createStore(node: number, chunks: readonly (Uint8Array | undefined)[]): MemoryStore {
     const disk = this.disks[node] as Disk
-    disk.shelf = new Shelf(disk.env, chunks)
-    return disk.shelf
+    disk.store = new MemoryStore(disk.env, chunks)
+    return disk.store
   }
 
   #onEvent(node: number, event: BulkEvent): void {
     if (event.type === 'bulk-done') this.done.add(node)
     else if (event.type === 'bulk-found') {
-      this.bulks[node]?.fetch(event.manifest, this.disks[node]?.shelf as Shelf)
+      this.bulks[node]?.fetch(event.manifest, this.disks[node]?.store as MemoryStore)
     }
   }
 }
 
-function joined(peer: number): Event {
+function joined(peer: number): LayerEvent {
   const member = { node: `n${peer}`, peer: peer as PeerId, versions: [] }
-  return { type: 'member-joined', member } as Event
+  return { type: 'member-joined', member } as LayerEvent
 }
 
 function range(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, i) => from + i)
 }
 
-describe('a large payload', () => {
-  it.each([1, 2, 3])('reaches all, checked, each part once, and most of it not from who had it, seed %i', (seed) => {
-    const town = new Town(seed, 10, { chunks: 120 })
-    town.give(0)
-    for (const node of range(1, 10)) town.fetch(node)
-    town.run(...range(1, 10))
-    const parts = partsOf(town.payload.manifest)
-    expect([town.sum('partsReceived'), town.sum('partsSent'), town.sum('unwanted')]).toEqual([9 * parts, 9 * parts, 0])
-    expect(town.bulks[0]?.counters.partsSent).toBeLessThan(4 * parts)
-  })
+describe('Bulk', () => {
+  it.each([1, 2, 3])(
+    'delivers each part once to every node, mostly from nodes other than the source, seed %i',
+    (seed) => {
+      const cluster = new Cluster(seed, 10, { chunks: 120 })
+      cluster.offer(0)
+      for (const node of range(1, 10)) cluster.fetch(node)
+      cluster.run(...range(1, 10))
+      const parts = partCount(cluster.payload.manifest)
+      expect([cluster.sum('partsReceived'), cluster.sum('partsSent'), cluster.sum('unwanted')]).toEqual([
+        9 * parts,
+        9 * parts,
+        0,
+      ])
+      expect(cluster.bulks[0]?.counters.partsSent).toBeLessThan(4 * parts)
+    },
+  )
 
-  it('reaches the few of many who want it, whoever they are, and costs the others next to nothing', () => {
-    const town = new Town(1, 200)
+  it('delivers to a few nodes of a large cluster at almost no cost to the others', () => {
+    const cluster = new Cluster(1, 200)
     const some = [17, 18, 55, 102, 199]
-    town.give(0)
-    for (const node of some) town.fetch(node)
-    town.run(...some)
-    expect(town.sum('partsSent')).toBe(some.length * partsOf(town.payload.manifest))
-    for (const node of range(1, 200)) if (!some.includes(node)) expect(town.chunksOf(node)).toEqual([])
-    const { byTag } = town.sim.counters
-    expect((byTag[RENDEZVOUS_TAGS.meet] as number) + (byTag[RENDEZVOUS_TAGS.met] as number)).toBeLessThan(100)
+    cluster.offer(0)
+    for (const node of some) cluster.fetch(node)
+    cluster.run(...some)
+    expect(cluster.sum('partsSent')).toBe(some.length * partCount(cluster.payload.manifest))
+    for (const node of range(1, 200)) if (!some.includes(node)) expect(cluster.chunksOf(node)).toEqual([])
+    const { byTag } = cluster.sim.counters
+    expect((byTag[RENDEZVOUS_TAGS.lookup] as number) + (byTag[RENDEZVOUS_TAGS.peers] as number)).toBeLessThan(100)
   })
 
-  it('reaches a crowd of whom nobody has more partners than it may', () => {
-    const town = new Town(4, 60, { chunks: 8, partners: 4, maxPartners: 8 })
-    town.give(30)
+  it('delivers to many nodes with a low peer limit', () => {
+    const cluster = new Cluster(4, 60, { chunks: 8, targetPeers: 4, maxPeers: 8 })
+    cluster.offer(30)
     const others = range(0, 60).filter((node) => node !== 30)
-    for (const node of others) town.fetch(node)
-    town.run(...others)
-    expect(town.bulks[30]?.counters.partsSent).toBeLessThan(20 * partsOf(town.payload.manifest))
+    for (const node of others) cluster.fetch(node)
+    cluster.run(...others)
+    expect(cluster.bulks[30]?.counters.partsSent).toBeLessThan(20 * partCount(cluster.payload.manifest))
   })
 
-  it('is waited for until somebody has it', () => {
-    const town = new Town(1, 5)
-    town.fetch(3)
-    town.sim.run(10_000)
-    town.give(1)
-    town.run(3)
+  it('waits until a node offers the payload', () => {
+    const cluster = new Cluster(1, 5)
+    cluster.fetch(3)
+    cluster.sim.run(10_000)
+    cluster.offer(1)
+    cluster.run(3)
   })
 
-  it('that is empty is fetched too', () => {
-    const town = new Town(1, 3)
+  it('fetches an empty payload', () => {
+    const cluster = new Cluster(1, 3)
     const manifest = { size: 0, pages: new Uint8Array(0) }
-    const shelf = new Shelf(town.disks[0]?.env as Env, [])
-    ;(town.disks[0] as Disk).shelf = shelf
-    town.bulks[0]?.fetch(manifest, shelf)
-    town.sim.run(10)
-    expect([...town.done]).toEqual([0])
+    const store = new MemoryStore(cluster.disks[0]?.env as Env, [])
+    ;(cluster.disks[0] as Disk).store = store
+    cluster.bulks[0]?.fetch(manifest, store)
+    cluster.sim.run(10)
+    expect([...cluster.done]).toEqual([0])
   })
 
-  it('goes on where it was after an end in the middle; what was spoilt meanwhile comes again', () => {
-    const town = new Town(1, 4)
-    town.give(0)
-    for (const node of [1, 2, 3]) town.fetch(node)
-    town.sim.runUntil(() => town.chunksOf(3).filter(Boolean).length >= 20, 60_000)
-    const half = [...town.chunksOf(3)]
+  it('resumes after a crash and fetches corrupt chunks again', () => {
+    const cluster = new Cluster(1, 4)
+    cluster.offer(0)
+    for (const node of [1, 2, 3]) cluster.fetch(node)
+    cluster.sim.runUntil(() => cluster.chunksOf(3).filter(Boolean).length >= 20, 60_000)
+    const half = [...cluster.chunksOf(3)]
     const kept = half.filter((chunk) => chunk !== undefined).length
     half[half.findIndex((chunk) => chunk !== undefined)] = new Uint8Array(CHUNK_BYTES)
-    town.sim.nodes[3]?.crash()
-    town.sim.run(1000)
-    town.sim.nodes[3]?.restart((env) => town.make(env))
-    town.fetch(3, half)
-    town.run(3)
-    expect(town.bulks[3]?.counters.partsReceived).toBe(partsOf(town.payload.manifest) - kept + 1)
+    cluster.sim.nodes[3]?.crash()
+    cluster.sim.run(1000)
+    cluster.sim.nodes[3]?.restart((env) => cluster.createStack(env))
+    cluster.fetch(3, half)
+    cluster.run(3)
+    expect(cluster.bulks[3]?.counters.partsReceived).toBe(partCount(cluster.payload.manifest) - kept + 1)
   })
 
-  it('comes from others when who had it first is gone', () => {
-    const town = new Town(2, 5)
-    town.give(0)
-    for (const node of range(1, 5)) town.fetch(node)
-    const isAbroad = (_: unknown, i: number): boolean => range(1, 5).some((node) => town.chunksOf(node)[i])
-    town.sim.runUntil(() => town.payload.chunks.every(isAbroad), 60_000)
-    town.sim.nodes[0]?.crash()
-    town.run(...range(1, 5))
+  it('completes from other nodes after the source crashes', () => {
+    const cluster = new Cluster(2, 5)
+    cluster.offer(0)
+    for (const node of range(1, 5)) cluster.fetch(node)
+    const isReplicated = (_: unknown, i: number): boolean => range(1, 5).some((node) => cluster.chunksOf(node)[i])
+    cluster.sim.runUntil(() => cluster.payload.chunks.every(isReplicated), 60_000)
+    cluster.sim.nodes[0]?.crash()
+    cluster.run(...range(1, 5))
   })
 
-  it('comes from others when who gave it says goodbye', () => {
-    const town = new Town(2, 5)
-    town.give(0)
-    town.give(1)
-    town.fetch(2)
-    town.sim.runUntil(() => town.chunksOf(2).filter(Boolean).length >= 10, 60_000)
-    const key = Buffer.from(town.payload.id).toString('hex')
-    town.bulks[0]?.close(key)
-    town.run(2)
-    expect(town.sum('stalled')).toBe(0)
+  it('completes from another source after one closes the payload', () => {
+    const cluster = new Cluster(2, 5)
+    cluster.offer(0)
+    cluster.offer(1)
+    cluster.fetch(2)
+    cluster.sim.runUntil(() => cluster.chunksOf(2).filter(Boolean).length >= 10, 60_000)
+    const key = Buffer.from(cluster.payload.id).toString('hex')
+    cluster.bulks[0]?.close(key)
+    cluster.run(2)
+    expect(cluster.sum('stalled')).toBe(0)
   })
 
   it.each([
     ['rubbish', 'bad'],
     ['nothing', 'stalled'],
-  ] as const)('is fetched elsewhere from who claims to have it and sends %s', (what, counter) => {
-    const liar = (env: Env): Layer => ({
+  ] as const)('fetches elsewhere when a peer advertises parts and sends %s', (what, counter) => {
+    const faultyPeer = (env: Env): Layer => ({
       start() {},
       onTimer() {},
       onEvent() {},
       onMessage(from, message) {
-        const told = message as BulkMessage
-        const send = (answer: BulkMessage): void => env.send(from, answer, 'link')
+        const received = message as BulkMessage
+        const send = (answer: BulkMessage): void => env.send(from, answer, 'connection')
         const bits = new Uint8Array(6).fill(255)
-        if (told.tag === BULK_TAGS.have && told.isQuestion) {
-          send({ tag: BULK_TAGS.have, id: told.id, first: 0, bits, isQuestion: true })
+        if (received.tag === BULK_TAGS.have && received.isQuestion) {
+          send({ tag: BULK_TAGS.have, id: received.id, first: 0, bits, isQuestion: true })
         }
-        if (told.tag !== BULK_TAGS.want || what === 'nothing') return
-        for (const part of told.parts) {
-          send({ tag: BULK_TAGS.part, id: told.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
+        if (received.tag !== BULK_TAGS.want || what === 'nothing') return
+        for (const part of received.parts) {
+          send({ tag: BULK_TAGS.part, id: received.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
         }
       },
     })
-    const town = new Town(3, 6, {}, { 5: liar })
-    town.give(0)
-    town.fetch(1)
-    const { id } = town.payload
+    const cluster = new Cluster(3, 6, {}, { 5: faultyPeer })
+    cluster.offer(0)
+    cluster.fetch(1)
+    const { id } = cluster.payload
     const hello: BulkMessage = {
       tag: BULK_TAGS.have,
       id,
@@ -299,27 +306,27 @@ describe('a large payload', () => {
       bits: new Uint8Array(6).fill(255),
       isQuestion: true,
     }
-    town.sim.runUntil(() => town.chunksOf(1).filter(Boolean).length >= 1, 60_000)
-    town.bulks[1]?.onMessage(5 as PeerId, hello)
-    town.run(1)
-    expect(town.bulks[1]?.counters[counter]).toBeGreaterThan(0)
+    cluster.sim.runUntil(() => cluster.chunksOf(1).filter(Boolean).length >= 1, 60_000)
+    cluster.bulks[1]?.onMessage(5 as PeerId, hello)
+    cluster.run(1)
+    expect(cluster.bulks[1]?.counters[counter]).toBeGreaterThan(0)
   })
 
-  it('that nobody asked for, or of which there are too many, is refused', () => {
-    const town = new Town(1, 2)
-    town.give(0)
+  it('ignores unsolicited messages and enforces maxTransfers', () => {
+    const cluster = new Cluster(1, 2)
+    cluster.offer(0)
     const id = new Uint8Array(HASH_BYTES)
     const stray: BulkMessage[] = [
       { tag: BULK_TAGS.part, id, part: 0, bytes: new Uint8Array(9) },
-      { tag: BULK_TAGS.want, id: town.payload.id, parts: [0, 1e9, -1] },
+      { tag: BULK_TAGS.want, id: cluster.payload.id, parts: [0, 1e9, -1] },
       { tag: BULK_TAGS.got, id, parts: [7] },
-      { tag: BULK_TAGS.manifest, bytes: encodeManifest(town.payload.manifest) },
+      { tag: BULK_TAGS.manifest, bytes: encodeManifest(cluster.payload.manifest) },
     ]
-    for (const message of stray) town.bulks[0]?.onMessage(1 as PeerId, message)
-    town.sim.run(100)
-    expect([town.sum('partsReceived'), town.sum('partsSent')]).toEqual([0, 0])
+    for (const message of stray) cluster.bulks[0]?.onMessage(1 as PeerId, message)
+    cluster.sim.run(100)
+    expect([cluster.sum('partsReceived'), cluster.sum('partsSent')]).toEqual([0, 0])
     const open = (size: number): unknown =>
-      town.bulks[1]?.fetch({ size, pages: new Uint8Array(HASH_BYTES) }, town.disks[0]?.shelf as Shelf)
+      cluster.bulks[1]?.fetch({ size, pages: new Uint8Array(HASH_BYTES) }, cluster.disks[0]?.store as MemoryStore)
     for (let size = 1; size <= 256; size++) open(size)
     expect(() => open(257)).toThrow('more than 256 large payloads')
   })

@@ -1,33 +1,33 @@
-import { below } from '../../../base/rng.ts'
+import { randomInt } from '../../../base/rng.ts'
 import { toHex } from '../../../base/hex.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { ChunkHashes } from './chunk-hashes.ts'
-import { chunksOf, type Manifest, partsOf } from './manifest.ts'
+import { chunkCount, type Manifest, partCount } from './manifest.ts'
 import { PartSet } from './part-set.ts'
 import type { PartSource, PartStore } from './part-store.ts'
-import { Partner } from './partner.ts'
+import { TransferPeer } from './transfer-peer.ts'
 
-/** What a part is that has come: to be kept; of no use, since it is here or cannot be judged; not what it should be. */
+/** The result of checking a received part: valid and new; a duplicate or not verifiable; or corrupt. */
 export type Verdict = 'good' | 'unwanted' | 'bad'
 
-/** One large payload at one node: what it has of it, what others have, and what was asked for. */
+/** The state of one payload on one node: local parts, the parts of peers, and outstanding requests. */
 export class Transfer {
   readonly id: Uint8Array
   readonly key: string
   readonly manifest: Manifest
   readonly hashes: ChunkHashes
-  /** Parts that are here and kept. */
+  /** Parts that are stored locally. */
   readonly have: PartSet
-  readonly partners: Map<PeerId, Partner> = new Map()
-  /** Parts that came since others were told. */
-  news: number[] = []
+  readonly peers: Map<PeerId, TransferPeer> = new Map()
+  /** Parts received since the last announcement. */
+  unannounced: number[] = []
   readonly #source: PartSource
-  /** None if all was here from the beginning. */
+  /** `undefined` if the payload was complete from the start. */
   readonly #store: PartStore | undefined
-  /** Parts that need not be asked for: they are here, being kept, or were asked for. */
-  readonly #taken: PartSet
-  /** Parts that are being kept. */
-  readonly #keeping = new Set<number>()
+  /** Parts that need no request, because they are stored, being written or already requested. */
+  readonly #claimed: PartSet
+  /** Parts that are being written. */
+  readonly #writing = new Set<number>()
   #isResumed = false
 
   constructor(id: Uint8Array, manifest: Manifest, hashes: ChunkHashes, source: PartSource, store?: PartStore) {
@@ -37,36 +37,36 @@ export class Transfer {
     this.hashes = hashes
     this.#source = source
     this.#store = store
-    this.have = new PartSet(partsOf(manifest))
-    this.#taken = new PartSet(partsOf(manifest))
+    this.have = new PartSet(partCount(manifest))
+    this.#claimed = new PartSet(partCount(manifest))
   }
 
-  /** Parts that were asked for and are not kept yet. */
-  get wanted(): number {
-    return this.#taken.count - this.have.count
+  /** The number of parts requested but not stored yet. */
+  get inFlight(): number {
+    return this.#claimed.count - this.have.count
   }
 
-  /** Whether there is something to ask for, if somebody has it. */
+  /** Whether there are parts that can be requested now. */
   get isFetching(): boolean {
-    return !this.have.isComplete && (this.#isResumed || !this.hashes.isWhole)
+    return !this.have.isComplete && (this.#isResumed || !this.hashes.isComplete)
   }
 
-  /** A peer turns to us, or we to it: what was between us is forgotten. */
-  meet(peer: PeerId): Partner {
-    this.part(peer)
-    const partner = new Partner(partsOf(this.manifest))
-    this.partners.set(peer, partner)
-    return partner
+  /** Adds a peer, discarding any previous state for it. */
+  addPeer(peer: PeerId): TransferPeer {
+    this.removePeer(peer)
+    const remote = new TransferPeer(partCount(this.manifest))
+    this.peers.set(peer, remote)
+    return remote
   }
 
-  /** A peer takes part no longer. */
-  part(peer: PeerId): void {
-    const partner = this.partners.get(peer)
-    if (partner !== undefined) this.release(partner)
-    this.partners.delete(peer)
+  /** Removes a peer and releases its outstanding requests. */
+  removePeer(peer: PeerId): void {
+    const remote = this.peers.get(peer)
+    if (remote !== undefined) this.release(remote)
+    this.peers.delete(peer)
   }
 
-  /** The hashes are here: finds what lies here already, after which the rest may be fetched. */
+  /** Checks which chunks are already stored, after which the rest can be fetched. Requires all hashes. */
   resume(done: () => void): void {
     this.#store?.check(this.hashes.all, (chunks) => {
       for (const chunk of chunks) this.#add(chunk)
@@ -75,83 +75,83 @@ export class Transfer {
     })
   }
 
-  /** All of it is here. */
+  /** Marks all parts as stored. */
   complete(): void {
-    for (let part = 0; part < partsOf(this.manifest); part++) this.#add(part)
+    for (let part = 0; part < partCount(this.manifest); part++) this.#add(part)
   }
 
-  /** A part has come. If it is good, it is to be kept. */
-  receive(partner: Partner, part: number, bytes: Uint8Array, now: number): Verdict {
-    const wasAsked = partner.receive(part, now)
-    if (!this.isFetching || this.have.has(part) || this.#keeping.has(part)) return 'unwanted'
-    const isGood = this.hashes.judge(part, bytes)
+  /** Checks a received part. The caller must store it if the verdict is `'good'`. */
+  receive(remote: TransferPeer, part: number, bytes: Uint8Array, now: number): Verdict {
+    const wasRequested = remote.receive(part, now)
+    if (!this.isFetching || this.have.has(part) || this.#writing.has(part)) return 'unwanted'
+    const isGood = this.hashes.verify(part, bytes)
     if (isGood === undefined) return 'unwanted'
-    if (!isGood && wasAsked) this.#taken.delete(part)
-    if (!isGood) partner.bad++
+    if (!isGood && wasRequested) this.#claimed.delete(part)
+    if (!isGood) remote.corruptParts++
     return isGood ? 'good' : 'bad'
   }
 
-  /** Keeps a good part. @param done is called when it can be given to others */
-  keep(part: number, bytes: Uint8Array, done: () => void): void {
-    this.#taken.add(part)
-    this.#keeping.add(part)
-    const onKept = (): void => {
-      this.#keeping.delete(part)
+  /** Stores a verified part. Calls `done` once it can be served. */
+  storePart(part: number, bytes: Uint8Array, done: () => void): void {
+    this.#claimed.add(part)
+    this.#writing.add(part)
+    const onStored = (): void => {
+      this.#writing.delete(part)
       this.#add(part)
-      this.news.push(part)
+      this.unannounced.push(part)
       done()
     }
-    if (part < chunksOf(this.manifest)) return this.#store?.write(part, bytes, onKept)
+    if (part < chunkCount(this.manifest)) return this.#store?.write(part, bytes, onStored)
     this.hashes.addPage(part, bytes)
-    onKept()
+    onStored()
   }
 
-  /** Reads a part that is here, for a peer. */
+  /** Reads a stored part for a peer. */
   read(part: number, to: PeerId, done: (bytes: Uint8Array | undefined) => void): void {
-    if (part < chunksOf(this.manifest)) this.#source.read(part, to, done)
+    if (part < chunkCount(this.manifest)) this.#source.read(part, to, done)
     else done(this.hashes.page(part))
   }
 
   /**
-   * What to ask a partner for: pages first, then chunks, from a random place on, so that each node gets other parts from
-   * who has all, and they get them from each other.
+   * Selects up to `limit` parts to request from a peer: pages first, then chunks from a random position. Nodes thus get
+   * different parts from the source and exchange them among themselves.
    */
-  choose(partner: Partner, most: number, now: number, random: () => number): number[] {
+  choose(remote: TransferPeer, limit: number, now: number, random: () => number): number[] {
     const chosen: number[] = []
-    while (this.isFetching && chosen.length < most) {
-      const part = this.#nextOf(partner.has, random)
+    while (this.isFetching && chosen.length < limit) {
+      const part = this.#nextPart(remote.has, random)
       if (part === undefined) break
-      this.#taken.add(part)
-      partner.ask(part, now)
+      this.#claimed.add(part)
+      remote.request(part, now)
       chosen.push(part)
     }
     return chosen
   }
 
-  /** What a partner was asked for may be asked for elsewhere. @returns how many parts */
-  release(partner: Partner): number {
-    const released = partner.asked.size
-    for (const part of partner.asked) {
-      if (!this.have.has(part) && !this.#keeping.has(part)) this.#taken.delete(part)
+  /** Cancels a peer's outstanding requests so that they can go to other peers. Returns their number. */
+  release(remote: TransferPeer): number {
+    const released = remote.requested.size
+    for (const part of remote.requested) {
+      if (!this.have.has(part) && !this.#writing.has(part)) this.#claimed.delete(part)
     }
-    partner.asked.clear()
+    remote.requested.clear()
     return released
   }
 
-  /** Its partners, those that have let us wait last. */
-  byPatience(): PeerId[] {
-    return [...this.partners].sort(([, a], [, b]) => a.stalls - b.stalls).map(([peer]) => peer)
+  /** Returns the peers, those with the fewest stalls first. */
+  peersByStalls(): PeerId[] {
+    return [...this.peers].sort(([, a], [, b]) => a.stalls - b.stalls).map(([peer]) => peer)
   }
 
-  #nextOf(has: PartSet, random: () => number): number | undefined {
-    const chunks = chunksOf(this.manifest)
-    if (!this.hashes.isWhole) return this.#taken.firstLacking(has, chunks, partsOf(this.manifest))
-    const start = below(random, chunks)
-    return this.#taken.firstLacking(has, start, chunks) ?? this.#taken.firstLacking(has, 0, start)
+  #nextPart(has: PartSet, random: () => number): number | undefined {
+    const chunks = chunkCount(this.manifest)
+    if (!this.hashes.isComplete) return this.#claimed.firstMissing(has, chunks, partCount(this.manifest))
+    const start = randomInt(random, chunks)
+    return this.#claimed.firstMissing(has, start, chunks) ?? this.#claimed.firstMissing(has, 0, start)
   }
 
   #add(part: number): void {
-    this.#taken.add(part)
+    this.#claimed.add(part)
     this.have.add(part)
   }
 }

@@ -1,16 +1,16 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Transfer } from './transfer.ts'
 
-/** A part that a peer has asked for. */
+/** A part that a peer has requested. */
 interface Upload {
   readonly transfer: Transfer
   readonly part: number
 }
 
-/** What waits for one peer; more than any honest one asks for is passed over. */
+/** Maximum queued requests per peer, more than a correct peer ever sends. Further requests are ignored. */
 const MAX_WAITING = 256
 
-/** The parts that peers have asked for, sent to each one at a time: what waits for a slow peer is numbers, not bytes. */
+/** Per-peer queues of requested parts. Parts are read and sent one at a time, so a slow peer costs little memory. */
 export class Uploads {
   readonly #waiting = new Map<PeerId, Upload[]>()
   readonly #send: (to: PeerId, transfer: Transfer, part: number, bytes: Uint8Array) => void
@@ -28,7 +28,7 @@ export class Uploads {
     this.#next(to, queue)
   }
 
-  /** Nothing more of a payload goes to a peer. */
+  /** Removes a peer's queued requests for one payload. */
   drop(to: PeerId, transfer: Transfer): void {
     const queue = this.#waiting.get(to)
     queue?.splice(0, queue.length, ...queue.filter((upload) => upload.transfer !== transfer))

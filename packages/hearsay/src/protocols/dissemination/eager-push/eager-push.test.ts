@@ -9,15 +9,15 @@ import { type EagerPushOptions, eagerPushOptions } from './options.ts'
 
 const PAYLOAD = Uint8Array.of(7)
 
-/** A node 0 whose view is 1, 2, 3…; a sample is its beginning. */
+/** Creates node 0 with the view 1, 2, 3, …; samples are a prefix of the view. */
 function node(
   size: number,
   options: Partial<EagerPushOptions> = {},
   recording: RecordingOptions = {},
 ): [EagerPush, RecordingEnv] {
   const env = new RecordingEnv(recording)
-  const neighbours = Array.from({ length: size }, (_, i) => (i + 1) as PeerId)
-  return [new EagerPush(env, { neighbours, sample: (count) => neighbours.slice(0, count) }, options), env]
+  const neighbors = Array.from({ length: size }, (_, i) => (i + 1) as PeerId)
+  return [new EagerPush(env, { neighbors, sample: (count) => neighbors.slice(0, count) }, options), env]
 }
 
 function gossip(id: number, hops = 1): EagerGossip {
@@ -28,8 +28,8 @@ function receivers(env: RecordingEnv): number[] {
   return env.takeSent().map(({ to }) => to)
 }
 
-describe('eager push', () => {
-  it('sends its own message to all of the view, and tells itself', () => {
+describe('EagerPush', () => {
+  it('sends its own message to the whole view and delivers it locally', () => {
     const [layer, env] = node(3)
     const id = layer.broadcast(PAYLOAD)
     expect(env.takeSent().map(({ to, message }) => [to, message])).toEqual([1, 2, 3].map((to) => [to, gossip(id)]))
@@ -37,7 +37,7 @@ describe('eager push', () => {
     expect(layer.sent).toBe(3)
   })
 
-  it('passes another’s message on once, one hop further, but not to where it came from', () => {
+  it('forwards a message once, with one more hop, and not back to the sender', () => {
     const [layer, env] = node(3)
     layer.onMessage(2 as PeerId, gossip(5, 4))
     expect(env.takeSent().map(({ to, message }) => [to, message])).toEqual([1, 3].map((to) => [to, gossip(5, 5)]))
@@ -46,7 +46,7 @@ describe('eager push', () => {
     expect(env.takeEvents().map((event) => (event as DeliveredEvent).hops)).toEqual([4])
   })
 
-  it('passes it to as many as the fan-out says, whether or not the sender is among those that were drawn', () => {
+  it('forwards to fanout peers whether or not the sender is in the sample', () => {
     const [layer, env] = node(5, { fanout: 2 })
     layer.onMessage(1 as PeerId, gossip(5))
     expect(receivers(env)).toEqual([2, 3])
@@ -54,7 +54,7 @@ describe('eager push', () => {
     expect(receivers(env)).toEqual([1, 2])
   })
 
-  it('uses streams if it is told to, or where a message fits into no packet', () => {
+  it('uses streams when configured, or when a message does not fit in a packet', () => {
     const channels = (options: Partial<EagerPushOptions>, size: number): unknown[] => {
       const [layer, env] = node(1, options, { sizeOf: () => size })
       layer.broadcast(PAYLOAD)
@@ -65,8 +65,8 @@ describe('eager push', () => {
     expect(channels({ channel: 'stream' }, 50)).toEqual(['stream'])
   })
 
-  it('forgets the numbers of messages after a time', () => {
-    const [layer, env] = node(1, { rememberMs: 100 })
+  it('forgets message ids after the TTL', () => {
+    const [layer, env] = node(1, { seenTtlMs: 100 })
     layer.onMessage(1 as PeerId, gossip(5))
     env.advance(layer, 200)
     layer.onMessage(1 as PeerId, gossip(6))
@@ -74,14 +74,14 @@ describe('eager push', () => {
     expect(env.takeEvents().map((event) => (event as DeliveredEvent).id)).toEqual([5, 6, 5])
   })
 
-  it('checks its settings, and names what is wrong', () => {
+  it('validates its options and names the invalid one', () => {
     expect(() => eagerPushOptions({ fanout: 0 })).toThrow('eagerPush.fanout is 0')
     expect(() => eagerPushOptions({ channel: 'pigeon' as never })).toThrow('eagerPush.channel is pigeon')
     expect(eagerPushOptions()).toEqual({
       fanout: 1000,
       channel: 'datagram',
-      rememberMs: 120_000,
-      maxRemembered: 100_000,
+      seenTtlMs: 120_000,
+      maxSeenIds: 100_000,
     })
   })
 })

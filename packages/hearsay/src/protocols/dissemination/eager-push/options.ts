@@ -1,35 +1,46 @@
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
 import { checkedChannel, type GossipChannel } from '../checked-channel.ts'
 
-/** How messages are pushed. Defaults are our choice: a flood in datagrams. */
+/** Options for eager push. The defaults, not from a paper, flood over datagrams. */
 export interface EagerPushOptions {
-  /** Peers to whom a node passes a message on, besides the one from whom it has come. Default 1000: all of any view. */
+  /** Number of peers a message is forwarded to, not counting its sender. Default: 1000, which covers any view. */
   readonly fanout: number
-  /** Default 'datagram'; streams are what the papers call gossip over TCP, or with acknowledgements. */
+  /**
+   * The channel to send on. Streams correspond to gossip over TCP, or with acks, in the papers. Default: `'datagram'`.
+   */
   readonly channel: GossipChannel
-  /** How long the number of a message is remembered, ms: a copy that comes later would be delivered again. Default 120000. */
-  readonly rememberMs: number
-  /** Numbers that are remembered at most. Default 100000. */
-  readonly maxRemembered: number
+  /**
+   * How long message ids are kept for deduplication, in milliseconds. A later copy is delivered again. Default: 120000.
+   */
+  readonly seenTtlMs: number
+  /** Maximum number of message ids kept for deduplication. Default: 100000. */
+  readonly maxSeenIds: number
 }
 
-/** The defaults of {@link EagerPushOptions}. */
+/** The default {@link EagerPushOptions}. */
 export const EAGER_PUSH_DEFAULTS: EagerPushOptions = {
   fanout: 1000,
   channel: 'datagram',
-  rememberMs: 120_000,
-  maxRemembered: 100_000,
+  seenTtlMs: 120_000,
+  maxSeenIds: 100_000,
 }
 
 const LIMITS = {
-  fanout: { least: 1, most: 1000, whole: true },
-  rememberMs: { least: 0, most: 2_147_483_647 },
-  maxRemembered: { least: 1, most: 0x40000000, whole: true },
+  fanout: { min: 1, max: 1000, integer: true },
+  seenTtlMs: { min: 0, max: 2_147_483_647 },
+  maxSeenIds: { min: 1, max: 0x40000000, integer: true },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function eagerPushOptions(given: Partial<EagerPushOptions> = {}): EagerPushOptions {
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function eagerPushOptions(overrides: Partial<EagerPushOptions> = {}): EagerPushOptions {
   const { channel: _, ...numbers } = EAGER_PUSH_DEFAULTS
-  const { channel, ...others } = given
-  return { ...checkedNumbers('eagerPush', numbers, LIMITS, others), channel: checkedChannel('eagerPush', channel) }
+  const { channel, ...others } = overrides
+  return {
+    ...resolveNumericOptions('eagerPush', numbers, LIMITS, others),
+    channel: checkedChannel('eagerPush', channel),
+  }
 }

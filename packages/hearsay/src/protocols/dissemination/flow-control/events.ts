@@ -1,7 +1,7 @@
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** Nobody asks this node any more to publish nothing on a topic. */
-export interface ResumedEvent extends Event {
+/** Emitted when the last pause on a topic ends and the node may publish again. */
+export interface ResumedEvent extends LayerEvent {
   readonly type: 'resumed'
   readonly topic: string
 }

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { FLOW_TAGS } from '../../../core/tags.ts'
-import { FlowControl } from './flow-control.ts'
+import { TopicFlowControl } from './flow-control.ts'
 import type { Pause } from './messages.ts'
 
-const [SLOW, SLOWER, AUTHOR] = [1, 2, 3] as PeerId[] as [PeerId, PeerId, PeerId]
+const [SLOW, SLOWER, PUBLISHER] = [1, 2, 3] as PeerId[] as [PeerId, PeerId, PeerId]
 const RESUMED = { type: 'resumed', topic: 't' }
 
-function node(): [FlowControl, RecordingEnv] {
+function node(): [TopicFlowControl, RecordingEnv] {
   const env = new RecordingEnv()
-  return [new FlowControl(env), env]
+  return [new TopicFlowControl(env), env]
 }
 
 function pause(forMs: number, topic = 't'): Pause {
@@ -21,8 +21,8 @@ function sent(env: RecordingEnv): (readonly [PeerId, number])[] {
   return env.takeSent().map(({ to, message }) => [to, (message as Pause).forMs] as const)
 }
 
-describe('an author', () => {
-  it('is paused until all who asked for it have let go, or have not asked again', () => {
+describe('a publisher', () => {
+  it('stays paused until every pause is released or expires', () => {
     const [layer, env] = node()
     layer.onMessage(SLOW, pause(3000))
     layer.onMessage(SLOWER, pause(3000))
@@ -36,7 +36,7 @@ describe('an author', () => {
     expect(env.takeEvents()).toEqual([])
   })
 
-  it('does not believe in long pauses, nor in any number of topics', () => {
+  it('caps the pause duration and the number of paused topics', () => {
     const [layer, env] = node()
     layer.onMessage(SLOW, pause(Number.MAX_SAFE_INTEGER))
     for (let i = 0; i < 2000; i++) layer.onMessage(SLOW, pause(3000, `t${i}`))
@@ -51,23 +51,23 @@ describe('an author', () => {
   })
 })
 
-describe('a slow reader’s node', () => {
-  it('asks an author to wait, again while it is needed, and then to go on', () => {
+describe('a slow subscriber', () => {
+  it('pauses a publisher, renews the pause, and releases it', () => {
     const [layer, env] = node()
-    layer.hold('t', AUTHOR)
-    layer.hold('t', AUTHOR)
-    expect(sent(env)).toEqual([[AUTHOR, 3000]])
+    layer.hold('t', PUBLISHER)
+    layer.hold('t', PUBLISHER)
+    expect(sent(env)).toEqual([[PUBLISHER, 3000]])
     env.advance(layer, 2500)
     expect(sent(env)).toEqual([
-      [AUTHOR, 3000],
-      [AUTHOR, 3000],
+      [PUBLISHER, 3000],
+      [PUBLISHER, 3000],
     ])
     layer.release('t')
     env.advance(layer, 10_000)
-    expect([sent(env), env.pendingTimers]).toEqual([[[AUTHOR, 0]], 0])
+    expect([sent(env), env.pendingTimers]).toEqual([[[PUBLISHER, 0]], 0])
   })
 
-  it('may be the author’s too', () => {
+  it('can pause its own node', () => {
     const [layer, env] = node()
     layer.hold('t', env.self)
     expect([layer.isPaused('t'), sent(env)]).toEqual([true, []])

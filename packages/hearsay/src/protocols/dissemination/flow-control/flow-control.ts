@@ -1,100 +1,102 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { FLOW_TAGS } from '../../../core/tags.ts'
-import { MAX_TOPIC_BYTES } from '../repair/post.ts'
+import { MAX_TOPIC_BYTES } from '../repair/publication.ts'
 import type { ResumedEvent } from './events.ts'
 import type { Pause } from './messages.ts'
 
-/** A pause ends by itself unless it is asked for again, so that one who dies holds nobody. Our choice. */
+/** A pause expires unless it is renewed, so that a crashed subscriber cannot block publishers. */
 const PAUSE_MS = 3000
 const RENEW_MS = 1000
-/** Whoever says more is believed so much. */
-const LONGEST_PAUSE_MS = 10_000
-/** Topics on which this node may be held back, and by how many; more are not listened to. */
+/** Longer pauses are shortened to this. */
+const MAX_PAUSE_MS = 10_000
+/** Limits on paused topics and on pausing subscribers per topic. Further requests are ignored. */
 const MAX_TOPICS = 1000
-const MAX_HOLDERS = 1000
+const MAX_SUBSCRIBERS = 1000
 
 /**
- * Holds back who publishes on a topic whose readers do not keep up. Authors are asked straight, each for a pause with an
- * end, as Ethernet's flow control does it (IEEE 802.3x, annex 31B); what others publish, and what is relayed, goes on.
+ * Backpressure for topics: a subscriber that falls behind sends time-limited pause requests directly to publishers,
+ * like Ethernet pause frames (IEEE 802.3x, annex 31B). A paused node still relays other nodes' messages.
  */
-export class FlowControl implements Layer<Pause> {
-  readonly hears: readonly string[] = []
+export class TopicFlowControl implements Layer<Pause> {
+  readonly eventTypes: readonly string[] = []
   readonly #env: Env<Pause>
-  /** By topic: authors whom this node asks to wait. */
-  readonly #held = new Map<string, Set<PeerId>>()
-  /** By topic: who asks this node to wait, and until when. */
-  readonly #holders = new Map<string, Map<PeerId, number>>()
+  /** The publishers that this node has paused, by topic. */
+  readonly #pausedPublishers = new Map<string, Set<PeerId>>()
+  /** The subscribers that have paused this node and when each pause expires, by topic. */
+  readonly #pausedBy = new Map<string, Map<PeerId, number>>()
   #isTicking = false
 
   constructor(env: Env<Pause>) {
     this.#env = env
   }
 
-  /** Whether this node is to publish nothing on a topic. */
+  /** Returns whether this node must not publish on a topic. */
   isPaused(topic: string): boolean {
-    return this.#holders.has(topic)
+    return this.#pausedBy.has(topic)
   }
 
-  /** Asks an author to wait, until {@link release}. Again is once. */
-  hold(topic: string, author: PeerId): void {
-    const held = this.#held.get(topic) ?? new Set()
-    if (held.has(author)) return
-    this.#held.set(topic, held.add(author))
-    this.#ask(author, topic, PAUSE_MS)
-    this.#tickLater()
+  /** Pauses a publisher until {@link release} is called. Idempotent. */
+  hold(topic: string, publisher: PeerId): void {
+    const paused = this.#pausedPublishers.get(topic) ?? new Set()
+    if (paused.has(publisher)) return
+    this.#pausedPublishers.set(topic, paused.add(publisher))
+    this.#sendPause(publisher, topic, PAUSE_MS)
+    this.#scheduleTick()
   }
 
-  /** Lets all authors of a topic go on. */
+  /** Resumes all publishers of a topic. */
   release(topic: string): void {
-    const held = this.#held.get(topic) ?? []
-    this.#held.delete(topic)
-    for (const author of held) this.#ask(author, topic, 0)
+    const paused = this.#pausedPublishers.get(topic) ?? []
+    this.#pausedPublishers.delete(topic)
+    for (const publisher of paused) this.#sendPause(publisher, topic, 0)
   }
 
   start(): void {}
 
   onMessage(from: PeerId, { topic, forMs }: Pause): void {
     if (forMs === 0) this.#resume(topic, from)
-    else this.#pause(topic, from, Math.min(forMs, LONGEST_PAUSE_MS))
+    else this.#pause(topic, from, Math.min(forMs, MAX_PAUSE_MS))
   }
 
   onTimer(): void {
     this.#isTicking = false
-    for (const [topic, authors] of this.#held) for (const author of authors) this.#ask(author, topic, PAUSE_MS)
+    for (const [topic, publishers] of this.#pausedPublishers)
+      for (const publisher of publishers) this.#sendPause(publisher, topic, PAUSE_MS)
     const now = this.#env.now()
-    for (const [topic, holders] of this.#holders) {
-      for (const [holder, until] of holders) if (until <= now) this.#resume(topic, holder)
+    for (const [topic, subscribers] of this.#pausedBy) {
+      for (const [subscriber, until] of subscribers) if (until <= now) this.#resume(topic, subscriber)
     }
-    if (this.#held.size + this.#holders.size > 0) this.#tickLater()
+    if (this.#pausedPublishers.size + this.#pausedBy.size > 0) this.#scheduleTick()
   }
 
   onEvent(): void {}
 
-  #ask(author: PeerId, topic: string, forMs: number): void {
+  #sendPause(publisher: PeerId, topic: string, forMs: number): void {
     const pause: Pause = { tag: FLOW_TAGS.pause, topic, forMs }
-    if (author === this.#env.self) this.onMessage(author, pause)
-    else this.#env.send(author, pause, 'link')
+    if (publisher === this.#env.self) this.onMessage(publisher, pause)
+    else this.#env.send(publisher, pause, 'connection')
   }
 
-  #pause(topic: string, holder: PeerId, forMs: number): void {
+  #pause(topic: string, subscriber: PeerId, forMs: number): void {
     if (topic.length > MAX_TOPIC_BYTES) return
-    const holders = this.#holders.get(topic) ?? new Map<PeerId, number>()
-    const isNew = !holders.has(holder)
-    if (isNew && (holders.size >= MAX_HOLDERS || (holders.size === 0 && this.#holders.size >= MAX_TOPICS))) return
-    this.#holders.set(topic, holders.set(holder, this.#env.now() + forMs))
-    this.#tickLater()
+    const subscribers = this.#pausedBy.get(topic) ?? new Map<PeerId, number>()
+    const isNew = !subscribers.has(subscriber)
+    if (isNew && (subscribers.size >= MAX_SUBSCRIBERS || (subscribers.size === 0 && this.#pausedBy.size >= MAX_TOPICS)))
+      return
+    this.#pausedBy.set(topic, subscribers.set(subscriber, this.#env.now() + forMs))
+    this.#scheduleTick()
   }
 
-  #resume(topic: string, holder: PeerId): void {
-    const holders = this.#holders.get(topic)
-    if (holders === undefined || !holders.delete(holder) || holders.size > 0) return
-    this.#holders.delete(topic)
+  #resume(topic: string, subscriber: PeerId): void {
+    const subscribers = this.#pausedBy.get(topic)
+    if (subscribers === undefined || !subscribers.delete(subscriber) || subscribers.size > 0) return
+    this.#pausedBy.delete(topic)
     const event: ResumedEvent = { type: 'resumed', topic }
     this.#env.emit(event)
   }
 
-  #tickLater(): void {
+  #scheduleTick(): void {
     if (this.#isTicking) return
     this.#isTicking = true
     this.#env.setTimer(RENEW_MS, 0, 0)

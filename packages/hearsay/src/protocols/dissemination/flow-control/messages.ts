@@ -1,10 +1,10 @@
 import type { Message } from '../../../core/message.ts'
 import type { FLOW_TAGS } from '../../../core/tags.ts'
 
-/** Asks an author to publish nothing on a topic for a while. */
+/** Asks a publisher to stop publishing on a topic for a limited time. */
 export interface Pause extends Message {
   readonly tag: typeof FLOW_TAGS.pause
   readonly topic: string
-  /** From when it arrives on; 0 ends the one before. */
+  /** The duration from receipt, in milliseconds. 0 ends the previous pause. */
   readonly forMs: number
 }

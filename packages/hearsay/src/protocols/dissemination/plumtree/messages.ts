@@ -1,35 +1,35 @@
 import type { Message } from '../../../core/message.ts'
 import type { PLUMTREE_TAGS } from '../../../core/tags.ts'
 
-/** That a message can be had, and how many hops it would have come over. */
+/** Announces a message and the hop count it would have over this link. */
 export interface Announcement {
   readonly id: number
   readonly hops: number
 }
 
-/** A message itself, over a link of the tree. */
+/** A message with its payload, sent over a tree link (eager push). */
 export interface Gossip extends Message, Announcement {
   readonly tag: typeof PLUMTREE_TAGS.gossip
   readonly payload: Uint8Array
 }
 
-/** Announcements, over links that are not of the tree. */
+/** A batch of announcements, sent over links outside the tree (lazy push). */
 export interface IHave extends Message {
   readonly tag: typeof PLUMTREE_TAGS.ihave
   readonly messages: readonly Announcement[]
 }
 
-/** Makes the link one of the tree again, and asks for a message that did not come. */
+/** Adds the link to the tree and optionally requests a missing message. */
 export interface Graft extends Message {
   readonly tag: typeof PLUMTREE_TAGS.graft
-  /** Left out if only the link is wanted. */
+  /** The requested message. Omitted to only add the link. */
   readonly id?: number | undefined
 }
 
-/** Takes the link out of the tree: what comes over it has come another way already. */
+/** Removes the link from the tree because it delivered a duplicate. */
 export interface Prune extends Message {
   readonly tag: typeof PLUMTREE_TAGS.prune
 }
 
-/** Everything that Plumtree's nodes say to one another. */
+/** The messages of the Plumtree protocol. */
 export type PlumtreeMessage = Gossip | IHave | Graft | Prune

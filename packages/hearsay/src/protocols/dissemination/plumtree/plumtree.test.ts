@@ -10,15 +10,15 @@ import { Plumtree } from './plumtree.ts'
 const PRUNE = { tag: PLUMTREE_TAGS.prune } as const
 const PAYLOAD = Uint8Array.of(7)
 
-/** A node 0 whose neighbours are 1, 2, 3…, all of its tree. */
+/** Creates node 0 with the eager neighbors 1, 2, 3, … */
 function node(
-  neighbours: number,
+  neighbors: number,
   options: Partial<PlumtreeOptions> = {},
   recording: RecordingOptions = {},
 ): [Plumtree, RecordingEnv] {
   const env = new RecordingEnv(recording)
-  const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
-  const layer = new Plumtree(env, { neighbours: peers, sample: () => [] }, options)
+  const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
+  const layer = new Plumtree(env, { neighbors: peers, sample: () => [] }, options)
   layer.start()
   return [layer, env]
 }
@@ -35,7 +35,7 @@ function sent(env: RecordingEnv): (readonly [number, PlumtreeMessage])[] {
   return env.takeSent().map(({ to, message }) => [to, message as PlumtreeMessage] as const)
 }
 
-/** What goes over every link, to find the short ones. */
+/** Returns whether a message is the empty broadcast that rebuilds the tree. */
 function isBuilding(message: PlumtreeMessage): boolean {
   return message.tag === PLUMTREE_TAGS.gossip && message.payload.length === 0
 }
@@ -44,8 +44,8 @@ function delivered(env: RecordingEnv): number[] {
   return env.takeEvents().map((event) => (event as DeliveredEvent).id)
 }
 
-describe('a message', () => {
-  it('of our own goes to all of the tree, and to us', () => {
+describe('broadcast', () => {
+  it('sends a local message to all eager neighbors and delivers it locally', () => {
     const [layer, env] = node(2)
     const id = layer.broadcast(PAYLOAD)
     expect(Number.isSafeInteger(id)).toBe(true)
@@ -56,7 +56,7 @@ describe('a message', () => {
     expect(env.takeEvents()).toEqual([{ type: 'delivered', id, from: 0, hops: 0, payload: PAYLOAD }])
   })
 
-  it('of another goes on to all of the tree but where it came from, one hop further', () => {
+  it('forwards a message to all eager neighbors but its sender, with one more hop', () => {
     const [layer, env] = node(3)
     layer.onMessage(2 as PeerId, gossip(5, 4))
     expect(sent(env)).toEqual([
@@ -66,7 +66,7 @@ describe('a message', () => {
     expect(delivered(env)).toEqual([5])
   })
 
-  it('that comes twice is delivered once, and its second link leaves the tree', () => {
+  it('delivers a duplicate once and prunes the second link', () => {
     const [layer, env] = node(3)
     layer.onMessage(2 as PeerId, gossip(5))
     env.takeSent()
@@ -78,7 +78,7 @@ describe('a message', () => {
     expect(layer.counters).toMatchObject({ duplicates: 1, prunes: 1 })
   })
 
-  it('cuts no link while one of a lesser number may come: of many on their way one shapes the tree', () => {
+  it('prunes only for the lowest-ranked of several concurrent messages', () => {
     const [layer, env] = node(3)
     for (const id of [70, 50, 60]) layer.onMessage(1 as PeerId, gossip(id))
     env.takeSent()
@@ -88,7 +88,7 @@ describe('a message', () => {
     expect(sent(env)).toEqual([[3, PRUNE]])
   })
 
-  it('has its link cut at once by every message if there is nothing to wait for', () => {
+  it('prunes immediately when settleMs is 0', () => {
     const [layer, env] = node(3, { settleMs: 0 })
     layer.onMessage(2 as PeerId, gossip(5))
     env.takeSent()
@@ -96,7 +96,7 @@ describe('a message', () => {
     expect(sent(env)).toEqual([[3, PRUNE]])
   })
 
-  it('that fits into no packet goes over a stream', () => {
+  it('sends a message that does not fit in a packet over a stream', () => {
     const sizeOf = (message: { readonly tag: number }): number =>
       ((message as { payload?: Uint8Array }).payload?.length ?? 0) + 20
     const [layer, env] = node(1, {}, { sizeOf })
@@ -106,8 +106,8 @@ describe('a message', () => {
   })
 })
 
-describe('an announcement', () => {
-  it('is all that a neighbour outside of the tree gets, with others in one message', () => {
+describe('announcements', () => {
+  it('are batched, and are all that a lazy neighbor receives', () => {
     const [layer, env] = node(2)
     layer.onMessage(2 as PeerId, PRUNE)
     const ids = [layer.broadcast(PAYLOAD), layer.broadcast(PAYLOAD)]
@@ -118,7 +118,7 @@ describe('an announcement', () => {
     expect(sent(env)).toEqual([])
   })
 
-  it('of what has come, or comes in time, has no effect', () => {
+  it('have no effect if the message has arrived or arrives in time', () => {
     const [layer, env] = node(3)
     layer.onMessage(1 as PeerId, gossip(5))
     layer.onMessage(2 as PeerId, ihave({ id: 5, hops: 2 }, { id: 6, hops: 2 }))
@@ -129,7 +129,7 @@ describe('an announcement', () => {
     expect([layer.missing, sent(env)]).toEqual([0, []])
   })
 
-  it('of what does not come has its announcer asked for it, which joins the tree; then the next one', () => {
+  it('of a missing message cause a graft to each announcer in turn', () => {
     const [layer, env] = node(3)
     layer.onMessage(2 as PeerId, PRUNE)
     layer.onMessage(3 as PeerId, PRUNE)
@@ -146,7 +146,7 @@ describe('an announcement', () => {
     expect([layer.missing, sent(env)]).toEqual([0, []])
   })
 
-  it('of a stranger is no reason for anything', () => {
+  it('from a non-neighbor are ignored', () => {
     const [layer, env] = node(1)
     layer.onMessage(9 as PeerId, ihave({ id: 5, hops: 1 }))
     expect(layer.missing).toBe(0)
@@ -154,7 +154,7 @@ describe('an announcement', () => {
     expect(sent(env)).toEqual([])
   })
 
-  it('is bounded: of a flood of them most are not waited for', () => {
+  it('are tracked only up to a limit', () => {
     const [layer] = node(1)
     for (let i = 0; i < 500; i++) {
       layer.onMessage(1 as PeerId, ihave(...Array.from({ length: 1000 }, (_, j) => ({ id: i * 1000 + j, hops: 1 }))))
@@ -163,8 +163,8 @@ describe('an announcement', () => {
   })
 })
 
-describe('a graft', () => {
-  it('brings the link back into the tree, and the message that was asked for', () => {
+describe('graft', () => {
+  it('adds the link to the tree and returns the requested message', () => {
     const [layer, env] = node(2)
     layer.onMessage(2 as PeerId, PRUNE)
     const id = layer.broadcast(PAYLOAD)
@@ -174,15 +174,15 @@ describe('a graft', () => {
     expect([...layer.eager]).toEqual([1, 2])
   })
 
-  it('for what was never there brings nothing', () => {
+  it('for an unknown message returns nothing', () => {
     const [layer, env] = node(1)
     layer.onMessage(1 as PeerId, { tag: PLUMTREE_TAGS.graft, id: 99 })
     expect(sent(env)).toEqual([])
   })
 })
 
-describe('a longer way', () => {
-  it('is given up for one that was announced and is much shorter', () => {
+describe('tree optimization', () => {
+  it('switches to a link that announced a much shorter path', () => {
     const [layer, env] = node(3)
     layer.onMessage(3 as PeerId, PRUNE)
     layer.onMessage(3 as PeerId, ihave({ id: 5, hops: 2 }))
@@ -194,7 +194,7 @@ describe('a longer way', () => {
     expect([[...layer.eager], [...layer.lazy]]).toEqual([[2, 3], [1]])
   })
 
-  it('is kept if the other one is hardly shorter', () => {
+  it('keeps the current link if the other path is only slightly shorter', () => {
     const [layer, env] = node(3)
     layer.onMessage(3 as PeerId, PRUNE)
     layer.onMessage(3 as PeerId, ihave({ id: 5, hops: 3 }))
@@ -203,11 +203,11 @@ describe('a longer way', () => {
   })
 })
 
-describe('a message that has come over three links', () => {
-  const built = (neighbours: number, liveCount: number): number => {
+describe('a message that took three hops', () => {
+  const built = (neighbors: number, liveCount: number): number => {
     const env = new RecordingEnv()
-    const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
-    const layer = new Plumtree(env, { neighbours: peers, sample: () => [] }, {}, undefined, { liveCount })
+    const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
+    const layer = new Plumtree(env, { neighbors: peers, sample: () => [] }, {}, undefined, { liveCount })
     layer.start()
     layer.onMessage(1 as PeerId, gossip(5, 2))
     env.advance(layer, 10_000)
@@ -217,17 +217,17 @@ describe('a message that has come over three links', () => {
     return sent(env).filter(([, message]) => isBuilding(message)).length
   }
 
-  it('has the tree made anew where everybody is a neighbour, and two would do', () => {
+  it('triggers a rebuild if all members are neighbors, where two hops suffice', () => {
     expect(built(3, 4)).toBe(3)
   })
 
-  it('is nothing new where there are others', () => {
+  it('triggers no rebuild if some members are not neighbors', () => {
     expect(built(3, 5)).toBe(0)
   })
 })
 
-describe('a tree over streams', () => {
-  it('sends everything over them, so that a neighbour’s death is noticed', () => {
+describe('the stream channel', () => {
+  it('carries all messages, so that a failed neighbor is noticed', () => {
     const [layer, env] = node(2, { channel: 'stream' })
     layer.broadcast(PAYLOAD)
     expect(env.takeSent().map(({ channel }) => channel)).toEqual(['stream', 'stream'])
@@ -235,13 +235,13 @@ describe('a tree over streams', () => {
   })
 })
 
-describe('a neighbour', () => {
-  it('that is new belongs to the tree, and one that is gone to nothing', () => {
+describe('neighbor changes', () => {
+  it('add a new neighbor to the tree and remove a departed one completely', () => {
     const [layer, env] = node(1)
-    layer.onEvent({ type: 'neighbour', peer: 2, isUp: true } as never)
+    layer.onEvent({ type: 'neighbor', peer: 2, isUp: true } as never)
     expect([...layer.eager]).toEqual([1, 2])
     layer.onMessage(2 as PeerId, ihave({ id: 5, hops: 1 }))
-    layer.onEvent({ type: 'neighbour', peer: 2, isUp: false } as never)
+    layer.onEvent({ type: 'neighbor', peer: 2, isUp: false } as never)
     expect([...layer.eager]).toEqual([1])
     env.advance(layer, 5000)
     expect([layer.missing, sent(env)]).toEqual([0, []])
@@ -250,9 +250,11 @@ describe('a neighbour', () => {
   })
 })
 
-describe('settings', () => {
-  it('are checked, and name what is wrong', () => {
-    expect(() => plumtreeOptions({ graftAfterMs: 0 })).toThrow('plumtree.graftAfterMs is 0')
-    expect(() => plumtreeOptions({ shorterBy: 1.5 })).toThrow('plumtree.shorterBy is 1.5, but must be an integer')
+describe('plumtreeOptions', () => {
+  it('validates options and names the invalid one', () => {
+    expect(() => plumtreeOptions({ graftTimeoutMs: 0 })).toThrow('plumtree.graftTimeoutMs is 0')
+    expect(() => plumtreeOptions({ optimizationThreshold: 1.5 })).toThrow(
+      'plumtree.optimizationThreshold is 1.5, but must be an integer',
+    )
   })
 })

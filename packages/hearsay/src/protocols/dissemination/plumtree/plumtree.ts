@@ -1,32 +1,32 @@
-import { shuffle, unit } from '../../../base/rng.ts'
+import { shuffle, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { DeliveredEvent, Dissemination, NeighbourEvent, PeerSampler } from '../../../core/ports.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import { PLUMTREE_TAGS } from '../../../core/tags.ts'
 import type { Announcement, Gossip, PlumtreeMessage } from './messages.ts'
 import { type PlumtreeOptions, plumtreeOptions } from './options.ts'
-import { Pace } from './pace.ts'
-import { Shaper } from './shaper.ts'
-import { ArrivedMessages, MessageIds } from '../message-ids.ts'
-import { Remembered } from '../remembered.ts'
+import { RebuildBackoff } from './rebuild-backoff.ts'
+import { PruneScheduler } from './prune-scheduler.ts'
+import { ReceivedIds, MessageIds } from '../message-ids.ts'
+import { MessageHistory } from '../message-history.ts'
 import type { Tracer } from '../tracing/tracer.ts'
 
-const TIMER = { announce: 0, missing: 1, shape: 2, build: 3 } as const
+const TIMER = { announce: 0, missing: 1, prune: 2, rebuild: 3 } as const
 
-/** A message that was announced and has not come. */
+/** A message that was announced but has not arrived. */
 interface Missing {
-  /** Who has it and has not been asked. */
+  /** Peers that announced the message and have not been asked for it yet. */
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
 }
 
-/** What the layer counts, for metrics. */
+/** Plumtree counters, for metrics. */
 export interface PlumtreeCounters {
   /** Payloads sent. */
   payloads: number
-  /** Payloads that had come before. */
+  /** Payloads received more than once. */
   duplicates: number
   announcements: number
   grafts: number
@@ -34,70 +34,72 @@ export interface PlumtreeCounters {
 }
 
 /**
- * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007): messages go over the links of a tree,
- * announcements over all others. A link over which a message comes twice leaves the tree; one over which a message was
- * announced that the tree did not bring joins it. Deviations: README.md of `dissemination`.
+ * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
+ *
+ * Payloads travel over the links of a spanning tree and announcements over all other links. A link that delivers a
+ * duplicate is pruned from the tree. A link that announces a message the tree failed to deliver is grafted onto it. See
+ * `../README.md` for deviations from the paper.
  */
 export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   readonly #env: Env<PlumtreeMessage>
   readonly #sampler: PeerSampler
-  readonly #tracer: Pick<Tracer, 'onCopy'> | undefined
+  readonly #tracer: Pick<Tracer, 'onDuplicateBroadcast'> | undefined
   readonly #options: PlumtreeOptions
   readonly #eager = new Set<PeerId>()
   readonly #lazy = new Set<PeerId>()
   readonly #ids: MessageIds
-  readonly #arrived: ArrivedMessages
-  /** What somebody may ask for: messages that were announced, or could be sent to nobody. */
-  readonly #kept: Remembered
-  /** How many take part, this node included; undefined if it is not known. */
-  readonly #everybody: { readonly liveCount: number } | undefined
-  readonly #shaper: Shaper
-  /** The message that will shape the tree, unless a better one comes. */
-  #shaping: Pick<Gossip, 'hops' | 'payload'> | undefined
-  /** Since when there are links that no message has tried; undefined if there are none. */
+  readonly #received: ReceivedIds
+  /** Payloads of announced messages, retained for grafts. */
+  readonly #retained: MessageHistory
+  /** The number of members in the overlay, including this node, if known. */
+  readonly #participants: { readonly liveCount: number } | undefined
+  readonly #pruneScheduler: PruneScheduler
+  /** The message that will prune the tree, unless a lower-ranked one arrives. */
+  #pruneCandidate: Pick<Gossip, 'hops' | 'payload'> | undefined
+  /** When the latest link that no message has tested yet was added, if there is one. */
   #untriedSince: number | undefined
-  /** Whether ways are longer than they need be, and no message has looked for shorter ones since. */
-  #isLong = false
-  readonly #pace = new Pace()
+  /** Whether paths are longer than necessary and no rebuild has happened since. */
+  #hasLongPaths = false
+  readonly #backoff = new RebuildBackoff()
   readonly #missing = new Map<number, Missing>()
-  /** By neighbour: what is to be announced to it. */
+  /** Queued announcements, by neighbor. */
   readonly #announcements = new Map<PeerId, Announcement[]>()
-  /** Own messages for which there was nobody yet. */
-  readonly #unsent: Remembered
+  /** Local messages broadcast while there were no neighbors. */
+  readonly #unsent: MessageHistory
   readonly #counters: PlumtreeCounters = { payloads: 0, duplicates: 0, announcements: 0, grafts: 0, prunes: 0 }
 
   /**
-   * @param sampler whose neighbours are symmetric, and told by events
-   * @param tracer who is told of messages that come again
-   * @param everybody all that take part: as long as all are neighbours, a tree of long ways is made anew
-   * @throws OptionError
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param tracer - Notified of duplicates.
+   * @param participants - The overlay's size. While all members are neighbors, a tree with long paths is rebuilt.
+   * @throws {OptionError} If an option is invalid.
    */
   constructor(
     env: Env<PlumtreeMessage>,
     sampler: PeerSampler,
     options: Partial<PlumtreeOptions> = {},
-    tracer?: Pick<Tracer, 'onCopy'>,
-    everybody?: { readonly liveCount: number },
+    tracer?: Pick<Tracer, 'onDuplicateBroadcast'>,
+    participants?: { readonly liveCount: number },
   ) {
     this.#env = env
     this.#sampler = sampler
     this.#tracer = tracer
-    this.#everybody = everybody
+    this.#participants = participants
     this.#options = plumtreeOptions(options)
-    const { rememberMs, keepMs, maxRemembered, maxKeptBytes } = this.#options
-    this.#shaper = new Shaper(this.#options.settleMs)
+    const { seenTtlMs, retentionMs, maxSeenIds, maxRetainedBytes } = this.#options
+    this.#pruneScheduler = new PruneScheduler(this.#options.settleMs)
     this.#ids = new MessageIds(() => env.random())
-    this.#arrived = new ArrivedMessages(rememberMs, maxRemembered)
-    this.#kept = new Remembered(Math.min(keepMs, rememberMs), maxRemembered, maxKeptBytes)
-    this.#unsent = new Remembered(rememberMs, MAX_UNSENT, maxKeptBytes)
+    this.#received = new ReceivedIds(seenTtlMs, maxSeenIds)
+    this.#retained = new MessageHistory(Math.min(retentionMs, seenTtlMs), maxSeenIds, maxRetainedBytes)
+    this.#unsent = new MessageHistory(seenTtlMs, MAX_UNSENT, maxRetainedBytes)
   }
 
-  /** Neighbours that get messages themselves. */
+  /** The neighbors that receive payloads. */
   get eager(): ReadonlySet<PeerId> {
     return this.#eager
   }
 
-  /** Neighbours that get announcements. */
+  /** The neighbors that receive only announcements. */
   get lazy(): ReadonlySet<PeerId> {
     return this.#lazy
   }
@@ -106,25 +108,25 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     return this.#counters
   }
 
-  /** Messages that were announced and have not come. */
+  /** The number of messages that were announced but have not arrived. */
   get missing(): number {
     return this.#missing.size
   }
 
   start(): void {
-    for (const peer of this.#sampler.neighbours) this.#eager.add(peer)
+    for (const peer of this.#sampler.neighbors) this.#eager.add(peer)
   }
 
-  /** @throws RangeError for no payload: such messages build the tree, and are told to nobody */
+  /** @throws {RangeError} If the payload is empty. Empty messages are reserved for rebuilding the tree. */
   broadcast(payload: Uint8Array): number {
-    if (payload.length === 0) throw new RangeError('a broadcast of no bytes')
+    if (payload.length === 0) throw new RangeError('cannot broadcast an empty payload')
     return this.#broadcast(payload)
   }
 
   #broadcast(payload: Uint8Array): number {
     const [id, now] = [this.#ids.next(), this.#env.now()]
     if (this.#eager.size + this.#lazy.size === 0) this.#unsent.add(id, 0, payload, now)
-    this.#arrived.add(id, now)
+    this.#received.add(id, now)
     this.#deliver(this.#env.self, id, 0, payload, now)
     return id
   }
@@ -144,67 +146,68 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
   onTimer(kind: number, key: number): void {
     if (kind === TIMER.announce) this.#announce()
-    else if (kind === TIMER.shape) this.#shape()
-    else if (kind === TIMER.build) this.#build()
-    else this.#ask(key)
+    else if (kind === TIMER.prune) this.#pruneDuplicates()
+    else if (kind === TIMER.rebuild) this.#rebuild()
+    else this.#graftNext(key)
   }
 
-  onEvent(event: Event): void {
-    const fact = event as NeighbourEvent
-    if (fact.type !== 'neighbour') return
-    if (fact.isUp) this.#welcome(fact.peer)
-    else this.#forget(fact.peer)
+  onEvent(event: LayerEvent): void {
+    const neighborEvent = event as NeighborEvent
+    if (neighborEvent.type !== 'neighbor') return
+    if (neighborEvent.isUp) this.#addNeighbor(neighborEvent.peer)
+    else this.#removeNeighbor(neighborEvent.peer)
   }
 
-  /** A new link is one of the tree. The first one is given what could be sent to nobody before. */
-  #welcome(peer: PeerId): void {
+  /** Adds a new neighbor to the tree. The first neighbor also receives the messages broadcast while there was none. */
+  #addNeighbor(peer: PeerId): void {
     this.#eager.add(peer)
-    for (const id of [...this.#unsent.kept()]) {
+    for (const id of [...this.#unsent.payloadIds()]) {
       this.#resend(peer, id, this.#unsent)
       this.#unsent.dropPayload(id)
     }
     if (this.#options.settleMs === 0) return
-    if (this.#untriedSince === undefined) this.#buildLater()
+    if (this.#untriedSince === undefined) this.#scheduleRebuild()
     this.#untriedSince = this.#env.now()
   }
 
-  #buildLater(): void {
-    const waitMs = this.#pace.waitMs(this.#env.now())
-    this.#env.setTimer(waitMs + BUILD_MS * unit(() => this.#env.random()), TIMER.build, 0)
+  #scheduleRebuild(): void {
+    const waitMs = this.#backoff.waitMs(this.#env.now())
+    this.#env.setTimer(waitMs + REBUILD_JITTER_MS * randomFloat(() => this.#env.random()), TIMER.rebuild, 0)
   }
 
   /**
-   * Makes a tree of short ways before there is a load, which would go over all links at first: a message without payload
-   * goes over every link, and those over which it comes first are the tree. One node's attempt does for all.
+   * Builds a shallow tree ahead of application traffic, which would otherwise flood all links at first. An empty
+   * message is sent over every link, and the links that deliver it first form the tree. One node's attempt serves the
+   * whole cluster.
    */
-  #build(): void {
-    if (this.#untriedSince === undefined && !this.#isLong) return
-    const isTime = this.#pace.waitMs(this.#env.now()) === 0
-    if (isTime && this.#eager.size + this.#lazy.size > 1) this.#broadcast(NOTHING)
-    this.#buildLater() // if links go on changing, one attempt is not enough
+  #rebuild(): void {
+    if (this.#untriedSince === undefined && !this.#hasLongPaths) return
+    const isTime = this.#backoff.waitMs(this.#env.now()) === 0
+    if (isTime && this.#eager.size + this.#lazy.size > 1) this.#broadcast(EMPTY_PAYLOAD)
+    this.#scheduleRebuild() // links may keep changing
   }
 
-  /** Where everybody is a neighbour, no way need be longer than from the author to one who tells all others. */
-  #tryShorter(): void {
-    const neighbours = this.#eager.size + this.#lazy.size
-    if (this.#isLong || neighbours + 1 !== this.#everybody?.liveCount) return
-    this.#isLong = true
-    if (this.#untriedSince === undefined) this.#buildLater()
+  /** Schedules a rebuild if all members are neighbors, because a star then needs only two hops. */
+  #onLongPath(): void {
+    const neighbors = this.#eager.size + this.#lazy.size
+    if (this.#hasLongPaths || neighbors + 1 !== this.#participants?.liveCount) return
+    this.#hasLongPaths = true
+    if (this.#untriedSince === undefined) this.#scheduleRebuild()
   }
 
   #onGossip(from: PeerId, message: Gossip): void {
     const { id, hops, payload } = message
     const now = this.#env.now()
-    if (!this.#arrived.add(id, now)) {
+    if (!this.#received.add(id, now)) {
       this.#counters.duplicates++
-      if (payload.length > 0) this.#tracer?.onCopy(id)
+      if (payload.length > 0) this.#tracer?.onDuplicateBroadcast(id)
       if (this.#options.settleMs === 0) this.#prune(from)
-      else this.#shaper.repeat(rankOf(id, payload), from)
+      else this.#pruneScheduler.addDuplicate(rankOf(id, payload), from)
       return
     }
-    if (hops > SHORT) this.#tryShorter()
+    if (hops > STAR_HOPS) this.#onLongPath()
     const shorter = this.#missing.size === 0 ? undefined : this.#takeShorter(message)
-    if (!this.#eager.has(from)) this.#join(from, payload.length === 0)
+    if (!this.#eager.has(from)) this.#addToTree(from, payload.length === 0)
     this.#deliver(from, id, hops, payload, now)
     if (shorter === undefined || shorter === from) return
     this.#makeEager(shorter)
@@ -213,95 +216,95 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#prune(from)
   }
 
-  /** The message is here: nobody is asked for it. @returns an announcer over whom it would have come a shorter way */
+  /** Stops waiting for a message that has arrived. Returns an announcer with a sufficiently shorter path, if any. */
   #takeShorter({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
     if (missing === undefined) return undefined
     this.#env.clearTimer(missing.timer)
     this.#missing.delete(id)
-    return missing.announcers.find((announcer) => hops - announcer.hops >= this.#options.shorterBy)?.peer
+    return missing.announcers.find((announcer) => hops - announcer.hops >= this.#options.optimizationThreshold)?.peer
   }
 
-  /** A message that is new here goes on, and up. */
+  /** Forwards a new message and delivers it locally. */
   #deliver(from: PeerId, id: number, hops: number, payload: Uint8Array, now: number): void {
-    if (this.#eager.size > 1 || from === this.#env.self) this.#passOn(this.#eager, from, id, hops, payload)
+    if (this.#eager.size > 1 || from === this.#env.self) this.#forward(this.#eager, from, id, hops, payload)
     if (payload.length === 0) {
-      this.#passOn(this.#lazy, from, id, hops, payload)
-      this.#pace.tried(now)
-      this.#isLong = false
+      this.#forward(this.#lazy, from, id, hops, payload)
+      this.#backoff.recordAttempt(now)
+      this.#hasLongPaths = false
     }
-    if (this.#options.settleMs > 0 && this.#shaper.add(rankOf(id, payload), id, from, now)) {
-      if (this.#shaping === undefined) this.#shapeAfter(this.#options.settleMs)
-      this.#shaping = { hops, payload }
+    if (this.#options.settleMs > 0 && this.#pruneScheduler.add(rankOf(id, payload), id, from, now)) {
+      if (this.#pruneCandidate === undefined) this.#schedulePrune(this.#options.settleMs)
+      this.#pruneCandidate = { hops, payload }
     }
     if (this.#options.announces === 'all') {
-      this.#kept.add(id, hops, payload, now)
-      this.#tell(this.#lazy, id, hops, from)
+      this.#retained.add(id, hops, payload, now)
+      this.#queueAnnouncements(this.#lazy, id, hops, from)
     }
     if (payload.length === 0) return
     const event: DeliveredEvent = { type: 'delivered', id, from, hops, payload }
     this.#env.emit(event)
   }
 
-  #passOn(peers: Iterable<PeerId>, from: PeerId, id: number, hops: number, payload: Uint8Array): void {
-    const gossip: Gossip = { tag: PLUMTREE_TAGS.gossip, id, hops: hops + 1, payload } // one for all: measured once
+  #forward(peers: Iterable<PeerId>, from: PeerId, id: number, hops: number, payload: Uint8Array): void {
+    const gossip: Gossip = { tag: PLUMTREE_TAGS.gossip, id, hops: hops + 1, payload } // shared, so it is sized once
     for (const peer of peers) if (peer !== from) this.#sendPayload(peer, gossip)
   }
 
-  #tell(peers: Iterable<PeerId>, id: number, hops: number, from: PeerId | undefined): void {
+  #queueAnnouncements(peers: Iterable<PeerId>, id: number, hops: number, from: PeerId | undefined): void {
     for (const peer of peers) if (peer !== from) this.#queue(peer, { id, hops: hops + 1 })
   }
 
-  #shapeAfter(delayMs: number): void {
-    this.#env.setTimer(delayMs, TIMER.shape, 0)
+  #schedulePrune(delayMs: number): void {
+    this.#env.setTimer(delayMs, TIMER.prune, 0)
   }
 
-  /** Cuts the links over which the chosen message came again, and announces it where the tree may be broken. */
-  #shape(): void {
-    if (this.#shaping === undefined) return
-    const remainingMs = this.#shaper.remainingMs(this.#env.now())
-    if (remainingMs >= 1) return this.#shapeAfter(remainingMs) // clocks are not exact
-    const { id, from, since } = this.#shaper
-    const { hops, payload } = this.#shaping
-    this.#shaping = undefined
+  /** Prunes the links that duplicated the chosen message, and announces the message in case the tree is broken. */
+  #pruneDuplicates(): void {
+    if (this.#pruneCandidate === undefined) return
+    const remainingMs = this.#pruneScheduler.remainingMs(this.#env.now())
+    if (remainingMs >= 1) return this.#schedulePrune(remainingMs) // timers are not exact
+    const { id, from, since } = this.#pruneScheduler
+    const { hops, payload } = this.#pruneCandidate
+    this.#pruneCandidate = undefined
     if (this.#untriedSince !== undefined && since >= this.#untriedSince) this.#untriedSince = undefined
-    const again = this.#shaper.settle()
+    const duplicateSenders = this.#pruneScheduler.settle()
     const isRooted = from === this.#env.self || (from !== undefined && this.#eager.has(from))
-    for (const peer of again) if (isRooted) this.#cut(peer)
+    for (const peer of duplicateSenders) if (isRooted) this.#pruneIfNeighbor(peer)
     if (this.#options.announces === 'all') return
-    this.#kept.add(id, hops, payload, since) // only now: nobody asks for what was not announced
-    this.#tell(this.#fewLazy(), id, hops, from)
+    this.#retained.add(id, hops, payload, since) // only announced messages can be requested
+    this.#queueAnnouncements(this.#sampleLazy(), id, hops, from)
   }
 
   #onIHave(from: PeerId, messages: readonly Announcement[]): void {
-    if (!this.#isNeighbour(from)) return this.#sampler.heard?.(from)
+    if (!this.#isNeighbor(from)) return this.#sampler.reportActive?.(from)
     for (const { id, hops } of messages.slice(0, MAX_ANNOUNCED)) {
-      if (!this.#arrived.has(id)) this.#miss(id, { peer: from, hops })
+      if (!this.#received.has(id)) this.#addMissing(id, { peer: from, hops })
     }
   }
 
-  #miss(id: number, announcer: Missing['announcers'][number]): void {
+  #addMissing(id: number, announcer: Missing['announcers'][number]): void {
     const known = this.#missing.get(id)
     if (known !== undefined) {
       const isNew = known.announcers.every(({ peer }) => peer !== announcer.peer)
       if (isNew && known.announcers.length < MAX_ANNOUNCERS) known.announcers.push(announcer)
       return
     }
-    if (this.#missing.size >= MAX_MISSING) return // whoever announces so much has not got it
-    const timer = this.#env.setTimer(this.#options.graftAfterMs, TIMER.missing, id)
+    if (this.#missing.size >= MAX_MISSING) return // such a flood of announcements is bogus
+    const timer = this.#env.setTimer(this.#options.graftTimeoutMs, TIMER.missing, id)
     this.#missing.set(id, { announcers: [announcer], timer })
   }
 
-  /** The tree has not brought it: the first who announced it is to. */
-  #ask(id: number): void {
+  /** Requests a missing message from the next announcer and grafts that link. */
+  #graftNext(id: number): void {
     const missing = this.#missing.get(id)
     if (missing === undefined) return
     const next = missing.announcers.shift()
     if (next === undefined) {
-      this.#missing.delete(id) // the next announcement begins anew
+      this.#missing.delete(id) // a later announcement starts over
       return
     }
-    missing.timer = this.#env.setTimer(this.#options.graftAgainMs, TIMER.missing, id)
+    missing.timer = this.#env.setTimer(this.#options.graftRetryMs, TIMER.missing, id)
     this.#makeEager(next.peer)
     this.#counters.grafts++
     this.#send(next.peer, { tag: PLUMTREE_TAGS.graft, id })
@@ -309,19 +312,19 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
   #onGraft(from: PeerId, id: number | undefined): void {
     this.#makeEager(from)
-    if (id !== undefined) this.#resend(from, id, this.#kept)
+    if (id !== undefined) this.#resend(from, id, this.#retained)
   }
 
-  #resend(peer: PeerId, id: number, kept: Remembered): void {
-    const [hops, payload] = [kept.hops(id), kept.payload(id)]
+  #resend(peer: PeerId, id: number, history: MessageHistory): void {
+    const [hops, payload] = [history.hops(id), history.payload(id)]
     if (hops === undefined || payload === undefined) return
     this.#sendPayload(peer, { tag: PLUMTREE_TAGS.gossip, id, hops: hops + 1, payload })
   }
 
-  /** Also what is cut already, from here: the other side does not know. */
-  #cut(peer: PeerId): void {
-    if (this.#isNeighbour(peer)) this.#prune(peer)
-    else this.#sampler.heard?.(peer)
+  /** Prunes even a link that is already lazy on this side, because the other side does not know that. */
+  #pruneIfNeighbor(peer: PeerId): void {
+    if (this.#isNeighbor(peer)) this.#prune(peer)
+    else this.#sampler.reportActive?.(peer)
   }
 
   #prune(peer: PeerId): void {
@@ -330,14 +333,14 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#send(peer, { tag: PLUMTREE_TAGS.prune })
   }
 
-  /** Who brings a message takes the link for one of the tree, but for one that goes over every link. */
-  #join(peer: PeerId, mustAsk: boolean): void {
+  /** Makes a link eager. The sender of a rebuild message may consider the link lazy, so it needs an explicit graft. */
+  #addToTree(peer: PeerId, needsGraft: boolean): void {
     this.#makeEager(peer)
-    if (mustAsk) this.#send(peer, { tag: PLUMTREE_TAGS.graft })
+    if (needsGraft) this.#send(peer, { tag: PLUMTREE_TAGS.graft })
   }
 
   #makeEager(peer: PeerId): void {
-    if (!this.#isNeighbour(peer)) return this.#sampler.heard?.(peer)
+    if (!this.#isNeighbor(peer)) return this.#sampler.reportActive?.(peer)
     this.#lazy.delete(peer)
     this.#eager.add(peer)
   }
@@ -346,11 +349,11 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     if (this.#eager.delete(peer)) this.#lazy.add(peer)
   }
 
-  #isNeighbour(peer: PeerId): boolean {
+  #isNeighbor(peer: PeerId): boolean {
     return this.#eager.has(peer) || this.#lazy.has(peer)
   }
 
-  #forget(peer: PeerId): void {
+  #removeNeighbor(peer: PeerId): void {
     this.#eager.delete(peer)
     this.#lazy.delete(peer)
     this.#announcements.delete(peer)
@@ -360,15 +363,15 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     }
   }
 
-  #fewLazy(): PeerId[] {
+  #sampleLazy(): PeerId[] {
     const lazy = [...this.#lazy]
-    if (lazy.length > FEW) shuffle(lazy, () => this.#env.random())
-    return lazy.slice(0, FEW)
+    if (lazy.length > LAZY_FANOUT) shuffle(lazy, () => this.#env.random())
+    return lazy.slice(0, LAZY_FANOUT)
   }
 
-  /** Announcements to one neighbour share a packet. */
+  /** Batches announcements per neighbor. */
   #queue(peer: PeerId, announcement: Announcement): void {
-    if (this.#announcements.size === 0) this.#env.setTimer(this.#options.announceAfterMs, TIMER.announce, 0)
+    if (this.#announcements.size === 0) this.#env.setTimer(this.#options.announceDelayMs, TIMER.announce, 0)
     const queued = this.#announcements.get(peer)
     if (queued === undefined) this.#announcements.set(peer, [announcement])
     else queued.push(announcement)
@@ -389,10 +392,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#send(peer, gossip)
   }
 
-  /** For an announcement no link is kept: one that is lost has others like it. */
+  /** Announcements are redundant, so they go in datagrams rather than keeping a connection open. */
   #send(peer: PeerId, message: PlumtreeMessage): void {
     const { channel } = this.#options
-    if (channel === 'link' && message.tag === PLUMTREE_TAGS.ihave) {
+    if (channel === 'connection' && message.tag === PLUMTREE_TAGS.ihave) {
       return this.#env.send(peer, message, packetChannel(this.#env, message))
     }
     const fits = channel !== 'datagram' || this.#env.sizeOf(message) <= this.#env.packetBudget
@@ -400,24 +403,24 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 }
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_PAYLOAD = new Uint8Array(0)
 
-/** Of messages that come close together the one of the least rank shapes the tree: first of all what was made for it. */
+/** Of concurrent messages, the one with the lowest rank prunes the tree. Rebuild messages rank lowest. */
 function rankOf(id: number, payload: Uint8Array): number {
   return payload.length === 0 ? id - Number.MAX_SAFE_INTEGER : id
 }
 
-/** New links are tried within this time, ms: one of many nodes that have such is the first. Our choice. */
-const BUILD_MS = 2000
-/** Hops of the longest way in a tree in which one node is everybody's neighbour. */
-const SHORT = 2
-/** Neighbours to whom a message is announced, if not to all. */
-const FEW = 3
-/** Announcements in one message: some 1000 bytes. */
+/** Maximum random delay before a rebuild, in milliseconds, so that one of the nodes with new links goes first. */
+const REBUILD_JITTER_MS = 2000
+/** The longest path in a star, in hops. */
+const STAR_HOPS = 2
+/** Number of lazy neighbors that get an announcement with `announces: 'few'`. */
+const LAZY_FANOUT = 3
+/** Maximum announcements per message (about 1000 bytes). */
 const MAX_ANNOUNCED = 64
-/** Who is remembered to have a message. */
+/** Maximum announcers tracked per missing message. */
 const MAX_ANNOUNCERS = 16
-/** Messages that wait for a first neighbour. */
+/** Maximum messages that wait for a first neighbor. */
 const MAX_UNSENT = 1000
-/** Messages that are waited for at once. */
+/** Maximum missing messages tracked at once. */
 const MAX_MISSING = 10_000

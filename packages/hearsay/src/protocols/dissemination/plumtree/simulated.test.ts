@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { DeliveredEvent } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
@@ -8,12 +8,12 @@ import { HyParView } from '../../sampling/hyparview/hyparview.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Plumtree } from './plumtree.ts'
 
-/** Plumtree over HyParView in virtual time. */
-class Forest {
+/** A simulated cluster that runs Plumtree on HyParView. */
+class Cluster {
   readonly sim: Simulation
   readonly trees: Plumtree[] = []
-  /** By message: how often each node was given it. */
-  readonly #given = new Map<number, Map<number, number>>()
+  /** Delivery counts, by message id and node. */
+  readonly #deliveries = new Map<number, Map<number, number>>()
 
   constructor(seed: number, size: number, loss = 0) {
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 5, maxMs: 15 }, loss } })
@@ -29,16 +29,16 @@ class Forest {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
-  /** A message of a random live node, or of this one. @returns its number, after `ms` */
+  /** Broadcasts from the given node or a random live one, runs for `ms`, and returns the message id. */
   broadcast(ms = 3000, from = this.live[this.sim.workload.next() % this.live.length] as number): number {
     const id = (this.trees[from] as Plumtree).broadcast(Uint8Array.of(from))
     this.sim.run(ms)
     return id
   }
 
-  /** How many live nodes were given a message exactly once. */
+  /** Returns the number of live nodes that delivered a message exactly once. */
   reached(id: number): number {
-    return this.live.filter((node) => this.#given.get(id)?.get(node) === 1).length
+    return this.live.filter((node) => this.#deliveries.get(id)?.get(node) === 1).length
   }
 
   payloads(): number {
@@ -58,61 +58,58 @@ class Forest {
     if (contact !== undefined) overlay?.join(contact)
   }
 
-  #onEvent(node: number, event: Event): void {
+  #onEvent(node: number, event: LayerEvent): void {
     const { type, id } = event as DeliveredEvent
     if (type !== 'delivered') return
-    const given = this.#given.get(id) ?? new Map<number, number>()
-    given.set(node, (given.get(node) ?? 0) + 1)
-    this.#given.set(id, given)
+    const counts = this.#deliveries.get(id) ?? new Map<number, number>()
+    counts.set(node, (counts.get(node) ?? 0) + 1)
+    this.#deliveries.set(id, counts)
   }
 }
 
 const SIZE = 200
 
-describe('a broadcast tree', () => {
-  it.each([1, 2, 3])(
-    'brings each message to all, after a few with a payload for each node and no more, seed %i',
-    (seed) => {
-      const forest = new Forest(seed, SIZE)
-      for (let i = 0; i < 8; i++) expect(forest.reached(forest.broadcast(3000, 0))).toBe(SIZE)
-      const spent = [1, 2, 3].map(() => {
-        const before = forest.payloads()
-        expect(forest.reached(forest.broadcast(3000, 0))).toBe(SIZE)
-        return forest.payloads() - before
-      })
-      expect(Math.min(...spent)).toBe(SIZE - 1) // a neighbour that is new gets one message that it has
-    },
-  )
-
-  it.each([1, 2, 3])('brings it to all from anywhere, seed %i', (seed) => {
-    const forest = new Forest(seed, SIZE)
-    for (let i = 0; i < 30; i++) expect(forest.reached(forest.broadcast())).toBe(SIZE)
+describe('Plumtree', () => {
+  it.each([1, 2, 3])('delivers to all nodes and converges to one payload per node, seed %i', (seed) => {
+    const cluster = new Cluster(seed, SIZE)
+    for (let i = 0; i < 8; i++) expect(cluster.reached(cluster.broadcast(3000, 0))).toBe(SIZE)
+    const spent = [1, 2, 3].map(() => {
+      const before = cluster.payloads()
+      expect(cluster.reached(cluster.broadcast(3000, 0))).toBe(SIZE)
+      return cluster.payloads() - before
+    })
+    expect(Math.min(...spent)).toBe(SIZE - 1) // a new neighbor gets one duplicate
   })
 
-  it.each([1, 2, 3])('is mended by announcements when a quarter of its nodes crash, seed %i', (seed) => {
-    const forest = new Forest(seed, SIZE)
-    for (let i = 0; i < 8; i++) forest.broadcast(3000, 0)
-    for (const node of forest.live.filter((index) => index % 4 === 1)) forest.sim.nodes[node]?.crash()
-    const during = forest.broadcast(3000, 0)
-    expect(forest.reached(during)).toBeGreaterThan(0.9 * forest.live.length)
-    forest.sim.run(60_000) // the overlay notices and mends itself
-    for (let i = 0; i < 8; i++) forest.broadcast(3000, 0)
-    expect(forest.reached(forest.broadcast(3000, 0))).toBe(forest.live.length)
+  it.each([1, 2, 3])('delivers to all nodes from any sender, seed %i', (seed) => {
+    const cluster = new Cluster(seed, SIZE)
+    for (let i = 0; i < 30; i++) expect(cluster.reached(cluster.broadcast())).toBe(SIZE)
   })
 
-  it.each([1, 2, 3])('loses next to nothing where a tenth of the datagrams is lost, seed %i', (seed) => {
-    const forest = new Forest(seed, SIZE, 0.1)
-    const shares = Array.from({ length: 20 }, () => forest.reached(forest.broadcast(5000)) / SIZE)
+  it.each([1, 2, 3])('repairs the tree through announcements when a quarter of the nodes crash, seed %i', (seed) => {
+    const cluster = new Cluster(seed, SIZE)
+    for (let i = 0; i < 8; i++) cluster.broadcast(3000, 0)
+    for (const node of cluster.live.filter((index) => index % 4 === 1)) cluster.sim.nodes[node]?.crash()
+    const during = cluster.broadcast(3000, 0)
+    expect(cluster.reached(during)).toBeGreaterThan(0.9 * cluster.live.length)
+    cluster.sim.run(60_000) // the overlay detects the failures and recovers
+    for (let i = 0; i < 8; i++) cluster.broadcast(3000, 0)
+    expect(cluster.reached(cluster.broadcast(3000, 0))).toBe(cluster.live.length)
+  })
+
+  it.each([1, 2, 3])('loses almost nothing with one in ten datagrams lost, seed %i', (seed) => {
+    const cluster = new Cluster(seed, SIZE, 0.1)
+    const shares = Array.from({ length: 20 }, () => cluster.reached(cluster.broadcast(5000)) / SIZE)
     expect(shares.reduce((sum, share) => sum + share, 0) / shares.length).toBeGreaterThan(0.998)
   })
 
-  it('leaves nobody outside of it for good: who was pruned by all is grafted again', () => {
-    const forest = new Forest(5, SIZE)
-    for (let i = 0; i < 20; i++) forest.broadcast()
-    const lonely = forest.trees[9] as Plumtree
-    for (const peer of lonely.eager)
-      (forest.trees[peer] as Plumtree).onMessage(9 as PeerId, { tag: PLUMTREE_TAGS.prune })
-    expect(forest.reached(forest.broadcast(3000, 0))).toBe(SIZE)
-    expect(forest.trees.every(({ eager }) => eager.size > 0)).toBe(true)
+  it('grafts a node back after all its neighbors have pruned it', () => {
+    const cluster = new Cluster(5, SIZE)
+    for (let i = 0; i < 20; i++) cluster.broadcast()
+    const isolated = cluster.trees[9] as Plumtree
+    for (const peer of isolated.eager)
+      (cluster.trees[peer] as Plumtree).onMessage(9 as PeerId, { tag: PLUMTREE_TAGS.prune })
+    expect(cluster.reached(cluster.broadcast(3000, 0))).toBe(SIZE)
+    expect(cluster.trees.every(({ eager }) => eager.size > 0)).toBe(true)
   })
 })

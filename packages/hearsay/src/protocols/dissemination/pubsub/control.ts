@@ -1,26 +1,26 @@
 import { shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { PUBSUB_TAGS } from '../../../core/tags.ts'
-import type { Control, Graft, IdList, IHave, MessageId, Prune, TopicMessage } from './messages.ts'
+import type { Control, Graft, IdList, IHave, MessageId, Prune, PubSubMessage } from './messages.ts'
 import type { Peer } from './peer-table.ts'
-import type { Mesh, Router } from './router.ts'
+import type { Mesh, GossipSubRouter } from './router.ts'
 
-/** What a peer that has none of a message does, once it is announced to us and is not here. */
-export interface Announced {
-  /** Takes care that an announced message comes. @returns whether it does; else it is asked for at once */
-  expect(id: MessageId, topic: string, announcer: PeerId): boolean
-  /** A peer of the mesh has announced what is here already. */
-  know(id: MessageId, topic: string, announcer: PeerId): void
+/** Handles announced message ids before {@link ControlReader} requests them. */
+export interface AnnouncementHandler {
+  /** Takes responsibility for fetching an announced message. If it returns `false`, the message is requested now. */
+  onMissing(id: MessageId, topic: string, announcer: PeerId): boolean
+  /** Called when a peer announces a message that has already been received. */
+  onKnown(id: MessageId, topic: string, announcer: PeerId): void
 }
 
-/** Answers what peers say beside messages: announcements, requests, and who is in whose mesh. */
+/** Handles control messages: IHAVE, IWANT, GRAFT, PRUNE, IDONTWANT and choke. */
 export class ControlReader {
-  readonly #router: Router
-  readonly #announced: Announced
+  readonly #router: GossipSubRouter
+  readonly #handler: AnnouncementHandler
 
-  constructor(router: Router, announced: Announced) {
+  constructor(router: GossipSubRouter, handler: AnnouncementHandler) {
     this.#router = router
-    this.#announced = announced
+    this.#handler = handler
   }
 
   read(from: PeerId, peer: Peer, control: Control): void {
@@ -31,13 +31,13 @@ export class ControlReader {
     this.#onDontWants(peer, control.dontWant ?? [])
     for (const { topic, trees } of bounded(control.choke)) {
       const mesh = this.#router.meshes.get(topic)
-      if (mesh?.peers.has(from) === true) mesh.links.choked(from, trees)
+      if (mesh?.peers.has(from) === true) mesh.links.makeLazy(from, trees)
     }
     if (iwant.length === 0 && publish.length === 0 && prune.length === 0) return
-    this.#answer(from, iwant, publish, prune)
+    this.#respond(from, iwant, publish, prune)
   }
 
-  #answer(from: PeerId, iwant: MessageId[], publish: TopicMessage[], prune: Prune[]): void {
+  #respond(from: PeerId, iwant: MessageId[], publish: PubSubMessage[], prune: Prune[]): void {
     const { counters } = this.#router
     counters.messagesSent += publish.length
     counters.prunes += prune.length
@@ -53,66 +53,68 @@ export class ControlReader {
     })
   }
 
-  /** @returns what is to be asked for at once */
+  /** Returns the ids to request immediately. */
   #onIHaves(from: PeerId, peer: Peer, ihaves: readonly IHave[]): MessageId[] {
     if (ihaves.length === 0) return []
     const { options, counters, scoreOf, thresholds } = this.#router
     const isBad = scoreOf(from) < thresholds.gossipThreshold
-    if (isBad || ++peer.ihaves > this.#maxIHaves() || peer.asked >= options.maxIHaveIds) {
+    if (isBad || ++peer.ihaves > this.#maxIHaves() || peer.requestedFrom >= options.maxIHaveIds) {
       counters.ihavesIgnored++
       return []
     }
     const wanted = new Set<MessageId>()
-    let left = options.maxIHaveIds // that are looked at
+    let remaining = options.maxIHaveIds // ids still to be examined
     for (const { topic = '', ids } of bounded(ihaves)) {
       if (!this.#router.meshes.has(topic)) continue
-      for (const id of ids.slice(0, left)) this.#onAnnounced(id, topic, from, wanted)
-      left -= Math.min(left, ids.length)
+      for (const id of ids.slice(0, remaining)) this.#onAnnounced(id, topic, from, wanted)
+      remaining -= Math.min(remaining, ids.length)
     }
-    return this.#promised(from, peer, [...wanted])
+    return this.#trackPromise(from, peer, [...wanted])
   }
 
-  /** Peers of a lazy mesh announce what others only tell of at heartbeats. */
+  /**
+   * Returns the IHAVE limit per heartbeat. It is higher in a lazy mesh, where peers also announce between heartbeats.
+   */
   #maxIHaves(): number {
     const { options, modes } = this.#router
     if (!modes.lazyMesh) return options.maxIHaves
-    return options.maxIHaves + Math.ceil(options.heartbeatMs / Math.max(1, options.announceAfterMs))
+    return options.maxIHaves + Math.ceil(options.heartbeatMs / Math.max(1, options.announceDelayMs))
   }
 
   #onAnnounced(id: MessageId, topic: string, from: PeerId, wanted: Set<MessageId>): void {
     if (id.length > MAX_ID_BYTES) return
-    if (this.#router.seen.get(id) !== undefined) this.#announced.know(id, topic, from)
-    else if (!this.#announced.expect(id, topic, from)) wanted.add(id)
+    if (this.#router.seen.get(id) !== undefined) this.#handler.onKnown(id, topic, from)
+    else if (!this.#handler.onMissing(id, topic, from)) wanted.add(id)
   }
 
-  /** As many as one may be asked for; one of them must come. */
-  #promised(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
+  /** Limits the ids to the peer's request budget, and tracks a random one as a promise. */
+  #trackPromise(from: PeerId, peer: Peer, ids: MessageId[]): MessageId[] {
     const { options, promises, random, env } = this.#router
     if (ids.length === 0) return ids
     shuffle(ids, random)
-    const asked = ids.slice(0, options.maxIHaveIds - peer.asked)
-    peer.asked += asked.length
+    const asked = ids.slice(0, options.maxIHaveIds - peer.requestedFrom)
+    peer.requestedFrom += asked.length
     promises.add(asked[random() % asked.length] as MessageId, from, env.now() + options.followUpMs)
     return asked
   }
 
-  #onIWants(from: PeerId, peer: Peer, iwants: readonly IdList[]): TopicMessage[] {
+  #onIWants(from: PeerId, peer: Peer, iwants: readonly IdList[]): PubSubMessage[] {
     const { scoreOf, thresholds, options } = this.#router
     if (iwants.length === 0 || scoreOf(from) < thresholds.gossipThreshold) return []
-    const messages: TopicMessage[] = []
+    const messages: PubSubMessage[] = []
     for (const { ids } of bounded(iwants)) {
-      const room = options.maxIHaveIds - peer.wanted
-      if (ids.length > room) this.#tooMuch(from)
-      peer.wanted += Math.min(ids.length, Math.max(0, room))
-      for (const id of ids.slice(0, Math.max(0, room))) {
-        const message = this.#wantedBy(from, peer, id)
+      const budget = options.maxIHaveIds - peer.requestedBy
+      if (ids.length > budget) this.#penalizeExcess(from)
+      peer.requestedBy += Math.min(ids.length, Math.max(0, budget))
+      for (const id of ids.slice(0, Math.max(0, budget))) {
+        const message = this.#messageFor(from, peer, id)
         if (message !== undefined) messages.push(message)
       }
     }
     return messages
   }
 
-  #wantedBy(from: PeerId, peer: Peer, id: MessageId): TopicMessage | undefined {
+  #messageFor(from: PeerId, peer: Peer, id: MessageId): PubSubMessage | undefined {
     const { cache, options, counters, meshes } = this.#router
     const message = cache.take(id, from, options.retransmissions)
     if (message === undefined) {
@@ -120,54 +122,54 @@ export class ControlReader {
       return undefined
     }
     const mesh = meshes.get(message.topic ?? '')
-    if (mesh?.peers.has(from) === true) mesh.links.makeEager(from, mesh.links.treeOf(message.from))
+    if (mesh?.peers.has(from) === true) mesh.links.makeEager(from, mesh.links.treeFor(message.from))
     return peer.unwanted.has(id) ? undefined : message
   }
 
-  /** @returns prunes for those that cannot be */
+  /** Returns a prune for each graft that is rejected. */
   #onGrafts(from: PeerId, peer: Peer, grafts: readonly Graft[]): Prune[] {
-    const refused: Prune[] = []
+    const rejections: Prune[] = []
     for (const { topic = '' } of bounded(grafts)) {
       const mesh = this.#router.meshes.get(topic)
       if (mesh === undefined) this.#onUnknownGraft(from, peer, topic)
       else if (!mesh.peers.has(from)) {
         const prune = this.#onGraft(from, mesh)
-        if (prune !== undefined) refused.push(prune)
+        if (prune !== undefined) rejections.push(prune)
       }
     }
-    return refused
+    return rejections
   }
 
   #onUnknownGraft(from: PeerId, peer: Peer, topic: string): void {
     this.#router.counters.unknownGrafts++
     if (++peer.unknownGrafts === MAX_UNKNOWN_GRAFTS) this.#router.penalize(from)
-    correct(peer, topic, this.#router.options.maxTopicLength)
+    queueCorrection(peer, topic, this.#router.options.maxTopicLength)
   }
 
   #onGraft(from: PeerId, mesh: Mesh): Prune | undefined {
     const { env, options, scoreOf, peers } = this.#router
-    const left = mesh.backoffs.left(from, env.now())
+    const remaining = mesh.backoffs.remainingMs(from, env.now())
     const isBad = scoreOf(from) < 0
-    const mayName = !isBad && left === 0
-    if (left > 0) this.#onEarlyGraft(from, left)
-    if (left > 0 || isBad || this.#isFull(from, mesh)) {
+    const withPeerExchange = !isBad && remaining === 0
+    if (remaining > 0) this.#onEarlyGraft(from, remaining)
+    if (remaining > 0 || isBad || this.#isFull(from, mesh)) {
       this.#router.prune(mesh, from, options.pruneBackoffMs)
-      return this.#router.pruneOf(mesh.topic, from, options.pruneBackoffMs, mayName)
+      return this.#router.createPrune(mesh.topic, from, options.pruneBackoffMs, withPeerExchange)
     }
-    peers.join(from, mesh.topic) // who grafts has subscribed
+    peers.join(from, mesh.topic) // a graft implies a subscription
     this.#router.graft(mesh, from)
     return undefined
   }
 
-  /** Once for coming early, twice for coming right after the prune. */
-  #onEarlyGraft(from: PeerId, left: number): void {
+  /** Penalizes a graft during the backoff, and doubly if it comes right after the prune. */
+  #onEarlyGraft(from: PeerId, remaining: number): void {
     const { options, counters } = this.#router
     counters.earlyGrafts++
-    const isFlood = left > options.pruneBackoffMs - options.graftFloodMs
+    const isFlood = remaining > options.pruneBackoffMs - options.graftFloodMs
     this.#router.penalize(from, isFlood ? 2 : 1)
   }
 
-  /** Whom we dialled ourselves always has a place: else whoever dials enough could shut us off. */
+  /** Outbound peers are always accepted, so that an attacker cannot eclipse this node with inbound connections. */
   #isFull(from: PeerId, mesh: Mesh): boolean {
     return mesh.peers.size >= this.#router.options.dHigh && this.#router.sources.isOutbound?.(from) !== true
   }
@@ -180,7 +182,7 @@ export class ControlReader {
       const backoffMs = backoffS === undefined || backoffS <= 0 ? options.pruneBackoffMs : backoffS * 1000
       this.#router.prune(mesh, from, Math.min(backoffMs, MAX_BACKOFF_MS))
       if (peers.length === 0 || scoreOf(from) < thresholds.peerExchangeThreshold) continue
-      sources.onPeersNamed?.(topic, peers.slice(0, options.prunePeers), from)
+      sources.onPeerExchange?.(topic, peers.slice(0, options.prunePeers), from)
     }
   }
 
@@ -194,14 +196,14 @@ export class ControlReader {
     }
   }
 
-  #tooMuch(from: PeerId): void {
+  #penalizeExcess(from: PeerId): void {
     this.#router.counters.tooLarge++
     this.#router.penalize(from)
   }
 }
 
-/** A peer believes wrongly that we want a topic: it is told so at the next heartbeat. */
-export function correct(peer: Peer, topic: string, maxLength: number): void {
+/** Queues an unsubscribe for the next heartbeat, for a peer that wrongly considers this node subscribed. */
+export function queueCorrection(peer: Peer, topic: string, maxLength: number): void {
   if (topic.length <= maxLength && peer.corrections.size < MAX_CORRECTIONS) peer.corrections.add(topic)
 }
 
@@ -210,11 +212,11 @@ function bounded<T>(list: readonly T[] | undefined): readonly T[] {
   return list.length <= MAX_ENTRIES ? list : list.slice(0, MAX_ENTRIES)
 }
 
-/** Entries of one list that are read; a node with more topics says it in several messages. */
+/** Maximum entries read from one list. A node with more topics sends several messages. */
 const MAX_ENTRIES = 2048
 const MAX_UNKNOWN_GRAFTS = 16
 const MAX_CORRECTIONS = 64
-/** A peer cannot keep us away for longer. */
+/** Maximum backoff that a peer can request, in milliseconds. */
 const MAX_BACKOFF_MS = 3_600_000
-/** No policy makes longer ones. */
+/** No message policy produces longer ids. */
 const MAX_ID_BYTES = 1024

@@ -1,48 +1,48 @@
-/** What the layer counts, for metrics. */
+/** GossipSub counters, for metrics. */
 export interface GossipSubCounters {
-  /** Messages sent, each copy. */
+  /** Messages sent, counting each copy. */
   messagesSent: number
-  /** Messages that came, each copy. */
+  /** Messages received, counting each copy. */
   messagesReceived: number
-  /** Messages that had come before. */
+  /** Messages received more than once. */
   duplicates: number
-  /** Messages told to the application. */
+  /** Messages delivered to the application. */
   delivered: number
-  /** Announcements sent, those of one topic to one peer at a time as one. */
+  /** IHAVE announcements sent, one per topic and peer. */
   ihaves: number
-  /** Requests sent, likewise. */
+  /** IWANT requests sent, one per batch of ids. */
   iwants: number
   grafts: number
   prunes: number
   dontWants: number
   chokes: number
-  /** Own messages that nobody was there for. */
-  held: number
-  /** Messages that broke a rule, or that the application has rejected. */
+  /** Local messages queued because the topic had no peers. */
+  queued: number
+  /** Messages that violated the message policy or were rejected by the application. */
   invalid: number
-  /** Messages whose number has come before with other data. */
+  /** Messages with a known id but different data. */
   conflicts: number
-  /** Messages of topics that nobody here wants. */
+  /** Messages on topics that this node is not subscribed to. */
   unwanted: number
-  /** Messages that came while too many waited for a verdict. */
+  /** Messages dropped because too many were awaiting validation. */
   throttled: number
-  /** What is larger, longer or more than it may be: messages, topics, lists. */
+  /** Messages, topics and lists that exceeded a limit. */
   tooLarge: number
-  /** Announcements that were not read: too many, or of a bad peer. */
+  /** IHAVE announcements ignored because of the rate limit or a low score. */
   ihavesIgnored: number
-  /** Numbers that were asked for and are not here. */
+  /** Requested ids that were not in the cache. */
   unknownWants: number
-  /** Grafts of topics that nobody here wants. */
+  /** Grafts on topics that this node is not subscribed to. */
   unknownGrafts: number
-  /** Grafts before their time. */
+  /** Grafts received during a backoff. */
   earlyGrafts: number
   brokenPromises: number
-  /** What came from peers below the graylist threshold. */
+  /** RPCs ignored because the sender was below the graylist threshold. */
   graylisted: number
 }
 
-/** Nothing has happened. */
-export function noCounts(): GossipSubCounters {
+/** Returns counters that are all zero. */
+export function createCounters(): GossipSubCounters {
   return {
     messagesSent: 0,
     messagesReceived: 0,
@@ -54,7 +54,7 @@ export function noCounts(): GossipSubCounters {
     prunes: 0,
     dontWants: 0,
     chokes: 0,
-    held: 0,
+    queued: 0,
     invalid: 0,
     conflicts: 0,
     unwanted: 0,

@@ -1,24 +1,24 @@
-import { drawn, shuffle } from '../../../base/rng.ts'
+import { sampleItems, shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { PUBSUB_TAGS } from '../../../core/tags.ts'
 import { planMesh } from './mesh-plan.ts'
 import type { Graft, IHave, MessageId, Prune, Subscription } from './messages.ts'
-import type { Mesh, Router } from './router.ts'
+import type { Mesh, GossipSubRouter } from './router.ts'
 
-/** What one peer is to be told at the end of a heartbeat, in one message. */
-interface Letter {
+/** The control messages collected for one peer during a heartbeat, sent as one RPC. */
+interface PendingRpc {
   readonly subscriptions: Subscription[]
   readonly graft: Graft[]
   readonly prune: Prune[]
   readonly ihave: IHave[]
 }
 
-/** What GossipSub does once a second: meshes are kept within bounds, others are told what they could have. */
+/** GossipSub's periodic maintenance: keeps meshes within their bounds and sends gossip to peers outside them. */
 export class Heartbeat {
-  readonly #router: Router
-  #letters = new Map<PeerId, Letter>()
+  readonly #router: GossipSubRouter
+  #outbox = new Map<PeerId, PendingRpc>()
 
-  constructor(router: Router) {
+  constructor(router: GossipSubRouter) {
     this.#router = router
   }
 
@@ -26,57 +26,57 @@ export class Heartbeat {
     const router = this.#router
     const now = router.env.now()
     router.tick++
-    this.#punishBroken(now)
+    this.#penalizeBrokenPromises(now)
     this.#resetPeers()
-    for (const mesh of router.meshes.values()) this.#keepMesh(mesh, now)
-    for (const topic of router.fanouts.keys()) this.#keepFanout(topic, now)
-    router.held.expire(now)
-    router.seen.turn(now)
-    this.#post()
+    for (const mesh of router.meshes.values()) this.#maintainMesh(mesh, now)
+    for (const topic of router.fanouts.keys()) this.#maintainFanout(topic, now)
+    router.queue.expire(now)
+    router.seen.rotate(now)
+    this.#flush()
     router.cache.shift()
   }
 
-  #punishBroken(now: number): void {
+  #penalizeBrokenPromises(now: number): void {
     for (const [peer, times] of this.#router.promises.takeBroken(now)) {
       this.#router.counters.brokenPromises += times
       this.#router.penalize(peer, times)
     }
   }
 
-  /** Counts begin anew; who must be told again is. */
+  /** Resets the per-heartbeat counters and re-sends state to the peers that need it. */
   #resetPeers(): void {
     const { tick, peers, options } = this.#router
     for (const [id, peer] of peers) {
-      peer.ihaves = peer.asked = peer.wanted = peer.dontWants = peer.unknownGrafts = 0
+      peer.ihaves = peer.requestedFrom = peer.requestedBy = peer.dontWants = peer.unknownGrafts = 0
       for (const [unwanted, until] of peer.unwanted) if (until <= tick) peer.unwanted.delete(unwanted)
       const isDue = options.refreshTicks > 0 && (tick + id) % options.refreshTicks === 0
       if (peer.isStale || isDue) this.#refresh(id, peer.lostPrunes)
-      for (const topic of peer.corrections) this.#letter(id).subscriptions.push({ isOn: false, topic })
+      for (const topic of peer.corrections) this.#rpcFor(id).subscriptions.push({ isOn: false, topic })
       peer.corrections.clear()
       peer.lostPrunes.clear()
       peer.isStale = false
     }
   }
 
-  /** Tells a peer what it should know already. */
+  /** Re-sends subscriptions, grafts and lost prunes to a peer. */
   #refresh(peer: PeerId, lostPrunes: ReadonlySet<string>): void {
     const { meshes, options } = this.#router
-    const letter = this.#letter(peer)
+    const rpc = this.#rpcFor(peer)
     for (const { topic, peers } of meshes.values()) {
-      letter.subscriptions.push({ isOn: true, topic })
-      if (peers.has(peer)) letter.graft.push({ topic })
+      rpc.subscriptions.push({ isOn: true, topic })
+      if (peers.has(peer)) rpc.graft.push({ topic })
     }
     for (const topic of lostPrunes) {
       if (meshes.get(topic)?.peers.has(peer) === true) continue
-      letter.prune.push({ topic, peers: [], backoffS: Math.ceil(options.pruneBackoffMs / 1000) })
+      rpc.prune.push({ topic, peers: [], backoffS: Math.ceil(options.pruneBackoffMs / 1000) })
     }
   }
 
-  #keepMesh(mesh: Mesh, now: number): void {
+  #maintainMesh(mesh: Mesh, now: number): void {
     const router = this.#router
     const { options, thresholds } = router
     mesh.backoffs.expire(now - options.heartbeatMs)
-    mesh.links.forgetTold()
+    mesh.links.resetChokes()
     const isTime = router.tick % options.opportunisticTicks === 0
     const plan = planMesh(
       {
@@ -84,7 +84,7 @@ export class Heartbeat {
         candidates: () => router.candidates(mesh),
         scoreOf: router.scoreOf,
         isOutbound: router.sources.isOutbound,
-        opportunity: isTime ? { threshold: thresholds.opportunisticThreshold } : undefined,
+        opportunisticGraft: isTime ? { threshold: thresholds.opportunisticThreshold } : undefined,
       },
       options,
       router.random,
@@ -98,18 +98,18 @@ export class Heartbeat {
   #graft(mesh: Mesh, peer: PeerId): void {
     this.#router.graft(mesh, peer)
     this.#router.counters.grafts++
-    this.#letter(peer).graft.push({ topic: mesh.topic })
+    this.#rpcFor(peer).graft.push({ topic: mesh.topic })
   }
 
-  #prune(mesh: Mesh, peer: PeerId, mayNamePeers: boolean): void {
+  #prune(mesh: Mesh, peer: PeerId, withPeerExchange: boolean): void {
     const { pruneBackoffMs } = this.#router.options
     this.#router.prune(mesh, peer, pruneBackoffMs)
     this.#router.counters.prunes++
-    this.#letter(peer).prune.push(this.#router.pruneOf(mesh.topic, peer, pruneBackoffMs, mayNamePeers))
+    this.#rpcFor(peer).prune.push(this.#router.createPrune(mesh.topic, peer, pruneBackoffMs, withPeerExchange))
   }
 
-  /** Peers of a topic that is only published to: those that are good, up to D, until nobody has published for long. */
-  #keepFanout(topic: string, now: number): void {
+  /** Keeps up to D well-scoring peers for a topic that is only published to, until the fanout expires. */
+  #maintainFanout(topic: string, now: number): void {
     const { fanouts, options, peers, thresholds, scoreOf, random } = this.#router
     const fanout = fanouts.get(topic)
     if (fanout === undefined) return
@@ -118,49 +118,51 @@ export class Heartbeat {
       return
     }
     const isGood = (peer: PeerId): boolean => scoreOf(peer) >= thresholds.publishThreshold
-    const wanting = peers.of(topic)
-    for (const peer of fanout.peers) if (!wanting.has(peer) || !isGood(peer)) fanout.peers.delete(peer)
+    const subscribers = peers.subscribers(topic)
+    for (const peer of fanout.peers) if (!subscribers.has(peer) || !isGood(peer)) fanout.peers.delete(peer)
     if (fanout.peers.size < options.d) {
-      const others = [...wanting].filter((peer) => !fanout.peers.has(peer) && isGood(peer))
-      for (const peer of drawn(others, options.d - fanout.peers.size, random)) fanout.peers.add(peer)
+      const others = [...subscribers].filter((peer) => !fanout.peers.has(peer) && isGood(peer))
+      for (const peer of sampleItems(others, options.d - fanout.peers.size, random)) fanout.peers.add(peer)
     }
     this.#gossip(topic, fanout.peers)
   }
 
-  /** Tells some peers outside of the mesh what can be had: D_lazy, or the gossip factor's share of them. */
-  #gossip(topic: string, not: ReadonlySet<PeerId>): void {
+  /** Announces cached messages to D_lazy peers outside the mesh, or to the gossip factor's share if that is more. */
+  #gossip(topic: string, exclude: ReadonlySet<PeerId>): void {
     const { cache, peers, options, thresholds, scoreOf, random, counters } = this.#router
-    const ids = cache.idsOf(topic)
+    const ids = cache.gossipIds(topic)
     if (ids.length === 0) return
-    const others = [...peers.of(topic)].filter((peer) => !not.has(peer) && scoreOf(peer) >= thresholds.gossipThreshold)
+    const others = [...peers.subscribers(topic)].filter(
+      (peer) => !exclude.has(peer) && scoreOf(peer) >= thresholds.gossipThreshold,
+    )
     const count = Math.max(options.dLazy, Math.floor(options.gossipFactor * others.length))
-    for (const peer of drawn(others, count, random)) {
+    for (const peer of sampleItems(others, count, random)) {
       counters.ihaves++
-      this.#letter(peer).ihave.push({ topic, ids: this.#someOf(ids) })
+      this.#rpcFor(peer).ihave.push({ topic, ids: this.#sampleIds(ids) })
     }
   }
 
-  /** As many as one may announce; each peer is told others. */
-  #someOf(ids: readonly MessageId[]): readonly MessageId[] {
+  /** Limits the ids to one announcement, with a different random subset for each peer. */
+  #sampleIds(ids: readonly MessageId[]): readonly MessageId[] {
     const { options, random } = this.#router
     if (ids.length <= options.maxIHaveIds) return ids
-    const mixed = [...ids]
-    shuffle(mixed, random)
-    return mixed.slice(0, options.maxIHaveIds)
+    const shuffled = [...ids]
+    shuffle(shuffled, random)
+    return shuffled.slice(0, options.maxIHaveIds)
   }
 
-  #letter(peer: PeerId): Letter {
-    const known = this.#letters.get(peer)
+  #rpcFor(peer: PeerId): PendingRpc {
+    const known = this.#outbox.get(peer)
     if (known !== undefined) return known
-    const letter: Letter = { subscriptions: [], graft: [], prune: [], ihave: [] }
-    this.#letters.set(peer, letter)
-    return letter
+    const rpc: PendingRpc = { subscriptions: [], graft: [], prune: [], ihave: [] }
+    this.#outbox.set(peer, rpc)
+    return rpc
   }
 
-  #post(): void {
-    const letters = this.#letters
-    this.#letters = new Map()
-    for (const [peer, { subscriptions, graft, prune, ihave }] of letters) {
+  #flush(): void {
+    const rpcs = this.#outbox
+    this.#outbox = new Map()
+    for (const [peer, { subscriptions, graft, prune, ihave }] of rpcs) {
       const control = {
         ...(ihave.length > 0 && { ihave }),
         ...(graft.length > 0 && { graft }),

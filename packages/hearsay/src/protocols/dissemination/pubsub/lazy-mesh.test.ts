@@ -4,38 +4,38 @@ import type { GossipSubConfig } from './gossip-sub.ts'
 
 const LAZY: GossipSubConfig = { modes: { lazyMesh: true }, options: { trees: 1 } }
 
-describe('in a lazy mesh', () => {
-  it('a link over which a message comes twice gets announcements from then on, and is told to give them', () => {
+describe('lazy mesh', () => {
+  it('chokes a link that delivers a duplicate and sends it only announcements', () => {
     const node = new PubSubNode(3, LAZY)
     node.meshWith('t', 1, 2, 3)
-    node.hear(1, { publish: [messageOf(9, 1)] })
+    node.receive(1, { publish: [messageOf(9, 1)] })
     node.sent()
-    node.hear(2, { publish: [messageOf(9, 1)] })
+    node.receive(2, { publish: [messageOf(9, 1)] })
     expect(node.controls('choke')).toEqual([[2, [{ topic: 't', trees: [0] }]]])
-    node.hear(1, { publish: [messageOf(9, 2)] })
+    node.receive(1, { publish: [messageOf(9, 2)] })
     expect(node.publishedTo()).toEqual([3])
     node.advance(50)
     expect(node.controls('ihave')).toEqual([[2, [{ topic: 't', ids: [idOf(9, 2)] }]]])
   })
 
-  it('a choke is heeded, and not repeated before a heartbeat', () => {
+  it('honors a choke, and repeats its own at most once per heartbeat', () => {
     const node = new PubSubNode(3, LAZY)
     node.meshWith('t', 1, 2, 3)
     node.control(2, { choke: [{ topic: 't', trees: [0] }] })
-    node.hear(1, { publish: [messageOf(9, 1)] })
+    node.receive(1, { publish: [messageOf(9, 1)] })
     expect(node.publishedTo()).toEqual([3])
     for (const number of [2, 3, 4]) {
-      node.hear(1, { publish: [messageOf(9, number)] })
-      node.hear(2, { publish: [messageOf(9, number)] })
+      node.receive(1, { publish: [messageOf(9, number)] })
+      node.receive(2, { publish: [messageOf(9, number)] })
     }
     expect(node.controls('choke')).toHaveLength(1)
     node.advance(1000)
     node.sent()
-    node.hear(2, { publish: [messageOf(9, 1)] })
+    node.receive(2, { publish: [messageOf(9, 1)] })
     expect(node.controls('choke')).toHaveLength(1)
   })
 
-  it('what is announced and does not come is asked for, of one announcer after the other', () => {
+  it('requests a missing message from each announcer in turn', () => {
     const node = new PubSubNode(3, LAZY)
     node.meshWith('t', 1, 2, 3)
     node.control(2, { ihave: [{ topic: 't', ids: [idOf(9, 1)] }] })
@@ -50,39 +50,39 @@ describe('in a lazy mesh', () => {
     expect([node.controls('iwant'), node.layer.sizes['missing']]).toEqual([[], 0])
   })
 
-  it('what comes in time is asked of nobody', () => {
+  it('does not request a message that arrives in time', () => {
     const node = new PubSubNode(2, LAZY)
     node.meshWith('t', 1, 2)
     node.control(2, { ihave: [{ topic: 't', ids: [idOf(9, 1)] }] })
-    node.hear(1, { publish: [messageOf(9, 1)] })
+    node.receive(1, { publish: [messageOf(9, 1)] })
     node.advance(900)
-    expect([node.controls('iwant'), node.layer.sizes['missing'], node.told()]).toEqual([[], 0, [1]])
+    expect([node.controls('iwant'), node.layer.sizes['missing'], node.delivered()]).toEqual([[], 0, [1]])
   })
 
-  it('who asks for a message gets the next ones in full', () => {
+  it('makes a link eager when the peer requests a message', () => {
     const node = new PubSubNode(3, LAZY)
     node.meshWith('t', 1, 2)
     node.control(2, { choke: [{ topic: 't', trees: [0] }] })
-    node.hear(1, { publish: [messageOf(9, 1)] })
+    node.receive(1, { publish: [messageOf(9, 1)] })
     expect(node.publishedTo()).toEqual([])
     node.control(2, { iwant: [{ ids: [idOf(9, 1)] }] })
     expect(node.publishedTo()).toEqual([2])
-    node.hear(1, { publish: [messageOf(9, 2)] })
+    node.receive(1, { publish: [messageOf(9, 2)] })
     expect(node.publishedTo()).toEqual([2])
   })
 
-  it('authors have trees of their own', () => {
+  it('keeps a separate tree per publisher', () => {
     const node = new PubSubNode(3, { modes: { lazyMesh: true } })
     node.meshWith('t', 1, 2)
-    for (const via of [1, 2]) node.hear(via, { publish: [messageOf(9, 1)] })
+    for (const via of [1, 2]) node.receive(via, { publish: [messageOf(9, 1)] })
     node.sent()
-    node.hear(1, { publish: [messageOf(9, 2), messageOf(8, 1)] })
+    node.receive(1, { publish: [messageOf(9, 2), messageOf(8, 1)] })
     expect(node.sent().flatMap(([to, { publish = [] }]) => publish.map(({ from }) => [to, from?.[0]]))).toEqual([
       [2, 8],
     ])
   })
 
-  it('a link that has left the mesh and comes back is eager', () => {
+  it('makes a link eager when the peer rejoins the mesh', () => {
     const node = new PubSubNode(3, LAZY)
     node.meshWith('t', 1, 2)
     node.control(2, { choke: [{ topic: 't', trees: [0] }] })
@@ -90,11 +90,11 @@ describe('in a lazy mesh', () => {
     node.advance(1000)
     node.control(2, { graft: [{ topic: 't' }] })
     node.sent()
-    node.hear(1, { publish: [messageOf(9, 1)] })
+    node.receive(1, { publish: [messageOf(9, 1)] })
     expect(node.publishedTo()).toEqual([2])
   })
 
-  it('a flood of announcements is waited for up to a bound', () => {
+  it('limits the number of missing messages tracked', () => {
     const node = new PubSubNode(5, LAZY)
     node.meshWith('t', 1, 2, 3, 4, 5)
     for (let i = 0; i < 500; i++) {

@@ -7,7 +7,7 @@ import { gossipSubOptions } from './options.ts'
 
 const OPTIONS = gossipSubOptions()
 
-interface Given {
+interface Scenario {
   readonly mesh: number
   readonly others?: number
   readonly scores?: Readonly<Record<number, number>>
@@ -19,27 +19,27 @@ function peersFrom(first: number, count: number): PeerId[] {
   return Array.from({ length: count }, (_, i) => (first + i) as PeerId)
 }
 
-/** A mesh of peers 0, 1, 2…, and candidates 100, 101, 102… */
-function plan({ mesh, others = 0, scores = {}, outbound, threshold }: Given, seed = 1): MeshPlan {
+/** Plans a mesh of peers 0, 1, 2, … with candidates 100, 101, 102, … */
+function plan({ mesh, others = 0, scores = {}, outbound, threshold }: Scenario, seed = 1): MeshPlan {
   const rng = new Rng(seed)
   const state = {
     peers: new Set(peersFrom(0, mesh)),
     candidates: () => peersFrom(100, others),
     scoreOf: (peer: PeerId) => scores[peer] ?? 0,
     isOutbound: outbound === undefined ? undefined : (peer: PeerId) => outbound.includes(peer),
-    opportunity: threshold === undefined ? undefined : { threshold },
+    opportunisticGraft: threshold === undefined ? undefined : { threshold },
   }
   return planMesh(state, OPTIONS, () => rng.next())
 }
 
-describe('a heartbeat', () => {
-  it('leaves a mesh alone that is within its bounds', () => {
+describe('planMesh', () => {
+  it('leaves a mesh that is within its bounds unchanged', () => {
     for (let mesh = OPTIONS.dLow; mesh <= OPTIONS.dHigh; mesh++) {
       expect(plan({ mesh, others: 10 })).toEqual({ graft: [], prune: [], expel: [] })
     }
   })
 
-  it('brings any mesh within its bounds where there are peers enough', () => {
+  it('brings any mesh within its bounds if there are enough peers', () => {
     const peers = fc.nat(30)
     fc.assert(
       fc.property(peers, peers, fc.nat(), (mesh, others, seed) => {
@@ -52,19 +52,19 @@ describe('a heartbeat', () => {
     )
   })
 
-  it('sends away whose score is below zero, and fills their places', () => {
+  it('expels peers with a negative score and replaces them', () => {
     const { graft, expel } = plan({ mesh: 5, others: 10, scores: { 1: -1, 3: -0.1 } })
     expect([expel, graft.length]).toEqual([[1, 3], 3])
   })
 
-  it('keeps the best D_score of too many, and otherwise lets chance decide', () => {
+  it('keeps the best D_score peers of an oversized mesh and prunes the rest at random', () => {
     const scores = { 2: 4, 5: 3, 7: 2, 11: 1 }
     const pruned = new Set<number>()
     for (let seed = 0; seed < 50; seed++) for (const peer of plan({ mesh: 13, scores }, seed).prune) pruned.add(peer)
     expect(pruned).toEqual(new Set([0, 1, 3, 4, 6, 8, 9, 10, 12]))
   })
 
-  it('keeps D_out of those that were dialled', () => {
+  it('keeps D_out outbound peers', () => {
     for (let seed = 0; seed < 50; seed++) {
       const { prune } = plan({ mesh: 13, outbound: [6, 9] }, seed)
       expect(prune).toHaveLength(7)
@@ -73,13 +73,13 @@ describe('a heartbeat', () => {
     }
   })
 
-  it('takes in peers that were dialled if there are fewer than D_out', () => {
+  it('grafts outbound peers if there are fewer than D_out', () => {
     expect(plan({ mesh: 8, others: 10, outbound: [105, 107, 109] }).graft).toHaveLength(2)
     expect(plan({ mesh: 8, others: 10, outbound: [3, 105] }).graft).toEqual([105])
     expect(plan({ mesh: 8, others: 10, outbound: [3, 4, 105] }).graft).toEqual([])
   })
 
-  it('betters a poor mesh with peers above its median', () => {
+  it('grafts peers above the median when the median score is low', () => {
     const scores = { 0: 1, 1: 2, 2: 3, 3: 4, 4: 5, 101: 4, 102: 3, 103: 9, 104: 5 }
     const { graft } = plan({ mesh: 5, others: 6, scores, threshold: 5 })
     expect(graft).toHaveLength(2)
@@ -89,8 +89,8 @@ describe('a heartbeat', () => {
   })
 })
 
-describe('settings', () => {
-  it('are checked, and name what is wrong', () => {
+describe('gossipSubOptions', () => {
+  it('validates options and names the invalid one', () => {
     expect(() => gossipSubOptions({ dLow: 7 })).toThrow('pubsub.dLow is 7, but must be at most d, which is 6')
     expect(() => gossipSubOptions({ dHigh: 5 })).toThrow('pubsub.dHigh is 5')
     expect(() => gossipSubOptions({ dOut: 4 })).toThrow('pubsub.dOut is 4')

@@ -1,47 +1,50 @@
-import { drawn, shuffle } from '../../../base/rng.ts'
+import { sampleItems, shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { GossipSubOptions } from './options.ts'
 
-/** What a mesh is like, and who may come into it. */
+/** The input to {@link planMesh}: a mesh and its candidates. */
 export interface MeshState {
   readonly peers: ReadonlySet<PeerId>
-  /** Peers of the topic that may be grafted: no back-off, no score below zero. Asked only if somebody is wanted. */
+  /** Returns the topic's peers that have no backoff and no negative score. Called only when peers are needed. */
   readonly candidates: () => readonly PeerId[]
   readonly scoreOf: (peer: PeerId) => number
-  /** Whether this node has dialled a peer; left out if nobody knows. */
+  /** Returns whether this node dialed the peer. `undefined` if connection direction is unknown. */
   readonly isOutbound: ((peer: PeerId) => boolean) | undefined
-  /** Whether a poor mesh is to be bettered now, and below which median. */
-  readonly opportunity: { readonly threshold: number } | undefined
+  /** Set when opportunistic grafting is due, with the median score below which it applies. */
+  readonly opportunisticGraft: { readonly threshold: number } | undefined
 }
 
-/** What a heartbeat changes in a mesh. */
+/** The changes to make to a mesh in one heartbeat. */
 export interface MeshPlan {
   readonly graft: readonly PeerId[]
-  /** There were too many. */
+  /** Peers removed because the mesh is too large. */
   readonly prune: readonly PeerId[]
-  /** Their score is below zero. */
+  /** Peers removed because their score is negative. */
   readonly expel: readonly PeerId[]
 }
 
 /**
- * Keeps a mesh within its bounds (gossipsub v1.1, "Mesh maintenance"): bad peers go; too few are filled up to D, too
- * many cut down to it, the best D_score of them staying and D_out of those dialled; a mesh of poor scores takes in better
- * peers.
+ * Plans the maintenance of a mesh (gossipsub v1.1, "Mesh maintenance"). Peers with a negative score are removed. A
+ * small mesh is grown to D. A large one is pruned to D, keeping the best D_score peers and D_out outbound peers. A mesh
+ * with a low median score grafts better peers.
  */
 export function planMesh(state: MeshState, options: GossipSubOptions, random: () => number): MeshPlan {
   const expel = [...state.peers].filter((peer) => state.scoreOf(peer) < 0)
   const kept = expel.length === 0 ? [...state.peers] : [...state.peers].filter((peer) => !expel.includes(peer))
   const prune = kept.length > options.dHigh ? surplus(kept, state, options, random) : []
-  const left = prune.length === 0 ? kept : kept.filter((peer) => !prune.includes(peer))
-  const graft = left.length < options.dLow ? drawn(state.candidates(), options.d - left.length, random) : []
-  graft.push(...missingOutbound([...left, ...graft], state, options, random))
-  if (state.opportunity !== undefined) {
-    graft.push(...better([...left, ...graft], state, state.opportunity.threshold, options, random))
+  const remaining = prune.length === 0 ? kept : kept.filter((peer) => !prune.includes(peer))
+  const graft =
+    remaining.length < options.dLow ? sampleItems(state.candidates(), options.d - remaining.length, random) : []
+  graft.push(...missingOutbound([...remaining, ...graft], state, options, random))
+  if (state.opportunisticGraft !== undefined) {
+    graft.push(
+      ...opportunisticGrafts([...remaining, ...graft], state, state.opportunisticGraft.threshold, options, random),
+    )
   }
   return { graft, prune, expel }
 }
 
-/** Who has to go: chance decides, after score and direction. */
+/** Selects the peers to prune at random, sparing the best-scoring and outbound ones. */
 function surplus(peers: PeerId[], state: MeshState, options: GossipSubOptions, random: () => number): PeerId[] {
   shuffle(peers, random)
   const ranked = peers.sort((a, b) => state.scoreOf(b) - state.scoreOf(a))
@@ -51,20 +54,20 @@ function surplus(peers: PeerId[], state: MeshState, options: GossipSubOptions, r
   return order.slice(options.d)
 }
 
-/** Moves so many peers that were dialled among the first D that there are D_out of them. */
+/** Reorders the peers so that the first D include D_out outbound peers, if possible. */
 function outboundFirst(order: PeerId[], { isOutbound }: MeshState, { d, dOut }: GossipSubOptions): PeerId[] {
   if (isOutbound === undefined) return order
   const [first, rest] = [order.slice(0, d), order.slice(d)]
-  const lacking = dOut - first.filter(isOutbound).length
-  if (lacking <= 0) return order
-  const moved = rest.filter(isOutbound).slice(0, lacking)
+  const shortfall = dOut - first.filter(isOutbound).length
+  if (shortfall <= 0) return order
+  const moved = rest.filter(isOutbound).slice(0, shortfall)
   const others = rest.filter((peer) => !moved.includes(peer))
   const staying = first.filter((peer) => !isOutbound(peer))
   const ousted = staying.slice(staying.length - moved.length)
   return [...first.filter((peer) => !ousted.includes(peer)), ...moved, ...ousted, ...others]
 }
 
-/** Peers that were dialled, up to D_out: whoever dials us cannot fill the mesh alone. */
+/** Selects outbound peers up to D_out, so that inbound connections alone cannot fill the mesh. */
 function missingOutbound(
   mesh: readonly PeerId[],
   { isOutbound, candidates }: MeshState,
@@ -72,17 +75,17 @@ function missingOutbound(
   random: () => number,
 ): PeerId[] {
   if (isOutbound === undefined || mesh.length < dLow) return []
-  const lacking = dOut - mesh.filter(isOutbound).length
-  if (lacking <= 0) return []
-  return drawn(
+  const shortfall = dOut - mesh.filter(isOutbound).length
+  if (shortfall <= 0) return []
+  return sampleItems(
     candidates().filter((peer) => isOutbound(peer) && !mesh.includes(peer)),
-    lacking,
+    shortfall,
     random,
   )
 }
 
-/** Peers that score more than the median of a mesh whose median is poor. */
-function better(
+/** Selects peers that score above the mesh's median, if that median is below the threshold. */
+function opportunisticGrafts(
   mesh: readonly PeerId[],
   { scoreOf, candidates }: MeshState,
   threshold: number,
@@ -93,7 +96,7 @@ function better(
   const scores = mesh.map(scoreOf).sort((a, b) => a - b)
   const median = scores[scores.length >> 1] as number
   if (median >= threshold) return []
-  return drawn(
+  return sampleItems(
     candidates().filter((peer) => scoreOf(peer) > median && !mesh.includes(peer)),
     opportunisticPeers,
     random,

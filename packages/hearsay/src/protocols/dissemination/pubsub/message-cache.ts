@@ -1,30 +1,33 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { MessageId, TopicMessage } from './messages.ts'
+import type { MessageId, PubSubMessage } from './messages.ts'
 
-interface Kept {
-  readonly message: TopicMessage
-  /** How often each peer has asked for it. */
-  readonly asked: Map<PeerId, number>
+interface CacheEntry {
+  readonly message: PubSubMessage
+  /** The number of times each peer has requested the message. */
+  readonly requests: Map<PeerId, number>
 }
 
-interface Place {
+interface WindowEntry {
   readonly id: MessageId
   readonly topic: string
 }
 
 /**
- * Messages of the last few heartbeats: those of the first windows are told of, those of all are kept for who asks
- * (gossipsub v1.0, "Message cache"). Bounded in bytes as well; the oldest goes first.
+ * The messages of the last few heartbeats (gossipsub v1.0, "Message cache"). Messages in the newest windows are
+ * announced, and all can be requested. Also bounded by size; the oldest are evicted first.
  */
 export class MessageCache {
   readonly #gossip: number
   readonly #maxBytes: number
-  readonly #kept = new Map<MessageId, Kept>()
-  /** The youngest window first. */
-  readonly #windows: Place[][]
+  readonly #entries = new Map<MessageId, CacheEntry>()
+  /** Newest window first. */
+  readonly #windows: WindowEntry[][]
   #bytes = 0
 
-  /** @param length windows that are kept; @param gossip those of them that are told of */
+  /**
+   * @param length - The number of windows kept.
+   * @param gossip - The number of windows announced.
+   */
   constructor(length: number, gossip: number, maxBytes: number) {
     this.#gossip = gossip
     this.#maxBytes = maxBytes
@@ -32,63 +35,66 @@ export class MessageCache {
   }
 
   get size(): number {
-    return this.#kept.size
+    return this.#entries.size
   }
 
-  /** Bytes of data. */
+  /** The approximate size of the cached messages, in bytes. */
   get bytes(): number {
     return this.#bytes
   }
 
-  put(id: MessageId, message: TopicMessage): void {
-    if (this.#kept.has(id)) return
-    this.#kept.set(id, { message, asked: new Map() })
+  put(id: MessageId, message: PubSubMessage): void {
+    if (this.#entries.has(id)) return
+    this.#entries.set(id, { message, requests: new Map() })
     this.#windows[0]?.push({ id, topic: message.topic ?? '' })
     this.#bytes += sizeOf(message)
-    for (const oldest of this.#kept.keys()) {
+    for (const oldest of this.#entries.keys()) {
       if (this.#bytes <= this.#maxBytes) break
       this.#drop(oldest)
     }
   }
 
-  get(id: MessageId): TopicMessage | undefined {
-    return this.#kept.get(id)?.message
+  get(id: MessageId): PubSubMessage | undefined {
+    return this.#entries.get(id)?.message
   }
 
-  /** A message for a peer that asks. @returns undefined if it is not here, or the peer has had it `most` times */
-  take(id: MessageId, peer: PeerId, most: number): TopicMessage | undefined {
-    const kept = this.#kept.get(id)
-    if (kept === undefined) return undefined
-    const asked = kept.asked.get(peer) ?? 0
-    if (asked >= most) return undefined
-    kept.asked.set(peer, asked + 1)
-    return kept.message
+  /**
+   * Returns a message for a peer's request, or `undefined` if it is not cached or the peer has reached `limit`
+   * requests.
+   */
+  take(id: MessageId, peer: PeerId, limit: number): PubSubMessage | undefined {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return undefined
+    const requests = entry.requests.get(peer) ?? 0
+    if (requests >= limit) return undefined
+    entry.requests.set(peer, requests + 1)
+    return entry.message
   }
 
-  /** What is to be told of a topic, the youngest first. */
-  idsOf(topic: string): MessageId[] {
+  /** Returns the ids to announce for a topic, newest window first. */
+  gossipIds(topic: string): MessageId[] {
     const ids: MessageId[] = []
     for (const window of this.#windows.slice(0, this.#gossip)) {
-      for (const place of window) if (place.topic === topic && this.#kept.has(place.id)) ids.push(place.id)
+      for (const item of window) if (item.topic === topic && this.#entries.has(item.id)) ids.push(item.id)
     }
     return ids
   }
 
-  /** A heartbeat is over: the last window goes. */
+  /** Drops the oldest window. Called at each heartbeat. */
   shift(): void {
     for (const { id } of this.#windows.pop() ?? []) this.#drop(id)
     this.#windows.unshift([])
   }
 
   #drop(id: MessageId): void {
-    const kept = this.#kept.get(id)
-    if (kept === undefined) return
-    this.#kept.delete(id)
-    this.#bytes -= sizeOf(kept.message)
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return
+    this.#entries.delete(id)
+    this.#bytes -= sizeOf(entry.message)
   }
 }
 
-/** With what an entry takes beside its data, about. */
-function sizeOf({ data }: TopicMessage): number {
+/** Returns the data size plus an estimate of the entry's overhead. */
+function sizeOf({ data }: PubSubMessage): number {
   return (data?.length ?? 0) + 100
 }

@@ -1,24 +1,27 @@
 import { sha256 } from '../../../base/sha256.ts'
-import type { MessageId, TopicMessage } from './messages.ts'
+import type { MessageId, PubSubMessage } from './messages.ts'
 
-/** How messages say whose they are, and what names them. All nodes of a topic must agree. */
+/**
+ * Defines how messages identify their publisher and how their ids are computed. All nodes of a topic must use the same
+ * policy.
+ */
 export interface MessagePolicy {
-  /** An own message; `seqno` has never been used before. */
-  compose(topic: string, data: Uint8Array, seqno: Uint8Array): TopicMessage
-  /** Equal for equal messages, different for others. */
-  idOf(message: TopicMessage): MessageId
-  /** Why a message cannot be believed; undefined if it can. */
-  flawOf(message: TopicMessage): string | undefined
+  /** Creates a local message. `seqno` is unique. */
+  compose(topic: string, data: Uint8Array, seqno: Uint8Array): PubSubMessage
+  /** Returns the id, which is equal exactly for equal messages. */
+  messageId(message: PubSubMessage): MessageId
+  /** Returns the reason why a message is invalid, or `undefined` if it is valid. */
+  validate(message: PubSubMessage): string | undefined
 }
 
 /**
- * Messages that do not say whose they are: libp2p's policy StrictNoSign. The id is SHA-256 of the data, as js-libp2p has
- * it, so equal data is one message, whoever sends it and in whatever topic.
+ * Messages without a publisher: libp2p's StrictNoSign policy. The id is the SHA-256 of the data, as in js-libp2p, so
+ * equal data is the same message regardless of sender and topic.
  */
 export const anonymous: MessagePolicy = {
   compose: (topic, data) => ({ topic, data }),
-  idOf: ({ data }) => idFromBytes(sha256(data ?? EMPTY)),
-  flawOf: ({ from, seqno, signature, key }) => {
+  messageId: ({ data }) => idFromBytes(sha256(data ?? EMPTY)),
+  validate: ({ from, seqno, signature, key }) => {
     if (signature !== undefined) return 'signature_present'
     if (from !== undefined) return 'from_present'
     if (seqno !== undefined) return 'seqno_present'
@@ -27,27 +30,32 @@ export const anonymous: MessagePolicy = {
 }
 
 /**
- * Messages that name their author and his number, unsigned: for peers that trust one another. The id is both, the
- * default of libp2p's pubsub specification.
- * @param from the identity of this node, at most 256 bytes
+ * Returns a policy for unsigned messages with a publisher and sequence number, for peers that trust each other. The id
+ * is the concatenation of both, the default in libp2p's pubsub specification.
+ *
+ * @param from - This node's identity, at most 256 bytes.
  */
-export function authored(from: Uint8Array): MessagePolicy {
-  return { compose: (topic, data, seqno) => ({ topic, data, from, seqno }), idOf: idFromAuthor, flawOf: authorFlaw }
+export function unsignedPolicy(from: Uint8Array): MessagePolicy {
+  return {
+    compose: (topic, data, seqno) => ({ topic, data, from, seqno }),
+    messageId: idFromPublisher,
+    validate: validatePublisher,
+  }
 }
 
-/** Author, then number. */
-export function idFromAuthor({ from = EMPTY, seqno = EMPTY }: TopicMessage): MessageId {
+/** Returns the publisher's identity followed by the sequence number. */
+export function idFromPublisher({ from = EMPTY, seqno = EMPTY }: PubSubMessage): MessageId {
   return idFromBytes(from) + idFromBytes(seqno)
 }
 
-/** An id out of bytes: one character each. */
+/** Converts bytes to an id with one character per byte. */
 export function idFromBytes(bytes: Uint8Array): MessageId {
   let id = ''
   for (let i = 0; i < bytes.length; i++) id += String.fromCharCode(bytes[i] as number)
   return id
 }
 
-function authorFlaw({ from, seqno }: TopicMessage): string | undefined {
+function validatePublisher({ from, seqno }: PubSubMessage): string | undefined {
   if (from === undefined || from.length === 0 || from.length > 256) return 'invalid_peerid'
   return seqno?.length === 8 ? undefined : 'invalid_seqno'
 }

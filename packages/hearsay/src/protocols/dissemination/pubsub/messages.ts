@@ -1,80 +1,80 @@
 import type { Message } from '../../../core/message.ts'
 import type { PUBSUB_TAGS } from '../../../core/tags.ts'
 
-/** What names a message: its bytes, one character (U+0000…U+00FF) for each, so that maps can have it as a key. */
+/** A message id as a string with one character (U+0000 to U+00FF) per byte, so that it can be a map key. */
 export type MessageId = string
 
-/** That the sender wants a topic's messages, or no more. */
+/** A subscribe (`isOn`) or unsubscribe notification. */
 export interface Subscription {
   readonly isOn?: boolean
   readonly topic?: string
 }
 
-/** A message of a topic. What a field is for is for a {@link MessagePolicy} to say. */
-export interface TopicMessage {
+/** A published message. The {@link MessagePolicy} determines which fields are used. */
+export interface PubSubMessage {
   readonly topic?: string
   readonly data?: Uint8Array
-  /** The author's identity. */
+  /** The publisher's identity. */
   readonly from?: Uint8Array
-  /** The author's number of the message, 8 bytes, the greatest first. */
+  /** The publisher's sequence number: 8 bytes, big-endian. */
   readonly seqno?: Uint8Array
   readonly signature?: Uint8Array
   readonly key?: Uint8Array
-  /** How many links it has come over. Only hearsay's nodes tell. */
+  /** The hop count. A hearsay extension. */
   readonly hops?: number
 }
 
-/** Messages of a topic that can be had. */
+/** Announces messages that the sender has on a topic. */
 export interface IHave {
   readonly topic?: string
   readonly ids: readonly MessageId[]
 }
 
-/** Messages that are wanted, or are not. */
+/** The ids of an IWANT or IDONTWANT message. */
 export interface IdList {
   readonly ids: readonly MessageId[]
 }
 
-/** The sender takes the receiver into its mesh of a topic. */
+/** The sender has added the receiver to its mesh for a topic. */
 export interface Graft {
   readonly topic?: string
 }
 
-/** Another peer of the topic: its identity, and a record that it signed. */
+/** A peer offered through peer exchange: its identity and signed peer record. */
 export interface PeerInfo {
   readonly id?: Uint8Array
   readonly record?: Uint8Array
 }
 
-/** The sender has the receiver no more in its mesh of a topic. */
+/** The sender has removed the receiver from its mesh for a topic. */
 export interface Prune {
   readonly topic?: string
   readonly peers: readonly PeerInfo[]
-  /** Seconds in which the receiver is not to graft again. */
+  /** How long the receiver must wait before grafting again, in seconds. */
   readonly backoffS?: number
 }
 
-/** Trees of a topic's mesh, by number: see {@link LazyLinks}. Only hearsay's nodes tell. */
+/** Identifies trees of a topic's mesh; see {@link LazyLinks}. A hearsay extension. */
 export interface TreeLink {
   readonly topic: string
   readonly trees: readonly number[]
 }
 
-/** Everything but subscriptions and messages. What is left out is empty. */
+/** The control part of an RPC. Omitted lists are empty. */
 export interface Control {
   readonly ihave?: readonly IHave[]
   readonly iwant?: readonly IdList[]
   readonly graft?: readonly Graft[]
   readonly prune?: readonly Prune[]
   readonly dontWant?: readonly IdList[]
-  /** From now on announce messages of these trees to me, instead of sending them; until I ask for one. */
+  /** Asks the receiver to announce the messages of these trees instead of sending them, until one is requested. */
   readonly choke?: readonly TreeLink[]
 }
 
-/** All that GossipSub's nodes say to one another, as libp2p's protobuf has it. What is left out is empty. */
+/** A GossipSub RPC, mirroring libp2p's protobuf schema. Omitted lists are empty. */
 export interface Rpc extends Message {
   readonly tag: typeof PUBSUB_TAGS.rpc
   readonly subscriptions?: readonly Subscription[]
-  readonly publish?: readonly TopicMessage[]
+  readonly publish?: readonly PubSubMessage[]
   readonly control?: Control
 }

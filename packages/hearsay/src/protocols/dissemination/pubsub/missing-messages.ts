@@ -1,16 +1,16 @@
 import type { PeerId, TimerId } from '../../../core/env.ts'
 import type { MessageId } from './messages.ts'
 
-/** A message that was announced and has not come. */
+/** A message that was announced but has not arrived. */
 export interface Missing {
   readonly id: MessageId
   readonly topic: string
-  /** Who has it and has not been asked. */
+  /** Peers that announced the message and have not been asked for it yet. */
   readonly announcers: PeerId[]
   timer: TimerId
 }
 
-/** Messages that are waited for, by their id and by the number that their timer has. Bounded. */
+/** A bounded set of missing messages, indexed by id and by timer key. */
 export class MissingMessages {
   readonly #byId = new Map<MessageId, number>()
   readonly #byKey = new Map<number, Missing>()
@@ -28,7 +28,7 @@ export class MissingMessages {
     return this.#byKey.get(key)
   }
 
-  /** A further announcer of what is missing already. @returns whether it is */
+  /** Adds an announcer to a missing message. Returns `false` if the message is not being tracked. */
   addAnnouncer(id: MessageId, peer: PeerId): boolean {
     const announcers = this.get(id)?.announcers
     if (announcers === undefined) return false
@@ -36,7 +36,7 @@ export class MissingMessages {
     return true
   }
 
-  /** @param startTimer given the timer's key; not called if too much is missing: whoever announces that has not got it */
+  /** Starts tracking a message and calls `startTimer` with its timer key. Does nothing when the set is full. */
   add(id: MessageId, topic: string, announcer: PeerId, startTimer: (key: number) => TimerId): void {
     if (this.#byKey.size >= MAX_MISSING) return
     const key = (this.#lastKey = (this.#lastKey + 1) % 0x40000000)
@@ -44,7 +44,7 @@ export class MissingMessages {
     this.#byKey.set(key, { id, topic, announcers: [announcer], timer: startTimer(key) })
   }
 
-  /** It has come, or is given up. */
+  /** Stops tracking a message that has arrived or timed out. */
   remove(id: MessageId): Missing | undefined {
     const key = this.#byId.get(id)
     if (key === undefined) return undefined
@@ -55,7 +55,7 @@ export class MissingMessages {
   }
 }
 
-/** Who is remembered to have a message. */
+/** Maximum announcers tracked per message. */
 const MAX_ANNOUNCERS = 16
-/** Messages that are waited for at once. */
+/** Maximum missing messages tracked at once. */
 const MAX_MISSING = 10_000

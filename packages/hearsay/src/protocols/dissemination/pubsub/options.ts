@@ -1,93 +1,106 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 
 /**
- * GossipSub's settings. Defaults are those of the specification, libp2p/specs pubsub/gossipsub v1.0 to v1.2, where it
- * has one; others are those of go-libp2p-pubsub or our choice, as said.
+ * Options for GossipSub. Defaults follow the specification (libp2p/specs, pubsub/gossipsub v1.0 to v1.2) unless another
+ * source is named. Those marked "hearsay" have no counterpart there.
  */
 export interface GossipSubOptions {
-  /** Peers that a mesh is brought to. Default 6. */
+  /** Target mesh size. Default: 6. */
   readonly d: number
-  /** Fewer are filled up. Default 4 (the specification has 4, go 5). */
+  /** A smaller mesh is grown to `d`. Default: 4 (go-libp2p-pubsub uses 5). */
   readonly dLow: number
-  /** More are pruned. Default 12. */
+  /** A larger mesh is pruned to `d`. Default: 12. */
   readonly dHigh: number
-  /** When there are too many, so many of the best are kept. Default 4. */
+  /** Number of best-scoring peers kept when pruning. Default: 4. */
   readonly dScore: number
-  /** Peers of a mesh that this node has dialled itself, at least. Default 2. */
+  /** Minimum number of outbound peers in a mesh. Default: 2. */
   readonly dOut: number
-  /** Peers outside of the mesh that are told of messages, at least. Default 6. */
+  /** Minimum number of peers outside the mesh that receive gossip. Default: 6. */
   readonly dLazy: number
-  /** The share of the peers outside of the mesh that are told. Default 0.25. */
+  /** Fraction of the peers outside the mesh that receive gossip. Default: 0.25. */
   readonly gossipFactor: number
-  /** Default 1000. */
+  /** Heartbeat interval, in milliseconds. Default: 1000. */
   readonly heartbeatMs: number
-  /** Heartbeats for which messages are kept. Default 5. */
+  /** Number of heartbeats for which messages are cached. Default: 5. */
   readonly historyLength: number
-  /** Heartbeats for which messages are told of. Default 3. */
+  /** Number of heartbeats for which messages are announced. Default: 3. */
   readonly historyGossip: number
-  /** How often a peer is given the same message, if it asks. Default 3. */
+  /** How many times a peer may request the same message. Default: 3. */
   readonly retransmissions: number
-  /** How long peers are kept for a topic that is only published to, ms. Default 60000. */
-  readonly fanoutTtlMs: number
-  /** How long a message's number is remembered, ms, at least. Default 120000. */
-  readonly seenMs: number
-  /** Default 60000, ms. */
-  readonly pruneBackoffMs: number
-  /** Default 10000, ms. */
-  readonly unsubscribeBackoffMs: number
-  /** A graft so soon after a prune is punished twice, ms. Default 10000, go's. */
-  readonly graftFloodMs: number
-  /** Peers that a prune names, and that are believed of one. Default 16. */
-  readonly prunePeers: number
-  /** Heartbeats between opportunistic grafts. Default 60. */
-  readonly opportunisticTicks: number
-  /** Default 2. */
-  readonly opportunisticPeers: number
-  /** Announcements that are read of one peer between two heartbeats. Default 10. */
-  readonly maxIHaves: number
-  /** Numbers that one peer is asked for between two heartbeats, and that an announcement has. Default 5000. */
-  readonly maxIHaveIds: number
-  /** How long a peer may take to send what it announced, ms; later is a broken promise. Default 3000. */
-  readonly followUpMs: number
-  /** Bytes of data from which on others are told that they need not send it. Default 1024, go's. */
-  readonly dontWantBytes: number
-  /** Numbers that a peer may say it does not want, between two heartbeats. Default 512, js-libp2p's. */
-  readonly maxDontWants: number
-  /** Heartbeats for which a peer's not wanting is remembered. Default 3, go's. */
-  readonly dontWantTicks: number
-  /** Data of one message. Default 1 MiB, go's. */
-  readonly maxMessageBytes: number
-  /** Characters of a topic. Default 256, our choice. */
-  readonly maxTopicLength: number
-  /** Topics of one peer. Default 1024, our choice. */
-  readonly maxTopicsOfPeer: number
-  /** Numbers remembered at most. Default 200000, our choice. */
-  readonly maxSeen: number
-  /** Data kept for those who ask. Default 64 MiB, our choice. */
-  readonly maxCachedBytes: number
-  /** How long a message waits for the first peer that wants it, ms. Default 60000, our choice: a mesh forms in seconds. */
-  readonly holdMs: number
-  /** Bytes of messages that wait. Default 4 MiB, our choice. */
-  readonly maxHeldBytes: number
-  /** Messages that wait for a verdict. Default 4096, our choice. */
-  readonly maxUndecided: number
   /**
-   * Heartbeats after which everything a peer should know is told again: subscriptions, and who is in the mesh. Default
-   * 0, never: libp2p's links lose nothing. Where links are datagrams, 10 does.
+   * How long fanout peers are kept after the last publish to an unsubscribed topic, in milliseconds. Default: 60000.
+   */
+  readonly fanoutTtlMs: number
+  /** Minimum time for which message ids are kept for deduplication, in milliseconds. Default: 120000. */
+  readonly seenTtlMs: number
+  /** Backoff after a prune, in milliseconds. Default: 60000. */
+  readonly pruneBackoffMs: number
+  /** Backoff after unsubscribing, in milliseconds. Default: 10000. */
+  readonly unsubscribeBackoffMs: number
+  /** A graft within this many milliseconds of a prune is penalized twice. Default: 10000 (go-libp2p-pubsub). */
+  readonly graftFloodMs: number
+  /** Maximum peers offered in, and accepted from, one prune. Default: 16. */
+  readonly prunePeers: number
+  /** Heartbeats between opportunistic grafts. Default: 60. */
+  readonly opportunisticTicks: number
+  /** Peers added by each opportunistic graft. Default: 2. */
+  readonly opportunisticPeers: number
+  /** Maximum IHAVE messages accepted from one peer per heartbeat. Default: 10. */
+  readonly maxIHaves: number
+  /** Maximum ids requested from one peer per heartbeat, and per announcement. Default: 5000. */
+  readonly maxIHaveIds: number
+  /**
+   * How long a peer has to deliver a requested message before it counts as a broken promise, in milliseconds. Default:
+   * 3000.
+   */
+  readonly followUpMs: number
+  /** Messages with at least this many bytes of data trigger IDONTWANT. Default: 1024 (go-libp2p-pubsub). */
+  readonly dontWantBytes: number
+  /** Maximum IDONTWANT ids accepted from one peer per heartbeat. Default: 512 (js-libp2p). */
+  readonly maxDontWants: number
+  /** Number of heartbeats for which an IDONTWANT is honored. Default: 3 (go-libp2p-pubsub). */
+  readonly dontWantTicks: number
+  /** Maximum data size of a message, in bytes. Default: 1 MiB (go-libp2p-pubsub). */
+  readonly maxMessageBytes: number
+  /** Maximum length of a topic name, in characters. Default: 256 (hearsay). */
+  readonly maxTopicLength: number
+  /** Maximum subscriptions per peer. Default: 1024 (hearsay). */
+  readonly maxTopicsPerPeer: number
+  /** Maximum message ids kept for deduplication. Default: 200000 (hearsay). */
+  readonly maxSeenIds: number
+  /** Maximum size of the message cache, in bytes. Default: 64 MiB (hearsay). */
+  readonly maxCachedBytes: number
+  /**
+   * How long a message waits for a first subscriber, in milliseconds. Default: 60000 (hearsay; a mesh forms in
+   * seconds).
+   */
+  readonly queueTtlMs: number
+  /** Maximum total size of the messages waiting for a subscriber, in bytes. Default: 4 MiB (hearsay). */
+  readonly maxQueuedBytes: number
+  /** Maximum messages awaiting asynchronous validation. Default: 4096 (hearsay). */
+  readonly maxPendingValidations: number
+  /**
+   * Heartbeats after which subscriptions and grafts are re-sent to each peer. Default: 0 (never), because libp2p's
+   * connections are reliable. Use 10 over datagrams.
    */
   readonly refreshTicks: number
-  /** lazyMesh: how long announcements wait for others, ms. Default 50, as Plumtree's. */
-  readonly announceAfterMs: number
-  /** lazyMesh: how long an announced message may take before it is asked for, ms. Default 300, as Plumtree's. */
-  readonly fetchAfterMs: number
-  /** lazyMesh: the same for each further announcer. Default 150, as Plumtree's. */
-  readonly fetchAgainMs: number
-  /** lazyMesh: trees of a topic, over which its authors are spread. Default 1024, our choice: few authors share one. */
+  /** With `lazyMesh`: how long announcements are batched, in milliseconds. Default: 50, as in Plumtree. */
+  readonly announceDelayMs: number
+  /**
+   * With `lazyMesh`: how long to wait before requesting an announced message, in milliseconds. Default: 300, as in
+   * Plumtree.
+   */
+  readonly requestDelayMs: number
+  /**
+   * With `lazyMesh`: how long to wait before trying the next announcer, in milliseconds. Default: 150, as in Plumtree.
+   */
+  readonly requestRetryMs: number
+  /** With `lazyMesh`: the number of trees per topic. Default: 1024 (hearsay), so that few publishers share one. */
   readonly trees: number
 }
 
-/** The defaults of {@link GossipSubOptions}. */
+/** The default {@link GossipSubOptions}. */
 export const GOSSIPSUB_DEFAULTS: GossipSubOptions = {
   d: 6,
   dLow: 4,
@@ -101,7 +114,7 @@ export const GOSSIPSUB_DEFAULTS: GossipSubOptions = {
   historyGossip: 3,
   retransmissions: 3,
   fanoutTtlMs: 60_000,
-  seenMs: 120_000,
+  seenTtlMs: 120_000,
   pruneBackoffMs: 60_000,
   unsubscribeBackoffMs: 10_000,
   graftFloodMs: 10_000,
@@ -116,67 +129,71 @@ export const GOSSIPSUB_DEFAULTS: GossipSubOptions = {
   dontWantTicks: 3,
   maxMessageBytes: 1024 * 1024,
   maxTopicLength: 256,
-  maxTopicsOfPeer: 1024,
-  maxSeen: 200_000,
+  maxTopicsPerPeer: 1024,
+  maxSeenIds: 200_000,
   maxCachedBytes: 64 * 1024 * 1024,
-  holdMs: 60_000,
-  maxHeldBytes: 4 * 1024 * 1024,
-  maxUndecided: 4096,
+  queueTtlMs: 60_000,
+  maxQueuedBytes: 4 * 1024 * 1024,
+  maxPendingValidations: 4096,
   refreshTicks: 0,
-  announceAfterMs: 50,
-  fetchAfterMs: 300,
-  fetchAgainMs: 150,
+  announceDelayMs: 50,
+  requestDelayMs: 300,
+  requestRetryMs: 150,
   trees: 1024,
 }
 
-const MS: Limit = { least: 0, most: 2_147_483_647 }
-const SOME_MS: Limit = { ...MS, least: 1 }
-const COUNT: Limit = { least: 0, most: 0x40000000, whole: true }
-const SOME: Limit = { ...COUNT, least: 1 }
-const LIMITS: { readonly [K in keyof GossipSubOptions]: Limit } = {
-  d: SOME,
-  dLow: SOME,
-  dHigh: SOME,
+const MS: NumberRange = { min: 0, max: 2_147_483_647 }
+const POSITIVE_MS: NumberRange = { ...MS, min: 1 }
+const COUNT: NumberRange = { min: 0, max: 0x40000000, integer: true }
+const POSITIVE_COUNT: NumberRange = { ...COUNT, min: 1 }
+const LIMITS: { readonly [K in keyof GossipSubOptions]: NumberRange } = {
+  d: POSITIVE_COUNT,
+  dLow: POSITIVE_COUNT,
+  dHigh: POSITIVE_COUNT,
   dScore: COUNT,
   dOut: COUNT,
   dLazy: COUNT,
-  gossipFactor: { least: 0, most: 1 },
-  heartbeatMs: SOME_MS,
-  historyLength: SOME,
-  historyGossip: SOME,
+  gossipFactor: { min: 0, max: 1 },
+  heartbeatMs: POSITIVE_MS,
+  historyLength: POSITIVE_COUNT,
+  historyGossip: POSITIVE_COUNT,
   retransmissions: COUNT,
   fanoutTtlMs: MS,
-  seenMs: SOME_MS,
+  seenTtlMs: POSITIVE_MS,
   pruneBackoffMs: MS,
   unsubscribeBackoffMs: MS,
   graftFloodMs: MS,
   prunePeers: COUNT,
-  opportunisticTicks: SOME,
+  opportunisticTicks: POSITIVE_COUNT,
   opportunisticPeers: COUNT,
   maxIHaves: COUNT,
   maxIHaveIds: COUNT,
-  followUpMs: SOME_MS,
+  followUpMs: POSITIVE_MS,
   dontWantBytes: COUNT,
   maxDontWants: COUNT,
-  dontWantTicks: SOME,
-  maxMessageBytes: SOME,
-  maxTopicLength: SOME,
-  maxTopicsOfPeer: SOME,
-  maxSeen: { ...SOME, least: 2 },
+  dontWantTicks: POSITIVE_COUNT,
+  maxMessageBytes: POSITIVE_COUNT,
+  maxTopicLength: POSITIVE_COUNT,
+  maxTopicsPerPeer: POSITIVE_COUNT,
+  maxSeenIds: { ...POSITIVE_COUNT, min: 2 },
   maxCachedBytes: COUNT,
-  holdMs: MS,
-  maxHeldBytes: COUNT,
-  maxUndecided: COUNT,
+  queueTtlMs: MS,
+  maxQueuedBytes: COUNT,
+  maxPendingValidations: COUNT,
   refreshTicks: COUNT,
-  announceAfterMs: MS,
-  fetchAfterMs: SOME_MS,
-  fetchAgainMs: SOME_MS,
-  trees: { least: 1, most: 65_536, whole: true },
+  announceDelayMs: MS,
+  requestDelayMs: POSITIVE_MS,
+  requestRetryMs: POSITIVE_MS,
+  trees: { min: 1, max: 65_536, integer: true },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function gossipSubOptions(given: Partial<GossipSubOptions> = {}): GossipSubOptions {
-  const options = checkedNumbers('pubsub', GOSSIPSUB_DEFAULTS, LIMITS, given)
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function gossipSubOptions(overrides: Partial<GossipSubOptions> = {}): GossipSubOptions {
+  const options = resolveNumericOptions('pubsub', GOSSIPSUB_DEFAULTS, LIMITS, overrides)
   const { d, dLow, dHigh, dScore, dOut, historyGossip, historyLength } = options
   if (dLow > d) throw new OptionError('pubsub', 'dLow', dLow, `at most d, which is ${d}`)
   if (dHigh < d) throw new OptionError('pubsub', 'dHigh', dHigh, `at least d, which is ${d}`)
@@ -190,22 +207,22 @@ export function gossipSubOptions(given: Partial<GossipSubOptions> = {}): GossipS
   return options
 }
 
-/** How a node takes part, beyond numbers. */
+/** GossipSub's feature switches. */
 export interface GossipSubModes {
-  /** Whether own messages go to all peers of the topic, not to the mesh alone (v1.1). Default true. */
+  /** Whether local messages go to all peers of the topic rather than only the mesh (v1.1). Default: `true`. */
   readonly floodPublish: boolean
-  /** Whether links of the mesh over which messages come twice get announcements instead: README.md. Default false. */
+  /** Whether mesh links that deliver duplicates switch to announcements; see `README.md`. Default: `false`. */
   readonly lazyMesh: boolean
-  /** Whether messages say how many links they came over; libp2p has no such field. Default false. */
-  readonly countsHops: boolean
-  /** Whether own messages of topics that this node wants itself are told as those of others are. Default false. */
-  readonly tellsOwn: boolean
+  /** Whether messages carry a hop count, which libp2p does not have. Default: `false`. */
+  readonly countHops: boolean
+  /** Whether local messages on subscribed topics are also delivered locally. Default: `false`. */
+  readonly emitSelf: boolean
 }
 
-/** The defaults of {@link GossipSubModes}. */
+/** The default {@link GossipSubModes}. */
 export const GOSSIPSUB_MODES: GossipSubModes = {
   floodPublish: true,
   lazyMesh: false,
-  countsHops: false,
-  tellsOwn: false,
+  countHops: false,
+  emitSelf: false,
 }

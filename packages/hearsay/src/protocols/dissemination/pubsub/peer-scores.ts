@@ -2,29 +2,29 @@ import type { PeerId } from '../../../core/env.ts'
 import type { PeerScoreOptions, TopicScoreOptions } from './score-options.ts'
 import { decayed, TopicScore } from './topic-score.ts'
 
-/** Who says what a score needs and the protocol does not see. */
+/** Supplies the inputs to peer scoring that the protocol cannot observe itself. */
 export interface ScoreSources {
-  /** What counts in a topic; topics without an answer do not. Asked once a topic. */
+  /** Returns a topic's score options, or `undefined` if the topic is not scored. The result is cached. */
   readonly topicScoreOf?: (topic: string) => TopicScoreOptions | undefined
-  /** P5: the application's own opinion. */
+  /** P5: returns the application-specific score. */
   readonly applicationScoreOf?: (peer: PeerId) => number
-  /** P6: the address that a peer connects from. */
+  /** P6: returns the address that a peer connects from. */
   readonly addressOf?: (peer: PeerId) => string | undefined
 }
 
 interface Entry {
   readonly topics: Map<string, TopicScore>
   readonly address: string | undefined
-  behaviour: number
-  /** The last value; undefined if something has happened since that lowers it. */
+  behavior: number
+  /** The cached score, or `undefined` if it must be recomputed. */
   known: number | undefined
-  /** When it went; undefined while it is here. */
-  goneAt: number | undefined
+  /** When the peer left, or `undefined` while it is connected. */
+  leftAt: number | undefined
 }
 
 /**
- * What every peer has earned (libp2p/specs, gossipsub v1.1, "Peer scoring", P1 to P7). Good deeds count from the next
- * decay on, bad ones at once.
+ * Peer scoring (libp2p/specs, gossipsub v1.1, "Peer scoring", P1 to P7). Rewards take effect at the next decay,
+ * penalties immediately.
  */
 export class PeerScores {
   readonly #options: PeerScoreOptions
@@ -32,39 +32,39 @@ export class PeerScores {
   readonly #entries = new Map<PeerId, Entry>()
   readonly #topics = new Map<string, TopicScoreOptions | undefined>()
   readonly #perAddress = new Map<string, number>()
-  #gone = 0
+  #retainedCount = 0
 
   constructor(options: PeerScoreOptions, sources: ScoreSources = {}) {
     this.#options = options
     this.#sources = sources
   }
 
-  /** Peers whose scores are known, those that are gone included. */
+  /** The number of peers with a score, including departed peers. */
   get size(): number {
     return this.#entries.size
   }
 
   add(peer: PeerId): void {
     const known = this.#entries.get(peer)
-    if (known?.goneAt === undefined && known !== undefined) return
-    if (known !== undefined) this.#gone--
+    if (known?.leftAt === undefined && known !== undefined) return
+    if (known !== undefined) this.#retainedCount--
     const address = this.#sources.addressOf?.(peer)
-    const entry = known ?? { topics: new Map<string, TopicScore>(), behaviour: 0, known: 0 }
-    this.#entries.set(peer, { ...entry, address, known: undefined, goneAt: undefined })
+    const entry = known ?? { topics: new Map<string, TopicScore>(), behavior: 0, known: 0 }
+    this.#entries.set(peer, { ...entry, address, known: undefined, leftAt: undefined })
     if (address !== undefined) this.#count(address, 1)
   }
 
-  /** A peer is gone. A bad score waits for its return. */
+  /** Removes a peer. A negative score is retained in case the peer returns. */
   remove(peer: PeerId, now: number): void {
     const entry = this.#entries.get(peer)
-    if (entry === undefined || entry.goneAt !== undefined) return
+    if (entry === undefined || entry.leftAt !== undefined) return
     const isBad = this.scoreOf(peer) < 0
     if (entry.address !== undefined) this.#count(entry.address, -1)
     this.#entries.delete(peer)
     if (!isBad || this.#options.maxRetained === 0) return
-    for (const topic of entry.topics.values()) topic.forgetGood()
-    this.#entries.set(peer, { ...entry, address: undefined, goneAt: now }) // now the youngest
-    if (++this.#gone > this.#options.maxRetained) this.#forgetOldest()
+    for (const topic of entry.topics.values()) topic.clearRewards()
+    this.#entries.set(peer, { ...entry, address: undefined, leftAt: now }) // reinserted as the newest
+    if (++this.#retainedCount > this.#options.maxRetained) this.#forgetOldest()
   }
 
   graft(peer: PeerId, topic: string, now: number): void {
@@ -77,13 +77,13 @@ export class PeerScores {
     if (entry !== undefined) entry.known = undefined
   }
 
-  /** The peer was the first to bring a message. */
+  /** Records that the peer delivered a message first. */
   deliverFirst(peer: PeerId, topic: string): void {
     this.#topic(peer, topic)?.deliverFirst()
   }
 
-  /** It brought what another had brought `afterMs` before; soon enough it counts. */
-  deliverAgain(peer: PeerId, topic: string, afterMs: number): void {
+  /** Records a duplicate that arrived `afterMs` after the first copy. It counts if it is within the delivery window. */
+  deliverDuplicate(peer: PeerId, topic: string, afterMs: number): void {
     const score = this.#topic(peer, topic)
     if (score !== undefined && afterMs <= score.meshDeliveriesWindowMs) score.deliver()
   }
@@ -95,33 +95,33 @@ export class PeerScores {
     ;(this.#entries.get(peer) as Entry).known = undefined
   }
 
-  /** P7: it has broken the rules so many times. */
+  /** P7: adds behavior penalties. */
   penalize(peer: PeerId, times: number): void {
     const entry = this.#entries.get(peer)
     if (entry === undefined || times === 0) return
-    entry.behaviour += times
+    entry.behavior += times
     entry.known = undefined
   }
 
-  /** What a peer has earned; 0 is what a stranger has. */
+  /** Returns a peer's score, or 0 for an unknown peer. */
   scoreOf(peer: PeerId): number {
     const entry = this.#entries.get(peer)
     if (entry === undefined) return 0
     return (entry.known ??= this.#evaluate(peer, entry))
   }
 
-  /** To be called each `decayMs`. */
+  /** Decays all counters. Call it every `decayMs`. */
   decay(now: number): void {
-    const { decayToZero, behaviourDecay, retainMs } = this.#options
+    const { decayToZero, behaviorDecay, retainMs } = this.#options
     for (const [peer, entry] of this.#entries) {
-      if (entry.goneAt === undefined) this.#decayOne(entry, now, decayToZero, behaviourDecay)
-      else if (now - entry.goneAt >= retainMs) this.#forget(peer)
+      if (entry.leftAt === undefined) this.#decayOne(entry, now, decayToZero, behaviorDecay)
+      else if (now - entry.leftAt >= retainMs) this.#forget(peer)
     }
   }
 
-  #decayOne(entry: Entry, now: number, toZero: number, behaviourDecay: number): void {
-    if (entry.known === 0 && entry.topics.size + entry.behaviour === 0 && this.#isPlain(entry)) return
-    entry.behaviour = decayed(entry.behaviour, behaviourDecay, toZero)
+  #decayOne(entry: Entry, now: number, toZero: number, behaviorDecay: number): void {
+    if (entry.known === 0 && entry.topics.size + entry.behavior === 0 && this.#isPlain(entry)) return
+    entry.behavior = decayed(entry.behavior, behaviorDecay, toZero)
     for (const [topic, score] of entry.topics) {
       score.decay(now, toZero)
       if (score.isEmpty) entry.topics.delete(topic)
@@ -129,19 +129,19 @@ export class PeerScores {
     entry.known = undefined
   }
 
-  /** Whether only deeds give it a score. */
+  /** Returns whether the score depends only on the peer's own behavior, without P5 and P6. */
   #isPlain({ address }: Entry): boolean {
     return address === undefined && this.#sources.applicationScoreOf === undefined
   }
 
   #evaluate(peer: PeerId, entry: Entry): number {
-    const { topicScoreCap, applicationWeight, behaviourThreshold, behaviourWeight } = this.#options
+    const { topicScoreCap, applicationWeight, behaviorThreshold, behaviorWeight } = this.#options
     let topics = 0
     for (const score of entry.topics.values()) topics += score.value
     if (topicScoreCap > 0) topics = Math.min(topicScoreCap, topics)
     const application = this.#sources.applicationScoreOf?.(peer) ?? 0
-    const excess = Math.max(0, entry.behaviour - behaviourThreshold)
-    return topics + applicationWeight * application + this.#colocation(entry) + behaviourWeight * excess * excess
+    const excess = Math.max(0, entry.behavior - behaviorThreshold)
+    return topics + applicationWeight * application + this.#colocation(entry) + behaviorWeight * excess * excess
   }
 
   #colocation({ address }: Entry): number {
@@ -177,14 +177,14 @@ export class PeerScores {
   }
 
   #forgetOldest(): void {
-    for (const [peer, { goneAt }] of this.#entries) if (goneAt !== undefined) return this.#forget(peer)
+    for (const [peer, { leftAt }] of this.#entries) if (leftAt !== undefined) return this.#forget(peer)
   }
 
   #forget(peer: PeerId): void {
     this.#entries.delete(peer)
-    this.#gone--
+    this.#retainedCount--
   }
 }
 
-/** Topics whose settings are kept in mind. */
+/** Maximum topics whose score options are cached. */
 const MAX_TOPICS = 4096

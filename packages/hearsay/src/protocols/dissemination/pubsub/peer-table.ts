@@ -1,27 +1,27 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { MessageId } from './messages.ts'
 
-/** What is known of a peer, scores apart. Counts are since the last heartbeat. */
+/** The state of a peer, apart from its score. Counters are reset at each heartbeat. */
 export interface Peer {
   readonly topics: Set<string>
   ihaves: number
-  /** Numbers that it was asked for. */
-  asked: number
-  /** Numbers that it asked for. */
-  wanted: number
+  /** The number of ids requested from the peer. */
+  requestedFrom: number
+  /** The number of ids that the peer has requested. */
+  requestedBy: number
   dontWants: number
   unknownGrafts: number
-  /** What it said that it does not want, with the heartbeat until which that holds. */
+  /** The ids from the peer's IDONTWANT messages, with the heartbeat at which each expires. */
   readonly unwanted: Map<MessageId, number>
-  /** Topics of which it seems to believe, wrongly, that we want them. */
+  /** Topics to which the peer wrongly considers this node subscribed. */
   readonly corrections: Set<string>
-  /** Topics of prunes that did not reach it. */
+  /** Topics whose prune was undeliverable. */
   readonly lostPrunes: Set<string>
-  /** Whether something that it must know did not reach it. */
+  /** Whether an RPC was undeliverable, so that state must be re-sent. */
   isStale: boolean
 }
 
-/** Neighbours, and who wants which topic. */
+/** The neighbors and their subscriptions. */
 export class PeerTable {
   readonly #peers = new Map<PeerId, Peer>()
   readonly #byTopic = new Map<string, Set<PeerId>>()
@@ -38,9 +38,9 @@ export class PeerTable {
     return this.#peers[Symbol.iterator]()
   }
 
-  /** Peers that want a topic's messages. */
-  of(topic: string): ReadonlySet<PeerId> {
-    return this.#byTopic.get(topic) ?? NOBODY
+  /** Returns the peers subscribed to a topic. */
+  subscribers(topic: string): ReadonlySet<PeerId> {
+    return this.#byTopic.get(topic) ?? NO_PEERS
   }
 
   add(peer: PeerId): void {
@@ -48,8 +48,8 @@ export class PeerTable {
     this.#peers.set(peer, {
       topics: new Set(),
       ihaves: 0,
-      asked: 0,
-      wanted: 0,
+      requestedFrom: 0,
+      requestedBy: 0,
       dontWants: 0,
       unknownGrafts: 0,
       unwanted: new Map(),
@@ -83,4 +83,4 @@ export class PeerTable {
   }
 }
 
-const NOBODY: ReadonlySet<PeerId> = new Set()
+const NO_PEERS: ReadonlySet<PeerId> = new Set()

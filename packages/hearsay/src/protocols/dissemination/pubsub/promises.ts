@@ -2,13 +2,13 @@ import type { PeerId } from '../../../core/env.ts'
 import type { MessageId } from './messages.ts'
 
 /**
- * What peers that were asked for messages owe: of each request one message, drawn at random, must come in time
- * (gossipsub v1.1, "Spam protection measures"). Whoever brings it, the promise is kept.
+ * Tracks IWANT promises (gossipsub v1.1, "Spam protection measures"): one random message of each request must arrive in
+ * time. A promise is fulfilled no matter which peer delivers the message.
  */
-export class Promises {
+export class GossipPromises {
   readonly #byId = new Map<MessageId, Map<PeerId, number>>()
 
-  /** Messages that are waited for. */
+  /** The number of messages with an open promise. */
   get size(): number {
     return this.#byId.size
   }
@@ -20,11 +20,11 @@ export class Promises {
     } else if (this.#byId.size < MAX_PROMISES) this.#byId.set(id, new Map([[peer, due]]))
   }
 
-  keep(id: MessageId): void {
+  fulfill(id: MessageId): void {
     this.#byId.delete(id)
   }
 
-  /** How often each peer has broken its word by now; told once. */
+  /** Removes the overdue promises and returns their number per peer. */
   takeBroken(now: number): Map<PeerId, number> {
     const broken = new Map<PeerId, number>()
     for (const [id, peers] of this.#byId) {
@@ -38,12 +38,12 @@ export class Promises {
     return broken
   }
 
-  /** A peer is gone, and owes nothing. */
+  /** Removes the promises of a departed peer. */
   forget(peer: PeerId): void {
     for (const peers of this.#byId.values()) peers.delete(peer)
   }
 }
 
 const MAX_PROMISES = 10_000
-/** Who is held to one promise. */
+/** Maximum peers tracked per message. */
 const MAX_PEERS = 64

@@ -1,7 +1,6 @@
 /**
- * What cannot be published or subscribed.
- *
- * - `ERR_TOO_LARGE`: data or a topic's name is longer than the option that the message names.
+ * Thrown when a publish or subscribe is rejected. The code is always `ERR_TOO_LARGE`: the data or the topic name
+ * exceeds the limit named in the message.
  */
 export class PubSubError extends Error {
   readonly code = 'ERR_TOO_LARGE'

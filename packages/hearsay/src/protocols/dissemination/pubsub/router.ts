@@ -1,46 +1,46 @@
-import { drawn } from '../../../base/rng.ts'
+import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import { PUBSUB_TAGS } from '../../../core/tags.ts'
-import { Backoffs } from './backoffs.ts'
-import { type GossipSubCounters, noCounts } from './counters.ts'
-import { HeldMessages } from './held-messages.ts'
+import { PruneBackoffs } from './backoffs.ts'
+import { type GossipSubCounters, createCounters } from './counters.ts'
+import { PublishQueue } from './publish-queue.ts'
 import { LazyLinks } from './lazy-links.ts'
 import { MessageCache } from './message-cache.ts'
-import type { MessageId, PeerInfo, Prune, Rpc, TopicMessage } from './messages.ts'
+import type { MessageId, PeerInfo, Prune, Rpc, PubSubMessage } from './messages.ts'
 import type { GossipSubModes, GossipSubOptions } from './options.ts'
 import { PeerScores, type ScoreSources } from './peer-scores.ts'
 import { PeerTable } from './peer-table.ts'
-import { Promises } from './promises.ts'
+import { GossipPromises } from './promises.ts'
 import type { PeerScoreOptions } from './score-options.ts'
 import { SeenMessages } from './seen-messages.ts'
 
-/** A topic that this node wants. */
+/** The state of a subscribed topic. */
 export interface Mesh {
   readonly topic: string
-  /** Who gets its messages in full, and sends us theirs. */
+  /** The peers with which full messages are exchanged. */
   readonly peers: Set<PeerId>
-  readonly backoffs: Backoffs
+  readonly backoffs: PruneBackoffs
   readonly links: LazyLinks
 }
 
-/** A topic that this node only publishes to. */
+/** The state of a topic that this node publishes to without subscribing. */
 export interface Fanout {
   readonly peers: Set<PeerId>
   publishedAt: number
 }
 
-/** What a runtime may know of the peers of a node. */
+/** Information about peers that a runtime can supply. */
 export interface PeerSources extends ScoreSources {
-  /** Whether this node has dialled a peer. */
+  /** Returns whether this node dialed the peer. */
   readonly isOutbound?: (peer: PeerId) => boolean
-  /** What others may be told of a peer, so that they can connect to it. */
+  /** Returns the record that lets other nodes connect to the peer, for peer exchange. */
   readonly describe?: (peer: PeerId) => PeerInfo | undefined
-  /** Told whom a trusted peer has named: somebody may want to connect to them. */
-  readonly onPeersNamed?: (topic: string, peers: readonly PeerInfo[], by: PeerId) => void
+  /** Called with the peers offered by a trusted peer, so that the runtime can connect to them. */
+  readonly onPeerExchange?: (topic: string, peers: readonly PeerInfo[], by: PeerId) => void
 }
 
-/** All that the parts of {@link GossipSub} share: who wants what, who is in which mesh, what has come. */
-export class Router {
+/** The state shared by the components of {@link GossipSub}: subscriptions, meshes, scores and message caches. */
+export class GossipSubRouter {
   readonly env: Env<Rpc>
   readonly options: GossipSubOptions
   readonly modes: GossipSubModes
@@ -52,11 +52,11 @@ export class Router {
   readonly scores: PeerScores
   readonly cache: MessageCache
   readonly seen: SeenMessages
-  readonly held: HeldMessages
-  readonly promises: Promises = new Promises()
-  readonly counters: GossipSubCounters = noCounts()
+  readonly queue: PublishQueue
+  readonly promises: GossipPromises = new GossipPromises()
+  readonly counters: GossipSubCounters = createCounters()
   readonly random: () => number
-  /** Heartbeats so far. */
+  /** The number of heartbeats so far. */
   tick = 0
 
   constructor(
@@ -74,52 +74,54 @@ export class Router {
     this.random = () => env.random()
     this.scores = new PeerScores(thresholds, sources)
     this.cache = new MessageCache(options.historyLength, options.historyGossip, options.maxCachedBytes)
-    this.seen = new SeenMessages(options.seenMs, options.maxSeen)
-    this.held = new HeldMessages(options.holdMs, options.maxHeldBytes, options.d)
+    this.seen = new SeenMessages(options.seenTtlMs, options.maxSeenIds)
+    this.queue = new PublishQueue(options.queueTtlMs, options.maxQueuedBytes, options.d)
   }
 
   scoreOf = (peer: PeerId): number => this.scores.scoreOf(peer)
 
-  makeMesh(topic: string): Mesh {
+  createMesh(topic: string): Mesh {
     const { trees } = this.options
-    const mesh = { topic, peers: new Set<PeerId>(), backoffs: new Backoffs(), links: new LazyLinks(trees) }
+    const mesh = { topic, peers: new Set<PeerId>(), backoffs: new PruneBackoffs(), links: new LazyLinks(trees) }
     this.meshes.set(topic, mesh)
     return mesh
   }
 
-  /** Takes a peer into a mesh; whoever calls sees that it is told. */
+  /** Adds a peer to a mesh. The caller notifies the peer. */
   graft(mesh: Mesh, peer: PeerId): void {
     mesh.peers.add(peer)
     this.scores.graft(peer, mesh.topic, this.env.now())
   }
 
-  /** Takes a peer out of a mesh; whoever calls sees that it is told. */
+  /** Removes a peer from a mesh. The caller notifies the peer. */
   prune(mesh: Mesh, peer: PeerId, backoffMs: number): void {
     if (mesh.peers.delete(peer)) this.scores.prune(peer, mesh.topic)
     mesh.links.remove(peer)
     mesh.backoffs.set(peer, this.env.now() + backoffMs)
   }
 
-  /** Peers of a topic that may come into its mesh. */
+  /** Returns the topic's peers that may be grafted. */
   candidates(mesh: Mesh): PeerId[] {
-    const now = this.env.now() - this.options.heartbeatMs // their clock may be a little slower than ours
-    return [...this.peers.of(mesh.topic)].filter((peer) => {
-      return !mesh.peers.has(peer) && mesh.backoffs.left(peer, now) === 0 && this.scoreOf(peer) >= 0
+    const now = this.env.now() - this.options.heartbeatMs // allow for the peer's clock running slower
+    return [...this.peers.subscribers(mesh.topic)].filter((peer) => {
+      return !mesh.peers.has(peer) && mesh.backoffs.remainingMs(peer, now) === 0 && this.scoreOf(peer) >= 0
     })
   }
 
-  /** A prune with back-off; it names other peers only to those who deserve it. */
-  pruneOf(topic: string, peer: PeerId, backoffMs: number, mayNamePeers: boolean): Prune {
-    const peers = mayNamePeers ? this.#named(topic, peer) : []
+  /** Creates a prune with a backoff and, optionally, peer exchange. */
+  createPrune(topic: string, peer: PeerId, backoffMs: number, withPeerExchange: boolean): Prune {
+    const peers = withPeerExchange ? this.#peerExchange(topic, peer) : []
     return { topic, peers, backoffS: Math.ceil(backoffMs / 1000) }
   }
 
-  /** Sends a message to each of these peers but those who have it or do not want it. @returns how many got it */
-  sendMessage(id: MessageId, message: TopicMessage, peers: Iterable<PeerId>, not: readonly PeerId[] = []): number {
+  /**
+   * Sends a message to the peers that are not excluded and have not sent IDONTWANT. Returns the number of recipients.
+   */
+  sendMessage(id: MessageId, message: PubSubMessage, peers: Iterable<PeerId>, exclude: readonly PeerId[] = []): number {
     const rpc: Rpc = { tag: PUBSUB_TAGS.rpc, publish: [message] }
     let count = 0
     for (const peer of peers) {
-      if (not.includes(peer) || this.peers.get(peer)?.unwanted.has(id) === true) continue
+      if (exclude.includes(peer) || this.peers.get(peer)?.unwanted.has(id) === true) continue
       this.send(peer, rpc)
       count++
     }
@@ -127,7 +129,7 @@ export class Router {
     return count
   }
 
-  /** What would do harm if it were lost goes over a stream. */
+  /** Sends an RPC, over a stream if it is large or must not be lost. */
   send(peer: PeerId, rpc: Rpc): void {
     const { control } = rpc
     const mustArrive =
@@ -139,15 +141,15 @@ export class Router {
     this.env.send(peer, rpc, isSmall ? 'datagram' : 'stream')
   }
 
-  /** Somebody has broken a rule. */
+  /** Adds behavior penalties to a peer's score. */
   penalize(peer: PeerId, times = 1): void {
     this.scores.penalize(peer, times)
   }
 
-  #named(topic: string, peer: PeerId): PeerInfo[] {
+  #peerExchange(topic: string, peer: PeerId): PeerInfo[] {
     const { describe } = this.sources
     if (describe === undefined) return []
-    const others = [...this.peers.of(topic)].filter((other) => other !== peer && this.scoreOf(other) >= 0)
-    return drawn(others, this.options.prunePeers, this.random).flatMap((other) => describe(other) ?? [])
+    const others = [...this.peers.subscribers(topic)].filter((other) => other !== peer && this.scoreOf(other) >= 0)
+    return sampleItems(others, this.options.prunePeers, this.random).flatMap((other) => describe(other) ?? [])
   }
 }

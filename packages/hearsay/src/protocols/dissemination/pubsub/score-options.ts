@@ -1,23 +1,23 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
 /**
- * What a peer's doings in one topic count (libp2p/specs, gossipsub v1.1, "Peer scoring"). Decays are factors for each
- * `decayMs`. Defaults are js-libp2p's.
+ * Score parameters for one topic (libp2p/specs, gossipsub v1.1, "Peer scoring"). Decays are factors applied every
+ * `decayMs`. The defaults are those of js-libp2p.
  */
 export interface TopicScoreOptions {
-  /** What the whole topic counts. Default 0.5. */
+  /** The weight of the whole topic. Default: 0.5. */
   readonly topicWeight: number
-  /** P1: time in the mesh, in quanta up to a cap. Defaults 1, 1 ms and 3600, as js-libp2p has them. */
+  /** P1: time in the mesh, counted in quanta up to a cap. Defaults: 1, 1 ms and 3600. */
   readonly timeInMeshWeight: number
   readonly timeInMeshQuantumMs: number
   readonly timeInMeshCap: number
-  /** P2: messages that the peer was the first to bring. Defaults 1, 0.5 and 2000. */
+  /** P2: messages that the peer delivered first. Defaults: 1, 0.5 and 2000. */
   readonly firstDeliveriesWeight: number
   readonly firstDeliveriesDecay: number
   readonly firstDeliveriesCap: number
   /**
-   * P3: messages of the mesh that are missing to the threshold, squared, once the peer has been in the mesh for the
-   * activation time; what comes within the window after the first counts. Defaults -1, 0.5, 100, 20, 10 ms and 5 s.
+   * P3: the squared deficit of mesh deliveries below the threshold, applied once the peer has been in the mesh for the
+   * activation time. Duplicates within the window count as deliveries. Defaults: -1, 0.5, 100, 20, 10 ms and 5 s.
    */
   readonly meshDeliveriesWeight: number
   readonly meshDeliveriesDecay: number
@@ -25,15 +25,15 @@ export interface TopicScoreOptions {
   readonly meshDeliveriesThreshold: number
   readonly meshDeliveriesWindowMs: number
   readonly meshDeliveriesActivationMs: number
-  /** P3b: what was missing when the peer left the mesh. Defaults -1 and 0.5. */
+  /** P3b: the squared deficit at the time the peer left the mesh. Defaults: -1 and 0.5. */
   readonly meshFailureWeight: number
   readonly meshFailureDecay: number
-  /** P4: invalid messages, squared. Defaults -1 and 0.3. */
+  /** P4: the squared number of invalid messages. Defaults: -1 and 0.3. */
   readonly invalidWeight: number
   readonly invalidDecay: number
 }
 
-/** The defaults of {@link TopicScoreOptions}. */
+/** The default {@link TopicScoreOptions}. */
 export const TOPIC_SCORE_DEFAULTS: TopicScoreOptions = {
   topicWeight: 0.5,
   timeInMeshWeight: 1,
@@ -54,48 +54,48 @@ export const TOPIC_SCORE_DEFAULTS: TopicScoreOptions = {
   invalidDecay: 0.3,
 }
 
-/** What counts beyond topics, and from which scores on a peer is trusted. Defaults are js-libp2p's. */
+/** Score parameters that apply across topics, and the score thresholds. The defaults are those of js-libp2p. */
 export interface PeerScoreOptions {
-  /** What topics count together, if it is above zero. Default 10; 0 is without limit. */
+  /** The cap on the sum of topic scores, or 0 for no cap. Default: 10. */
   readonly topicScoreCap: number
-  /** P5: what the application says. Default 10. */
+  /** P5: the weight of the application-specific score. Default: 10. */
   readonly applicationWeight: number
-  /** P6: peers of one address beyond the threshold, squared. Defaults -5 and 10. */
+  /** P6: the squared number of peers at one address beyond the threshold. Defaults: -5 and 10. */
   readonly colocationWeight: number
   readonly colocationThreshold: number
-  /** P7: misbehaviour beyond the threshold, squared. Defaults -10, 0 and 0.2. */
-  readonly behaviourWeight: number
-  readonly behaviourThreshold: number
-  readonly behaviourDecay: number
-  /** How often everything decays, ms. Default 1000. */
+  /** P7: the squared behavior penalty beyond the threshold. Defaults: -10, 0 and 0.2. */
+  readonly behaviorWeight: number
+  readonly behaviorThreshold: number
+  readonly behaviorDecay: number
+  /** The decay interval, in milliseconds. Default: 1000. */
   readonly decayMs: number
-  /** What is less is nothing. Default 0.1. */
+  /** Counters below this value are reset to zero. Default: 0.1. */
   readonly decayToZero: number
-  /** How long the bad score of a peer that is gone is kept, ms. Default one hour. */
+  /** How long a departed peer's negative score is retained, in milliseconds. Default: one hour. */
   readonly retainMs: number
-  /** Scores of gone peers that are kept at most. Default 10000, our choice. */
+  /** Maximum number of retained scores. Default: 10000 (not from js-libp2p). */
   readonly maxRetained: number
-  /** Below it there is no gossip, either way. Default -10. */
+  /** Below this score, no gossip is exchanged with a peer. Default: -10. */
   readonly gossipThreshold: number
-  /** Below it a peer gets none of our own messages. Default -50. */
+  /** Below this score, local messages are not published to a peer. Default: -50. */
   readonly publishThreshold: number
-  /** Below it a peer is not listened to. Default -80. */
+  /** Below this score, all RPCs from a peer are ignored. Default: -80. */
   readonly graylistThreshold: number
-  /** From it on a peer is believed about other peers. Default 10. */
+  /** Minimum score for accepting peer exchange from a peer. Default: 10. */
   readonly peerExchangeThreshold: number
-  /** A mesh whose median is below it takes in better ones. Default 20. */
+  /** A mesh whose median score is below this grafts better peers. Default: 20. */
   readonly opportunisticThreshold: number
 }
 
-/** The defaults of {@link PeerScoreOptions}. */
+/** The default {@link PeerScoreOptions}. */
 export const PEER_SCORE_DEFAULTS: PeerScoreOptions = {
   topicScoreCap: 10,
   applicationWeight: 10,
   colocationWeight: -5,
   colocationThreshold: 10,
-  behaviourWeight: -10,
-  behaviourThreshold: 0,
-  behaviourDecay: 0.2,
+  behaviorWeight: -10,
+  behaviorThreshold: 0,
+  behaviorDecay: 0.2,
   decayMs: 1000,
   decayToZero: 0.1,
   retainMs: 3_600_000,
@@ -107,12 +107,12 @@ export const PEER_SCORE_DEFAULTS: PeerScoreOptions = {
   opportunisticThreshold: 20,
 }
 
-const REWARD: Limit = { least: 0, most: 1e9 }
-const PENALTY: Limit = { least: -1e9, most: 0 }
-const DECAY: Limit = { least: 0, most: 1 }
-const MS: Limit = { least: 1, most: 2_147_483_647 }
+const REWARD: NumberRange = { min: 0, max: 1e9 }
+const PENALTY: NumberRange = { min: -1e9, max: 0 }
+const DECAY: NumberRange = { min: 0, max: 1 }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
 
-const TOPIC_LIMITS: { readonly [K in keyof TopicScoreOptions]: Limit } = {
+const TOPIC_LIMITS: { readonly [K in keyof TopicScoreOptions]: NumberRange } = {
   topicWeight: REWARD,
   timeInMeshWeight: REWARD,
   timeInMeshQuantumMs: MS,
@@ -124,7 +124,7 @@ const TOPIC_LIMITS: { readonly [K in keyof TopicScoreOptions]: Limit } = {
   meshDeliveriesDecay: DECAY,
   meshDeliveriesCap: REWARD,
   meshDeliveriesThreshold: REWARD,
-  meshDeliveriesWindowMs: { ...MS, least: 0 },
+  meshDeliveriesWindowMs: { ...MS, min: 0 },
   meshDeliveriesActivationMs: MS,
   meshFailureWeight: PENALTY,
   meshFailureDecay: DECAY,
@@ -132,18 +132,18 @@ const TOPIC_LIMITS: { readonly [K in keyof TopicScoreOptions]: Limit } = {
   invalidDecay: DECAY,
 }
 
-const PEER_LIMITS: { readonly [K in keyof PeerScoreOptions]: Limit } = {
+const PEER_LIMITS: { readonly [K in keyof PeerScoreOptions]: NumberRange } = {
   topicScoreCap: REWARD,
   applicationWeight: REWARD,
   colocationWeight: PENALTY,
-  colocationThreshold: { least: 1, most: 1e9 },
-  behaviourWeight: PENALTY,
-  behaviourThreshold: REWARD,
-  behaviourDecay: DECAY,
+  colocationThreshold: { min: 1, max: 1e9 },
+  behaviorWeight: PENALTY,
+  behaviorThreshold: REWARD,
+  behaviorDecay: DECAY,
   decayMs: MS,
   decayToZero: DECAY,
-  retainMs: { ...MS, least: 0 },
-  maxRetained: { least: 0, most: 1e7, whole: true },
+  retainMs: { ...MS, min: 0 },
+  maxRetained: { min: 0, max: 1e7, integer: true },
   gossipThreshold: PENALTY,
   publishThreshold: PENALTY,
   graylistThreshold: PENALTY,
@@ -151,12 +151,20 @@ const PEER_LIMITS: { readonly [K in keyof PeerScoreOptions]: Limit } = {
   opportunisticThreshold: REWARD,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function topicScoreOptions(given: Partial<TopicScoreOptions> = {}): TopicScoreOptions {
-  return checkedNumbers('pubsub.topicScore', TOPIC_SCORE_DEFAULTS, TOPIC_LIMITS, given)
+/**
+ * Merges overrides with the default topic score options and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function topicScoreOptions(overrides: Partial<TopicScoreOptions> = {}): TopicScoreOptions {
+  return resolveNumericOptions('pubsub.topicScore', TOPIC_SCORE_DEFAULTS, TOPIC_LIMITS, overrides)
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function peerScoreOptions(given: Partial<PeerScoreOptions> = {}): PeerScoreOptions {
-  return checkedNumbers('pubsub.score', PEER_SCORE_DEFAULTS, PEER_LIMITS, given)
+/**
+ * Merges overrides with the default peer score options and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function peerScoreOptions(overrides: Partial<PeerScoreOptions> = {}): PeerScoreOptions {
+  return resolveNumericOptions('pubsub.score', PEER_SCORE_DEFAULTS, PEER_LIMITS, overrides)
 }

@@ -1,56 +1,56 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { MessageId } from './messages.ts'
 
-/** What has become of a message that came. */
+/** The validation state of a received message. */
 export interface Seen {
   state: 'undecided' | 'accepted' | 'rejected' | 'ignored'
-  /** When it was accepted, ms. */
+  /** When the message was accepted, in milliseconds. */
   acceptedAt: number
-  /** Who has brought it, the first one first; so many that scores are right, not all. */
+  /** The peers that delivered the message, in order. Bounded, but sufficient for scoring. */
   readonly via: PeerId[]
 }
 
 /**
- * The numbers of messages that have come, for a time and twice that at most: two generations, of which the older one is
- * dropped whole. Never more than `most`, however much comes.
+ * The ids of received messages, kept for between one and two TTLs in two generations, of which the older is dropped as
+ * a whole. Never holds more than `maxEntries`.
  */
 export class SeenMessages {
   readonly #ttlMs: number
-  readonly #most: number
-  #young = new Map<MessageId, Seen>()
-  #old = new Map<MessageId, Seen>()
-  #turnedAt = 0
+  readonly #maxEntries: number
+  #current = new Map<MessageId, Seen>()
+  #previous = new Map<MessageId, Seen>()
+  #rotatedAt = 0
 
-  constructor(ttlMs: number, most: number) {
+  constructor(ttlMs: number, maxEntries: number) {
     this.#ttlMs = ttlMs
-    this.#most = most
+    this.#maxEntries = maxEntries
   }
 
   get size(): number {
-    return this.#young.size + this.#old.size
+    return this.#current.size + this.#previous.size
   }
 
   get(id: MessageId): Seen | undefined {
-    return this.#young.get(id) ?? this.#old.get(id)
+    return this.#current.get(id) ?? this.#previous.get(id)
   }
 
-  /** Remembers a message that is new. */
+  /** Adds a new message. */
   add(id: MessageId, via: PeerId, now: number): Seen {
-    this.turn(now)
+    this.rotate(now)
     const seen: Seen = { state: 'undecided', acceptedAt: now, via: [via] }
-    this.#young.set(id, seen)
+    this.#current.set(id, seen)
     return seen
   }
 
-  /** Forgets what is old enough, if something is. */
-  turn(now: number): void {
-    const isFull = this.#young.size >= this.#most >> 1
-    if (!isFull && now - this.#turnedAt < this.#ttlMs) return
-    this.#old = this.#young
-    this.#young = new Map()
-    this.#turnedAt = now
+  /** Drops the older generation if the current one is full or has reached the TTL. */
+  rotate(now: number): void {
+    const isFull = this.#current.size >= this.#maxEntries >> 1
+    if (!isFull && now - this.#rotatedAt < this.#ttlMs) return
+    this.#previous = this.#current
+    this.#current = new Map()
+    this.#rotatedAt = now
   }
 }
 
-/** Bringers of one message that are told apart. */
-export const MAX_BRINGERS = 64
+/** Maximum senders tracked per message. */
+export const MAX_SENDERS = 64

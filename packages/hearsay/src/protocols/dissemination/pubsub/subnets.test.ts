@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { subnets } from './subnets.ts'
 
 describe('subnets', () => {
-  it('spread keys evenly, each always to the same', () => {
+  it('map keys to topics evenly and deterministically', () => {
     const attestations = subnets('attestations')
     const times = new Map<string, number>()
     for (let i = 0; i < 6400; i++) {
@@ -14,7 +14,7 @@ describe('subnets', () => {
     for (let i = 0; i < 64; i++) expect(Math.abs((times.get(attestations.topicOf(i)) ?? 0) - 100)).toBeLessThan(45)
   })
 
-  it('are some', () => {
+  it('require a count of at least one', () => {
     expect(subnets('x', 1).topicFor(new Uint8Array(0))).toBe('x_0')
     expect(() => subnets('x', 0)).toThrow(RangeError)
   })

@@ -1,14 +1,14 @@
 import { sha256 } from '../../../base/sha256.ts'
 
 /**
- * Spreads keys over a fixed number of topics, as Ethereum does with attestations (consensus-specs, phase0 p2p-interface:
- * 64 subnets): who follows one subnet gets its share of all, not all.
+ * Shards keys over a fixed number of topics, as Ethereum does with attestations (consensus-specs, phase0 p2p-interface:
+ * 64 subnets). A node that subscribes to one subnet receives only that share of the messages.
  */
 export interface Subnets {
   readonly count: number
-  /** The topic of a subnet. */
+  /** Returns the topic of a subnet. */
   topicOf(subnet: number): string
-  /** The topic that messages about a key belong to: the same on every node. */
+  /** Returns the topic for a key. The result is the same on every node. */
   topicFor(key: Uint8Array): string
 }
 
@@ -16,13 +16,14 @@ export interface Subnets {
 const ATTESTATION_SUBNETS = 64
 
 /**
- * The subnets of one name: "attestations_0", "attestations_1"…
- * @param count 1 to 2^32; the bias of the remainder is below count / 2^48
- * @throws RangeError
+ * Creates subnets with the topics `<name>_0`, `<name>_1` and so on.
+ *
+ * @param count - From 1 to 2^32. The modulo bias is below count / 2^48.
+ * @throws {RangeError} If `count` is out of range.
  */
 export function subnets(name: string, count: number = ATTESTATION_SUBNETS): Subnets {
   if (!Number.isInteger(count) || count < 1 || count > 0x100000000) {
-    throw new RangeError(`count: ${count} is no number of subnets from 1 to 2^32`)
+    throw new RangeError(`count is ${count}, but must be an integer from 1 to 2^32`)
   }
   const topicOf = (subnet: number): string => `${name}_${subnet}`
   return { count, topicOf, topicFor: (key) => topicOf(subnetOf(key, count)) }

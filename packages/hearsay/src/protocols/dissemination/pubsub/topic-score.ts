@@ -1,9 +1,9 @@
 import type { TopicScoreOptions } from './score-options.ts'
 
-/** What one peer has done in one topic: P1 to P4 of gossipsub v1.1. */
+/** One peer's score in one topic: P1 to P4 of gossipsub v1.1. */
 export class TopicScore {
   readonly #options: TopicScoreOptions
-  /** When it came into the mesh; undefined while it is outside. */
+  /** When the peer joined the mesh, or `undefined` if it is not in the mesh. */
   #graftedAt: number | undefined
   #meshMs = 0
   #isActive = false
@@ -26,11 +26,11 @@ export class TopicScore {
     this.#isActive = false
   }
 
-  /** It leaves the mesh: what it owes sticks (P3b). */
+  /** Records that the peer left the mesh. Its delivery deficit becomes a lasting penalty (P3b). */
   prune(): void {
     if (this.#graftedAt === undefined) return
-    const owed = this.#owed()
-    this.#meshFailures += owed * owed
+    const deficit = this.#deficit()
+    this.#meshFailures += deficit * deficit
     this.#graftedAt = undefined
   }
 
@@ -39,7 +39,7 @@ export class TopicScore {
     this.deliver()
   }
 
-  /** A message came, first or soon after the first. */
+  /** Records a first or near-first delivery. */
   deliver(): void {
     if (this.#graftedAt === undefined) return
     this.#meshDeliveries = Math.min(this.#options.meshDeliveriesCap, this.#meshDeliveries + 1)
@@ -49,8 +49,8 @@ export class TopicScore {
     this.#invalid++
   }
 
-  /** It is gone: good deeds are forgotten, or going and coming would earn trust. */
-  forgetGood(): void {
+  /** Clears the rewards of a departed peer, so that reconnecting cannot build up trust. */
+  clearRewards(): void {
     this.prune()
     this.#firstDeliveries = 0
   }
@@ -66,7 +66,7 @@ export class TopicScore {
     this.#isActive ||= this.#meshMs > options.meshDeliveriesActivationMs
   }
 
-  /** Whether nothing is left to remember. */
+  /** Whether the entry holds no state and can be removed. */
   get isEmpty(): boolean {
     return (
       this.#graftedAt === undefined &&
@@ -79,12 +79,12 @@ export class TopicScore {
 
   get value(): number {
     const options = this.#options
-    const owed = this.#owed()
+    const deficit = this.#deficit()
     return (
       options.topicWeight *
       (this.#timeInMesh() +
         options.firstDeliveriesWeight * this.#firstDeliveries +
-        options.meshDeliveriesWeight * owed * owed +
+        options.meshDeliveriesWeight * deficit * deficit +
         options.meshFailureWeight * this.#meshFailures +
         options.invalidWeight * this.#invalid * this.#invalid)
     )
@@ -96,14 +96,14 @@ export class TopicScore {
     return timeInMeshWeight * Math.min(timeInMeshCap, this.#meshMs / timeInMeshQuantumMs)
   }
 
-  #owed(): number {
+  #deficit(): number {
     if (!this.#isActive || this.#graftedAt === undefined) return 0
     return Math.max(0, this.#options.meshDeliveriesThreshold - this.#meshDeliveries)
   }
 }
 
-/** Less by a factor, and nothing once it is next to nothing. */
+/** Multiplies a value by a decay factor, and rounds it to 0 below `toZero`. */
 export function decayed(value: number, factor: number, toZero: number): number {
-  const less = value * factor
-  return less < toZero ? 0 : less
+  const result = value * factor
+  return result < toZero ? 0 : result
 }

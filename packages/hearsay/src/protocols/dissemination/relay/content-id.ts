@@ -1,29 +1,28 @@
-/** A cryptographic hash of at least 32 bytes: SHA-256, which the runtime has (the pure core brings none of its own). */
+/** A cryptographic hash of at least 32 bytes, such as SHA-256. Supplied by the runtime. */
 export type Hash = (bytes: Uint8Array) => Uint8Array
 
-/** Bytes of a hash that are used. */
+/** The number of hash bytes that are used. */
 export const HASH_BYTES = 32
 
-/** Bytes before a payload that make the same payload, sent again, another message. */
+/** Size of the salt before a payload, which makes a repeated payload a distinct message. */
 export const SALT_BYTES = 8
 
 /**
- * The number of some content: the first 53 bits of its hash. So a number says which content belongs to it, and nobody
- * can send another content under it. (Two contents of one number can be found with 2^26 hashes, but then both are the
- * finder's.)
+ * Returns the id of some content: the first 53 bits of its hash, so that a peer cannot substitute other content for an
+ * id. A collision takes only 2^26 hashes to find, but only between two contents that the attacker chose.
  */
 export function contentId(hash: Hash, content: Uint8Array): number {
-  return numberOf(hash(content))
+  return idFromDigest(hash(content))
 }
 
-/** The first 53 bits of a hash. */
-export function numberOf(digest: Uint8Array): number {
+/** Returns the first 53 bits of a hash. */
+export function idFromDigest(digest: Uint8Array): number {
   let id = 0
   for (let i = 0; i < 6; i++) id = id * 256 + (digest[i] as number)
   return id * 32 + ((digest[6] as number) >>> 3)
 }
 
-/** A payload with a random salt before it. */
+/** Returns the payload prefixed with a random salt. */
 export function salted(payload: Uint8Array, random: () => number): Uint8Array {
   const body = new Uint8Array(SALT_BYTES + payload.length)
   const words = new DataView(body.buffer)
@@ -33,7 +32,7 @@ export function salted(payload: Uint8Array, random: () => number): Uint8Array {
   return body
 }
 
-/** The payload of a {@link salted} body. */
-export function payloadOf(body: Uint8Array): Uint8Array {
+/** Returns the payload of a {@link salted} body. */
+export function stripSalt(body: Uint8Array): Uint8Array {
   return body.subarray(SALT_BYTES)
 }

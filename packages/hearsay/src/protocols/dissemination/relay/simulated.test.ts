@@ -12,13 +12,13 @@ import { BatchRelay, type BatchSetup } from './batch/batch-relay.ts'
 
 const SIZE = 60
 
-/** Relays over HyParView in virtual time. */
+/** A simulated cluster that runs the relays on HyParView. */
 class Net {
   readonly sim: Simulation
   readonly relays: AnnounceRelay[] = []
   readonly batches: BatchRelay[] = []
-  /** By message: how often each node was given it. */
-  readonly #given = new Map<number, Map<number, number>>()
+  /** Delivery counts, by message id and node. */
+  readonly #deliveries = new Map<number, Map<number, number>>()
 
   constructor(seed: number, loss = 0, push: BatchSetup['push'] = 'compact', announcing: Partial<AnnounceOptions> = {}) {
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 5, maxMs: 15 }, loss } })
@@ -30,9 +30,9 @@ class Net {
     this.sim.run(60_000)
   }
 
-  /** How many nodes were given a message exactly once. */
+  /** Returns the number of nodes that delivered a message exactly once. */
   reached(id: number): number {
-    return [...(this.#given.get(id)?.values() ?? [])].filter((times) => times === 1).length
+    return [...(this.#deliveries.get(id)?.values() ?? [])].filter((times) => times === 1).length
   }
 
   #add(push: BatchSetup['push'], announcing: Partial<AnnounceOptions>): void {
@@ -56,14 +56,14 @@ class Net {
 
   #onDelivered(node: number, { type, id }: { readonly type: string; readonly id: number }): void {
     if (type !== 'delivered' && type !== 'batch') return
-    const given = this.#given.get(id) ?? new Map<number, number>()
-    given.set(node, (given.get(node) ?? 0) + 1)
-    this.#given.set(id, given)
+    const counts = this.#deliveries.get(id) ?? new Map<number, number>()
+    counts.set(node, (counts.get(node) ?? 0) + 1)
+    this.#deliveries.set(id, counts)
   }
 }
 
 describe('announce–request over an overlay', () => {
-  it.each([1, 2])('brings each message to all once, with one payload for each node, seed %i', (seed) => {
+  it.each([1, 2])('delivers each message to every node once, with one payload per node, seed %i', (seed) => {
     const net = new Net(seed)
     const ids = [3, 30, 59].map((node) => net.relays[node]?.broadcast(Uint8Array.of(node)) as number)
     net.sim.run(10_000)
@@ -71,7 +71,7 @@ describe('announce–request over an overlay', () => {
     expect(net.relays.reduce((sum, { counters }) => sum + counters.payloads, 0)).toBe(3 * (SIZE - 1))
   })
 
-  it.each([1, 2])('brings it to all in time though a fifth of all datagrams is lost, seed %i', (seed) => {
+  it.each([1, 2])('delivers to every node when a fifth of the datagrams is lost, seed %i', (seed) => {
     const net = new Net(seed, 0.2)
     const ids = Array.from({ length: 20 }, (__, node) => net.relays[node]?.broadcast(Uint8Array.of(node)) as number)
     net.sim.run(60_000)
@@ -82,7 +82,7 @@ describe('announce–request over an overlay', () => {
 describe('announcements by reconciliation', () => {
   const reconciling = { reconcileMs: 100, catchUpMs: 1_000_000 }
 
-  it.each([1, 2])('bring each message to all once, and say less, seed %i', (seed) => {
+  it.each([1, 2])('deliver each message to every node once with fewer announced ids, seed %i', (seed) => {
     const announced = [{ catchUpMs: 1_000_000 }, reconciling].map((options) => {
       const net = new Net(seed, 0, 'compact', options)
       const ids = Array.from({ length: 30 }, (__, node) => net.relays[node]?.broadcast(Uint8Array.of(node)) as number)
@@ -93,7 +93,7 @@ describe('announcements by reconciliation', () => {
     expect(announced[1]).toBeLessThan(0.8 * announced[0])
   })
 
-  it('bring it to all in time though a fifth of all datagrams is lost', () => {
+  it('deliver to every node when a fifth of the datagrams is lost', () => {
     const net = new Net(3, 0.2, 'compact', { reconcileMs: 100 })
     const ids = Array.from({ length: 20 }, (__, node) => net.relays[node]?.broadcast(Uint8Array.of(node)) as number)
     net.sim.run(60_000)
@@ -102,7 +102,7 @@ describe('announcements by reconciliation', () => {
 })
 
 describe('batches over an overlay', () => {
-  it.each(['compact', 'root'] as const)('reach all once though a fifth of all datagrams is lost: %s', (push) => {
+  it.each(['compact', 'root'] as const)('reach every node once when a fifth of the datagrams is lost: %s', (push) => {
     const net = new Net(4, 0.2, push)
     const payloads = Array.from({ length: 20 }, (__, i) => Uint8Array.of(i, 7, 7, 7))
     for (const [node, payload] of payloads.entries()) net.relays[node]?.broadcast(payload)
@@ -115,15 +115,15 @@ describe('batches over an overlay', () => {
     expect(ids.map((id) => net.reached(id))).toEqual([SIZE, SIZE, SIZE, SIZE])
   })
 
-  it('are whole at once nearly everywhere when their items have had time', () => {
+  it('are reconstructed without requests once their items have spread', () => {
     const net = new Net(5)
     const payloads = Array.from({ length: 40 }, (__, i) => Uint8Array.of(i, 7, 7, 7))
     for (const [node, payload] of payloads.entries()) net.relays[node]?.broadcast(payload)
     net.sim.run(10_000)
     net.batches[7]?.broadcast(Uint8Array.of(1), payloads)
     net.sim.run(10_000)
-    const atOnce = net.batches.reduce((sum, { counters }) => sum + counters.atOnce, 0)
-    expect(atOnce).toBe(SIZE - 1)
+    const reconstructed = net.batches.reduce((sum, { counters }) => sum + counters.reconstructed, 0)
+    expect(reconstructed).toBe(SIZE - 1)
     expect(net.batches.every(({ pooled }) => pooled === 0)).toBe(true)
   })
 })

@@ -1,48 +1,57 @@
-import type { PostEvent, PostGapEvent } from './events.ts'
+import type { PublicationEvent, PublicationGapEvent } from './events.ts'
 
-/** What arrives on a topic: a post, or that some will not come. */
-export type Arrival = PostEvent | PostGapEvent
+/** An event on a topic: a publication, or a gap in a publisher's sequence. */
+export type Arrival = PublicationEvent | PublicationGapEvent
 
-/** In which order a topic's posts are handed out: as they come, each author's as published, or none before its causes. */
+/**
+ * The order in which a topic delivers messages.
+ *
+ * - `'none'`: in order of arrival.
+ * - `'sender'`: each publisher's messages in the order they were published (FIFO).
+ * - `'causal'`: as `'sender'`, and no message before those its publisher had already received on the topic.
+ */
 export type OrderName = 'none' | 'sender' | 'causal'
 
-/** Posts that are held back at most; beyond, the longest held one is let go before its time. */
+/** Maximum number of messages held back. Beyond it, the longest-waiting publisher's next message is released early. */
 export const MAX_HELD = 10_000
 
 /**
- * Holds back what has come too early. `sender`: posts of one author leave as it published them. `causal`: besides, none
- * leaves before those that its author had been given when it published (Lamport 1978, "happened before"; posts name
- * only what is new since their author's last one, the rest follows). Waiting ends at the latest when repair gives up.
+ * A hold-back queue that reorders the messages of a topic.
+ *
+ * With `sender` order, each publisher's messages are released in publication order. With `causal` order, a message also
+ * waits for the messages that its publisher had received before publishing it (Lamport 1978, "happened before"). A
+ * publication lists only the dependencies that are new since its publisher's previous one; the rest follow
+ * transitively. A message waits at most until the repair layer reports a gap.
  */
 export class DeliveryOrder {
   readonly #begin: (origin: number) => number
-  /** By author: up to which number its posts have been told of here. What repair has, but has not told yet, counts not. */
-  readonly #told = new Map<number, number>()
+  /** The highest contiguous sequence number passed to `take()`, by origin. May lag behind the repair layer's log. */
+  readonly #contiguous = new Map<number, number>()
   readonly #isCausal: boolean
-  /** By author: what is held back, by number. */
+  /** Held-back events, by origin and sequence number. */
   readonly #held = new Map<number, Map<number, Arrival>>()
-  /** By author that is waited for: authors whose posts wait. */
+  /** Maps an origin to the origins whose next message waits for it. */
   readonly #blocked = new Map<number, Set<number>>()
   #count = 0
 
-  /** @param begin up to which number nothing will be told of an author of whom nothing was told yet */
+  /** @param begin - Returns, for an origin not seen yet, the sequence number up to which no events will arrive. */
   constructor(order: Exclude<OrderName, 'none'>, begin: (origin: number) => number) {
     this.#isCausal = order === 'causal'
     this.#begin = begin
   }
 
-  /** How many posts are held back. */
+  /** The number of messages held back. */
   get size(): number {
     return this.#count
   }
 
-  /** @returns what may be handed out now, in order */
+  /** Adds an event and returns the events that can now be delivered, in order. */
   take(arrival: Arrival): Arrival[] {
     const origin = originOf(arrival)
     const { through } = arrival
-    this.#tell(origin, through)
-    const isAlone = !this.#held.has(origin) && !this.#blocked.has(origin)
-    if (isAlone && this.#mayLeave(origin, arrival, through)) return [arrival]
+    this.#setThrough(origin, through)
+    const isIndependent = !this.#held.has(origin) && !this.#blocked.has(origin)
+    if (isIndependent && this.#canDeliver(origin, arrival, through)) return [arrival]
     this.#hold(origin, arrival)
     const released: Arrival[] = []
     this.#release(origin, through, released)
@@ -50,51 +59,51 @@ export class DeliveryOrder {
     return released
   }
 
-  #tell(origin: number, through: number): void {
-    this.#told.set(origin, through) // who is let go below though it is heard of comes again with its next post
-    if (this.#told.size > MAX_HELD) this.#told.delete(this.#told.keys().next().value as number)
+  #setThrough(origin: number, through: number): void {
+    this.#contiguous.set(origin, through) // an active origin evicted below returns with its next message
+    if (this.#contiguous.size > MAX_HELD) this.#contiguous.delete(this.#contiguous.keys().next().value as number)
   }
 
   #through(origin: number): number {
-    return this.#told.get(origin) ?? this.#begin(origin)
+    return this.#contiguous.get(origin) ?? this.#begin(origin)
   }
 
   #hold(origin: number, arrival: Arrival): void {
-    const ofOrigin = this.#held.get(origin) ?? new Map<number, Arrival>()
-    this.#held.set(origin, ofOrigin.set(numberOf(arrival), arrival))
+    const queue = this.#held.get(origin) ?? new Map<number, Arrival>()
+    this.#held.set(origin, queue.set(sequenceOf(arrival), arrival))
     this.#count++
   }
 
-  /** Lets go what may of one author, and then of those who waited for it. */
+  /** Releases the deliverable events of one origin, then those of the origins that were waiting for it. */
   #release(first: number, through: number, released: Arrival[]): void {
-    this.#releaseOf(first, through, released)
+    this.#releaseOrigin(first, through, released)
     const origins = [...this.#unblock(first)]
     for (let origin = origins.pop(); origin !== undefined; origin = origins.pop()) {
       const count = this.#count
-      this.#releaseOf(origin, this.#through(origin), released)
+      this.#releaseOrigin(origin, this.#through(origin), released)
       if (this.#count < count) origins.push(...this.#unblock(origin))
     }
   }
 
-  #releaseOf(origin: number, through: number, released: Arrival[]): void {
-    let next = this.#nextOf(origin)
-    while (next !== undefined && this.#mayLeave(origin, next, through)) {
-      this.#letGo(origin, next, released)
-      next = this.#nextOf(origin)
+  #releaseOrigin(origin: number, through: number, released: Arrival[]): void {
+    let next = this.#peek(origin)
+    while (next !== undefined && this.#canDeliver(origin, next, through)) {
+      this.#dequeue(origin, next, released)
+      next = this.#peek(origin)
     }
   }
 
-  #letGo(origin: number, arrival: Arrival, released: Arrival[]): void {
-    const ofOrigin = this.#held.get(origin)
-    ofOrigin?.delete(numberOf(arrival))
-    if (ofOrigin?.size === 0) this.#held.delete(origin)
+  #dequeue(origin: number, arrival: Arrival, released: Arrival[]): void {
+    const queue = this.#held.get(origin)
+    queue?.delete(sequenceOf(arrival))
+    if (queue?.size === 0) this.#held.delete(origin)
     this.#count--
     released.push(arrival)
   }
 
   #releaseOldest(released: Arrival[]): void {
     const origin = this.#held.keys().next().value as number
-    this.#letGo(origin, this.#nextOf(origin) as Arrival, released)
+    this.#dequeue(origin, this.#peek(origin) as Arrival, released)
     this.#release(origin, this.#through(origin), released)
   }
 
@@ -104,21 +113,23 @@ export class DeliveryOrder {
     return blocked
   }
 
-  #nextOf(origin: number): Arrival | undefined {
-    const ofOrigin = this.#held.get(origin)
-    return ofOrigin?.get(minOf(ofOrigin.keys()))
+  #peek(origin: number): Arrival | undefined {
+    const queue = this.#held.get(origin)
+    return queue?.get(minOf(queue.keys()))
   }
 
-  #mayLeave(origin: number, arrival: Arrival, through: number): boolean {
-    if (numberOf(arrival) > through) return false
-    if (!this.#isCausal || arrival.type === 'post-gap') return true
-    const cause = arrival.post.after.find((ref) => ref.origin !== origin && !this.#hasLeft(ref.origin, ref.sequence))
+  #canDeliver(origin: number, arrival: Arrival, through: number): boolean {
+    if (sequenceOf(arrival) > through) return false
+    if (!this.#isCausal || arrival.type === 'publication-gap') return true
+    const cause = arrival.publication.after.find(
+      (ref) => ref.origin !== origin && !this.#isDelivered(ref.origin, ref.sequence),
+    )
     if (cause === undefined) return true
     this.#block(cause.origin, origin)
     return false
   }
 
-  #hasLeft(origin: number, sequence: number): boolean {
+  #isDelivered(origin: number, sequence: number): boolean {
     const held = this.#held.get(origin)
     return this.#through(origin) >= sequence && (held === undefined || minOf(held.keys()) > sequence)
   }
@@ -130,15 +141,15 @@ export class DeliveryOrder {
 }
 
 function originOf(arrival: Arrival): number {
-  return arrival.type === 'post' ? arrival.post.origin : arrival.origin
+  return arrival.type === 'publication' ? arrival.publication.origin : arrival.origin
 }
 
-function numberOf(arrival: Arrival): number {
-  return arrival.type === 'post' ? arrival.post.sequence : arrival.first
+function sequenceOf(arrival: Arrival): number {
+  return arrival.type === 'publication' ? arrival.publication.sequence : arrival.first
 }
 
 function minOf(numbers: Iterable<number>): number {
-  let least = Number.POSITIVE_INFINITY
-  for (const number of numbers) least = Math.min(least, number)
-  return least
+  let min = Number.POSITIVE_INFINITY
+  for (const number of numbers) min = Math.min(min, number)
+  return min
 }

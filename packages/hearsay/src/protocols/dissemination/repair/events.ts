@@ -1,37 +1,37 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
-import type { Post } from './post.ts'
+import type { LayerEvent } from '../../../core/event.ts'
+import type { Publication } from './publication.ts'
 
-/** A post has arrived, for the first time. */
-export interface PostEvent extends Event {
-  readonly type: 'post'
-  readonly post: Post
-  /** Who brought it; this node itself for its own. */
+/** Emitted when a publication is received for the first time. */
+export interface PublicationEvent extends LayerEvent {
+  readonly type: 'publication'
+  readonly publication: Publication
+  /** The peer it was received from, or the local node for its own publications. */
   readonly from: PeerId
-  /** How many links it came over; undefined if it was repaired. */
+  /** The hop count, or `undefined` if the publication was recovered by repair. */
   readonly hops: number | undefined
-  /** All of its author's posts on the topic up to this number have arrived or were given up. */
+  /** All of the publisher's messages on the topic up to this sequence number have arrived or been declared lost. */
   readonly through: number
 }
 
-/** Posts will not come: they were lost, and nobody who was asked had them any more. */
-export interface PostGapEvent extends Event {
-  readonly type: 'post-gap'
+/** Emitted when a range of publications is lost: none of the peers that were asked still had them. */
+export interface PublicationGapEvent extends LayerEvent {
+  readonly type: 'publication-gap'
   readonly topic: string
   readonly origin: number
-  /** The author's name; empty if nothing of its has come. */
-  readonly author: string
-  /** The first and the last of the numbers that are missing. */
+  /** The publisher's name, or an empty string if none of its messages has arrived. */
+  readonly publisher: string
+  /** The missing range of sequence numbers, inclusive. */
   readonly first: number
   readonly last: number
-  /** As in {@link PostEvent}. */
+  /** See {@link PublicationEvent}. */
   readonly through: number
 }
 
-/** This node has heard from another what was published before it came: from now on whatever it misses is told. */
-export interface RepairReadyEvent extends Event {
+/** Emitted after the first digest from a peer. From then on, missed publications are repaired or reported as gaps. */
+export interface RepairReadyEvent extends LayerEvent {
   readonly type: 'repair-ready'
 }
 
-/** What repair tells. */
-export type RepairEvent = PostEvent | PostGapEvent | RepairReadyEvent
+/** The events emitted by the repair layer. */
+export type RepairEvent = PublicationEvent | PublicationGapEvent | RepairReadyEvent

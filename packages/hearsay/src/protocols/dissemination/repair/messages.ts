@@ -1,46 +1,46 @@
 import type { Message } from '../../../core/message.ts'
 import type { REPAIR_TAGS } from '../../../core/tags.ts'
 
-/** What a node has of one author's posts on one topic. */
+/** A summary of the publications a node has from one publisher on one topic. */
 export interface LogState {
   readonly topic: string
   readonly origin: number
-  /** All up to this number have arrived, or are waited for no more. */
+  /** All sequence numbers up to this one have arrived or are no longer expected. */
   readonly through: number
-  /** The greatest number that has arrived. */
+  /** The highest sequence number received. */
   readonly greatest: number
-  /** The least number that was published so lately that who does not know the author waits for it. */
+  /** The lowest sequence number that is recent enough for a node new to this publisher to request it. */
   readonly floor: number
 }
 
-/** What a node has of what was published lately: a digest. */
+/** A summary of the recently active logs of a node. */
 export interface Digest extends Message {
   readonly tag: typeof REPAIR_TAGS.digest
   readonly logs: readonly LogState[]
-  /** Whether it answers another digest; such a one is not answered. */
+  /** Whether this digest responds to another. Responses are not responded to. */
   readonly isAnswer: boolean
-  /** Whether more of it follows. */
+  /** Whether the digest continues in another message. */
   readonly hasMore: boolean
 }
 
-/** Asks for posts. */
+/** Requests missing publications. */
 export interface Request extends Message {
   readonly tag: typeof REPAIR_TAGS.request
-  readonly wanted: readonly Wanted[]
+  readonly wanted: readonly RequestedRange[]
 }
 
-/** Numbers of one log, from `first` to `last`, both included. */
-export interface Wanted {
+/** An inclusive range of sequence numbers in one log. */
+export interface RequestedRange {
   readonly origin: number
   readonly first: number
   readonly last: number
 }
 
-/** Posts that were asked for, as they were published. */
-export interface Posts extends Message {
-  readonly tag: typeof REPAIR_TAGS.posts
-  readonly posts: readonly Uint8Array[]
+/** The response to a request: encoded publications. */
+export interface Retransmission extends Message {
+  readonly tag: typeof REPAIR_TAGS.publications
+  readonly publications: readonly Uint8Array[]
 }
 
-/** Everything that repair's nodes say to one another. */
-export type RepairMessage = Digest | Request | Posts
+/** The messages of the repair protocol. */
+export type RepairMessage = Digest | Request | Retransmission

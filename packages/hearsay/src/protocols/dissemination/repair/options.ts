@@ -1,47 +1,59 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** Settings of repair. Defaults are our choice. */
+/**
+ * Options for message repair, the anti-entropy protocol that recovers messages missed by a broadcast (Demers et al.
+ * 1987, section 1.5). The defaults are not from the paper.
+ */
 export interface RepairOptions {
-  /** How often a random partner is told what we have, ms. Default 1000. */
+  /** Average interval between digests sent to a random peer, in milliseconds. Default: 1000. */
   readonly exchangeIntervalMs: number
-  /** A hole that is not filled so soon is asked for from whoever brought what came after it, ms. Default 200. */
-  readonly askAfterMs: number
-  /** What was asked for is not asked for again, of anybody, for so long, ms. Default 500. */
-  readonly askAgainMs: number
-  /** A hole that is not filled for so long is given up, and told, ms. Default 60000. */
-  readonly giveUpMs: number
-  /** How long posts are kept for others, ms. Default 60000. */
-  readonly keepMs: number
-  /** Bytes of posts that are kept, at most; the oldest give way. Default 16 MiB. */
-  readonly maxKeptBytes: number
-  /** Authors, on all topics together, that are known at most; the longest silent is forgotten. Default 10000. */
-  readonly maxLogs: number
+  /**
+   * How long to wait before requesting a missing message from the peer that revealed it, in milliseconds. Default: 200.
+   */
+  readonly requestDelayMs: number
+  /** Minimum interval between requests for the same publisher's missing messages, in milliseconds. Default: 500. */
+  readonly requestRetryMs: number
+  /** How long a message may stay missing before it is reported as a gap, in milliseconds. Default: 60000. */
+  readonly gapTimeoutMs: number
+  /** How long messages are retained for retransmission, in milliseconds. Default: 60000. */
+  readonly retentionMs: number
+  /** Maximum total size of retained messages, in bytes. The oldest are evicted first. Default: 16 MiB. */
+  readonly maxRetainedBytes: number
+  /**
+   * Maximum number of publishers tracked, counted once per topic. The least recently active is evicted first. Default:
+   * 10000.
+   */
+  readonly maxPublishers: number
 }
 
-/** The defaults of {@link RepairOptions}. */
+/** The default {@link RepairOptions}. */
 export const REPAIR_DEFAULTS: RepairOptions = {
   exchangeIntervalMs: 1000,
-  askAfterMs: 200,
-  askAgainMs: 500,
-  giveUpMs: 60_000,
-  keepMs: 60_000,
-  maxKeptBytes: 16 * 1024 * 1024,
-  maxLogs: 10_000,
+  requestDelayMs: 200,
+  requestRetryMs: 500,
+  gapTimeoutMs: 60_000,
+  retentionMs: 60_000,
+  maxRetainedBytes: 16 * 1024 * 1024,
+  maxPublishers: 10_000,
 }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
 const LIMITS = {
   exchangeIntervalMs: MS,
-  askAfterMs: MS,
-  askAgainMs: MS,
-  giveUpMs: MS,
-  keepMs: MS,
-  maxKeptBytes: { ...COUNT, least: 0 },
-  maxLogs: COUNT,
+  requestDelayMs: MS,
+  requestRetryMs: MS,
+  gapTimeoutMs: MS,
+  retentionMs: MS,
+  maxRetainedBytes: { ...COUNT, min: 0 },
+  maxPublishers: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function repairOptions(given: Partial<RepairOptions> = {}): RepairOptions {
-  return checkedNumbers('repair', REPAIR_DEFAULTS, LIMITS, given)
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function repairOptions(overrides: Partial<RepairOptions> = {}): RepairOptions {
+  return resolveNumericOptions('repair', REPAIR_DEFAULTS, LIMITS, overrides)
 }

@@ -2,18 +2,18 @@ import { expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { REPAIR_TAGS } from '../../../core/tags.ts'
-import { Repair } from './repair.ts'
+import { BroadcastRepair } from './repair.ts'
 
-it('repair answers members in datagrams, and strangers, whose address may be another’s, over connections', () => {
-  const [member, stranger] = [1, 2] as [PeerId, PeerId]
+it('responds to members by datagram, and to non-members, whose address may be spoofed, over a connection', () => {
+  const [member, nonMember] = [1, 2] as [PeerId, PeerId]
   const env = new RecordingEnv()
-  const partners = { neighbours: [member], sample: () => [member], includes: (peer: PeerId) => peer === member }
-  const repair = new Repair(env, 'x', { broadcast: () => 0 }, partners)
+  const sampler = { neighbors: [member], sample: () => [member], includes: (peer: PeerId) => peer === member }
+  const repair = new BroadcastRepair(env, 'x', { broadcast: () => 0 }, sampler)
   repair.start()
-  const question = { tag: REPAIR_TAGS.digest, logs: [], isAnswer: false, hasMore: false } as const
-  for (const peer of [member, stranger]) repair.onMessage(peer, question)
+  const digest = { tag: REPAIR_TAGS.digest, logs: [], isAnswer: false, hasMore: false } as const
+  for (const peer of [member, nonMember]) repair.onMessage(peer, digest)
   expect(env.sent.map(({ to, channel }) => [to, channel])).toEqual([
     [member, 'datagram'],
-    [stranger, 'link'],
+    [nonMember, 'connection'],
   ])
 })

@@ -1,55 +1,64 @@
-import { unit } from '../../../base/rng.ts'
+import { randomFloat } from '../../../base/rng.ts'
 import { utf8Length } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
-import type { DeliveredEvent, Dissemination, NeighbourEvent, PeerSampler } from '../../../core/ports.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
 import { REPAIR_TAGS } from '../../../core/tags.ts'
 import type { Tracer } from '../tracing/tracer.ts'
-import type { PostEvent, PostGapEvent, RepairReadyEvent } from './events.ts'
-import { KeptPosts } from './kept-posts.ts'
-import type { Digest, LogState, Posts, RepairMessage, Wanted } from './messages.ts'
+import type { PublicationEvent, PublicationGapEvent, RepairReadyEvent } from './events.ts'
+import { RetransmitBuffer } from './retransmit-buffer.ts'
+import type { Digest, LogState, Retransmission, RepairMessage, RequestedRange } from './messages.ts'
 import { type RepairOptions, repairOptions } from './options.ts'
-import { RecentMap } from '../../../base/recent-map.ts'
-import { decodePost, encodePost, MAX_AFTER, MAX_TOPIC_BYTES, type Origin, type Post, type PostRef } from './post.ts'
-import { RecentFloor } from './recent-floor.ts'
-import type { SenderLog } from './sender-log.ts'
-import { SenderLogs } from './sender-logs.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import {
+  decodePublication,
+  encodePublication,
+  MAX_DEPENDENCIES,
+  MAX_TOPIC_BYTES,
+  type Origin,
+  type Publication,
+  type PublicationRef,
+} from './publication.ts'
+import { LowWaterMark } from './low-water-mark.ts'
+import type { PublisherLog } from './publisher-log.ts'
+import { PublisherLogs } from './publisher-logs.ts'
 
-const TIMER = { exchange: 0, ask: 1 } as const
+const TIMER = { exchange: 0, request: 1 } as const
 
-/** What the layer counts, for metrics. */
+/** Counters of the repair layer, for metrics. */
 export interface RepairCounters {
-  /** Posts that came for the first time, or were published here. */
+  /** Publications received for the first time or published locally. */
   delivered: number
-  /** Posts that came by request. */
+  /** Publications recovered by a request. */
   repaired: number
-  /** Posts that came by request and were there already. */
+  /** Retransmitted publications that had already been received. */
   duplicates: number
-  /** Numbers that were given up. */
+  /** Sequence numbers reported as gaps. */
   lost: number
   digests: number
   requests: number
-  /** What was no post, or not of a kind that this node reads. */
+  /** Payloads that were malformed or had an unsupported version. */
   unreadable: number
 }
 
 /**
- * Anti-entropy for what is broadcast (Demers et al. 1987, section 1.5: rumours backed up by anti-entropy). Posts of one
- * author are numbered, so that a hole is seen as soon as anything after it arrives, and asked for from whoever brought
- * that; the last ones of an author are missed by exchanging digests with random partners. What cannot be had any more
- * is told as a gap.
+ * Anti-entropy for broadcasts (Demers et al. 1987, section 1.5: rumors backed up by anti-entropy).
+ *
+ * Each publisher numbers its messages, so a missing one (a hole) is detected as soon as a later one arrives, and is
+ * requested from the peer that sent the later one. Missing messages at the end of a sequence are detected by exchanging
+ * digests with random peers. Messages that cannot be recovered are reported as a gap.
  */
-export class Repair implements Layer<RepairMessage> {
+export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #env: Env<RepairMessage>
   readonly #below: Dissemination
-  readonly #partners: PeerSampler
+  readonly #sampler: PeerSampler
   readonly #options: RepairOptions
-  readonly #tracer: Pick<Tracer, 'onArrival' | 'onAgain'> | undefined
-  readonly #author: string
-  readonly #kept: KeptPosts
-  readonly #logs: SenderLogs
+  readonly #tracer: Pick<Tracer, 'onArrival' | 'onDuplicatePublication'> | undefined
+  readonly #publisher: string
+  readonly #retained: RetransmitBuffer
+  readonly #logs: PublisherLogs
   readonly #counters: RepairCounters = {
     delivered: 0,
     repaired: 0,
@@ -59,56 +68,56 @@ export class Repair implements Layer<RepairMessage> {
     requests: 0,
     unreadable: 0,
   }
-  /** By topic: this node as an author, and as one whose posts are not repaired. */
-  readonly #published: RecentMap<string, Own>
-  readonly #loose: RecentMap<string, Own>
-  readonly #ownOrigins = new Set<number>()
+  /** The local node's publisher state by topic, for reliable and for best-effort publications. */
+  readonly #published: BoundedMap<string, LocalPublisher>
+  readonly #bestEffort: BoundedMap<string, LocalPublisher>
+  readonly #localOrigins = new Set<number>()
   readonly #knownOrigin = (origin: number): Origin | undefined => this.#originOf(origin)
   #isReady = false
 
   /**
-   * @param author this node's name
-   * @param below what brings posts to everybody, as a rule
-   * @param tracer who is told how each post has come
-   * @throws OptionError
+   * @param publisher - The local node's name.
+   * @param below - The best-effort broadcast layer that carries publications.
+   * @param tracer - Notified of how each publication arrived.
+   * @throws {OptionError} If an option is invalid.
    */
   constructor(
     env: Env<RepairMessage>,
-    author: string,
+    publisher: string,
     below: Dissemination,
-    partners: PeerSampler,
+    sampler: PeerSampler,
     options: Partial<RepairOptions> = {},
-    tracer?: Pick<Tracer, 'onArrival' | 'onAgain'>,
+    tracer?: Pick<Tracer, 'onArrival' | 'onDuplicatePublication'>,
   ) {
     this.#env = env
-    this.#author = author
+    this.#publisher = publisher
     this.#below = below
-    this.#partners = partners
+    this.#sampler = sampler
     this.#options = repairOptions(options)
     this.#tracer = tracer
-    this.#kept = new KeptPosts(this.#options.keepMs, this.#options.maxKeptBytes)
-    this.#logs = new SenderLogs(this.#options.maxLogs, this.#kept)
-    this.#published = new RecentMap(this.#options.maxLogs)
-    this.#loose = new RecentMap(this.#options.maxLogs)
+    this.#retained = new RetransmitBuffer(this.#options.retentionMs, this.#options.maxRetainedBytes)
+    this.#logs = new PublisherLogs(this.#options.maxPublishers, this.#retained)
+    this.#published = new BoundedMap(this.#options.maxPublishers)
+    this.#bestEffort = new BoundedMap(this.#options.maxPublishers)
   }
 
   get counters(): Readonly<RepairCounters> {
     return this.#counters
   }
 
-  /** Whether this node has heard from another what was published before it came. */
+  /** Whether a peer's digest has established what was published before this node joined. */
   get isReady(): boolean {
     return this.#isReady
   }
 
-  /** Bytes of posts that are kept for others. */
-  get keptBytes(): number {
-    return this.#kept.bytes
+  /** Total size of the publications retained for retransmission, in bytes. */
+  get retainedBytes(): number {
+    return this.#retained.bytes
   }
 
   /**
-   * Up to which number posts are told of no more, by author, to one who begins to listen to a topic now: they have been,
-   * or never will be. Of an author who is not known there is nothing to wait for.
+   * Returns a lookup for a subscription that starts now: for each origin, the sequence number up to which no more
+   * events will be emitted. The result is `Infinity` for an unknown origin, so that subscribers do not wait for it.
    */
   begin(topic: string): (origin: number) => number {
     const throughs = new Map<number, number>()
@@ -121,21 +130,22 @@ export class Repair implements Layer<RepairMessage> {
   }
 
   /**
-   * Publishes on a topic: every node is told by a {@link PostEvent}, this one before this method returns.
-   * @param after posts of others that must be delivered before this one wherever order is causal; of more
-   *   than 512 the last
-   * @throws RangeError for a topic of more than 128 bytes
+   * Publishes a message on a topic. Every node emits a {@link PublicationEvent}, the local node before this method
+   * returns.
+   *
+   * @param after - Causal dependencies. Only the last 512 are sent.
+   * @throws {RangeError} If the topic name exceeds 128 bytes.
    */
-  publish(topic: string, body: Uint8Array, after: readonly PostRef[] = []): PostRef {
-    const { origin, posts } = this.#ownOn(topic, this.#published)
-    const { sequence, floor } = posts.next(this.#env.now())
-    return this.#broadcast({ topic, origin, sequence, floor, after: after.slice(-MAX_AFTER), body })
+  publish(topic: string, body: Uint8Array, after: readonly PublicationRef[] = []): PublicationRef {
+    const { origin, sequencer } = this.#localPublisher(topic, this.#published)
+    const { sequence, floor } = sequencer.next(this.#env.now())
+    return this.#broadcast({ topic, origin, sequence, floor, after: after.slice(-MAX_DEPENDENCIES), body })
   }
 
-  /** The same by best effort: whom the broadcast misses is not brought it later, and nobody waits for it. */
-  publishLoose(topic: string, body: Uint8Array): PostRef {
-    const { origin, posts } = this.#ownOn(topic, this.#loose)
-    const { sequence } = posts.next(this.#env.now())
+  /** Like {@link publish}, but without repair: nodes that miss the broadcast never receive the message. */
+  publishBestEffort(topic: string, body: Uint8Array): PublicationRef {
+    const { origin, sequencer } = this.#localPublisher(topic, this.#bestEffort)
+    const { sequence } = sequencer.next(this.#env.now())
     return this.#broadcast({ topic, origin, sequence, floor: 0, after: [], body })
   }
 
@@ -146,62 +156,65 @@ export class Repair implements Layer<RepairMessage> {
       case REPAIR_TAGS.request:
         return this.#onRequest(from, message.wanted)
       default:
-        return this.#onPosts(from, message)
+        return this.#onRetransmission(from, message)
     }
   }
 
   onTimer(kind: number, key: number): void {
-    if (kind === TIMER.ask) this.#askAgain(key)
+    if (kind === TIMER.request) this.#onRequestTimer(key)
     else this.#exchange()
   }
 
-  onEvent(event: Event): void {
-    const fact = event as DeliveredEvent | NeighbourEvent
-    if (fact.type === 'delivered') this.#take(fact.from, fact.payload, fact.hops, fact.id)
-    else if (fact.type === 'neighbour' && fact.isUp) this.#tell(fact.peer, this.#recent(), true) // it tells us too
+  onEvent(event: LayerEvent): void {
+    const layerEvent = event as DeliveredEvent | NeighborEvent
+    if (layerEvent.type === 'delivered')
+      this.#receive(layerEvent.from, layerEvent.payload, layerEvent.hops, layerEvent.id)
+    else if (layerEvent.type === 'neighbor' && layerEvent.isUp) this.#sendDigest(layerEvent.peer, this.#recent(), true) // the neighbor sends its own
   }
 
-  #broadcast({ topic, origin, sequence, floor, after, body }: Omit<Post, 'author'>): PostRef {
-    if (utf8Length(topic) > MAX_TOPIC_BYTES) throw new RangeError(`a topic of more than ${MAX_TOPIC_BYTES} bytes`)
-    this.#below.broadcast(encodePost({ topic, author: this.#author, origin, sequence, floor, after, body }))
+  #broadcast({ topic, origin, sequence, floor, after, body }: Omit<Publication, 'publisher'>): PublicationRef {
+    if (utf8Length(topic) > MAX_TOPIC_BYTES) throw new RangeError(`topic name is longer than ${MAX_TOPIC_BYTES} bytes`)
+    this.#below.broadcast(
+      encodePublication({ topic, publisher: this.#publisher, origin, sequence, floor, after, body }),
+    )
     return { origin, sequence }
   }
 
-  /** Of a topic that was let go for others this node becomes another author. */
-  #ownOn(topic: string, published: RecentMap<string, Own>): Own {
+  /** Returns the local publisher state for a topic. A topic that was evicted gets a new origin. */
+  #localPublisher(topic: string, published: BoundedMap<string, LocalPublisher>): LocalPublisher {
     const known = published.get(topic)
     if (known !== undefined) return known
     const origin = this.#env.random() * 0x10000 + (this.#env.random() >>> 16) // 48 bits
-    const own = { origin, posts: new RecentFloor(this.#options.keepMs) }
-    this.#ownOrigins.add(origin)
-    const forgotten = published.set(topic, own)
-    if (forgotten !== undefined) this.#ownOrigins.delete(forgotten.origin)
-    return own
+    const local = { origin, sequencer: new LowWaterMark(this.#options.retentionMs) }
+    this.#localOrigins.add(origin)
+    const evicted = published.set(topic, local)
+    if (evicted !== undefined) this.#localOrigins.delete(evicted.origin)
+    return local
   }
 
   #originOf(origin: number): Origin | undefined {
     const log = this.#logs.find(origin)
-    return log?.author === '' ? undefined : log
+    return log?.publisher === '' ? undefined : log
   }
 
   #exchange(): void {
     this.#env.setTimer(this.#options.exchangeIntervalMs * (0.5 + this.#unit()), TIMER.exchange, 0)
-    this.#kept.expire(this.#env.now())
+    this.#retained.expire(this.#env.now())
     const recent = this.#recent()
-    if (this.#isReady && recent.length === 0) return // at rest nothing is sent
-    const [partner] = this.#partners.sample(1)
-    if (partner !== undefined) this.#tell(partner, recent, false)
+    if (this.#isReady && recent.length === 0) return // an idle cluster sends no digests
+    const [peer] = this.#sampler.sample(1)
+    if (peer !== undefined) this.#sendDigest(peer, recent, false)
   }
 
-  /** What was published lately, as far as it is here. */
+  /** Returns the state of the logs that were active within the retention period. */
   #recent(): LogState[] {
-    const since = this.#env.now() - this.#options.keepMs
+    const since = this.#env.now() - this.#options.retentionMs
     const recent: LogState[] = []
     for (const log of this.#logs.all()) if (log.activeAt >= since) recent.push(log.state())
     return recent
   }
 
-  #tell(peer: PeerId, recent: readonly LogState[], isAnswer: boolean): void {
+  #sendDigest(peer: PeerId, recent: readonly LogState[], isAnswer: boolean): void {
     let at = 0
     do {
       const logs = recent.slice(at, (at += MAX_STATES))
@@ -211,32 +224,35 @@ export class Repair implements Layer<RepairMessage> {
   }
 
   #onDigest(from: PeerId, { logs, isAnswer, hasMore }: Digest): void {
-    const wanted: Wanted[] = []
+    const wanted: RequestedRange[] = []
     for (const state of logs.slice(0, MAX_STATES)) wanted.push(...this.#compare(from, state))
     this.#request(from, wanted)
     if (hasMore) return
     if (!this.#isReady) this.#becomeReady()
-    const isNewcomer = logs.length === 0 // others who know of nothing do not say so
-    const mayLack = isNewcomer || (logs.length < MAX_STATES && this.#knowsMoreThan(logs))
-    if (!isAnswer && mayLack) this.#tell(from, this.#recent(), true)
+    const isNewcomer = logs.length === 0 // a ready node with nothing to report sends no digest
+    const mayLack = isNewcomer || (logs.length < MAX_STATES && this.#isAheadOf(logs))
+    if (!isAnswer && mayLack) this.#sendDigest(from, this.#recent(), true)
   }
 
-  /** What others have and we have not. A log that is new to us begins with what is young of it, or now. */
-  #compare(from: PeerId, { topic, origin, greatest, floor }: LogState): Wanted[] {
+  /**
+   * Returns the ranges to request for one log of a peer's digest. A new log starts at its floor, or at the latest
+   * sequence number if this node is not ready yet.
+   */
+  #compare(from: PeerId, { topic, origin, greatest, floor }: LogState): RequestedRange[] {
     const now = this.#env.now()
     const begin = this.#isReady ? Math.min(greatest, floor - 1) : greatest
     const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, begin, now)
     this.#note(log, greatest, from)
-    if (!log.hasHoles || now - log.askedAt < this.#options.askAgainMs) return []
-    return this.#holesOf(log)
+    if (!log.hasHoles || now - log.requestedAt < this.#options.requestRetryMs) return []
+    return this.#rangesToRequest(log)
   }
 
-  #knowsMoreThan(logs: readonly LogState[]): boolean {
-    const since = this.#env.now() - this.#options.keepMs
-    const told = new Map<number, number>()
-    for (const { origin, through } of logs) told.set(origin, through)
+  #isAheadOf(logs: readonly LogState[]): boolean {
+    const since = this.#env.now() - this.#options.retentionMs
+    const peerThrough = new Map<number, number>()
+    for (const { origin, through } of logs) peerThrough.set(origin, through)
     for (const { through, origin, activeAt } of this.#logs.all()) {
-      if (activeAt >= since && through > (told.get(origin) ?? 0)) return true
+      if (activeAt >= since && through > (peerThrough.get(origin) ?? 0)) return true
     }
     return false
   }
@@ -247,157 +263,167 @@ export class Repair implements Layer<RepairMessage> {
     this.#env.emit(event)
   }
 
-  #onRequest(from: PeerId, wanted: readonly Wanted[]): void {
-    let room = MAX_ANSWER_BYTES
-    let posts: Uint8Array[] = []
-    for (const post of this.#wantedPosts(wanted.slice(0, MAX_RANGES))) {
-      if (post.length > room) break
-      room -= post.length
-      posts.push(post)
-      if (posts.length < MAX_POSTS && sizeOfAll(posts) < MESSAGE_BYTES) continue
-      this.#send(from, { tag: REPAIR_TAGS.posts, posts })
-      posts = []
+  #onRequest(from: PeerId, wanted: readonly RequestedRange[]): void {
+    let remainingBytes = MAX_RESPONSE_BYTES
+    let batch: Uint8Array[] = []
+    for (const publication of this.#findRequested(wanted.slice(0, MAX_RANGES))) {
+      if (publication.length > remainingBytes) break
+      remainingBytes -= publication.length
+      batch.push(publication)
+      if (batch.length < MAX_BATCH && totalBytes(batch) < MESSAGE_BYTES) continue
+      this.#send(from, { tag: REPAIR_TAGS.publications, publications: batch })
+      batch = []
     }
-    if (posts.length > 0) this.#send(from, { tag: REPAIR_TAGS.posts, posts })
+    if (batch.length > 0) this.#send(from, { tag: REPAIR_TAGS.publications, publications: batch })
   }
 
-  /** The posts that are here of those that are wanted: as many steps as are kept, whatever is asked for. */
-  *#wantedPosts(wanted: readonly Wanted[]): Iterable<Uint8Array> {
+  /** Yields the requested publications that are retained. The cost depends on what is retained, not on the range. */
+  *#findRequested(wanted: readonly RequestedRange[]): Iterable<Uint8Array> {
     for (const { origin, first, last } of wanted) {
       const log = this.#logs.find(origin)
-      if (log !== undefined) yield* this.#kept.between(log, first, last)
+      if (log !== undefined) yield* this.#retained.between(log, first, last)
     }
   }
 
-  #onPosts(from: PeerId, { posts }: Posts): void {
-    for (const post of posts.slice(0, MAX_POSTS)) this.#take(from, post)
+  #onRetransmission(from: PeerId, { publications }: Retransmission): void {
+    for (const publication of publications.slice(0, MAX_BATCH)) this.#receive(from, publication)
   }
 
-  /** @param hops and number: of the broadcast that has brought it; left out if it comes by request */
-  #take(from: PeerId, bytes: Uint8Array, hops?: number, number?: number): void {
-    const post = decodePost(bytes, this.#knownOrigin)
-    if (post === undefined) {
+  /**
+   * `hops` and `broadcastId` describe the broadcast that carried the publication, and are omitted for a retransmission.
+   */
+  #receive(from: PeerId, bytes: Uint8Array, hops?: number, broadcastId?: number): void {
+    const publication = decodePublication(bytes, this.#knownOrigin)
+    if (publication === undefined) {
       this.#counters.unreadable++
       return
     }
-    const { topic, origin, sequence, floor } = post
-    if (floor === 0) return this.#takeLoose(post, from, hops, number)
+    const { topic, origin, sequence, floor } = publication
+    if (floor === 0) return this.#receiveBestEffort(publication, from, hops, broadcastId)
     const now = this.#env.now()
-    const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, this.#beginOf(post), now)
+    const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, this.#initialSequence(publication), now)
     if (hops === undefined) this.#counters[log.has(sequence) ? 'duplicates' : 'repaired']++
-    if (log.has(sequence) && (hops === undefined || !log.takeEarly(sequence))) {
-      this.#tracer?.onAgain(post, number)
+    if (log.has(sequence) && (hops === undefined || !log.acceptEarly(sequence))) {
+      this.#tracer?.onDuplicatePublication(publication, broadcastId)
       return
     }
-    this.#tracer?.onArrival(post, number, from, hops)
+    this.#tracer?.onArrival(publication, broadcastId, from, hops)
     log.add(sequence, now)
-    log.author = post.author
+    log.publisher = publication.publisher
     if (floor > log.floor) log.floor = floor
     this.#logs.refresh(log, now)
-    this.#kept.add(log, sequence, bytes, now)
+    this.#retained.add(log, sequence, bytes, now)
     this.#counters.delivered++
-    this.#deliver(log, post, from, hops)
+    this.#deliver(log, publication, from, hops)
   }
 
-  /** Up to which number nothing is waited for of an author who was unknown. */
-  #beginOf({ origin, sequence, floor }: Post): number {
-    return this.#isReady && !this.#ownOrigins.has(origin) ? floor - 1 : sequence - 1
+  /** Returns the sequence number up to which nothing is expected from a previously unknown publisher. */
+  #initialSequence({ origin, sequence, floor }: Publication): number {
+    return this.#isReady && !this.#localOrigins.has(origin) ? floor - 1 : sequence - 1
   }
 
-  /** What is not repaired has only one way to come: its broadcast sees to it that it comes once. */
-  #takeLoose(post: Post, from: PeerId, hops: number | undefined, number: number | undefined): void {
+  /** Best-effort publications arrive only by broadcast, which already deduplicates them. */
+  #receiveBestEffort(
+    publication: Publication,
+    from: PeerId,
+    hops: number | undefined,
+    broadcastId: number | undefined,
+  ): void {
     if (hops === undefined) return
     this.#counters.delivered++
-    this.#tracer?.onArrival(post, number, from, hops)
-    const event: PostEvent = { type: 'post', post, from, hops, through: post.sequence }
+    this.#tracer?.onArrival(publication, broadcastId, from, hops)
+    const event: PublicationEvent = { type: 'publication', publication, from, hops, through: publication.sequence }
     this.#env.emit(event)
   }
 
-  #deliver(log: SenderLog, post: Post, from: PeerId, hops: number | undefined): void {
-    for (const { origin, sequence } of post.after) this.#noteAfter(post.topic, origin, sequence, from)
-    const event: PostEvent = { type: 'post', post, from, hops, through: log.through }
+  #deliver(log: PublisherLog, publication: Publication, from: PeerId, hops: number | undefined): void {
+    for (const { origin, sequence } of publication.after)
+      this.#noteDependency(publication.topic, origin, sequence, from)
+    const event: PublicationEvent = { type: 'publication', publication, from, hops, through: log.through }
     this.#env.emit(event)
-    if (log.hasHoles) this.#mendLater(log, from)
+    if (log.hasHoles) this.#scheduleRepair(log, from)
   }
 
-  /** Another's post that was given to the author of one that has come: it exists, and is waited for. */
-  #noteAfter(topic: string, origin: number, sequence: number, from: PeerId): void {
+  /** Records a causal dependency of a received publication, so that it is requested if missing. */
+  #noteDependency(topic: string, origin: number, sequence: number, from: PeerId): void {
     if (!this.#isReady) return
     const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, sequence - 1, this.#env.now())
     this.#note(log, sequence, from)
   }
 
-  /** Somebody has posts up to `greatest`. */
-  #note(log: SenderLog, greatest: number, from: PeerId): void {
-    if (this.#ownOrigins.has(log.origin)) return
-    log.note(greatest, this.#env.now())
-    this.#mendLater(log, from)
+  /** Records that a peer has publications up to `highest`. */
+  #note(log: PublisherLog, highest: number, from: PeerId): void {
+    if (this.#localOrigins.has(log.origin)) return
+    log.note(highest, this.#env.now())
+    this.#scheduleRepair(log, from)
   }
 
-  /** What is missing may be on its way; if it does not come, it is asked for. */
-  #mendLater(log: SenderLog, informant: PeerId): void {
+  /** Schedules a request after a delay, because the missing publications may still be in flight. */
+  #scheduleRepair(log: PublisherLog, informant: PeerId): void {
     this.#boundHoles(log)
     if (!log.hasHoles) return
-    log.informant = informant
-    if (!log.isAsking) this.#askLater(log, this.#options.askAfterMs)
+    log.reportedBy = informant
+    if (!log.isRequestScheduled) this.#scheduleRequest(log, this.#options.requestDelayMs)
   }
 
-  #boundHoles(log: SenderLog): void {
+  #boundHoles(log: PublisherLog): void {
     const before = log.tooFarBehind
-    if (before !== undefined) this.#giveUp(log, before)
+    if (before !== undefined) this.#reportGaps(log, before)
   }
 
-  #askLater(log: SenderLog, delayMs: number): void {
-    log.isAsking = true
-    this.#env.setTimer(delayMs, TIMER.ask, log.id)
+  #scheduleRequest(log: PublisherLog, delayMs: number): void {
+    log.isRequestScheduled = true
+    this.#env.setTimer(delayMs, TIMER.request, log.id)
   }
 
-  #askAgain(id: number): void {
+  #onRequestTimer(id: number): void {
     const log = this.#logs.byId(id)
     if (log === undefined) return
-    log.isAsking = false
+    log.isRequestScheduled = false
     const now = this.#env.now()
-    if (log.hasHoles && now - log.holeSince >= this.#options.giveUpMs) this.#giveUp(log)
+    if (log.hasHoles && now - log.holeSince >= this.#options.gapTimeoutMs) this.#reportGaps(log)
     if (!log.hasHoles) return
-    if (now - log.askedAt >= this.#options.askAgainMs) this.#ask(log)
-    this.#askLater(log, this.#options.askAgainMs)
+    if (now - log.requestedAt >= this.#options.requestRetryMs) this.#requestMissing(log)
+    this.#scheduleRequest(log, this.#options.requestRetryMs)
   }
 
-  /** Asks who told of it; if that has brought nothing, anybody. */
-  #ask(log: SenderLog): void {
-    const partner = log.informant ?? this.#partners.sample(1)[0]
-    log.informant = undefined
-    if (partner !== undefined) this.#request(partner, this.#holesOf(log))
+  /** Sends the first request to the peer that revealed the hole, and later ones to random peers. */
+  #requestMissing(log: PublisherLog): void {
+    const peer = log.reportedBy ?? this.#sampler.sample(1)[0]
+    log.reportedBy = undefined
+    if (peer !== undefined) this.#request(peer, this.#rangesToRequest(log))
   }
 
-  #holesOf(log: SenderLog): Wanted[] {
-    log.askedAt = this.#env.now()
+  #rangesToRequest(log: PublisherLog): RequestedRange[] {
+    log.requestedAt = this.#env.now()
     const { origin } = log
     return log.holes(MAX_RANGES).map(({ first, last }) => ({ origin, first, last }))
   }
 
-  #request(peer: PeerId, wanted: readonly Wanted[]): void {
+  #request(peer: PeerId, wanted: readonly RequestedRange[]): void {
     for (let at = 0; at < wanted.length; at += MAX_RANGES) {
       this.#counters.requests++
       this.#send(peer, { tag: REPAIR_TAGS.request, wanted: wanted.slice(at, at + MAX_RANGES) })
     }
   }
 
-  #giveUp(log: SenderLog, before?: number): void {
-    const lost = log.giveUp(this.#env.now(), before)
-    const { topic, origin, author } = log
+  #reportGaps(log: PublisherLog, before?: number): void {
+    const lost = log.skipHoles(this.#env.now(), before)
+    const { topic, origin, publisher } = log
     for (const [i, { first, last }] of lost.entries()) {
       this.#counters.lost += last - first + 1
       const through = (lost[i + 1]?.first ?? log.through + 1) - 1
-      const event: PostGapEvent = { type: 'post-gap', topic, origin, author, first, last, through }
+      const event: PublicationGapEvent = { type: 'publication-gap', topic, origin, publisher, first, last, through }
       this.#env.emit(event)
     }
   }
 
-  /** Answers are longer than what asks for them, and whoever writes a datagram writes its sender: a stranger has to connect. */
+  /**
+   * Responses are larger than requests and a datagram's source can be spoofed, so non-members must use a connection.
+   */
   #send(to: PeerId, message: RepairMessage): void {
-    const isStranger = this.#partners.includes?.(to) === false
-    this.#env.send(to, message, isStranger ? 'link' : packetChannel(this.#env, message))
+    const isNonMember = this.#sampler.includes?.(to) === false
+    this.#env.send(to, message, isNonMember ? 'connection' : packetChannel(this.#env, message))
   }
 
   #phase(): number {
@@ -405,26 +431,26 @@ export class Repair implements Layer<RepairMessage> {
   }
 
   #unit(): number {
-    return unit(() => this.#env.random())
+    return randomFloat(() => this.#env.random())
   }
 }
 
-/** This node as the author of a topic. */
-interface Own {
+/** The local node's state as a publisher on one topic. */
+interface LocalPublisher {
   readonly origin: number
-  readonly posts: RecentFloor
+  readonly sequencer: LowWaterMark
 }
 
-/** States in one digest: some 20 bytes each, and the topic. */
+/** Maximum log states per digest message. Each takes about 20 bytes plus the topic name. */
 const MAX_STATES = 256
-/** Ranges in one request. */
+/** Maximum ranges per request. */
 const MAX_RANGES = 64
-/** Posts in one message, and the bytes from which on it is sent. */
-const MAX_POSTS = 256
+/** A retransmission is sent once it reaches this many publications or `MESSAGE_BYTES`. */
+const MAX_BATCH = 256
 const MESSAGE_BYTES = 16_384
-/** What one request is answered with at most: the rest is asked for again. */
-const MAX_ANSWER_BYTES = 1 << 20
+/** Maximum bytes sent in response to one request. The peer requests the rest again. */
+const MAX_RESPONSE_BYTES = 1 << 20
 
-function sizeOfAll(posts: readonly Uint8Array[]): number {
-  return posts.reduce((sum, post) => sum + post.length, 0)
+function totalBytes(publications: readonly Uint8Array[]): number {
+  return publications.reduce((sum, publication) => sum + publication.length, 0)
 }

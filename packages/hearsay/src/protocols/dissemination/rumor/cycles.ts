@@ -1,4 +1,4 @@
-/** A node's own count of equal stretches of time, from a phase on. */
+/** Divides a node's time into cycles of equal length, starting at a phase offset. */
 export class Cycles {
   readonly #ms: number
   readonly #phaseMs: number
@@ -8,12 +8,12 @@ export class Cycles {
     this.#phaseMs = phaseMs
   }
 
-  /** The cycle that this moment lies in. */
+  /** Returns the cycle that contains the given time. */
   at(now: number): number {
     return Math.floor((now - this.#phaseMs) / this.#ms)
   }
 
-  /** Milliseconds until the next one begins, at least 1: by less a clock that drifts or stands still would never get on. */
+  /** Returns the milliseconds until the next cycle. At least 1, so that a drifting or stalled clock makes progress. */
   untilNext(now: number): number {
     return Math.max(1, (this.at(now) + 1) * this.#ms + this.#phaseMs - now)
   }

@@ -1,48 +1,48 @@
 import type { Message } from '../../../core/message.ts'
 import type { RUMOR_TAGS } from '../../../core/tags.ts'
 
-/** A rumour as one node tells another of it: all of it, or that it can be had. */
+/** A rumor in a message, with or without its payload. */
 export interface RumorEntry {
   readonly id: number
-  /** How many links it has come over, this one included. */
+  /** The hop count, including this hop. */
   readonly hops: number
-  /** Cycles since it was first told, as far as the sender knows. */
+  /** Cycles since the rumor was first broadcast, as far as the sender knows. */
   readonly age: number
-  /** How far the sender is with it; 0 where the stopping rule does not say. */
+  /** The sender's median-counter state for the rumor, or 0 with other stopping rules. */
   readonly counter: number
-  /** Left out if it is to be asked for. */
+  /** Omitted if the receiver has to request it. */
   readonly payload?: Uint8Array
 }
 
-/** What a node begins a contact with: its rumours, if it pushes, and whether it wants the other's. */
+/** Starts a contact. Carries the caller's rumors (push), and sets `asks` to request the callee's (pull). */
 export interface RumorCall extends Message {
   readonly tag: typeof RUMOR_TAGS.call
   readonly rumors: readonly RumorEntry[]
   readonly asks: boolean
 }
 
-/** The rumours of who was called, for a caller that asks. */
-export interface RumorAnswer extends Message {
-  readonly tag: typeof RUMOR_TAGS.answer
+/** The callee's rumors, in response to a pull. */
+export interface RumorResponse extends Message {
+  readonly tag: typeof RUMOR_TAGS.response
   readonly rumors: readonly RumorEntry[]
 }
 
-/** What became of the rumours that a call or an answer told of: each is named once. */
+/** Feedback on the rumors in a call or response. Each id appears in one list. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** Numbers of those that were news, but for those that are asked for. */
+  /** Ids that were new, except those in `wanted`. */
   readonly needed: readonly number[]
-  /** Numbers of those that were known. */
+  /** Ids that were already known. */
   readonly needless: readonly number[]
-  /** Numbers of those that were news and whose payload is asked for. */
+  /** Ids that were new and whose payload is requested. */
   readonly wanted: readonly number[]
 }
 
-/** The payloads that a feedback asked for. */
+/** The payloads requested by a feedback message. */
 export interface RumorBodies extends Message {
   readonly tag: typeof RUMOR_TAGS.bodies
   readonly rumors: readonly RumorEntry[]
 }
 
-/** Everything that nodes say to one another about rumours. */
-export type RumorMessage = RumorCall | RumorAnswer | RumorFeedback | RumorBodies
+/** The messages of the rumor mongering protocol. */
+export type RumorMessage = RumorCall | RumorResponse | RumorFeedback | RumorBodies

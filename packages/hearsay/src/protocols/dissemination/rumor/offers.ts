@@ -1,14 +1,11 @@
 import type { PeerId } from '../../../core/env.ts'
 
-/**
- * Whom rumours have been told of lately, and how many: who was told of some may ask for as many payloads, and nobody
- * else for any.
- */
+/** Tracks how many rumors were recently offered to each peer. A peer may request at most that many payloads. */
 export class Offers {
   readonly #keepCycles: number
-  readonly #offers = new Map<PeerId, { left: number; madeIn: number }>()
+  readonly #offers = new Map<PeerId, { credit: number; madeIn: number }>()
 
-  /** @param keepCycles how long an offer stands */
+  /** @param keepCycles - How many cycles an offer is valid. */
   constructor(keepCycles: number) {
     this.#keepCycles = keepCycles
   }
@@ -17,11 +14,11 @@ export class Offers {
     return this.#offers.size
   }
 
-  /** A peer is told of so many rumours. */
-  make(peer: PeerId, count: number, cycle: number): void {
-    const left = Math.min(MAX_LEFT, (this.#offers.get(peer)?.left ?? 0) + count)
+  /** Records that `count` rumors were offered to a peer. */
+  add(peer: PeerId, count: number, cycle: number): void {
+    const credit = Math.min(MAX_CREDIT, (this.#offers.get(peer)?.credit ?? 0) + count)
     this.#offers.delete(peer)
-    this.#offers.set(peer, { left, madeIn: cycle })
+    this.#offers.set(peer, { credit, madeIn: cycle })
     if (this.#offers.size <= MAX_PEERS) return
     const [oldest] = this.#offers.keys()
     if (oldest !== undefined) this.#offers.delete(oldest)
@@ -31,23 +28,23 @@ export class Offers {
     return this.#offers.has(peer)
   }
 
-  /** A peer asks for so many payloads. @returns how many it is sent */
+  /** Consumes a peer's credit. Returns how many of the requested payloads it may be sent. */
   take(peer: PeerId, wanted: number): number {
     const offer = this.#offers.get(peer)
     if (offer === undefined) return 0
-    const taken = Math.min(offer.left, wanted)
-    offer.left -= taken
+    const taken = Math.min(offer.credit, wanted)
+    offer.credit -= taken
     return taken
   }
 
-  /** A cycle begins: old offers stand no more. */
-  turn(cycle: number): void {
+  /** Starts a cycle and removes expired offers. */
+  startCycle(cycle: number): void {
     for (const [peer, { madeIn }] of this.#offers) {
-      if (cycle - madeIn <= this.#keepCycles) break // the others are younger
+      if (cycle - madeIn <= this.#keepCycles) break // the rest are newer
       this.#offers.delete(peer)
     }
   }
 }
 
 const MAX_PEERS = 4096
-const MAX_LEFT = 1024
+const MAX_CREDIT = 1024

@@ -1,12 +1,12 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 
-/** Who hands rumours over in a contact: who begins it, who is called, or both. */
+/** Which side of a contact sends rumors: the caller (push), the callee (pull), or both. */
 export type RumorMode = 'push' | 'pull' | 'push-pull'
 
 /**
- * When a node loses interest in a rumour; see `stopping/`. `no-end` leaves it to the rumour's age; `infect-and-die` tells
- * it once, to `fanout` peers, as soon as it is heard.
+ * The rule by which a node loses interest in a rumor; see `stopping/`. `no-end` relies on the age limit alone.
+ * `infect-and-die` sends a rumor once, to `fanout` peers, as soon as it arrives.
  */
 export type StopKind =
   | 'blind-coin'
@@ -17,56 +17,62 @@ export type StopKind =
   | 'no-end'
   | 'infect-and-die'
 
-/** How a rumour layer works, in words. */
+/** The enumerated rumor options. */
 interface RumorChoices {
-  /** Default push-pull. */
+  /** Default: `'push-pull'`. */
   readonly mode: RumorMode
-  /** Default feedback-counter. */
+  /** Default: `'feedback-counter'`. */
   readonly stop: StopKind
   /**
-   * Whether payloads go along with every telling, as in the papers, or numbers do and payloads are sent to those who ask:
-   * then each node is sent each payload once. Default on-request.
+   * Whether payloads are sent with every transmission, as in the papers (`'at-once'`), or ids are sent and payloads
+   * requested, so that each node receives each payload once. Default: `'on-request'`.
    */
   readonly bodies: 'at-once' | 'on-request'
   /**
-   * What a contact is judged by, and what an answer tells: what was known when the cycle began, which is the papers'
-   * synchronous model and needs cycles in step, or what is known now. Default now.
+   * Which state feedback and responses are based on: the state at the start of the cycle (the papers' synchronous
+   * model, which needs `phase: 'in-step'`) or the current state. Default: `'now'`.
    */
   readonly judge: 'cycle-start' | 'now'
-  /** Whether nodes have cycles at times of their own, or all at multiples of `cycleMs` of their clocks. Default random. */
+  /** Whether each node's cycles start at a random offset, or at multiples of `cycleMs`. Default: `'random'`. */
   readonly phase: 'random' | 'in-step'
-  /** Whether a node calls exactly `fanout` peers, or a Poisson number with this mean, as in Murmur. Default fixed. */
-  readonly fanoutLaw: 'fixed' | 'poisson'
+  /**
+   * Whether a node calls exactly `fanout` peers, or a Poisson-distributed number with that mean, as in Murmur. Default:
+   * `'fixed'`.
+   */
+  readonly fanoutDistribution: 'fixed' | 'poisson'
 }
 
-/** How a rumour layer works, in numbers. */
+/** The numeric rumor options. */
 interface RumorNumbers {
-  /** Time between two contacts that a node begins, ms. Default 200, memberlist's gossip interval. */
+  /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
-  /** Peers that a node calls in a cycle; infect and die: whom it tells. Default 1, the papers'. */
+  /** Peers called per cycle, or per rumor with `infect-and-die`. Default: 1, as in the papers. */
   readonly fanout: number
   /**
-   * Of coins and counters (Demers et al.), ctrMax of the median counter (Karp et al.). Default 4: with push-pull and
-   * feedback it leaves nobody out of 1000 in more than 999 of 1000 runs (experiment `rumor-layer-median-counter`).
+   * The parameter of the coin and counter rules (Demers et al.), or ctrMax of the median counter (Karp et al.).
+   * Default: 4, which with push-pull and feedback reaches all of 1000 nodes in more than 999 of 1000 runs (experiment
+   * `rumor-layer-median-counter`).
    */
   readonly k: number
-  /** The age in cycles at which a rumour is told no more, Karp's O(ln n). Default 60: 3 log2 of a million. */
+  /** The age in cycles at which a rumor stops spreading, Karp's O(ln n). Default: 60, which is 3 log2 of a million. */
   readonly cutOff: number
-  /** Calls that a node takes in a cycle, later ones are not heard. Default 16 for each of `fanout`: chance brings fewer. */
-  readonly answerLimit: number
-  /** Rumours that a node carries at once; of more the oldest is dropped. Default 1000. */
-  readonly maxCarried: number
-  /** Bytes that a payload may have; what is larger is not taken. Default 64 KiB. */
+  /** Maximum incoming calls handled per cycle. Default: 16 times `fanout`, more than random peer selection produces. */
+  readonly maxIncomingCalls: number
+  /** Maximum rumors spread at once. The oldest is dropped first. Default: 1000. */
+  readonly maxActive: number
+  /** Maximum payload size, in bytes. Larger payloads are rejected. Default: 64 KiB. */
   readonly maxPayloadBytes: number
-  /** Bytes of payload that are kept, at most. Default 16 MiB. */
-  readonly maxKeptBytes: number
-  /** How long the number of a message is remembered, ms: a copy that comes later would be delivered again. Default 120000. */
-  readonly rememberMs: number
-  /** Numbers that are remembered at most. Default 100000. */
-  readonly maxRemembered: number
+  /** Maximum total size of retained payloads, in bytes. Default: 16 MiB. */
+  readonly maxRetainedBytes: number
+  /**
+   * How long message ids are kept for deduplication, in milliseconds. A later copy is delivered again. Default: 120000.
+   */
+  readonly seenTtlMs: number
+  /** Maximum number of message ids kept for deduplication. Default: 100000. */
+  readonly maxSeenIds: number
 }
 
-/** Rumour mongering's settings. Defaults are our choice where no paper is named. */
+/** Options for rumor mongering. Defaults are not from a paper unless stated. */
 export interface RumorOptions extends RumorChoices, RumorNumbers {}
 
 const NUMBERS: RumorNumbers = {
@@ -74,37 +80,37 @@ const NUMBERS: RumorNumbers = {
   fanout: 1,
   k: 4,
   cutOff: 60,
-  answerLimit: 16,
-  maxCarried: 1000,
+  maxIncomingCalls: 16,
+  maxActive: 1000,
   maxPayloadBytes: 64 * 1024,
-  maxKeptBytes: 16 * 1024 * 1024,
-  rememberMs: 120_000,
-  maxRemembered: 100_000,
+  maxRetainedBytes: 16 * 1024 * 1024,
+  seenTtlMs: 120_000,
+  maxSeenIds: 100_000,
 }
 
-/** The defaults of {@link RumorOptions}. */
+/** The default {@link RumorOptions}. */
 export const RUMOR_DEFAULTS: RumorOptions = {
   mode: 'push-pull',
   stop: 'feedback-counter',
   bodies: 'on-request',
   judge: 'now',
   phase: 'random',
-  fanoutLaw: 'fixed',
+  fanoutDistribution: 'fixed',
   ...NUMBERS,
 }
 
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
-const LIMITS: { readonly [K in keyof RumorNumbers]: Limit } = {
-  cycleMs: { ...COUNT, most: 3_600_000 },
-  fanout: { least: 0.1, most: 500 },
-  k: { ...COUNT, most: 1000 },
-  cutOff: { ...COUNT, most: 1_000_000 },
-  answerLimit: { ...COUNT, most: 10_000 },
-  maxCarried: COUNT,
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
+const LIMITS: { readonly [K in keyof RumorNumbers]: NumberRange } = {
+  cycleMs: { ...COUNT, max: 3_600_000 },
+  fanout: { min: 0.1, max: 500 },
+  k: { ...COUNT, max: 1000 },
+  cutOff: { ...COUNT, max: 1_000_000 },
+  maxIncomingCalls: { ...COUNT, max: 10_000 },
+  maxActive: COUNT,
   maxPayloadBytes: COUNT,
-  maxKeptBytes: COUNT,
-  rememberMs: COUNT,
-  maxRemembered: COUNT,
+  maxRetainedBytes: COUNT,
+  seenTtlMs: COUNT,
+  maxSeenIds: COUNT,
 }
 
 const CHOICES: { readonly [K in keyof RumorChoices]: readonly RumorChoices[K][] } = {
@@ -121,43 +127,49 @@ const CHOICES: { readonly [K in keyof RumorChoices]: readonly RumorChoices[K][] 
   bodies: ['at-once', 'on-request'],
   judge: ['cycle-start', 'now'],
   phase: ['random', 'in-step'],
-  fanoutLaw: ['fixed', 'poisson'],
+  fanoutDistribution: ['fixed', 'poisson'],
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function rumorOptions(given: Partial<RumorOptions> = {}): RumorOptions {
-  const { mode, stop, bodies, judge, phase, fanoutLaw, ...numbers } = given
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function rumorOptions(overrides: Partial<RumorOptions> = {}): RumorOptions {
+  const { mode, stop, bodies, judge, phase, fanoutDistribution, ...numbers } = overrides
   const choices: RumorChoices = {
-    mode: chosen('mode', mode),
-    stop: chosen('stop', stop),
-    bodies: chosen('bodies', bodies),
-    judge: chosen('judge', judge),
-    phase: chosen('phase', phase),
-    fanoutLaw: chosen('fanoutLaw', fanoutLaw),
+    mode: resolveChoice('mode', mode),
+    stop: resolveChoice('stop', stop),
+    bodies: resolveChoice('bodies', bodies),
+    judge: resolveChoice('judge', judge),
+    phase: resolveChoice('phase', phase),
+    fanoutDistribution: resolveChoice('fanoutDistribution', fanoutDistribution),
   }
-  const checked = checkedNumbers('rumor', NUMBERS, LIMITS, numbers)
-  const answerLimit = given.answerLimit ?? Math.ceil(NUMBERS.answerLimit * checked.fanout)
-  const options = { ...choices, ...checked, answerLimit }
-  checkTogether(options)
+  const checked = resolveNumericOptions('rumor', NUMBERS, LIMITS, numbers)
+  const maxIncomingCalls = overrides.maxIncomingCalls ?? Math.ceil(NUMBERS.maxIncomingCalls * checked.fanout)
+  const options = { ...choices, ...checked, maxIncomingCalls }
+  checkCombination(options)
   return options
 }
 
-function chosen<K extends keyof RumorChoices>(name: K, value: RumorChoices[K] | undefined): RumorChoices[K] {
+function resolveChoice<K extends keyof RumorChoices>(name: K, value: RumorChoices[K] | undefined): RumorChoices[K] {
   if (value === undefined) return RUMOR_DEFAULTS[name]
   if (CHOICES[name].includes(value)) return value
   throw new OptionError('rumor', name, value, `one of ${CHOICES[name].join(', ')}`)
 }
 
-/** What would deliver twice, tell no payload, or call a fraction of a peer. */
-function checkTogether(options: RumorOptions): void {
-  const { stop, mode, fanout, fanoutLaw, rememberMs, cutOff, cycleMs, maxKeptBytes, maxPayloadBytes } = options
-  const wrong = (name: keyof RumorOptions, expected: string): OptionError =>
+/** Rejects combinations that would deliver duplicates, retain no payload, or need a fractional number of peers. */
+function checkCombination(options: RumorOptions): void {
+  const { stop, mode, fanout, fanoutDistribution, seenTtlMs, cutOff, cycleMs, maxRetainedBytes, maxPayloadBytes } =
+    options
+  const invalid = (name: keyof RumorOptions, expected: string): OptionError =>
     new OptionError('rumor', name, options[name], expected)
-  if (fanoutLaw === 'fixed' && !Number.isInteger(fanout))
-    throw wrong('fanout', 'an integer, unless fanoutLaw is poisson')
-  if (stop === 'infect-and-die' && mode !== 'push') throw wrong('mode', 'push where stop is infect-and-die')
-  if (stop === 'median-counter' && mode !== 'push-pull') throw wrong('mode', 'push-pull where stop is median-counter')
-  if (maxKeptBytes < maxPayloadBytes) throw wrong('maxKeptBytes', `at least maxPayloadBytes (${maxPayloadBytes})`)
-  if (rememberMs >= 2 * cutOff * cycleMs) return
-  throw wrong('rememberMs', `at least twice the time that a rumour may go on (${2 * cutOff * cycleMs})`)
+  if (fanoutDistribution === 'fixed' && !Number.isInteger(fanout))
+    throw invalid('fanout', 'an integer, unless fanoutDistribution is poisson')
+  if (stop === 'infect-and-die' && mode !== 'push') throw invalid('mode', 'push where stop is infect-and-die')
+  if (stop === 'median-counter' && mode !== 'push-pull') throw invalid('mode', 'push-pull where stop is median-counter')
+  if (maxRetainedBytes < maxPayloadBytes)
+    throw invalid('maxRetainedBytes', `at least maxPayloadBytes (${maxPayloadBytes})`)
+  if (seenTtlMs >= 2 * cutOff * cycleMs) return
+  throw invalid('seenTtlMs', `at least twice the maximum lifetime of a rumor (${2 * cutOff * cycleMs})`)
 }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
-import { RecordingEnv, type Sent } from '../../../core/recording-env.ts'
+import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import { RUMOR_TAGS } from '../../../core/tags.ts'
-import type { RumorAnswer, RumorBodies, RumorCall, RumorEntry, RumorFeedback } from './messages.ts'
+import type { RumorResponse, RumorBodies, RumorCall, RumorEntry, RumorFeedback } from './messages.ts'
 import type { RumorOptions } from './options.ts'
 import { Rumor } from './rumor.ts'
 
@@ -12,7 +12,7 @@ const [A, B, C] = [1, 2, 3] as PeerId[] as [PeerId, PeerId, PeerId]
 const CYCLE_MS = 100
 const PAYLOAD = Uint8Array.of(1, 2, 3)
 
-/** A node that calls A, then B, then C, then A… */
+/** A node that calls A, B and C in rotation. */
 class Node {
   readonly env = new RecordingEnv({ self: 0 })
   readonly layer: Rumor
@@ -26,13 +26,13 @@ class Node {
     this.layer.start()
   }
 
-  /** What is sent in the next cycles. */
+  /** Advances by `count` cycles and returns the messages sent. */
   cycles(count = 1): { readonly to: PeerId; readonly message: Message; readonly channel: string }[] {
     this.env.advance(this.layer, count * CYCLE_MS)
     return this.env.takeSent()
   }
 
-  gets(from: PeerId, message: RumorCall | RumorAnswer | RumorFeedback | RumorBodies): Message[] {
+  receive(from: PeerId, message: RumorCall | RumorResponse | RumorFeedback | RumorBodies): Message[] {
     this.layer.onMessage(from, message)
     return this.env.takeSent().map((sent) => sent.message)
   }
@@ -58,114 +58,116 @@ function feedback(
   return { tag: RUMOR_TAGS.feedback, needed, needless, wanted }
 }
 
-describe('a node that pushes', () => {
-  it('tells a rumour of its own in each cycle until all of k in a row knew it', () => {
+describe('push mode', () => {
+  it('sends a rumor every cycle until the peers of k consecutive cycles already knew it', () => {
     const node = new Node({ mode: 'push', k: 2, bodies: 'at-once' })
     const id = node.layer.broadcast(PAYLOAD)
     expect(node.delivered()).toEqual([{ type: 'delivered', id, from: 0, hops: 0, payload: PAYLOAD }])
     expect(node.cycles()).toMatchObject([{ to: A, message: call([entry(id, { payload: PAYLOAD, age: 1 })]) }])
-    node.gets(A, feedback([], [id]))
+    node.receive(A, feedback([], [id]))
     expect(node.cycles()).toHaveLength(1)
-    node.gets(B, feedback([id], []))
+    node.receive(B, feedback([id], []))
     expect(node.cycles()).toHaveLength(1)
-    node.gets(C, feedback([], [id]))
+    node.receive(C, feedback([], [id]))
     expect(node.cycles()).toHaveLength(1)
-    node.gets(A, feedback([], [id]))
-    expect([node.cycles(3), node.layer.carried]).toEqual([[], 0])
+    node.receive(A, feedback([], [id]))
+    expect([node.cycles(3), node.layer.active]).toEqual([[], 0])
   })
 
-  it('takes it for news to a peer that asks for the payload', () => {
+  it('counts a payload request as a useful contact', () => {
     const node = new Node({ mode: 'push', k: 1 })
     const id = node.layer.broadcast(PAYLOAD)
     node.cycles()
-    node.gets(A, feedback([], [], [id]))
+    node.receive(A, feedback([], [], [id]))
     expect(node.cycles()).toHaveLength(1)
-    node.gets(A, feedback([], [id]))
+    node.receive(A, feedback([], [id]))
     expect(node.cycles()).toEqual([])
   })
 
-  it('sends nothing and has no timer when it has nothing to tell', () => {
+  it('sends nothing and has no timer when there are no rumors', () => {
     const node = new Node({ mode: 'push', stop: 'blind-counter', k: 1 })
     expect(node.env.pendingTimers).toBe(0)
     node.layer.broadcast(PAYLOAD)
     expect(node.cycles(40)).toHaveLength(1)
-    expect([node.env.pendingTimers, node.layer.held.bytes, node.layer.held.offers]).toEqual([0, 0, 0])
+    expect([node.env.pendingTimers, node.layer.usage.bytes, node.layer.usage.offers]).toEqual([0, 0, 0])
   })
 
-  it('passes on what it hears, a hop further and a cycle older, and says that it was news', () => {
+  it('forwards a rumor with its hop count and age increased, and reports it as new', () => {
     const node = new Node({ mode: 'push', bodies: 'at-once' })
-    const heard = call([entry(7, { hops: 3, age: 4, payload: PAYLOAD })])
-    expect(node.gets(B, heard)).toEqual([feedback([7], [])])
+    const incoming = call([entry(7, { hops: 3, age: 4, payload: PAYLOAD })])
+    expect(node.receive(B, incoming)).toEqual([feedback([7], [])])
     expect(node.delivered()).toMatchObject([{ id: 7, from: B, hops: 3 }])
     expect(node.cycles()).toMatchObject([{ message: call([entry(7, { hops: 4, age: 5, payload: PAYLOAD })]) }])
-    expect(node.gets(C, heard)).toEqual([feedback([], [7])])
+    expect(node.receive(C, incoming)).toEqual([feedback([], [7])])
     expect(node.delivered()).toEqual([])
   })
 
-  it('judges by what it knew when the cycle began, or by what it knows now', () => {
+  it('bases feedback on the state at the start of the cycle or on the current state', () => {
     for (const [judge, second] of [
       ['cycle-start', feedback([7], [])],
       ['now', feedback([], [7])],
     ] as const) {
       const node = new Node({ mode: 'push', bodies: 'at-once', judge })
-      node.gets(A, call([entry(7, { payload: PAYLOAD })]))
-      expect(node.gets(B, call([entry(7, { payload: PAYLOAD })]))).toEqual([second])
+      node.receive(A, call([entry(7, { payload: PAYLOAD })]))
+      expect(node.receive(B, call([entry(7, { payload: PAYLOAD })]))).toEqual([second])
     }
   })
 
-  it('tells once, to as many as it should, and at once, if it infects and dies', () => {
+  it('sends a rumor once, immediately, to fanout peers with infect-and-die', () => {
     const node = new Node({ mode: 'push', stop: 'infect-and-die', fanout: 3, bodies: 'at-once' })
-    expect(node.gets(A, call([entry(7, { payload: PAYLOAD })]))).toHaveLength(3)
-    expect([node.cycles(20), node.layer.carried]).toEqual([[], 0])
+    expect(node.receive(A, call([entry(7, { payload: PAYLOAD })]))).toHaveLength(3)
+    expect([node.cycles(20), node.layer.active]).toEqual([[], 0])
   })
 })
 
 describe('payloads on request', () => {
-  it('are asked for at the first who tells of a rumour, and delivered when they come', () => {
+  it('are requested from the first announcer and delivered on arrival', () => {
     const node = new Node({ mode: 'push' })
-    expect(node.gets(A, call([entry(7)]))).toEqual([feedback([], [], [7])])
-    expect(node.gets(B, call([entry(7)]))).toEqual([feedback([7], [])])
-    node.gets(A, { tag: RUMOR_TAGS.bodies, rumors: [entry(7, { payload: PAYLOAD })] })
+    expect(node.receive(A, call([entry(7)]))).toEqual([feedback([], [], [7])])
+    expect(node.receive(B, call([entry(7)]))).toEqual([feedback([7], [])])
+    node.receive(A, { tag: RUMOR_TAGS.bodies, rumors: [entry(7, { payload: PAYLOAD })] })
     expect(node.delivered()).toMatchObject([{ id: 7, from: A }])
     expect(node.cycles()).toMatchObject([{ message: call([entry(7, { hops: 2, age: 1 })]) }])
   })
 
-  it('are asked for at the next if they do not come', () => {
+  it('are requested from the next announcer after a timeout', () => {
     const node = new Node({ mode: 'push' })
-    node.gets(A, call([entry(7)]))
-    node.gets(B, call([entry(7)]))
+    node.receive(A, call([entry(7)]))
+    node.receive(B, call([entry(7)]))
     expect(node.cycles(2)).toMatchObject([{ to: B, message: feedback([], [], [7]) }])
-    node.gets(B, { tag: RUMOR_TAGS.bodies, rumors: [entry(7, { payload: PAYLOAD })] })
+    node.receive(B, { tag: RUMOR_TAGS.bodies, rumors: [entry(7, { payload: PAYLOAD })] })
     expect(node.delivered()).toHaveLength(1)
   })
 
-  it('go to whom a rumour was told, once for each telling, and to nobody else', () => {
+  it('are sent only to peers that were offered the rumor, once per offer', () => {
     const node = new Node({ mode: 'push' })
     const id = node.layer.broadcast(PAYLOAD)
     node.cycles()
-    expect(node.gets(B, feedback([], [], [id]))).toEqual([])
+    expect(node.receive(B, feedback([], [], [id]))).toEqual([])
     const bodies = { tag: RUMOR_TAGS.bodies, rumors: [entry(id, { age: 1, payload: PAYLOAD })] }
-    expect(node.gets(A, feedback([], [], [id]))).toEqual([bodies])
-    expect(node.gets(A, feedback([], [], [id]))).toEqual([])
+    expect(node.receive(A, feedback([], [], [id]))).toEqual([bodies])
+    expect(node.receive(A, feedback([], [], [id]))).toEqual([])
   })
 
-  it('are not taken from whom they were not asked for, nor when they are too large', () => {
+  it('are rejected if unsolicited or too large', () => {
     const node = new Node({ mode: 'push', maxPayloadBytes: 2 })
     const bodies = { tag: RUMOR_TAGS.bodies, rumors: [entry(7, { payload: PAYLOAD })] }
-    node.gets(B, bodies)
-    node.gets(A, call([entry(7)]))
-    node.gets(B, bodies)
-    node.gets(A, bodies)
-    node.gets(C, call([entry(8, { payload: PAYLOAD })]))
-    expect([node.delivered(), node.layer.counters.refused, node.layer.carried]).toEqual([[], 4, 0])
+    node.receive(B, bodies)
+    node.receive(A, call([entry(7)]))
+    node.receive(B, bodies)
+    node.receive(A, bodies)
+    node.receive(C, call([entry(8, { payload: PAYLOAD })]))
+    expect([node.delivered(), node.layer.counters.rejectedPayloads, node.layer.active]).toEqual([[], 4, 0])
     expect(() => node.layer.broadcast(PAYLOAD)).toThrow('rumor.maxPayloadBytes is 2')
   })
 
-  it('are left to be asked for where a message has no room, and come by a stream if no packet holds them', () => {
+  it('are used when a call has no room, and go over a stream if they do not fit in a packet', () => {
     const node = new Node({ mode: 'push', bodies: 'at-once' })
     const [small, large] = [node.layer.broadcast(PAYLOAD), node.layer.broadcast(new Uint8Array(2000))]
     const [first] = node.cycles()
-    expect(((first as Sent).message as RumorCall).rumors.map(({ id, payload }) => [id, payload?.length])).toEqual([
+    expect(
+      ((first as SentMessage).message as RumorCall).rumors.map(({ id, payload }) => [id, payload?.length]),
+    ).toEqual([
       [small, 3],
       [large, undefined],
     ])
@@ -179,101 +181,101 @@ describe('payloads on request', () => {
   })
 })
 
-describe('a node that pulls', () => {
-  it('asks in each cycle, and hears the answer', () => {
+describe('pull mode', () => {
+  it('calls a peer every cycle and handles the response', () => {
     const node = new Node({ mode: 'pull' })
     expect(node.cycles(2)).toMatchObject([
       { to: A, message: call([], true) },
       { to: B, message: call([], true) },
     ])
-    const answer: RumorAnswer = { tag: RUMOR_TAGS.answer, rumors: [entry(7)] }
-    expect(node.gets(B, answer)).toEqual([feedback([], [], [7])])
+    const answer: RumorResponse = { tag: RUMOR_TAGS.response, rumors: [entry(7)] }
+    expect(node.receive(B, answer)).toEqual([feedback([], [], [7])])
   })
 
-  it('answers with what it knew when the cycle began, and stays silent if that is nothing', () => {
+  it('responds with the rumors known at the start of the cycle, if there are any', () => {
     const node = new Node({ mode: 'pull' })
     node.cycles()
     const id = node.layer.broadcast(PAYLOAD)
-    expect(node.gets(A, call([], true))).toEqual([])
+    expect(node.receive(A, call([], true))).toEqual([])
     node.cycles()
-    expect(node.gets(A, call([], true))).toEqual([{ tag: RUMOR_TAGS.answer, rumors: [entry(id, { age: 1 })] }])
+    expect(node.receive(A, call([], true))).toEqual([{ tag: RUMOR_TAGS.response, rumors: [entry(id, { age: 1 })] }])
   })
 
-  it('leaves out of an answer what the caller has just told, and takes it for known there', () => {
+  it("omits the caller's own rumors from the response and counts them as known", () => {
     const node = new Node({ mode: 'push-pull', k: 1 })
     const [one, two] = [node.layer.broadcast(PAYLOAD), node.layer.broadcast(PAYLOAD)]
     node.cycles()
-    const [answer] = node.gets(B, call([entry(one)], true)).filter(({ tag }) => tag === RUMOR_TAGS.answer)
-    expect((answer as RumorAnswer).rumors.map(({ id }) => id)).toEqual([two])
+    const [answer] = node.receive(B, call([entry(one)], true)).filter(({ tag }) => tag === RUMOR_TAGS.response)
+    expect((answer as RumorResponse).rumors.map(({ id }) => id)).toEqual([two])
     node.cycles()
-    expect(node.layer.carried).toBe(1)
+    expect(node.layer.active).toBe(1)
   })
 
-  it('takes so many calls a cycle and no more', () => {
-    const node = new Node({ mode: 'push-pull', answerLimit: 2 })
+  it('limits incoming calls per cycle', () => {
+    const node = new Node({ mode: 'push-pull', maxIncomingCalls: 2 })
     node.layer.broadcast(PAYLOAD)
     node.cycles()
-    const answers = [A, B, C].map((peer) => node.gets(peer, call([], true)).length)
-    expect([answers, node.layer.counters.turnedAway]).toEqual([[1, 1, 0], 1])
+    const answers = [A, B, C].map((peer) => node.receive(peer, call([], true)).length)
+    expect([answers, node.layer.counters.rejectedCalls]).toEqual([[1, 1, 0], 1])
     node.cycles()
-    expect(node.gets(C, call([], true))).toHaveLength(1)
+    expect(node.receive(C, call([], true))).toHaveLength(1)
   })
 
-  it('tells states both ways for the median counter, also when it has nothing to tell', () => {
+  it('exchanges states in both directions with the median counter, even without rumors', () => {
     const node = new Node({ mode: 'push-pull', stop: 'median-counter', k: 3 })
-    expect(node.gets(A, call([], true))).toEqual([{ tag: RUMOR_TAGS.answer, rumors: [] }])
+    expect(node.receive(A, call([], true))).toEqual([{ tag: RUMOR_TAGS.response, rumors: [] }])
     const id = node.layer.broadcast(PAYLOAD)
     node.cycles()
-    expect(node.gets(B, call([entry(id, { counter: 2 })], true))).toMatchObject([
-      { tag: RUMOR_TAGS.answer, rumors: [{ id, counter: 1 }] },
+    expect(node.receive(B, call([entry(id, { counter: 2 })], true))).toMatchObject([
+      { tag: RUMOR_TAGS.response, rumors: [{ id, counter: 1 }] },
     ])
     expect(node.cycles()).toMatchObject([{ message: call([entry(id, { age: 2, counter: 2 })], true) }])
   })
 })
 
-describe('what floods a node', () => {
-  it('leaves it bounded: numbers that nobody has', () => {
+describe('resource limits', () => {
+  it('stays bounded under a flood of ids without payloads', () => {
     const node = new Node()
     for (let i = 0; i < 3000; i++) {
       const rumors = Array.from({ length: 500 }, (_, j) => entry(1000 * i + j))
       node.layer.onMessage((i % 50) as PeerId, call(rumors, true))
       if (i % 100 === 0) node.cycles()
     }
-    expect(node.layer.held.wanted).toBeLessThanOrEqual(4096)
-    expect(node.layer.held.offers).toBeLessThanOrEqual(4096)
+    expect(node.layer.usage.wanted).toBeLessThanOrEqual(4096)
+    expect(node.layer.usage.offers).toBeLessThanOrEqual(4096)
     node.cycles(30)
-    expect(node.layer.held).toEqual({ numbers: 0, bytes: 0, wanted: 0, offers: 0 })
+    expect(node.layer.usage).toEqual({ ids: 0, bytes: 0, wanted: 0, offers: 0 })
   })
 
-  it('leaves it bounded: rumours without end', () => {
-    const node = new Node({ maxCarried: 50, maxRemembered: 200, maxKeptBytes: 70_000, bodies: 'at-once' })
+  it('stays bounded under a flood of rumors', () => {
+    const node = new Node({ maxActive: 50, maxSeenIds: 200, maxRetainedBytes: 70_000, bodies: 'at-once' })
     for (let id = 0; id < 2000; id++) {
       node.layer.onMessage(A, call([entry(id, { payload: new Uint8Array(1000) })]))
       if (id % 10 === 9) node.cycles()
-      expect(node.layer.carried).toBeLessThanOrEqual(50)
-      expect(node.layer.held.numbers).toBeLessThanOrEqual(200)
-      expect(node.layer.held.bytes).toBeLessThanOrEqual(70_000)
+      expect(node.layer.active).toBeLessThanOrEqual(50)
+      expect(node.layer.usage.ids).toBeLessThanOrEqual(200)
+      expect(node.layer.usage.bytes).toBeLessThanOrEqual(70_000)
     }
   })
 
-  it('does not make a rumour live for ever: what is too old is delivered and not passed on', () => {
+  it('delivers but does not forward a rumor past the age limit', () => {
     const node = new Node({ stop: 'no-end', mode: 'push', bodies: 'at-once', cutOff: 10 })
     for (const [id, age] of [
       [1, 10],
       [2, Number.NaN],
       [3, 8],
     ] as const)
-      node.gets(A, call([entry(id, { age, payload: PAYLOAD })]))
+      node.receive(A, call([entry(id, { age, payload: PAYLOAD })]))
     expect(node.delivered()).toHaveLength(3)
-    const told = node.cycles(5).flatMap(({ message }) => (message as RumorCall).rumors.map(({ id }) => id))
-    expect(told).toEqual([3])
+    const sentIds = node.cycles(5).flatMap(({ message }) => (message as RumorCall).rumors.map(({ id }) => id))
+    expect(sentIds).toEqual([3])
   })
 
-  it('lets rumours grow old while the node stands still', () => {
+  it('ages rumors while the node is paused', () => {
     const node = new Node({ stop: 'no-end', mode: 'push', cutOff: 10 })
     node.layer.broadcast(PAYLOAD)
     node.layer.onEvent({ type: 'lag', ms: 9.5 * CYCLE_MS } as never)
-    expect([node.cycles(2), node.layer.carried]).toEqual([[], 0])
+    expect([node.cycles(2), node.layer.active]).toEqual([[], 0])
   })
 })
 
@@ -282,8 +284,8 @@ describe('a payload that is too large for a datagram', () => {
     const node = new Node()
     const id = node.layer.broadcast(PAYLOAD)
     node.cycles(2)
-    const [message] = node.gets(A, feedback([], [], [id]))
-    node.layer.onEvent({ type: 'undeliverable', to: A, message, reason: 'gone', refused: false } as Event)
+    const [message] = node.receive(A, feedback([], [], [id]))
+    node.layer.onEvent({ type: 'undeliverable', to: A, message, reason: 'gone', refused: false } as LayerEvent)
     const again = node.cycles(2).filter(({ channel }) => channel === 'stream')
     expect(again).toEqual([expect.objectContaining({ to: A, message })])
   })

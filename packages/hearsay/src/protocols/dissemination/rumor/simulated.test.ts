@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { below } from '../../../base/rng.ts'
+import { randomInt } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { DeliveredEvent, PeerSampler } from '../../../core/ports.ts'
 import { UniformSampler } from '../../sampling/uniform/uniform-sampler.ts'
@@ -10,28 +10,28 @@ import { Rumor } from './rumor.ts'
 
 const SIZE = 60
 
-function everybody(env: Env): PeerSampler {
+function uniformSampler(env: Env): PeerSampler {
   const others = Array.from({ length: SIZE }, (_, i) => i as PeerId).filter((peer) => peer !== env.self)
   return new UniformSampler({
     node: 'self',
     liveCount: SIZE,
     members: () => others.map((peer) => ({ node: `n${peer}`, peer, state: 'alive' }) as never),
-    randomLive: () => others[below(() => env.random(), others.length)],
+    randomLive: () => others[randomInt(() => env.random(), others.length)],
   })
 }
 
-/** A cluster in virtual time, its cycles out of step. */
-class Crowd {
+/** A simulated cluster whose nodes have unsynchronized cycles. */
+class Cluster {
   readonly sim: Simulation
   readonly layers: Rumor[] = []
-  readonly #given = new Map<number, number[]>()
+  readonly #deliveries = new Map<number, number[]>()
 
-  constructor(seed: number, options: Partial<RumorOptions>, loss = 0, sampler = everybody) {
+  constructor(seed: number, options: Partial<RumorOptions>, loss = 0, sampler = uniformSampler) {
     this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 5, maxMs: 40 }, loss } })
     this.sim.onEvent(({ index }, event) => {
       const { type, id } = event as DeliveredEvent
-      const given = this.#given.get(id) ?? []
-      if (type === 'delivered') this.#given.set(id, [...given, index])
+      const nodes = this.#deliveries.get(id) ?? []
+      if (type === 'delivered') this.#deliveries.set(id, [...nodes, index])
     })
     for (let i = 0; i < SIZE; i++) {
       this.sim.addNode((env) => {
@@ -43,24 +43,24 @@ class Crowd {
     this.sim.run(1000)
   }
 
-  /** Nodes that were given a rumour of this node, each counted as often as it was given it. */
+  /** Broadcasts from a node and returns the total number of deliveries. */
   spread(from: number): number {
     const id = (this.layers[from] as Rumor).broadcast(Uint8Array.of(from))
     this.sim.run(15_000)
-    return this.#given.get(id)?.length ?? 0
+    return this.#deliveries.get(id)?.length ?? 0
   }
 
-  sum(key: 'bodies' | 'tellings'): number {
+  sum(key: 'bodies' | 'transmissions'): number {
     return this.layers.reduce((sum, { counters }) => sum + counters[key], 0)
   }
 }
 
-describe('rumours in a cluster', () => {
-  it.each([1, 2, 3])('reach all once as they ship, each payload sent to each once, seed %i', (seed) => {
-    const crowd = new Crowd(seed, {})
-    for (let from = 0; from < 10; from++) expect(crowd.spread(from)).toBe(SIZE)
-    expect(crowd.sum('bodies')).toBe(10 * (SIZE - 1))
-    expect(crowd.sum('tellings')).toBeLessThan(10 * SIZE * 9)
+describe('rumor mongering in a cluster', () => {
+  it.each([1, 2, 3])('reaches every node once with the defaults, with one payload per node, seed %i', (seed) => {
+    const cluster = new Cluster(seed, {})
+    for (let from = 0; from < 10; from++) expect(cluster.spread(from)).toBe(SIZE)
+    expect(cluster.sum('bodies')).toBe(10 * (SIZE - 1))
+    expect(cluster.sum('transmissions')).toBeLessThan(10 * SIZE * 9)
   })
 
   it.each<Partial<RumorOptions>>([
@@ -70,32 +70,32 @@ describe('rumours in a cluster', () => {
     { stop: 'blind-counter', k: 12 },
     { mode: 'pull', stop: 'no-end', bodies: 'at-once' },
     { mode: 'push', stop: 'infect-and-die', fanout: 15, bodies: 'at-once' },
-  ])('reach all once by other ways: %o', (options) => {
-    const crowd = new Crowd(4, options)
-    for (let from = 0; from < 5; from++) expect(crowd.spread(from)).toBe(SIZE)
+  ])('reaches every node once with other options: %o', (options) => {
+    const cluster = new Cluster(4, options)
+    for (let from = 0; from < 5; from++) expect(cluster.spread(from)).toBe(SIZE)
   })
 
-  it('reach nearly all where a fifth of the datagrams is lost, payloads too', () => {
-    const crowd = new Crowd(5, {}, 0.2)
-    const reached = Array.from({ length: 10 }, (_, from) => crowd.spread(from))
+  it('reaches almost every node when a fifth of the datagrams, including payloads, is lost', () => {
+    const cluster = new Cluster(5, {}, 0.2)
+    const reached = Array.from({ length: 10 }, (_, from) => cluster.spread(from))
     expect(Math.max(...reached)).toBe(SIZE)
     expect(reached.reduce((sum, count) => sum + count, 0) / (10 * SIZE)).toBeGreaterThan(0.99)
   })
 
-  it('reach all by neighbours that are drawn by weight', () => {
+  it('reaches every node with a weighted sampler', () => {
     const near = (env: Env): PeerSampler =>
       new WeightedSampler(
-        everybody(env),
+        uniformSampler(env),
         (peer) => 1 / (1 + Math.abs(peer - env.self)),
         () => env.random(),
       )
-    const crowd = new Crowd(6, {}, 0, near)
-    for (let from = 0; from < 5; from++) expect(crowd.spread(from)).toBe(SIZE)
+    const cluster = new Cluster(6, {}, 0, near)
+    for (let from = 0; from < 5; from++) expect(cluster.spread(from)).toBe(SIZE)
   })
 
-  it('leave nothing behind that is told for ever', () => {
-    const crowd = new Crowd(7, {})
-    crowd.spread(0)
-    expect(crowd.layers.every(({ carried, held }) => carried === 0 && held.bytes === 0)).toBe(true)
+  it('eventually stops spreading and frees all payloads', () => {
+    const cluster = new Cluster(7, {})
+    cluster.spread(0)
+    expect(cluster.layers.every(({ active, usage }) => active === 0 && usage.bytes === 0)).toBe(true)
   })
 })

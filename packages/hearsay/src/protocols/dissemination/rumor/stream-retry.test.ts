@@ -9,7 +9,7 @@ function failureOf(tag: number): UndeliverableEvent {
   return { type: 'undeliverable', to: 7 as PeerId, message: { tag }, reason: 'gone', refused: false }
 }
 
-/** A retry, and what lets time pass for it. */
+/** Creates a `StreamRetry`, its environment, and a function that advances time. */
 function retry(seed = 1): [StreamRetry, RecordingEnv, (ms: number) => void] {
   const env = new RecordingEnv({ seed })
   const streams = new StreamRetry(env, 0)
@@ -17,8 +17,8 @@ function retry(seed = 1): [StreamRetry, RecordingEnv, (ms: number) => void] {
   return [streams, env, (ms) => env.advance(layer, ms)]
 }
 
-describe('a message that a stream did not bring', () => {
-  it('is sent again four times, after waits that double and are never the same', () => {
+describe('StreamRetry', () => {
+  it('retries four times with exponential backoff and jitter', () => {
     for (const seed of [1, 2, 3]) {
       const [streams, env, advance] = retry(seed)
       const failure = failureOf(1)
@@ -36,7 +36,7 @@ describe('a message that a stream did not bring', () => {
     }
   })
 
-  it('waits with 63 others at most', () => {
+  it('queues at most 64 messages', () => {
     const [streams] = retry()
     const taken = Array.from({ length: 100 }, (_, tag) => streams.onUndeliverable(failureOf(tag)))
     expect([taken.filter(Boolean).length, streams.size]).toEqual([64, 64])

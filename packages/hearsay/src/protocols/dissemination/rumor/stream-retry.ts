@@ -1,39 +1,39 @@
-import { unit } from '../../../base/rng.ts'
+import { randomFloat } from '../../../base/rng.ts'
 import type { Env } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 
 /**
- * Sends again what a stream did not bring, after a time that doubles and of which up to half is left to chance: those who
- * lost the same peer at once do not come back at once ("equal jitter"; Brooker, "Exponential Backoff And Jitter", 2015).
+ * Retries messages whose stream failed, with exponential backoff and "equal jitter" (Brooker, "Exponential Backoff And
+ * Jitter", 2015), so that nodes that lost the same peer do not retry at the same time.
  */
 export class StreamRetry {
   readonly #env: Env
   readonly #timerKind: number
   readonly #waiting = new Map<number, UndeliverableEvent>()
-  /** How often a message, which has one receiver, has been sent again. */
+  /** The retry count per message. Each message has one receiver. */
   readonly #tries = new WeakMap<object, number>()
   #lastKey = 0
 
-  /** @param timerKind of its timers; give them to `onTimer` */
+  /** @param timerKind - The timer kind to use. The owner must pass timers of this kind to `onTimer`. */
   constructor(env: Env, timerKind: number) {
     this.#env = env
     this.#timerKind = timerKind
   }
 
-  /** Messages that wait. */
+  /** The number of messages waiting for a retry. */
   get size(): number {
     return this.#waiting.size
   }
 
-  /** A stream has failed. @returns whether its message will be sent again */
-  onUndeliverable(fact: UndeliverableEvent): boolean {
-    const tries = this.#tries.get(fact.message) ?? 0
+  /** Handles a failed stream. Returns whether the message will be retried. */
+  onUndeliverable(event: UndeliverableEvent): boolean {
+    const tries = this.#tries.get(event.message) ?? 0
     if (tries >= MAX_TRIES || this.#waiting.size >= MAX_WAITING) return false
-    const longest = FIRST_MS * (1 << tries)
+    const maxDelayMs = FIRST_MS * (1 << tries)
     const key = ++this.#lastKey
-    this.#waiting.set(key, fact)
-    this.#tries.set(fact.message, tries + 1)
-    this.#env.setTimer((longest / 2) * (1 + unit(() => this.#env.random())), this.#timerKind, key)
+    this.#waiting.set(key, event)
+    this.#tries.set(event.message, tries + 1)
+    this.#env.setTimer((maxDelayMs / 2) * (1 + randomFloat(() => this.#env.random())), this.#timerKind, key)
     return true
   }
 
@@ -44,8 +44,8 @@ export class StreamRetry {
   }
 }
 
-/** The first wait at most, ms. */
+/** Maximum delay before the first retry, in milliseconds. */
 const FIRST_MS = 200
-/** After the fourth, 3 s have passed at most, and the message has come by another way or is no news any more. */
+/** Four retries take up to 3 seconds. By then the message has arrived by another path or is stale. */
 const MAX_TRIES = 4
 const MAX_WAITING = 64

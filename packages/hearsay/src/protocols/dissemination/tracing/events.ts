@@ -1,28 +1,28 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** How a post has come to one node, as this node reckons. */
+/** How a publication arrived at one node, as estimated by the tracing node. */
 export interface TracedArrival {
   readonly peer: PeerId
-  /** How long before this event, ms. */
+  /** How long before this event it arrived, in milliseconds. */
   readonly agoMs: number
-  /** So much that may be wrong in either direction, ms: half the round trip of the question. */
+  /** The error bound of `agoMs` in either direction: half the request's round-trip time, in milliseconds. */
   readonly errorMs: number
-  /** Who brought it; the peer itself if it is the author. */
+  /** The node it was received from, or the peer itself if it is the publisher. */
   readonly from: PeerId
-  /** How many links it came over; undefined if it was repaired. */
+  /** The hop count, or `undefined` if the publication was recovered by repair. */
   readonly hops: number | undefined
   readonly duplicates: number
 }
 
-/** Everybody has been asked how a post has come. */
-export interface TracedEvent extends Event {
+/** Emitted when a trace completes or times out. */
+export interface TracedEvent extends LayerEvent {
   readonly type: 'traced'
-  /** As `Tracer.trace` returned it. */
-  readonly inquiry: number
+  /** The id returned by `Tracer.trace`. */
+  readonly traceId: number
   readonly arrivals: readonly TracedArrival[]
-  /** Who does not know the post. */
+  /** Nodes that have no record of the publication. */
   readonly unaware: readonly PeerId[]
-  /** Who has not answered in time. */
+  /** Nodes that did not respond in time. */
   readonly silent: readonly PeerId[]
 }

@@ -2,31 +2,31 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { TRACE_TAGS } from '../../../core/tags.ts'
 
-/** How has a post come to you? */
-export interface TraceQuestion extends Message {
-  readonly tag: typeof TRACE_TAGS.question
-  /** The answer repeats it. */
+/** Asks a node how a publication arrived. */
+export interface TraceRequest extends Message {
+  readonly tag: typeof TRACE_TAGS.request
+  /** The request id, echoed in the response. */
   readonly number: number
   readonly origin: number
   readonly sequence: number
 }
 
-/** So it has. */
-export interface TraceAnswer extends Message {
-  readonly tag: typeof TRACE_TAGS.answer
+/** The response to a {@link TraceRequest}. */
+export interface TraceResponse extends Message {
+  readonly tag: typeof TRACE_TAGS.response
   readonly number: number
-  /** Left out if the post is not known: it has not come, or is forgotten. */
-  readonly arrival?: ToldArrival | undefined
+  /** Omitted if the publication has not arrived or has been evicted. */
+  readonly arrival?: ReportedArrival | undefined
 }
 
-/** An arrival as another node can understand it: how long ago, for no two clocks agree. */
-export interface ToldArrival {
+/** An arrival as sent to another node. The time is relative, because clocks are not synchronized. */
+export interface ReportedArrival {
   readonly agoUs: number
   readonly from: PeerId
   readonly duplicates: number
-  /** Left out if it was repaired. */
+  /** Omitted if the publication was recovered by repair. */
   readonly hops?: number | undefined
 }
 
-/** Everything that tracers say to one another. */
-export type TraceMessage = TraceQuestion | TraceAnswer
+/** The messages of the tracing protocol. */
+export type TraceMessage = TraceRequest | TraceResponse

@@ -1,21 +1,21 @@
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
-import type { Event, LagEvent } from '../../../core/event.ts'
+import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { TRACE_TAGS } from '../../../core/tags.ts'
-import type { PostRef } from '../repair/post.ts'
-import { Arrivals } from './arrivals.ts'
+import type { PublicationRef } from '../repair/publication.ts'
+import { ArrivalLog } from './arrival-log.ts'
 import type { TracedArrival, TracedEvent } from './events.ts'
-import type { TraceAnswer, TraceMessage, TraceQuestion } from './messages.ts'
+import type { TraceResponse, TraceMessage, TraceRequest } from './messages.ts'
 
 const TIMER = { ask: 0, end: 1 } as const
 
-/** What is wanted to know of everybody. */
-interface Inquiry {
-  readonly post: PostRef
-  /** Who has not answered. */
+/** A trace in progress. */
+interface Trace {
+  readonly publication: PublicationRef
+  /** Peers that have not responded. */
   readonly silent: Set<PeerId>
-  /** Who is to be asked in this round. */
+  /** Peers still to be asked in this round. */
   queue: PeerId[]
   round: number
   readonly arrivals: (Omit<TracedArrival, 'agoMs'> & { readonly at: number })[]
@@ -23,57 +23,63 @@ interface Inquiry {
   readonly end: TimerId
 }
 
-interface Question {
-  readonly inquiry: number
+interface PendingRequest {
+  readonly trace: number
   readonly peer: PeerId
   readonly sentAt: number
 }
 
 /**
- * Remembers how posts have come, and asks everybody how one has come to them. Each says how long ago: with half the round
- * trip of the question, which is the error (Cristian, "Probabilistic Clock Synchronization", Distributed Computing 3,
- * 1989), that is a time on the clock of who asks.
+ * Records how publications arrive, and collects these records from all nodes on request.
+ *
+ * Each node reports how long ago the publication arrived. Half the request's round-trip time converts that to the local
+ * clock and is also the error bound (Cristian, "Probabilistic Clock Synchronization", Distributed Computing 3, 1989).
  */
 export class Tracer implements Layer<TraceMessage> {
-  readonly hears: readonly string[] = []
+  readonly eventTypes: readonly string[] = []
   readonly #env: Env<TraceMessage>
   readonly #peers: PeerSampler
-  readonly #arrivals = new Arrivals()
-  readonly #inquiries = new Map<number, Inquiry>()
-  readonly #questions = new Map<number, Question>()
+  readonly #arrivals = new ArrivalLog()
+  readonly #traces = new Map<number, Trace>()
+  readonly #requests = new Map<number, PendingRequest>()
   #lastNumber = 0
-  /** Time in which this node did not run; `Env.now` leaves it out, other nodes do not. */
+  /** Total time this node was paused. `Env.now` excludes it, but it has passed for other nodes. */
   #lagMs = 0
 
-  /** @param peers whose neighbours are all that take part */
+  /** @param peers - A sampler whose neighbors are all nodes in the overlay. */
   constructor(env: Env<TraceMessage>, peers: PeerSampler) {
     this.#env = env
     this.#peers = peers
   }
 
-  /** A post has come for the first time. @param number that of its broadcast; undefined if it was repaired */
-  onArrival(post: PostRef, number: number | undefined, from: PeerId, hops: number | undefined): void {
-    this.#arrivals.add(post, number, from, hops, this.#now())
+  /** Records the first arrival of a publication. `broadcastId` is `undefined` if it was recovered by repair. */
+  onArrival(
+    publication: PublicationRef,
+    broadcastId: number | undefined,
+    from: PeerId,
+    hops: number | undefined,
+  ): void {
+    this.#arrivals.add(publication, broadcastId, from, hops, this.#now())
   }
 
-  /** A broadcast has come again. */
-  onCopy(number: number): void {
-    this.#arrivals.addCopy(number)
+  /** Records a duplicate of a broadcast. */
+  onDuplicateBroadcast(broadcastId: number): void {
+    this.#arrivals.addDuplicateBroadcast(broadcastId)
   }
 
-  /** A post has come again, of which one copy was repaired. */
-  onAgain(post: PostRef, number: number | undefined): void {
-    this.#arrivals.addAgain(post, number)
+  /** Records a duplicate of a publication, where one of the copies came through repair. */
+  onDuplicatePublication(publication: PublicationRef, broadcastId: number | undefined): void {
+    this.#arrivals.addDuplicatePublication(publication, broadcastId)
   }
 
-  /** Asks all that take part, this node too. @returns the number of the {@link TracedEvent} that tells the answers */
-  trace(post: PostRef, timeoutMs: number): number {
+  /** Asks all nodes, including this one, about a publication. Returns the id of the resulting {@link TracedEvent}. */
+  trace(publication: PublicationRef, timeoutMs: number): number {
     const id = ++this.#lastNumber
     const { self } = this.#env
-    const others = this.#peers.neighbours
+    const others = this.#peers.neighbors
     const end = this.#env.setTimer(timeoutMs, TIMER.end, id)
-    const inquiry: Inquiry = {
-      post,
+    const trace: Trace = {
+      publication,
       silent: new Set(others),
       queue: [...others],
       round: 0,
@@ -81,36 +87,36 @@ export class Tracer implements Layer<TraceMessage> {
       unaware: [],
       end,
     }
-    this.#inquiries.set(id, inquiry)
-    const own = this.#arrivals.find(post)
-    if (own === undefined) inquiry.unaware.push(self)
-    else inquiry.arrivals.push({ ...own, peer: self, errorMs: 0 })
+    this.#traces.set(id, trace)
+    const own = this.#arrivals.find(publication)
+    if (own === undefined) trace.unaware.push(self)
+    else trace.arrivals.push({ ...own, peer: self, errorMs: 0 })
     this.#env.setTimer(0, TIMER.ask, id)
     return id
   }
 
-  /** Nobody waits for the answers any more. */
+  /** Cancels a trace without emitting an event. */
   cancel(id: number): void {
-    const inquiry = this.#inquiries.get(id)
-    if (inquiry === undefined) return
-    this.#env.clearTimer(inquiry.end)
-    this.#inquiries.delete(id)
-    for (const [number, question] of this.#questions) if (question.inquiry === id) this.#questions.delete(number)
+    const trace = this.#traces.get(id)
+    if (trace === undefined) return
+    this.#env.clearTimer(trace.end)
+    this.#traces.delete(id)
+    for (const [number, request] of this.#requests) if (request.trace === id) this.#requests.delete(number)
   }
 
   start(): void {}
 
   onMessage(from: PeerId, message: TraceMessage): void {
-    if (message.tag === TRACE_TAGS.question) this.#answer(from, message)
-    else this.#onAnswer(message)
+    if (message.tag === TRACE_TAGS.request) this.#respond(from, message)
+    else this.#onResponse(message)
   }
 
   onTimer(kind: number, key: number): void {
-    if (kind === TIMER.ask) this.#ask(key)
+    if (kind === TIMER.ask) this.#sendBatch(key)
     else this.#finish(key)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     if (event.type === 'lag') this.#lagMs += (event as LagEvent).ms
   }
 
@@ -118,63 +124,63 @@ export class Tracer implements Layer<TraceMessage> {
     return this.#env.now() + this.#lagMs
   }
 
-  /** Some at a time, so that the answers find room; who does not answer is asked again, by the way that does not lose. */
-  #ask(id: number): void {
-    const inquiry = this.#inquiries.get(id)
-    if (inquiry === undefined) return
-    if (inquiry.silent.size === 0) return this.#finish(id)
-    for (const peer of inquiry.queue.splice(0, MAX_AT_ONCE)) {
-      if (inquiry.silent.has(peer)) this.#question(id, inquiry, peer)
+  /** Sends requests in small batches to avoid a burst of responses. Retries use a reliable connection. */
+  #sendBatch(id: number): void {
+    const trace = this.#traces.get(id)
+    if (trace === undefined) return
+    if (trace.silent.size === 0) return this.#finish(id)
+    for (const peer of trace.queue.splice(0, BATCH_SIZE)) {
+      if (trace.silent.has(peer)) this.#sendRequest(id, trace, peer)
     }
-    const isRoundOver = inquiry.queue.length === 0
+    const isRoundOver = trace.queue.length === 0
     if (isRoundOver) {
-      inquiry.queue = [...inquiry.silent]
-      inquiry.round++
+      trace.queue = [...trace.silent]
+      trace.round++
     }
-    this.#env.setTimer(isRoundOver ? ASK_AGAIN_MS : PAUSE_MS, TIMER.ask, id)
+    this.#env.setTimer(isRoundOver ? RETRY_MS : BATCH_INTERVAL_MS, TIMER.ask, id)
   }
 
-  #question(id: number, { post, round }: Inquiry, peer: PeerId): void {
+  #sendRequest(id: number, { publication, round }: Trace, peer: PeerId): void {
     const number = ++this.#lastNumber
-    this.#questions.set(number, { inquiry: id, peer, sentAt: this.#now() })
-    const { origin, sequence } = post
-    const question: TraceQuestion = { tag: TRACE_TAGS.question, number, origin, sequence }
-    this.#env.send(peer, question, round === 0 ? 'datagram' : 'link')
+    this.#requests.set(number, { trace: id, peer, sentAt: this.#now() })
+    const { origin, sequence } = publication
+    const request: TraceRequest = { tag: TRACE_TAGS.request, number, origin, sequence }
+    this.#env.send(peer, request, round === 0 ? 'datagram' : 'connection')
   }
 
-  #answer(to: PeerId, { number, ...post }: TraceQuestion): void {
-    const known = this.#arrivals.find(post)
+  #respond(to: PeerId, { number, ...publication }: TraceRequest): void {
+    const known = this.#arrivals.find(publication)
     const arrival = known && { ...known, agoUs: Math.round(1000 * (this.#now() - known.at)) }
-    const answer: TraceAnswer = { tag: TRACE_TAGS.answer, number, arrival }
-    this.#env.send(to, answer, 'datagram')
+    const response: TraceResponse = { tag: TRACE_TAGS.response, number, arrival }
+    this.#env.send(to, response, 'datagram')
   }
 
-  #onAnswer({ number, arrival }: TraceAnswer): void {
-    const question = this.#questions.get(number)
-    const inquiry = question && this.#inquiries.get(question.inquiry)
-    if (inquiry === undefined || question === undefined || !inquiry.silent.delete(question.peer)) return
-    const { peer, sentAt } = question
-    if (arrival === undefined) inquiry.unaware.push(peer)
+  #onResponse({ number, arrival }: TraceResponse): void {
+    const request = this.#requests.get(number)
+    const trace = request && this.#traces.get(request.trace)
+    if (trace === undefined || request === undefined || !trace.silent.delete(request.peer)) return
+    const { peer, sentAt } = request
+    if (arrival === undefined) trace.unaware.push(peer)
     else {
       const { agoUs, from, hops, duplicates } = arrival
       const errorMs = (this.#now() - sentAt) / 2
-      inquiry.arrivals.push({ peer, from, hops, duplicates, errorMs, at: sentAt + errorMs - agoUs / 1000 })
+      trace.arrivals.push({ peer, from, hops, duplicates, errorMs, at: sentAt + errorMs - agoUs / 1000 })
     }
-    if (inquiry.silent.size === 0) this.#finish(question.inquiry)
+    if (trace.silent.size === 0) this.#finish(request.trace)
   }
 
   #finish(id: number): void {
-    const inquiry = this.#inquiries.get(id)
-    if (inquiry === undefined) return
+    const trace = this.#traces.get(id)
+    if (trace === undefined) return
     this.cancel(id)
-    const { unaware, silent } = inquiry
-    const arrivals = inquiry.arrivals.map(({ at, ...arrival }) => ({ ...arrival, agoMs: this.#now() - at }))
-    const event: TracedEvent = { type: 'traced', inquiry: id, arrivals, unaware, silent: [...silent] }
+    const { unaware, silent } = trace
+    const arrivals = trace.arrivals.map(({ at, ...arrival }) => ({ ...arrival, agoMs: this.#now() - at }))
+    const event: TracedEvent = { type: 'traced', traceId: id, arrivals, unaware, silent: [...silent] }
     this.#env.emit(event)
   }
 }
 
-/** So many answers at once wait hardly for one another, which would look like a long way. */
-const MAX_AT_ONCE = 16
-const PAUSE_MS = 5
-const ASK_AGAIN_MS = 500
+/** Requests per batch. With more, responses would queue and inflate the measured times. */
+const BATCH_SIZE = 16
+const BATCH_INTERVAL_MS = 5
+const RETRY_MS = 500

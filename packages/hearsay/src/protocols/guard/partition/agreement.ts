@@ -1,88 +1,92 @@
-import type { Configuration, Life, Row } from './messages.ts'
+import type { Configuration, InstanceId, InstanceRecord } from './messages.ts'
 
-/** What the agreement asks of the roster. */
-export interface Processes {
-  row(life: Life): Row | undefined
-  hasEnded(life: Life): boolean
+/** The view of other instances that {@link Agreement} needs. */
+export interface InstanceDirectory {
+  record(instanceId: InstanceId): InstanceRecord | undefined
+  hasEnded(instanceId: InstanceId): boolean
 }
 
-/** Configurations that are voted on at most, at one time. Our choice: there is more than one only if proposals cross. */
+/** The limit on concurrent proposals. There is more than one only when proposals race. */
 export const MAX_PROPOSED = 8
 
 /**
- * Which configuration the cluster has agreed on. A new one needs the vote of all its members, more than half of those of
- * the last one among them; and who has voted for one that may have been agreed on elsewhere needs more than half of that
- * one too (Yeger Lotem, Keidar, Dolev, "Dynamic Voting for Consistent Primary Components", PODC 1997). So there are never
- * two sides that both have a majority.
+ * Agrees on the cluster's configuration by dynamic voting (Yeger Lotem, Keidar and Dolev, "Dynamic Voting for
+ * Consistent Primary Components", PODC 1997).
+ *
+ * A new configuration needs the votes of all its members, which must include a majority of the previous configuration.
+ * A node that has voted for a proposal that may have been adopted elsewhere also needs a majority of that proposal. As
+ * a result, two sides of a partition never both have a majority.
  */
 export class Agreement {
-  readonly #self: Life
+  readonly #self: InstanceId
   readonly #expected: number
-  readonly #processes: Processes
+  readonly #instances: InstanceDirectory
   #agreed: Configuration = { id: 0, number: 0, members: [] }
   readonly #proposed = new Map<number, Configuration>()
   readonly #votes = new Set<number>()
   #highest = 0
 
-  constructor(self: Life, expected: number, processes: Processes) {
+  constructor(self: InstanceId, expected: number, instances: InstanceDirectory) {
     this.#self = self
     this.#expected = expected
-    this.#processes = processes
+    this.#instances = instances
   }
 
-  /** The last configuration that is known to be agreed on; its number is 0 if there is none. */
+  /** The latest configuration known to be adopted. Its number is 0 if there is none. */
   get agreed(): Configuration {
     return this.#agreed
   }
 
-  /** Those that may still be agreed on. */
+  /** The proposals that may still be adopted. */
   get proposed(): readonly Configuration[] {
     return [...this.#proposed.values()]
   }
 
-  /** What others must know of this node's votes. */
-  get vote(): Pick<Row, 'agreed' | 'highest' | 'votes'> {
+  /** This node's voting state, as published in its record. */
+  get vote(): Pick<InstanceRecord, 'agreed' | 'highest' | 'votes'> {
     return { agreed: this.#agreed.number, highest: this.#highest, votes: [...this.#votes] }
   }
 
-  /** Whether so many may speak for the cluster: more than half of the last configuration, and of any that may follow it. */
-  isMajority(present: ReadonlySet<Life>): boolean {
-    return [this.#agreed, ...this.#proposed.values()].every((one) => this.#isMajorityOf(one, present))
+  /** Returns whether `present` is a majority of the adopted configuration and of every open proposal. */
+  isMajority(present: ReadonlySet<InstanceId>): boolean {
+    return [this.#agreed, ...this.#proposed.values()].every((proposal) => this.#isMajorityOf(proposal, present))
   }
 
-  /** Takes in what others know. */
+  /** Merges configurations received from a peer. */
   learn(agreed: Configuration, proposed: readonly Configuration[]): void {
     if (agreed.number > this.#agreed.number) this.#agree(agreed)
-    for (const one of proposed) this.#hearOf(one)
+    for (const proposal of proposed) this.#addProposal(proposal)
   }
 
-  /** Proposes who is present. */
-  propose(id: number, present: ReadonlySet<Life>): void {
-    this.#hearOf({ id, number: this.#numberAfter(present), members: [...present] })
+  /** Proposes the reachable instances as the next configuration. */
+  propose(id: number, present: ReadonlySet<InstanceId>): void {
+    this.#addProposal({ id, number: this.#numberAfter(present), members: [...present] })
   }
 
-  /** An operator's word: who is present is the cluster, whatever became of the others. */
-  impose(id: number, present: ReadonlySet<Life>): void {
+  /** Adopts the reachable instances as the configuration without a vote, on an operator's request. */
+  force(id: number, present: ReadonlySet<InstanceId>): void {
     this.#agree({ id, number: this.#numberAfter(present), members: [...present] })
   }
 
-  /** Votes, counts votes, and drops what cannot be agreed on any more. */
+  /** Drops failed proposals, casts votes, and adopts a proposal that has all its votes. */
   step(): void {
-    for (const one of this.#proposed.values()) if (this.#hasFailed(one)) this.#drop(one.id)
-    for (const one of this.#proposed.values()) if (this.#mayVoteFor(one)) this.#voteFor(one)
-    const chosen = this.proposed.find((one) => one.members.every((life) => this.#hasVote(life, one.id)))
+    for (const proposal of this.#proposed.values()) if (this.#hasFailed(proposal)) this.#drop(proposal.id)
+    for (const proposal of this.#proposed.values()) if (this.#mayVoteFor(proposal)) this.#voteFor(proposal)
+    const chosen = this.proposed.find((proposal) =>
+      proposal.members.every((instanceId) => this.#hasVote(instanceId, proposal.id)),
+    )
     if (chosen !== undefined) this.#agree(chosen)
   }
 
-  /** A number that none of them has voted for, nor heard of. */
-  #numberAfter(present: ReadonlySet<Life>): number {
-    const voted = Array.from(present, (life) => this.#processes.row(life)?.highest ?? 0)
+  /** Returns a configuration number higher than any that is known to be in use. */
+  #numberAfter(present: ReadonlySet<InstanceId>): number {
+    const voted = Array.from(present, (instanceId) => this.#instances.record(instanceId)?.highest ?? 0)
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
   }
 
-  #hearOf(one: Configuration): void {
-    const isOpen = one.number > this.#agreed.number && !this.#hasFailed(one)
-    if (isOpen && this.#proposed.size < MAX_PROPOSED) this.#proposed.set(one.id, one)
+  #addProposal(proposal: Configuration): void {
+    const isOpen = proposal.number > this.#agreed.number && !this.#hasFailed(proposal)
+    if (isOpen && this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
   }
 
   #agree(agreed: Configuration): void {
@@ -95,9 +99,9 @@ export class Agreement {
     this.#votes.delete(id)
   }
 
-  #mayVoteFor(one: Configuration): boolean {
-    if (one.number <= this.#highest || !one.members.includes(this.#self)) return false
-    const members = new Set(one.members)
+  #mayVoteFor(proposal: Configuration): boolean {
+    if (proposal.number <= this.#highest || !proposal.members.includes(this.#self)) return false
+    const members = new Set(proposal.members)
     const own = this.proposed.filter(({ id }) => this.#votes.has(id))
     return [this.#agreed, ...own].every((other) => this.#isMajorityOf(other, members))
   }
@@ -107,25 +111,26 @@ export class Agreement {
     this.#highest = number
   }
 
-  #hasVote(life: Life, id: number): boolean {
-    if (life === this.#self) return this.#votes.has(id)
-    return this.#processes.row(life)?.votes.includes(id) === true
+  #hasVote(instanceId: InstanceId, id: number): boolean {
+    if (instanceId === this.#self) return this.#votes.has(id)
+    return this.#instances.record(instanceId)?.votes.includes(id) === true
   }
 
-  /** Who has voted for as great a number, and not for this one, never will. */
+  /** A proposal has failed once one of its members has voted for an equal or higher number without voting for it. */
   #hasFailed({ id, number, members }: Configuration): boolean {
-    return members.some((life) => {
-      const { highest, votes, agreed } = life === this.#self ? this.vote : (this.#processes.row(life) ?? UNKNOWN)
+    return members.some((instanceId) => {
+      const { highest, votes, agreed } =
+        instanceId === this.#self ? this.vote : (this.#instances.record(instanceId) ?? UNKNOWN)
       return highest >= number && agreed < number && !votes.includes(id)
     })
   }
 
-  /** Who has ended supports nobody. Where nobody is left, or ever was, all nodes that are expected must be there. */
-  #isMajorityOf({ members }: Configuration, present: ReadonlySet<Life>): boolean {
-    const left = members.filter((life) => !this.#processes.hasEnded(life))
-    if (left.length === 0) return present.size >= this.#expected
-    return 2 * left.filter((life) => present.has(life)).length > left.length
+  /** Stopped instances are not counted. If no members remain, all expected nodes must be present. */
+  #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
+    const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))
+    if (remaining.length === 0) return present.size >= this.#expected
+    return 2 * remaining.filter((instanceId) => present.has(instanceId)).length > remaining.length
   }
 }
 
-const UNKNOWN: Pick<Row, 'agreed' | 'highest' | 'votes'> = { agreed: 0, highest: 0, votes: [] }
+const UNKNOWN: Pick<InstanceRecord, 'agreed' | 'highest' | 'votes'> = { agreed: 0, highest: 0, votes: [] }

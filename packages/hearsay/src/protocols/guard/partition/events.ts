@@ -1,79 +1,85 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** Where a node stands: nothing was agreed on yet; with more than half of the members; or with half of them or fewer. */
-export type Standing = 'forming' | 'majority' | 'minority'
+/**
+ * A node's quorum status: `forming` until the first configuration is agreed, `majority` while it reaches more than half
+ * of the members, and `minority` otherwise.
+ */
+export type QuorumStatus = 'forming' | 'majority' | 'minority'
 
-/** What a node knows of the cluster's unity. @typeParam P what stands for a node: layers have numbers, people names */
+/**
+ * A node's view of cluster connectivity.
+ * @typeParam P - How nodes are identified: by peer id inside the protocol, by name in the public API.
+ */
 export interface PartitionView<P = PeerId> {
-  readonly standing: Standing
-  /** Members of the last configuration that have not left. */
+  readonly quorumStatus: QuorumStatus
+  /** The number of members in the last agreed configuration that have not left. */
   readonly members: number
-  /** Members that are missing: crashed or cut off, which nobody can tell apart. */
+  /** The unreachable members. A crash cannot be distinguished from a partition. */
   readonly missing: readonly P[]
-  /** Links that are cut although both ends are there. */
-  readonly cuts: readonly CutLink<P>[]
+  /** Broken links between members that are both reachable. */
+  readonly brokenLinks: readonly BrokenLink<P>[]
 }
 
 /**
- * Two nodes that do not reach one another although others reach both. One-way: what `from` sends does not reach `to`, the
- * other way is open.
+ * Two nodes that cannot reach each other directly, although other nodes reach both. If `isOneWay` is set, only traffic
+ * from `from` to `to` is lost.
  */
-export interface CutLink<P = PeerId> {
+export interface BrokenLink<P = PeerId> {
   readonly from: P
   readonly to: P
   readonly isOneWay: boolean
 }
 
-/** Another standing, or others are missing. */
-export interface PartitionEvent extends Event {
+/** Emitted when the quorum status or the set of missing members changes. */
+export interface PartitionEvent extends LayerEvent {
   readonly type: 'partition'
   readonly view: PartitionView
 }
 
-/** A link between two that are there is cut, or is no more. */
-export interface LinkCutEvent extends Event {
-  readonly type: 'link-cut'
-  readonly link: CutLink
-  readonly isCut: boolean
+/** Emitted when a link between two reachable members breaks or recovers. */
+export interface LinkBrokenEvent extends LayerEvent {
+  readonly type: 'link-broken'
+  readonly link: BrokenLink
+  readonly isBroken: boolean
 }
 
 /**
- * What heals first, second and third: all are members again; all differences that are known have been repaired; all hold
- * the same by their digests.
+ * The phases of recovery from a partition, in order: `membership` (all reachable nodes are members again), `data` (all
+ * known differences are repaired) and `verification` (all digests match).
  */
 export type HealingPhase = 'membership' | 'data' | 'verification'
 
-/** How far a phase is. */
+/** The progress of a healing phase. */
 export interface PhaseProgress {
   readonly phase: HealingPhase
-  /** Nodes that have come so far, out of how many. */
+  /** The number of nodes that have completed the phase, out of `total`. */
   readonly done: number
   readonly total: number
 }
 
-/** Somebody who was missing is back, and the cluster grows together. */
-export interface HealingEvent extends Event, PhaseProgress {
+/** Emitted as the cluster heals after missing members return. */
+export interface HealingEvent extends LayerEvent, PhaseProgress {
   readonly type: 'healing'
 }
 
-/** How a healing went. */
+/** A summary of the recovery from a partition. */
 export interface HealingReport<P = PeerId> {
-  /** Who had been missing here. */
+  /** The members that this node had been missing. */
   readonly returned: readonly P[]
-  /** For how long, at most, ms. */
-  readonly missedMs: number
-  /** Each phase that there was, as far as it came, and how long it took, ms. */
+  /** The longest time that one of them was missing, in milliseconds. */
+  readonly missingMs: number
+  /** The progress and duration, in milliseconds, of each phase that ran. */
   readonly phases: readonly (PhaseProgress & { readonly ms: number })[]
-  /** Whether all came to their end; else it took too long. */
+  /** `false` if healing timed out before all phases completed. */
   readonly isComplete: boolean
 }
 
-/** A healing is over. */
-export interface HealedEvent extends Event {
+/** Emitted when healing completes or times out. */
+export interface HealedEvent extends LayerEvent {
   readonly type: 'healed'
   readonly report: HealingReport
 }
 
-/** Everything that the guard tells. */
-export type PartitionGuardEvent = PartitionEvent | LinkCutEvent | HealingEvent | HealedEvent
+/** The events that the partition guard emits. */
+export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent

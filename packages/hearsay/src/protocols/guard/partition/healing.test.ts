@@ -1,30 +1,40 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { Healing } from './healing.ts'
-import type { DataState, Row } from './messages.ts'
+import type { DataState, InstanceRecord } from './messages.ts'
 
-function row(life: number, data?: DataState): Row {
-  return { life, peer: life as PeerId, beat: 1, ended: [], agreed: 1, highest: 1, votes: [], links: [], data }
+function record(instanceId: number, data?: DataState): InstanceRecord {
+  return {
+    instanceId,
+    peer: instanceId as PeerId,
+    beat: 1,
+    ended: [],
+    agreed: 1,
+    highest: 1,
+    votes: [],
+    links: [],
+    data,
+  }
 }
 
-describe('a healing', () => {
-  it('goes from the members over the data to the digests, and reports each', () => {
+describe('Healing', () => {
+  it('reports the membership, data and verification phases in order', () => {
     const healing = new Healing(1000)
-    healing.welcome([{ peer: 2 as PeerId, missedMs: 70 }], 1000)
-    const behind = [row(1, { unrepaired: 0, digest: 8 }), row(2, { unrepaired: 3, digest: 5 })]
+    healing.addReturned([{ peer: 2 as PeerId, missingMs: 70 }], 1000)
+    const behind = [record(1, { unrepaired: 0, digest: 8 }), record(2, { unrepaired: 3, digest: 5 })]
     expect(healing.step(behind, [1], 2000)).toEqual([{ phase: 'membership', done: 1, total: 2 }])
     expect(healing.step(behind, [1], 3000)).toEqual([])
     expect(healing.step(behind, [1, 2], 4000)).toEqual([
       { phase: 'membership', done: 2, total: 2 },
       { phase: 'data', done: 1, total: 2 },
     ])
-    const repaired = [behind[0] as Row, row(2, { unrepaired: 0, digest: 7 })]
+    const repaired = [behind[0] as InstanceRecord, record(2, { unrepaired: 0, digest: 7 })]
     expect(healing.step(repaired, [1, 2], 6000).at(-1)).toEqual({ phase: 'verification', done: 1, total: 2 })
     expect(healing.isComplete).toBe(false)
-    healing.step([behind[0] as Row, row(2, { unrepaired: 0, digest: 8 })], [1, 2], 7500)
+    healing.step([behind[0] as InstanceRecord, record(2, { unrepaired: 0, digest: 8 })], [1, 2], 7500)
     expect(healing.report()).toEqual({
       returned: [2],
-      missedMs: 70,
+      missingMs: 70,
       phases: [
         { phase: 'membership', done: 2, total: 2, ms: 3000 },
         { phase: 'data', done: 2, total: 2, ms: 2000 },
@@ -34,19 +44,19 @@ describe('a healing', () => {
     })
   })
 
-  it('has the first phase only where nobody tells of data', () => {
+  it('has only the membership phase if no node reports data', () => {
     const healing = new Healing(0)
-    healing.welcome([{ peer: 2 as PeerId, missedMs: 5 }], 0)
-    healing.step([row(1), row(2)], [1, 2], 10)
+    healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
+    healing.step([record(1), record(2)], [1, 2], 10)
     expect(healing.report()).toMatchObject({ phases: [{ phase: 'membership', ms: 10 }], isComplete: true })
   })
 
-  it('begins again when others come back as well', () => {
+  it('restarts when more members return', () => {
     const healing = new Healing(0)
-    healing.welcome([{ peer: 2 as PeerId, missedMs: 5 }], 0)
-    healing.step([row(1), row(2)], [1, 2], 10)
-    healing.welcome([{ peer: 3 as PeerId, missedMs: 9 }], 20)
+    healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
+    healing.step([record(1), record(2)], [1, 2], 10)
+    healing.addReturned([{ peer: 3 as PeerId, missingMs: 9 }], 20)
     expect(healing.isComplete).toBe(false)
-    expect(healing.report()).toMatchObject({ returned: [2, 3], missedMs: 9, phases: [] })
+    expect(healing.report()).toMatchObject({ returned: [2, 3], missingMs: 9, phases: [] })
   })
 })

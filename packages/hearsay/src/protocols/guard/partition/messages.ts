@@ -2,69 +2,69 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { PARTITION_TAGS } from '../../../core/tags.ts'
 
-/** Names one run of a process: 48 random bits. One that starts anew has another. */
-export type Life = number
+/** Identifies one run of a process: 48 random bits that change on restart. */
+export type InstanceId = number
 
-/** Who belongs to the cluster, as its members have agreed. */
+/** An agreed or proposed set of cluster members. */
 export interface Configuration {
   /** 48 random bits. */
   readonly id: number
-  /** Later ones have greater numbers. */
+  /** Increases with each configuration. */
   readonly number: number
-  readonly members: readonly Life[]
+  readonly members: readonly InstanceId[]
 }
 
-/** One end of a link that is in doubt: whether the other end has been heard lately, without anybody between. */
+/** One end of a suspect link: whether this node has recently received a direct message from the other end. */
 export interface LinkEnd {
-  readonly life: Life
+  readonly instanceId: InstanceId
   readonly isHeard: boolean
 }
 
-/** How far a node's data has healed. */
+/** The repair progress of a node's data. */
 export interface DataState {
-  /** Differences to others that are known and not repaired yet. */
+  /** The number of known differences from peers that are not yet repaired. */
   readonly unrepaired: number
-  /** A sum over everything that is held: who holds the same has the same. */
+  /** A checksum of all the node's data. Nodes with the same data have the same digest. */
   readonly digest: number
 }
 
-/** What a process says of itself. Only it writes it, and others pass it on. */
-export interface Row {
-  readonly life: Life
+/** The state that an instance publishes about itself. Only that instance writes it; other nodes relay it. */
+export interface InstanceRecord {
+  readonly instanceId: InstanceId
   readonly peer: PeerId
-  /** Rises with each period: of two rows of a process the greater one counts. */
+  /** A heartbeat counter that increases every period. The record with the higher value wins. */
   readonly beat: number
-  /** Processes that have ended for good: earlier ones at the same address; itself when it leaves. */
-  readonly ended: readonly Life[]
-  /** The number of the last configuration that it knows to be agreed on; 0 for none. */
+  /** Instances known to have stopped: earlier ones at the same address, and this one when it leaves. */
+  readonly ended: readonly InstanceId[]
+  /** The number of the latest configuration it knows to be adopted, or 0. */
   readonly agreed: number
-  /** The greatest number that it has voted for. It votes for no number twice. */
+  /** The highest configuration number it has voted for. It never votes for a number twice. */
   readonly highest: number
-  /** Configurations that it has voted for and that may still be agreed on, by id. */
+  /** The ids of the open proposals it has voted for. */
   readonly votes: readonly number[]
   readonly links: readonly LinkEnd[]
   readonly data: DataState | undefined
 }
 
-/** A row, and for how long there has been no newer one, ms. */
+/** A record and its age in milliseconds. */
 export interface Sighting {
-  readonly row: Row
+  readonly record: InstanceRecord
   readonly ageMs: number
 }
 
-/** Who is there, as far as the sender knows. An `ask` wants an answer; `more` is the rest of either. */
+/** The records that the sender knows. `ask` requests a response, and `more` continues an `ask` or an `answer`. */
 export interface Sightings extends Message {
-  readonly tag: typeof PARTITION_TAGS.ask | typeof PARTITION_TAGS.answer | typeof PARTITION_TAGS.more
-  readonly from: Life
+  readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
+  readonly from: InstanceId
   readonly sightings: readonly Sighting[]
 }
 
-/** What the receiver does not know yet: the last configuration, and those that are voted on. */
+/** The adopted configuration and the open proposals, sent to a peer that is behind. */
 export interface Configurations extends Message {
   readonly tag: typeof PARTITION_TAGS.configurations
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
 }
 
-/** Everything that the guard sends. */
+/** The messages that the partition guard sends. */
 export type PartitionMessage = Sightings | Configurations

@@ -1,82 +1,92 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { PartitionView } from './events.ts'
 
 /**
- * What a node may do where not all are there: `serve` always writes; `read-only-minority` writes only where a majority
- * is; an application may decide by itself.
+ * Decides whether a node accepts writes during a partition: `serve` always does, `read-only-minority` only with a
+ * majority, and a function decides from the node's view.
  */
 export type PartitionPolicy<P = PeerId> = 'serve' | 'read-only-minority' | ((view: PartitionView<P>) => boolean)
 
-/** The guard's settings that are numbers. Defaults are our choice. */
-interface PartitionNumbers {
+/** The numeric options of the partition guard. */
+interface PartitionNumericOptions {
   /**
-   * With how many nodes the cluster begins. Nothing is agreed on before so many are there; were it less than there are,
-   * two sides could begin apart.
+   * The initial cluster size. No configuration is agreed until this many nodes are present. If it is lower than the
+   * real size, two groups could form separately.
    */
   readonly expected: number
-  /** Time between two exchanges that a node begins, ms. Default 1000. */
+  /** The interval between the exchanges that a node initiates, in milliseconds. Default: 1000. */
   readonly periodMs: number
   /**
-   * Of whom no sign has come for so long, over anybody, is missing, ms. Default 12000: twelve periods, in which news passes
-   * a thousand nodes.
+   * How long a member may stay silent, directly and through other members, before it counts as missing, in
+   * milliseconds. Default: 12000, or twelve periods, enough for an update to reach a thousand nodes.
    */
-  readonly freshMs: number
-  /** How long a majority must last before it counts, and a change before it is agreed on, ms. Default 5000. */
+  readonly missingAfterMs: number
+  /**
+   * How long a majority or a membership change must be stable before it takes effect, in milliseconds. Default: 5000.
+   */
   readonly settleMs: number
-  /** Who has been missing for so long is forgotten, ms. Default an hour. */
+  /** How long a missing member is remembered, in milliseconds. Default: one hour. */
   readonly forgetMs: number
-  /** When a healing that comes to no end is reported as it is, ms. Default ten minutes. */
-  readonly healingLimitMs: number
-  /** Processes that are known at most. Default 1024. */
+  /** How long healing may take before it is reported as incomplete, in milliseconds. Default: ten minutes. */
+  readonly healingTimeoutMs: number
+  /** The maximum number of instances to track. Default: 1024. */
   readonly maxMembers: number
 }
 
-/** The guard's settings. */
-export interface PartitionOptions<P = PeerId> extends PartitionNumbers {
-  /** Default `serve`: gossip is for those who would rather answer. */
+/** Options for the partition guard. */
+export interface PartitionOptions<P = PeerId> extends PartitionNumericOptions {
+  /** The write policy. Default: `serve`, which favors availability. */
   readonly policy: PartitionPolicy<P>
 }
 
-/** The settings that are given: `expected` has no default. */
+/** The partition options that a user passes. Only `expected` is required. */
 export type PartitionSetup<P = PeerId> = Partial<PartitionOptions<P>> & Pick<PartitionOptions<P>, 'expected'>
 
-/** The defaults of all settings that have one. */
+/** The default partition options. `expected` has no default. */
 export const PARTITION_DEFAULTS: Omit<PartitionOptions, 'expected'> = {
   policy: 'serve',
   periodMs: 1000,
-  freshMs: 12_000,
+  missingAfterMs: 12_000,
   settleMs: 5000,
   forgetMs: 3_600_000,
-  healingLimitMs: 600_000,
+  healingTimeoutMs: 600_000,
   maxMembers: 1024,
 }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 65_536, whole: true }
-const LIMITS: Readonly<Record<keyof PartitionNumbers, Limit>> = {
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 65_536, integer: true }
+const LIMITS: Readonly<Record<keyof PartitionNumericOptions, NumberRange>> = {
   expected: COUNT,
   periodMs: MS,
-  freshMs: MS,
+  missingAfterMs: MS,
   settleMs: MS,
   forgetMs: MS,
-  healingLimitMs: MS,
+  healingTimeoutMs: MS,
   maxMembers: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function partitionOptions<P>(given: PartitionSetup<P>): PartitionOptions<P> {
+/**
+ * Applies overrides to the defaults and validates the result.
+ * @throws {OptionError} Naming the first invalid or unknown option.
+ */
+export function partitionOptions<P>(overrides: PartitionSetup<P>): PartitionOptions<P> {
   const { policy: _policy, ...defaults } = PARTITION_DEFAULTS
-  const { policy = 'serve', expected, ...rest } = given
+  const { policy = 'serve', expected, ...rest } = overrides
   if (expected === undefined) throw new OptionError('partition', 'expected', expected, 'a number of nodes')
   if (policy !== 'serve' && policy !== 'read-only-minority' && typeof policy !== 'function')
     throw new OptionError('partition', 'policy', policy, 'serve, read-only-minority or a function')
-  const numbers = checkedNumbers<PartitionNumbers>('partition', { ...defaults, expected }, LIMITS, {
+  const numbers = resolveNumericOptions<PartitionNumericOptions>('partition', { ...defaults, expected }, LIMITS, {
     ...rest,
     expected,
   })
-  if (numbers.freshMs < 3 * numbers.periodMs)
-    throw new OptionError('partition', 'freshMs', numbers.freshMs, `at least three periods (${3 * numbers.periodMs})`)
+  if (numbers.missingAfterMs < 3 * numbers.periodMs)
+    throw new OptionError(
+      'partition',
+      'missingAfterMs',
+      numbers.missingAfterMs,
+      `at least three periods (${3 * numbers.periodMs})`,
+    )
   return { ...numbers, policy }
 }

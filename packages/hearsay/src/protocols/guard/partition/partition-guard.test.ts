@@ -3,128 +3,137 @@ import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { PARTITION_TAGS } from '../../../core/tags.ts'
 import type { PartitionEvent } from './events.ts'
-import type { PartitionMessage, Row, Sightings } from './messages.ts'
+import type { PartitionMessage, InstanceRecord, Sightings } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { PartitionGuard } from './partition-guard.ts'
 
 const B = 1 as PeerId
 
-/** A node 0 that talks to node 1. */
+/** Starts a guard on node 0, whose only peer is node 1. */
 function guard(options: Partial<PartitionOptions> = {}): [PartitionGuard, RecordingEnv] {
   const env = new RecordingEnv()
-  const layer = new PartitionGuard(env, { neighbours: [B], sample: () => [B] }, { expected: 1, ...options })
+  const layer = new PartitionGuard(env, { neighbors: [B], sample: () => [B] }, { expected: 1, ...options })
   layer.start()
   return [layer, env]
 }
 
-function row(changes: Partial<Row> = {}): Row {
+function record(changes: Partial<InstanceRecord> = {}): InstanceRecord {
   const votes = { agreed: 0, highest: 0, votes: [] }
-  return { life: 7, peer: B, beat: 1, ended: [], ...votes, links: [], data: undefined, ...changes }
+  return { instanceId: 7, peer: B, beat: 1, ended: [], ...votes, links: [], data: undefined, ...changes }
 }
 
 function sightings(changes: Partial<Sightings> = {}): Sightings {
-  return { tag: PARTITION_TAGS.ask, from: 7, sightings: [{ row: row(), ageMs: 0 }], ...changes }
+  return { tag: PARTITION_TAGS.request, from: 7, sightings: [{ record: record(), ageMs: 0 }], ...changes }
 }
 
-describe('a guard', () => {
-  it('that expects nobody else agrees with itself', () => {
+describe('PartitionGuard', () => {
+  it('forms a majority alone if expected is 1', () => {
     const [layer, env] = guard({ policy: 'read-only-minority' })
-    expect([layer.mayWrite, layer.view.standing]).toEqual([false, 'forming'])
+    expect([layer.mayWrite, layer.view.quorumStatus]).toEqual([false, 'forming'])
     env.advance(layer, 7000)
-    expect([layer.mayWrite, layer.view]).toEqual([true, { standing: 'majority', members: 1, missing: [], cuts: [] }])
+    expect([layer.mayWrite, layer.view]).toEqual([
+      true,
+      { quorumStatus: 'majority', members: 1, missing: [], brokenLinks: [] },
+    ])
     expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition'])
   })
 
-  it('answers a question with all it knows, itself first, and teaches who is behind', () => {
+  it('responds with all records, its own first, and sends configurations to a peer that is behind', () => {
     const [layer, env] = guard()
     env.advance(layer, 7000)
     env.takeSent()
     const more = Array.from({ length: 15 }, (_, i) => ({
-      row: row({ life: 20 + i, peer: (20 + i) as PeerId }),
+      record: record({ instanceId: 20 + i, peer: (20 + i) as PeerId }),
       ageMs: 5,
     }))
-    layer.onMessage(B, sightings({ sightings: [{ row: row(), ageMs: 0 }, ...more] }))
+    layer.onMessage(B, sightings({ sightings: [{ record: record(), ageMs: 0 }, ...more] }))
     const messages = env.takeSent().map(({ message }) => message as PartitionMessage)
     expect(messages.map(({ tag }) => tag)).toEqual([
-      PARTITION_TAGS.answer,
+      PARTITION_TAGS.response,
       PARTITION_TAGS.more,
       PARTITION_TAGS.configurations,
     ])
-    expect(messages[0]).toMatchObject({ sightings: [{ row: { peer: 0 } }, { row: { life: 7 } }, ...more.slice(0, 14)] })
+    expect(messages[0]).toMatchObject({
+      sightings: [{ record: { peer: 0 } }, { record: { instanceId: 7 } }, ...more.slice(0, 14)],
+    })
     expect(messages[2]).toMatchObject({ agreed: { number: 1 }, proposed: [] })
   })
 
-  it('takes another process at its own address for its dead predecessor', () => {
+  it('treats another instance at its own address as stopped', () => {
     const [layer, env] = guard()
-    layer.onMessage(B, sightings({ sightings: [{ row: row({ life: 3, peer: env.self }), ageMs: 100 }] }))
+    layer.onMessage(B, sightings({ sightings: [{ record: record({ instanceId: 3, peer: env.self }), ageMs: 100 }] }))
     env.advance(layer, 1000)
-    expect(env.takeSent().at(-1)?.message).toMatchObject({ sightings: [{ row: { ended: [3] } }, {}] })
+    expect(env.takeSent().at(-1)?.message).toMatchObject({ sightings: [{ record: { ended: [3] } }, {}] })
   })
 
-  it('lets the policy say who may write', () => {
+  it('applies the write policy', () => {
     for (const [policy, mayWrite] of [
       ['serve', true],
       ['read-only-minority', false],
-      [({ standing }: { standing: string }) => standing === 'forming', true],
+      [({ quorumStatus }: { quorumStatus: string }) => quorumStatus === 'forming', true],
     ] as const) {
       expect(guard({ policy })[0].mayWrite).toBe(mayWrite)
     }
   })
 
-  it('tells when somebody leaves, and misses nobody who has', () => {
+  it('announces a leave, and does not count a member that left as missing', () => {
     const [layer, env] = guard({ expected: 2 })
     const [other, others] = guard()
     other.onMessage(B, sightings())
     others.advance(other, 1000)
     other.leave()
-    const farewell = others.takeSent().at(-1)?.message as Sightings
-    expect(farewell.sightings[0]?.row.ended).toEqual([farewell.from])
-    layer.onMessage(B, farewell)
+    const leaveMessage = others.takeSent().at(-1)?.message as Sightings
+    expect(leaveMessage.sightings[0]?.record.ended).toEqual([leaveMessage.from])
+    layer.onMessage(B, leaveMessage)
     env.advance(layer, 60_000)
     expect(layer.view.missing).toEqual([])
   })
 
-  it('throws away what makes no sense', () => {
+  it('drops invalid messages', () => {
     const [layer] = guard()
-    const one = { id: 1, number: 1, members: [7] }
+    const configuration = { id: 1, number: 1, members: [7] }
     const bad: readonly PartitionMessage[] = [
       sightings({ from: -1 }),
-      sightings({ sightings: Array.from({ length: 17 }, () => ({ row: row(), ageMs: 0 })) }),
-      sightings({ sightings: [{ row: row(), ageMs: Number.NaN }] }),
+      sightings({ sightings: Array.from({ length: 17 }, () => ({ record: record(), ageMs: 0 })) }),
+      sightings({ sightings: [{ record: record(), ageMs: Number.NaN }] }),
       ...[
         { beat: 0.5 },
         { ended: [2 ** 60] },
         { votes: Array.from({ length: 9 }, () => 1) },
-        { links: Array.from({ length: 9 }, () => ({ life: 1, isHeard: true })) },
+        { links: Array.from({ length: 9 }, () => ({ instanceId: 1, isHeard: true })) },
         { data: { unrepaired: -1, digest: 0 } },
-      ].map((wrong) => sightings({ sightings: [{ row: row(wrong), ageMs: 0 }] })),
-      { tag: PARTITION_TAGS.configurations, agreed: { ...one, number: Number.NaN }, proposed: [] },
-      { tag: PARTITION_TAGS.configurations, agreed: one, proposed: [{ ...one, members: [0.5] }] },
-      { tag: PARTITION_TAGS.configurations, agreed: one, proposed: Array.from({ length: 9 }, () => one) },
+      ].map((invalid) => sightings({ sightings: [{ record: record(invalid), ageMs: 0 }] })),
+      { tag: PARTITION_TAGS.configurations, agreed: { ...configuration, number: Number.NaN }, proposed: [] },
+      { tag: PARTITION_TAGS.configurations, agreed: configuration, proposed: [{ ...configuration, members: [0.5] }] },
+      {
+        tag: PARTITION_TAGS.configurations,
+        agreed: configuration,
+        proposed: Array.from({ length: 9 }, () => configuration),
+      },
     ]
     for (const message of bad) layer.onMessage(B, message)
-    expect(layer.refused).toBe(bad.length)
+    expect(layer.rejected).toBe(bad.length)
   })
 
-  it('refuses settings that cannot be', () => {
+  it('rejects invalid options', () => {
     expect(() => guard({ expected: 0 })).toThrow('partition.expected')
-    expect(() => guard({ freshMs: 2000 })).toThrow('three periods')
+    expect(() => guard({ missingAfterMs: 2000 })).toThrow('three periods')
     expect(() => guard({ policy: 'panic' as 'serve' })).toThrow('partition.policy')
   })
 
-  it('tells that somebody is missing', () => {
+  it('emits an event when a member goes missing', () => {
     const [layer, env] = guard({ expected: 2 })
     for (let beat = 1; beat < 30; beat++) {
-      layer.onMessage(B, sightings({ sightings: [{ row: row({ beat, agreed: 1, highest: 1 }), ageMs: 0 }] }))
-      const lives = [7, (env.sent[0]?.message as Sightings | undefined)?.from ?? 7]
-      const agreed = { id: 1, number: 1, members: lives }
+      layer.onMessage(B, sightings({ sightings: [{ record: record({ beat, agreed: 1, highest: 1 }), ageMs: 0 }] }))
+      const instances = [7, (env.sent[0]?.message as Sightings | undefined)?.from ?? 7]
+      const agreed = { id: 1, number: 1, members: instances }
       if (beat > 2) layer.onMessage(B, { tag: PARTITION_TAGS.configurations, agreed, proposed: [] })
       env.advance(layer, 1000)
     }
-    expect(layer.view).toMatchObject({ standing: 'majority', members: 2, missing: [] })
+    expect(layer.view).toMatchObject({ quorumStatus: 'majority', members: 2, missing: [] })
     env.takeEvents()
     env.advance(layer, 13_000)
     const [event] = env.takeEvents() as PartitionEvent[]
-    expect(event?.view).toEqual({ standing: 'minority', members: 2, missing: [B], cuts: [] })
+    expect(event?.view).toEqual({ quorumStatus: 'minority', members: 2, missing: [B], brokenLinks: [] })
   })
 })

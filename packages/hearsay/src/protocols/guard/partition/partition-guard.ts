@@ -1,53 +1,55 @@
-import { below, uint48, unit } from '../../../base/rng.ts'
+import { randomInt, randomUint48, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event, LagEvent } from '../../../core/event.ts'
+import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { PARTITION_TAGS } from '../../../core/tags.ts'
 import { Agreement } from './agreement.ts'
-import type { CutLink, PartitionGuardEvent, PartitionView, Standing } from './events.ts'
+import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
-import { isSound, MAX_ENDED, MAX_SIGHTINGS } from './is-sound.ts'
-import { cutLinks, Links } from './links.ts'
-import type { Configurations, DataState, Life, PartitionMessage, Row, Sightings } from './messages.ts'
+import { isValidPartitionMessage, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
+import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
+import type { Configurations, DataState, InstanceId, PartitionMessage, InstanceRecord, Sightings } from './messages.ts'
 import { mayWrite } from './may-write.ts'
 import { type PartitionOptions, partitionOptions, type PartitionSetup } from './options.ts'
-import { type Returned, Roster } from './roster.ts'
+import { type ReturnedMember, InstanceTable } from './instance-table.ts'
 
-/** Periods in which two who talk to one another hear something, also where much is lost. */
-const HEARING_PERIODS = 10
+/** The number of periods within which two connected nodes exchange at least one message, even with heavy loss. */
+const LINK_SILENCE_PERIODS = 10
 
 /**
- * Knows whether this node is with the majority of its cluster. Everybody's heartbeats are passed on, so that whoever is
- * reached over anybody is there; the present are held against the last configuration that all agreed on. What a node may do
- * in a minority is up to its policy. Links that are cut between the present are named, and when the missing come back, the
- * healing is told phase by phase. Sources and limits: README.md.
+ * Determines whether this node is in the majority of its cluster.
+ *
+ * Nodes relay each other's heartbeats, so a member is present if any path reaches it. The present members are compared
+ * with the last agreed configuration, and the policy decides what a minority may do. The guard also reports broken
+ * links between present members, and the progress of healing when missing members return. See README.md for sources and
+ * limitations.
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
-  readonly hears: readonly string[] = []
+  readonly eventTypes: readonly string[] = []
   readonly #env: Env<PartitionMessage>
   readonly #sampler: PeerSampler
   readonly #options: PartitionOptions
   readonly #data: (() => DataState) | undefined
   readonly #random: () => number
-  readonly #life: Life
-  readonly #roster: Roster
+  readonly #instanceId: InstanceId
+  readonly #table: InstanceTable
   readonly #agreement: Agreement
-  readonly #links: Links
-  readonly #ended: Life[] = []
-  #row: Row
-  #present: readonly Row[] = []
+  readonly #links: LinkMonitor
+  readonly #ended: InstanceId[] = []
+  #record: InstanceRecord
+  #present: readonly InstanceRecord[] = []
   #changedAt = 0
-  /** Since when there is a majority without a break. */
+  /** The start of the current uninterrupted majority. */
   #majoritySince = Number.POSITIVE_INFINITY
-  #view: PartitionView = { standing: 'forming', members: 0, missing: [], cuts: [] }
+  #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
   #healing: Healing | undefined
-  #refused = 0
+  #rejected = 0
 
   /**
-   * @param data how far this node's data has healed; without it a healing ends with the membership
-   * @throws OptionError
+   * @param data - Returns the repair progress of this node's data. Without it, healing has only the membership phase.
+   * @throws {OptionError} If an option is invalid.
    */
   constructor(env: Env<PartitionMessage>, sampler: PeerSampler, options: PartitionSetup, data?: () => DataState) {
     this.#env = env
@@ -55,201 +57,225 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#options = partitionOptions(options)
     this.#data = data
     this.#random = () => env.random()
-    this.#life = uint48(this.#random)
-    this.#roster = new Roster(this.#options)
-    this.#agreement = new Agreement(this.#life, this.#options.expected, this.#roster)
-    this.#links = new Links(this.#life, this.#roster, HEARING_PERIODS * this.#options.periodMs)
-    this.#row = {
-      ...{ life: this.#life, peer: env.self, beat: 0, ended: [], agreed: 0, highest: 0 },
+    this.#instanceId = randomUint48(this.#random)
+    this.#table = new InstanceTable(this.#options)
+    this.#agreement = new Agreement(this.#instanceId, this.#options.expected, this.#table)
+    this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
+    this.#record = {
+      ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, ended: [], agreed: 0, highest: 0 },
       ...{ votes: [], links: [], data: undefined },
     }
   }
 
-  /** What this node knows of the cluster's unity. */
+  /** This node's view of cluster connectivity. */
   get view(): PartitionView {
     return this.#view
   }
 
-  /** Whether the policy lets this node write now. */
+  /** Whether the policy currently allows this node to write. */
   get mayWrite(): boolean {
     return mayWrite(this.#options.policy, this.#view)
   }
 
-  /** Messages that made no sense and were thrown away. */
-  get refused(): number {
-    return this.#refused
-  }
-
-  /** This node goes, and tells everybody, so that nobody misses it. Call it before the layers below leave. */
-  leave(): void {
-    this.#ended.push(this.#life)
-    this.#write()
-    const sightings = [{ row: this.#row, ageMs: 0 }]
-    const farewell: Sightings = { tag: PARTITION_TAGS.more, from: this.#life, sightings }
-    for (const { peer } of this.#present) if (peer !== this.#env.self) this.#env.send(peer, farewell, 'datagram')
+  /** The number of invalid messages that were dropped. */
+  get rejected(): number {
+    return this.#rejected
   }
 
   /**
-   * An operator's word that whoever is missing will not come back. Without it half of a cluster that lost the other half
-   * stays a minority for ever. If the others do live, there may be two majorities until all meet.
+   * Announces that this node is leaving, so that peers do not count it as missing. Call it before the lower layers
+   * leave.
    */
-  giveUpMissing(): void {
-    this.#agreement.impose(uint48(this.#random), livesOf(this.#present))
+  leave(): void {
+    this.#ended.push(this.#instanceId)
+    this.#updateOwnRecord()
+    const sightings = [{ record: this.#record, ageMs: 0 }]
+    const leaveMessage: Sightings = { tag: PARTITION_TAGS.more, from: this.#instanceId, sightings }
+    for (const { peer } of this.#present) if (peer !== this.#env.self) this.#env.send(peer, leaveMessage, 'datagram')
+  }
+
+  /**
+   * Removes the missing members from the configuration, on an operator's request. Otherwise a cluster that permanently
+   * loses half of its members stays a minority. If the missing members are still running, there may be two majorities
+   * until they reconnect.
+   */
+  removeMissing(): void {
+    this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
   }
 
   start(): void {
-    this.#write()
-    this.#env.setTimer(unit(this.#random) * this.#options.periodMs, 0, 0)
+    this.#updateOwnRecord()
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, 0, 0)
   }
 
   onTimer(): void {
     this.#env.setTimer(this.#options.periodMs, 0, 0)
     const now = this.#env.now()
-    const returned = this.#roster.sweep(now)
-    this.#look(now)
+    const returned = this.#table.sweep(now)
+    this.#updatePresent(now)
     this.#agree(now)
-    this.#write()
-    this.#judge(now)
+    this.#updateOwnRecord()
+    this.#updateView(now)
     this.#heal(returned, now)
-    this.#ask()
+    this.#sendRequests()
   }
 
   onMessage(from: PeerId, message: PartitionMessage): void {
-    if (!isSound(message, this.#options.maxMembers)) this.#refused++
+    if (!isValidPartitionMessage(message, this.#options.maxMembers)) this.#rejected++
     else if (message.tag === PARTITION_TAGS.configurations) this.#agreement.learn(message.agreed, message.proposed)
     else this.#onSightings(from, message)
   }
 
-  /** Who has not run for long knows nothing of the others: they may have agreed without it. */
-  onEvent(event: Event): void {
+  /**
+   * Ages all records after a local pause, during which the others may have agreed on a configuration without this node.
+   */
+  onEvent(event: LayerEvent): void {
     if (event.type !== 'lag') return
-    this.#roster.age((event as LagEvent).ms)
-    this.#write()
-    this.#look(this.#env.now())
-    this.#judge(this.#env.now())
+    this.#table.age((event as LagEvent).ms)
+    this.#updateOwnRecord()
+    this.#updatePresent(this.#env.now())
+    this.#updateView(this.#env.now())
   }
 
   #onSightings(peer: PeerId, { tag, from, sightings }: Sightings): void {
     const now = this.#env.now()
     for (const sighting of sightings)
-      if (sighting.row.life !== this.#life) this.#take(sighting.row, sighting.ageMs, now)
-    this.#roster.hear(from, now)
-    if (tag === PARTITION_TAGS.answer) this.#links.onAnswer(from)
-    if (tag === PARTITION_TAGS.ask) this.#tell(peer, PARTITION_TAGS.answer)
-    if (tag !== PARTITION_TAGS.more) this.#teach(peer, this.#roster.row(from))
+      if (sighting.record.instanceId !== this.#instanceId) this.#merge(sighting.record, sighting.ageMs, now)
+    this.#table.onDirectMessage(from, now)
+    if (tag === PARTITION_TAGS.response) this.#links.onResponse(from)
+    if (tag === PARTITION_TAGS.request) this.#sendRecords(peer, PARTITION_TAGS.response)
+    if (tag !== PARTITION_TAGS.more) this.#sendConfigurations(peer, this.#table.record(from))
   }
 
-  /** Another process at this address was an earlier one: it has ended, and only we can know. */
-  #take(row: Row, ageMs: number, now: number): void {
-    this.#roster.take({ row, ageMs }, now)
-    if (row.peer === this.#env.self && !this.#ended.includes(row.life)) this.#ended.push(row.life)
+  /** Merges a record. Another instance at this node's address must have stopped, which only this node can know. */
+  #merge(record: InstanceRecord, ageMs: number, now: number): void {
+    this.#table.merge({ record, ageMs }, now)
+    if (record.peer === this.#env.self && !this.#ended.includes(record.instanceId)) this.#ended.push(record.instanceId)
   }
 
-  /** Who is there now. */
-  #look(now: number): void {
-    const present = this.#roster.present(now)
-    if (!isSameSet(livesOf(present), livesOf(this.#present))) this.#changedAt = now
+  #updatePresent(now: number): void {
+    const present = this.#table.present(now)
+    if (!isSameSet(instanceIds(present), instanceIds(this.#present))) this.#changedAt = now
     this.#present = present
   }
 
-  /** The present become the configuration once they have stayed the same for a while; one of them proposes it. */
+  /**
+   * Once the present set has been stable for `settleMs`, the instance with the lowest id proposes it as the
+   * configuration.
+   */
   #agree(now: number): void {
-    const lives = livesOf(this.#present)
+    const instances = instanceIds(this.#present)
     const isSettled = now - this.#changedAt >= this.#options.settleMs
-    const isFirst = this.#present.every(({ life }) => life >= this.#life)
+    const isFirst = this.#present.every(({ instanceId }) => instanceId >= this.#instanceId)
     const known = [this.#agreement.agreed, ...this.#agreement.proposed]
-    const isKnown = known.some(({ members }) => isSameSet(new Set(members), lives))
-    if (isSettled && isFirst && !isKnown && this.#agreement.isMajority(lives))
-      this.#agreement.propose(uint48(this.#random), lives)
+    const isKnown = known.some(({ members }) => isSameSet(new Set(members), instances))
+    if (isSettled && isFirst && !isKnown && this.#agreement.isMajority(instances))
+      this.#agreement.propose(randomUint48(this.#random), instances)
     this.#agreement.step()
   }
 
-  /** Writes this node's row anew. */
-  #write(): void {
+  #updateOwnRecord(): void {
     const now = this.#env.now()
-    this.#row = {
-      ...{ life: this.#life, peer: this.#env.self, beat: this.#row.beat + 1, ended: this.#ended.slice(-MAX_ENDED) },
+    this.#record = {
+      ...{
+        instanceId: this.#instanceId,
+        peer: this.#env.self,
+        beat: this.#record.beat + 1,
+        ended: this.#ended.slice(-MAX_ENDED),
+      },
       ...this.#agreement.vote,
       ...{ links: this.#links.ends(this.#present, now), data: this.#data?.() },
     }
-    this.#roster.take({ row: this.#row, ageMs: 0 }, now)
+    this.#table.merge({ record: this.#record, ageMs: 0 }, now)
   }
 
-  #judge(now: number): void {
+  #updateView(now: number): void {
     const { agreed } = this.#agreement
-    const lives = livesOf(this.#present)
-    if (!this.#agreement.isMajority(lives)) this.#majoritySince = Number.POSITIVE_INFINITY
+    const instances = instanceIds(this.#present)
+    if (!this.#agreement.isMajority(instances)) this.#majoritySince = Number.POSITIVE_INFINITY
     else if (this.#majoritySince > now) this.#majoritySince = now
-    const left = agreed.members.filter((life) => !this.#roster.hasEnded(life))
-    const missing = left.filter((life) => !lives.has(life)).flatMap((life) => this.#roster.row(life)?.peer ?? [])
-    const view = { standing: this.#standing(now), members: left.length, missing, cuts: cutLinks(this.#present) }
+    const remaining = agreed.members.filter((instanceId) => !this.#table.hasEnded(instanceId))
+    const missing = remaining
+      .filter((instanceId) => !instances.has(instanceId))
+      .flatMap((instanceId) => this.#table.record(instanceId)?.peer ?? [])
+    const view = {
+      quorumStatus: this.#quorumStatus(now),
+      members: remaining.length,
+      missing,
+      brokenLinks: findBrokenLinks(this.#present),
+    }
     const before = this.#view
     this.#view = view
-    this.#tellCuts(before.cuts, view.cuts)
-    if (view.standing !== before.standing || !isSameSet(new Set(missing), new Set(before.missing)))
+    this.#emitLinkChanges(before.brokenLinks, view.brokenLinks)
+    if (view.quorumStatus !== before.quorumStatus || !isSameSet(new Set(missing), new Set(before.missing)))
       this.#emit({ type: 'partition', view })
   }
 
-  /** Whoever loses the majority knows it at once; who wins it waits whether it lasts. */
-  #standing(now: number): Standing {
+  /** Losing the majority takes effect immediately; gaining it takes effect after `settleMs`. */
+  #quorumStatus(now: number): QuorumStatus {
     if (this.#agreement.agreed.number === 0) return 'forming'
     return now - this.#majoritySince >= this.#options.settleMs ? 'majority' : 'minority'
   }
 
-  #tellCuts(before: readonly CutLink[], after: readonly CutLink[]): void {
-    const tellNew = (some: readonly CutLink[], others: readonly CutLink[], isCut: boolean): void => {
+  #emitLinkChanges(before: readonly BrokenLink[], after: readonly BrokenLink[]): void {
+    const emitMissingFrom = (some: readonly BrokenLink[], others: readonly BrokenLink[], isBroken: boolean): void => {
       for (const link of some) {
-        if (!others.some((other) => isSameLink(link, other))) this.#emit({ type: 'link-cut', link, isCut })
+        if (!others.some((other) => isSameLink(link, other))) this.#emit({ type: 'link-broken', link, isBroken })
       }
     }
-    tellNew(before, after, false)
-    tellNew(after, before, true)
+    emitMissingFrom(before, after, false)
+    emitMissingFrom(after, before, true)
   }
 
-  #heal(returned: readonly Returned[], now: number): void {
+  #heal(returned: readonly ReturnedMember[], now: number): void {
     if (returned.length > 0) {
       this.#healing ??= new Healing(now)
-      this.#healing.welcome(returned, now)
+      this.#healing.addReturned(returned, now)
     }
     const healing = this.#healing
     if (healing === undefined) return
     for (const progress of healing.step(this.#present, this.#agreement.agreed.members, now))
       this.#emit({ type: 'healing', ...progress })
-    if (!healing.isComplete && healing.age(now) < this.#options.healingLimitMs) return
+    if (!healing.isComplete && healing.age(now) < this.#options.healingTimeoutMs) return
     this.#healing = undefined
     this.#emit({ type: 'healed', report: healing.report() })
   }
 
-  /** Asks somebody, somebody who has not answered, and now and then one who is missing, in case it is there again. */
-  #ask(): void {
-    const missing = this.#roster.missing(this.#env.now())
-    const drawn = missing[below(this.#random, missing.length + this.#present.length)]
-    const peers = new Set([...this.#sampler.sample(1), this.#links.next(this.#row.links), drawn?.peer])
+  /** Sends requests to a random peer, to a peer that has not responded, and occasionally to a missing member. */
+  #sendRequests(): void {
+    const missing = this.#table.missing(this.#env.now())
+    const sampled = missing[randomInt(this.#random, missing.length + this.#present.length)]
+    const peers = new Set([...this.#sampler.sample(1), this.#links.next(this.#record.links), sampled?.peer])
     for (const peer of peers) {
       if (peer === undefined || peer === this.#env.self) continue
-      const asked = this.#present.find((row) => row.peer === peer)
-      if (asked !== undefined) this.#links.onAsk(asked.life)
-      this.#tell(peer, PARTITION_TAGS.ask)
+      const target = this.#present.find((record) => record.peer === peer)
+      if (target !== undefined) this.#links.onRequest(target.instanceId)
+      this.#sendRecords(peer, PARTITION_TAGS.request)
     }
   }
 
-  /** Tells a peer of everybody; of this node first, and in the first message. */
-  #tell(
+  /** Sends all records to a peer, starting with this node's own. */
+  #sendRecords(
     peer: PeerId,
-    tag: typeof PARTITION_TAGS.ask | typeof PARTITION_TAGS.answer | typeof PARTITION_TAGS.more,
+    tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more,
   ): void {
-    const others = this.#roster.sightings(this.#env.now()).filter(({ row }) => row.life !== this.#life)
-    const sightings = [{ row: this.#row, ageMs: 0 }, ...others]
+    const others = this.#table.sightings(this.#env.now()).filter(({ record }) => record.instanceId !== this.#instanceId)
+    const sightings = [{ record: this.#record, ageMs: 0 }, ...others]
     for (let at = 0; at < sightings.length; at += MAX_SIGHTINGS) {
       const part = sightings.slice(at, at + MAX_SIGHTINGS)
-      this.#env.send(peer, { tag: at === 0 ? tag : PARTITION_TAGS.more, from: this.#life, sightings: part }, 'datagram')
+      this.#env.send(
+        peer,
+        { tag: at === 0 ? tag : PARTITION_TAGS.more, from: this.#instanceId, sightings: part },
+        'datagram',
+      )
     }
   }
 
-  /** Tells one who does not know the last configuration, or has not voted on what is voted on. */
-  #teach(peer: PeerId, row: Row | undefined): void {
+  /** Sends the configurations to a peer that lacks the latest one or has not voted on a proposal. */
+  #sendConfigurations(peer: PeerId, record: InstanceRecord | undefined): void {
     const { agreed, proposed } = this.#agreement
-    const isBehind = (row?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => row?.votes.includes(id) !== true)
+    const isBehind =
+      (record?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => record?.votes.includes(id) !== true)
     if (!isBehind) return
     const message: Configurations = { tag: PARTITION_TAGS.configurations, agreed, proposed }
     this.#env.send(peer, message, packetChannel(this.#env, message))
@@ -260,14 +286,14 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 }
 
-function livesOf(rows: readonly Row[]): Set<Life> {
-  return new Set(rows.map(({ life }) => life))
+function instanceIds(records: readonly InstanceRecord[]): Set<InstanceId> {
+  return new Set(records.map(({ instanceId }) => instanceId))
 }
 
 function isSameSet<T>(a: ReadonlySet<T>, b: ReadonlySet<T>): boolean {
   return a.size === b.size && [...a].every((one) => b.has(one))
 }
 
-function isSameLink(a: CutLink, b: CutLink): boolean {
+function isSameLink(a: BrokenLink, b: BrokenLink): boolean {
   return a.from === b.from && a.to === b.to && a.isOneWay === b.isOneWay
 }

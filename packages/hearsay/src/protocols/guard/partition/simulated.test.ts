@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { GuardedCluster, type GuardedOptions } from '../../../../../../test/partition/guarded-cluster.ts'
-import type { HealedEvent, LinkCutEvent } from './events.ts'
+import type { HealedEvent, LinkBrokenEvent } from './events.ts'
 
-/** A cluster that has formed. */
+/** Starts a cluster and waits until every node may write. */
 function formed(nodes: number, more: Partial<GuardedOptions> = {}): GuardedCluster {
   const cluster = new GuardedCluster({ seed: 1, nodes, ...more })
   expect(cluster.sim.runUntil(() => cluster.writers().length === nodes, 60_000, 500)).toBe(true)
@@ -13,8 +13,8 @@ function range(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, i) => from + i)
 }
 
-describe('a cluster that is cut', () => {
-  it.each([1, 2])('in two unequal parts has one that writes, and grows together again, seed %i', (seed) => {
+describe('a partitioned cluster', () => {
+  it.each([1, 2])('accepts writes only on the larger side, and heals, seed %i', (seed) => {
     const cluster = formed(5, { seed, network: { loss: 0.1 } })
     const heal = cluster.sim.network.partition(range(0, 2), range(2, 5))
     cluster.sim.run(15_000)
@@ -25,17 +25,17 @@ describe('a cluster that is cut', () => {
     expect(cluster.sim.runUntil(() => cluster.writers().length === 5, 20_000, 500)).toBe(true)
   })
 
-  it('in exact halves has none that writes', () => {
+  it('accepts no writes when split exactly in half', () => {
     const cluster = formed(4)
     cluster.sim.network.partition(range(0, 2), range(2, 4))
     cluster.sim.run(60_000)
     expect(cluster.writers()).toEqual([])
-    for (const node of range(0, 2)) cluster.guards[node]?.giveUpMissing()
+    for (const node of range(0, 2)) cluster.guards[node]?.removeMissing()
     cluster.sim.run(10_000)
     expect(cluster.writers()).toEqual(range(0, 2))
   })
 
-  it('keeps its majority where most die one after the other, and nowhere else when they start anew', () => {
+  it('keeps its majority through successive crashes, and the restarted nodes cannot form another', () => {
     const cluster = formed(5)
     for (const node of range(0, 3)) {
       cluster.sim.nodes[node]?.crash()
@@ -43,14 +43,14 @@ describe('a cluster that is cut', () => {
     }
     expect(cluster.writers()).toEqual([3, 4])
     cluster.sim.network.partition(range(0, 3), range(3, 5))
-    for (const node of range(0, 3)) cluster.sim.nodes[node]?.restart(cluster.make)
+    for (const node of range(0, 3)) cluster.sim.nodes[node]?.restart(cluster.createLayer)
     cluster.sim.run(60_000)
     expect(cluster.writers()).toEqual([3, 4])
   })
 })
 
-describe('a node that did not run for a while', () => {
-  it('does not write on as if nothing had happened, until it has heard the others', () => {
+describe('a node that resumes after a pause', () => {
+  it('does not write until it has heard from its peers', () => {
     const cluster = formed(5)
     cluster.sim.nodes[2]?.pause()
     cluster.sim.run(60_000)
@@ -61,8 +61,8 @@ describe('a node that did not run for a while', () => {
   })
 })
 
-describe('a cluster that is made smaller', () => {
-  it('is not taken for one that is cut, though most leave at once', () => {
+describe('a cluster that scales down', () => {
+  it('keeps its majority when most members leave at once', () => {
     const cluster = formed(7)
     for (const node of range(2, 7)) {
       cluster.guards[node]?.leave()
@@ -76,28 +76,32 @@ describe('a cluster that is made smaller', () => {
   })
 })
 
-describe('a link that is cut while others reach both ends', () => {
-  it('is named, with its direction, and costs nobody the majority', () => {
+describe('a broken link between reachable members', () => {
+  it('is reported with its direction and does not affect the majority', () => {
     const cluster = formed(5, { network: { loss: 0.05 } })
     const { network } = cluster.sim
-    const undo = [network.cut([0], [1]), network.partition([2], [3])]
+    const undo = [network.partitionOneWay([0], [1]), network.partition([2], [3])]
     cluster.sim.run(60_000)
     expect(cluster.writers()).toEqual(range(0, 5))
     for (const guard of cluster.guards) {
-      const [oneWay, bothWays] = [true, false].map((is) => guard.view.cuts.filter(({ isOneWay }) => isOneWay === is))
+      const [oneWay, bothWays] = [true, false].map((is) =>
+        guard.view.brokenLinks.filter(({ isOneWay }) => isOneWay === is),
+      )
       expect(oneWay).toEqual([{ from: 0, to: 1, isOneWay: true }])
       expect(bothWays?.map(({ from, to }) => new Set<number>([from, to]))).toEqual([new Set([2, 3])])
     }
     for (const end of undo) end()
     cluster.sim.run(30_000)
-    expect(cluster.guards.flatMap(({ view }) => view.cuts)).toEqual([])
-    const told = (cluster.told[4] ?? []).filter((event): event is LinkCutEvent => event.type === 'link-cut')
-    expect(told.at(-1)?.isCut).toBe(false)
+    expect(cluster.guards.flatMap(({ view }) => view.brokenLinks)).toEqual([])
+    const linkEvents = (cluster.events[4] ?? []).filter(
+      (event): event is LinkBrokenEvent => event.type === 'link-broken',
+    )
+    expect(linkEvents.at(-1)?.isBroken).toBe(false)
   })
 })
 
-describe('a healing', () => {
-  it('is told phase by phase, with a report at the end', () => {
+describe('healing', () => {
+  it('emits progress for each phase and a final report', () => {
     const digests = range(0, 5).map(() => 1)
     const unrepaired = range(0, 5).map(() => 0)
     const data = (node: number) => ({ unrepaired: unrepaired[node] as number, digest: digests[node] as number })
@@ -107,13 +111,13 @@ describe('a healing', () => {
     for (const node of [0, 1]) [digests[node], unrepaired[node]] = [2, 9]
     heal()
     cluster.sim.run(30_000)
-    expect(cluster.told[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'data', done: 3, total: 5 })
+    expect(cluster.events[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'data', done: 3, total: 5 })
     unrepaired.fill(0)
     cluster.sim.run(10_000)
-    expect(cluster.told[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'verification', done: 3, total: 5 })
+    expect(cluster.events[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'verification', done: 3, total: 5 })
     digests.fill(3)
     cluster.sim.run(10_000)
-    const healed = cluster.told[3]?.at(-1) as HealedEvent
+    const healed = cluster.events[3]?.at(-1) as HealedEvent
     const { report } = healed
     expect(new Set<number>(report.returned)).toEqual(new Set([0, 1]))
     expect(report.isComplete).toBe(true)
@@ -122,6 +126,6 @@ describe('a healing', () => {
       ['data', 5],
       ['verification', 5],
     ])
-    expect(report.missedMs).toBeGreaterThan(20_000)
+    expect(report.missingMs).toBeGreaterThan(20_000)
   })
 })

@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { EntryTable } from './entry-table.ts'
 import type { StateEntry } from './state-entry.ts'
-import { UnreadParts } from './unread-parts.ts'
+import { OpaqueParts } from './opaque-parts.ts'
 
-const ROOM = 1e6
+const FREE_BYTES = 1e6
 
 function entry(id: string, seconds: number, nanos: number, expiresS = 100): StateEntry {
   const wire = Uint8Array.of(seconds, nanos)
@@ -15,11 +15,11 @@ const anyEntry = fc
   .tuple(fc.constantFrom('a', 'b'), fc.nat(3), fc.nat(3))
   .map(([id, seconds, nanos]) => entry(id, seconds, nanos))
 
-describe('the entries of a key', () => {
-  it('end up the same in whatever order they come', () => {
+describe('EntryTable', () => {
+  it('converges regardless of merge order', () => {
     const merged = (entries: readonly StateEntry[]): unknown => {
       const table = new EntryTable()
-      for (const one of entries) table.merge(one, 0, ROOM)
+      for (const one of entries) table.merge(one, 0, FREE_BYTES)
       return [table.bytes, table.entries(0).toSorted((a, b) => (a.id < b.id ? -1 : 1))]
     }
     fc.assert(
@@ -29,24 +29,24 @@ describe('the entries of a key', () => {
     )
   })
 
-  it('are not taken beyond the room that there is', () => {
+  it('rejects entries that do not fit', () => {
     const table = new EntryTable()
     expect([table.merge(entry('a', 1, 0), 0, 6), table.merge(entry('a', 1, 0), 0, 7)]).toEqual([undefined, true])
-    expect(table.merge(entry('a', 2, 0), 0, 0)).toBe(true) // in place of the other
+    expect(table.merge(entry('a', 2, 0), 0, 0)).toBe(true) // replaces the existing entry
   })
 
-  it('give their room back when they have expired', () => {
+  it('frees the space of expired entries', () => {
     const table = new EntryTable()
-    table.merge(entry('a', 1, 0, 5), 0, ROOM)
-    table.merge(entry('b', 1, 0, 9), 0, ROOM)
-    table.collect(6000)
+    table.merge(entry('a', 1, 0, 5), 0, FREE_BYTES)
+    table.merge(entry('b', 1, 0, 9), 0, FREE_BYTES)
+    table.removeExpired(6000)
     expect([table.bytes, table.entries(0).map(({ id }) => id)]).toEqual([7, ['b']])
   })
 })
 
-describe('parts that nobody can read', () => {
-  it('give way to newer ones if there are too many', () => {
-    const parts = new UnreadParts()
+describe('OpaqueParts', () => {
+  it('evicts the oldest parts at the limit', () => {
+    const parts = new OpaqueParts()
     const piece = (i: number): Uint8Array => Uint8Array.of(i >> 8, i & 255)
     for (let i = 0; i < 300; i++) expect(parts.add({ key: 'new', data: piece(i) })).toBe(true)
     expect([parts.all.length, parts.all[0]?.data]).toEqual([256, piece(44)])

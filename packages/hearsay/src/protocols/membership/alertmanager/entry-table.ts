@@ -1,34 +1,34 @@
 import { isAfter, type StateEntry, toMs } from './state-entry.ts'
 
-/** The entries of one key, merged as Alertmanager does it: the last writer wins, what has expired is not taken. */
+/** The entries of one state key, merged as in Alertmanager: the last writer wins and expired entries are ignored. */
 export class EntryTable {
   readonly #entries = new Map<string, StateEntry>()
-  /** What the entries take on the wire. */
+  /** The encoded size of all entries. */
   bytes = 0
 
-  /** Those that have not expired, in no particular order. */
+  /** Returns the unexpired entries, in no particular order. */
   entries(wallMs: number): StateEntry[] {
     return [...this.#entries.values()].filter((entry) => !hasExpired(entry, wallMs))
   }
 
   /**
-   * Takes an entry if it is news.
-   * @param room how many bytes the table may grow
-   * @returns whether it was; undefined if it was, and there is no room for it
+   * Stores an entry if it is newer than the known one.
+   * @param freeBytes - How much the table may grow.
+   * @returns Whether the entry was stored, or `undefined` if it is newer but does not fit.
    */
-  merge(entry: StateEntry, wallMs: number, room: number): boolean | undefined {
+  merge(entry: StateEntry, wallMs: number, freeBytes: number): boolean | undefined {
     if (hasExpired(entry, wallMs)) return false
     const known = this.#entries.get(entry.id)
     if (known !== undefined && !isAfter(entry.updatedAt, known.updatedAt)) return false
     const growth = sizeOf(entry) - (known === undefined ? 0 : sizeOf(known))
-    if (growth > room) return undefined
+    if (growth > freeBytes) return undefined
     this.#entries.set(entry.id, entry)
     this.bytes += growth
     return true
   }
 
-  /** Forgets what has expired. */
-  collect(wallMs: number): void {
+  /** Removes expired entries. */
+  removeExpired(wallMs: number): void {
     for (const entry of this.#entries.values()) {
       if (!hasExpired(entry, wallMs)) continue
       this.#entries.delete(entry.id)
@@ -41,7 +41,7 @@ function hasExpired({ expiresAt }: StateEntry, wallMs: number): boolean {
   return toMs(expiresAt) < wallMs
 }
 
-/** With the length before it, and what protobuf adds at most. */
+/** Includes the maximum protobuf overhead of the length prefix. */
 function sizeOf({ wire }: StateEntry): number {
   return wire.length + 5
 }

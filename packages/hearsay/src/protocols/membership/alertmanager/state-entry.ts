@@ -1,44 +1,44 @@
-/** A moment as protobuf has it: two of the same millisecond have an order too. */
+/** A protobuf timestamp, with nanosecond precision. */
 export interface Timestamp {
-  /** Since 1970. */
+  /** Seconds since the Unix epoch. */
   readonly seconds: number
   readonly nanos: number
 }
 
-/** One thing that Alertmanagers have in common: a silence, or what they have notified. */
+/** A silence or a notification log entry. */
 export interface StateEntry {
-  /** Of all entries of one id and key the latest counts. */
+  /** Among entries with the same key and id, the latest wins. */
   readonly id: string
   readonly updatedAt: Timestamp
-  /** From when on it is of no interest to anybody. */
+  /** When the entry may be discarded. */
   readonly expiresAt: Timestamp
-  /** As it came, so that fields which nobody here knows survive. */
+  /** The original encoding, kept so that unknown fields survive. */
   readonly wire: Uint8Array
 }
 
-/** What members have in common under one key: entries, or bytes where nobody here knows how to read them. */
+/** The state under one key: parsed entries, or raw bytes if the key is unknown. */
 export type StatePart =
   | { readonly key: string; readonly entries: readonly StateEntry[] }
   | { readonly key: string; readonly data: Uint8Array }
 
-/** Reads and writes parts. What cannot be read does not spoil the rest: it is left out, and `onUnreadable` is told why. */
+/** Encodes and decodes state parts. Malformed input is skipped and reported to `onUnreadable`. */
 export interface PartFormat {
-  /** What one message of gossip has: a part, or nothing. */
+  /** Decodes a gossip message, which contains at most one part. */
   readonly readPart: PartReader
   readonly writePart: (part: StatePart) => Uint8Array
-  /** What an exchange of states has: all parts. */
+  /** Decodes the full state of a push-pull exchange. */
   readonly readState: PartReader
   readonly writeState: (parts: readonly StatePart[]) => Uint8Array
 }
 
 type PartReader = (bytes: Uint8Array, onUnreadable: (reason: string) => void) => readonly StatePart[]
 
-/** Whether a moment is later than another. */
+/** Returns whether `a` is later than `b`. */
 export function isAfter(a: Timestamp, b: Timestamp): boolean {
   return a.seconds > b.seconds || (a.seconds === b.seconds && a.nanos > b.nanos)
 }
 
-/** Milliseconds since 1970. */
+/** Converts a timestamp to milliseconds since the Unix epoch. */
 export function toMs({ seconds, nanos }: Timestamp): number {
   return seconds * 1000 + nanos / 1e6
 }

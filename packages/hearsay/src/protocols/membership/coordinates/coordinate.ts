@@ -1,36 +1,48 @@
 /**
- * Where a node is in a space in which distances are round trips. All of it in seconds, as on the wire: a position, how
- * far the node's access link lifts it above the others, what the last measurements say was missing on average.
+ * A Vivaldi network coordinate: a point in a space where distance estimates round-trip time. Lengths are in seconds, as
+ * on the wire.
  */
 export interface Coordinate {
+  /** The position. */
   readonly vec: readonly number[]
+  /** The latency of the node's access link, which is added to every distance. */
   readonly height: number
+  /** A correction based on the average error of recent measurements. */
   readonly adjustment: number
-  /** How far off estimates are, as a share of them: 1.5 knows nothing. */
+  /** The relative error of estimates, from 0 to 1.5 (no confidence). */
   readonly error: number
 }
 
-/** Beyond 7 more dimensions gain nothing (Ledlie, Gardner, Seltzer, section 5); Serf has 8, and all must have the same. */
+/**
+ * Serf uses 8 dimensions, and all nodes must agree. More than 7 add no accuracy (Ledlie, Gardner and Seltzer, section
+ * 5).
+ */
 export const DIMENSIONS = 8
-/** Of a node that has not measured anything, and the greatest ever. */
+/** The initial and maximum error. */
 export const ERROR_MAX = 1.5
-/** Every height is at least this, in seconds: a node on the ground could never be lifted. */
+/** The minimum height, in seconds. A height of zero could never grow. */
 export const HEIGHT_MIN = 1e-5
-/** Round trips of more than 10 s do not count, so nobody can honestly get as far as this, in seconds. */
-const FARTHEST = 1000
+/**
+ * The largest plausible component, in seconds. Round trips above 10 seconds are discarded, so honest nodes stay well
+ * below it.
+ */
+const MAX_COMPONENT_S = 1000
 
-/** Where every node begins. */
+/** Returns the initial coordinate of a node. */
 export function origin(dimensions: number = DIMENSIONS): Coordinate {
   return { vec: Array.from({ length: dimensions }, () => 0), height: HEIGHT_MIN, adjustment: 0, error: ERROR_MAX }
 }
 
-/** Whether estimates can be made with it: coordinates come from the network. */
-export function isSound({ vec, height, adjustment, error }: Coordinate, dimensions: number = DIMENSIONS): boolean {
-  const isNear = (seconds: number): boolean => Math.abs(seconds) <= FARTHEST // false for NaN
-  return vec.length === dimensions && vec.every(isNear) && [height, adjustment, error].every(isNear) && error >= 0
+/** Returns whether a coordinate is usable. Coordinates come from the network and must be validated. */
+export function isValidCoordinate(
+  { vec, height, adjustment, error }: Coordinate,
+  dimensions: number = DIMENSIONS,
+): boolean {
+  const isInRange = (seconds: number): boolean => Math.abs(seconds) <= MAX_COMPONENT_S // false for NaN
+  return vec.length === dimensions && vec.every(isInRange) && [height, adjustment, error].every(isInRange) && error >= 0
 }
 
-/** The estimated round trip between two nodes, in seconds; whole nanoseconds, as Serf's are. */
+/** Returns the estimated round-trip time between two nodes, in seconds, truncated to nanoseconds as in Serf. */
 export function distance(a: Coordinate, b: Coordinate): number {
   const raw = rawDistance(a, b)
   const adjusted = raw + a.adjustment + b.adjustment
@@ -38,17 +50,17 @@ export function distance(a: Coordinate, b: Coordinate): number {
   return Math.trunc(nanoseconds / 1e9) + (nanoseconds % 1e9) / 1e9
 }
 
-/** The same without what was measured lately. */
+/** Returns the distance without the adjustment terms. */
 export function rawDistance(a: Coordinate, b: Coordinate): number {
-  return apart(a.vec, b.vec) + a.height + b.height
+  return euclideanDistance(a.vec, b.vec) + a.height + b.height
 }
 
-/** How far two positions are from one another. */
-export function apart(a: readonly number[], b: readonly number[]): number {
+/** Returns the Euclidean distance between two positions. */
+export function euclideanDistance(a: readonly number[], b: readonly number[]): number {
   let sum = 0
   for (let i = 0; i < a.length; i++) {
-    const way = (a[i] as number) - (b[i] as number)
-    sum += way * way
+    const delta = (a[i] as number) - (b[i] as number)
+    sum += delta * delta
   }
   return Math.sqrt(sum)
 }

@@ -1,25 +1,25 @@
 import type { Env } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { Membership, ProbeAnswers, ProbedEvent } from '../../../core/ports.ts'
+import type { Membership, AckPayloads, ProbedEvent } from '../../../core/ports.ts'
 import type { SerfEvent } from '../serf/events.ts'
-import { type Coordinate, distance, isSound } from './coordinate.ts'
+import { type Coordinate, distance, isValidCoordinate } from './coordinate.ts'
 import { LatencyFilter } from './latency-filter.ts'
 import { Vivaldi } from './vivaldi.ts'
 
-/** Longer round trips do not count, ms (Serf). */
+/** Longer round trips are discarded, as in Serf. */
 const RTT_MAX_MS = 10_000
 
-/** How coordinates travel in the answers to probes. */
+/** Encodes coordinates for the payload of probe acks. */
 export interface CoordinateCodec {
   encode(coordinate: Coordinate): Uint8Array
-  /** Undefined for what is none. */
+  /** Returns `undefined` if the payload is not a coordinate. */
   decode(payload: Uint8Array): Coordinate | undefined
 }
 
 /**
- * Where this node and those whom it has probed are, for estimates of round trips that nobody has measured. It learns from
- * probes that are sent anyway, and sends nothing itself: its coordinate goes with the answers to those of others.
+ * Tracks the network coordinates of this node and the members it has probed, to estimate round-trip times. It sends no
+ * messages of its own: coordinates are piggybacked on probe acks.
  */
 export class Coordinates implements Layer {
   readonly #node: string
@@ -27,43 +27,46 @@ export class Coordinates implements Layer {
   readonly #own: Vivaldi
   readonly #latencies = new LatencyFilter()
   readonly #others = new Map<string, Coordinate>()
-  #refused = 0
+  #rejected = 0
 
-  constructor(env: Env, membership: Pick<Membership, 'node'> & ProbeAnswers, codec: CoordinateCodec) {
+  constructor(env: Env, membership: Pick<Membership, 'node'> & AckPayloads, codec: CoordinateCodec) {
     this.#node = membership.node
     this.#codec = codec
     this.#own = new Vivaldi(() => env.random())
-    membership.provideAnswer(() => codec.encode(this.#own.coordinate))
+    membership.provideAckPayload(() => codec.encode(this.#own.coordinate))
   }
 
-  /** Answers that had something else than a coordinate that can be used. */
-  get refused(): number {
-    return this.#refused
+  /** The number of acks with an invalid coordinate or round-trip time. */
+  get rejected(): number {
+    return this.#rejected
   }
 
-  /** How often this node's place had to be begun anew. */
+  /** The number of times this node's coordinate was reset. */
   get resets(): number {
     return this.#own.resets
   }
 
-  /** Where a member was when this node has probed it last; where this node is, once it has measured anything. */
+  /** Returns a member's coordinate as of its last probe. This node's own is available after the first measurement. */
   of(node: string): Coordinate | undefined {
     if (node !== this.#node) return this.#others.get(node)
     return this.#own.updates > 0 ? this.#own.coordinate : undefined
   }
 
-  /** The estimated round trip between two members, ms; undefined if one of them is not known. */
+  /**
+   * Returns the estimated round-trip time between two members in milliseconds, or `undefined` if either coordinate is
+   * unknown.
+   */
   rttMs(a: string, b: string): number | undefined {
     const [from, to] = [this.of(a), this.of(b)]
     return from && to && 1000 * distance(from, to)
   }
 
-  onEvent(event: Event): void {
-    const fact = event as ProbedEvent | SerfEvent
-    if (fact.type === 'probed') this.#onProbed(fact)
-    else if (fact.type === 'reap') {
-      this.#others.delete(fact.member.node)
-      this.#latencies.forget(fact.member.node)
+  onEvent(event: LayerEvent): void {
+    const layerEvent = event as ProbedEvent | SerfEvent
+    if (layerEvent.type === 'probed') this.#onProbed(layerEvent)
+    else if (layerEvent.type === 'reap') {
+      this.#others.delete(layerEvent.member.node)
+      this.#latencies.forget(layerEvent.member.node)
     }
   }
 
@@ -72,10 +75,10 @@ export class Coordinates implements Layer {
   onTimer(): void {}
 
   #onProbed({ member, rttMs, payload }: ProbedEvent): void {
-    if (payload.length === 0) return // a member without coordinates
+    if (payload.length === 0) return // the member has coordinates disabled
     const coordinate = this.#codec.decode(payload)
-    if (coordinate === undefined || !isSound(coordinate) || !(rttMs >= 0 && rttMs <= RTT_MAX_MS)) {
-      this.#refused++
+    if (coordinate === undefined || !isValidCoordinate(coordinate) || !(rttMs >= 0 && rttMs <= RTT_MAX_MS)) {
+      this.#rejected++
       return
     }
     this.#own.update(coordinate, this.#latencies.filter(member.node, rttMs / 1000))

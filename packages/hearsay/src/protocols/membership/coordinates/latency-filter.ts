@@ -1,11 +1,11 @@
-/** One late packet in three is not believed (Ledlie, Gardner, Seltzer, section 4; the number is Serf's). */
+/** The median of three drops a single outlier (Ledlie, Gardner and Seltzer, section 4). The window size is Serf's. */
 const SAMPLES = 3
 
-/** The usual round trip to each member: the median of the last few. */
+/** A moving median of the round-trip times to each member. */
 export class LatencyFilter {
   readonly #samples = new Map<string, readonly number[]>()
 
-  /** Takes in a round trip. @returns the median with it; of two the greater */
+  /** Adds a sample and returns the median. With two samples, returns the larger. */
   filter(node: string, rtt: number): number {
     const samples = [...(this.#samples.get(node) ?? []), rtt].slice(-SAMPLES)
     this.#samples.set(node, samples)

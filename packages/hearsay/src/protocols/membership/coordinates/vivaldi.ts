@@ -1,35 +1,44 @@
-import { unit } from '../../../base/rng.ts'
-import { apart, type Coordinate, distance, ERROR_MAX, HEIGHT_MIN, isSound, origin, rawDistance } from './coordinate.ts'
+import { randomFloat } from '../../../base/rng.ts'
+import {
+  euclideanDistance,
+  type Coordinate,
+  distance,
+  ERROR_MAX,
+  HEIGHT_MIN,
+  isValidCoordinate,
+  origin,
+  rawDistance,
+} from './coordinate.ts'
 
-/** How much of the way a measurement moves a node, and how much it changes its error (Dabek and others, section 3.5). */
+/** How strongly a measurement moves the node and changes its error (Dabek et al., section 3.5). */
 const GAIN = 0.25
-/** Measurements over which the adjustment is the mean (Lee and others, section VI; the number is Serf's). */
+/** The number of measurements averaged for the adjustment (Lee et al., section VI). The value is Serf's. */
 const WINDOW = 20
-/** The greater, the weaker the pull to the origin (Ledlie, Gardner, Seltzer, section 7.2; the number is Serf's). */
+/** Higher values weaken the pull toward the origin (Ledlie, Gardner and Seltzer, section 7.2). The value is Serf's. */
 const GRAVITY_RHO = 150
-/** What is shorter, in seconds, counts as nothing. */
+/** Lengths below this, in seconds, count as zero. */
 const ZERO = 1e-6
 
-/** A coordinate that is not yet anybody else's. */
+/** A mutable coordinate. */
 type Draft = { -readonly [K in keyof Coordinate]: K extends 'vec' ? number[] : number }
 
 /**
- * One node's place among the others: each measured round trip pulls it nearer to whom it has measured, or pushes it away,
- * as a spring would. Dabek, Cox, Kaashoek, Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004,
- * with Serf's additions: see README.md.
+ * Maintains one node's network coordinate. Each measured round trip moves the node toward or away from the peer, like a
+ * spring. Source: Dabek, Cox, Kaashoek and Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004,
+ * with Serf's additions (see README.md).
  */
 export class Vivaldi {
   readonly #random: () => number
   readonly #origin: Coordinate
-  /** By how much the last measurements were above the estimates, in seconds. */
-  readonly #gaps = new Float64Array(WINDOW)
+  /** Recent differences between measured and estimated round-trip times, in seconds. */
+  readonly #residuals = new Float64Array(WINDOW)
   #coordinate: Coordinate
   #updates = 0
   #resets = 0
 
   /**
-   * @param random uint32
-   * @param coordinate where the node begins
+   * @param random - Returns a random uint32.
+   * @param coordinate - The initial coordinate.
    */
   constructor(random: () => number, coordinate: Coordinate = origin()) {
     this.#random = random
@@ -37,29 +46,29 @@ export class Vivaldi {
     this.#origin = origin(coordinate.vec.length)
   }
 
-  /** Where the node is now. Never changes itself. */
+  /** The current coordinate. The returned object is never mutated. */
   get coordinate(): Coordinate {
     return this.#coordinate
   }
 
-  /** Measurements so far. */
+  /** The number of measurements applied. */
   get updates(): number {
     return this.#updates
   }
 
-  /** How often it had to begin anew, because a measurement led nowhere. */
+  /** The number of resets caused by an update that produced an invalid coordinate. */
   get resets(): number {
     return this.#resets
   }
 
-  /** @param other where the one was that has answered. @param rtt in seconds */
+  /** Applies a round-trip time, in seconds, measured to a peer at `other`. */
   update(other: Coordinate, rtt: number): void {
     const own: Draft = { ...this.#coordinate, vec: [...this.#coordinate.vec] }
     this.#approach(own, other, Math.max(rtt, ZERO))
     this.#adjust(own, other, rtt)
-    const far = distance(this.#origin, own) / GRAVITY_RHO
-    this.#push(own, -far * far, this.#origin) // else all would drift away together
-    const isUsable = isSound(own, own.vec.length)
+    const gravity = distance(this.#origin, own) / GRAVITY_RHO
+    this.#push(own, -gravity * gravity, this.#origin) // gravity keeps the whole system from drifting
+    const isUsable = isValidCoordinate(own, own.vec.length)
     this.#coordinate = isUsable ? own : this.#origin
     if (!isUsable) this.#resets++
   }
@@ -67,33 +76,33 @@ export class Vivaldi {
   #approach(own: Draft, other: Coordinate, rtt: number): void {
     const estimate = distance(own, other)
     const weight = own.error / Math.max(own.error + other.error, ZERO)
-    const wrong = Math.abs(estimate - rtt) / rtt
-    own.error = Math.min(GAIN * weight * wrong + own.error * (1 - GAIN * weight), ERROR_MAX)
+    const relativeError = Math.abs(estimate - rtt) / rtt
+    own.error = Math.min(GAIN * weight * relativeError + own.error * (1 - GAIN * weight), ERROR_MAX)
     this.#push(own, GAIN * weight * (rtt - estimate), other)
   }
 
   #adjust(own: Draft, other: Coordinate, rtt: number): void {
-    this.#gaps[this.#updates++ % WINDOW] = rtt - rawDistance(own, other)
+    this.#residuals[this.#updates++ % WINDOW] = rtt - rawDistance(own, other)
     let sum = 0
-    for (const gap of this.#gaps) sum += gap
-    own.adjustment = sum / (2 * WINDOW) // the other side has the other half
+    for (const residual of this.#residuals) sum += residual
+    own.adjustment = sum / (2 * WINDOW) // the peer contributes the other half
   }
 
-  /** Moves the node away from another, or towards it if the force is negative. */
+  /** Moves the node away from `from`, or toward it if the force is negative. */
   #push(own: Draft, force: number, from: Coordinate): void {
-    const length = apart(own.vec, from.vec)
-    if (length <= ZERO) return this.#pushAnywhere(own, force)
+    const length = euclideanDistance(own.vec, from.vec)
+    if (length <= ZERO) return this.#pushRandomly(own, force)
     for (let i = 0; i < own.vec.length; i++) {
-      const place = own.vec[i] as number
-      own.vec[i] = place + ((place - (from.vec[i] as number)) / length) * force
+      const position = own.vec[i] as number
+      own.vec[i] = position + ((position - (from.vec[i] as number)) / length) * force
     }
     own.height = Math.max(((own.height + from.height) * force) / length + own.height, HEIGHT_MIN)
   }
 
-  /** Two nodes at one place: all begin there. */
-  #pushAnywhere(own: Draft, force: number): void {
-    const drawn = own.vec.map(() => unit(this.#random) - 0.5)
-    const length = Math.max(apart(drawn, this.#origin.vec), ZERO)
-    for (const [i, way] of drawn.entries()) own.vec[i] = (own.vec[i] as number) + (way / length) * force
+  /** Moves in a random direction when two nodes coincide, as all do initially. */
+  #pushRandomly(own: Draft, force: number): void {
+    const direction = own.vec.map(() => randomFloat(this.#random) - 0.5)
+    const length = Math.max(euclideanDistance(direction, this.#origin.vec), ZERO)
+    for (const [i, component] of direction.entries()) own.vec[i] = (own.vec[i] as number) + (component / length) * force
   }
 }

@@ -1,7 +1,7 @@
-import { below, unit } from '../../../base/rng.ts'
+import { randomInt, randomFloat } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 
-/** Everybody else, by what is believed of them; seeds are so besides. */
+/** The other endpoints, by status. Seeds may also appear in the other lists. */
 export interface Contacts {
   readonly live: readonly PeerId[]
   readonly unreachable: readonly PeerId[]
@@ -9,19 +9,19 @@ export interface Contacts {
 }
 
 /**
- * Whom to gossip with in a round (Cassandra, Gossiper.java): one who lives; with the chance of their share one who is
- * unreachable, in case it is back; and a seed, unless one was drawn already, so that parts of a cluster that do not know
- * one another meet there.
+ * Chooses the gossip targets for one round, as in Cassandra's Gossiper.java: one live endpoint; one unreachable
+ * endpoint, with a probability based on their share; and possibly a seed if none was chosen yet, so that disjoint
+ * groups find each other.
  */
 export function chooseTargets({ live, unreachable, seeds }: Contacts, random: () => number): Set<PeerId> {
-  const first = live[below(random, live.length)]
+  const first = live[randomInt(random, live.length)]
   const targets = new Set<PeerId>()
   if (first !== undefined) targets.add(first)
-  const lost = unreachable[below(random, unreachable.length)]
-  if (lost !== undefined && unit(random) < unreachable.length / (live.length + 1)) targets.add(lost)
+  const candidate = unreachable[randomInt(random, unreachable.length)]
+  if (candidate !== undefined && randomFloat(random) < unreachable.length / (live.length + 1)) targets.add(candidate)
   const hasSeed = first !== undefined && seeds.includes(first)
-  const seed = seeds[below(random, seeds.length)]
-  const isDrawn = live.length === 0 || unit(random) <= seeds.length / (live.length + unreachable.length)
-  if (seed !== undefined && isDrawn && (!hasSeed || live.length < seeds.length)) targets.add(seed)
+  const seed = seeds[randomInt(random, seeds.length)]
+  const shouldTrySeed = live.length === 0 || randomFloat(random) <= seeds.length / (live.length + unreachable.length)
+  if (seed !== undefined && shouldTrySeed && (!hasSeed || live.length < seeds.length)) targets.add(seed)
   return targets
 }

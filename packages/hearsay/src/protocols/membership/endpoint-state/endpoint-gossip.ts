@@ -1,122 +1,122 @@
-import { below, drawn, unit } from '../../../base/rng.ts'
+import { randomInt, sampleItems, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { ENDPOINT_TAGS } from '../../../core/tags.ts'
 import { chooseTargets } from './choose-targets.ts'
 import { Endpoint } from './endpoint.ts'
-import { EndpointTable, type Taken } from './endpoint-table.ts'
+import { EndpointTable, type AppliedDelta } from './endpoint-table.ts'
 import type { EndpointEvent } from './events.ts'
-import { isSound, MAX_KEY_LENGTH } from './is-sound.ts'
+import { isValidEndpointMessage, MAX_KEY_LENGTH } from './validate.ts'
 import type { Ack, EndpointDelta, EndpointDigest, EndpointMessage, Syn } from './messages.ts'
 import { type EndpointGossipOptions, endpointGossipOptions } from './options.ts'
 
-/** Hears the heartbeats of one endpoint, and says when they have stopped: the accrual detectors of `detection/phi` do. */
-export interface Pulse {
+/** A failure detector for one endpoint, such as the accrual detectors in `detection/phi`. */
+export interface EndpointDetector {
   heartbeat(now: number): void
   isAvailable(now: number): boolean
-  /** This side could not listen until now. */
+  /** Reports that the local process was paused until `now`. */
   resume(now: number): void
 }
 
-/** How an endpoint is believed to be. */
+/** The status of an endpoint, as seen by this node. */
 export type EndpointStatus = 'live' | 'unreachable' | 'gone'
 
-/** What this node believes of another one. */
-interface Belief {
-  pulse: Pulse
+/** This node's local state for another endpoint. */
+interface PeerState {
+  detector: EndpointDetector
   isLive: boolean
   goneAt: number | undefined
 }
 
 /**
- * A generation so far above our own is not believed: a year of seconds, as in Cassandra. One wrong bit in it would else
- * make its endpoint mute for ever.
+ * Generations more than a year of seconds ahead of this node's are ignored, as in Cassandra. Otherwise one corrupt bit
+ * could silence an endpoint forever.
  */
-const MAX_AHEAD = 31_536_000
-/** Generations that are drawn where none is given: few enough to be believed. */
-const DRAWN = 0x100000
+const MAX_GENERATION_SKEW = 31_536_000
+/** The range of random default generations, well within `MAX_GENERATION_SKEW`. */
+const RANDOM_GENERATIONS = 0x100000
 
-/** Peers that a leaving node tells itself; they tell the others. */
-const FAREWELLS = 8
+/** The number of peers that a leaving node notifies directly. */
+const LEAVE_FANOUT = 8
 
 /**
- * Membership as Cassandra has it (Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009;
- * Gossiper.java): every endpoint counts its heartbeats and tells values of itself, and each second everybody compares what
- * it knows with one or a few others. Who lives is found by the heartbeats that come, over whomever. Deviations: README.md.
+ * Cassandra-style membership (Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009;
+ * Gossiper.java). Each endpoint publishes a heartbeat counter and key-value state, and reconciles its table with a few
+ * peers every second. Liveness is derived from heartbeats, direct or relayed. See README.md for deviations.
  */
 export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #env: Env<EndpointMessage>
   readonly #seeds: readonly PeerId[]
   readonly #isSeed: boolean
-  readonly #makePulse: () => Pulse
+  readonly #createDetector: () => EndpointDetector
   readonly #options: EndpointGossipOptions
   readonly #random: () => number
   readonly #table: EndpointTable
-  readonly #beliefs = new Map<PeerId, Belief>()
-  /** Seeds that have asked while this node was asking itself. */
+  readonly #peerStates = new Map<PeerId, PeerState>()
+  /** Seeds that sent a shadow request during this node's own shadow round. */
   readonly #shadows = new Set<PeerId>()
-  #hasBegun = false
-  #refused = 0
+  #hasStarted = false
+  #rejected = 0
 
   /**
-   * @param seeds whom everybody knows; this node may be one of them
-   * @param makePulse makes a detector for each endpoint
-   * @param generation of two processes at one address the later one has the greater: the time of the start in seconds, or
-   * a count. All nodes take the same, or none: then it is drawn, and what others remember of this address is outlived.
-   * @throws OptionError
+   * @param seeds - Well-known peers, which may include this node.
+   * @param createDetector - Creates the failure detector for an endpoint.
+   * @param generation - A number that increases with each restart, such as the start time in seconds or a counter. All
+   *   nodes must use the same scheme. Defaults to a random number, which is raised if peers remember a higher one.
+   * @throws {OptionError} If an option is invalid.
    */
   constructor(
     env: Env<EndpointMessage>,
     seeds: readonly PeerId[],
-    makePulse: () => Pulse,
+    createDetector: () => EndpointDetector,
     options: Partial<EndpointGossipOptions> = {},
-    generation: number = below(() => env.random(), DRAWN),
+    generation: number = randomInt(() => env.random(), RANDOM_GENERATIONS),
   ) {
     this.#env = env
     this.#seeds = seeds.filter((peer) => peer !== env.self)
     this.#isSeed = this.#seeds.length < seeds.length
-    this.#makePulse = makePulse
+    this.#createDetector = createDetector
     this.#options = endpointGossipOptions(options)
     this.#random = () => env.random()
     this.#table = new EndpointTable(new Endpoint(env.self, generation), this.#options.maxEndpoints)
   }
 
-  /** Everybody who is known, this node included. */
+  /** All known endpoints, including this node. */
   get endpoints(): readonly PeerId[] {
     return Array.from(this.#table.all(), ({ peer }) => peer)
   }
 
-  get neighbours(): readonly PeerId[] {
-    return this.#who('live')
+  get neighbors(): readonly PeerId[] {
+    return this.#peersWithStatus('live')
   }
 
-  /** Messages that made no sense and were thrown away. */
-  get refused(): number {
-    return this.#refused
+  /** The number of invalid messages that were dropped. */
+  get rejected(): number {
+    return this.#rejected
   }
 
   sample(count: number): PeerId[] {
-    return drawn(this.neighbours, count, this.#random)
+    return sampleItems(this.neighbors, count, this.#random)
   }
 
-  /** What is believed of an endpoint; undefined if it is not known. */
+  /** Returns an endpoint's status, or `undefined` if it is unknown. */
   statusOf(peer: PeerId): EndpointStatus | undefined {
     const endpoint = this.#table.get(peer)
     if (endpoint === undefined || endpoint.isGone) return endpoint && 'gone'
-    return endpoint === this.#table.own || this.#beliefs.get(peer)?.isLive === true ? 'live' : 'unreachable'
+    return endpoint === this.#table.own || this.#peerStates.get(peer)?.isLive === true ? 'live' : 'unreachable'
   }
 
-  /** What an endpoint has told of itself. */
+  /** Returns a value that an endpoint has published. */
   get(peer: PeerId, key: string): Uint8Array | undefined {
     return this.#table.get(peer)?.get(key)
   }
 
   /**
-   * Tells a value of this node, unless it has left.
-   * @param value is kept: it must not change afterwards
-   * @throws RangeError if key or value are too long, or there are too many
+   * Publishes a value for this node. Does nothing after `leave()`.
+   * @param value - Stored without copying, so it must not be modified afterwards.
+   * @throws {RangeError} If the key or value is too long, or there are too many values.
    */
   set(key: string, value: Uint8Array): void {
     const { own } = this.#table
@@ -129,162 +129,166 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     this.#emit({ type: 'endpoint-value', peer: this.#env.self, key, value })
   }
 
-  /** This node goes for good. */
+  /** Leaves the cluster permanently. */
   leave(): void {
     const { own } = this.#table
-    own.bury()
-    for (const peer of this.sample(FAREWELLS)) this.#send(peer, { tag: ENDPOINT_TAGS.ack2, deltas: [own.after(0)] })
+    own.markGone()
+    for (const peer of this.sample(LEAVE_FANOUT)) this.#send(peer, { tag: ENDPOINT_TAGS.ack2, deltas: [own.after(0)] })
   }
 
   /**
-   * An operator's word that an endpoint will not come back. If it does live, it hears of it and begins another generation.
-   * @returns whether it was known
+   * Removes an endpoint on an operator's request. If the endpoint is still running, it refutes the removal with a new
+   * generation.
+   * @returns Whether the endpoint was removed.
    */
   remove(peer: PeerId): boolean {
     const endpoint = this.#table.get(peer)
     if (endpoint === undefined || endpoint === this.#table.own || endpoint.isGone) return false
-    endpoint.bury()
+    endpoint.markGone()
     this.#onGone(peer)
     return true
   }
 
   start(): void {
-    if (this.#seeds.length === 0) this.#begin()
-    else this.#askInShadow()
-    this.#env.setTimer(unit(this.#random) * this.#options.periodMs, TIMER.round, 0)
+    if (this.#seeds.length === 0) this.#startGossip()
+    else this.#shadowRound()
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, TIMER.round, 0)
     this.#env.setTimer(this.#options.shadowMs, TIMER.alone, 0)
   }
 
   onTimer(kind: number): void {
     if (kind === TIMER.alone) {
-      if (this.#isSeed && !this.#hasBegun) this.#begin()
+      if (this.#isSeed && !this.#hasStarted) this.#startGossip()
       return
     }
     this.#env.setTimer(this.#options.periodMs, TIMER.round, 0)
-    if (this.#hasBegun) this.#round()
-    else this.#askInShadow()
+    if (this.#hasStarted) this.#round()
+    else this.#shadowRound()
   }
 
   onMessage(from: PeerId, message: EndpointMessage): void {
-    if (!isSound(message, this.#options)) this.#refused++
+    if (!isValidEndpointMessage(message, this.#options)) this.#rejected++
     else if (message.tag === ENDPOINT_TAGS.syn) this.#onSyn(from, message)
     else if (message.tag === ENDPOINT_TAGS.ack) this.#onAck(from, message)
-    else this.#takeAll(from, message.deltas)
+    else this.#applyDeltas(from, message.deltas)
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     if (event.type !== 'lag') return
-    for (const { pulse } of this.#beliefs.values()) pulse.resume(this.#env.now())
+    for (const { detector } of this.#peerStates.values()) detector.resume(this.#env.now())
   }
 
   #round(): void {
     const { own } = this.#table
     if (own.isGone) return
     own.beat()
-    this.#judge()
-    const contacts = { live: this.neighbours, unreachable: this.#who('unreachable'), seeds: this.#seeds }
+    this.#updateStatuses()
+    const contacts = { live: this.neighbors, unreachable: this.#peersWithStatus('unreachable'), seeds: this.#seeds }
     const syn: Syn = { tag: ENDPOINT_TAGS.syn, digests: this.#table.digests(), isShadow: false }
     for (const peer of chooseTargets(contacts, this.#random)) this.#send(peer, syn)
   }
 
-  /** Asks what is known, and what of this node, before anybody knows that it is back. */
-  #askInShadow(): void {
+  /**
+   * Runs a shadow round: fetches the cluster state, including this address's previous generation, without announcing
+   * this node.
+   */
+  #shadowRound(): void {
     for (const seed of this.#seeds) this.#send(seed, { tag: ENDPOINT_TAGS.syn, digests: [], isShadow: true })
   }
 
-  #begin(): void {
-    this.#hasBegun = true
+  #startGossip(): void {
+    this.#hasStarted = true
     this.#table.own.beat()
-    this.#emit({ type: 'gossip-begun', generation: this.#table.own.generation })
+    this.#emit({ type: 'gossip-started', generation: this.#table.own.generation })
   }
 
   #onSyn(from: PeerId, { digests, isShadow }: Syn): void {
-    if (!this.#hasBegun) return this.#onOtherShadow(from)
-    const believed = digests.filter(({ generation }) => this.#isBelieved(generation))
-    for (const digest of believed) if (digest.peer === this.#env.self) this.#outlive(digest)
-    const { requests, deltas } = this.#table.compare(believed)
+    if (!this.#hasStarted) return this.#onOtherShadow(from)
+    const plausible = digests.filter(({ generation }) => this.#isPlausible(generation))
+    for (const digest of plausible) if (digest.peer === this.#env.self) this.#refute(digest)
+    const { requests, deltas } = this.#table.compare(plausible)
     this.#send(from, { tag: ENDPOINT_TAGS.ack, requests: isShadow ? [] : requests, deltas })
   }
 
-  /** Nobody knows anything yet where all seeds are asking one another: then they begin. */
+  /** Starts gossiping if all seeds are in their shadow round, since none of them has state to offer. */
   #onOtherShadow(from: PeerId): void {
     if (this.#seeds.includes(from)) this.#shadows.add(from)
-    if (this.#isSeed && this.#seeds.every((seed) => this.#shadows.has(seed))) this.#begin()
+    if (this.#isSeed && this.#seeds.every((seed) => this.#shadows.has(seed))) this.#startGossip()
   }
 
-  #isBelieved(generation: number): boolean {
-    return generation <= this.#table.own.generation + MAX_AHEAD
+  #isPlausible(generation: number): boolean {
+    return generation <= this.#table.own.generation + MAX_GENERATION_SKEW
   }
 
   #onAck(from: PeerId, { requests, deltas }: Ack): void {
-    this.#takeAll(from, deltas)
-    if (!this.#hasBegun) this.#begin()
-    else if (requests.length > 0) this.#send(from, { tag: ENDPOINT_TAGS.ack2, deltas: this.#table.answer(requests) })
+    this.#applyDeltas(from, deltas)
+    if (!this.#hasStarted) this.#startGossip()
+    else if (requests.length > 0) this.#send(from, { tag: ENDPOINT_TAGS.ack2, deltas: this.#table.deltasFor(requests) })
   }
 
-  /** Others remember an earlier process here that looks later, or believe this one gone: it must look later still. */
-  #outlive({ generation, version }: EndpointDigest): void {
+  /** Raises this node's generation if peers remember a higher version of it, or believe it is gone. */
+  #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
     const ours = own.digest
     if (own.isGone || generation < ours.generation) return
-    if (generation > ours.generation || version > ours.version) own.outlive(generation + 1)
+    if (generation > ours.generation || version > ours.version) own.raiseGeneration(generation + 1)
   }
 
-  #takeAll(from: PeerId, deltas: readonly EndpointDelta[]): void {
+  #applyDeltas(from: PeerId, deltas: readonly EndpointDelta[]): void {
     for (const delta of deltas) {
       const { peer, generation, heartbeat, values } = delta
-      if (!this.#isBelieved(generation)) continue
+      if (!this.#isPlausible(generation)) continue
       const version = Math.max(heartbeat, ...values.map((value) => value.version))
-      if (peer === this.#env.self) this.#outlive({ peer, generation, version })
-      const taken = this.#table.take(delta)
-      if (taken !== undefined) this.#onTaken(taken, from === peer)
+      if (peer === this.#env.self) this.#refute({ peer, generation, version })
+      const applied = this.#table.apply(delta)
+      if (applied !== undefined) this.#onApplied(applied, from === peer)
     }
   }
 
-  #onTaken({ endpoint, isNew, isRestart, hasBeaten, values }: Taken, isItself: boolean): void {
+  #onApplied({ endpoint, isNew, isRestart, hasNewHeartbeat, values }: AppliedDelta, isDirect: boolean): void {
     const { peer } = endpoint
     if (endpoint.isGone) return this.#onGone(peer)
-    const belief = this.#beliefs.get(peer)
-    if (belief === undefined || isRestart) this.#believe(peer, belief?.isLive ?? false)
-    // the first that is heard of an endpoint from others may be old
-    if (hasBeaten && (!isNew || isItself)) this.#onHeartbeat(peer, isRestart)
+    const state = this.#peerStates.get(peer)
+    if (state === undefined || isRestart) this.#track(peer, state?.isLive ?? false)
+    // A relayed first heartbeat may be stale.
+    if (hasNewHeartbeat && (!isNew || isDirect)) this.#onHeartbeat(peer, isRestart)
     for (const { key, value } of values) this.#emit({ type: 'endpoint-value', peer, key, value })
   }
 
-  #believe(peer: PeerId, isLive: boolean): void {
-    this.#beliefs.set(peer, { pulse: this.#makePulse(), isLive, goneAt: undefined })
+  #track(peer: PeerId, isLive: boolean): void {
+    this.#peerStates.set(peer, { detector: this.#createDetector(), isLive, goneAt: undefined })
   }
 
   #onHeartbeat(peer: PeerId, isRestart: boolean): void {
-    const belief = this.#beliefs.get(peer) as Belief
-    belief.pulse.heartbeat(this.#env.now())
-    if (belief.isLive && !isRestart) return
-    belief.isLive = true
+    const state = this.#peerStates.get(peer) as PeerState
+    state.detector.heartbeat(this.#env.now())
+    if (state.isLive && !isRestart) return
+    state.isLive = true
     this.#emit({ type: 'endpoint-up', peer, isRestart })
   }
 
   #onGone(peer: PeerId): void {
-    this.#beliefs.set(peer, { pulse: this.#makePulse(), isLive: false, goneAt: this.#env.now() })
+    this.#peerStates.set(peer, { detector: this.#createDetector(), isLive: false, goneAt: this.#env.now() })
     this.#emit({ type: 'endpoint-removed', peer })
   }
 
-  /** Who is silent is unreachable; who has been gone for long is forgotten. */
-  #judge(): void {
+  /** Marks silent endpoints as unreachable and forgets those whose quarantine has ended. */
+  #updateStatuses(): void {
     const now = this.#env.now()
-    for (const [peer, belief] of this.#beliefs) {
-      if (belief.goneAt !== undefined && now - belief.goneAt >= this.#options.quarantineMs) {
-        this.#beliefs.delete(peer)
+    for (const [peer, state] of this.#peerStates) {
+      if (state.goneAt !== undefined && now - state.goneAt >= this.#options.quarantineMs) {
+        this.#peerStates.delete(peer)
         this.#table.forget(peer)
-      } else if (belief.isLive && !belief.pulse.isAvailable(now)) {
-        belief.isLive = false
+      } else if (state.isLive && !state.detector.isAvailable(now)) {
+        state.isLive = false
         this.#emit({ type: 'endpoint-down', peer })
       }
     }
   }
 
-  #who(status: 'live' | 'unreachable'): PeerId[] {
+  #peersWithStatus(status: 'live' | 'unreachable'): PeerId[] {
     const peers: PeerId[] = []
-    for (const [peer, { isLive, goneAt }] of this.#beliefs)
+    for (const [peer, { isLive, goneAt }] of this.#peerStates)
       if (goneAt === undefined && isLive === (status === 'live')) peers.push(peer)
     return peers
   }

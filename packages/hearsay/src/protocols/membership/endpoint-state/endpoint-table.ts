@@ -2,18 +2,18 @@ import type { PeerId } from '../../../core/env.ts'
 import { Endpoint } from './endpoint.ts'
 import { type EndpointDelta, type EndpointDigest, type EndpointValue, GONE } from './messages.ts'
 
-/** What a delta has changed. */
-export interface Taken {
+/** The changes caused by applying a delta. */
+export interface AppliedDelta {
   readonly endpoint: Endpoint
-  /** Whether nothing was known of the endpoint before. */
+  /** Whether the endpoint was previously unknown. */
   readonly isNew: boolean
-  /** Whether its process has started anew. */
+  /** Whether the endpoint has a new generation. */
   readonly isRestart: boolean
-  readonly hasBeaten: boolean
+  readonly hasNewHeartbeat: boolean
   readonly values: readonly EndpointValue[]
 }
 
-/** Every endpoint that is known, this one included. */
+/** The state of all known endpoints, including this node. */
 export class EndpointTable {
   readonly own: Endpoint
   readonly #maxEndpoints: number
@@ -41,53 +41,56 @@ export class EndpointTable {
     return Array.from(this.#endpoints.values(), ({ digest }) => digest)
   }
 
-  /** What somebody lacks who has told what it has, and what it has that is missing here. */
+  /**
+   * Compares a peer's digests with the table. Returns requests for what is missing here and deltas for what the peer
+   * lacks.
+   */
   compare(digests: readonly EndpointDigest[]): {
     readonly requests: EndpointDigest[]
     readonly deltas: EndpointDelta[]
   } {
     const [requests, deltas]: [EndpointDigest[], EndpointDelta[]] = [[], []]
-    const told = new Map(digests.map((digest) => [digest.peer, digest]))
-    for (const theirs of told.values()) {
-      const from = this.#lackedFrom(theirs)
+    const remote = new Map(digests.map((digest) => [digest.peer, digest]))
+    for (const theirs of remote.values()) {
+      const from = this.#requestFrom(theirs)
       if (from !== undefined) requests.push({ ...theirs, version: from })
     }
     for (const endpoint of this.#endpoints.values()) {
-      const from = lackedFrom(endpoint, told.get(endpoint.peer))
+      const from = sendFrom(endpoint, remote.get(endpoint.peer))
       if (from !== undefined) deltas.push(endpoint.after(from))
     }
     return { requests, deltas }
   }
 
-  /** What was asked for, as far as it is here. */
-  answer(requests: readonly EndpointDigest[]): EndpointDelta[] {
+  /** Returns the deltas for the requested endpoints that are known. */
+  deltasFor(requests: readonly EndpointDigest[]): EndpointDelta[] {
     return requests.flatMap(({ peer, generation, version }) => {
       const endpoint = this.#endpoints.get(peer)
       return endpoint === undefined ? [] : endpoint.after(endpoint.generation === generation ? version : 0)
     })
   }
 
-  /** @returns undefined if the delta says nothing new, leaves a gap, or has no room */
-  take(delta: EndpointDelta): Taken | undefined {
+  /** Applies a delta. Returns `undefined` if it is stale, leaves a gap, or does not fit in the table. */
+  apply(delta: EndpointDelta): AppliedDelta | undefined {
     const known = this.#endpoints.get(delta.peer)
     if (known === this.own || (known !== undefined && delta.generation < known.generation)) return undefined
-    if (known?.generation === delta.generation) return this.#apply(known, delta, false)
-    const isBuried = delta.heartbeat === GONE && known === undefined // nobody misses it
+    if (known?.generation === delta.generation) return this.#applyTo(known, delta, false)
+    const isUnknownTombstone = delta.heartbeat === GONE && known === undefined // no tombstone is needed for an unknown endpoint
     const isFull = known === undefined && this.#endpoints.size >= this.#maxEndpoints
-    if (delta.base > 0 || isBuried || isFull) return undefined
+    if (delta.base > 0 || isUnknownTombstone || isFull) return undefined
     const endpoint = new Endpoint(delta.peer, delta.generation)
     this.#endpoints.set(delta.peer, endpoint)
-    return this.#apply(endpoint, delta, known === undefined, known !== undefined)
+    return this.#applyTo(endpoint, delta, known === undefined, known !== undefined)
   }
 
-  #apply(endpoint: Endpoint, delta: EndpointDelta, isNew: boolean, isRestart = false): Taken | undefined {
+  #applyTo(endpoint: Endpoint, delta: EndpointDelta, isNew: boolean, isRestart = false): AppliedDelta | undefined {
     const wasGone = endpoint.isGone
-    const taken = endpoint.take(delta)
-    return taken === undefined || wasGone ? undefined : { endpoint, isNew, isRestart, ...taken }
+    const applied = endpoint.apply(delta)
+    return applied === undefined || wasGone ? undefined : { endpoint, isNew, isRestart, ...applied }
   }
 
-  /** The version from which another is to go on; undefined if it has nothing that is missing here. */
-  #lackedFrom({ peer, generation, version }: EndpointDigest): number | undefined {
+  /** Returns the version to request updates from, or `undefined` if the peer has nothing newer. */
+  #requestFrom({ peer, generation, version }: EndpointDigest): number | undefined {
     const known = this.#endpoints.get(peer)
     if (known === this.own || (known === undefined && version === GONE)) return undefined
     if (known === undefined || generation > known.generation) return 0
@@ -96,8 +99,8 @@ export class EndpointTable {
   }
 }
 
-/** The version from which another lacks what is here; undefined if it lacks nothing. */
-function lackedFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
+/** Returns the version to send updates from, or `undefined` if the peer is up to date. */
+function sendFrom({ digest, isGone }: Endpoint, theirs: EndpointDigest | undefined): number | undefined {
   if (theirs === undefined) return isGone ? undefined : 0
   if (theirs.generation !== digest.generation) return theirs.generation < digest.generation ? 0 : undefined
   return theirs.version < digest.version ? theirs.version : undefined

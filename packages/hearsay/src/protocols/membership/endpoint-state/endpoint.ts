@@ -1,7 +1,7 @@
 import type { PeerId } from '../../../core/env.ts'
 import { type EndpointDelta, type EndpointDigest, type EndpointValue, GONE } from './messages.ts'
 
-/** What is known of one generation of an endpoint: everything up to a version. */
+/** The state of one generation of an endpoint, complete up to a version. */
 export class Endpoint {
   readonly peer: PeerId
   #generation: number
@@ -22,7 +22,7 @@ export class Endpoint {
     return { peer: this.peer, generation: this.#generation, version: this.#version }
   }
 
-  /** Whether it has left or was removed. */
+  /** Whether the endpoint has left or was removed. */
   get isGone(): boolean {
     return this.#heartbeat === GONE
   }
@@ -35,47 +35,49 @@ export class Endpoint {
     return this.#values.get(key)?.value
   }
 
-  /** What somebody lacks who has everything up to a version. */
+  /** Returns the delta of everything after version `base`. */
   after(base: number): EndpointDelta {
     const values = this.values.filter(({ version }) => version > base)
     return { peer: this.peer, generation: this.#generation, base, heartbeat: this.#heartbeat, values }
   }
 
-  /** Its own process lives. */
+  /** Increments the heartbeat of the local endpoint. */
   beat(): void {
     this.#heartbeat = ++this.#version
   }
 
-  /** Its own process has a new value. */
+  /** Sets a value of the local endpoint. */
   set(key: string, value: Uint8Array): void {
     this.#values.set(key, { key, value, version: ++this.#version })
   }
 
-  /** Goes on as a later generation, with the same values. */
-  outlive(generation: number): void {
+  /** Moves to a higher generation and keeps the values. */
+  raiseGeneration(generation: number): void {
     this.#generation = generation
   }
 
-  /** It is gone; what it has told is forgotten. */
-  bury(): void {
+  /** Turns the endpoint into a tombstone and drops its values. */
+  markGone(): void {
     this.#heartbeat = GONE
     this.#version = GONE
     this.#values.clear()
   }
 
   /**
-   * Takes a delta of the same generation.
-   * @returns the values that are new, and whether there was a new heartbeat; undefined if something between is missing
+   * Applies a delta of the same generation.
+   * @returns The new values and whether the heartbeat advanced, or `undefined` if the delta leaves a gap.
    */
-  take(delta: EndpointDelta): { readonly values: readonly EndpointValue[]; readonly hasBeaten: boolean } | undefined {
+  apply(
+    delta: EndpointDelta,
+  ): { readonly values: readonly EndpointValue[]; readonly hasNewHeartbeat: boolean } | undefined {
     if (delta.base > this.#version) return undefined
-    const hasBeaten = delta.heartbeat > this.#heartbeat
-    if (delta.heartbeat === GONE) this.bury()
-    if (this.isGone) return { values: [], hasBeaten }
+    const hasNewHeartbeat = delta.heartbeat > this.#heartbeat
+    if (delta.heartbeat === GONE) this.markGone()
+    if (this.isGone) return { values: [], hasNewHeartbeat }
     const values = delta.values.filter(({ version }) => version > this.#version)
     for (const value of values) this.#values.set(value.key, value)
     this.#heartbeat = Math.max(this.#heartbeat, delta.heartbeat)
     this.#version = Math.max(this.#version, this.#heartbeat, ...values.map(({ version }) => version))
-    return { values, hasBeaten }
+    return { values, hasNewHeartbeat }
   }
 }

@@ -1,44 +1,44 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** An endpoint lives: its heartbeats come. */
-export interface EndpointUpEvent extends Event {
+/** Emitted when an endpoint's heartbeats start or resume. */
+export interface EndpointUpEvent extends LayerEvent {
   readonly type: 'endpoint-up'
   readonly peer: PeerId
-  /** Whether it is another process than before. */
+  /** Whether the endpoint has restarted. */
   readonly isRestart: boolean
 }
 
-/** An endpoint's heartbeats have stopped. It stays known, and is asked now and then. */
-export interface EndpointDownEvent extends Event {
+/** Emitted when an endpoint's heartbeats stop. The endpoint stays in the table and is retried occasionally. */
+export interface EndpointDownEvent extends LayerEvent {
   readonly type: 'endpoint-down'
   readonly peer: PeerId
 }
 
-/** An endpoint has left or was removed. */
-export interface EndpointRemovedEvent extends Event {
+/** Emitted when an endpoint leaves or is removed. */
+export interface EndpointRemovedEvent extends LayerEvent {
   readonly type: 'endpoint-removed'
   readonly peer: PeerId
 }
 
-/** An endpoint, this one included, tells a new value of itself. */
-export interface EndpointValueEvent extends Event {
+/** Emitted when an endpoint, including this node, publishes a value. */
+export interface EndpointValueEvent extends LayerEvent {
   readonly type: 'endpoint-value'
   readonly peer: PeerId
   readonly key: string
   readonly value: Uint8Array
 }
 
-/** This node has learnt what is known, and takes part from now on. */
-export interface GossipBegunEvent extends Event {
-  readonly type: 'gossip-begun'
+/** Emitted when this node finishes its shadow round and starts gossiping. */
+export interface GossipStartedEvent extends LayerEvent {
+  readonly type: 'gossip-started'
   readonly generation: number
 }
 
-/** Everything that endpoint gossip tells. */
+/** The events that endpoint gossip emits. */
 export type EndpointEvent =
   | EndpointUpEvent
   | EndpointDownEvent
   | EndpointRemovedEvent
   | EndpointValueEvent
-  | GossipBegunEvent
+  | GossipStartedEvent

@@ -2,59 +2,59 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { ENDPOINT_TAGS } from '../../../core/tags.ts'
 
-/** A value that an endpoint tells of itself. */
+/** A key-value pair that an endpoint publishes. */
 export interface EndpointValue {
   readonly key: string
   readonly value: Uint8Array
-  /** Heartbeats and values of an endpoint share one counter. */
+  /** An endpoint's heartbeats and values share one version counter. */
   readonly version: number
 }
 
-/** How much of an endpoint somebody has. */
+/** Summarizes what a node knows about an endpoint. */
 export interface EndpointDigest {
   readonly peer: PeerId
-  /** Rises with each start of its process. */
+  /** Increases each time the endpoint restarts. */
   readonly generation: number
-  /** The greatest version that is known of this generation. */
+  /** The highest known version in this generation. */
   readonly version: number
 }
 
-/** What somebody lacks of an endpoint. */
+/** The updates to one endpoint that a peer lacks. */
 export interface EndpointDelta {
   readonly peer: PeerId
   readonly generation: number
-  /** What the receiver must have already: up to it, it has said, it has everything. */
+  /** The version that the receiver must already have. */
   readonly base: number
-  /** The version of the last heartbeat; {@link GONE} if the endpoint has left or was removed. */
+  /** The version of the last heartbeat, or {@link GONE} if the endpoint has left or was removed. */
   readonly heartbeat: number
-  /** Every value with a version above the base. */
+  /** All values with a version above `base`. */
   readonly values: readonly EndpointValue[]
 }
 
-/** No heartbeat comes after this one: of one generation, that it is gone is the last word. */
+/** The tombstone version. No heartbeat of the same generation can supersede it. */
 export const GONE = 0x10000000000000
 
-/** Begins an exchange: what the sender has. */
+/** Starts an exchange with the sender's digests. */
 export interface Syn extends Message {
   readonly tag: typeof ENDPOINT_TAGS.syn
   readonly digests: readonly EndpointDigest[]
-  /** From one who is about to start, and asks what is known without being known. */
+  /** Set by a starting node that requests the cluster state without joining yet. */
   readonly isShadow: boolean
 }
 
-/** What the sender of a {@link Syn} lacks, and what it is asked for. */
+/** The response to a {@link Syn}: the deltas that its sender lacks, and requests for those it has. */
 export interface Ack extends Message {
   readonly tag: typeof ENDPOINT_TAGS.ack
-  /** Where the receiver knows more: with the version from which it is to go on. */
+  /** The endpoints for which the receiver has newer state, each with the version to send from. */
   readonly requests: readonly EndpointDigest[]
   readonly deltas: readonly EndpointDelta[]
 }
 
-/** What was asked for. */
+/** The deltas that an {@link Ack} requested. */
 export interface Ack2 extends Message {
   readonly tag: typeof ENDPOINT_TAGS.ack2
   readonly deltas: readonly EndpointDelta[]
 }
 
-/** Everything that endpoint gossip sends. */
+/** The messages that endpoint gossip sends. */
 export type EndpointMessage = Syn | Ack | Ack2

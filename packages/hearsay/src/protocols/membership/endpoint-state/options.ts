@@ -1,21 +1,21 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** The settings of endpoint gossip. Defaults are Cassandra's where it has them. */
+/** Options for endpoint gossip. The defaults are Cassandra's where it has an equivalent. */
 export interface EndpointGossipOptions {
-  /** Time between two rounds, ms (intervalInMillis). Default 1000. */
+  /** The interval between rounds, in milliseconds (`intervalInMillis`). Default: 1000. */
   readonly periodMs: number
   /**
-   * How long it is remembered that an endpoint is gone, and told to those who have it still, ms. Default three days, as
-   * long as Cassandra keeps such states.
+   * How long the tombstone of a removed endpoint is kept and gossiped, in milliseconds. Default: three days, as in
+   * Cassandra.
    */
   readonly quarantineMs: number
-  /** How long a seed asks other seeds before it begins alone, ms. Default 30000 (RING_DELAY). */
+  /** How long a seed waits for other seeds before starting alone, in milliseconds (`RING_DELAY`). Default: 30000. */
   readonly shadowMs: number
-  /** Endpoints that are known at most. Default 4096: our choice. */
+  /** The maximum number of endpoints. Not in Cassandra. Default: 4096. */
   readonly maxEndpoints: number
-  /** Values of one endpoint at most. Default 64: our choice; Cassandra has some twenty. */
+  /** The maximum number of values per endpoint. Default: 64; Cassandra uses about twenty. */
   readonly maxValues: number
-  /** Bytes of a value at most. Default 16384: our choice; a list of 256 tokens takes some 5000. */
+  /** The maximum size of a value, in bytes. Default: 16384; a list of 256 tokens needs about 5000. */
   readonly maxValueBytes: number
 }
 
@@ -28,8 +28,8 @@ const DEFAULTS: EndpointGossipOptions = {
   maxValueBytes: 16_384,
 }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
 const LIMITS = {
   periodMs: MS,
   quarantineMs: MS,
@@ -39,7 +39,10 @@ const LIMITS = {
   maxValueBytes: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function endpointGossipOptions(given: Partial<EndpointGossipOptions>): EndpointGossipOptions {
-  return checkedNumbers<EndpointGossipOptions>('endpointGossip', DEFAULTS, LIMITS, given)
+/**
+ * Applies overrides to the defaults and validates the result.
+ * @throws {OptionError} Naming the first invalid or unknown option.
+ */
+export function endpointGossipOptions(overrides: Partial<EndpointGossipOptions>): EndpointGossipOptions {
+  return resolveNumericOptions<EndpointGossipOptions>('endpointGossip', DEFAULTS, LIMITS, overrides)
 }

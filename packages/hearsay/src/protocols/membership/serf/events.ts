@@ -1,11 +1,11 @@
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { Query } from './messages.ts'
 
-/** Where a member stands in Serf's table. */
+/** A member's status in Serf's member table. */
 export type SerfStatus = 'alive' | 'leaving' | 'left' | 'failed'
 
-/** A row of Serf's member table, as it is now. */
+/** An immutable snapshot of an entry in Serf's member table. */
 export interface SerfMember {
   readonly node: string
   readonly peer: PeerId
@@ -13,18 +13,18 @@ export interface SerfMember {
   readonly versions: readonly number[]
   readonly incarnation: number
   readonly status: SerfStatus
-  /** Lamport time of the last intent that counted. */
+  /** The Lamport time of the last applied intent. */
   readonly statusLtime: number
 }
 
-/** A change of the member table. */
-export interface SerfMemberEvent extends Event {
+/** Emitted when the member table changes. */
+export interface SerfMemberEvent extends LayerEvent {
   readonly type: 'join' | 'leave' | 'fail' | 'update' | 'reap' | 'leaving'
   readonly member: SerfMember
 }
 
-/** A user event, for the first time at this node. */
-export interface SerfUserEvent extends Event {
+/** Emitted the first time this node receives a user event. */
+export interface SerfUserEvent extends LayerEvent {
   readonly type: 'user-event'
   readonly ltime: number
   readonly name: string
@@ -32,16 +32,16 @@ export interface SerfUserEvent extends Event {
   readonly coalesce: boolean
 }
 
-/** A query that is for this node, its own among them. */
-export interface QueryEvent extends Event {
+/** Emitted for a query that matches this node, including its own queries. */
+export interface QueryEvent extends LayerEvent {
   readonly type: 'query'
   readonly query: Query
-  /** Until when it may be answered, ms of the node's clock. */
+  /** The response deadline on the node's clock, in milliseconds. */
   readonly deadline: number
 }
 
-/** A member has answered a query of this node, or has only received it. */
-export interface QueryAnswerEvent extends Event {
+/** Emitted when a member acknowledges or responds to one of this node's queries. */
+export interface QueryAnswerEvent extends LayerEvent {
   readonly type: 'query-answer'
   readonly query: Query
   readonly from: string
@@ -49,16 +49,16 @@ export interface QueryAnswerEvent extends Event {
   readonly payload: Uint8Array
 }
 
-/** The time for answers to a query of this node is over. */
-export interface QueryEndEvent extends Event {
+/** Emitted when one of this node's queries times out. */
+export interface QueryEndEvent extends LayerEvent {
   readonly type: 'query-end'
   readonly query: Query
 }
 
-/** A leave that this node began is done; it may close. */
-export interface LeaveDoneEvent extends Event {
+/** Emitted when this node's graceful leave is complete and it can close. */
+export interface LeaveDoneEvent extends LayerEvent {
   readonly type: 'leave-done'
 }
 
-/** Every fact that the Serf layer tells. */
+/** The events that the Serf layer emits. */
 export type SerfEvent = SerfMemberEvent | SerfUserEvent | QueryEvent | QueryAnswerEvent | QueryEndEvent | LeaveDoneEvent

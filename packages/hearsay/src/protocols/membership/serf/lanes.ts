@@ -1,4 +1,4 @@
-/** Serf's order of what shares a packet, behind news of members. */
+/** Serf's broadcast priorities. Lower lanes are packed first. */
 export const LANES: { readonly members: 0; readonly intents: 1; readonly queries: 2; readonly events: 3 } = {
   members: 0,
   intents: 1,

@@ -6,7 +6,7 @@ import type { SerfState } from './messages.ts'
 import { node, alive, dead, leaveIntent, sentTags, partsOf } from '../../../../../../test/support/serf-bench.ts'
 
 describe('leaving', () => {
-  it('tells the intent first, then the leave, then waits for both to spread', () => {
+  it('sends the leave intent before the dead message, then waits for both to propagate', () => {
     const n = node()
     alive(n, 'a', 1)
     alive(n, 'b', 2)
@@ -22,31 +22,31 @@ describe('leaving', () => {
   })
 })
 
-describe('an exchange with a node that leaves', () => {
-  it('tells that it leaves, even if the intent itself comes later', () => {
+describe('a push-pull with a leaving node', () => {
+  it('reports the leave even if the intent arrives later', () => {
     const leaving = node()
     alive(leaving, 'a', 1)
     leaving.env.advance(leaving.stack, 3000)
     leaving.serf.leave()
     leaving.env.takeSent()
-    const asked = { tag: SWIM_TAGS.pushPull, join: false, members: [], state: undefined } as Message
-    leaving.stack.onMessage(1 as PeerId, asked)
+    const request = { tag: SWIM_TAGS.pushPull, join: false, members: [], state: undefined } as Message
+    leaving.stack.onMessage(1 as PeerId, request)
     const [reply] = leaving.env.takeSent()
     const state = (reply?.message as { readonly state?: SerfState } | undefined)?.state
     expect(state?.leftMembers).toEqual(['self'])
     const other = node()
     alive(other, 'b', 2)
     const [ltime = 0] = state?.statusLtimes.values() ?? []
-    const told = { ...(state as SerfState), statusLtimes: new Map([['b', ltime]]), leftMembers: ['b'] }
-    other.stack.onMessage(2 as PeerId, { ...asked, tag: SWIM_TAGS.pushPullReply, state: told } as Message)
+    const received = { ...(state as SerfState), statusLtimes: new Map([['b', ltime]]), leftMembers: ['b'] }
+    other.stack.onMessage(2 as PeerId, { ...request, tag: SWIM_TAGS.pushPullReply, state: received } as Message)
     leaveIntent(other, 'b', ltime)
     dead(other, 'b', 'x')
     expect(other.serf.member('b')?.status).toBe('left')
   })
 })
 
-describe('a leave while a join is under way', () => {
-  it('is not taken back when the join comes to its end', () => {
+describe('a leave during a join', () => {
+  it('is not canceled when the join completes', () => {
     const n = node()
     alive(n, 'a', 1)
     n.env.advance(n.stack, 3000)
@@ -62,16 +62,16 @@ describe('a leave while a join is under way', () => {
 })
 
 describe('a leave in a small cluster', () => {
-  it('is told to every member, whomever gossip chooses', () => {
+  it('is sent directly to every member', () => {
     const n = node()
     const peers = [1, 2, 3, 4, 5, 6, 7, 8]
     for (const peer of peers) alive(n, `m${peer}`, peer)
     n.env.advance(n.stack, 3000)
     n.env.takeSent()
     n.serf.leave()
-    const told = n.env
+    const received = n.env
       .takeSent()
       .filter(({ message }) => partsOf(message).some(({ tag }) => tag === SERF_TAGS.leaveIntent))
-    expect(new Set(told.map(({ to }) => to))).toEqual(new Set(peers))
+    expect(new Set(received.map(({ to }) => to))).toEqual(new Set(peers))
   })
 })

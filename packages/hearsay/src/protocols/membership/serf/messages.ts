@@ -3,11 +3,11 @@ import type { Message } from '../../../core/message.ts'
 import { SERF_TAGS } from '../../../core/tags.ts'
 
 /**
- * Serf's messages: what rides on SWIM's gossip as "user" messages. `wire` holds the bytes as they came: a forwarder
- * repeats them, so that fields it does not know survive.
+ * Serf's messages, which travel as SWIM user messages. `wire` holds the received bytes, which are forwarded verbatim so
+ * that unknown fields survive.
  */
 
-/** "I am here", ordered by the member clock: distinguishes a rejoin from an old leave. */
+/** Announces a join. Its Lamport time distinguishes a rejoin from an earlier leave. */
 export interface JoinIntent extends Message {
   readonly tag: typeof SERF_TAGS.joinIntent
   readonly ltime: number
@@ -15,76 +15,76 @@ export interface JoinIntent extends Message {
   readonly wire?: Uint8Array | undefined
 }
 
-/** "I (or a node that an operator removes) leave on purpose." */
+/** Announces a graceful leave, or an operator's removal of a member. */
 export interface LeaveIntent extends Message {
   readonly tag: typeof SERF_TAGS.leaveIntent
   readonly ltime: number
   readonly node: string
-  /** Whether to forget the member at once. */
+  /** Whether to remove the member from the table immediately. */
   readonly prune: boolean
   readonly wire?: Uint8Array | undefined
 }
 
-/** A named event for the application, delivered once to everyone. */
+/** A named application event, delivered once to each member. */
 export interface UserEvent extends Message {
   readonly tag: typeof SERF_TAGS.userEvent
   readonly ltime: number
   readonly name: string
   readonly payload: Uint8Array
-  /** Whether receivers may merge it with others of its name ("CC"). */
+  /** Whether receivers may coalesce it with other events of the same name (`CC` on the wire). */
   readonly coalesce: boolean
   readonly wire?: Uint8Array | undefined
 }
 
-/** The events of one Lamport time, as push/pull carries them. */
+/** The user events of one Lamport time, as sent in a push-pull. */
 export interface EventSlot {
   readonly ltime: number
   readonly events: readonly { readonly name: string; readonly payload: Uint8Array }[]
 }
 
-/** Serf's part of a push/pull. */
+/** Serf's part of a push-pull exchange. */
 export interface SerfState extends Message {
   readonly tag: typeof SERF_TAGS.state
   readonly ltime: number
   readonly statusLtimes: ReadonlyMap<string, number>
   readonly leftMembers: readonly string[]
   readonly eventLtime: number
-  /** The whole ring of recent events; a hole is undefined. */
+  /** The ring of recent events. Empty slots are `undefined`. */
   readonly events: readonly (EventSlot | undefined)[]
   readonly queryLtime: number
 }
 
-/** An expression of RE2 that must match somewhere in the value of a tag; a tag that is not there is an empty text. */
+/** An RE2 expression that must match somewhere in a tag's value. A missing tag counts as an empty string. */
 export interface TagFilter {
   readonly kind: 'tag'
   readonly tag: string
   readonly expression: string
 }
 
-/** Whom a query is for; who does not fit all its filters does not answer. */
+/** Restricts the recipients of a query. A member responds only if it matches all filters. */
 export type QueryFilter =
   | { readonly kind: 'nodes'; readonly nodes: readonly string[] }
   | TagFilter
-  /** Of a version that this one does not know: it fits nobody here. */
+  /** A filter type from a newer version. It never matches. */
   | { readonly kind: 'unknown' }
 
 /** Bits of {@link Query.flags}. */
 export const QUERY_FLAGS = { wantsAck: 1, staysHere: 2 } as const
 
-/** A question to every member, or to some. */
+/** A request to all members, or to those that match its filters. */
 export interface Query extends Message {
   readonly tag: typeof SERF_TAGS.query
   readonly ltime: number
-  /** Random: tells apart the queries of one Lamport time. */
+  /** A random id that distinguishes queries with the same Lamport time. */
   readonly id: number
-  /** Where answers go; undefined if the message does not say. */
+  /** Where to send responses, or `undefined` if the message has no address. */
   readonly source: PeerId | undefined
   readonly sourceNode: string
   readonly filters: readonly QueryFilter[]
   readonly flags: number
-  /** Through how many members each answer is sent as well. */
+  /** The number of members that also relay each response. */
   readonly relayFactor: number
-  /** For how long answers are waited for, from when the query arrives. */
+  /** The time to respond, counted from the query's arrival. */
   readonly timeoutMs: number
   readonly name: string
   readonly payload: Uint8Array
@@ -94,7 +94,7 @@ export interface Query extends Message {
 /** Bits of {@link QueryResponse.flags}. */
 export const RESPONSE_FLAGS = { isAck: 1 } as const
 
-/** An answer to a query, or only the word that it has come. */
+/** A response to a query, or an acknowledgment of it. */
 export interface QueryResponse extends Message {
   readonly tag: typeof SERF_TAGS.queryResponse
   readonly ltime: number
@@ -105,17 +105,17 @@ export interface QueryResponse extends Message {
   readonly wire?: Uint8Array | undefined
 }
 
-/** An answer that the receiver is to hand on, in case the direct way loses it. */
+/** A response that the receiver should forward, in case the direct copy is lost. */
 export interface Relay extends Message {
   readonly tag: typeof SERF_TAGS.relay
   readonly destination: PeerId
-  /** The name of who is there. */
+  /** The name of the destination member. */
   readonly node: string
   readonly response: QueryResponse
 }
 
-/** What queries consist of. */
+/** The messages of the query protocol. */
 export type QueryMessage = Query | QueryResponse | Relay
 
-/** Every message that belongs to the Serf layer. */
+/** The messages of the Serf layer. */
 export type SerfMessage = JoinIntent | LeaveIntent | UserEvent | SerfState | QueryMessage

@@ -6,26 +6,31 @@ import type { Versions } from '../swim/messages.ts'
 import { Swim } from '../swim/swim.ts'
 import { SERF_VERSIONS } from '../swim/versions.ts'
 import { SERF_DEFAULTS } from './options.ts'
-import { type Joining, SeedJoiner } from './seed-joiner.ts'
+import { type SeedJoinOptions, SeedJoiner } from './seed-joiner.ts'
 import { Serf } from './serf.ts'
 
-/** A node's layers, in reach of whoever watches it. */
+/** A layer stack that exposes its SWIM and Serf layers. */
 export interface NodeStack extends Stack {
   readonly swim: Swim
   readonly serf: Serf
 }
 
-/** A failure detector beside SWIM's own: layers on top of SWIM, and how the node says that it has them. */
+/** An additional failure detector: the layers to add on top of SWIM, and the versions that advertise it. */
 export interface SecondDetector {
   readonly versions: Versions
   add(stack: Stack, swim: Swim): void
 }
 
 /**
- * The layers of a node as it ships, SWIM and Serf's part, for a simulator: peers are their own addresses.
- * @param joining how it finds the others; without it somebody else sees to that
+ * Builds a node's SWIM and Serf layers for the simulator, where peer ids serve as addresses.
+ * @param joining - How the node joins. If omitted, the caller must join it.
  */
-export function nodeStack(env: Env, options: SwimOptions, joining?: Joining, second?: SecondDetector): NodeStack {
+export function nodeStack(
+  env: Env,
+  options: SwimOptions,
+  joining?: SeedJoinOptions,
+  second?: SecondDetector,
+): NodeStack {
   const stack = new Stack(env)
   const identity = { node: nodeName(env.self), versions: second?.versions ?? SERF_VERSIONS }
   const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
@@ -35,7 +40,7 @@ export function nodeStack(env: Env, options: SwimOptions, joining?: Joining, sec
   return Object.assign(stack, { swim, serf })
 }
 
-/** The name of the node behind a peer. */
+/** Returns the name of a simulated node. */
 export function nodeName(peer: number): string {
   return `n${peer}`
 }

@@ -1,46 +1,46 @@
-/** The settings of the Serf layer; defaults are Serf's. */
+/** Options for the Serf layer. The defaults are in {@link SERF_DEFAULTS}. */
 export interface SerfOptions {
-  /** How often failed and left members are checked for reaping, ms. */
+  /** How often failed and left members are checked for reaping, in milliseconds. */
   readonly reapIntervalMs: number
-  /** How long a failed member is remembered, and reconnected to, ms. */
+  /** How long a failed member is kept and retried, in milliseconds. */
   readonly reconnectTimeoutMs: number
-  /** How long a left member is remembered, ms. */
+  /** How long a member that left is kept, in milliseconds. */
   readonly tombstoneTimeoutMs: number
-  /** How often one random failed member may be tried again, ms. */
+  /** The interval between attempts to reconnect to a random failed member, in milliseconds. */
   readonly reconnectIntervalMs: number
-  /** How long an intent about an unknown member is kept, ms. */
+  /** How long a join or leave intent for an unknown member is kept, in milliseconds. */
   readonly recentIntentMs: number
-  /** Slots of the ring of recent user events; Serf peers expect 512. */
+  /** The number of slots in the buffer of recent user events. Serf peers expect 512. */
   readonly eventBuffer: number
-  /** Greatest user event, name and payload together, bytes. Serf's agents count what the encoding adds as well. */
-  readonly userEventLimit: number
-  /** How long a query waits for answers unless it says so: so many gossip intervals for each digit of the member count. */
-  readonly queryTimeoutMult: number
-  /** Greatest query as it is encoded, bytes. */
-  readonly queryLimit: number
-  /** Greatest answer to a query as it is encoded, bytes. */
-  readonly queryResponseLimit: number
-  /** Whether a node closes once most members know its name at another address, and still do two minutes later. */
-  readonly yieldsName: boolean
   /**
-   * Whether the node has a network coordinate and tells it in its answers to probes, which makes them 130 bytes longer. No
-   * part of the layer: whoever puts the layers of a node together sees to it.
+   * The maximum size of a user event's name and payload together, in bytes. Serf agents also count the encoding
+   * overhead.
    */
+  readonly userEventLimit: number
+  /** The default query timeout, in gossip intervals per decimal digit of the member count. */
+  readonly queryTimeoutMult: number
+  /** The maximum encoded size of a query, in bytes. */
+  readonly queryLimit: number
+  /** The maximum encoded size of a query response, in bytes. */
+  readonly queryResponseLimit: number
+  /** Whether the node closes if most members know its name at another address, in two votes two minutes apart. */
+  readonly yieldsName: boolean
+  /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean
-  /** How long a leave waits for its news to be sent, ms. */
+  /** How long a leave waits for its broadcast to be sent, in milliseconds. */
   readonly broadcastTimeoutMs: number
-  /** How long a leaving node keeps answering after its news is out, ms. */
+  /** How long a leaving node keeps responding after its broadcast, in milliseconds. */
   readonly leavePropagateMs: number
-  /** False for a bare memberlist member: nothing of Serf's is sent, what comes is ignored. */
-  readonly speaks: boolean
+  /** `false` for a plain memberlist member, which sends no Serf messages and ignores those it receives. */
+  readonly enabled: boolean
 }
 
-/** Serf's own values, where not said otherwise. */
+/** The default {@link SerfOptions}. They match Serf's, except for `reconnectIntervalMs`. */
 export const SERF_DEFAULTS: SerfOptions = {
   reapIntervalMs: 15_000,
   reconnectTimeoutMs: 86_400_000,
   tombstoneTimeoutMs: 86_400_000,
-  reconnectIntervalMs: 10_000, // Serf: 30 s; ours, so that a healed partition becomes one cluster sooner
+  reconnectIntervalMs: 10_000, // Serf uses 30 s; a shorter interval heals partitions sooner
   recentIntentMs: 300_000,
   eventBuffer: 512,
   userEventLimit: 512,
@@ -51,5 +51,5 @@ export const SERF_DEFAULTS: SerfOptions = {
   coordinates: true,
   broadcastTimeoutMs: 5000,
   leavePropagateMs: 1000,
-  speaks: true,
+  enabled: true,
 }

@@ -1,24 +1,24 @@
 import type { MemberView } from '../../../core/ports.ts'
 
-/** How a member was when it was pruned. */
+/** A member's state at the time it was pruned. */
 interface PrunedMember {
-  /** Lamport time of the intent. */
+  /** The Lamport time of the leave intent. */
   readonly ltime: number
   readonly incarnation: number
-  /** Milliseconds of the node's clock. */
+  /** The time on the node's clock, in milliseconds. */
   readonly at: number
 }
 
 /**
- * Members that an operator has pruned, for as long as others may know them still. Somebody who was cut off or stopped
- * meanwhile brings them along with his member table, and without this memory they would come back from the dead.
+ * Tombstones for members that an operator has pruned. Without them, a peer that was partitioned or paused during the
+ * prune would reintroduce those members through its member table.
  */
 export class PrunedNames {
   readonly #members = new Map<string, PrunedMember>()
 
-  /** @param incarnation the last that is known; infinite if none is */
+  /** @param incarnation - The last known incarnation, or `Infinity` if there is none. */
   add(node: string, ltime: number, incarnation: number, now: number): void {
-    this.#members.delete(node) // the oldest stand first
+    this.#members.delete(node) // keeps the map in insertion order
     const [oldest] = this.#members.keys()
     if (oldest !== undefined && this.#members.size >= MAX_NAMES) this.#members.delete(oldest)
     this.#members.set(node, { ltime, incarnation, at: now })
@@ -28,23 +28,23 @@ export class PrunedNames {
     return this.#members.has(node)
   }
 
-  /** Whether a member that is said to be alive may be the one that was pruned: only itself raises its incarnation. */
-  isDoubtful({ node, incarnation }: MemberView): boolean {
+  /** Returns whether an alive record may predate the prune. Only a running member raises its incarnation. */
+  isStale({ node, incarnation }: MemberView): boolean {
     return incarnation <= (this.#members.get(node)?.incarnation ?? -1)
   }
 
-  /** The member lives. @returns whether it was pruned */
-  absolve(node: string): boolean {
+  /** Removes a member's tombstone and returns whether there was one. */
+  clear(node: string): boolean {
     return this.#members.delete(node)
   }
 
-  /** The same, if it has joined after it was pruned. */
-  absolveIfLater(node: string, ltime: number): boolean {
+  /** Removes the tombstone if the member joined after it was pruned. */
+  clearIfLater(node: string, ltime: number): boolean {
     return ltime > (this.#members.get(node)?.ltime ?? Number.POSITIVE_INFINITY) && this.#members.delete(node)
   }
 
-  /** Those that somebody has not heard to be pruned. @param statusLtimes what he knows of members */
-  *unheard(statusLtimes: ReadonlyMap<string, number>): Iterable<{ readonly node: string; readonly ltime: number }> {
+  /** Yields the prunes that a peer has missed, given the status times in its state. */
+  *missedBy(statusLtimes: ReadonlyMap<string, number>): Iterable<{ readonly node: string; readonly ltime: number }> {
     for (const [node, { ltime }] of this.#members) {
       if ((statusLtimes.get(node) ?? ltime) < ltime) yield { node, ltime }
     }
@@ -55,5 +55,5 @@ export class PrunedNames {
   }
 }
 
-/** Names come from the network; a flood of invented ones must not fill the memory. */
+/** Bounds memory against a flood of invented names. */
 const MAX_NAMES = 4096

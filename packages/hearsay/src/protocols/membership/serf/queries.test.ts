@@ -11,13 +11,13 @@ import { SERF_VERSIONS } from '../swim/versions.ts'
 import type { QueryAnswerEvent, QueryEvent } from './events.ts'
 import type { Query, QueryResponse, Relay } from './messages.ts'
 import { SERF_DEFAULTS } from './options.ts'
-import { defaultQueryMs, type Question } from './queries.ts'
+import { defaultQueryTimeoutMs, type QueryParams } from './queries.ts'
 import type { TagMatcher } from './query-filter.ts'
 import { Serf } from './serf.ts'
 
 const NOTHING = new Uint8Array(0)
-const ASKER = 5 as PeerId
-const QUESTION: Question = {
+const SENDER = 5 as PeerId
+const PARAMS: QueryParams = {
   name: 'up',
   payload: NOTHING,
   filters: [],
@@ -32,7 +32,7 @@ interface Node {
   readonly serf: Serf
 }
 
-/** A node that knows members m1, m2… at peers 1, 2… */
+/** Starts a node that knows members m1, m2, … at peers 1, 2, … */
 function node(members = 0): Node {
   const env = new RecordingEnv({ seed: 1, self: 100 })
   const stack = new Stack(env)
@@ -50,7 +50,7 @@ function node(members = 0): Node {
 }
 
 function query(fields: Partial<Query> = {}): Query {
-  const from = { source: ASKER, sourceNode: 'm5' }
+  const from = { source: SENDER, sourceNode: 'm5' }
   const rest = { filters: [], flags: 0, relayFactor: 0, timeoutMs: 1000, name: 'up', payload: NOTHING }
   return { tag: SERF_TAGS.query, ltime: 9, id: 77, ...from, ...rest, ...fields }
 }
@@ -59,7 +59,7 @@ function receive({ stack }: Node, message: Message): void {
   stack.onMessage(1 as PeerId, message)
 }
 
-function heard({ env }: Node): Query[] {
+function emittedQueries({ env }: Node): Query[] {
   return env.takeEvents().flatMap((event) => (event.type === 'query' ? [(event as QueryEvent).query] : []))
 }
 
@@ -71,27 +71,27 @@ function answers({ env }: Node): string[] {
   })
 }
 
-/** What was sent by itself, not packed with other gossip: to whom, and what. */
+/** Returns the sent messages with their recipients. */
 function direct({ env }: Node): [to: number, message: Message][] {
   return env.takeSent().map(({ to, message }) => [to, message])
 }
 
-/** Whether gossip carries a query. */
-function isPassedOn(n: Node, wanted: Query): boolean {
+/** Returns whether the query is gossiped. */
+function isGossiped(n: Node, wanted: Query): boolean {
   n.env.advance(n.stack, 1000)
   return JSON.stringify(n.env.takeSent().map(({ message }) => message)).includes(`"id":${wanted.id}`)
 }
 
-describe('a query that comes', () => {
-  it('is told once, whatever its time or sender, and passed on', () => {
+describe('an incoming query', () => {
+  it('is emitted once and rebroadcast', () => {
     const n = node(3)
     const first = query()
     receive(n, first)
     receive(n, query())
     receive(n, query({ id: 78 }))
-    expect(heard(n).map(({ id }) => id)).toEqual([77, 78])
+    expect(emittedQueries(n).map(({ id }) => id)).toEqual([77, 78])
     expect(n.serf.clocks.query).toBe(10)
-    expect(isPassedOn(n, first)).toBe(true)
+    expect(isGossiped(n, first)).toBe(true)
   })
 
   it('is dropped if it is older than the last 512 Lamport times', () => {
@@ -99,66 +99,66 @@ describe('a query that comes', () => {
     receive(n, query({ ltime: 1000 }))
     receive(n, query({ ltime: 488 }))
     receive(n, query({ ltime: 489 }))
-    expect(heard(n).map(({ ltime }) => ltime)).toEqual([1000, 489])
+    expect(emittedQueries(n).map(({ ltime }) => ltime)).toEqual([1000, 489])
   })
 
-  it('is passed on though it is for others, unless it is to stay', () => {
+  it('is rebroadcast even if it does not match, unless it has the no-broadcast flag', () => {
     const [n, other] = [node(3), node(3)]
     const foreign = query({ filters: [{ kind: 'nodes', nodes: ['m1'] }] })
     receive(n, foreign)
     receive(other, query({ flags: 2 }))
-    expect([heard(n), isPassedOn(n, foreign)]).toEqual([[], true])
-    expect([heard(other).length, isPassedOn(other, query())]).toEqual([1, false])
+    expect([emittedQueries(n), isGossiped(n, foreign)]).toEqual([[], true])
+    expect([emittedQueries(other).length, isGossiped(other, query())]).toEqual([1, false])
   })
 
-  it('is for who fits every filter, and not for who does not understand one', () => {
-    const fits = { kind: 'tag', tag: 'role', expression: '^web' } as const
+  it('is emitted only if all filters match and are understood', () => {
+    const matching = { kind: 'tag', tag: 'role', expression: '^web' } as const
     const cases: [Query['filters'], number][] = [
       [[], 1],
-      [[{ kind: 'nodes', nodes: ['m1', 'self'] }, fits], 1],
+      [[{ kind: 'nodes', nodes: ['m1', 'self'] }, matching], 1],
       [
         [
           { kind: 'nodes', nodes: ['self'] },
-          { ...fits, expression: '(' },
+          { ...matching, expression: '(' },
         ],
         0,
       ],
-      [[fits, { kind: 'unknown' }], 0],
+      [[matching, { kind: 'unknown' }], 0],
     ]
     for (const [filters, count] of cases) {
       const n = node()
       receive(n, query({ filters }))
-      expect(heard(n)).toHaveLength(count)
+      expect(emittedQueries(n)).toHaveLength(count)
     }
   })
 
-  it('is acknowledged at once if that is wanted, and answered when the application does', () => {
+  it('is acknowledged immediately on request, and answered when the application responds', () => {
     const n = node()
-    const asked = query({ flags: 1 })
-    receive(n, asked)
+    const outgoing = query({ flags: 1 })
+    receive(n, outgoing)
     const response = { tag: SERF_TAGS.queryResponse, ltime: 9, id: 77, from: 'self' }
-    expect(direct(n)).toEqual([[ASKER, { ...response, flags: 1, payload: NOTHING }]])
-    n.serf.queries.respond(asked, n.serf.queries.composeResponse(asked, encodeUtf8('yes')))
-    expect(direct(n)).toEqual([[ASKER, { ...response, flags: 0, payload: encodeUtf8('yes') }]])
+    expect(direct(n)).toEqual([[SENDER, { ...response, flags: 1, payload: NOTHING }]])
+    n.serf.queries.respond(outgoing, n.serf.queries.composeResponse(outgoing, encodeUtf8('yes')))
+    expect(direct(n)).toEqual([[SENDER, { ...response, flags: 0, payload: encodeUtf8('yes') }]])
   })
 
-  it('is answered through as many others as it wants, if there are so many, and never through who asks', () => {
+  it('is answered through the requested number of relays, excluding the sender', () => {
     const relays = (members: number, relayFactor: number): number[] => {
       const n = node(members)
       receive(n, query({ flags: 1, relayFactor }))
       const sent = direct(n).filter(([, message]) => message.tag === SERF_TAGS.relay)
-      for (const [, message] of sent) expect(message).toMatchObject({ destination: ASKER, node: 'm5' })
+      for (const [, message] of sent) expect(message).toMatchObject({ destination: SENDER, node: 'm5' })
       return sent.map(([to]) => to)
     }
     const helpers = relays(6, 3)
     expect(new Set(helpers).size).toBe(3)
-    expect(helpers).not.toContain(ASKER)
+    expect(helpers).not.toContain(SENDER)
     expect(relays(6, 6)).toHaveLength(5)
     expect(relays(5, 6)).toEqual([])
   })
 })
 
-describe('an answer to be handed on', () => {
+describe('a relayed response', () => {
   const response: QueryResponse = {
     tag: SERF_TAGS.queryResponse,
     ltime: 9,
@@ -172,72 +172,72 @@ describe('an answer to be handed on', () => {
     return { tag: SERF_TAGS.relay, destination: destination as PeerId, node: name, response }
   }
 
-  it('goes to the member that is named, as it came', () => {
+  it('is forwarded verbatim to the named member', () => {
     const n = node(3)
     receive(n, relay(2, 'm2'))
     expect(direct(n)).toEqual([[2, response]])
   })
 
-  it('goes to nobody who is no member at that address', () => {
+  it('is dropped unless the destination is a member at that address', () => {
     const n = node(3)
     for (const stray of [relay(2, 'm1'), relay(50, 'm50'), relay(50, '')]) receive(n, stray)
     expect(direct(n)).toEqual([])
   })
 })
 
-describe('a query of this node', () => {
-  function ask(n: Node, question: Partial<Question> = {}): Query {
-    const asked = n.serf.queries.compose({ ...QUESTION, ...question })
-    n.serf.queries.ask(asked)
-    return asked
+describe('an outgoing query', () => {
+  function send(n: Node, params: Partial<QueryParams> = {}): Query {
+    const outgoing = n.serf.queries.compose({ ...PARAMS, ...params })
+    n.serf.queries.send(outgoing)
+    return outgoing
   }
 
   function respond(n: Node, { ltime, id }: Pick<Query, 'ltime' | 'id'>, from: string, flags = 0): void {
     receive(n, { tag: SERF_TAGS.queryResponse, ltime, id, from, flags, payload: NOTHING } as Message)
   }
 
-  it('goes to every member of a small cluster at once, and to the node itself', () => {
+  it('goes directly to every member of a small cluster and to the sender itself', () => {
     const n = node(4)
-    const asked = ask(n)
+    const outgoing = send(n)
     expect(direct(n).map(([to, message]) => [to, message])).toEqual(
-      expect.arrayContaining([1, 2, 3, 4].map((to) => [to, asked])),
+      expect.arrayContaining([1, 2, 3, 4].map((to) => [to, outgoing])),
     )
-    expect(asked).toMatchObject({ ltime: 1, source: 100, sourceNode: 'self', flags: 1 })
-    expect(asked.id).toBeLessThan(2 ** 31)
+    expect(outgoing).toMatchObject({ ltime: 1, source: 100, sourceNode: 'self', flags: 1 })
+    expect(outgoing.id).toBeLessThan(2 ** 31)
     expect(n.serf.clocks.query).toBe(2)
     expect(answers(n)).toEqual(['ack self'])
   })
 
-  it('counts one ack and one response of each member until its time is over', () => {
+  it('accepts one ack and one response per member until it times out', () => {
     const n = node(3)
-    const asked = ask(n, { wantsAcks: false })
-    for (const from of ['m1', 'm1', 'm2']) respond(n, asked, from, 1)
-    for (const from of ['m1', 'm1']) respond(n, asked, from)
-    respond(n, { ...asked, ltime: 99 }, 'm3')
-    respond(n, { ...asked, id: asked.id + 1 }, 'm3')
+    const outgoing = send(n, { wantsAcks: false })
+    for (const from of ['m1', 'm1', 'm2']) respond(n, outgoing, from, 1)
+    for (const from of ['m1', 'm1']) respond(n, outgoing, from)
+    respond(n, { ...outgoing, ltime: 99 }, 'm3')
+    respond(n, { ...outgoing, id: outgoing.id + 1 }, 'm3')
     n.env.advance(n.stack, 1001)
-    respond(n, asked, 'm3')
+    respond(n, outgoing, 'm3')
     expect(answers(n)).toEqual(['ack m1', 'ack m2', 'response m1', 'end'])
   })
 
-  it('takes no flood of answers in invented names', () => {
+  it('limits responses from unknown names', () => {
     const n = node(3)
-    const asked = ask(n, { wantsAcks: false })
-    for (let i = 0; i < 3000; i++) respond(n, asked, `invented-${i}`)
+    const outgoing = send(n, { wantsAcks: false })
+    for (let i = 0; i < 3000; i++) respond(n, outgoing, `invented-${i}`)
     expect(answers(n)).toHaveLength(4 + 1024)
   })
 
-  it('may be given up', () => {
+  it('can be canceled', () => {
     const n = node(3)
-    const asked = ask(n, { wantsAcks: false })
-    n.serf.queries.cancel(asked)
-    respond(n, asked, 'm1')
+    const outgoing = send(n, { wantsAcks: false })
+    n.serf.queries.cancel(outgoing)
+    respond(n, outgoing, 'm1')
     n.env.advance(n.stack, 2000)
     expect(answers(n)).toEqual([])
   })
 
-  it('waits as long as Serf does unless told otherwise', () => {
-    const times = [1, 9, 10, 99, 100].map((n) => defaultQueryMs(200, SERF_DEFAULTS, n))
+  it("uses Serf's default timeout", () => {
+    const times = [1, 9, 10, 99, 100].map((n) => defaultQueryTimeoutMs(200, SERF_DEFAULTS, n))
     expect(times).toEqual([3200, 3200, 6400, 6400, 9600])
   })
 })

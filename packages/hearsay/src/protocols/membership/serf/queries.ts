@@ -1,6 +1,6 @@
 import { LamportClock } from '../../../base/lamport-clock.ts'
 import { ceilLog10 } from '../../../base/logarithm.ts'
-import { drawn } from '../../../base/rng.ts'
+import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { Membership } from '../../../core/ports.ts'
 import { SERF_TAGS } from '../../../core/tags.ts'
@@ -15,25 +15,25 @@ import {
   RESPONSE_FLAGS,
 } from './messages.ts'
 import type { SerfOptions } from './options.ts'
-import { isFor, type TagMatcher } from './query-filter.ts'
+import { matchesFilters, type TagMatcher } from './query-filter.ts'
 import { RecentRing } from './recent-ring.ts'
 
-/** Members whom a node tells of its query by itself: see the like of user events. */
-const TOLD = 16
-/** memberlist's version from which on members hand answers on. */
+/** The number of members that receive a query directly, in addition to gossip. */
+const DIRECT_FANOUT = 16
+/** The first memberlist protocol version that supports relaying responses. */
 const RELAY_VERSION = 5
-/** Answers in names that nobody knows: members who came this moment, or a flood of invented ones. */
-const MAX_STRANGERS = 1024
-const NOTHING = new Uint8Array(0)
+/** The allowance for responses from unknown names, which may be new members or forged. */
+const MAX_UNKNOWN_RESPONDERS = 1024
+const EMPTY_PAYLOAD = new Uint8Array(0)
 
-/** What a node asks. */
-export type Question = Pick<Query, 'name' | 'payload' | 'filters' | 'relayFactor' | 'timeoutMs'> & {
-  /** Whether members say at once that they have it. */
+/** The parameters of an outgoing query. */
+export type QueryParams = Pick<Query, 'name' | 'payload' | 'filters' | 'relayFactor' | 'timeoutMs'> & {
+  /** Whether members acknowledge receipt. */
   readonly wantsAcks: boolean
 }
 
-/** A query of this node that is still open. */
-interface Asked {
+/** An outgoing query that has not ended. */
+interface PendingQuery {
   readonly query: Query
   readonly timer: TimerId
   readonly acks: Set<string>
@@ -41,23 +41,23 @@ interface Asked {
 }
 
 /**
- * For how long Serf waits for answers unless told otherwise, ms.
- * @param n live members, this node included
+ * Returns Serf's default query timeout, in milliseconds.
+ * @param n - The number of live members, including this node.
  */
-export function defaultQueryMs(gossipIntervalMs: number, { queryTimeoutMult }: SerfOptions, n: number): number {
+export function defaultQueryTimeoutMs(gossipIntervalMs: number, { queryTimeoutMult }: SerfOptions, n: number): number {
   return gossipIntervalMs * queryTimeoutMult * ceilLog10(n + 1)
 }
 
-/** Questions to the cluster, and the answers to them: each member may answer once, directly to who has asked. */
+/** Serf's query protocol. Queries are gossiped, and each member may respond once, directly to the sender. */
 export class Queries {
-  /** Orders queries; its time is part of what members exchange. */
+  /** The Lamport clock for queries, synchronized by push-pull. */
   readonly clock: LamportClock = new LamportClock()
   readonly #env: Env
   readonly #membership: Membership
   readonly #matchesTags: TagMatcher
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
-  readonly #asked = new Map<number, Asked>()
+  readonly #pending = new Map<number, PendingQuery>()
 
   constructor(env: Env, membership: Membership, options: SerfOptions, matchesTags: TagMatcher, timerKind: number) {
     this.#env = env
@@ -71,47 +71,47 @@ export class Queries {
     )
   }
 
-  /** Queries up to this time were seen by an earlier life of the node. */
+  /** Ignores queries up to Lamport time `seen`, which a previous instance has handled. */
   resume(seen: number): void {
     this.clock.witness(seen)
     this.#recent.ignoreBefore(seen + 1)
   }
 
-  /** The message of a question, as it would be sent now. */
-  compose({ wantsAcks, ...question }: Question): Query {
+  /** Builds a query message at the current Lamport time. */
+  compose({ wantsAcks, ...params }: QueryParams): Query {
     const source = { source: this.#env.self, sourceNode: this.#membership.node }
     const flags = wantsAcks ? QUERY_FLAGS.wantsAck : 0
-    return { tag: SERF_TAGS.query, ltime: this.clock.time, id: this.#freeId(), ...source, flags, ...question }
+    return { tag: SERF_TAGS.query, ltime: this.clock.time, id: this.#freeId(), ...source, flags, ...params }
   }
 
-  /** Asks; answers come as events that name the query, this node's own answer among them. */
-  ask(query: Query): void {
+  /** Sends a query. Responses, including this node's own, are emitted as `query-answer` events. */
+  send(query: Query): void {
     const timer = this.#env.setTimer(query.timeoutMs, this.#timerKind, query.id)
-    this.#asked.set(query.id, { query, timer, acks: new Set(), responses: new Set() })
+    this.#pending.set(query.id, { query, timer, acks: new Set(), responses: new Set() })
     this.#onQuery(query)
-    this.#tellAtOnce(query)
+    this.#sendDirectly(query)
   }
 
-  /** Answers to the query are not waited for any more. */
+  /** Stops waiting for responses to a query. */
   cancel({ id }: Query): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined) return
-    this.#env.clearTimer(asked.timer)
-    this.#asked.delete(id)
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    this.#env.clearTimer(pending.timer)
+    this.#pending.delete(id)
   }
 
-  /** The message of an answer. */
+  /** Builds a response message. */
   composeResponse({ ltime, id }: Query, payload: Uint8Array, flags = 0): QueryResponse {
     return { tag: SERF_TAGS.queryResponse, ltime, id, from: this.#membership.node, flags, payload }
   }
 
-  /** Sends an answer to who has asked, and through others if the query wants that. */
+  /** Sends a response to the query's source, directly and through any requested relays. */
   respond(query: Query, response: QueryResponse): void {
     if (query.source === undefined) return
     this.#deliver(query.source, response)
     if (query.source === this.#env.self) return
     const relay: Relay = { tag: SERF_TAGS.relay, destination: query.source, node: query.sourceNode, response }
-    for (const helper of this.#helpers(query.relayFactor, query.source)) this.#membership.tellOne(helper, relay)
+    for (const peer of this.#pickRelays(query.relayFactor, query.source)) this.#membership.sendTo(peer, relay)
   }
 
   onMessage(message: QueryMessage): void {
@@ -120,21 +120,21 @@ export class Queries {
     else this.#onRelay(message)
   }
 
-  /** The time for answers to one of our queries is over. */
+  /** Ends a query that has timed out. */
   onTimer(id: number): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined) return
-    this.#asked.delete(id)
-    this.#tell({ type: 'query-end', query: asked.query })
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    this.#pending.delete(id)
+    this.#emit({ type: 'query-end', query: pending.query })
   }
 
-  /** Members that the query names are told first of all: of newcomers gossip may not know yet. */
-  #tellAtOnce(query: Query): void {
+  /** Sends the query directly, preferring the members it names, since gossip may not reach new members yet. */
+  #sendDirectly(query: Query): void {
     const named = query.filters.find((filter) => filter.kind === 'nodes')?.nodes
-    if (named === undefined) return this.#membership.tell(query, TOLD)
-    for (const node of named.slice(0, TOLD)) {
+    if (named === undefined) return this.#membership.sendToAll(query, DIRECT_FANOUT)
+    for (const node of named.slice(0, DIRECT_FANOUT)) {
       const peer = this.#membership.find(node)?.peer
-      if (peer !== undefined && peer !== this.#env.self) this.#membership.tellOne(peer, query)
+      if (peer !== undefined && peer !== this.#env.self) this.#membership.sendTo(peer, query)
     }
   }
 
@@ -142,50 +142,50 @@ export class Queries {
     this.clock.witness(query.ltime)
     if (!this.#recent.admit(query.ltime, query.id, this.clock.time)) return
     if ((query.flags & QUERY_FLAGS.staysHere) === 0) this.#membership.broadcast(query, LANES.queries)
-    if (!isFor(query.filters, this.#membership.node, this.#matchesTags)) return
+    if (!matchesFilters(query.filters, this.#membership.node, this.#matchesTags)) return
     if ((query.flags & QUERY_FLAGS.wantsAck) !== 0) {
-      this.respond(query, this.composeResponse(query, NOTHING, RESPONSE_FLAGS.isAck))
+      this.respond(query, this.composeResponse(query, EMPTY_PAYLOAD, RESPONSE_FLAGS.isAck))
     }
-    this.#tell({ type: 'query', query, deadline: this.#env.now() + query.timeoutMs })
+    this.#emit({ type: 'query', query, deadline: this.#env.now() + query.timeoutMs })
   }
 
   #onResponse({ ltime, id, from, flags, payload }: QueryResponse): void {
-    const asked = this.#asked.get(id)
-    if (asked === undefined || asked.query.ltime !== ltime) return
+    const pending = this.#pending.get(id)
+    if (pending === undefined || pending.query.ltime !== ltime) return
     const isAck = (flags & RESPONSE_FLAGS.isAck) !== 0
-    const heard = isAck ? asked.acks : asked.responses
-    if (heard.has(from) || heard.size >= this.#membership.memberCount + MAX_STRANGERS) return
-    heard.add(from)
-    this.#tell({ type: 'query-answer', query: asked.query, from, isAck, payload })
+    const responders = isAck ? pending.acks : pending.responses
+    if (responders.has(from) || responders.size >= this.#membership.memberCount + MAX_UNKNOWN_RESPONDERS) return
+    responders.add(from)
+    this.#emit({ type: 'query-answer', query: pending.query, from, isAck, payload })
   }
 
-  /** Only members are handed answers: else anybody could have us send what he likes to whom he likes. */
+  /** Relays only to known members, so that this node cannot be used to send traffic to arbitrary addresses. */
   #onRelay({ destination, node, response }: Relay): void {
     if (this.#membership.find(node)?.peer === destination) this.#deliver(destination, response)
   }
 
   #deliver(to: PeerId, response: QueryResponse): void {
     if (to === this.#env.self) this.#onResponse(response)
-    else this.#membership.tellOne(to, response)
+    else this.#membership.sendTo(to, response)
   }
 
-  /** Random live members that hand answers on; none if there are too few, as with Serf. */
-  #helpers(count: number, source: PeerId): PeerId[] {
+  /** Picks random live members as relays. As in Serf, picks none if the cluster is too small. */
+  #pickRelays(count: number, source: PeerId): PeerId[] {
     if (count === 0 || this.#membership.liveCount < count + 1) return []
-    const able = [...this.#membership.members()].filter(
+    const candidates = [...this.#membership.members()].filter(
       ({ peer, state, versions }) =>
         state === 'alive' && (versions[1] ?? 0) >= RELAY_VERSION && peer !== source && peer !== this.#env.self,
     )
-    return drawn(able, count, () => this.#env.random()).map(({ peer }) => peer)
+    return sampleItems(candidates, count, () => this.#env.random()).map(({ peer }) => peer)
   }
 
-  /** 31 random bits, as Serf has them. */
+  /** Returns an unused id of 31 random bits, as in Serf. */
   #freeId(): number {
     const id = this.#env.random() >>> 1
-    return this.#asked.has(id) ? this.#freeId() : id
+    return this.#pending.has(id) ? this.#freeId() : id
   }
 
-  #tell(event: SerfEvent): void {
+  #emit(event: SerfEvent): void {
     this.#env.emit(event)
   }
 }

@@ -1,13 +1,13 @@
 import type { QueryFilter, TagFilter } from './messages.ts'
 
 /**
- * Whether this node's tags fit all of these filters; false too if one cannot be read, or if they would take long: whoever
- * can send may ask.
+ * Returns whether this node's tags match all filters. Filters come from the network, so invalid or overly expensive
+ * ones must return `false`.
  */
-export type TagMatcher = (wanted: readonly TagFilter[]) => boolean
+export type TagMatcher = (filters: readonly TagFilter[]) => boolean
 
-/** Whether a query with these filters is for the node of this name. */
-export function isFor(filters: readonly QueryFilter[], node: string, matchesTags: TagMatcher): boolean {
+/** Returns whether a node matches a query's filters. */
+export function matchesFilters(filters: readonly QueryFilter[], node: string, matchesTags: TagMatcher): boolean {
   const byTag: TagFilter[] = []
   for (const filter of filters) {
     if (filter.kind === 'tag') byTag.push(filter)

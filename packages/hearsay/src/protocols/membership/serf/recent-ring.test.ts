@@ -16,8 +16,8 @@ function ringOf(size: number): RecentRing<Item> {
   )
 }
 
-describe('a ring of what arrived lately', () => {
-  it('admits each thing once, and nothing that is older than the ring', () => {
+describe('RecentRing', () => {
+  it('admits each item once and rejects items older than the ring', () => {
     const ring = ringOf(4)
     expect(ring.admit(1, { id: 1, bytes: 1 }, 2)).toBe(true)
     expect(ring.admit(1, { id: 1, bytes: 1 }, 2)).toBe(false)
@@ -26,7 +26,7 @@ describe('a ring of what arrived lately', () => {
     expect(ring.admit(1, { id: 4, bytes: 1 }, 10)).toBe(false)
   })
 
-  it('takes no more than 8 MiB, until later times have made room', () => {
+  it('holds at most 8 MiB until later times free space', () => {
     const ring = ringOf(4)
     let clock = 0
     const admit = (ltime: number, id: number): boolean => {
@@ -36,11 +36,11 @@ describe('a ring of what arrived lately', () => {
     const admitted = Array.from({ length: 20 }, (_, id) => admit(1 + (id % 4), id)).filter(Boolean)
     expect(admitted).toHaveLength(8)
     expect(admit(4, 100)).toBe(false)
-    expect(admit(5, 101)).toBe(true) // the two of time 1 are gone
+    expect(admit(5, 101)).toBe(true) // evicts the two items of time 1
     expect([admit(5, 102), admit(5, 103)]).toEqual([true, false])
   })
 
-  it('takes no more than 1,024 things of one time', () => {
+  it('holds at most 1,024 items per time', () => {
     const ring = ringOf(4)
     const admitted = Array.from({ length: 2000 }, (_, id) => ring.admit(1, { id, bytes: 1 }, 2)).filter(Boolean)
     expect(admitted).toHaveLength(1024)

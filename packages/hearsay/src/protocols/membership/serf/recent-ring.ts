@@ -1,54 +1,55 @@
-/** What arrived at one Lamport time. */
+/** The items received for one Lamport time. */
 export interface Slot<T> {
   readonly ltime: number
   readonly items: T[]
 }
 
 /**
- * Remembers what arrived in the last `size` Lamport times, so that nothing is delivered twice. Memory is bounded by the
- * ring, by the few things that share a time, and in bytes; what is older than the ring counts as seen.
+ * Deduplicates items over the last `size` Lamport times. Older items count as already seen. Memory is bounded by the
+ * ring size, the number of items per time, and total bytes.
  */
 export class RecentRing<T> {
   readonly #slots: (Slot<T> | undefined)[]
-  readonly #same: (a: T, b: T) => boolean
+  readonly #equals: (a: T, b: T) => boolean
   readonly #sizeOf: (item: T) => number
   #bytes = 0
-  #least = 0
+  #minTime = 0
 
-  /** @param sizeOf bytes that an item keeps */
-  constructor(size: number, same: (a: T, b: T) => boolean, sizeOf: (item: T) => number) {
+  /** @param sizeOf - Returns the bytes that an item retains. */
+  constructor(size: number, equals: (a: T, b: T) => boolean, sizeOf: (item: T) => number) {
     this.#slots = new Array<Slot<T> | undefined>(size).fill(undefined)
-    this.#same = same
+    this.#equals = equals
     this.#sizeOf = sizeOf
   }
 
-  /** The ring as it stands; holes are undefined. */
+  /** The slots of the ring. Empty slots are `undefined`. */
   get slots(): readonly (Slot<T> | undefined)[] {
     return this.#slots
   }
 
-  /** From here on, whatever is earlier than `ltime` counts as seen. */
+  /** Treats all items before `ltime` as already seen. */
   ignoreBefore(ltime: number): void {
-    this.#least = Math.max(this.#least, ltime)
+    this.#minTime = Math.max(this.#minTime, ltime)
   }
 
   /**
-   * @param clock the node's clock, after it has witnessed `ltime`
-   * @returns whether the item is new, and there is room to remember it
+   * Records an item.
+   * @param clock - The node's clock after witnessing `ltime`.
+   * @returns Whether the item is new and fits in the ring.
    */
   admit(ltime: number, item: T, clock: number): boolean {
     const size = this.#slots.length
-    if (ltime < this.#least || (clock > size && ltime < clock - size)) return false
+    if (ltime < this.#minTime || (clock > size && ltime < clock - size)) return false
     const slot = this.#slotOf(ltime)
     const bytes = this.#sizeOf(item)
     if (slot.items.length >= MAX_PER_TIME || this.#bytes + bytes > MAX_BYTES) return false
-    if (slot.items.some((seen) => this.#same(seen, item))) return false
+    if (slot.items.some((seen) => this.#equals(seen, item))) return false
     slot.items.push(item)
     this.#bytes += bytes
     return true
   }
 
-  /** The slot of a time, emptied if it still is that of an earlier turn. */
+  /** Returns the slot for a time, clearing it if it holds an older time. */
   #slotOf(ltime: number): Slot<T> {
     const index = ltime % this.#slots.length
     const known = this.#slots[index]
@@ -60,10 +61,10 @@ export class RecentRing<T> {
   }
 }
 
-/** Different things of one Lamport time: one per concurrent sender in honest clusters; more is a flood. */
+/** An honest cluster has one item per concurrent sender at each Lamport time. More indicates a flood. */
 const MAX_PER_TIME = 1024
 /**
- * Bytes in all: a dozen of the largest events a Lamport time, in a ring of 512. Without a bound a flood of events that
- * are all different fills the memory, and what an exchange carries grows beyond what a peer accepts.
+ * Enough for a dozen maximum-size events per slot in a ring of 512. Without this limit, a flood of distinct events
+ * would exhaust memory and make push-pull states too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20

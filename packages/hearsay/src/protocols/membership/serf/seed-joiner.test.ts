@@ -3,14 +3,14 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Membership, MemberView } from '../../../core/ports.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { type Joining, SeedJoiner } from './seed-joiner.ts'
+import { type SeedJoinOptions, SeedJoiner } from './seed-joiner.ts'
 
 const SEEDS = [0, 1, 2].map((peer) => peer as PeerId)
 
-/** A joiner whose membership knows what a test says. */
+/** Starts a joiner with a fake membership. */
 function joinerOf(
   self: number,
-  joining: Joining,
+  joining: SeedJoinOptions,
 ): { joined: number[]; live: Set<string>; advance: (ms: number) => void } {
   const env = new RecordingEnv({ self })
   const live = new Set([`n${self}`])
@@ -27,8 +27,8 @@ function joinerOf(
   return { joined, live, advance: (ms) => env.advance(joiner, ms) }
 }
 
-describe('a joiner of seeds', () => {
-  it('tries all seeds but itself at once, and again while it is alone', () => {
+describe('SeedJoiner', () => {
+  it('tries all other seeds immediately and retries while alone', () => {
     const { joined, advance } = joinerOf(1, { seeds: SEEDS, alone: [1000, 2000] })
     expect(joined).toEqual([0, 2])
     advance(999)
@@ -37,7 +37,7 @@ describe('a joiner of seeds', () => {
     expect(joined).toEqual([0, 2, 0, 2])
   })
 
-  it('in a cluster looks later only, and joins those seeds that are no live members', () => {
+  it('after joining, periodically retries the seeds that are not live members', () => {
     const { joined, live, advance } = joinerOf(5, { seeds: SEEDS, alone: [1000, 1000], later: [30_000, 30_000] })
     live.add('n0').add('n2')
     advance(1000)
@@ -48,7 +48,7 @@ describe('a joiner of seeds', () => {
     expect(joined).toEqual([0, 1, 2, 1])
   })
 
-  it('ends with the first company where nothing is said of later, and never begins as the only seed', () => {
+  it('stops after joining if later is not set, and does nothing as the only seed', () => {
     const { joined, live, advance } = joinerOf(5, { seeds: [SEEDS[0] as PeerId], alone: [1000, 1000] })
     live.add('n7')
     advance(1000)

@@ -1,42 +1,41 @@
-import { unit } from '../../../base/rng.ts'
+import { randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Membership } from '../../../core/ports.ts'
 import type { Serf } from './serf.ts'
 
-/** The least and the greatest time between two attempts, ms; each is drawn uniformly between them. */
-export type Pause = readonly [least: number, most: number]
+/** The range of the delay between attempts, in milliseconds. Each delay is sampled uniformly. */
+export type DelayRange = readonly [min: number, max: number]
 
-/** Whom a node joins, and how often it tries. */
-export interface Joining {
-  /** Peers that others join too; the node itself may be among them. */
+/** The seeds of a node and its retry delays. */
+export interface SeedJoinOptions {
+  /** Well-known peers, which may include this node. */
   readonly seeds: readonly PeerId[]
-  /** Between attempts while no other live member is known. */
-  readonly alone: Pause
-  /** Between looks at the seeds afterwards; left out, it never looks again. */
-  readonly later?: Pause
+  /** The delay between attempts while no other live member is known. */
+  readonly alone: DelayRange
+  /** The delay between checks after joining. If omitted, seeds are not checked again. */
+  readonly later?: DelayRange
 }
 
 /**
- * Joins seeds that are no live members: alone, and now and then later, so that clusters that began apart become one. It
- * stands in for the rejoiner of the real node (src/node/rejoiner.ts) where peers are known and there are no addresses to
- * look up: in the simulator.
+ * Joins seeds that are not live members, repeatedly while alone and occasionally afterwards, so that separately formed
+ * clusters merge. It is the simulator's stand-in for the real node's rejoin logic, and needs no address resolution.
  */
 export class SeedJoiner implements Layer {
   readonly #env: Env
   readonly #membership: Membership
   readonly #serf: Pick<Serf, 'join'>
-  readonly #joining: Joining
-  /** The seeds but for this node. */
+  readonly #joining: SeedJoinOptions
+  /** The seeds other than this node. */
   readonly #others: readonly PeerId[]
   readonly #nameOf: (peer: PeerId) => string
 
-  /** @param nameOf the name by which the membership knows a seed */
+  /** @param nameOf - Returns the member name of a seed. */
   constructor(
     env: Env,
     membership: Membership,
     serf: Pick<Serf, 'join'>,
-    joining: Joining,
+    joining: SeedJoinOptions,
     nameOf: (peer: PeerId) => string,
   ) {
     this.#env = env
@@ -47,18 +46,18 @@ export class SeedJoiner implements Layer {
     this.#nameOf = nameOf
   }
 
-  /** The only seed has nobody to join: others come to it. */
+  /** A sole seed does nothing and waits for others to join it. */
   start(): void {
     if (this.#others.length > 0) this.onTimer()
   }
 
   onTimer(): void {
     const { alone, later } = this.#joining
-    const pause = this.#membership.liveCount <= 1 ? alone : later
-    if (pause === undefined) return
+    const delay = this.#membership.liveCount <= 1 ? alone : later
+    if (delay === undefined) return
     for (const seed of this.#others) if (!this.#isLive(seed)) this.#serf.join(seed)
-    const [least, most] = pause
-    this.#env.setTimer(least + (most - least) * unit(() => this.#env.random()), 0, 0)
+    const [min, max] = delay
+    this.#env.setTimer(min + (max - min) * randomFloat(() => this.#env.random()), 0, 0)
   }
 
   onMessage(): void {}

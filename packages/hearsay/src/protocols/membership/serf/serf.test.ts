@@ -18,8 +18,8 @@ import {
   probeAll,
 } from '../../../../../../test/support/serf-bench.ts'
 
-describe('a member that goes', () => {
-  it('has left if its intent came first, and failed if nothing was said', () => {
+describe('a departing member', () => {
+  it('is left if its intent came first, and failed without an intent', () => {
     const n = node()
     alive(n, 'a', 1)
     alive(n, 'b', 2)
@@ -30,7 +30,7 @@ describe('a member that goes', () => {
     expect([n.serf.member('a')?.status, n.serf.member('b')?.status]).toEqual(['left', 'failed'])
   })
 
-  it('has left after all when its intent comes late', () => {
+  it('changes from failed to left when its intent arrives late', () => {
     const n = node()
     alive(n, 'a', 1)
     dead(n, 'a', 'x')
@@ -39,7 +39,7 @@ describe('a member that goes', () => {
     expect(n.env.takeEvents().map((e) => e.type)).toContain('leave')
   })
 
-  it('is not taken for leaving by an intent of an earlier life', () => {
+  it('ignores a leave intent from a previous instance', () => {
     const n = node()
     alive(n, 'a', 1)
     joinIntent(n, 'a', 9)
@@ -50,7 +50,7 @@ describe('a member that goes', () => {
     expect(n.serf.member('a')?.status).toBe('alive')
   })
 
-  it('is remembered, tried again while failed, and forgotten in the end', () => {
+  it('is retried while failed and eventually reaped', () => {
     const n = node({ reconnectTimeoutMs: 60_000, reconnectIntervalMs: 1000 })
     alive(n, 'a', 1)
     dead(n, 'a', 'x')
@@ -61,7 +61,7 @@ describe('a member that goes', () => {
     expect(n.env.takeEvents().map((e) => e.type)).toContain('reap')
   })
 
-  it('is not tried by all nodes that started together at one moment', () => {
+  it('is retried at different times by nodes that started together', () => {
     const triedAfter = (seed: number): number => {
       const n = node({ reconnectIntervalMs: 1000 }, seed)
       alive(n, 'a', 1)
@@ -73,7 +73,7 @@ describe('a member that goes', () => {
     expect(new Set([1, 2, 3, 4, 5, 6, 7, 8].map(triedAfter)).size).toBeGreaterThan(3)
   })
 
-  it('is forgotten at once when an operator prunes it', () => {
+  it('is removed immediately when pruned', () => {
     const n = node()
     alive(n, 'a', 1)
     dead(n, 'a', 'x')
@@ -81,7 +81,7 @@ describe('a member that goes', () => {
     expect(n.serf.member('a')).toBeUndefined()
   })
 
-  it('has not left if it is still there a minute after it said so', () => {
+  it('returns to alive if it is still running a minute after its intent', () => {
     const n = node()
     alive(n, 'a', 1)
     leaveIntent(n, 'a', 5)
@@ -91,21 +91,21 @@ describe('a member that goes', () => {
   })
 })
 
-describe('a member that is removed', () => {
-  it('counts as left, and the operator hears when the others have been told', () => {
+describe('a removed member', () => {
+  it('counts as left, and the callback fires once the broadcast is sent', () => {
     const n = node()
     for (const [i, name] of ['a', 'b', 'c'].entries()) alive(n, name, i + 1)
     dead(n, 'a', 'x')
     n.env.advance(n.stack, 3000)
     n.env.takeSent()
-    let told = 0
-    n.serf.remove('a', false, () => told++)
-    expect([n.serf.member('a')?.status, told]).toEqual(['left', 0])
+    let sentIntents = 0
+    n.serf.remove('a', false, () => sentIntents++)
+    expect([n.serf.member('a')?.status, sentIntents]).toEqual(['left', 0])
     n.env.advance(n.stack, 2000)
-    expect([told, sentTags(n).includes(SERF_TAGS.leaveIntent)]).toEqual([1, true])
+    expect([sentIntents, sentTags(n).includes(SERF_TAGS.leaveIntent)]).toEqual([1, true])
   })
 
-  it('is forgotten when it is gone if it was pruned while it left', () => {
+  it('is deleted once it is gone if it was pruned while leaving', () => {
     const n = node()
     alive(n, 'a', 1)
     leaveIntent(n, 'a', 5, true)
@@ -115,8 +115,8 @@ describe('a member that is removed', () => {
   })
 })
 
-describe('a member that was pruned', () => {
-  /** A node that has pruned `a` and forgotten that it is dead, as SWIM does soon. */
+describe('a pruned member', () => {
+  /** Returns a node that has pruned `a` and whose SWIM layer has since dropped it. */
   function pruner(): Node {
     const n = node()
     alive(n, 'b', 2)
@@ -134,7 +134,7 @@ describe('a member that was pruned', () => {
     return { tag: SERF_TAGS.state, ...clocks, statusLtimes: times, leftMembers: [], events: [] }
   }
 
-  it('does not come back by somebody who has not heard of it', () => {
+  it('is not reintroduced by a peer that missed the prune', () => {
     const n = pruner()
     expect(n.swim.find('a')).toBeUndefined()
     alive(n, 'a', 1, 3)
@@ -144,7 +144,7 @@ describe('a member that was pruned', () => {
     expect(n.env.takeEvents().filter(({ type }) => ['join', 'fail', 'leave'].includes(type))).toEqual([])
   })
 
-  it('is back as soon as it says so, raises its incarnation, or answers', () => {
+  it('returns after a join intent, a higher incarnation or an ack', () => {
     const joined = pruner()
     alive(joined, 'a', 1)
     joinIntent(joined, 'a', 50)
@@ -156,21 +156,21 @@ describe('a member that was pruned', () => {
     expect([joined, raised, answers].map((n) => n.serf.member('a')?.status)).toEqual(['alive', 'alive', 'alive'])
   })
 
-  it('is told to a peer that was away, once it shows that it knows the member', () => {
+  it('is reported to a peer whose state still includes it', () => {
     const n = pruner()
-    const told = (state: SerfState): Message[] => {
+    const sentIntents = (state: SerfState): Message[] => {
       n.env.takeSent()
       n.stack.onMessage(2 as PeerId, { tag: SWIM_TAGS.pushPull, join: false, members: [], state } as Message)
       const sent = n.env.takeSent().flatMap(({ message }) => partsOf(message))
       return sent.filter(({ tag }) => tag === SERF_TAGS.leaveIntent)
     }
-    expect(told(stateOf({ b: 1, a: 0 }))).toEqual([expect.objectContaining({ node: 'a', prune: true })])
-    expect([told(stateOf({ b: 1 })), told(stateOf({ b: 1, a: 60 }))]).toEqual([[], []])
+    expect(sentIntents(stateOf({ b: 1, a: 0 }))).toEqual([expect.objectContaining({ node: 'a', prune: true })])
+    expect([sentIntents(stateOf({ b: 1 })), sentIntents(stateOf({ b: 1, a: 60 }))]).toEqual([[], []])
   })
 })
 
-describe('a forged time at the end of all times', () => {
-  it('does not stop the node from sending events that others can take', () => {
+describe('a forged maximum Lamport time', () => {
+  it('does not block later events', () => {
     const n = node()
     userEvent(n, Number.MAX_SAFE_INTEGER, 'forged')
     expect(n.serf.sendEvent('mine', NOTHING, false)).toBe(1)
@@ -180,14 +180,14 @@ describe('a forged time at the end of all times', () => {
 })
 
 describe('intents', () => {
-  it('that come before their member count when it comes', () => {
+  it('that arrive before their member are applied when it joins', () => {
     const n = node()
     leaveIntent(n, 'a', 7)
     alive(n, 'a', 1)
     expect(n.serf.member('a')).toMatchObject({ status: 'leaving', statusLtime: 7 })
   })
 
-  it('are passed on once, and only while they are news', () => {
+  it('are rebroadcast only while new', () => {
     const n = node()
     alive(n, 'a', 1)
     alive(n, 'b', 2)
@@ -199,7 +199,7 @@ describe('intents', () => {
     expect([first, n.swim.queuedBroadcasts]).toEqual([1, 1])
   })
 
-  it('that say this node leaves are answered with a join', () => {
+  it('that claim this node is leaving are refuted with a join intent', () => {
     const n = node()
     alive(n, 'a', 1)
     n.swim.pruneBroadcasts(0)
@@ -211,8 +211,8 @@ describe('intents', () => {
   })
 })
 
-describe('a node that goes on from an earlier life', () => {
-  it('delivers nothing again, and what it has missed', () => {
+describe('a resumed node', () => {
+  it('delivers missed events but no duplicates', () => {
     const n = node()
     n.serf.resume({ member: 7, event: 20, query: 3 })
     expect(n.serf.clocks).toEqual({ member: 8, event: 21, query: 4 })
@@ -222,9 +222,9 @@ describe('a node that goes on from an earlier life', () => {
   })
 })
 
-describe('a bare memberlist member', () => {
-  it('sends nothing of Serf and heeds nothing of it', () => {
-    const n = node({ speaks: false })
+describe('a plain memberlist member', () => {
+  it('neither sends nor handles Serf messages', () => {
+    const n = node({ enabled: false })
     alive(n, 'a', 1)
     n.swim.pruneBroadcasts(0)
     leaveIntent(n, 'a', 5)

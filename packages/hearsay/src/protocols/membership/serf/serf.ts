@@ -1,11 +1,11 @@
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Membership, MembershipEvent, MemberView } from '../../../core/ports.ts'
 import { SERF_TAGS } from '../../../core/tags.ts'
-import { below, unit } from '../../../base/rng.ts'
+import { randomInt, randomFloat } from '../../../base/rng.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
-import { LamportClock, LATEST_WITNESSED } from '../../../base/lamport-clock.ts'
+import { LamportClock, MAX_WITNESSED_TIME } from '../../../base/lamport-clock.ts'
 import { LANES } from './lanes.ts'
 import type { EventSlot, JoinIntent, LeaveIntent, SerfMessage, SerfState, UserEvent } from './messages.ts'
 import type { SerfOptions } from './options.ts'
@@ -13,19 +13,22 @@ import { Queries } from './queries.ts'
 import { PrunedNames } from './pruned-names.ts'
 import type { TagMatcher } from './query-filter.ts'
 import { RecentRing } from './recent-ring.ts'
-import { Roster, type RosterEntry, snapshot } from './roster.ts'
+import { SerfMemberTable, type SerfMemberEntry, snapshot } from './serf-member-table.ts'
 
 const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4 } as const
-/** Who says that it leaves is gone within 11 s; who is still there after this has not left, ms. */
-const LEAVING_MS = 60_000
 /**
- * Members whom a node tells of its leave, or of its event, by itself. Gossip misses one member in about a hundred while
- * a message is sent only four times, that is among nine and fewer: Serf takes who goes for failed if it has not heard
- * the intent, and an event then waits for the next full exchange.
+ * A leave completes within 11 seconds. A member that is still alive after this many milliseconds is no longer
+ * considered leaving.
  */
-const TOLD = 16
-/** An event that follows another so soon, ms, is left to gossip, which packs many of them into one datagram. */
-const TOLD_GAP_MS = 20
+const LEAVING_TIMEOUT_MS = 60_000
+/**
+ * The number of members that receive a leave intent or user event directly. In clusters of up to nine members a
+ * broadcast is sent only four times and misses about one member in a hundred. That member would report a graceful leave
+ * as a failure, or get the event only at the next push-pull.
+ */
+const DIRECT_FANOUT = 16
+/** Events closer together than this many milliseconds are left to gossip, which batches them. */
+const DIRECT_SEND_GAP_MS = 20
 
 interface SeenEvent {
   readonly name: string
@@ -33,65 +36,69 @@ interface SeenEvent {
 }
 
 /**
- * Serf's part of membership: who left on purpose and who failed, by intents that Lamport clocks order; user events,
- * delivered once to each member; failed members found again. Source: the behaviour of Serf 0.9, see README.md.
+ * The Serf layer on top of SWIM. It distinguishes graceful leaves from failures with intents ordered by Lamport clocks,
+ * delivers user events once to each member, and reconnects to failed members. It follows the behavior of Serf 0.9 (see
+ * README.md).
  */
 export class Serf implements Layer<SerfMessage> {
   readonly queries: Queries
   readonly #env: Env
   readonly #membership: Membership
   readonly #options: SerfOptions
-  readonly #roster = new Roster()
+  readonly #members = new SerfMemberTable()
   readonly #memberClock = new LamportClock()
   readonly #eventClock = new LamportClock()
   readonly #recentEvents: RecentRing<SeenEvent>
-  /** Peers that an operator's join is under way to, and whether old events are wanted from them. */
+  /** Pending joins by peer, and whether each should replay past events. */
   readonly #joins = new Map<PeerId, { readonly replay: boolean }>()
   readonly #pruned = new PrunedNames()
-  #eventToldAt = Number.NEGATIVE_INFINITY
+  #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
 
-  /** @param matchesTags looks at this node's tags; without it queries that ask for tags are not for this node */
+  /** @param matchesTags - Matches this node's tags. By default, queries with tag filters never match. */
   constructor(env: Env, membership: Membership, options: SerfOptions, matchesTags: TagMatcher = () => false) {
     this.#env = env
     this.#membership = membership
     this.#options = options
     this.#recentEvents = new RecentRing(options.eventBuffer, sameEvent, sizeOfEvent)
     this.queries = new Queries(env, membership, options, matchesTags, TIMER.query)
-    if (options.speaks) membership.provideState(() => this.#state())
+    if (options.enabled) membership.provideState(() => this.#state())
   }
 
   start(): void {
     const self = this.#membership.find(this.#membership.node)
     if (self !== undefined) this.#onJoined(self)
     this.#env.setTimer(this.#options.reapIntervalMs, TIMER.reap, 0)
-    // at a random phase: nodes that started together shall not all try at once, and then all be silent
-    const phase = unit(() => this.#env.random())
+    // A random phase keeps nodes that start together from reconnecting in lockstep.
+    const phase = randomFloat(() => this.#env.random())
     this.#env.setTimer(phase * this.#options.reconnectIntervalMs, TIMER.reconnect, 0)
   }
 
-  /** Every member, this node included. */
+  /** Yields all members, including this node. */
   *members(): Iterable<SerfMember> {
-    for (const entry of this.#roster.entries()) yield snapshot(entry)
+    for (const entry of this.#members.entries()) yield snapshot(entry)
   }
 
   member(node: string): SerfMember | undefined {
-    const entry = this.#roster.get(node)
+    const entry = this.#members.get(node)
     return entry === undefined ? undefined : snapshot(entry)
   }
 
-  /** The Lamport times that the next intent, event and query would get. */
+  /** The Lamport times of the next intent, event and query. */
   get clocks(): { readonly member: number; readonly event: number; readonly query: number } {
     return { member: this.#memberClock.time, event: this.#eventClock.time, query: this.queries.clock.time }
   }
 
-  /** Joins the cluster of a peer. @param replay whether events of before the join are wanted */
+  /**
+   * Joins a peer's cluster.
+   * @param replay - Whether to deliver events from before the join.
+   */
   join(peer: PeerId, replay = false): void {
     this.#joins.set(peer, { replay })
     this.#membership.join(peer)
   }
 
-  /** Leaves on purpose: `leave-done` is emitted when the news is out. */
+  /** Leaves gracefully. Emits `leave-done` once the leave has been broadcast. */
   leave(): void {
     if (this.#leaving !== 'no') return
     this.#leaving = 'intent'
@@ -102,27 +109,27 @@ export class Serf implements Layer<SerfMessage> {
       prune: false,
     }
     this.#applyLeave(intent)
-    if (this.#options.speaks && this.#membership.liveCount > 1) {
+    if (this.#options.enabled && this.#membership.liveCount > 1) {
       this.#env.setTimer(this.#options.broadcastTimeoutMs, TIMER.leaveIntentSent, 0)
-      this.#membership.tell(intent, TOLD)
+      this.#membership.sendToAll(intent, DIRECT_FANOUT)
       this.#membership.broadcast(intent, LANES.intents, () => this.#leaveMembership())
     } else this.#leaveMembership()
   }
 
   /**
-   * Takes a failed member for left, so that nobody tries it again; with `prune` it is forgotten as soon as it is gone. One
-   * that lives will object.
-   * @param onTold called once when the others have been told
+   * Marks a failed member as left, which stops reconnect attempts. With `prune`, the member is also removed from the
+   * table once it is gone. A member that is still running refutes the removal.
+   * @param onSent - Called once the broadcast has been sent.
    */
-  remove(node: string, prune: boolean, onTold: () => void): void {
+  remove(node: string, prune: boolean, onSent: () => void): void {
     const intent: LeaveIntent = { tag: SERF_TAGS.leaveIntent, ltime: this.#memberClock.tick(), node, prune }
     this.#applyLeave(intent)
-    if (!this.#options.speaks || this.#membership.liveCount <= 1) return onTold()
-    this.#membership.tell(intent, TOLD)
-    this.#membership.broadcast(intent, LANES.intents, onTold)
+    if (!this.#options.enabled || this.#membership.liveCount <= 1) return onSent()
+    this.#membership.sendToAll(intent, DIRECT_FANOUT)
+    this.#membership.broadcast(intent, LANES.intents, onSent)
   }
 
-  /** Goes on from the times that an earlier life has seen: what is not later counts as delivered. */
+  /** Restores the clocks of a previous instance. Events and queries up to those times count as delivered. */
   resume(seen: { readonly member: number; readonly event: number; readonly query: number }): void {
     this.#memberClock.witness(seen.member)
     this.#eventClock.witness(seen.event)
@@ -130,26 +137,23 @@ export class Serf implements Layer<SerfMessage> {
     this.queries.resume(seen.query)
   }
 
-  /**
-   * Fires a user event; this node receives it too.
-   * @returns its Lamport time
-   */
+  /** Broadcasts a user event, which this node also receives. Returns its Lamport time. */
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean): number {
     const ltime = this.#eventClock.tick()
     const event: UserEvent = { tag: SERF_TAGS.userEvent, ltime, name, payload, coalesce }
     this.#onUserEvent(event)
-    this.#tellEvent(event)
+    this.#sendEventDirectly(event)
     return ltime
   }
 
   onMessage(from: PeerId, message: SerfMessage): void {
-    if (!this.#options.speaks) return
+    if (!this.#options.enabled) return
     switch (message.tag) {
       case SERF_TAGS.joinIntent:
-        if (this.#applyJoin(message)) this.#spread(message, LANES.intents)
+        if (this.#applyJoin(message)) this.#broadcast(message, LANES.intents)
         return
       case SERF_TAGS.leaveIntent:
-        if (this.#applyLeave(message)) this.#spread(message, LANES.intents)
+        if (this.#applyLeave(message)) this.#broadcast(message, LANES.intents)
         return
       case SERF_TAGS.userEvent:
         return this.#onUserEvent(message)
@@ -167,29 +171,30 @@ export class Serf implements Layer<SerfMessage> {
     else if (kind === TIMER.query) this.queries.onTimer(key)
     else if (this.#leaving === 'membership') {
       this.#leaving = 'done'
-      this.#tell({ type: 'leave-done' })
+      this.#emit({ type: 'leave-done' })
     }
   }
 
-  onEvent(event: Event): void {
-    const fact = event as MembershipEvent
-    switch (fact.type) {
+  onEvent(event: LayerEvent): void {
+    const membershipEvent = event as MembershipEvent
+    switch (membershipEvent.type) {
       case 'member-joined':
-        return this.#onJoined(fact.member)
+        return this.#onJoined(membershipEvent.member)
       case 'member-gone':
-        return this.#onGone(fact.member)
+        return this.#onGone(membershipEvent.member)
       case 'member-updated':
       case 'member-refuted':
-        return this.#onNews(fact.member, fact.type === 'member-updated')
+        return this.#onUpdated(membershipEvent.member, membershipEvent.type === 'member-updated')
       case 'probed':
-        return this.#onAnswered(fact.member)
+        return this.#onAck(membershipEvent.member)
       case 'state':
-        if (fact.state.tag === SERF_TAGS.state) this.#onState(fact.from, fact.state as SerfState, fact.join)
+        if (membershipEvent.state.tag === SERF_TAGS.state)
+          this.#onState(membershipEvent.from, membershipEvent.state as SerfState, membershipEvent.join)
         return
       case 'joined':
-        return this.#onJoinedCluster(fact.peer)
+        return this.#onJoinedCluster(membershipEvent.peer)
       case 'join-failed':
-        this.#joins.delete(fact.peer)
+        this.#joins.delete(membershipEvent.peer)
         return
       case 'left':
         if (this.#leaving === 'membership') this.#env.setTimer(this.#options.leavePropagateMs, TIMER.propagated, 0)
@@ -198,70 +203,70 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #onJoined(view: MemberView): void {
-    const known = this.#roster.get(view.node)
-    if (known === undefined && this.#pruned.isDoubtful(view)) return // until it shows that it lives
-    const entry = known ?? this.#roster.add(view)
+    const known = this.#members.get(view.node)
+    if (known === undefined && this.#pruned.isStale(view)) return // ignored until it proves to be alive
+    const entry = known ?? this.#members.add(view)
     if (known !== undefined) {
       entry.view = view
       entry.status = 'alive'
     }
-    this.#tell({ type: 'join', member: snapshot(entry) })
+    this.#emit({ type: 'join', member: snapshot(entry) })
   }
 
   #onGone(view: MemberView): void {
-    const entry = this.#roster.get(view.node)
+    const entry = this.#members.get(view.node)
     if (entry === undefined || (entry.status !== 'alive' && entry.status !== 'leaving')) return
     entry.view = view
-    // Serf looks only at the intent; a member that said itself that it leaves (state left) has left all the same
+    // Serf checks only the intent. Here, SWIM's `left` state also counts as a graceful leave.
     entry.status = entry.status === 'leaving' || view.state === 'left' ? 'left' : 'failed'
     entry.goneAt = this.#env.now()
-    this.#tell({ type: entry.status === 'left' ? 'leave' : 'fail', member: snapshot(entry) })
+    this.#emit({ type: entry.status === 'left' ? 'leave' : 'fail', member: snapshot(entry) })
     if (this.#pruned.has(view.node)) this.#forget(entry)
   }
 
-  #onNews(view: MemberView, isUpdate: boolean): void {
-    const entry = this.#roster.get(view.node)
-    if (entry === undefined) return this.#onJoined(view) // it was doubtful, and may be no more
+  #onUpdated(view: MemberView, isUpdate: boolean): void {
+    const entry = this.#members.get(view.node)
+    if (entry === undefined) return this.#onJoined(view) // it was ignored as pruned, and may now have a higher incarnation
     if (!isUpdate) return
     entry.view = view
-    this.#tell({ type: 'update', member: snapshot(entry) })
+    this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
-  /** Who answers lives, whoever pruned it; but one that leaves answers too. */
-  #onAnswered(view: MemberView): void {
-    const entry = this.#roster.get(view.node)
-    if (entry?.status !== 'leaving' && this.#pruned.absolve(view.node) && entry === undefined) this.#onJoined(view)
+  /** An ack proves that a pruned member is alive, unless the member is in the process of leaving. */
+  #onAck(view: MemberView): void {
+    const entry = this.#members.get(view.node)
+    if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
   }
 
-  /** @returns whether it was news that others should hear */
+  /** Returns whether the intent is new and should be rebroadcast. */
   #applyJoin(intent: JoinIntent): boolean {
     this.#memberClock.witness(intent.ltime)
-    const entry = this.#roster.get(intent.node)
-    const isBack = this.#pruned.absolveIfLater(intent.node, intent.ltime)
+    const entry = this.#members.get(intent.node)
+    const isBack = this.#pruned.clearIfLater(intent.node, intent.ltime)
     if (entry === undefined) {
-      const isNews = this.#roster.rememberIntent(intent.node, false, intent.ltime, this.#env.now())
+      const isNew = this.#members.rememberIntent(intent.node, false, intent.ltime, this.#env.now())
       const view = isBack ? this.#membership.find(intent.node) : undefined
       if (isLive(view)) this.#onJoined(view)
-      return isNews
+      return isNew
     }
     if (intent.ltime <= entry.statusLtime) return false
     entry.statusLtime = intent.ltime
-    if (entry.status === 'leaving') entry.status = 'alive' // the leave that we heard of was an older life
+    if (entry.status === 'leaving') entry.status = 'alive' // the leave belonged to a previous instance
     return true
   }
 
-  /** @returns whether it was news that others should hear */
+  /** Returns whether the intent is new and should be rebroadcast. */
   #applyLeave(intent: LeaveIntent): boolean {
     this.#memberClock.witness(intent.ltime)
-    const entry = this.#roster.get(intent.node)
+    const entry = this.#members.get(intent.node)
     if (entry === undefined) {
-      const isNews = this.#roster.rememberIntent(intent.node, true, intent.ltime, this.#env.now())
-      if (isNews && intent.prune) this.#pruned.add(intent.node, intent.ltime, Number.POSITIVE_INFINITY, this.#env.now())
-      return isNews
+      const isNew = this.#members.rememberIntent(intent.node, true, intent.ltime, this.#env.now())
+      if (isNew && intent.prune) this.#pruned.add(intent.node, intent.ltime, Number.POSITIVE_INFINITY, this.#env.now())
+      return isNew
     }
     if (intent.ltime <= entry.statusLtime) return false
     if (intent.node === this.#membership.node && this.#leaving === 'no') {
-      this.#announceJoin() // somebody thinks that we leave, and we do not
+      this.#announceJoin() // refute: this node is not leaving
       return false
     }
     entry.statusLtime = intent.ltime
@@ -270,69 +275,71 @@ export class Serf implements Layer<SerfMessage> {
     return true
   }
 
-  #markLeaving(entry: RosterEntry): void {
+  #markLeaving(entry: SerfMemberEntry): void {
     if (entry.status === 'alive') {
       entry.status = 'leaving'
       entry.goneAt = this.#env.now()
-      this.#tell({ type: 'leaving', member: snapshot(entry) })
+      this.#emit({ type: 'leaving', member: snapshot(entry) })
     } else if (entry.status === 'failed') {
       entry.status = 'left'
-      this.#tell({ type: 'leave', member: snapshot(entry) })
+      this.#emit({ type: 'leave', member: snapshot(entry) })
     }
   }
 
-  /** Who still leaves is forgotten when it is gone. */
-  #prune(entry: RosterEntry): void {
+  /** A member that is still leaving is removed once it is gone. */
+  #prune(entry: SerfMemberEntry): void {
     this.#pruned.add(entry.view.node, entry.statusLtime, entry.view.incarnation, this.#env.now())
     if (entry.status === 'left') this.#forget(entry)
   }
 
-  /** It was said to leave, and is still there: a leave that was broken off, or the word of somebody else. */
-  #keep(entry: RosterEntry): void {
+  /**
+   * Restores a member that stayed alive after a leave intent, because the leave was aborted or issued by another node.
+   */
+  #cancelLeaving(entry: SerfMemberEntry): void {
     entry.status = 'alive'
-    this.#pruned.absolve(entry.view.node)
+    this.#pruned.clear(entry.view.node)
   }
 
-  #forget(entry: RosterEntry): void {
-    this.#roster.delete(entry.view.node)
-    this.#tell({ type: 'reap', member: snapshot(entry) })
+  #forget(entry: SerfMemberEntry): void {
+    this.#members.delete(entry.view.node)
+    this.#emit({ type: 'reap', member: snapshot(entry) })
   }
 
-  /** In a small cluster nobody has to wait for gossip to come round. */
-  #tellEvent(event: UserEvent): void {
+  /** In a small cluster, sends the event directly instead of waiting for gossip. */
+  #sendEventDirectly(event: UserEvent): void {
     const now = this.#env.now()
-    const isSmall = this.#membership.liveCount <= TOLD + 1
-    if (!this.#options.speaks || !isSmall || now - this.#eventToldAt < TOLD_GAP_MS) return
-    this.#eventToldAt = now
-    this.#membership.tell(event, TOLD)
+    const isSmall = this.#membership.liveCount <= DIRECT_FANOUT + 1
+    if (!this.#options.enabled || !isSmall || now - this.#lastDirectSendAt < DIRECT_SEND_GAP_MS) return
+    this.#lastDirectSendAt = now
+    this.#membership.sendToAll(event, DIRECT_FANOUT)
   }
 
   #onUserEvent(event: UserEvent): void {
     this.#eventClock.witness(event.ltime)
     if (!this.#recentEvents.admit(event.ltime, event, this.#eventClock.time)) return
     const { ltime, name, payload, coalesce } = event
-    this.#tell({ type: 'user-event', ltime, name, payload, coalesce })
-    this.#spread(event, LANES.events)
+    this.#emit({ type: 'user-event', ltime, name, payload, coalesce })
+    this.#broadcast(event, LANES.events)
   }
 
   #onJoinedCluster(peer: PeerId): void {
-    if (this.#joins.delete(peer) && this.#leaving === 'no') this.#announceJoin() // it would take the leave back
+    if (this.#joins.delete(peer) && this.#leaving === 'no') this.#announceJoin() // a join intent would cancel the leave
   }
 
   #announceJoin(): void {
     const ltime = this.#memberClock.time
     const intent: JoinIntent = { tag: SERF_TAGS.joinIntent, ltime, node: this.#membership.node }
     this.#applyJoin(intent)
-    this.#spread(intent, LANES.intents)
+    this.#broadcast(intent, LANES.intents)
   }
 
-  #spread(message: SerfMessage, lane: 1 | 3): void {
-    if (this.#options.speaks) this.#membership.broadcast(message, lane)
+  #broadcast(message: SerfMessage, lane: 1 | 3): void {
+    if (this.#options.enabled) this.#membership.broadcast(message, lane)
   }
 
   #state(): SerfState {
     const statusLtimes = new Map<string, number>()
-    for (const entry of this.#roster.entries()) statusLtimes.set(entry.view.node, entry.statusLtime)
+    for (const entry of this.#members.entries()) statusLtimes.set(entry.view.node, entry.statusLtime)
     return {
       tag: SERF_TAGS.state,
       ltime: this.#memberClock.time,
@@ -344,9 +351,11 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  /** Whom this node takes for left; itself as soon as it leaves: its time alone would pass for a join of that time. */
+  /**
+   * Returns the members that have left. A leaving node includes itself, or peers would read its status time as a join.
+   */
   #leftMembers(): readonly string[] {
-    const left = this.#roster.named('left')
+    const left = this.#members.namesWithStatus('left')
     return this.#leaving === 'no' ? left : [...left, this.#membership.node]
   }
 
@@ -362,17 +371,18 @@ export class Serf implements Layer<SerfMessage> {
     for (const [node, ltime] of state.statusLtimes) {
       if (!left.has(node)) this.#applyJoin({ tag: SERF_TAGS.joinIntent, ltime, node })
     }
-    const isSound = state.eventLtime <= LATEST_WITNESSED
-    if (join && isSound && this.#joins.get(from)?.replay === false) this.#recentEvents.ignoreBefore(state.eventLtime)
+    const isValidTime = state.eventLtime <= MAX_WITNESSED_TIME
+    if (join && isValidTime && this.#joins.get(from)?.replay === false)
+      this.#recentEvents.ignoreBefore(state.eventLtime)
     for (const slot of state.events) if (slot !== undefined) this.#replay(slot)
-    this.#tellPrunes(from, state)
+    this.#sendMissedPrunes(from, state)
   }
 
-  /** A peer that knows a member as failed or left, which others have pruned, was away then: it is told now. */
-  #tellPrunes(from: PeerId, { statusLtimes }: SerfState): void {
-    for (const { node, ltime } of this.#pruned.unheard(statusLtimes)) {
-      if (isLive(this.#membership.find(node))) continue // perhaps the peer is right
-      this.#membership.tellOne(from, { tag: SERF_TAGS.leaveIntent, ltime, node, prune: true } as LeaveIntent)
+  /** Sends a peer the prunes that it missed while it was unreachable. */
+  #sendMissedPrunes(from: PeerId, { statusLtimes }: SerfState): void {
+    for (const { node, ltime } of this.#pruned.missedBy(statusLtimes)) {
+      if (isLive(this.#membership.find(node))) continue // the peer may be right
+      this.#membership.sendTo(from, { tag: SERF_TAGS.leaveIntent, ltime, node, prune: true } as LeaveIntent)
     }
   }
 
@@ -384,29 +394,29 @@ export class Serf implements Layer<SerfMessage> {
 
   #reap(): void {
     const now = this.#env.now()
-    for (const entry of [...this.#roster.entries()]) {
-      const kept = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
+    for (const entry of [...this.#members.entries()]) {
+      const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
-      if (isGone && now - entry.goneAt > kept) this.#forget(entry)
-      if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_MS) this.#keep(entry)
+      if (isGone && now - entry.goneAt > retentionMs) this.#forget(entry)
+      if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
     }
     this.#pruned.expire(now - Math.max(this.#options.reconnectTimeoutMs, this.#options.tombstoneTimeoutMs))
-    this.#roster.expireIntents(now - this.#options.recentIntentMs)
+    this.#members.expireIntents(now - this.#options.recentIntentMs)
     this.#env.setTimer(this.#options.reapIntervalMs, TIMER.reap, 0)
   }
 
   /**
-   * Now and then a failed member is tried again, so that the halves of a healed partition find each other. With chance
-   * failed/alive, the whole cluster makes about one attempt per failed member and interval, whatever its size.
+   * Retries a random failed member, so that the sides of a healed partition find each other. With probability
+   * failed/alive per node, the cluster makes about one attempt per failed member per interval, regardless of its size.
    */
   #reconnect(): void {
     this.#env.setTimer(this.#options.reconnectIntervalMs, TIMER.reconnect, 0)
-    const failed = [...this.#roster.entries()].filter((entry) => entry.status === 'failed')
+    const failed = [...this.#members.entries()].filter((entry) => entry.status === 'failed')
     if (failed.length === 0 || this.#leaving !== 'no') return
-    const draw = (): number => this.#env.random()
-    const chance = failed.length / Math.max(1, this.#membership.liveCount)
-    const chosen = failed[below(draw, failed.length)] as RosterEntry
-    if (unit(draw) < chance) this.#membership.join(chosen.view.peer)
+    const random = (): number => this.#env.random()
+    const probability = failed.length / Math.max(1, this.#membership.liveCount)
+    const chosen = failed[randomInt(random, failed.length)] as SerfMemberEntry
+    if (randomFloat(random) < probability) this.#membership.join(chosen.view.peer)
   }
 
   #leaveMembership(): void {
@@ -415,7 +425,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#membership.leave(this.#options.broadcastTimeoutMs)
   }
 
-  #tell(event: SerfEvent): void {
+  #emit(event: SerfEvent): void {
     this.#env.emit(event)
   }
 }
@@ -424,7 +434,7 @@ function isLive(view: MemberView | undefined): view is MemberView {
   return view?.state === 'alive' || view?.state === 'suspect'
 }
 
-/** Two bytes a character of the name at most, and what the object itself takes. */
+/** An upper estimate: two bytes per character of the name, plus object overhead. */
 function sizeOfEvent({ name, payload }: SeenEvent): number {
   return 2 * name.length + payload.length + 64
 }

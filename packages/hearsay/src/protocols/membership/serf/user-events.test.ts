@@ -6,7 +6,7 @@ import type { SerfState } from './messages.ts'
 import { NOTHING, type Node, node, alive, userEvent, delivered } from '../../../../../../test/support/serf-bench.ts'
 
 describe('user events', () => {
-  it('are delivered once, whoever repeats them, and passed on', () => {
+  it('are delivered once and rebroadcast', () => {
     const n = node()
     alive(n, 'a', 1)
     n.swim.pruneBroadcasts(0)
@@ -17,7 +17,7 @@ describe('user events', () => {
     expect(n.swim.queuedBroadcasts).toBe(2)
   })
 
-  it('of this node reach it too, with rising times', () => {
+  it('are delivered to their sender, with increasing Lamport times', () => {
     const n = node()
     userEvent(n, 10, 'other')
     const times = [n.serf.sendEvent('one', NOTHING, false), n.serf.sendEvent('two', NOTHING, false)]
@@ -33,7 +33,7 @@ describe('user events', () => {
     expect(delivered(n)).toEqual(['new', 'late'])
   })
 
-  it('come along with an exchange, but not the old ones of a cluster that is joined', () => {
+  it('are recovered by push-pull, except past events on a join without replay', () => {
     const events = [{ ltime: 5, events: [{ name: 'past', payload: NOTHING }] }]
     const state: SerfState = {
       tag: SERF_TAGS.state,
@@ -60,7 +60,7 @@ describe('user events', () => {
 })
 
 describe('the sender of an event', () => {
-  function toldOf(nodes: Node): PeerId[] {
+  function directRecipients(nodes: Node): PeerId[] {
     return nodes.env
       .takeSent()
       .filter(({ message }) => message.tag === SERF_TAGS.userEvent)
@@ -68,25 +68,25 @@ describe('the sender of an event', () => {
       .sort((a, b) => a - b)
   }
 
-  it('tells each member of a small cluster by itself, at once', () => {
+  it('sends it directly to each member of a small cluster', () => {
     const sender = node()
     for (let peer = 1; peer <= 4; peer++) alive(sender, `n${peer}`, peer)
     sender.env.takeSent()
     sender.serf.sendEvent('deploy', NOTHING, false)
-    expect(toldOf(sender)).toEqual([1, 2, 3, 4])
+    expect(directRecipients(sender)).toEqual([1, 2, 3, 4])
   })
 
-  it('leaves events that follow at once to gossip, which packs them, and those in large clusters', () => {
+  it('leaves bursts and large clusters to gossip', () => {
     const sender = node()
     for (let peer = 1; peer <= 4; peer++) alive(sender, `n${peer}`, peer)
     sender.serf.sendEvent('first', NOTHING, false)
     sender.env.takeSent()
     sender.serf.sendEvent('second', NOTHING, false)
-    expect(toldOf(sender)).toEqual([])
+    expect(directRecipients(sender)).toEqual([])
     sender.env.advance(sender.stack, 1000)
     for (let peer = 5; peer <= 17; peer++) alive(sender, `n${peer}`, peer)
     sender.env.takeSent()
     sender.serf.sendEvent('third', NOTHING, false)
-    expect(toldOf(sender)).toEqual([])
+    expect(directRecipients(sender)).toEqual([])
   })
 })

@@ -7,7 +7,7 @@ function message(tag: number): Message {
   return { tag }
 }
 
-/** What one packet takes, by tag. */
+/** Fills one packet and returns the tags in it. */
 function take(queue: BroadcastQueue, limit: number, budget = 1000): number[] {
   const into: Message[] = []
   queue.take(budget, 2, limit, into, 127)
@@ -21,10 +21,10 @@ interface Queued {
   transmits: number
 }
 
-/** The queue in its plainest form: everything is sorted each time. A greater tag is newer. */
-class PlainQueue {
+/** A reference implementation that sorts on every operation. Higher tags are newer. */
+class ReferenceQueue {
   entries: Queued[] = []
-  readonly told: number[] = []
+  readonly finished: number[] = []
 
   add(tag: number, size: number, name: string | undefined): void {
     const replaced = this.entries.find((entry) => name !== undefined && entry.name === name)
@@ -32,11 +32,11 @@ class PlainQueue {
     this.entries.push({ tag, size, name, transmits: 0 })
   }
 
-  take(budget: number, limit: number, most: number): number[] {
+  take(budget: number, limit: number, maxParts: number): number[] {
     const taken: Queued[] = []
     let left = budget
     for (const entry of this.#ordered()) {
-      if (taken.length === most || entry.size + OVERHEAD > left) continue
+      if (taken.length === maxParts || entry.size + OVERHEAD > left) continue
       left -= entry.size + OVERHEAD
       taken.push(entry)
     }
@@ -54,7 +54,7 @@ class PlainQueue {
 
   #finish(entry: Queued): void {
     this.entries = this.entries.filter((other) => other !== entry)
-    this.told.push(entry.tag)
+    this.finished.push(entry.tag)
   }
 }
 
@@ -65,35 +65,35 @@ const STEP = fc.oneof(
     weight: 3,
     arbitrary: fc.record({ add: SIZE, name: fc.option(fc.constantFrom('a', 'b', 'c'), { nil: undefined }) }),
   },
-  { weight: 3, arbitrary: fc.record({ budget: fc.nat(40), most: fc.integer({ min: 1, max: 6 }) }) },
+  { weight: 3, arbitrary: fc.record({ budget: fc.nat(40), maxParts: fc.integer({ min: 1, max: 6 }) }) },
   { weight: 1, arbitrary: fc.record({ keep: fc.nat(8) }) },
 )
 
-describe('the broadcast queue', () => {
-  it('does what a list would that is sorted each time, whatever it is told', () => {
+describe('BroadcastQueue', () => {
+  it('matches the reference implementation for any operations', () => {
     fc.assert(
       fc.property(fc.array(STEP, { maxLength: 60 }), (steps) => {
-        const [queue, plain, told] = [new BroadcastQueue(), new PlainQueue(), [] as number[]]
+        const [queue, reference, finished] = [new BroadcastQueue(), new ReferenceQueue(), [] as number[]]
         for (const [tag, step] of steps.entries()) {
           if ('add' in step) {
-            queue.add(message(tag), step.add, step.name, () => told.push(tag))
-            plain.add(tag, step.add, step.name)
+            queue.add(message(tag), step.add, step.name, () => finished.push(tag))
+            reference.add(tag, step.add, step.name)
           } else if ('keep' in step) {
             queue.prune(step.keep)
-            plain.prune(step.keep)
+            reference.prune(step.keep)
           } else {
             const into: Message[] = []
-            const used = queue.take(step.budget, OVERHEAD, 3, into, step.most)
-            expect(into.map((one) => one.tag)).toEqual(plain.take(step.budget, 3, step.most))
+            const used = queue.take(step.budget, OVERHEAD, 3, into, step.maxParts)
+            expect(into.map((one) => one.tag)).toEqual(reference.take(step.budget, 3, step.maxParts))
             expect(used).toBeLessThanOrEqual(step.budget)
           }
-          expect([queue.size, told]).toEqual([plain.entries.length, plain.told])
+          expect([queue.size, finished]).toEqual([reference.entries.length, reference.finished])
         }
       }),
     )
   })
 
-  it('takes the longest first, then the newest, and what was sent less often before all others', () => {
+  it('orders by fewest transmissions, then longest, then newest', () => {
     const queue = new BroadcastQueue()
     queue.add(message(1), 10)
     queue.add(message(2), 10)
@@ -105,21 +105,21 @@ describe('the broadcast queue', () => {
     expect(queue.size).toBe(3)
   })
 
-  it('tells once that a message will not be sent again: at the limit, when it is replaced, when it is dropped', () => {
+  it('calls onSent once when a message reaches the limit, is replaced or is pruned', () => {
     const queue = new BroadcastQueue()
-    const told: string[] = []
-    queue.add(message(1), 10, undefined, () => told.push('sent'))
+    const finished: string[] = []
+    queue.add(message(1), 10, undefined, () => finished.push('sent'))
     take(queue, 2)
-    expect(told).toEqual([])
+    expect(finished).toEqual([])
     take(queue, 2)
-    queue.add(message(2), 10, 'a', () => told.push('replaced'))
-    queue.add(message(3), 10, 'a', () => told.push('dropped'))
+    queue.add(message(2), 10, 'a', () => finished.push('replaced'))
+    queue.add(message(3), 10, 'a', () => finished.push('dropped'))
     queue.prune(0)
-    expect(told).toEqual(['sent', 'replaced', 'dropped'])
+    expect(finished).toEqual(['sent', 'replaced', 'dropped'])
     expect(queue.size).toBe(0)
   })
 
-  it('drops a message at last, however often it may be sent', () => {
+  it('caps the number of transmissions', () => {
     const queue = new BroadcastQueue()
     queue.add(message(1), 10)
     let sent = 0
@@ -127,7 +127,7 @@ describe('the broadcast queue', () => {
     expect(sent).toBe(32_767)
   })
 
-  it('loses nothing when a message that was sent brings the next one of a name that went with it', () => {
+  it('allows onSent to replace another message of the same packet', () => {
     const queue = new BroadcastQueue()
     queue.add(message(1), 30, undefined, () => queue.add(message(4), 10, 'a'))
     queue.add(message(2), 20, 'a')

@@ -8,7 +8,7 @@ import { Swim } from './swim.ts'
 import { NOTHING, cluster, name, alive, ofTag } from '../../../../../../test/support/swim-bench.ts'
 
 describe('gossip', () => {
-  it('tells fresh news at once, the rest at the interval, and nothing more than the limit', () => {
+  it('sends new broadcasts immediately, then at the gossip interval up to the transmit limit', () => {
     const { swim, env } = cluster(5)
     env.advance(swim, 500)
     env.takeSent()
@@ -22,7 +22,7 @@ describe('gossip', () => {
     expect(env.takeSent()).toEqual([])
     env.advance(swim, 20)
     const later = ofTag(env.takeSent(), SWIM_TAGS.userData)
-    expect([...atOnce, ...later].map(({ to }) => to).sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5]) // each of five others once
+    expect([...atOnce, ...later].map(({ to }) => to).sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5]) // once to each of the five peers
     env.advance(swim, 2000)
     expect(ofTag(env.takeSent(), SWIM_TAGS.userData)).toEqual([])
     expect(swim.queuedBroadcasts).toBe(0)
@@ -39,7 +39,7 @@ describe('gossip', () => {
     for (const { message } of packets) expect((message as Packet).parts.length * 50).toBeLessThanOrEqual(200)
   })
 
-  it('does not wait for ever for a message that no packet can take', () => {
+  it('drops a message that is too large for a packet', () => {
     const env = new RecordingEnv({ packetBudget: 200, sizeOf: ({ tag }) => (tag === SWIM_TAGS.userData ? 199 : 48) })
     const swim = new Swim(env, swimOptions('lan', { pushPullIntervalMs: 0 }), { node: 'self' })
     swim.start()
@@ -52,35 +52,35 @@ describe('gossip', () => {
     expect(swim.queuedBroadcasts).toBe(0)
   })
 
-  it('tells the dead for a while, never those who left, and forgets both at the end of a turn', () => {
+  it('reaches dead members for a while but not left ones, and later drops both', () => {
     const { swim, env } = cluster(3)
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node: 'a', from: 'x' })
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node: 'b', from: 'b' })
-    const told = new Set<number>()
+    const recipients = new Set<number>()
     for (let i = 0; i < 30; i++) {
       swim.broadcast({ tag: SWIM_TAGS.userData, payload: NOTHING } as Message, 3)
       env.advance(swim, 200)
-      for (const { to } of ofTag(env.takeSent(), SWIM_TAGS.userData)) told.add(to)
+      for (const { to } of ofTag(env.takeSent(), SWIM_TAGS.userData)) recipients.add(to)
     }
-    expect([...told].sort((a, b) => a - b)).toEqual([1, 3])
+    expect([...recipients].sort((a, b) => a - b)).toEqual([1, 3])
     expect(swim.memberCount).toBe(4)
     env.advance(swim, 60_000)
     expect(swim.find('a')).toBeUndefined()
     expect(swim.find('b')).toBeUndefined()
   })
 
-  it('goes on though all but one of many members are gone', () => {
-    const { swim, env } = cluster(40, { probeIntervalMs: 1e9 }) // nobody answers here
+  it('continues when only one of many members is still live', () => {
+    const { swim, env } = cluster(40, { probeIntervalMs: 1e9 }) // no peer sends acks in this test
     for (let peer = 2; peer <= 40; peer++) {
       const node = name(peer)
       swim.onMessage(1 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node, from: node })
     }
     env.advance(swim, 30_000)
     let sent = 0
-    for (let told = 1; told <= 20; told++) {
+    for (let recipients = 1; recipients <= 20; recipients++) {
       swim.broadcast({ tag: SWIM_TAGS.userData, payload: NOTHING } as Message, 3, () => sent++)
       env.advance(swim, 10_000)
-      expect(sent).toBe(told)
+      expect(sent).toBe(recipients)
     }
   })
 })

@@ -5,33 +5,38 @@ import { NO_ROW, type Row } from './members.ts'
 import type { MemberState } from './messages.ts'
 
 /**
- * What all nodes of a simulated cluster know when it begins: every member, alive. It also numbers what they find out
- * later, so that each node can keep its own knowledge in columns: members that are new have rows behind the base's, and
- * each row that somebody has changed has a slot, the same for all. News reaches everybody, so slots are filled densely.
+ * The initial member list that all nodes of a simulated cluster share, with every member alive.
+ *
+ * It also assigns shared indexes to later changes, so that each node can store its differences in typed arrays. New
+ * members get rows after the initial ones, and a row gets a slot when any node first changes it. Updates reach every
+ * node, so the slots are densely used.
  */
 export class MemberBase {
   readonly views: readonly MemberView[]
-  /** Members that everybody knows from the beginning; their rows come first. */
+  /** The number of initial members. Their rows come first. */
   readonly size: number
   readonly #names: string[] = []
   readonly #rows = new Map<string, Row>()
-  /** The numbers of each row side by side, so that one wait for memory brings them all: see {@link SLOT} and below. */
+  /**
+   * The numeric fields of each row, stored adjacently to share a cache line. See {@link SLOT} and the constants after
+   * it.
+   */
   #cells: Int32Array
   readonly #slotRows: Row[] = []
-  /** By slot and state: the last view made of it, as most nodes need the same. */
+  /** The last view created for each slot and state, since most nodes need the same one. */
   readonly #lastViews: (MemberView | undefined)[] = []
-  /** A message is one object for all who hear it. */
-  readonly #news = new WeakMap<Message, number>()
-  #newsCount = 0
+  /** Numbers updates by identity: all simulated receivers share one message object. */
+  readonly #updateNumbers = new WeakMap<Message, number>()
+  #updateCount = 0
 
-  /** @throws RangeError if two members have the same name, or one is not alive */
+  /** @throws {RangeError} If a name is duplicated or a member is not alive. */
   constructor(views: readonly MemberView[]) {
     this.views = views.map(frozen)
     this.size = views.length
     this.#cells = new Int32Array(CELLS * (views.length + 1))
     for (const { node, state, peer, incarnation, versions } of views) {
-      if (this.#rows.has(node)) throw new RangeError(`two members are called ${node}`)
-      if (state !== 'alive') throw new RangeError(`${node} is ${state}, but a cluster begins with live members`)
+      if (this.#rows.has(node)) throw new RangeError(`duplicate member name ${node}`)
+      if (state !== 'alive') throw new RangeError(`${node} is ${state}, but all initial members must be alive`)
       const first = CELLS * this.#addRow(node)
       this.#cells[first + PEER] = peer
       this.#cells[first + INCARNATION] = incarnation
@@ -39,17 +44,17 @@ export class MemberBase {
     }
   }
 
-  /** Rows in all, with those of members that only some know. */
+  /** The total number of rows, including members that only some nodes know. */
   get rowCount(): number {
     return this.#names.length
   }
 
-  /** The row of a member that somebody knows. */
+  /** Returns the row of a member that any node knows, or `NO_ROW`. */
   find(node: string): Row {
     return this.#rows.get(node) ?? NO_ROW
   }
 
-  /** The row of a member that perhaps nobody has known so far. */
+  /** Returns a member's row, creating it if needed. */
   rowFor(node: string): Row {
     const known = this.find(node)
     return known === NO_ROW ? this.#addRow(node) : known
@@ -71,12 +76,12 @@ export class MemberBase {
     return this.#cells[CELLS * row + MAX_VERSION] ?? 0
   }
 
-  /** The slot of a row that somebody has changed, or {@link NO_SLOT}. */
+  /** Returns a row's slot, or {@link NO_SLOT} if no node has changed the row. */
   slotOf(row: Row): number {
     return row < 0 ? NO_SLOT : (this.#cells[CELLS * row + SLOT] as number)
   }
 
-  /** The slot of a row that is going to be changed. */
+  /** Returns a row's slot, creating it if needed. */
   slotFor(row: Row): number {
     const known = this.slotOf(row)
     if (known !== NO_SLOT) return known
@@ -89,19 +94,22 @@ export class MemberBase {
     return this.#slotRows[slot] as Row
   }
 
-  /** A member of the base of which only incarnation and state have changed. @param place a number for slot and state */
-  viewWith(row: Row, incarnation: number, state: MemberState, place: number): MemberView {
-    const last = this.#lastViews[place]
+  /**
+   * Returns the view of an initial member with a different incarnation and state.
+   * @param cacheIndex - An index that identifies the slot and state.
+   */
+  viewWith(row: Row, incarnation: number, state: MemberState, cacheIndex: number): MemberView {
+    const last = this.#lastViews[cacheIndex]
     if (last?.incarnation === incarnation) return last
     const view = { ...(this.views[row] as MemberView), incarnation, state }
-    this.#lastViews[place] = view
+    this.#lastViews[cacheIndex] = view
     return view
   }
 
-  /** The number of a piece of news, counted as they come up. */
-  newsNumber(news: Message): number {
-    let number = this.#news.get(news)
-    if (number === undefined) this.#news.set(news, (number = this.#newsCount++))
+  /** Returns an update's number, assigned in order of first appearance. */
+  updateNumber(update: Message): number {
+    let number = this.#updateNumbers.get(update)
+    if (number === undefined) this.#updateNumbers.set(update, (number = this.#updateCount++))
     return number
   }
 
@@ -118,7 +126,7 @@ export class MemberBase {
   }
 }
 
-/** Field by field: V8 gives each frozen copy that was made by spreading a hidden class of its own. */
+/** Copies field by field, because V8 gives each frozen spread copy its own hidden class. */
 function frozen({ node, peer, meta, incarnation, state, versions }: MemberView): MemberView {
   return Object.freeze({ node, peer, meta, incarnation, state, versions })
 }
@@ -129,5 +137,5 @@ const INCARNATION = 2
 const MAX_VERSION = 3
 const CELLS = 4
 
-/** Nobody has changed the row. */
+/** The slot of a row that no node has changed. */
 export const NO_SLOT = -1

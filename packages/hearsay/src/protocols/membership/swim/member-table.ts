@@ -1,12 +1,12 @@
 import { Column } from '../../../base/columns.ts'
-import { below, shuffle } from '../../../base/rng.ts'
+import { randomInt, shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
 import { MEMBER_STATES, type MemberState, type Versions } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** A node's own table, in typed columns: 17 bytes of numbers a member. */
+/** A node's member table, stored in typed columns with 17 bytes of numeric fields per member. */
 export class MemberTable implements Members {
   readonly #rows = new Map<string, Row>()
   readonly #nodes: string[] = []
@@ -19,9 +19,9 @@ export class MemberTable implements Members {
   readonly #states = new Column((n) => new Uint8Array(n))
   readonly #changedAt = new Column((n) => new Float64Array(n))
   readonly #free: Row[] = []
-  /** All rows in probing order: a permutation that is shuffled at each turn. */
+  /** All rows in probe order, reshuffled after each pass. */
   readonly #order: Row[] = []
-  /** Where the turn stands. */
+  /** The position in the current pass. */
   #cursor = 0
   #live = 0
   #alive = 0
@@ -63,30 +63,30 @@ export class MemberTable implements Members {
     this.#cursor = 0
   }
 
-  /** The member is probed in this turn if its random place is still to come. */
+  /** Inserts the member at a random position. It is probed in the current pass if that position is still ahead. */
   add(node: string, peer: PeerId, random: () => number): Row {
     const row = this.#free.pop() ?? this.#newRow()
     this.#rows.set(node, row)
     this.#nodes[row] = node
-    this.#metas[row] = NOTHING
+    this.#metas[row] = EMPTY_META
     this.#versions[row] = NO_VERSIONS
     this.#suspicions[row] = undefined
     this.#peers.set(row, peer)
     this.#incarnations.set(row, 0)
     this.#states.set(row, DEAD)
     this.#changedAt.set(row, 0)
-    const place = below(random, this.#order.length + 1)
+    const position = randomInt(random, this.#order.length + 1)
     this.#order.push(row)
     const last = this.#order.length - 1
-    this.#order[last] = this.#order[place] as Row
-    this.#order[place] = row
+    this.#order[last] = this.#order[position] as Row
+    this.#order[position] = row
     return row
   }
 
-  removeWhere(gone: (row: Row) => boolean): void {
+  removeWhere(shouldRemove: (row: Row) => boolean): void {
     let kept = 0
     for (const row of this.#order) {
-      if (!this.isLive(row) && gone(row)) this.#release(row)
+      if (!this.isLive(row) && shouldRemove(row)) this.#release(row)
       else this.#order[kept++] = row
     }
     this.#order.length = kept
@@ -176,14 +176,14 @@ export class MemberTable implements Members {
     this.#settled.delete(row)
   }
 
-  /** The rules find out as quickly. */
   workingSet(): unknown[] {
     return [this]
   }
 
-  noteHeard(): void {}
+  /** Duplicates are not tracked, because the state rules reject them just as fast. */
+  markSeen(): void {}
 
-  hasHeard(): boolean {
+  hasSeen(): boolean {
     return false
   }
 
@@ -198,32 +198,32 @@ export class MemberTable implements Members {
     }
   }
 
-  sample(count: number, random: () => number, fits: (row: Row) => boolean): Row[] {
+  sample(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
     return this.#order.length <= 4 * count
-      ? this.#sampleFew(count, random, fits)
-      : this.#sampleMany(count, random, fits)
+      ? this.#sampleFew(count, random, predicate)
+      : this.#sampleMany(count, random, predicate)
   }
 
-  #sampleFew(count: number, random: () => number, fits: (row: Row) => boolean): Row[] {
-    const rows = this.#order.filter(fits)
+  #sampleFew(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
+    const rows = this.#order.filter(predicate)
     const picked = Math.min(count, rows.length)
     for (let i = 0; i < picked; i++) {
-      const j = i + below(random, rows.length - i)
-      const held = rows[i] as Row
+      const j = i + randomInt(random, rows.length - i)
+      const swapped = rows[i] as Row
       rows[i] = rows[j] as Row
-      rows[j] = held
+      rows[j] = swapped
     }
     rows.length = picked
     return rows
   }
 
-  /** Tries at random as memberlist does, at most 3n times: cheap, and few fit only when few are alive. */
-  #sampleMany(count: number, random: () => number, fits: (row: Row) => boolean): Row[] {
+  /** Samples by rejection with at most 3n attempts, as memberlist does. */
+  #sampleMany(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
     const rows: Row[] = []
     const n = this.#order.length
     for (let tries = 3 * n; tries > 0 && rows.length < count; tries--) {
-      const row = this.#order[below(random, n)] as Row
-      if (fits(row) && !rows.includes(row)) rows.push(row)
+      const row = this.#order[randomInt(random, n)] as Row
+      if (predicate(row) && !rows.includes(row)) rows.push(row)
     }
     return rows
   }
@@ -246,7 +246,7 @@ export class MemberTable implements Members {
   #release(row: Row): void {
     this.#rows.delete(this.node(row))
     this.#nodes[row] = ''
-    this.#metas[row] = NOTHING
+    this.#metas[row] = EMPTY_META
     this.setSuspicion(row, undefined)
     this.#free.push(row)
   }
@@ -254,5 +254,5 @@ export class MemberTable implements Members {
 
 const ALIVE = MEMBER_STATES.indexOf('alive')
 const DEAD = MEMBER_STATES.indexOf('dead')
-const NOTHING = new Uint8Array(0)
+const EMPTY_META = new Uint8Array(0)
 const NO_VERSIONS: Versions = []

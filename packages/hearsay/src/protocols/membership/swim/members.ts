@@ -3,40 +3,40 @@ import type { MemberView } from '../../../core/ports.ts'
 import type { Dead, MemberState, Suspect, Versions } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** A row of a member table; valid until the member is removed. */
+/** The index of a member in a member table, valid until the member is removed. */
 export type Row = number
 
-/** No such member. */
+/** The row of an unknown member. */
 export const NO_ROW: Row = -1
 
 /**
- * Every member that a node knows, itself included. A node of its own has a {@link MemberTable}; the nodes of a large
- * simulation share what is the same for all of them (shared-member-table.ts).
+ * The members that a node knows, including itself. A real node uses a {@link MemberTable}; the nodes of a large
+ * simulation use a `SharedMemberTable`.
  */
 export interface Members {
-  /** Members in any state. */
+  /** The number of members in any state. */
   readonly size: number
-  /** Members that are alive or suspected. */
+  /** The number of members that are alive or suspect. */
   readonly live: number
-  /** Members that are alive and not suspected. */
+  /** The number of members that are alive and not suspect. */
   readonly alive: number
   find(node: string): Row
-  /** The first row of a peer; takes time. */
+  /** Returns the first row with this peer. Takes linear time. */
   findPeer(peer: PeerId): Row
-  /** Every row, in no particular order. */
+  /** Returns all rows, in no particular order. */
   rows(): Iterable<Row>
-  /** Every member as {@link view} gives it; the array stays as it is. */
+  /** Returns an immutable array with the {@link view} of every member. */
   views(): readonly MemberView[]
-  /** Adds a member in state dead, incarnation 0: every accepted alive raises it. */
+  /** Adds a member as dead with incarnation 0, so that any valid alive message overrides it. */
   add(node: string, peer: PeerId, random: () => number): Row
-  /** Forgets the members that `gone` is true of; it is not asked of those that are live. */
-  removeWhere(gone: (row: Row) => boolean): void
-  /** The next row in probing order; {@link NO_ROW} when every row has had its turn. */
+  /** Removes the dead and left members that match the predicate. */
+  removeWhere(shouldRemove: (row: Row) => boolean): void
+  /** Returns the next row in probe order, or {@link NO_ROW} at the end of a pass. */
   next(): Row
-  /** Begins anew, in another random order. */
+  /** Starts a new pass in a new random order. */
   shuffle(random: () => number): void
-  /** Up to `count` distinct random rows that `fits` is true of. */
-  sample(count: number, random: () => number, fits: (row: Row) => boolean): Row[]
+  /** Returns up to `count` distinct random rows that match the predicate. */
+  sample(count: number, random: () => number, predicate: (row: Row) => boolean): Row[]
   node(row: Row): string
   peer(row: Row): PeerId
   setPeer(row: Row, peer: PeerId): void
@@ -44,31 +44,39 @@ export interface Members {
   setMeta(row: Row, meta: Uint8Array): void
   versions(row: Row): Versions
   setVersions(row: Row, versions: Versions): void
-  /** The greatest memberlist version that the member understands; 0 if it did not say. */
+  /** Returns the highest memberlist version that the member supports, or 0 if unknown. */
   maxVersion(row: Row): number
   incarnation(row: Row): number
   setIncarnation(row: Row, incarnation: number): void
   state(row: Row): MemberState
-  /** Changes the state and stamps the time. */
+  /** Sets the state and records the time of the change. */
   setState(row: Row, state: MemberState, now: number): void
-  /** Alive or only suspected. */
+  /** Returns whether the member is alive or suspect. */
   isLive(row: Row): boolean
-  /** Live, and not in a later incarnation: whether an accusation of this one says anything. */
+  /**
+   * Returns whether the member is live with at most this incarnation, so that a suspect or dead message applies to it.
+   */
   isLiveUpTo(row: Row, incarnation: number): boolean
   isAlive(row: Row): boolean
-  /** When the state changed last, ms of the node's clock. */
+  /** Returns the time of the last state change, in milliseconds on the node's clock. */
   changedAt(row: Row): number
   suspicion(row: Row): Suspicion | undefined
-  /** Whether the row's suspicion is settled: asked of nearly everything that comes in while many members die. */
+  /**
+   * Returns whether further suspect messages can no longer affect the row's suspicion. This is a hot path during mass
+   * failures.
+   */
   isSettled(row: Row): boolean
-  /** The row's suspicion is settled, until there is another one. */
+  /** Marks the row's current suspicion as settled. */
   settle(row: Row): void
   setSuspicion(row: Row, suspicion: Suspicion | undefined): void
-  /** An accusation or a death of another member is being heard. */
-  noteHeard(news: Suspect | Dead): void
-  /** Whether the very same message was heard before and can have no effect any more; a table may leave it open, and say no. */
-  hasHeard(news: Suspect | Dead): boolean
-  /** The row as an object that stays as it is. */
+  /** Records that a suspect or dead message about another member was received. */
+  markSeen(update: Suspect | Dead): void
+  /**
+   * Returns whether this exact message was seen before and can have no further effect. An implementation may always
+   * return `false`.
+   */
+  hasSeen(update: Suspect | Dead): boolean
+  /** Returns an immutable snapshot of a row. */
   view(row: Row): MemberView
   /** See {@link Layer.workingSet}. */
   workingSet(): unknown[]

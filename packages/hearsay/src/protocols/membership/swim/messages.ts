@@ -3,71 +3,74 @@ import type { Message } from '../../../core/message.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 
 /**
- * SWIM's messages as memberlist speaks them. Peers stand where the wire has an address and a port; the codec translates
- * through the address book. Messages are immutable once sent.
+ * SWIM's messages, as memberlist defines them. Peer ids stand in for the address and port on the wire; the codec
+ * translates them through the address book. Messages are immutable once sent.
  */
 
-/** Six protocol numbers: memberlist's least, greatest and current version, then the application's. */
+/** Six version numbers: memberlist's minimum, maximum and current version, followed by the application's. */
 export type Versions = readonly number[]
 
-/** "Are you there?" Answered by an {@link Ack} of the same sequence number, to `source` if given, else to the sender. */
+/** A direct probe. The {@link Ack} goes to `source` if set, otherwise to the sender. */
 export interface Ping extends Message {
   readonly tag: typeof SWIM_TAGS.ping
   readonly sequence: number
-  /** Who should answer; '' means whoever gets it. */
+  /** The name of the intended receiver. An empty string matches any node. */
   readonly node: string
   readonly source?: PeerId | undefined
   readonly sourceNode?: string | undefined
 }
 
-/** "Ping that one for me": SWIM's indirect probe. */
+/** Asks a member to ping `target` on the sender's behalf (SWIM's ping-req). */
 export interface IndirectPing extends Message {
   readonly tag: typeof SWIM_TAGS.indirectPing
   readonly sequence: number
   readonly target: PeerId
   readonly node: string
-  /** Whether the asker wants a {@link Nack} if the target does not answer (Lifeguard). */
+  /** Whether to send a {@link Nack} if the target does not respond (Lifeguard). */
   readonly nack: boolean
   readonly source?: PeerId | undefined
   readonly sourceNode?: string | undefined
 }
 
-/** "Here I am", to a {@link Ping} of the same sequence number. */
+/** The response to the {@link Ping} with the same sequence number. */
 export interface Ack extends Message {
   readonly tag: typeof SWIM_TAGS.ack
   readonly sequence: number
-  /** What the application sends along (Serf: its coordinate); empty if nothing. */
+  /** Application data, such as Serf's coordinate. May be empty. */
   readonly payload: Uint8Array
 }
 
-/** A helper's answer: "I am alive, your target did not answer me" (Lifeguard, section IV-A). */
+/**
+ * Reports that an indirect probe's target did not respond, which also shows that the helper is reachable (Lifeguard,
+ * section IV-A).
+ */
 export interface Nack extends Message {
   readonly tag: typeof SWIM_TAGS.nack
   readonly sequence: number
 }
 
-/** "From says that node does not answer." */
+/** Reports that `from` suspects `node`. */
 export interface Suspect extends Message {
   readonly tag: typeof SWIM_TAGS.suspect
   readonly incarnation: number
   readonly node: string
   readonly from: string
-  /** Whether the suspect's host has told `from` that nobody listens there; ours, memberlist passes over it. */
+  /** Whether `from` got "connection refused" from the suspect's host. A hearsay extension that memberlist ignores. */
   readonly refused?: boolean
 }
 
-/** A member announces itself, or repeats what it heard of another. */
+/** Reports that a member is alive at an incarnation. */
 export interface Alive extends Message {
   readonly tag: typeof SWIM_TAGS.alive
   readonly incarnation: number
   readonly node: string
   readonly peer: PeerId
   readonly meta: Uint8Array
-  /** Six numbers, or none if the sender did not say. */
+  /** Six numbers, or empty if the sender omitted them. */
   readonly versions: Versions
 }
 
-/** A member is gone; it left by itself if `from` is its own name. */
+/** Reports that a member is dead, or that it left if `from` equals `node`. */
 export interface Dead extends Message {
   readonly tag: typeof SWIM_TAGS.dead
   readonly incarnation: number
@@ -75,12 +78,12 @@ export interface Dead extends Message {
   readonly from: string
 }
 
-/** States as push/pull numbers them. */
+/** The member states, in the order of their push-pull codes. */
 export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const
-/** What a member table says of a member. */
+/** The state of a member in SWIM's table. */
 export type MemberState = (typeof MEMBER_STATES)[number]
 
-/** One row of a member table, as push/pull carries it. */
+/** A member table entry, as sent in a push-pull. */
 export interface MemberRecord {
   readonly node: string
   readonly peer: PeerId
@@ -90,16 +93,16 @@ export interface MemberRecord {
   readonly versions: Versions
 }
 
-/** A whole member table, and what the application adds. Sent over a stream, answered by a {@link PushPullReply}. */
+/** A full member table plus application state. It is sent over a stream and answered by a {@link PushPullReply}. */
 export interface PushPull extends Message {
   readonly tag: typeof SWIM_TAGS.pushPull
   readonly join: boolean
   readonly members: readonly MemberRecord[]
-  /** The application's state (Serf: its clocks, events…), if it has any. */
+  /** The application's state, such as Serf's clocks and events. */
   readonly state: Message | undefined
 }
 
-/** The other side's table, as it was before it merged ours. */
+/** The receiver's table from before it merged the {@link PushPull}. */
 export interface PushPullReply extends Message {
   readonly tag: typeof SWIM_TAGS.pushPullReply
   readonly join: boolean
@@ -107,7 +110,7 @@ export interface PushPullReply extends Message {
   readonly state: Message | undefined
 }
 
-/** The fallback probe over a stream, for networks that lose datagrams; answered by a {@link StreamAck}. */
+/** The TCP fallback probe for networks that drop datagrams. It is answered by a {@link StreamAck}. */
 export interface StreamPing extends Message {
   readonly tag: typeof SWIM_TAGS.streamPing
   readonly sequence: number
@@ -116,31 +119,31 @@ export interface StreamPing extends Message {
   readonly sourceNode?: string | undefined
 }
 
-/** The answer to a {@link StreamPing}. */
+/** The response to a {@link StreamPing}. */
 export interface StreamAck extends Message {
   readonly tag: typeof SWIM_TAGS.streamAck
   readonly sequence: number
 }
 
-/** A stream's answer that says why there is none ("err" on the wire). */
+/** An error response on a stream (`err` on the wire). */
 export interface Refusal extends Message {
   readonly tag: typeof SWIM_TAGS.refusal
   readonly reason: string
 }
 
-/** Application bytes that hearsay does not know how to read: delivered as they are. */
+/** Opaque application data, delivered unchanged. */
 export interface UserData extends Message {
   readonly tag: typeof SWIM_TAGS.userData
   readonly payload: Uint8Array
 }
 
-/** Application state of another program in a push/pull. */
+/** Opaque application state in a push-pull. */
 export interface ForeignState extends Message {
   readonly tag: typeof SWIM_TAGS.foreignState
   readonly payload: Uint8Array
 }
 
-/** Every message that belongs to the SWIM layer. */
+/** The messages of the SWIM layer. */
 export type SwimMessage =
   | Ping
   | IndirectPing

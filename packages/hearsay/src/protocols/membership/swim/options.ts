@@ -1,64 +1,89 @@
 import { OptionError, unknownOption } from '../../../base/option-error.ts'
 
 /**
- * SWIM's settings. Defaults are memberlist's (its DefaultLANConfig, DefaultWANConfig and DefaultLocalConfig), so that a
- * hearsay node has the rhythm of the cluster that it joins; what memberlist does not have says so.
+ * Options for SWIM membership and failure detection. The defaults in {@link PROFILES} follow memberlist's
+ * `DefaultLANConfig`, `DefaultWANConfig` and `DefaultLocalConfig`, so that a node's timing matches the cluster it
+ * joins. Options that memberlist lacks are marked as extensions.
  */
 export interface SwimOptions {
-  /** Time between two probes, ms (SWIM section 4: the protocol period). */
+  /** The interval between probes, in milliseconds (the protocol period in SWIM, section 4). */
   readonly probeIntervalMs: number
-  /** How long a direct probe may take before others are asked, ms: about the 99th percentile of a round trip. */
+  /**
+   * How long to wait for a direct ack before probing indirectly, in milliseconds. Set it to about the 99th percentile
+   * round-trip time.
+   */
   readonly probeTimeoutMs: number
-  /** How many members are asked to probe for us (SWIM's k). */
+  /** The number of members asked to probe indirectly (SWIM's k). */
   readonly indirectChecks: number
-  /** A broadcast is sent this often, times ceil(log10(n + 1)) (SWIM section 4.1: λ log n); see README for few. */
+  /**
+   * A broadcast is transmitted `retransmitMult` × ceil(log10(n + 1)) times (λ log n in SWIM, section 4.1), and more
+   * often in clusters of fewer than ten members.
+   */
   readonly retransmitMult: number
-  /** Least suspicion time = this × log10(n) × probe interval (Lifeguard's α). */
+  /** The minimum suspicion timeout is `suspicionMult` × log10(n) × the probe interval (Lifeguard's α). */
   readonly suspicionMult: number
-  /** Greatest suspicion time in units of the least (Lifeguard's β). */
+  /** The maximum suspicion timeout, as a multiple of the minimum (Lifeguard's β). */
   readonly suspicionMaxTimeoutMult: number
-  /** Time between two full exchanges with a random member, ms; 0 never. Stretched for more than 32 members. */
+  /**
+   * The interval between full state exchanges with a random member, in milliseconds. It is scaled up above 32 members.
+   * 0 disables them.
+   */
   readonly pushPullIntervalMs: number
-  /** Time between two gossip rounds while there is something to tell, ms. */
+  /** The interval between gossip rounds while broadcasts are queued, in milliseconds. */
   readonly gossipIntervalMs: number
-  /** Members told per round. */
+  /** The number of members that each gossip round is sent to. */
   readonly gossipNodes: number
-  /** How long the dead are still told the news, so that they may refute, ms; afterwards they are forgotten. */
+  /**
+   * How long dead members still receive gossip so that they can refute, in milliseconds. After that, SWIM drops them.
+   */
   readonly gossipToTheDeadMs: number
-  /** Upper bound of the health score, exclusive (Lifeguard's S + 1). */
+  /** The exclusive upper bound of the local health score (Lifeguard's S + 1). */
   readonly awarenessMaxMultiplier: number
   /**
-   * After this time a dead member's name may come back from another address, ms; 0 only when it left. memberlist: 0;
-   * ours: at once, since a name that comes back on another address is what every rescheduled container does.
+   * How long a member must be dead before another address may take its name, in milliseconds. With 0, memberlist's
+   * default, the name is released only by a graceful leave. hearsay defaults to 1, because rescheduled containers
+   * routinely return at a new address.
    */
   readonly deadNodeReclaimMs: number
-  /** How long an exchange over a stream may take, ms. */
+  /** The timeout for an exchange over a stream, in milliseconds. */
   readonly streamTimeoutMs: number
-  /** Lifeguard's local health: a node that fails to hear acks stretches its own probes. */
+  /** Lifeguard's local health: a node that misses acks lengthens its own probes. */
   readonly localHealth: boolean
-  /** Lifeguard's suspicion time that shrinks as others confirm; off: the least time at once (plain SWIM). */
+  /**
+   * Lifeguard's dynamic suspicion: the timeout shrinks as other members confirm. If disabled, the minimum timeout
+   * always applies, as in plain SWIM.
+   */
   readonly dynamicSuspicion: boolean
-  /** Lifeguard's buddy system: who probes a suspect tells it so. */
+  /** Lifeguard's buddy system: a probe to a suspect includes the suspicion. */
   readonly buddySystem: boolean
-  /** Lifeguard's nacks: a helper that cannot reach the target says that it is itself well. */
+  /** Lifeguard's nacks: a helper reports that it could not reach the target of an indirect probe. */
   readonly nacks: boolean
-  /** Whether a probe that gets no datagram back is tried over a stream too. */
+  /** Whether an unanswered probe is retried over TCP. */
   readonly streamPing: boolean
-  /** Ours: news goes out at once, not at the next gossip tick, at most every tenth of an interval. */
+  /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
   readonly eagerGossip: boolean
-  /** Ours: a member whose suspicion still lacks confirmations is probed next, by about as many members as it lacks. */
+  /** Extension: some members probe a suspect next, in proportion to the confirmations that are still missing. */
   readonly confirmFirst: boolean
-  /** Ours: a suspect whose host refuses several members, and does so twice, has one probe time-out to refute. */
+  /**
+   * Extension: a suspect whose host repeatedly refuses connections from several members has only one probe timeout to
+   * refute.
+   */
   readonly refusalEvidence: boolean
-  /** Ours: helpers are asked after 40 % of the probe time-out, and a probe that every helper has nacked ends. */
+  /**
+   * Extension: indirect probes start after 40% of the probe timeout, and a probe ends as soon as every helper has sent
+   * a nack.
+   */
   readonly earlyHelp: boolean
-  /** Ours: a suspect is told so by who accuses it, and before the verdict by everybody, and answers who told it. */
+  /**
+   * Extension: a suspect is notified directly, by its accuser and again before it is declared dead, and replies
+   * directly.
+   */
   readonly fairHearing: boolean
-  /** Ours: refuting an accusation; switched off only to show that the tests notice. */
+  /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
   readonly refute: boolean
 }
 
-/** The networks that memberlist has settings for. */
+/** The name of a memberlist timing profile. */
 export type ProfileName = 'lan' | 'wan' | 'local'
 
 const LAN: SwimOptions = {
@@ -88,7 +113,7 @@ const LAN: SwimOptions = {
   refute: true,
 }
 
-/** Ready settings by network. */
+/** The default SWIM options for each type of network. */
 export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
   lan: LAN,
   wan: {
@@ -115,7 +140,13 @@ export const PROFILES: Readonly<Record<ProfileName, SwimOptions>> = {
   },
 }
 
-/** SWIM as its paper has it (Das, Gupta, Motivala, DSN 2002): what Lifeguard and hearsay add is off. */
+/**
+ * Overrides that disable all Lifeguard and hearsay extensions, leaving SWIM as published (Das, Gupta and Motivala, DSN
+ * 2002).
+ *
+ * @example
+ * const node = await createNode({ swim: PLAIN_SWIM })
+ */
 export const PLAIN_SWIM: Partial<SwimOptions> = {
   localHealth: false,
   dynamicSuspicion: false,
@@ -130,17 +161,17 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
 }
 
 /**
- * A profile with overrides, checked.
- * @throws OptionError naming the first setting that is wrong or unknown
+ * Applies overrides to a profile and validates the result.
+ * @throws {OptionError} Naming the first invalid or unknown option.
  */
 export function swimOptions(profile: ProfileName = 'lan', overrides: Partial<SwimOptions> = {}): SwimOptions {
   if (!Object.hasOwn(PROFILES, profile)) {
     throw new OptionError(OWNER, 'profile', profile, `one of ${Object.keys(PROFILES).join(', ')}`)
   }
   const base = PROFILES[profile]
-  const given = Object.entries(overrides).filter(([, value]) => value !== undefined)
-  for (const [name, value] of given) checkOption(name, value, base)
-  const options = { ...base, ...Object.fromEntries(given) } as SwimOptions
+  const defined = Object.entries(overrides).filter(([, value]) => value !== undefined)
+  for (const [name, value] of defined) checkOption(name, value, base)
+  const options = { ...base, ...Object.fromEntries(defined) } as SwimOptions
   if (options.probeTimeoutMs > options.probeIntervalMs) {
     throw new OptionError(
       OWNER,
@@ -152,11 +183,11 @@ export function swimOptions(profile: ProfileName = 'lan', overrides: Partial<Swi
   return options
 }
 
-/** What settings are called in messages. */
+/** The prefix of option names in error messages. */
 const OWNER = 'swim'
 
-/** Least value of each number; a time that drives a timer must not be 0. */
-const LEAST: Readonly<Partial<Record<keyof SwimOptions, number>>> = {
+/** Minimum values other than 0. A duration that drives a timer must be positive. */
+const MINIMUMS: Readonly<Partial<Record<keyof SwimOptions, number>>> = {
   probeIntervalMs: 1,
   probeTimeoutMs: 1,
   gossipIntervalMs: 1,
@@ -176,12 +207,12 @@ const COUNTS: ReadonlySet<string> = new Set([
 
 function checkOption(name: string, value: unknown, base: SwimOptions): void {
   if (!Object.hasOwn(base, name)) throw unknownOption(OWNER, name, value, Object.keys(base))
-  const known = base[name as keyof SwimOptions]
-  if (typeof value !== typeof known) throw new OptionError(OWNER, name, value, `a ${typeof known}`)
+  const defaultValue = base[name as keyof SwimOptions]
+  if (typeof value !== typeof defaultValue) throw new OptionError(OWNER, name, value, `a ${typeof defaultValue}`)
   if (typeof value !== 'number') return
-  const least = LEAST[name as keyof SwimOptions] ?? 0
-  const whole = !COUNTS.has(name) || Number.isInteger(value)
-  if (!(value >= least && value <= 2_147_483_647) || !whole) {
-    throw new OptionError(OWNER, name, value, `${whole ? 'a number' : 'an integer'} from ${least} to 2147483647`)
+  const min = MINIMUMS[name as keyof SwimOptions] ?? 0
+  const isIntegral = !COUNTS.has(name) || Number.isInteger(value)
+  if (!(value >= min && value <= 2_147_483_647) || !isIntegral) {
+    throw new OptionError(OWNER, name, value, `${isIntegral ? 'a number' : 'an integer'} from ${min} to 2147483647`)
   }
 }

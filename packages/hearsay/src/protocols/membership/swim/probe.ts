@@ -1,53 +1,53 @@
 import type { TimerId } from '../../../core/env.ts'
 import { NO_ROW, type Row } from './members.ts'
 
-/** Whom a ping was sent to. A row may be given to another member meanwhile; the name tells. */
-export interface Pinged {
+/** The target of a ping. The name detects a row that has been reused for another member. */
+export interface PingTarget {
   readonly sequence: number
   readonly row: Row
   readonly node: string
 }
 
 /**
- * A node's probe. It has one at a time, and uses one object for all: a new one each period would have the collector
- * visit every node of a large simulation, which takes a twentieth of its time.
+ * The state of a node's current probe. The object is reused, because allocating one per period made garbage collection
+ * cost 5% of a large simulation's time.
  */
-export class Probe implements Pinged {
+export class Probe implements PingTarget {
   isRunning = false
   sequence = 0
-  /** Of the second ping, over a link, to a peer whom datagrams do not reach. */
-  linkSequence: number | undefined
+  /** The sequence number of the extra ping sent over a connection when datagrams do not reach the peer. */
+  connectionSequence: number | undefined
   row: Row = NO_ROW
   node = ''
-  /** As of the start: an answer that is missing says nothing about a life that began later. */
+  /** The target's incarnation at the start, so that a failed probe does not count against a later one. */
   incarnation = 0
   startedAt = 0
-  /** How long it waits for an answer: until the tick that is nearest. */
-  lastsMs = 0
-  /** What is tried next, if no answer comes. */
+  /** How long the probe waits for an ack, in milliseconds. It ends on the nearest tick. */
+  durationMs = 0
+  /** The timer for the next step if no ack arrives. */
   timer: TimerId = 0
-  /** Whether helpers have been asked. */
+  /** Whether indirect probes have been requested. */
   indirect = false
   helpers = 0
   expectedNacks = 0
   nacks = 0
-  /** Whether a stream ping was sent. */
+  /** Whether a TCP ping was sent. */
   streamTried = false
-  /** Whether the target answered over a stream. */
+  /** Whether the target answered the TCP ping. */
   streamAnswered = false
-  /** Whether the target's host said that nobody listens there. */
+  /** Whether the TCP ping failed with "connection refused". */
   refused = false
 
-  /** Nothing is left of the one before. */
-  begin(sequence: number, row: Row, node: string, incarnation: number, startedAt: number, lastsMs: number): void {
+  /** Resets all fields for a new probe. */
+  begin(sequence: number, row: Row, node: string, incarnation: number, startedAt: number, durationMs: number): void {
     this.isRunning = true
     this.sequence = sequence
-    this.linkSequence = undefined
+    this.connectionSequence = undefined
     this.row = row
     this.node = node
     this.incarnation = incarnation
     this.startedAt = startedAt
-    this.lastsMs = lastsMs
+    this.durationMs = durationMs
     this.timer = 0
     this.indirect = this.streamTried = this.streamAnswered = this.refused = false
     this.helpers = this.expectedNacks = this.nacks = 0

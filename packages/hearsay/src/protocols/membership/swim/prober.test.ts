@@ -5,7 +5,7 @@ import type { Ack, IndirectPing, Nack, Ping, StreamPing } from './messages.ts'
 import { NOTHING, cluster, name, alive, ofTag, refusalOf, nextPing } from '../../../../../../test/support/swim-bench.ts'
 
 describe('the failure detector', () => {
-  it('probes every member once in each turn, in a new order', () => {
+  it('probes every member once per pass, in a new order each time', () => {
     const { swim, env } = cluster(6)
     const turns = [0, 1, 2].map(() =>
       Array.from({ length: 6 }, () => {
@@ -18,7 +18,7 @@ describe('the failure detector', () => {
     expect(turns[1]).not.toEqual(turns[2])
   })
 
-  it('probes in every period, also after a probe that failed', () => {
+  it('probes in every period, even after a failed probe', () => {
     const { swim, env } = cluster(6, { localHealth: false })
     nextPing(swim, env)
     const waitsMs = Array.from({ length: 8 }, () => {
@@ -29,7 +29,7 @@ describe('the failure detector', () => {
     expect(waitsMs).toEqual(Array(8).fill(1000))
   })
 
-  it('does not blame a new life for the silence of the one before', () => {
+  it('does not suspect a newer incarnation for a probe of the previous one', () => {
     const { swim, env } = cluster(4)
     const { to } = nextPing(swim, env)
     env.advance(swim, 600)
@@ -41,7 +41,7 @@ describe('the failure detector', () => {
     expect(env.takeEvents().filter((event) => event.type === 'member-suspected')).toEqual([])
   })
 
-  it('ends a probe soon when the host says that nobody listens, without doubting itself', () => {
+  it('ends a probe early on connection refused, without a health penalty', () => {
     const { swim, env } = cluster(5)
     const { to } = nextPing(swim, env)
     env.advance(swim, 500)
@@ -54,7 +54,7 @@ describe('the failure detector', () => {
     expect(swim.health).toBe(0)
   })
 
-  it('believes a helper that reaches the target over a host that refuses streams', () => {
+  it('accepts an indirect ack despite a refused connection', () => {
     const { swim, env } = cluster(5)
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 500)
@@ -66,7 +66,7 @@ describe('the failure detector', () => {
     expect(swim.find(name(to))?.state).toBe('alive')
   })
 
-  it('asks helpers when an ack is late, and ends when all of them have nacked', () => {
+  it('probes indirectly when an ack is late, and ends once all helpers have sent nacks', () => {
     const { swim, env } = cluster(5, { streamPing: false })
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 190)
@@ -81,11 +81,11 @@ describe('the failure detector', () => {
     expect([swim.find(name(to))?.state, swim.health]).toEqual(['suspect', 0])
   })
 
-  it('heeds no nack that it did not ask for', () => {
+  it('ignores unsolicited nacks', () => {
     const { swim, env } = cluster(5, { streamPing: false })
     const { to, message: ping } = nextPing(swim, env)
     const nack = (): void => swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
-    nack() // nobody was asked yet
+    nack() // before any indirect probe
     env.advance(swim, 100)
     expect(swim.find(name(to))?.state).toBe('alive')
     env.advance(swim, 110)
@@ -93,7 +93,7 @@ describe('the failure detector', () => {
     expect(swim.find(name(to))?.state).toBe('alive') // the third helper may still reach it
   })
 
-  it('gains no health by nacks that come more than once', () => {
+  it('does not improve health through duplicate nacks', () => {
     const { swim, env } = cluster(2, { streamPing: false, earlyHelp: false, refusalEvidence: false })
     swim.onEvent({ type: 'lag', ms: 500 } as { type: string })
     const { message: ping } = nextPing(swim, env)
@@ -103,17 +103,17 @@ describe('the failure detector', () => {
     expect([swim.find(ping.node)?.state, swim.health]).toEqual(['suspect', 1])
   })
 
-  it('still believes the target itself after helpers were asked', () => {
+  it('accepts a direct ack after indirect probes have started', () => {
     const { swim, env } = cluster(5)
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 300)
     swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: NOTHING })
     env.advance(swim, 690)
     expect(swim.find(name(to))?.state).toBe('alive')
-    expect(swim.planesTo(to).datagram).toBe('up')
+    expect(swim.transportsTo(to).datagram).toBe('up')
   })
 
-  it('waits for the period’s end after a refusal if it is told to', () => {
+  it('waits for the end of the period after a refusal if refusalEvidence is off', () => {
     const { swim, env } = cluster(5, { refusalEvidence: false })
     const { to } = nextPing(swim, env)
     env.advance(swim, 500)
@@ -125,20 +125,21 @@ describe('the failure detector', () => {
     expect(swim.find(name(to))?.state).toBe('suspect')
   })
 
-  it('asks others and the stream when a ping is not answered, and suspects when nobody reaches the target', () => {
+  it('falls back to indirect and TCP pings, then suspects the target', () => {
     const { swim, env } = cluster(5)
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 510)
     const sent = env.takeSent()
-    const asked = ofTag<IndirectPing>(sent, SWIM_TAGS.indirectPing)
-    expect(asked).toHaveLength(3)
-    for (const { message } of asked) expect(message).toMatchObject({ sequence: ping.sequence, target: to, nack: true })
+    const requests = ofTag<IndirectPing>(sent, SWIM_TAGS.indirectPing)
+    expect(requests).toHaveLength(3)
+    for (const { message } of requests)
+      expect(message).toMatchObject({ sequence: ping.sequence, target: to, nack: true })
     expect(ofTag(sent, SWIM_TAGS.streamPing).map((s) => s.to)).toEqual([to])
     env.advance(swim, 500)
     expect(swim.find(ping.node)?.state).toBe('suspect')
   })
 
-  it('believes a target that answers through a helper or over the stream', () => {
+  it('accepts an ack through a helper or over TCP', () => {
     for (const answer of ['helper', 'stream'] as const) {
       const { swim, env } = cluster(5)
       const { message: ping } = nextPing(swim, env)
@@ -151,7 +152,7 @@ describe('the failure detector', () => {
     }
   })
 
-  it('is not ended by an ack of a number that was never sent', () => {
+  it('ignores an ack with an unknown sequence number', () => {
     const { swim, env } = cluster(5)
     const { to, message: ping } = nextPing(swim, env)
     for (const sequence of [0, ping.sequence + 1])
@@ -160,7 +161,7 @@ describe('the failure detector', () => {
     expect(swim.find(name(to))?.state).toBe('suspect')
   })
 
-  it('answers a ping to the address it names, and not at all for another name', () => {
+  it("acks to the ping's source address and ignores pings for other names", () => {
     const { swim, env } = cluster(1)
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 7, node: 'self', source: 5 as PeerId })
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 8, node: 'other' })
@@ -172,11 +173,11 @@ describe('the failure detector', () => {
     expect(swim.counters.misdirectedPings).toBe(1)
   })
 
-  it('pings for others, and says so when the target is silent', () => {
+  it('relays indirect pings and sends a nack if the target is silent', () => {
     const { swim, env } = cluster(2)
-    const ask = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
-    swim.onMessage(1 as PeerId, { ...ask, sequence: 70 })
-    swim.onMessage(1 as PeerId, { ...ask, sequence: 71 })
+    const request = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
+    swim.onMessage(1 as PeerId, { ...request, sequence: 70 })
+    swim.onMessage(1 as PeerId, { ...request, sequence: 71 })
     const pings = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
     expect(pings.map(({ to, message }) => [to, message.node])).toEqual([
       [2, 'b'],
@@ -192,11 +193,11 @@ describe('the failure detector', () => {
     expect(nacks.map(({ to, message }) => [to, message.sequence])).toEqual([[1, 71]])
   })
 
-  it('passes an ack on that comes after the nack, until the time-out', () => {
+  it('forwards an ack that arrives after the nack, until the timeout', () => {
     const { swim, env } = cluster(2)
-    const ask = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
-    swim.onMessage(1 as PeerId, { ...ask, sequence: 70 })
-    swim.onMessage(1 as PeerId, { ...ask, sequence: 71 })
+    const request = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
+    swim.onMessage(1 as PeerId, { ...request, sequence: 70 })
+    swim.onMessage(1 as PeerId, { ...request, sequence: 71 })
     const [first, second] = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping).map(({ message }) => message.sequence)
     env.advance(swim, 450)
     swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: first ?? 0, payload: NOTHING })
@@ -208,14 +209,14 @@ describe('the failure detector', () => {
 })
 
 describe('local health', () => {
-  it('worsens for each nack that did not come, and recovers with each answered probe', () => {
+  it('worsens with each missing nack and recovers with each successful probe', () => {
     const { swim, env } = cluster(5)
     const { message: ping } = nextPing(swim, env)
     env.advance(swim, 510)
     const [helper] = ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
     swim.onMessage(helper?.to as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
     env.advance(swim, 500)
-    expect(swim.health).toBe(2) // of three helpers one was heard
+    expect(swim.health).toBe(2) // two of three nacks are missing
     for (let i = 0; i < 2; i++) {
       const { to, message } = nextPing(swim, env)
       swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
@@ -223,16 +224,16 @@ describe('local health', () => {
     expect(swim.health).toBe(0)
   })
 
-  it('does not suffer from a probe whose target was found to be dead meanwhile', () => {
+  it('is unaffected by a probe whose target has been declared dead', () => {
     const { swim, env } = cluster(5)
     const { message: ping } = nextPing(swim, env)
-    const told = { incarnation: 9, node: ping.node, from: 'n9' }
-    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.dead, ...told })
+    const fields = { incarnation: 9, node: ping.node, from: 'n9' }
+    swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.dead, ...fields })
     env.advance(swim, 1100)
     expect([swim.find(ping.node)?.state, swim.counters.failedProbes, swim.health]).toEqual(['dead', 1, 0])
   })
 
-  it('stretches the probe of a node that has reason to doubt itself', () => {
+  it('lengthens the probes of an unhealthy node', () => {
     const { swim, env } = cluster(2)
     swim.onEvent({ type: 'lag', ms: 2000 } as { type: string })
     expect(swim.health).toBe(3)
@@ -243,7 +244,7 @@ describe('local health', () => {
     expect(swim.find(ping.node)?.state).toBe('suspect')
   })
 
-  it('can be switched off', () => {
+  it('can be disabled', () => {
     const { swim } = cluster(2, { localHealth: false })
     swim.onEvent({ type: 'lag', ms: 5000 } as { type: string })
     expect(swim.health).toBe(0)

@@ -1,78 +1,81 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import { PACKET, packet } from '../../../core/message.ts'
-import type { Plane } from '../../../core/ports.ts'
+import type { TransportKind } from '../../../core/ports.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
-import { unit } from '../../../base/rng.ts'
-import { adjustHealth, type SwimContext, TIMER, tell } from './context.ts'
-import type { ProbeFailedFact } from './detection-facts.ts'
+import { randomFloat } from '../../../base/rng.ts'
+import { adjustHealth, type SwimContext, TIMER, emit } from './context.ts'
+import type { ProbeFailedEvent } from './detection-events.ts'
 import type { Gossiper } from './gossiper.ts'
 import { NO_ROW, type Row } from './members.ts'
 import type { Ack, IndirectPing, Nack, Ping, StreamAck, StreamPing, Suspect } from './messages.ts'
-import { type Pinged, Probe } from './probe.ts'
-import { Relays } from './relays.ts'
+import { type PingTarget, Probe } from './probe.ts'
+import { IndirectProber } from './indirect-prober.ts'
 import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.ts'
 
 /**
- * SWIM's failure detector (section 3.1, with the round-robin order of 4.3) and Lifeguard's additions: each period one
- * member is pinged; without an answer some others are asked to ping it; without an answer from anybody it is suspected.
+ * SWIM's failure detector (section 3.1, with the round-robin order of section 4.3) with Lifeguard's extensions. Each
+ * period it pings one member, falls back to indirect probes, and suspects the member if no ack arrives.
  */
 export class Prober {
   readonly #context: SwimContext
   readonly #gossip: Gossiper
   readonly #suspect: (suspect: Suspect) => void
-  readonly #forgetDead: () => void
-  readonly #relays: Relays
-  /** Suspects that should be probed before the order's next, because the cluster waits for confirmations; mostly none. */
+  readonly #removeDead: () => void
+  readonly #relays: IndirectProber
+  /** Suspects to probe ahead of the round-robin order, because their suspicions need confirmations. */
   #preferred: Set<string> | undefined
   #sequence = 0
   readonly #latest = new Probe()
-  /** A datagram ping whose probe was answered over a link first; its own answer may still come. */
-  #unanswered: Pinged | undefined
-  #answer: (() => Uint8Array) | undefined
+  /** A datagram ping whose probe completed over a connection first. Its own ack may still arrive. */
+  #unanswered: PingTarget | undefined
+  #ackPayload: (() => Uint8Array) | undefined
 
-  constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, forgetDead: () => void) {
+  constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, removeDead: () => void) {
     this.#context = context
     this.#gossip = gossip
     this.#suspect = suspect
-    this.#forgetDead = forgetDead
-    this.#relays = new Relays(context, gossip)
+    this.#removeDead = removeDead
+    this.#relays = new IndirectProber(context, gossip)
   }
 
-  /** Starts the probe periods, at a random phase so that the members of a cluster do not probe in step. */
+  /** Starts probing at a random phase, so that members do not probe in lockstep. */
   start(): void {
     const { env, options, random } = this.#context
-    env.setTimer(unit(random) * options.probeIntervalMs, TIMER.probeTick, 0)
+    env.setTimer(randomFloat(random) * options.probeIntervalMs, TIMER.probeTick, 0)
   }
 
   onTimer(kind: number, key: number): void {
     if (kind === TIMER.probeTick) this.#onTick()
-    else if (kind === TIMER.probeTimeout) this.#askOthers(key)
+    else if (kind === TIMER.probeTimeout) this.#probeIndirectly(key)
     else if (kind === TIMER.probeEnd) this.#end(key)
     else if (kind === TIMER.probeLate) this.#onLate(key)
     else if (kind === TIMER.relayNack) this.#relays.sendNack(key)
     else if (kind === TIMER.relayTimeout) this.#relays.end(key)
   }
 
-  provideAnswer(provider: () => Uint8Array): void {
-    this.#answer = provider
+  provideAckPayload(provider: () => Uint8Array): void {
+    this.#ackPayload = provider
   }
 
-  /** A suspicion has started or was confirmed: about as many members as it lacks confirmations probe it next. */
+  /**
+   * Handles a new or confirmed suspicion. The suspect is probed next with a probability proportional to the missing
+   * confirmations.
+   */
   onSuspicion(row: Row): void {
     const { table, options, random } = this.#context
     const missing = table.suspicion(row)?.missing ?? 0
     if (!options.confirmFirst || missing <= 0 || this.#probe?.node === table.node(row)) return
-    const others = Math.max(1, table.live - 2) // neither we nor the suspect
-    if (unit(random) >= (2 * missing) / others) return
+    const others = Math.max(1, table.live - 2) // excluding this node and the suspect
+    if (randomFloat(random) >= (2 * missing) / others) return
     this.#preferred ??= new Set()
     this.#preferred.add(table.node(row))
   }
 
   onPing(from: PeerId, ping: Ping): void {
     if (!this.#isForUs(ping.node)) return
-    const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#answer?.() ?? NO_PAYLOAD }
-    this.#gossip.sendWithNews(ping.source ?? from, ping.sourceNode, ack, 'datagram') // back the way that the ping came
+    const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#ackPayload?.() ?? NO_PAYLOAD }
+    this.#gossip.sendWithPiggyback(ping.source ?? from, ping.sourceNode, ack, 'datagram') // reply on the transport being probed
   }
 
   onStreamPing(from: PeerId, ping: StreamPing): void {
@@ -81,13 +84,13 @@ export class Prober {
     this.#context.env.send(from, ack, 'stream')
   }
 
-  onIndirectPing(from: PeerId, asked: IndirectPing): void {
-    this.#relays.begin(from, asked, this.nextSequence())
+  onIndirectPing(from: PeerId, request: IndirectPing): void {
+    this.#relays.begin(from, request, this.nextSequence())
   }
 
   onAck(from: PeerId, ack: Ack): void {
     const probe = this.#probe
-    if (probe !== undefined && (ack.sequence === probe.sequence || ack.sequence === probe.linkSequence)) {
+    if (probe !== undefined && (ack.sequence === probe.sequence || ack.sequence === probe.connectionSequence)) {
       this.#onProbeAck(from, probe, ack)
       return
     }
@@ -103,12 +106,12 @@ export class Prober {
     const { table } = this.#context
     const target = this.#targetOf(probe)
     const isDirect = !probe.indirect || (table.isLive(target) && table.peer(target) === from)
-    if (ack.sequence === probe.linkSequence)
+    if (ack.sequence === probe.connectionSequence)
       this.#unanswered = { sequence: probe.sequence, row: probe.row, node: probe.node }
     else if (!isDirect) this.#missDatagram(target)
     else {
       this.#observe(target, 'datagram', true)
-      this.#tellProbed(probe, target, ack)
+      this.#emitProbed(probe, target, ack)
     }
     this.#succeed(probe)
   }
@@ -116,9 +119,9 @@ export class Prober {
   onNack(nack: Nack): void {
     const probe = this.#probe
     const { options } = this.#context
-    if (probe?.sequence !== nack.sequence || probe.nacks >= probe.expectedNacks) return // nobody was asked for it
+    if (probe?.sequence !== nack.sequence || probe.nacks >= probe.expectedNacks) return // unsolicited
     probe.nacks++
-    if (options.earlyHelp && probe.nacks >= probe.expectedNacks) this.#end(probe.sequence) // nothing more will come
+    if (options.earlyHelp && probe.nacks >= probe.expectedNacks) this.#end(probe.sequence) // no ack can arrive from a helper
   }
 
   onStreamAck(ack: StreamAck): void {
@@ -128,17 +131,18 @@ export class Prober {
   }
 
   /**
-   * The target's host answers that nobody listens there: the process is gone, or so broken that its peers should know.
-   * Helpers get a moment to report otherwise; the rest of the period would bring nothing new.
+   * Shortens the probe after "connection refused", which indicates that the process has exited. Helpers get a brief
+   * grace period to report an ack.
    */
-  onUndeliverable({ to, message, refused, knowsNoLinks }: UndeliverableEvent): void {
+  onUndeliverable({ to, message, refused, connectionsUnsupported }: UndeliverableEvent): void {
     const probe = this.#probe
-    const { env, options, planes } = this.#context
-    if (knowsNoLinks === true && (message.tag === SWIM_TAGS.ping || message.tag === PACKET)) planes.refuseLink(to)
+    const { env, options, transports } = this.#context
+    if (connectionsUnsupported === true && (message.tag === SWIM_TAGS.ping || message.tag === PACKET))
+      transports.onConnectionUnsupported(to)
     const { tag, sequence } = message as StreamPing
     if (!refused || !options.refusalEvidence || tag !== SWIM_TAGS.streamPing || probe?.sequence !== sequence) return
     probe.refused = true
-    if (!probe.indirect) this.#askOthers(sequence)
+    if (!probe.indirect) this.#probeIndirectly(sequence)
     env.clearTimer(probe.timer)
     probe.timer = env.setTimer(options.probeTimeoutMs * REFUSAL_GRACE, TIMER.probeEnd, probe.sequence)
   }
@@ -157,7 +161,7 @@ export class Prober {
     const { env, options, leaving } = this.#context
     const probe = this.#latest
     const now = env.now()
-    if (probe.isRunning && now > probe.startedAt + probe.lastsMs - options.probeIntervalMs / 2)
+    if (probe.isRunning && now > probe.startedAt + probe.durationMs - options.probeIntervalMs / 2)
       this.#end(probe.sequence)
     if (!probe.isRunning && !leaving) {
       const row = this.#nextTarget()
@@ -167,61 +171,62 @@ export class Prober {
   }
 
   #start(row: Row, now: number): void {
-    const { env, options, awareness, table, node, planes } = this.#context
+    const { env, options, awareness, table, node, transports } = this.#context
     if (this.#unanswered !== undefined) this.#missDatagram(this.#targetOf(this.#unanswered))
     this.#unanswered = undefined
     const probe = this.#latest
     const peer = table.peer(row)
     const sequence = this.nextSequence()
     probe.begin(sequence, row, table.node(row), table.incarnation(row), now, awareness.scale(options.probeIntervalMs))
-    if (planes.channelTo(peer) === 'link') probe.linkSequence = this.nextSequence()
-    probe.timer = env.setTimer(options.probeTimeoutMs * LATE, TIMER.probeLate, sequence)
+    if (transports.channelTo(peer) === 'connection') probe.connectionSequence = this.nextSequence()
+    probe.timer = env.setTimer(options.probeTimeoutMs * LATE_ACK_FRACTION, TIMER.probeLate, sequence)
     this.#context.counters.probes++
     const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: probe.node, source: env.self, sourceNode: node }
     if (options.buddySystem && table.state(row) === 'suspect') this.#pingSuspect(row, ping)
-    else this.#gossip.sendWithNews(peer, ping.node, ping, 'datagram')
-    if (probe.linkSequence !== undefined) this.#pingOverLink({ ...ping, sequence: probe.linkSequence }, row)
+    else this.#gossip.sendWithPiggyback(peer, ping.node, ping, 'datagram')
+    if (probe.connectionSequence !== undefined)
+      this.#pingOverConnection({ ...ping, sequence: probe.connectionSequence }, row)
   }
 
-  /** Beside the datagram, which shows whether that way works again. */
-  #pingOverLink(ping: Ping, row: Row): void {
-    this.#gossip.sendWithNews(this.#context.table.peer(row), ping.node, ping, 'link')
+  /** Pings over a connection. The datagram ping is still sent, to detect when datagrams work again. */
+  #pingOverConnection(ping: Ping, row: Row): void {
+    this.#gossip.sendWithPiggyback(this.#context.table.peer(row), ping.node, ping, 'connection')
   }
 
-  /** Lifeguard's buddy system: the suspect hears of the suspicion with the ping, so it can refute at once. */
+  /** Lifeguard's buddy system: the ping includes the suspicion, so that the suspect can refute immediately. */
   #pingSuspect(row: Row, ping: Ping): void {
     const { env, table, node } = this.#context
     const checked = table.maxVersion(row) >= CHECKSUM_VERSION
     env.send(
       table.peer(row),
-      packet([ping, accusation(table.node(row), table.incarnation(row), node)], checked),
+      packet([ping, suspectMessage(table.node(row), table.incarnation(row), node)], checked),
       'datagram',
     )
   }
 
-  /** The ack is late; the period's rest is well used. */
+  /** Starts the fallbacks early when the ack is late. */
   #onLate(sequence: number): void {
     const probe = this.#probe
     const { env, options } = this.#context
     if (probe?.sequence !== sequence) return
-    if (options.earlyHelp) return this.#askOthers(sequence)
-    const passedMs = env.now() - probe.startedAt
-    probe.timer = env.setTimer(options.probeTimeoutMs - passedMs, TIMER.probeTimeout, sequence)
+    if (options.earlyHelp) return this.#probeIndirectly(sequence)
+    const elapsedMs = env.now() - probe.startedAt
+    probe.timer = env.setTimer(options.probeTimeoutMs - elapsedMs, TIMER.probeTimeout, sequence)
     if (options.refusalEvidence) this.#tryStream(sequence)
   }
 
-  #askOthers(sequence: number): void {
+  #probeIndirectly(sequence: number): void {
     const probe = this.#probe
     const { table } = this.#context
     if (probe?.sequence !== sequence || probe.indirect) return
     const target = this.#targetOf(probe)
-    if (!table.isLive(target)) return // its death was told meanwhile, nobody needs our evidence
+    if (!table.isLive(target)) return // declared dead in the meantime
     probe.indirect = true
-    this.#askHelpers(probe, target)
+    this.#sendIndirectPings(probe, target)
     this.#tryStream(sequence)
   }
 
-  /** A stream reaches the target where datagrams do not, or is refused, which is evidence. */
+  /** Sends a TCP ping, which either gets through where datagrams do not or reveals a refused connection. */
   #tryStream(sequence: number): void {
     const probe = this.#probe
     const { table, options } = this.#context
@@ -232,14 +237,14 @@ export class Prober {
     this.#pingByStream(probe, target)
   }
 
-  #askHelpers(probe: Probe, target: Row): void {
+  #sendIndirectPings(probe: Probe, target: Row): void {
     const { env, table, options, random, selfRow, node } = this.#context
-    const fits = (row: Row): boolean => row !== selfRow && row !== target && table.isAlive(row)
-    for (const helper of table.sample(options.indirectChecks, random, fits)) {
+    const isHelper = (row: Row): boolean => row !== selfRow && row !== target && table.isAlive(row)
+    for (const helper of table.sample(options.indirectChecks, random, isHelper)) {
       const nack = options.nacks && table.maxVersion(helper) >= NACK_VERSION
       probe.helpers++
       if (nack) probe.expectedNacks++
-      const ask: IndirectPing = {
+      const request: IndirectPing = {
         tag: SWIM_TAGS.indirectPing,
         sequence: probe.sequence,
         target: table.peer(target),
@@ -248,7 +253,7 @@ export class Prober {
         source: env.self,
         sourceNode: node,
       }
-      this.#gossip.sendWithNews(table.peer(helper), table.node(helper), ask)
+      this.#gossip.sendWithPiggyback(table.peer(helper), table.node(helper), request)
     }
   }
 
@@ -282,26 +287,26 @@ export class Prober {
     const { table, node, counters, env, onDetection } = this.#context
     this.#finish(probe)
     counters.failedProbes++
-    if (!table.isLive(this.#targetOf(probe))) return // it is known to be gone: its silence says nothing about us
-    onDetection?.(failureOf(probe, env.now()))
-    adjustHealth(this.#context, missedAnswers(probe))
-    this.#suspect(accusation(probe.node, probe.incarnation, node, probe.refused))
+    if (!table.isLive(this.#targetOf(probe))) return // the target is known to be gone, so local health is unaffected
+    onDetection?.(probeFailedEvent(probe, env.now()))
+    adjustHealth(this.#context, healthPenalty(probe))
+    this.#suspect(suspectMessage(probe.node, probe.incarnation, node, probe.refused))
   }
 
-  /** The target's row, if it is still a member. */
-  #targetOf({ row, node }: Pinged): Row {
+  /** Returns the target's current row, or `NO_ROW`. */
+  #targetOf({ row, node }: PingTarget): Row {
     const { table } = this.#context
     return table.node(row) === node ? row : table.find(node)
   }
 
-  #observe(row: Row, plane: Plane, isUp: boolean): void {
-    const { table, planes } = this.#context
-    if (table.isLive(row)) planes.observe(table.peer(row), plane, isUp)
+  #observe(row: Row, transport: TransportKind, isUp: boolean): void {
+    const { table, transports } = this.#context
+    if (table.isLive(row)) transports.observe(table.peer(row), transport, isUp)
   }
 
   #missDatagram(row: Row): void {
-    const { table, planes } = this.#context
-    if (table.isLive(row)) planes.missDatagram(table.peer(row))
+    const { table, transports } = this.#context
+    if (table.isLive(row)) transports.onDatagramMiss(table.peer(row))
   }
 
   #finish(probe: Probe): void {
@@ -309,12 +314,12 @@ export class Prober {
     probe.isRunning = false
   }
 
-  #tellProbed(probe: Probe, row: Row, ack: Ack): void {
+  #emitProbed(probe: Probe, row: Row, ack: Ack): void {
     const { table, env, options } = this.#context
     if (!table.isLive(row)) return
     const rttMs = env.now() - probe.startedAt
-    if (rttMs > options.probeTimeoutMs) return // too late to say anything about the way
-    tell(this.#context, { type: 'probed', member: table.view(row), rttMs, payload: ack.payload })
+    if (rttMs > options.probeTimeoutMs) return // too late to be a valid round-trip sample
+    emit(this.#context, { type: 'probed', member: table.view(row), rttMs, payload: ack.payload })
   }
 
   #nextTarget(): Row | undefined {
@@ -336,10 +341,10 @@ export class Prober {
 
   #nextInOrder(): Row | undefined {
     const { table, random, selfRow } = this.#context
-    for (let looked = 0; looked <= table.size; looked++) {
+    for (let visited = 0; visited <= table.size; visited++) {
       const row = table.next()
       if (row === NO_ROW) {
-        this.#forgetDead()
+        this.#removeDead()
         table.shuffle(random)
       } else if (row !== selfRow && table.isLive(row)) return row
     }
@@ -352,30 +357,36 @@ export class Prober {
     return false
   }
 
-  /** Sequence numbers are one series for all pings of a node. */
+  /** Returns the next sequence number. All of a node's pings share one counter. */
   nextSequence(): number {
     this.#sequence = (this.#sequence + 1) >>> 0
     return this.#sequence
   }
 }
 
-/** What a failed probe says about ourselves: whoever hears that a host refuses hears well enough. */
-function missedAnswers({ refused, expectedNacks, nacks }: Probe): number {
+/** Returns the health penalty of a failed probe. A refused connection shows that the local node is working. */
+function healthPenalty({ refused, expectedNacks, nacks }: Probe): number {
   if (refused) return 0
   return expectedNacks > 0 ? expectedNacks - nacks : 1
 }
 
-function failureOf({ node, startedAt, helpers, nacks, streamTried, refused }: Probe, now: number): ProbeFailedFact {
+function probeFailedEvent(
+  { node, startedAt, helpers, nacks, streamTried, refused }: Probe,
+  now: number,
+): ProbeFailedEvent {
   const stream = refused ? 'refused' : streamTried ? 'silent' : 'untried'
   return { type: 'probe-failed', node, afterMs: now - startedAt, helpers, nacks, stream }
 }
 
-function accusation(node: string, incarnation: number, from: string, refused = false): Suspect {
+function suspectMessage(node: string, incarnation: number, from: string, refused = false): Suspect {
   return { tag: SWIM_TAGS.suspect, incarnation, node, from, ...(refused ? { refused } : {}) }
 }
 
-/** After this share of the probe time-out an ack is late: whoever has not answered by then may well be gone. */
-const LATE = 0.4
-/** After a refusal helpers have this share of the probe time-out: several round trips, as the time-out is their 99th percentile. */
+/** An ack counts as late after this fraction of the probe timeout. */
+const LATE_ACK_FRACTION = 0.4
+/**
+ * The fraction of the probe timeout that helpers get after a refused connection. It allows several typical round trips,
+ * since the timeout is their 99th percentile.
+ */
 const REFUSAL_GRACE = 0.2
 const NO_PAYLOAD = new Uint8Array(0)

@@ -5,8 +5,8 @@ import type { PushPullReply } from './messages.ts'
 import { SERF_VERSIONS } from './versions.ts'
 import { NOTHING, cluster, ofTag } from '../../../../../../test/support/swim-bench.ts'
 
-describe('an exchange of member tables', () => {
-  it('answers with the table as it was, then merges', () => {
+describe('push-pull', () => {
+  it('replies with the table from before the merge', () => {
     const { swim, env } = cluster(1)
     const record = {
       node: 'z',
@@ -23,7 +23,7 @@ describe('an exchange of member tables', () => {
     expect(swim.find('z')?.incarnation).toBe(4)
   })
 
-  it('tells how a join ended', () => {
+  it('reports the outcome of each join', () => {
     const { swim, env } = cluster(0)
     swim.join(1 as PeerId)
     swim.join(2 as PeerId)
@@ -48,7 +48,7 @@ describe('an exchange of member tables', () => {
     ])
   })
 
-  it('refuses a table whose versions nobody here understands, and says who', () => {
+  it('rejects a table with incompatible versions and names the member', () => {
     const { swim, env } = cluster(0)
     swim.join(1 as PeerId)
     const odd = {

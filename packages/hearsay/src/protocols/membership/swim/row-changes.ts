@@ -1,9 +1,9 @@
 import type { Suspicion } from './suspicion.ts'
 
 /**
- * What one node believes of members otherwise than the base has it, by slot: 21 bytes each, where a simulation of 75,000
- * nodes in which 750 members die has 56 million of them. Slots are numbered as news comes up, so that what is asked for
- * together, which is the latest news, lies together.
+ * One node's differences from the shared base, by slot. Each takes 21 bytes; a simulation of 75,000 nodes with 750
+ * failures holds 56 million. Slots are assigned in order of first change, so recently changed rows are adjacent in
+ * memory.
  */
 export class RowChanges {
   #codes: Uint8Array = new Uint8Array(0)
@@ -11,12 +11,12 @@ export class RowChanges {
   #changedAt: Float64Array = new Float64Array(0)
   readonly #suspicions: (Suspicion | undefined)[] = []
 
-  /** Slots that there is room for; whatever lies beyond, or below 0, is as the base has it. */
+  /** The capacity in slots. Slots outside this range are unchanged. */
   get length(): number {
     return this.#codes.length
   }
 
-  /** A number that the table knows the meaning of; 0 if the row is as the base has it. */
+  /** Returns the table's state code for a slot, or 0 if the row is unchanged. */
   code(slot: number): number {
     return this.#has(slot) ? (this.#codes[slot] as number) : 0
   }
@@ -25,7 +25,7 @@ export class RowChanges {
     return this.#has(slot) ? (this.#incarnations[slot] as number) : 0
   }
 
-  /** Milliseconds of the node's clock. */
+  /** Returns the time of the change, in milliseconds on the node's clock. */
   changedAt(slot: number): number {
     return this.#has(slot) ? (this.#changedAt[slot] as number) : 0
   }
@@ -39,7 +39,7 @@ export class RowChanges {
     this.#suspicions[slot] = suspicion
   }
 
-  /** @param slot one that was set before */
+  /** Updates the code of a slot that has already been set. */
   setCode(slot: number, code: number): void {
     this.#codes[slot] = code
   }
@@ -60,7 +60,7 @@ export class RowChanges {
     return slot >= 0 && slot < this.#codes.length
   }
 
-  /** One allocation for all three. A quarter of room, not twice as much: there is one of these a node. */
+  /** Uses one buffer for all three arrays, and grows by only 25% because every node has an instance. */
   #grow(slot: number): void {
     const length = Math.max(8, Math.ceil((slot + 1) * 1.25))
     const memory = new ArrayBuffer(length * BYTES)

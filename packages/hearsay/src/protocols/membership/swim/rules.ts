@@ -1,54 +1,54 @@
 import type { Message } from '../../../core/message.ts'
 import type { Lane } from '../../../core/ports.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
-import { adjustHealth, aliveSelf, type SwimContext, TIMER, tell } from './context.ts'
-import type { SuspicionFact } from './detection-facts.ts'
+import { adjustHealth, aliveSelf, type SwimContext, TIMER, emit } from './context.ts'
+import type { SuspicionEvent } from './detection-events.ts'
 import { expectedConfirmations, suspicionTimeoutMs } from './formulas.ts'
-import type { Hearing } from './hearing.ts'
+import type { SuspectNotifier } from './suspect-notifier.ts'
 import { NO_ROW, type Row } from './members.ts'
 import type { Alive, Dead, MemberRecord, Suspect } from './messages.ts'
 import { Suspicion } from './suspicion.ts'
-import { areImpossible } from './versions.ts'
+import { areInvalidVersions } from './versions.ts'
 
-/** Where news goes; of one name only the newest stays queued. */
-export interface NewsSink {
+/** The destination of broadcasts. Only the newest message for each name stays queued. */
+export interface BroadcastSink {
   broadcast(message: Message, lane: Lane, name?: string, onSent?: () => void): void
 }
 
 /**
- * What a member table believes (SWIM section 4.2, in memberlist's form): alive i beats everything of a lower
- * incarnation; suspect i beats alive up to i; dead i beats alive and suspect up to i. Only the member itself raises its
- * incarnation, which is how it refutes.
+ * Applies SWIM's override rules to the member table (section 4.2, in memberlist's form). `alive` overrides any state
+ * with a lower incarnation, `suspect` overrides `alive` up to the same incarnation, and `dead` overrides both up to the
+ * same incarnation. Only a member itself raises its incarnation, which is how it refutes.
  */
-export class Rules {
+export class StateRules {
   readonly #context: SwimContext
-  readonly #gossip: NewsSink
-  readonly #hearing: Hearing
+  readonly #gossip: BroadcastSink
+  readonly #notifier: SuspectNotifier
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
 
   /**
-   * @param onSuspicion told when a suspicion starts or is confirmed by somebody else
-   * @param onWitness told when the suspect's host has refused somebody else
+   * @param onSuspicion - Called when a suspicion starts or another member confirms it.
+   * @param onWitness - Called when another member reports a refused connection to the suspect.
    */
   constructor(
     context: SwimContext,
-    gossip: NewsSink,
-    hearing: Hearing,
+    gossip: BroadcastSink,
+    notifier: SuspectNotifier,
     onSuspicion: (row: Row) => void,
     onWitness: (row: Row) => void = () => {},
   ) {
     this.#context = context
     this.#gossip = gossip
-    this.#hearing = hearing
+    this.#notifier = notifier
     this.#onSuspicion = onSuspicion
     this.#onWitness = onWitness
   }
 
-  /** Announces this node: at its start, and when its application data has changed; not once it leaves. */
+  /** Broadcasts this node as alive, at startup and when its metadata changes. */
   announceSelf(meta: Uint8Array): void {
     const { table, env, node, versions, random, selfRow, leaving } = this.#context
-    if (leaving) return // it would take the leave back
+    if (leaving) return // it would cancel the leave
     const row = selfRow === NO_ROW ? table.add(node, env.self, random) : selfRow
     const isUpdate = selfRow !== NO_ROW && !sameBytes(table.meta(row), meta)
     this.#context.selfRow = row
@@ -57,11 +57,11 @@ export class Rules {
     table.setVersions(row, versions)
     if (!table.isAlive(row)) table.setState(row, 'alive', env.now())
     this.#broadcastSelf()
-    if (isUpdate) tell(this.#context, { type: 'member-updated', member: table.view(row) })
+    if (isUpdate) emit(this.#context, { type: 'member-updated', member: table.view(row) })
   }
 
-  /** Whether it is certain that a record says nothing new: most of a push/pull in peace. */
-  isOldNews({ node, peer, incarnation, state }: MemberRecord): boolean {
+  /** Returns `true` if a record certainly changes nothing, as is typical in a stable cluster. */
+  isRedundant({ node, peer, incarnation, state }: MemberRecord): boolean {
     const { table, selfRow } = this.#context
     const row = table.find(node)
     if (state !== 'alive' || row === NO_ROW || row === selfRow) return false
@@ -72,7 +72,7 @@ export class Rules {
     const { table, node } = this.#context
     const isSelf = alive.node === node
     if (isSelf && this.#context.leaving) return
-    if (alive.node === '' || areImpossible(alive.versions)) return // whoever is probed takes a ping for '' for its own
+    if (alive.node === '' || areInvalidVersions(alive.versions)) return // any node would ack a ping for an empty name
     const known = table.find(alive.node)
     if (known === NO_ROW) {
       if (alive.incarnation > 0) this.#accept(table.add(alive.node, alive.peer, this.#context.random), alive)
@@ -80,39 +80,37 @@ export class Rules {
     }
     const moved = table.peer(known) !== alive.peer
     if (moved && !this.#mayMove(known)) {
-      tell(this.#context, { type: 'name-conflict', member: table.view(known), claimant: alive.peer })
+      emit(this.#context, { type: 'name-conflict', member: table.view(known), claimant: alive.peer })
       return
     }
     if (isSelf) this.#onAliveSelf(alive)
     else if (alive.incarnation > table.incarnation(known) || moved) this.#accept(known, alive)
   }
 
-  /** This node itself suspects a member: it is told so. */
+  /** Raises this node's own suspicion and notifies the suspect. */
   accuse(suspect: Suspect): void {
     const { table } = this.#context
     const row = table.find(suspect.node)
-    if (table.isLiveUpTo(row, suspect.incarnation)) this.#hearing.accuse(row, suspect)
+    if (table.isLiveUpTo(row, suspect.incarnation)) this.#notifier.notify(row, suspect)
     this.onSuspect(suspect, row)
   }
 
-  /** @param row of the suspect */
   onSuspect(suspect: Suspect, row: Row = this.#context.table.find(suspect.node)): void {
     const { table, env, selfRow } = this.#context
     if (!table.isLiveUpTo(row, suspect.incarnation)) return
     const isKnown = !table.isAlive(row) && suspect.incarnation === table.incarnation(row)
-    if (isKnown) return this.#onMoreSuspicion(row, suspect)
+    if (isKnown) return this.#onRepeatedSuspicion(row, suspect)
     if (row === selfRow) return this.#refute(suspect.incarnation, suspect.from)
-    this.#endSuspicion(row) // if there is one, its incarnation is lower: the suspect has refuted it meanwhile
+    this.#endSuspicion(row) // any existing suspicion has a lower incarnation and was refuted
     this.#gossip.broadcast(suspect, 0, suspect.node)
     table.setIncarnation(row, suspect.incarnation)
     table.setState(row, 'suspect', env.now())
     this.#context.counters.suspicions++
-    this.#context.onDetection?.(suspicionFact('suspected', suspect))
+    this.#context.onDetection?.(suspicionEvent('suspected', suspect))
     this.#startSuspicion(row, suspect)
-    tell(this.#context, { type: 'member-suspected', member: table.view(row), from: suspect.from })
+    emit(this.#context, { type: 'member-suspected', member: table.view(row), from: suspect.from })
   }
 
-  /** @param row of whom it says so */
   onDead(dead: Dead, row: Row = this.#context.table.find(dead.node)): void {
     const { table, env, selfRow, leaving } = this.#context
     if (!table.isLiveUpTo(row, dead.incarnation)) return
@@ -122,10 +120,13 @@ export class Rules {
     this.#gossip.broadcast(dead, 0, dead.node)
     table.setIncarnation(row, dead.incarnation)
     table.setState(row, dead.from === dead.node ? 'left' : 'dead', env.now())
-    tell(this.#context, { type: 'member-gone', member: table.view(row) })
+    emit(this.#context, { type: 'member-gone', member: table.view(row) })
   }
 
-  /** This node goes, by its own word. @param onSent called when the news has been sent as often as it will be */
+  /**
+   * Broadcasts this node's graceful leave.
+   * @param onSent - Called when the broadcast has reached its transmit limit.
+   */
   leave(onSent: () => void): void {
     const { table, env, node, selfRow } = this.#context
     this.#context.leaving = true
@@ -135,12 +136,12 @@ export class Rules {
     table.setState(selfRow, 'left', env.now())
   }
 
-  /** The suspicion of a row has run out, or will as soon as the suspect could answer. */
+  /** Sends the final notice to a suspect, or declares it dead once its time is up. */
   onSuspicionTimer(row: Row): void {
     const { table, node } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined || table.state(row) !== 'suspect') return
-    if (this.#hearing.callLast(row, suspicion)) {
+    if (this.#notifier.sendFinalNotice(row, suspicion)) {
       this.#arm(row, suspicion)
       return
     }
@@ -153,7 +154,7 @@ export class Rules {
     this.onDead(verdict)
   }
 
-  /** Another address may take a name over once its holder left, or has been dead long enough. */
+  /** Returns whether another address may take the name: its holder has left or has been dead long enough. */
   #mayMove(row: Row): boolean {
     const { table, env, options } = this.#context
     if (table.state(row) === 'left') return true
@@ -164,7 +165,7 @@ export class Rules {
   #accept(row: Row, alive: Alive): void {
     const { table, env } = this.#context
     const before = table.state(row)
-    this.#context.planes.trustStream(alive.peer)
+    this.#context.transports.clearStreamFailure(alive.peer)
     const sameMeta = sameBytes(table.meta(row), alive.meta)
     this.#endSuspicion(row)
     table.setIncarnation(row, alive.incarnation)
@@ -173,10 +174,10 @@ export class Rules {
     if (alive.versions.length >= 6) table.setVersions(row, alive.versions)
     if (before !== 'alive') table.setState(row, 'alive', env.now())
     this.#gossip.broadcast(alive, 0, alive.node)
-    if (before === 'dead' || before === 'left') tell(this.#context, { type: 'member-joined', member: table.view(row) })
+    if (before === 'dead' || before === 'left') emit(this.#context, { type: 'member-joined', member: table.view(row) })
     else {
-      if (before === 'suspect') tell(this.#context, { type: 'member-refuted', member: table.view(row) })
-      if (!sameMeta) tell(this.#context, { type: 'member-updated', member: table.view(row) })
+      if (before === 'suspect') emit(this.#context, { type: 'member-refuted', member: table.view(row) })
+      if (!sameMeta) emit(this.#context, { type: 'member-updated', member: table.view(row) })
     }
   }
 
@@ -189,7 +190,7 @@ export class Rules {
     this.#refute(alive.incarnation)
   }
 
-  /** @param from who accuses us; undefined for an earlier life of ours */
+  /** @param from - The accuser, or `undefined` for a stale alive message from a previous instance. */
   #refute(accused: number, from?: string): void {
     const { table, options, selfRow, counters } = this.#context
     if (!options.refute) return
@@ -198,7 +199,7 @@ export class Rules {
     counters.refutations++
     adjustHealth(this.#context, 1)
     this.#broadcastSelf()
-    tell(this.#context, { type: 'self-refuted', incarnation: table.incarnation(selfRow) })
+    emit(this.#context, { type: 'self-refuted', incarnation: table.incarnation(selfRow) })
   }
 
   #broadcastSelf(): void {
@@ -207,41 +208,41 @@ export class Rules {
 
   #startSuspicion(row: Row, suspect: Suspect): void {
     const { table, env, options } = this.#context
-    const least = suspicionTimeoutMs(options.suspicionMult, table.size, options.probeIntervalMs)
+    const minMs = suspicionTimeoutMs(options.suspicionMult, table.size, options.probeIntervalMs)
     const k = options.dynamicSuspicion ? expectedConfirmations(options.suspicionMult, table.size) : 0
-    const suspicion = new Suspicion(suspect.from, env.now(), k, least, least * options.suspicionMaxTimeoutMult)
+    const suspicion = new Suspicion(suspect.from, env.now(), k, minMs, minMs * options.suspicionMaxTimeoutMult)
     this.#arm(row, suspicion)
     table.setSuspicion(row, suspicion)
     this.#addWitness(row, suspicion, suspect)
     this.#onSuspicion(row)
   }
 
-  /** @returns whether it is a witness that we did not know of */
+  /** Records a report of a refused connection. Returns whether the reporter is new. */
   #addWitness(row: Row, suspicion: Suspicion, { from, refused = false }: Suspect): boolean {
     const { table, env, options, node } = this.#context
     if (!refused || !options.refusalEvidence || !suspicion.addWitness(from)) return false
     if (from !== node) this.#onWitness(row)
     if (suspicion.isWitnessed(node, table.live - 2)) {
-      const dueMs = options.probeTimeoutMs * LAST_LOOK - suspicion.elapsedMs(env.now())
-      env.clearTimer(suspicion.lookTimer)
-      suspicion.lookTimer = env.setTimer(Math.max(0, dueMs), TIMER.lastLook, row)
+      const dueMs = options.probeTimeoutMs * FINAL_CHECK_FRACTION - suspicion.elapsedMs(env.now())
+      env.clearTimer(suspicion.checkTimer)
+      suspicion.checkTimer = env.setTimer(Math.max(0, dueMs), TIMER.finalCheck, row)
     }
     return true
   }
 
-  /** The suspect's host refuses us and others, and did so again just now: it keeps one probe time-out in all. */
-  prove(row: Row): void {
+  /** Shortens a suspicion to one probe timeout in total, after repeated refused connections from several members. */
+  confirmExit(row: Row): void {
     const { table, options } = this.#context
     const suspicion = table.suspicion(row)
     if (suspicion === undefined) return
-    suspicion.prove(options.probeTimeoutMs)
+    suspicion.capTimeout(options.probeTimeoutMs)
     this.#arm(row, suspicion)
   }
 
-  /** Somebody else suspects it too, or the same once more. */
-  #onMoreSuspicion(row: Row, suspect: Suspect): void {
+  /** Handles another suspect message for an existing suspicion. */
+  #onRepeatedSuspicion(row: Row, suspect: Suspect): void {
     const { table } = this.#context
-    this.#context.onDetection?.(suspicionFact('seconded', suspect))
+    this.#context.onDetection?.(suspicionEvent('seconded', suspect))
     const running = table.isSettled(row) ? undefined : table.suspicion(row)
     if (running === undefined) return
     const isWitness = this.#addWitness(row, running, suspect)
@@ -256,11 +257,11 @@ export class Rules {
     this.#onSuspicion(row)
   }
 
-  /** Sets the timer for what comes next: the last call to the suspect, or the verdict. */
+  /** Sets the timer for the final notice or the deadline. */
   #arm(row: Row, suspicion: Suspicion): void {
     const { env } = this.#context
     env.clearTimer(suspicion.timer)
-    suspicion.timer = env.setTimer(this.#hearing.nextStepMs(suspicion), TIMER.suspicion, row)
+    suspicion.timer = env.setTimer(this.#notifier.nextStepMs(suspicion), TIMER.suspicion, row)
   }
 
   #endSuspicion(row: Row): void {
@@ -268,15 +269,15 @@ export class Rules {
     const suspicion = table.suspicion(row)
     if (suspicion === undefined) return
     env.clearTimer(suspicion.timer)
-    env.clearTimer(suspicion.lookTimer) // a later suspicion of the same row has evidence of its own to find
+    env.clearTimer(suspicion.checkTimer) // a later suspicion must gather its own evidence
     table.setSuspicion(row, undefined)
   }
 }
 
-/** When everybody who was refused looks again, as a share of the time that a suspect has who is proven to be gone. */
-const LAST_LOOK = 0.8
+/** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
+const FINAL_CHECK_FRACTION = 0.8
 
-function suspicionFact(type: SuspicionFact['type'], { node, from, refused = false }: Suspect): SuspicionFact {
+function suspicionEvent(type: SuspicionEvent['type'], { node, from, refused = false }: Suspect): SuspicionEvent {
   return { type, node, from, refused }
 }
 

@@ -28,7 +28,7 @@ function randomOf(seed: number): () => number {
   return () => rng.next()
 }
 
-/** The same members in a table of its own. */
+/** Builds an unshared table with the same members. */
 function ownTable(): MemberTable {
   const table = new MemberTable()
   for (const { node, peer, meta, versions, incarnation } of VIEWS) {
@@ -43,7 +43,7 @@ function ownTable(): MemberTable {
 
 type Change = (table: Members) => void
 
-/** Does something to a member, who is added if the table does not have it. */
+/** Creates a change to a member, adding the member if needed. */
 function changeOf(index: number, change: (table: Members, row: Row) => void): Change {
   return (table) => {
     const known = table.find(nameOf(index))
@@ -79,15 +79,15 @@ function contentOf(table: Members): unknown {
   return { views, found, rows: rows.length, size: table.size, live: table.live, alive: table.alive }
 }
 
-/** Names in probing order, of one turn. */
-function turnOf(table: Members): string[] {
+/** Returns the names of one pass, in probe order. */
+function probeOrder(table: Members): string[] {
   const names: string[] = []
   for (let row = table.next(); row !== NO_ROW; row = table.next()) names.push(table.node(row))
   return names
 }
 
-describe('a table over a shared base', () => {
-  it('holds what a table of its own would, whatever happens to it', () => {
+describe('SharedMemberTable', () => {
+  it('matches MemberTable for any sequence of changes', () => {
     fc.assert(
       fc.property(fc.array(CHANGE, { maxLength: 40 }), (changes) => {
         const [own, shared] = [ownTable(), new SharedMemberTable(new MemberBase(VIEWS))]
@@ -100,7 +100,7 @@ describe('a table over a shared base', () => {
     )
   })
 
-  it('leaves the tables of others as they are', () => {
+  it('does not affect other tables on the same base', () => {
     const base = new MemberBase(VIEWS)
     const [one, other] = [new SharedMemberTable(base), new SharedMemberTable(base)]
     const before = contentOf(other)
@@ -111,20 +111,20 @@ describe('a table over a shared base', () => {
     expect(one.find(nameOf(3))).toBe(NO_ROW)
   })
 
-  it('gives every member its turn once, in another order each time, and who is new at the end', () => {
+  it('visits each member once per pass in varying order, with new members last', () => {
     const table = new SharedMemberTable(new MemberBase(VIEWS))
     const orders = [1, 2, 3].map((seed) => {
       table.shuffle(randomOf(seed))
-      return turnOf(table)
+      return probeOrder(table)
     })
     for (const order of orders) expect([...order].sort()).toEqual(VIEWS.map(({ node }) => node).sort())
     expect(new Set(orders.map(String)).size).toBe(3)
     table.shuffle(randomOf(4))
     changeOf(BASE, (members, row) => members.setState(row, 'alive', 0))(table)
-    expect(turnOf(table).at(-1)).toBe(nameOf(BASE))
+    expect(probeOrder(table).at(-1)).toBe(nameOf(BASE))
   })
 
-  it('samples members that fit, each at most once', () => {
+  it('samples distinct members that match the predicate', () => {
     const table = new SharedMemberTable(new MemberBase(VIEWS))
     changeOf(0, (members, row) => members.setState(row, 'dead', 0))(table)
     table.removeWhere(() => true)
@@ -136,12 +136,12 @@ describe('a table over a shared base', () => {
     }
   })
 
-  it('shares the very views as long as nothing differs', () => {
+  it("shares the base's views while nothing has changed", () => {
     const base = new MemberBase(VIEWS)
     expect(new SharedMemberTable(base).views()).toBe(new SharedMemberTable(base).views())
   })
 
-  it('refuses a base with two members of one name, or with a dead one', () => {
+  it('rejects a base with duplicate names or dead members', () => {
     expect(() => new MemberBase([viewOf(1), viewOf(1)])).toThrow(/n1/)
     expect(() => new MemberBase([{ ...viewOf(1), state: 'dead' }])).toThrow(/n1 is dead/)
   })

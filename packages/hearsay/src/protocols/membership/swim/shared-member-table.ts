@@ -1,16 +1,16 @@
-import { below } from '../../../base/rng.ts'
+import { randomInt } from '../../../base/rng.ts'
 import { Permutation } from '../../../base/permutation.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import type { MemberBase } from './member-base.ts'
-import { HeardNews } from './heard-news.ts'
+import { SeenUpdates } from './seen-updates.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
 import type { Dead, MemberState, Suspect, Versions } from './messages.ts'
 import { RowChanges } from './row-changes.ts'
 import { changedViews } from './shared-views.ts'
 import type { Suspicion } from './suspicion.ts'
 
-/** What seldom changes in a member: of those of whom it did, and of those whom the base does not have. */
+/** The rarely changing fields of a member, stored only if they differ from the base. */
 interface Identity {
   peer: PeerId
   meta: Uint8Array
@@ -18,27 +18,26 @@ interface Identity {
 }
 
 /**
- * One node's view of a cluster in which nearly all nodes know nearly the same: a base that all share, and what differs
- * from it. So 10^5 nodes with full tables take megabytes instead of the hundred gigabytes of as many tables, and what
- * they read most often stays in the cache.
+ * A simulated node's member table, stored as differences from a base that all nodes share. With it, 100,000 nodes with
+ * full tables need megabytes instead of a hundred gigabytes, and hot data stays in the CPU cache.
  *
- * Where it differs from {@link MemberTable}: the probing order is computed, not stored (a random permutation in which
- * who is new is probed at the end of the turn).
+ * Unlike in {@link MemberTable}, the probe order is a computed random permutation, and new members are probed at the
+ * end of the pass.
  */
 export class SharedMemberTable implements Members {
   readonly #base: MemberBase
-  // Each of these is made when it is needed.
+  // Allocated lazily.
   #changes: RowChanges | undefined
   #identities: Map<Row, Identity> | undefined
-  /** Forgotten as soon as a member is back or unknown: accusations of it may then count again. */
-  #heard: HeardNews | undefined
+  /** Cleared when a member becomes alive or is removed, because old messages may then apply again. */
+  #seen: SeenUpdates | undefined
   #order: Permutation | undefined
   #cursor = 0
   #size: number
   #live: number
   #alive: number
-  /** Members that the base does not have. */
-  #strangers = 0
+  /** The number of members that are not in the base. */
+  #added = 0
 
   constructor(base: MemberBase) {
     this.#base = base
@@ -75,37 +74,37 @@ export class SharedMemberTable implements Members {
 
   views(): readonly MemberView[] {
     if (this.#changes === undefined) return this.#base.views
-    const isOfBase = this.#strangers === 0 && this.#size === this.#base.size // none new, none forgotten
-    if (!isOfBase) return [...this.rows()].map((row) => this.view(row))
+    const isInBase = this.#added === 0 && this.#size === this.#base.size // no members added or removed
+    if (!isInBase) return [...this.rows()].map((row) => this.view(row))
     return changedViews(this.#base.views, this.#changedRows(), (row) => this.view(row))
   }
 
   add(node: string, peer: PeerId): Row {
     const row = this.#base.rowFor(node)
     this.#ownChanges().set(this.#base.slotFor(row), DEAD, 0, 0)
-    this.#ownIdentities().set(row, { peer, meta: NOTHING, versions: NO_VERSIONS })
+    this.#ownIdentities().set(row, { peer, meta: EMPTY_META, versions: NO_VERSIONS })
     this.#size++
-    if (row >= this.#base.size) this.#strangers++
+    if (row >= this.#base.size) this.#added++
     return row
   }
 
-  removeWhere(gone: (row: Row) => boolean): void {
+  removeWhere(shouldRemove: (row: Row) => boolean): void {
     for (const row of this.#changedRows()) {
-      if (this.isLive(row) || !gone(row)) continue
-      const isOfBase = row < this.#base.size
-      this.#ownChanges().set(this.#base.slotOf(row), isOfBase ? FORGOTTEN : AS_BASE, 0, 0)
+      if (this.isLive(row) || !shouldRemove(row)) continue
+      const isInBase = row < this.#base.size
+      this.#ownChanges().set(this.#base.slotOf(row), isInBase ? REMOVED : UNCHANGED, 0, 0)
       this.#identities?.delete(row)
       this.setSuspicion(row, undefined)
-      this.#heard?.clear()
+      this.#seen?.clear()
       this.#size--
-      if (!isOfBase) this.#strangers--
+      if (!isInBase) this.#added--
     }
   }
 
   next(): Row {
     while (this.#cursor < this.#base.rowCount) {
-      const place = this.#cursor++
-      const row = this.#order !== undefined && place < this.#order.size ? this.#order.at(place) : place
+      const position = this.#cursor++
+      const row = this.#order !== undefined && position < this.#order.size ? this.#order.at(position) : position
       if (this.#isKnown(row)) return row
     }
     return NO_ROW
@@ -116,11 +115,11 @@ export class SharedMemberTable implements Members {
     this.#cursor = 0
   }
 
-  sample(count: number, random: () => number, fits: (row: Row) => boolean): Row[] {
+  sample(count: number, random: () => number, predicate: (row: Row) => boolean): Row[] {
     const rows: Row[] = []
     for (let tries = 3 * this.#base.rowCount; tries > 0 && rows.length < count; tries--) {
-      const row = below(random, this.#base.rowCount)
-      if (this.#isKnown(row) && fits(row) && !rows.includes(row)) rows.push(row)
+      const row = randomInt(random, this.#base.rowCount)
+      if (this.#isKnown(row) && predicate(row) && !rows.includes(row)) rows.push(row)
     }
     return rows
   }
@@ -160,7 +159,7 @@ export class SharedMemberTable implements Members {
 
   incarnation(row: Row): number {
     const slot = this.#base.slotOf(row)
-    return this.#codeAt(slot) === AS_BASE ? this.#base.incarnation(row) : this.#ownChanges().incarnation(slot)
+    return this.#codeAt(slot) === UNCHANGED ? this.#base.incarnation(row) : this.#ownChanges().incarnation(slot)
   }
 
   setIncarnation(row: Row, incarnation: number): void {
@@ -177,28 +176,28 @@ export class SharedMemberTable implements Members {
     this.#count(row, -1)
     const incarnation = this.incarnation(row)
     this.#ownChanges().set(this.#base.slotFor(row), codeOfState(state), incarnation, now)
-    if (state === 'alive') this.#heard?.clear()
+    if (state === 'alive') this.#seen?.clear()
     this.#count(row, 1)
   }
 
   isLive(row: Row): boolean {
     const code = this.#codeOf(row)
-    return code === AS_BASE ? this.#isOfBase(row) : code < DEAD
+    return code === UNCHANGED ? this.#isInBase(row) : code < DEAD
   }
 
   isLiveUpTo(row: Row, incarnation: number): boolean {
     const slot = this.#base.slotOf(row)
     const code = this.#codeAt(slot)
-    if (code === AS_BASE) return this.#isOfBase(row) && this.#base.incarnation(row) <= incarnation
+    if (code === UNCHANGED) return this.#isInBase(row) && this.#base.incarnation(row) <= incarnation
     return code < DEAD && this.#ownChanges().incarnation(slot) <= incarnation
   }
 
   isAlive(row: Row): boolean {
     const code = this.#codeOf(row)
-    return code === AS_BASE ? this.#isOfBase(row) : code === ALIVE
+    return code === UNCHANGED ? this.#isInBase(row) : code === ALIVE
   }
 
-  /** A member that is as the base has it was alive from the beginning. */
+  /** Returns 0 for an unchanged member. */
   changedAt(row: Row): number {
     return this.#changes?.changedAt(this.#base.slotOf(row)) ?? 0
   }
@@ -212,7 +211,7 @@ export class SharedMemberTable implements Members {
   }
 
   settle(row: Row): void {
-    this.#ownChanges().setCode(this.#base.slotOf(row), SETTLED) // a suspect differs from the base
+    this.#ownChanges().setCode(this.#base.slotOf(row), SETTLED) // a suspect always has a slot
   }
 
   setSuspicion(row: Row, suspicion: Suspicion | undefined): void {
@@ -223,40 +222,40 @@ export class SharedMemberTable implements Members {
     const slot = this.#base.slotOf(row)
     const code = this.#codeAt(slot)
     const own = this.#identities?.get(row)
-    if (code === AS_BASE && own === undefined) return this.#base.views[row] as MemberView
+    if (code === UNCHANGED && own === undefined) return this.#base.views[row] as MemberView
     const [incarnation, state] = [this.incarnation(row), this.state(row)]
     if (own === undefined) return this.#base.viewWith(row, incarnation, state, slot * CODES + code)
     return { node: this.node(row), ...own, incarnation, state }
   }
 
-  hasHeard(news: Suspect | Dead): boolean {
-    return this.#heard?.has(this.#base.newsNumber(news)) ?? false
+  hasSeen(update: Suspect | Dead): boolean {
+    return this.#seen?.has(this.#base.updateNumber(update)) ?? false
   }
 
-  noteHeard(news: Suspect | Dead): void {
-    this.#heard ??= new HeardNews()
-    this.#heard.add(this.#base.newsNumber(news))
+  markSeen(update: Suspect | Dead): void {
+    this.#seen ??= new SeenUpdates()
+    this.#seen.add(this.#base.updateNumber(update))
   }
 
   workingSet(): unknown[] {
-    return [this, this.#order, ...(this.#changes?.workingSet() ?? []), ...(this.#heard?.workingSet() ?? [])]
+    return [this, this.#order, ...(this.#changes?.workingSet() ?? []), ...(this.#seen?.workingSet() ?? [])]
   }
 
   #codeAt(slot: number): number {
-    return this.#changes?.code(slot) ?? AS_BASE
+    return this.#changes?.code(slot) ?? UNCHANGED
   }
 
   #codeOf(row: Row): number {
-    return this.#changes === undefined ? AS_BASE : this.#changes.code(this.#base.slotOf(row))
+    return this.#changes === undefined ? UNCHANGED : this.#changes.code(this.#base.slotOf(row))
   }
 
-  #isOfBase(row: Row): boolean {
+  #isInBase(row: Row): boolean {
     return row >= 0 && row < this.#base.size
   }
 
   #isKnown(row: Row): boolean {
     const code = this.#codeOf(row)
-    return code === AS_BASE ? this.#isOfBase(row) : code !== FORGOTTEN
+    return code === UNCHANGED ? this.#isInBase(row) : code !== REMOVED
   }
 
   *#changedRows(): Iterable<Row> {
@@ -264,7 +263,7 @@ export class SharedMemberTable implements Members {
     if (changes === undefined) return
     for (let slot = 0; slot < changes.length; slot++) {
       const code = changes.code(slot)
-      if (code !== AS_BASE && code !== FORGOTTEN) yield this.#base.rowAt(slot)
+      if (code !== UNCHANGED && code !== REMOVED) yield this.#base.rowAt(slot)
     }
   }
 
@@ -288,7 +287,7 @@ export class SharedMemberTable implements Members {
     const own = { peer, meta, versions }
     this.#ownIdentities().set(row, own)
     const slot = this.#base.slotFor(row)
-    if (this.#codeAt(slot) === AS_BASE) this.#ownChanges().set(slot, ALIVE, this.#base.incarnation(row), 0)
+    if (this.#codeAt(slot) === UNCHANGED) this.#ownChanges().set(slot, ALIVE, this.#base.incarnation(row), 0)
     return own
   }
 
@@ -299,20 +298,20 @@ export class SharedMemberTable implements Members {
 }
 
 /**
- * What a node's own column says of a row: nothing, a state (of which "suspect" has a second form, for a suspicion that
- * is settled), or that it has forgotten the member. Who is live comes before who is not.
+ * The codes of a node's state column: 0 for unchanged, then the states, then `REMOVED`. `suspect` has a second code for
+ * a settled suspicion. Live codes come before the others.
  */
 const STATES: readonly (MemberState | undefined)[] = [undefined, 'alive', 'suspect', 'suspect', 'dead', 'left']
-const AS_BASE = 0
+const UNCHANGED = 0
 const ALIVE = codeOfState('alive')
 const SETTLED = codeOfState('suspect') + 1
 const DEAD = codeOfState('dead')
-const FORGOTTEN = STATES.length
-const CODES = FORGOTTEN + 1
+const REMOVED = STATES.length
+const CODES = REMOVED + 1
 
 function codeOfState(state: MemberState): number {
   return STATES.indexOf(state)
 }
 
-const NOTHING = new Uint8Array(0)
+const EMPTY_META = new Uint8Array(0)
 const NO_VERSIONS: Versions = []

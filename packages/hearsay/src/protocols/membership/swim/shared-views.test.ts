@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import type { MemberRecord } from './messages.ts'
-import { changedViews, changesOf, differingPlaces, haveVersionsOfBase } from './shared-views.ts'
+import { changedViews, changesOf, differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 function viewOf(index: number, incarnation = 1): MemberView {
@@ -19,33 +19,33 @@ function changed(rows: readonly number[], base: readonly MemberView[] = BASE): r
   return changedViews(base, rows, (row) => viewOf(row, 2))
 }
 
-describe('lists of members over a base', () => {
-  it('differ where a look at every place finds it, whatever has changed in them', () => {
+describe('member lists with a shared base', () => {
+  it('yield the same differences as a full comparison', () => {
     fc.assert(
       fc.property(ROWS, ROWS, (one, other) => {
         const [theirs, ours] = [changed(one), changed(other)]
-        const everyPlace = [...theirs.keys()].filter((place) => theirs[place] !== ours[place])
-        expect(differingPlaces(theirs, ours)).toEqual(everyPlace)
-        expect(differingPlaces(theirs, BASE)).toEqual([...one].sort((a, b) => a - b))
-        expect(differingPlaces(theirs, theirs)).toEqual([])
+        const expected = [...theirs.keys()].filter((position) => theirs[position] !== ours[position])
+        expect(differingIndexes(theirs, ours)).toEqual(expected)
+        expect(differingIndexes(theirs, BASE)).toEqual([...one].sort((a, b) => a - b))
+        expect(differingIndexes(theirs, theirs)).toEqual([])
       }),
     )
   })
 
-  it('are compared place by place if they have no base in common', () => {
+  it('are compared in full if their bases differ', () => {
     const others = BASE.map((view, index) => (index === 3 ? view : { ...view }))
-    expect(differingPlaces(changed([], others), BASE)).toEqual(BASE.map((_, index) => index).filter((i) => i !== 3))
-    expect(differingPlaces(BASE, BASE.slice(0, 5))).toEqual([5, 6, 7, 8, 9, 10, 11])
+    expect(differingIndexes(changed([], others), BASE)).toEqual(BASE.map((_, index) => index).filter((i) => i !== 3))
+    expect(differingIndexes(BASE, BASE.slice(0, 5))).toEqual([5, 6, 7, 8, 9, 10, 11])
   })
 
-  it('know what they changed', () => {
+  it('report their changed records', () => {
     const list = changed([8, 2])
     const { base, now, before } = changesOf(list) as NonNullable<ReturnType<typeof changesOf>>
     expect([base === BASE, now, before]).toEqual([true, [list[2], list[8]], [BASE[2], BASE[8]]])
     expect(changesOf([...list])).toBeUndefined()
   })
 
-  it('have the versions of the base until one is changed or the bases differ', () => {
+  it("keep the base's versions until one changes or the bases differ", () => {
     const upgraded = changedViews(BASE, [4], (row) => ({ ...viewOf(row), versions: [1, 5, 3, 2, 5, 5] }))
     expect(haveVersionsOfBase(changed([1]), changed([4]))).toBe(true)
     expect(haveVersionsOfBase(BASE, upgraded)).toBe(false)

@@ -2,16 +2,16 @@ import type { MemberView } from '../../../core/ports.ts'
 import type { Row } from './members.ts'
 import type { MemberRecord } from './messages.ts'
 
-/** How a list of members came about: a base that all nodes of a simulation share, and rows that differ from it. */
+/** The shared base of a simulated member list, and the rows that differ from it. */
 interface Origin {
   readonly base: readonly MemberView[]
   readonly changed: readonly Row[]
 }
 
-/** Known by the list itself, so that messages carry what they carry between real nodes, and nothing else. */
+/** Keyed by the list, so that simulated messages have the same fields as real ones. */
 const origins = new WeakMap<readonly MemberRecord[], Origin>()
 
-/** The base with some of its rows replaced. @param changed which, and by what */
+/** Returns a copy of the base in which the `changed` rows are replaced by `view(row)`. */
 export function changedViews(
   base: readonly MemberView[],
   changed: Iterable<Row>,
@@ -24,7 +24,7 @@ export function changedViews(
   return views
 }
 
-/** Records of a list that differ from its base, with those that they replace; undefined if it has no base. */
+/** Returns a list's changed records and the base records they replace, or `undefined` if the list has no base. */
 export function changesOf(
   list: readonly MemberRecord[],
 ):
@@ -33,21 +33,21 @@ export function changesOf(
   const origin = origins.get(list)
   if (origin === undefined) return undefined
   const { base, changed } = origin
-  const of = (records: readonly MemberRecord[]): MemberRecord[] => changed.map((row) => records[row] as MemberRecord)
-  return { base, now: of(list), before: of(base) }
+  const pick = (records: readonly MemberRecord[]): MemberRecord[] => changed.map((row) => records[row] as MemberRecord)
+  return { base, now: pick(list), before: pick(base) }
 }
 
 /**
- * Places at which two lists hold different records, ascending. What is the same record in both needs no look at all:
- * between nodes that share a base only their changes are looked at.
+ * Returns the ascending indexes at which two lists hold different record objects. If the lists share a base, only their
+ * changed rows are compared.
  */
-export function differingPlaces(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): number[] {
+export function differingIndexes(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): number[] {
   if (theirs === ours) return []
-  const places = commonPlaces(theirs, ours) ?? theirs.keys()
-  return [...places].filter((place) => theirs[place] !== ours[place])
+  const indexes = candidateIndexes(theirs, ours) ?? theirs.keys()
+  return [...indexes].filter((index) => theirs[index] !== ours[index])
 }
 
-/** Whether all members of both lists have the very versions that a base common to both gives them. */
+/** Returns whether both lists share a base and have not changed any member's versions. */
 export function haveVersionsOfBase(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {
   return originOf(a).base === originOf(b).base && [a, b].every(keepsVersions)
 }
@@ -57,7 +57,10 @@ function keepsVersions(list: readonly MemberRecord[]): boolean {
   return changed.every((row) => list[row]?.versions === base[row]?.versions)
 }
 
-function commonPlaces(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): Iterable<number> | undefined {
+function candidateIndexes(
+  theirs: readonly MemberRecord[],
+  ours: readonly MemberRecord[],
+): Iterable<number> | undefined {
   const [a, b] = [originOf(theirs), originOf(ours)]
   if (a.base !== b.base) return undefined
   return [...new Set([...a.changed, ...b.changed])].sort((x, y) => x - y)

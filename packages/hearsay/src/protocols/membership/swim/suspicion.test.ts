@@ -4,8 +4,8 @@ import { Suspicion } from './suspicion.ts'
 
 const names = fc.array(fc.constantFrom('accuser', 'self', 'a', 'b', 'c', 'd'), { maxLength: 20 })
 
-describe('a suspicion', () => {
-  it('is confirmed once by each but its accuser, until it has as many as it expects', () => {
+describe('Suspicion', () => {
+  it('counts each member except the accuser once, up to the expected confirmations', () => {
     fc.assert(
       fc.property(names, fc.nat(6), (froms, k) => {
         const suspicion = new Suspicion('accuser', 0, k, 1000, 6000)
@@ -16,7 +16,7 @@ describe('a suspicion', () => {
     )
   })
 
-  it('counts its first two witnesses, and is witnessed for these if there are both or nobody else could be', () => {
+  it('records two witnesses, and needs both unless there are no other members', () => {
     fc.assert(
       fc.property(names, fc.nat(1), (froms, others) => {
         const suspicion = new Suspicion('accuser', 0, 0, 1000, 6000)

@@ -1,30 +1,30 @@
 import type { TimerId } from '../../../core/env.ts'
 import { dynamicSuspicionMs } from './formulas.ts'
 
-/** One running suspicion: who has confirmed it, and how long the suspect still has. */
+/** A running suspicion: its confirmations and its deadline. */
 export class Suspicion {
-  /** The pending verdict; kept here so that whoever ends the suspicion can clear it. */
+  /** The timer for the final notice or the deadline. */
   timer: TimerId = 0
-  /** Whether the suspect has been told that its time is nearly over. */
-  isCalled = false
-  /** The pending last look at the suspect's host; 0 if there is none. */
-  lookTimer: TimerId = 0
+  /** Whether the suspect has received its final notice. */
+  isNotified = false
+  /** The timer for the final refusal check, or 0. */
+  checkTimer: TimerId = 0
   readonly #k: number
   readonly #minMs: number
   readonly #maxMs: number
   readonly #startedAt: number
   readonly #accuser: string
-  // Names lie in the suspicion itself as far as memberlist's settings need them: a large simulation has millions of
-  // suspicions, and would wait for memory twice more with each list.
+  // The names needed with memberlist's default settings are stored inline. Large simulations hold millions of
+  // suspicions, and each array would add two cache misses.
   #confirmations = 0
   #firstConfirmer: string | undefined
   #laterConfirmers: string[] | undefined
-  /** Two witnesses are passed on, and decide. Who else was refused does not matter any more. */
+  /** Members that reported a refused connection. Two are enough. */
   #firstWitness: string | undefined
   #secondWitness: string | undefined
-  #provenMs: number | undefined
+  #timeoutCapMs: number | undefined
 
-  /** @param k confirmations after which the least time counts */
+  /** @param k - The number of confirmations that reduces the timeout to `minMs`. */
   constructor(accuser: string, startedAt: number, k: number, minMs: number, maxMs: number) {
     this.#accuser = accuser
     this.#startedAt = startedAt
@@ -33,27 +33,27 @@ export class Suspicion {
     this.#maxMs = maxMs
   }
 
-  /** Confirmations that would still shorten it. */
+  /** The number of further confirmations that would shorten the timeout. */
   get missing(): number {
     return this.#k - this.#confirmations
   }
 
-  /** Whether nothing that anybody else says of the suspect matters any more: most of what comes in. */
+  /** Whether further suspect messages can have no effect. */
   get isSettled(): boolean {
     return this.missing <= 0 && this.#secondWitness !== undefined
   }
 
-  /** Counts an independent accusation. @returns whether it was new and still needed */
+  /** Counts an independent confirmation. Returns whether it was new and still needed. */
   confirm(from: string): boolean {
     if (this.missing <= 0 || from === this.#accuser || from === this.#firstConfirmer) return false
     if (this.#laterConfirmers?.includes(from)) return false
     this.#confirmations++
     if (this.#firstConfirmer === undefined) this.#firstConfirmer = from
-    else if (this.missing > 0) (this.#laterConfirmers ??= []).push(from) // after the last nobody is compared
+    else if (this.missing > 0) (this.#laterConfirmers ??= []).push(from) // the last confirmer is never compared
     return true
   }
 
-  /** Counts somebody whom the suspect's host has refused. @returns whether it is new */
+  /** Records a member whose connection to the suspect was refused. Returns whether it was counted. */
   addWitness(from: string): boolean {
     if (this.#secondWitness !== undefined || from === this.#firstWitness) return false
     if (this.#firstWitness === undefined) this.#firstWitness = from
@@ -61,21 +61,21 @@ export class Suspicion {
     return true
   }
 
-  /** Whether `self` was refused, and somebody else too if there is anybody else. */
+  /** Returns whether `self` is a witness, along with a second one if there are other members. */
   isWitnessed(self: string, others: number): boolean {
     if (self === this.#secondWitness) return true
     return self === this.#firstWitness && (this.#secondWitness !== undefined || others === 0)
   }
 
-  /** The process is gone for all that we can find out: the suspect has only so long in all. */
-  prove(totalMs: number): void {
-    this.#provenMs = totalMs
+  /** Caps the total timeout once the process is known to have exited. */
+  capTimeout(totalMs: number): void {
+    this.#timeoutCapMs = totalMs
   }
 
-  /** Milliseconds until the verdict; 0 or less means now. */
+  /** Returns the milliseconds until the deadline. 0 or less means that it has passed. */
   remainingMs(now: number): number {
     const total = dynamicSuspicionMs(this.#confirmations, this.#k, this.#minMs, this.#maxMs)
-    return Math.min(total, this.#provenMs ?? total) - this.elapsedMs(now)
+    return Math.min(total, this.#timeoutCapMs ?? total) - this.elapsedMs(now)
   }
 
   elapsedMs(now: number): number {

@@ -11,12 +11,12 @@ describe('a suspicion', () => {
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.suspect, incarnation: 1, node: 'a', from })
   }
 
-  it('runs for six times its least time unless others confirm it', () => {
+  it('lasts six times its minimum unless other members confirm it', () => {
     const { swim, env } = cluster(8, { confirmFirst: false, probeIntervalMs: 1000, probeTimeoutMs: 1000 })
     suspect(swim, 'b')
     env.advance(swim, 3900)
     expect(swim.find('a')?.state).toBe('suspect')
-    suspect(swim, 'b') // the accuser himself does not count
+    suspect(swim, 'b') // the original accuser does not count
     suspect(swim, 'c')
     suspect(swim, 'd')
     env.advance(swim, 50)
@@ -25,21 +25,21 @@ describe('a suspicion', () => {
     expect(swim.find('a')?.state).toBe('dead')
   })
 
-  it('runs for its least time at once in plain SWIM', () => {
+  it('uses the minimum timeout in plain SWIM', () => {
     const { swim, env } = cluster(8, PLAIN_SWIM)
     suspect(swim, 'b')
     env.advance(swim, 4001)
     expect(swim.find('a')?.state).toBe('dead')
   })
 
-  it('is told to the suspect with the ping that probes it', () => {
+  it('is included in the ping to the suspect', () => {
     for (const buddySystem of [true, false]) {
       const { swim, env } = cluster(1, { buddySystem, eagerGossip: false })
       suspect(swim, 'x')
       swim.pruneBroadcasts(0)
       for (let ms = 0; ms < 2000 && env.sent.length === 0; ms += 10) env.advance(swim, 10)
-      const told = ofTag<Suspect>(env.takeSent(), SWIM_TAGS.suspect).length > 0
-      expect([buddySystem, told]).toEqual([buddySystem, buddySystem])
+      const isNotified = ofTag<Suspect>(env.takeSent(), SWIM_TAGS.suspect).length > 0
+      expect([buddySystem, isNotified]).toEqual([buddySystem, buddySystem])
     }
   })
 
@@ -57,7 +57,7 @@ describe('a suspicion', () => {
 })
 
 describe('leaving', () => {
-  it('is over when the news has been sent as often as the limit says, and is not refuted', () => {
+  it('completes at the transmit limit and is not refuted', () => {
     const { swim, env } = cluster(4)
     swim.leave(5000)
     env.advance(swim, 1000)
@@ -67,7 +67,7 @@ describe('leaving', () => {
     expect(swim.find('self')?.state).toBe('left')
   })
 
-  it('is not taken back by new application data', () => {
+  it('is not canceled by a metadata change', () => {
     const { swim, env } = cluster(4)
     swim.leave(5000)
     swim.setMeta(Uint8Array.of(1))
@@ -78,7 +78,7 @@ describe('leaving', () => {
     expect(ofTag(sent, SWIM_TAGS.alive)).toEqual([])
   })
 
-  it('does not wait when nobody is there', () => {
+  it('completes immediately when the node is alone', () => {
     const { swim, env } = cluster(0)
     swim.leave(5000)
     env.advance(swim, 1)
@@ -86,8 +86,8 @@ describe('leaving', () => {
   })
 })
 
-describe('settings', () => {
-  it('name what is wrong', () => {
+describe('swimOptions', () => {
+  it('names the invalid option', () => {
     expect(() => swimOptions('lan', { probeIntervalMs: 0 })).toThrow(/swim\.probeIntervalMs is 0/)
     expect(() => swimOptions('lan', { probeTimeoutMs: 2000 })).toThrow(/at most probeIntervalMs/)
     expect(() => swimOptions('lan', { indirectChecks: 1.5 })).toThrow(/integer/)
@@ -98,8 +98,8 @@ describe('settings', () => {
   })
 })
 
-describe('a member that comes back', () => {
-  it('is not said to be behind a firewall because nobody listened there while it was gone', () => {
+describe('a returning member', () => {
+  it('is not reported as firewalled because of connections refused while it was down', () => {
     const { swim, env } = cluster(1)
     swim.onMessage(1 as PeerId, { tag: SWIM_TAGS.dead, incarnation: 1, node: 'a', from: 'b' })
     swim.join(1 as PeerId)
@@ -110,6 +110,6 @@ describe('a member that comes back', () => {
     const { to, message } = nextPing(swim, env)
     swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
     expect(env.takeEvents().filter(({ type }) => type === 'plane')).toEqual([])
-    expect(swim.planesTo(to)).toEqual({ datagram: 'up', stream: 'unknown' })
+    expect(swim.transportsTo(to)).toEqual({ datagram: 'up', stream: 'unknown' })
   })
 })

@@ -1,48 +1,57 @@
 import type { Channel, Env, PeerId } from '../../../core/env.ts'
-import type { Event, RuntimeEvent } from '../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Message } from '../../../core/message.ts'
-import type { Accusable, Lane, Membership, MemberView, Plane, PlaneStates, ProbeAnswers } from '../../../core/ports.ts'
+import type {
+  SuspicionSink,
+  Lane,
+  Membership,
+  MemberView,
+  TransportKind,
+  TransportStates,
+  AckPayloads,
+} from '../../../core/ports.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
-import { adjustHealth, SwimContext, type SwimCounters, TIMER, tell } from './context.ts'
-import type { DetectionFact } from './detection-facts.ts'
+import { adjustHealth, SwimContext, type SwimCounters, TIMER, emit } from './context.ts'
+import type { DetectionEvent } from './detection-events.ts'
 import { Gossiper } from './gossiper.ts'
-import { Evidence } from './evidence.ts'
-import { Hearing } from './hearing.ts'
+import { RefusalEvidence } from './refusal-evidence.ts'
+import { SuspectNotifier } from './suspect-notifier.ts'
 import { MemberTable } from './member-table.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
 import type { Dead, Suspect, SwimMessage, Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
-import { Planes } from './planes.ts'
+import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StateProvider } from './push-pull.ts'
-import { Rules } from './rules.ts'
+import { StateRules } from './rules.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 const NO_META = new Uint8Array(0)
 
-/** What a SWIM node is. */
+/** The identity and initial state of a SWIM node. */
 export interface SwimIdentity {
-  /** Unique in the cluster. */
+  /** The node's name, unique in the cluster. */
   readonly node: string
   readonly meta?: Uint8Array
-  /** Default: a Serf member's. */
+  /** Default: those of a Serf member. */
   readonly versions?: Versions
-  /** Whom the node knows when it starts; if it is one of them itself, it need not announce itself. Default: nobody. */
+  /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
 }
 
 /**
- * SWIM (Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol",
- * DSN 2002) with Lifeguard, as HashiCorp's memberlist has them on the wire. Deviations: README.md of this folder.
+ * The SWIM membership protocol (Das, Gupta and Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process
+ * Group Membership Protocol", DSN 2002) with Lifeguard, wire-compatible with HashiCorp's memberlist. See README.md for
+ * deviations.
  */
-export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAnswers {
+export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckPayloads {
   readonly #context: SwimContext
   readonly #gossip: Gossiper
-  readonly #hearing: Hearing
-  readonly #rules: Rules
+  readonly #notifier: SuspectNotifier
+  readonly #rules: StateRules
   readonly #prober: Prober
-  readonly #evidence: Evidence
+  readonly #evidence: RefusalEvidence
   readonly #exchange: PushPullExchange
   #meta: Uint8Array
   #left = false
@@ -55,14 +64,14 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
       node: identity.node,
       versions: identity.versions ?? SERF_VERSIONS,
       table: identity.members ?? new MemberTable(),
-      planes: new Planes((peer, plane, isUp) => this.#onPlane(peer, plane, isUp)),
+      transports: new TransportHealth((peer, transport, isUp) => this.#onTransportChange(peer, transport, isUp)),
     })
     this.#gossip = new Gossiper(this.#context)
-    this.#hearing = new Hearing(this.#context, (to, message) => this.#gossip.tellOne(to, message))
-    this.#rules = new Rules(
+    this.#notifier = new SuspectNotifier(this.#context, (to, message) => this.#gossip.sendTo(to, message))
+    this.#rules = new StateRules(
       this.#context,
       this.#gossip,
-      this.#hearing,
+      this.#notifier,
       (row) => this.#prober.onSuspicion(row),
       (row) => this.#evidence.onWitness(row),
     )
@@ -71,11 +80,11 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
       this.#context,
       this.#gossip,
       (suspect) => this.#rules.accuse(suspect),
-      () => this.#forgetDead(),
+      () => this.#removeDead(),
     )
-    this.#evidence = new Evidence(this.#context, () => this.#prober.nextSequence(), {
+    this.#evidence = new RefusalEvidence(this.#context, () => this.#prober.nextSequence(), {
       accuse: (suspect) => this.#rules.accuse(suspect),
-      prove: (row) => this.#rules.prove(row),
+      confirmExit: (row) => this.#rules.confirmExit(row),
     })
   }
 
@@ -95,12 +104,12 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     return this.#context.awareness.score
   }
 
-  /** Broadcasts waiting, in all lanes. */
+  /** The number of queued broadcasts in all lanes. */
   get queuedBroadcasts(): number {
     return this.#gossip.queued
   }
 
-  /** Broadcasts waiting in one lane. */
+  /** Returns the number of queued broadcasts in one lane. */
   queuedIn(lane: Lane): number {
     return this.#gossip.queuedIn(lane)
   }
@@ -131,19 +140,19 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     yield* this.#context.table.views()
   }
 
-  /** From now on `listener` is told what leads to suspicions and verdicts, while the handler runs that finds it. */
-  onDetection(listener: (fact: DetectionFact) => void): void {
+  /** Sets a listener that is called synchronously with the details of failure detection. */
+  onDetection(listener: (runtimeEvent: DetectionEvent) => void): void {
     this.#context.onDetection = listener
   }
 
-  /** The way by which packets reach a peer, as far as is known. */
-  channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'link'> {
-    return this.#context.planes.channelTo(peer)
+  /** Returns the channel to use for packets to a peer. */
+  channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
+    return this.#context.transports.channelTo(peer)
   }
 
-  /** What is known of the ways to a peer. */
-  planesTo(peer: PeerId): PlaneStates {
-    return this.#context.planes.states(peer)
+  /** Returns the known state of the transports to a peer. */
+  transportsTo(peer: PeerId): TransportStates {
+    return this.#context.transports.states(peer)
   }
 
   randomLive(): PeerId | undefined {
@@ -160,7 +169,7 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     if (this.#context.leaving) return
     const alone = this.#context.table.live <= 1
     this.#context.env.setTimer(alone ? 0 : timeoutMs, TIMER.leave, 0)
-    this.#rules.leave(() => this.#tellLeft())
+    this.#rules.leave(() => this.#emitLeft())
   }
 
   setMeta(meta: Uint8Array): void {
@@ -176,24 +185,24 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
   }
 
-  heard(peer: PeerId): void {
+  reportActive(peer: PeerId): void {
     const row = this.#context.table.findPeer(peer)
-    if (row !== NO_ROW) this.#hearing.onHeard(row)
+    if (row !== NO_ROW) this.#notifier.onActive(row)
   }
 
   broadcast(message: Message, lane: Lane, onSent?: () => void): void {
     this.#gossip.broadcast(message, lane, undefined, onSent)
   }
 
-  tell(message: Message, most: number): void {
-    this.#gossip.tell(message, most)
+  sendToAll(message: Message, maxPeers: number): void {
+    this.#gossip.sendToAll(message, maxPeers)
   }
 
-  tellOne(to: PeerId, message: Message): void {
-    this.#gossip.tellOne(to, message)
+  sendTo(to: PeerId, message: Message): void {
+    this.#gossip.sendTo(to, message)
   }
 
-  /** Drops what is to be sent last from each lane that holds more than `keep` messages. */
+  /** Limits each lane to its `keep` highest-priority messages. */
   pruneBroadcasts(keep: number): void {
     this.#gossip.prune(keep)
   }
@@ -202,21 +211,21 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     this.#exchange.provideState(provider)
   }
 
-  provideAnswer(provider: () => Uint8Array): void {
-    this.#prober.provideAnswer(provider)
+  provideAckPayload(provider: () => Uint8Array): void {
+    this.#prober.provideAckPayload(provider)
   }
 
   onMessage(from: PeerId, message: SwimMessage): void {
     switch (message.tag) {
       case SWIM_TAGS.suspect:
       case SWIM_TAGS.dead:
-        if (!this.#context.table.hasHeard(message) || this.#context.onDetection) this.#onAccusation(from, message)
+        if (!this.#context.table.hasSeen(message) || this.#context.onDetection) this.#onAccusation(from, message)
         return
       case SWIM_TAGS.alive:
         this.#rules.onAlive(message)
-        return this.#gossip.wake() // there may be somebody now whom news that waits can be told
+        return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
-        this.#hearing.onPing(from, message)
+        this.#notifier.onPing(from, message)
         return this.#prober.onPing(from, message)
       case SWIM_TAGS.ack:
         return this.#prober.onAck(from, message)
@@ -236,7 +245,7 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
       case SWIM_TAGS.refusal:
         return this.#exchange.onRefusal(from, message)
       case SWIM_TAGS.userData:
-        return tell(this.#context, { type: 'user-data', from, payload: message.payload })
+        return emit(this.#context, { type: 'user-data', from, payload: message.payload })
       case SWIM_TAGS.foreignState:
         return
     }
@@ -246,63 +255,64 @@ export class Swim implements Layer<SwimMessage>, Membership, Accusable, ProbeAns
     if (kind === TIMER.gossip) this.#gossip.onTimer()
     else if (kind === TIMER.pushPull) this.#exchange.onTimer()
     else if (kind === TIMER.suspicion) this.#rules.onSuspicionTimer(key)
-    else if (kind === TIMER.leave) this.#tellLeft()
-    else if (kind === TIMER.lastLook) this.#lastLook(key)
+    else if (kind === TIMER.leave) this.#emitLeft()
+    else if (kind === TIMER.finalCheck) this.#finalCheck(key)
     else this.#prober.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
-    const fact = event as RuntimeEvent
-    if (fact.type === 'lag') this.#onLag(fact.ms)
-    else if (fact.type === 'link') this.#context.planes.wantLink(fact.peer, fact.isOpen)
-    if (fact.type !== 'undeliverable') return
-    this.#exchange.onUndeliverable(fact)
-    this.#prober.onUndeliverable(fact)
-    this.#evidence.onUndeliverable(fact)
+  onEvent(event: LayerEvent): void {
+    const runtimeEvent = event as RuntimeEvent
+    if (runtimeEvent.type === 'lag') this.#onLag(runtimeEvent.ms)
+    else if (runtimeEvent.type === 'connection')
+      this.#context.transports.setInboundConnection(runtimeEvent.peer, runtimeEvent.isOpen)
+    if (runtimeEvent.type !== 'undeliverable') return
+    this.#exchange.onUndeliverable(runtimeEvent)
+    this.#prober.onUndeliverable(runtimeEvent)
+    this.#evidence.onUndeliverable(runtimeEvent)
   }
 
   workingSet(): unknown[] {
-    const { awareness, counters, planes, table, node, env } = this.#context
-    const parts = [this.#context, ...this.#prober.workingSet(), this.#hearing, awareness, counters, node, env]
-    return [this, ...parts, ...planes.workingSet(), ...table.workingSet(), ...this.#gossip.workingSet()]
+    const { awareness, counters, transports, table, node, env } = this.#context
+    const parts = [this.#context, ...this.#prober.workingSet(), this.#notifier, awareness, counters, node, env]
+    return [this, ...parts, ...transports.workingSet(), ...table.workingSet(), ...this.#gossip.workingSet()]
   }
 
   #onAccusation(from: PeerId, message: Suspect | Dead): void {
     const { table, selfRow } = this.#context
     const row = table.find(message.node)
-    if (row !== selfRow) table.noteHeard(message) // who accuses us is answered each time
+    if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
     if (message.tag === SWIM_TAGS.suspect) this.#rules.onSuspect(message, row)
     else this.#rules.onDead(message, row)
-    if (row !== NO_ROW && row === selfRow) this.#hearing.answer(from)
+    if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
   }
 
-  /** A node that could not run has missed answers through its own fault: it doubts itself before others. */
+  /** Raises the health score after a local pause, since any missed acks were this node's fault. */
   #onLag(ms: number): void {
     const { options } = this.#context
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
   }
 
-  #lastLook(row: Row): void {
-    if (this.#context.table.suspicion(row) !== undefined) this.#evidence.look(row, true)
+  #finalCheck(row: Row): void {
+    if (this.#context.table.suspicion(row) !== undefined) this.#evidence.check(row, true)
   }
 
-  #forgetDead(): void {
-    const { table, env, options, selfRow, planes } = this.#context
+  #removeDead(): void {
+    const { table, env, options, selfRow, transports } = this.#context
     table.removeWhere((row) => row !== selfRow && env.now() - table.changedAt(row) > options.gossipToTheDeadMs)
     const peers = new Set<PeerId>()
     for (const row of table.rows()) peers.add(table.peer(row))
-    planes.keepOnly(peers)
+    transports.keepOnly(peers)
   }
 
-  #onPlane(peer: PeerId, plane: Plane, isUp: boolean): void {
+  #onTransportChange(peer: PeerId, transport: TransportKind, isUp: boolean): void {
     const { table } = this.#context
     const row = table.findPeer(peer)
-    if (row !== NO_ROW) tell(this.#context, { type: 'plane', member: table.view(row), plane, isUp })
+    if (row !== NO_ROW) emit(this.#context, { type: 'plane', member: table.view(row), transport, isUp })
   }
 
-  #tellLeft(): void {
+  #emitLeft(): void {
     if (this.#left) return
     this.#left = true
-    tell(this.#context, { type: 'left' })
+    emit(this.#context, { type: 'left' })
   }
 }

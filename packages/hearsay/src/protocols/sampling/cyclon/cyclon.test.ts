@@ -6,12 +6,12 @@ import { Cyclon } from './cyclon.ts'
 import type { AgedPeer, CyclonMessage } from './messages.ts'
 import { type CyclonOptions, cyclonOptions } from './options.ts'
 
-/** A node 0 that knows peers of these ages. */
-function node(known: Readonly<Record<number, number>>, options: Partial<CyclonOptions> = {}): [Cyclon, RecordingEnv] {
+/** Creates node 0 with a view of peers that have the given ages. */
+function node(ages: Readonly<Record<number, number>>, options: Partial<CyclonOptions> = {}): [Cyclon, RecordingEnv] {
   const env = new RecordingEnv()
   const layer = new Cyclon(env, options)
   layer.start()
-  for (const [peer, age] of Object.entries(known)) {
+  for (const [peer, age] of Object.entries(ages)) {
     layer.onMessage(1 as PeerId, { tag: CYCLON_TAGS.place, peers: [aged(Number(peer), age)] })
   }
   return [layer, env]
@@ -25,8 +25,8 @@ function sent(env: RecordingEnv): (readonly [number, CyclonMessage])[] {
   return env.takeSent().map(({ to, message }) => [to, message as CyclonMessage] as const)
 }
 
-/** Lets the next exchange begin. @returns whom it was sent to, and what it offers by peer */
-function exchange(layer: Cyclon, env: RecordingEnv): [number | undefined, Record<number, number>] {
+/** Advances to the next shuffle and returns its target and the offered peers' ages. */
+function nextShuffle(layer: Cyclon, env: RecordingEnv): [number | undefined, Record<number, number>] {
   env.takeSent()
   env.advance(layer, 10_000)
   const [first] = sent(env)
@@ -34,69 +34,69 @@ function exchange(layer: Cyclon, env: RecordingEnv): [number | undefined, Record
   return [first?.[0], Object.fromEntries(peers.map(({ peer, age }) => [peer, age]))]
 }
 
-describe('a view from before', () => {
-  it('is gone on from with its ages, and can be read for that', () => {
+describe('a saved view', () => {
+  it('can be exported and restored with its ages', () => {
     const [layer, env] = node({ 1: 3, 2: 9 })
-    exchange(layer, env)
+    nextShuffle(layer, env)
     const next = new Cyclon(new RecordingEnv(), {}, undefined, [...layer.view, aged(0)])
     expect(next.view).toEqual([aged(1, 4)])
-    expect(next.neighbours).toEqual([1])
+    expect(next.neighbors).toEqual([1])
   })
 })
 
-describe('an exchange', () => {
-  it('is begun with the oldest, which is forgotten until it answers', () => {
+describe('a shuffle', () => {
+  it('targets the oldest peer and removes it from the view', () => {
     const [layer, env] = node({ 1: 3, 2: 9, 3: 5 })
-    expect(exchange(layer, env)).toEqual([2, { 0: 0, 1: 4, 3: 6 }])
-    expect(layer.neighbours).toEqual([1, 3])
-    expect(exchange(layer, env)).toEqual([3, { 0: 0, 1: 5 }]) // 2 has not answered
+    expect(nextShuffle(layer, env)).toEqual([2, { 0: 0, 1: 4, 3: 6 }])
+    expect(layer.neighbors).toEqual([1, 3])
+    expect(nextShuffle(layer, env)).toEqual([3, { 0: 0, 1: 5 }]) // 2 did not reply
   })
 
-  it('brings others’ peers in the place of those that were offered', () => {
+  it('replaces the offered peers with the ones received', () => {
     const [layer, env] = node({ 1: 1, 2: 2, 3: 3, 4: 4 }, { viewSize: 4, shuffleSize: 3 })
-    const [to, offered] = exchange(layer, env)
+    const [to, offered] = nextShuffle(layer, env)
     expect(to).toBe(4)
     layer.onMessage(4 as PeerId, { tag: CYCLON_TAGS.shuffleReply, peers: [aged(7), aged(8), aged(9)] })
     const kept = [1, 2, 3].filter((peer) => !(peer in offered))
     expect(kept).toHaveLength(1)
-    expect(new Set(layer.neighbours)).toEqual(new Set([...kept, 7, 8, 9]))
+    expect(new Set(layer.neighbors)).toEqual(new Set([...kept, 7, 8, 9]))
   })
 
-  it('that is answered by somebody else, twice or not at all changes nothing', () => {
+  it('ignores unsolicited and duplicate replies', () => {
     const [layer, env] = node({ 1: 1, 2: 2 })
-    exchange(layer, env)
+    nextShuffle(layer, env)
     layer.onMessage(1 as PeerId, { tag: CYCLON_TAGS.shuffleReply, peers: [aged(7)] })
-    expect(layer.neighbours).toEqual([1])
+    expect(layer.neighbors).toEqual([1])
     layer.onMessage(2 as PeerId, { tag: CYCLON_TAGS.shuffleReply, peers: [aged(8)] })
     layer.onMessage(2 as PeerId, { tag: CYCLON_TAGS.shuffleReply, peers: [aged(9)] })
-    expect(layer.neighbours).toEqual([1, 8])
+    expect(layer.neighbors).toEqual([1, 8])
   })
 
-  it('is answered with as many of our own, never with the asker, and never ourselves', () => {
+  it('is answered with peers from the view, excluding the requester and this node', () => {
     const [layer, env] = node({ 1: 1, 2: 2, 3: 3 })
     layer.onMessage(3 as PeerId, { tag: CYCLON_TAGS.shuffle, peers: [aged(0), aged(3), aged(5, 7)] })
     const [[to, reply] = [undefined, undefined]] = sent(env)
     expect(to).toBe(3)
     expect(reply).toEqual({ tag: CYCLON_TAGS.shuffleReply, peers: expect.arrayContaining([aged(1, 1), aged(2, 2)]) })
-    expect(layer.neighbours).toEqual([1, 2, 3, 5])
+    expect(layer.neighbors).toEqual([1, 2, 3, 5])
   })
 
-  it('takes no more than an exchange may carry, and no age below zero', () => {
+  it('accepts at most shuffleSize peers and clamps negative ages to zero', () => {
     const [layer, env] = node({ 1: 1 }, { shuffleSize: 4 })
     const many = Array.from({ length: 1000 }, (_, i) => aged(100 + i, -5))
     layer.onMessage(1 as PeerId, { tag: CYCLON_TAGS.shuffle, peers: many })
-    expect(layer.neighbours).toHaveLength(5)
-    const [, offered] = exchange(layer, env)
+    expect(layer.neighbors).toHaveLength(5)
+    const [, offered] = nextShuffle(layer, env)
     expect(Math.min(...Object.values(offered))).toBe(0)
   })
 })
 
-describe('a newcomer', () => {
-  it('asks its contact, and is sent on walks, as many as it needs places', () => {
+describe('a new node', () => {
+  it('sends a join to its contact, which starts one random walk per view slot', () => {
     const [joining, joiningEnv] = node({})
     joining.join(5 as PeerId)
     expect(sent(joiningEnv)).toEqual([[5, { tag: CYCLON_TAGS.join }]])
-    expect(joining.neighbours).toEqual([5])
+    expect(joining.neighbors).toEqual([5])
     const [contact, env] = node({ 1: 1, 2: 2 }, { viewSize: 6, shuffleSize: 3 })
     contact.onMessage(9 as PeerId, { tag: CYCLON_TAGS.join })
     const walks = sent(env)
@@ -104,46 +104,46 @@ describe('a newcomer', () => {
     for (const [, walk] of walks) expect(walk).toEqual({ tag: CYCLON_TAGS.walk, newcomer: 9, hops: 5 })
   })
 
-  it('takes the place of somebody where its walk ends, and gets to know that one', () => {
+  it('replaces a peer at the end of each walk and receives that peer', () => {
     const [layer, env] = node({ 1: 4, 2: 4 }, { viewSize: 2, shuffleSize: 2 })
     layer.onMessage(1 as PeerId, { tag: CYCLON_TAGS.walk, newcomer: 9 as PeerId, hops: 0 })
-    const [gone] = [1, 2].filter((peer) => !layer.neighbours.includes(peer as PeerId))
-    expect(layer.neighbours).toContain(9)
+    const [gone] = [1, 2].filter((peer) => !layer.neighbors.includes(peer as PeerId))
+    expect(layer.neighbors).toContain(9)
     expect(sent(env)).toEqual([[9, { tag: CYCLON_TAGS.place, peers: [aged(gone as number, 4)] }]])
   })
 
-  it('is taken in by a contact that knows nobody', () => {
+  it('is added directly by a contact with an empty view', () => {
     const [layer, env] = node({})
     layer.onMessage(9 as PeerId, { tag: CYCLON_TAGS.join })
-    expect(layer.neighbours).toEqual([9])
+    expect(layer.neighbors).toEqual([9])
     expect(sent(env)).toEqual([[9, { tag: CYCLON_TAGS.place, peers: [aged(0)] }]])
   })
 
-  it('cannot be ourselves', () => {
+  it('is never added to its own view', () => {
     const [layer, env] = node({ 1: 1 })
     layer.join(env.self)
     layer.onMessage(1 as PeerId, { tag: CYCLON_TAGS.walk, newcomer: env.self, hops: 0 })
-    expect(layer.neighbours).toEqual([1])
+    expect(layer.neighbors).toEqual([1])
   })
 })
 
 describe('a peer', () => {
-  it('that is known to be gone is forgotten at once', () => {
+  it('is removed immediately when it is known to be gone', () => {
     const [layer] = node({ 1: 1, 2: 2 })
     layer.onEvent({ type: 'member-gone', member: { peer: 1 } } as never)
     layer.onEvent({ type: 'undeliverable', to: 2 } as never)
-    expect(layer.neighbours).toEqual([])
+    expect(layer.neighbors).toEqual([])
   })
 
-  it('of the view is sampled, each once', () => {
+  it('appears at most once in a sample', () => {
     const [layer] = node({ 1: 1, 2: 2, 3: 3 })
     expect(layer.sample(2)).toHaveLength(2)
     expect(new Set(layer.sample(9))).toEqual(new Set([1, 2, 3]))
   })
 })
 
-describe('settings', () => {
-  it('are checked, and name what is wrong', () => {
+describe('options', () => {
+  it('are validated, and the error names the invalid one', () => {
     expect(() => cyclonOptions({ viewSize: 0 })).toThrow('cyclon.viewSize is 0')
     expect(() => cyclonOptions({ viewSize: 5 })).toThrow('cyclon.shuffleSize is 14, but must be at most viewSize (5)')
   })

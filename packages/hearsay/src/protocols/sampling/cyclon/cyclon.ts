@@ -1,6 +1,6 @@
-import { below, unit } from '../../../base/rng.ts'
+import { randomInt, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event, RuntimeEvent } from '../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { MembershipEvent, PeerSampler } from '../../../core/ports.ts'
 import { CYCLON_TAGS } from '../../../core/tags.ts'
@@ -9,32 +9,36 @@ import { View } from '../view.ts'
 import type { AgedPeer, CyclonMessage } from './messages.ts'
 import { type CyclonOptions, cyclonOptions } from './options.ts'
 
-/** An exchange that has not been answered. */
-interface Exchange {
+/** A shuffle request that is waiting for its reply. */
+interface PendingShuffle {
   readonly peer: PeerId
   readonly offered: readonly PeerId[]
 }
 
 /**
- * Cyclon (Voulgaris, Gavidia, van Steen, "CYCLON: Inexpensive Membership Management for Unstructured P2P Overlays",
- * J. Network and Systems Management 13, 2005, sections 2.2–2.4): a view that is exchanged for parts of others', so that
- * it stays a random sample of those who live. Each time the oldest peer is asked, which is how the dead vanish.
+ * The Cyclon peer sampling protocol (Voulgaris, Gavidia, van Steen, "CYCLON: Inexpensive Membership Management for
+ * Unstructured P2P Overlays", J. Network and Systems Management 13, 2005, sections 2.2–2.4).
+ *
+ * Each node periodically swaps part of its view with a peer, which keeps the view a random sample of the live nodes. It
+ * always shuffles with the oldest peer in its view, so dead peers are eventually removed.
  */
 export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   readonly #env: Env<CyclonMessage>
   readonly #options: CyclonOptions
   readonly #view: View
-  /** The exchange at which each peer of the view was new, by our own count: age without counting each. */
-  readonly #bornAt = new Map<PeerId, number>()
+  /**
+   * The local shuffle count at which each peer had age 0. This avoids incrementing every peer's age on each shuffle.
+   */
+  readonly #createdAt = new Map<PeerId, number>()
   readonly #random: () => number
   readonly #contacts: Contacts | undefined
-  /** Through whom we entered last. */
+  /** The contact used for the most recent join. */
   #contact: PeerId | undefined
-  #exchanges = 0
-  #open: Exchange | undefined
+  #round = 0
+  #pending: PendingShuffle | undefined
 
   /**
-   * @param view what was known before, to go on from instead of a join
+   * @param view - A previous view to resume from instead of joining.
    * @throws OptionError
    */
   constructor(
@@ -48,16 +52,16 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
     this.#options = cyclonOptions(options)
     this.#view = new View(this.#options.viewSize)
     this.#random = () => env.random()
-    for (const aged of view) if (aged.peer !== env.self) this.#take(aged)
+    for (const entry of view) if (entry.peer !== env.self) this.#addPeer(entry)
   }
 
-  get neighbours(): readonly PeerId[] {
+  get neighbors(): readonly PeerId[] {
     return this.#view.peers
   }
 
   /** The view with the ages of its peers, as plain data. */
   get view(): readonly AgedPeer[] {
-    return this.#view.peers.map((peer) => this.#aged(peer))
+    return this.#view.peers.map((peer) => this.#withAge(peer))
   }
 
   sample(count: number): PeerId[] {
@@ -65,15 +69,15 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   }
 
   start(): void {
-    this.#env.setTimer(unit(this.#random) * this.#options.shuffleIntervalMs, 0, 0)
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.shuffleIntervalMs, 0, 0)
   }
 
-  /** Enters the overlay through a peer that is in it. */
+  /** Joins the overlay through a peer that is already part of it. */
   join(contact: PeerId): void {
     if (contact === this.#env.self) return
     this.#contact = contact
-    this.#take({ peer: contact, age: 0 })
-    // over a stream: were it lost, and others joined through this node, they would be an island
+    this.#addPeer({ peer: contact, age: 0 })
+    // Use a stream: if the join were lost, this node and any that join through it would form a separate overlay.
     this.#env.send(contact, { tag: CYCLON_TAGS.join }, 'stream')
   }
 
@@ -94,113 +98,113 @@ export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
 
   onTimer(): void {
     this.#env.setTimer(this.#options.shuffleIntervalMs, 0, 0)
-    this.#exchanges++
+    this.#round++
     this.#shuffle()
   }
 
-  /** Whoever is known to be gone need not wait until it is the oldest. */
-  onEvent(event: Event): void {
-    const fact = event as RuntimeEvent | MembershipEvent
-    if (fact.type === 'undeliverable') this.#drop(fact.to)
-    else if (fact.type === 'member-gone') this.#drop(fact.member.peer)
+  /** Drops peers that are known to be gone, without waiting for them to become the oldest. */
+  onEvent(event: LayerEvent): void {
+    const knownEvent = event as RuntimeEvent | MembershipEvent
+    if (knownEvent.type === 'undeliverable') this.#removePeer(knownEvent.to)
+    else if (knownEvent.type === 'member-gone') this.#removePeer(knownEvent.member.peer)
   }
 
-  /** As many walks as a view has places: the newcomer shall be known as well as anybody. */
+  /** Starts one random walk per view slot, so that the new node ends up in as many views as any other node. */
   #onJoin(newcomer: PeerId): void {
-    for (let i = 0; i < this.#options.viewSize; i++) this.#forward(newcomer, this.#options.walk)
+    for (let i = 0; i < this.#options.viewSize; i++) this.#forward(newcomer, this.#options.walkLength)
   }
 
   #onWalk(newcomer: PeerId, hops: number): void {
-    if (hops > 0) this.#forward(newcomer, Math.min(hops, this.#options.walk) - 1)
-    else this.#settle(newcomer)
+    if (hops > 0) this.#forward(newcomer, Math.min(hops, this.#options.walkLength) - 1)
+    else this.#placeNewNode(newcomer)
   }
 
   #forward(newcomer: PeerId, hops: number): void {
-    const next = this.#view.draw(this.#random, (peer) => peer !== newcomer)
-    if (next === undefined) this.#settle(newcomer)
+    const next = this.#view.pick(this.#random, (peer) => peer !== newcomer)
+    if (next === undefined) this.#placeNewNode(newcomer)
     else this.#env.send(next, { tag: CYCLON_TAGS.walk, newcomer, hops }, 'datagram')
   }
 
-  /** The newcomer takes the place of a random peer here, which it gets to know in return. */
-  #settle(newcomer: PeerId): void {
+  /** Replaces a random peer in this view with the new node, and sends the replaced peer to the new node. */
+  #placeNewNode(newcomer: PeerId): void {
     if (newcomer === this.#env.self || this.#view.has(newcomer)) return
-    const replaced = this.#view.isFull ? this.#view.draw(this.#random) : undefined
-    const given = replaced === undefined ? { peer: this.#env.self, age: 0 } : this.#aged(replaced)
-    if (replaced !== undefined) this.#drop(replaced)
-    this.#take({ peer: newcomer, age: 0 })
-    this.#env.send(newcomer, { tag: CYCLON_TAGS.place, peers: [given] }, 'datagram')
+    const replaced = this.#view.isFull ? this.#view.pick(this.#random) : undefined
+    const sent = replaced === undefined ? { peer: this.#env.self, age: 0 } : this.#withAge(replaced)
+    if (replaced !== undefined) this.#removePeer(replaced)
+    this.#addPeer({ peer: newcomer, age: 0 })
+    this.#env.send(newcomer, { tag: CYCLON_TAGS.place, peers: [sent] }, 'datagram')
   }
 
-  /** Who does not answer is not in the view any more: it was taken out when it was asked. */
+  /** Removes the oldest peer before contacting it, so a peer that does not reply stays out of the view. */
   #shuffle(): void {
-    this.#open = undefined
+    this.#pending = undefined
     const oldest = this.#oldest()
-    if (oldest === undefined) return this.#enterAnew()
-    this.#drop(oldest)
+    if (oldest === undefined) return this.#rejoin()
+    this.#removePeer(oldest)
     const offered = this.#view.sample(this.#options.shuffleSize - 1, this.#random)
-    this.#open = { peer: oldest, offered }
-    const peers = [...offered.map((peer) => this.#aged(peer)), { peer: this.#env.self, age: 0 }]
+    this.#pending = { peer: oldest, offered }
+    const peers = [...offered.map((peer) => this.#withAge(peer)), { peer: this.#env.self, age: 0 }]
     this.#env.send(oldest, { tag: CYCLON_TAGS.shuffle, peers }, 'datagram')
   }
 
-  /** Nobody has answered, or the first words were lost. */
-  #enterAnew(): void {
+  /** Joins again when the view is empty, because no peer replied or the join messages were lost. */
+  #rejoin(): void {
     const contact = this.#contacts?.randomLive() ?? this.#contact
     if (contact !== undefined) this.join(contact)
   }
 
   #onShuffle(from: PeerId, peers: readonly AgedPeer[]): void {
-    const given = this.#view.sample(this.#options.shuffleSize, this.#random, (peer) => peer !== from)
-    const reply = given.map((peer) => this.#aged(peer))
+    const sent = this.#view.sample(this.#options.shuffleSize, this.#random, (peer) => peer !== from)
+    const reply = sent.map((peer) => this.#withAge(peer))
     this.#env.send(from, { tag: CYCLON_TAGS.shuffleReply, peers: reply }, 'datagram')
-    this.#merge(peers, given)
+    this.#merge(peers, sent)
   }
 
   #onReply(from: PeerId, peers: readonly AgedPeer[]): void {
-    const open = this.#open
-    if (open?.peer !== from) return // too late, or never asked for
-    this.#open = undefined
-    this.#merge(peers, open.offered)
+    const pending = this.#pending
+    if (pending?.peer !== from) return // late or unsolicited reply
+    this.#pending = undefined
+    this.#merge(peers, pending.offered)
   }
 
-  /** Fills empty places first, then those of peers that were given away. */
-  #merge(peers: readonly AgedPeer[], given: readonly PeerId[]): void {
-    const toReplace = given.filter((peer) => this.#view.has(peer))
-    for (const aged of peers.slice(0, this.#options.shuffleSize)) {
-      if (aged.peer === this.#env.self || this.#view.has(aged.peer)) continue
+  /** Fills empty slots first, then replaces the peers that were sent to the other side. */
+  #merge(peers: readonly AgedPeer[], sent: readonly PeerId[]): void {
+    const toReplace = sent.filter((peer) => this.#view.has(peer))
+    for (const entry of peers.slice(0, this.#options.shuffleSize)) {
+      if (entry.peer === this.#env.self || this.#view.has(entry.peer)) continue
       if (this.#view.isFull) {
         const replaced = toReplace.pop()
         if (replaced === undefined) return
-        this.#drop(replaced)
+        this.#removePeer(replaced)
       }
-      this.#take(aged)
+      this.#addPeer(entry)
     }
   }
 
   #oldest(): PeerId | undefined {
     let [oldest, count] = [undefined as PeerId | undefined, 0]
     for (const peer of this.#view.peers) {
-      const older = oldest === undefined ? -1 : this.#born(peer) - this.#born(oldest)
+      const older = oldest === undefined ? -1 : this.#creationRound(peer) - this.#creationRound(oldest)
       if (older < 0) [oldest, count] = [peer, 1]
-      else if (older === 0 && below(this.#random, ++count) === 0) oldest = peer // of several, each as likely
+      else if (older === 0 && randomInt(this.#random, ++count) === 0) oldest = peer // break ties uniformly at random
     }
     return oldest
   }
 
-  #take({ peer, age }: AgedPeer): void {
-    if (this.#view.add(peer)) this.#bornAt.set(peer, this.#exchanges - Math.max(0, age))
+  #addPeer({ peer, age }: AgedPeer): void {
+    if (this.#view.add(peer)) this.#createdAt.set(peer, this.#round - Math.max(0, age))
   }
 
-  #drop(peer: PeerId): void {
+  #removePeer(peer: PeerId): void {
     this.#view.remove(peer)
-    this.#bornAt.delete(peer)
+    this.#createdAt.delete(peer)
   }
 
-  #born(peer: PeerId): number {
-    return this.#bornAt.get(peer) ?? 0
+  #creationRound(peer: PeerId): number {
+    return this.#createdAt.get(peer) ?? 0
   }
 
-  #aged(peer: PeerId): AgedPeer {
-    return { peer, age: this.#exchanges - this.#born(peer) }
+  #withAge(peer: PeerId): AgedPeer {
+    return { peer, age: this.#round - this.#creationRound(peer) }
   }
 }

@@ -2,42 +2,42 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { CYCLON_TAGS } from '../../../core/tags.ts'
 
-/** A peer, and how many exchanges ago it said of itself that it lives. */
+/** A peer and its age: the number of shuffles since the peer itself created this entry. */
 export interface AgedPeer {
   readonly peer: PeerId
   readonly age: number
 }
 
-/** A newcomer asks its contact to be taken in. */
+/** A new node's request to join, sent to its contact. */
 export interface CyclonJoin extends Message {
   readonly tag: typeof CYCLON_TAGS.join
 }
 
-/** A random walk to a place for the newcomer. */
+/** A random walk that finds a view slot for a new node. */
 export interface CyclonWalk extends Message {
   readonly tag: typeof CYCLON_TAGS.walk
   readonly newcomer: PeerId
-  /** Hops that are left. */
+  /** The number of hops remaining. */
   readonly hops: number
 }
 
-/** The newcomer gets whom it has replaced, so that nobody is known less for it. */
+/** Sends the new node the peer that it replaced, so that the replaced peer's in-degree stays the same. */
 export interface CyclonPlace extends Message {
   readonly tag: typeof CYCLON_TAGS.place
   readonly peers: readonly AgedPeer[]
 }
 
-/** Offers peers, the sender among them, in exchange for others. */
+/** Offers a set of peers, including the sender, in exchange for others. */
 export interface CyclonShuffle extends Message {
   readonly tag: typeof CYCLON_TAGS.shuffle
   readonly peers: readonly AgedPeer[]
 }
 
-/** As many peers in exchange. */
+/** The peers returned in exchange for a shuffle request. */
 export interface CyclonShuffleReply extends Message {
   readonly tag: typeof CYCLON_TAGS.shuffleReply
   readonly peers: readonly AgedPeer[]
 }
 
-/** Everything that Cyclon's nodes say to one another. */
+/** Any Cyclon message. */
 export type CyclonMessage = CyclonJoin | CyclonWalk | CyclonPlace | CyclonShuffle | CyclonShuffleReply

@@ -1,32 +1,43 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 
-/** Cyclon's settings. Defaults are those of HyParView's comparison (section 5.1); the time is our choice. */
+/**
+ * Options for Cyclon. The size defaults come from the comparison in the HyParView paper (section 5.1); the interval is
+ * not from a paper.
+ */
 export interface CyclonOptions {
-  /** Peers of the view (c). Default 35, for 10,000 nodes. */
+  /** The view size (c). Default 35, for 10,000 nodes. */
   readonly viewSize: number
-  /** Peers that an exchange carries, this node among them (l). Default 14. */
+  /** The number of peers sent in a shuffle, including this node (l). Default 14. */
   readonly shuffleSize: number
-  /** Hops of the walks that find a newcomer its places. Default 5. */
-  readonly walk: number
-  /** Time between two exchanges, ms. Default 10000. */
+  /** The length in hops of the random walks that place a new node. Default 5. */
+  readonly walkLength: number
+  /** The interval between shuffles in milliseconds. Default 10000. */
   readonly shuffleIntervalMs: number
 }
 
 /** The defaults of {@link CyclonOptions}. */
-export const CYCLON_DEFAULTS: CyclonOptions = { viewSize: 35, shuffleSize: 14, walk: 5, shuffleIntervalMs: 10_000 }
+export const CYCLON_DEFAULTS: CyclonOptions = {
+  viewSize: 35,
+  shuffleSize: 14,
+  walkLength: 5,
+  shuffleIntervalMs: 10_000,
+}
 
-const SIZE: Limit = { least: 1, most: 1000, whole: true }
+const SIZE: NumberRange = { min: 1, max: 1000, integer: true }
 const LIMITS = {
   viewSize: SIZE,
   shuffleSize: SIZE,
-  walk: { least: 0, most: 100, whole: true },
-  shuffleIntervalMs: { least: 1, most: 2_147_483_647 },
+  walkLength: { min: 0, max: 100, integer: true },
+  shuffleIntervalMs: { min: 1, max: 2_147_483_647 },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function cyclonOptions(given: Partial<CyclonOptions> = {}): CyclonOptions {
-  const options = checkedNumbers('cyclon', CYCLON_DEFAULTS, LIMITS, given)
+/**
+ * Merges `overrides` with the defaults and validates the result.
+ * @throws OptionError for the first invalid or unknown option
+ */
+export function cyclonOptions(overrides: Partial<CyclonOptions> = {}): CyclonOptions {
+  const options = resolveNumericOptions('cyclon', CYCLON_DEFAULTS, LIMITS, overrides)
   const { viewSize, shuffleSize } = options
   if (shuffleSize <= viewSize) return options
   throw new OptionError('cyclon', 'shuffleSize', shuffleSize, `at most viewSize (${viewSize})`)

@@ -7,7 +7,7 @@ import { Cyclon } from './cyclon.ts'
 const OPTIONS = { viewSize: 10, shuffleSize: 4, shuffleIntervalMs: 1000 } as const
 const CYCLE_MS = OPTIONS.shuffleIntervalMs
 
-/** Nodes that join one by one, each through a random one of those before. */
+/** An overlay whose nodes join one at a time, each through a random existing node. */
 class Overlay {
   readonly sim: Simulation
   readonly layers: Cyclon[] = []
@@ -37,10 +37,10 @@ class Overlay {
   }
 
   get links(): Links {
-    return new Map(this.live.map((node) => [node, (this.layers[node] as Cyclon).neighbours]))
+    return new Map(this.live.map((node) => [node, (this.layers[node] as Cyclon).neighbors]))
   }
 
-  /** By how many live nodes each is known. */
+  /** Returns, for each live node, the number of live nodes that have it in their view. */
   inDegrees(): number[] {
     const degrees = new Map(this.live.map((node) => [node, 0]))
     for (const peers of this.links.values()) {
@@ -49,7 +49,7 @@ class Overlay {
     return [...degrees.values()]
   }
 
-  deadShare(): number {
+  deadFraction(): number {
     const isLive = new Set(this.live)
     const known = [...this.links.values()].flat()
     return known.filter((peer) => !isLive.has(peer)).length / known.length
@@ -63,36 +63,36 @@ function moments(values: readonly number[]): { mean: number; deviation: number }
 }
 
 describe('a Cyclon overlay', () => {
-  it.each([1, 2, 3])('has everybody known about equally well, more than by chance, seed %i', (seed) => {
+  it.each([1, 2, 3])('has more uniform in-degrees than a random graph, seed %i', (seed) => {
     const overlay = new Overlay(seed, 400)
     overlay.sim.run(60 * CYCLE_MS)
     const { mean, deviation } = moments(overlay.inDegrees())
-    expect(mean).toBeGreaterThan(9.5) // an entry is under way now and then
-    expect(deviation).toBeLessThan(2.2) // views drawn at random would have the root of 10, 3.2
+    expect(mean).toBeGreaterThan(9.5) // some entries are in flight
+    expect(deviation).toBeLessThan(2.2) // random views would give sqrt(10) = 3.2
     expect(reachedByFlood(overlay.links)).toBe(400)
   })
 
-  it('forgets the dead within about as many exchanges as a view has places', () => {
+  it('removes dead peers within twice as many shuffles as the view has slots', () => {
     const overlay = new Overlay(4, 400)
     overlay.sim.run(40 * CYCLE_MS)
     for (const node of overlay.live.filter((index) => index % 2 === 0)) overlay.sim.nodes[node]?.crash()
-    expect(overlay.deadShare()).toBeGreaterThan(0.4)
+    expect(overlay.deadFraction()).toBeGreaterThan(0.4)
     overlay.sim.run(2 * OPTIONS.viewSize * CYCLE_MS)
-    expect(overlay.deadShare()).toBeLessThan(0.01)
+    expect(overlay.deadFraction()).toBeLessThan(0.01)
     expect(reachedByFlood(overlay.links)).toBe(200)
   })
 
-  it('knows a newcomer as well as anybody after a moment', () => {
+  it('integrates a new node within one shuffle interval', () => {
     const overlay = new Overlay(5, 400)
     overlay.sim.run(40 * CYCLE_MS)
     const newcomer = overlay.add()
     overlay.sim.run(CYCLE_MS)
     const known = [...overlay.links.values()].filter((peers) => peers.includes(newcomer as PeerId)).length
     expect(known).toBeGreaterThan(5)
-    expect(overlay.layers[newcomer]?.neighbours.length).toBeGreaterThan(5)
+    expect(overlay.layers[newcomer]?.neighbors.length).toBeGreaterThan(5)
   })
 
-  it.each([6, 7, 8, 9])('lives with the loss of a tenth of its datagrams, seed %i', (seed) => {
+  it.each([6, 7, 8, 9])('stays connected with one datagram in ten lost, seed %i', (seed) => {
     const overlay = new Overlay(seed, 300, 0.1)
     overlay.sim.run(100 * CYCLE_MS)
     expect(reachedByFlood(overlay.links)).toBe(300)

@@ -6,44 +6,48 @@ import { HyParView } from './hyparview.ts'
 import type { HyParViewMessage } from './messages.ts'
 import { type HyParViewOptions, hyParViewOptions } from './options.ts'
 
-const ACCEPTED = { tag: HYPARVIEW_TAGS.neighbourReply, isAccepted: true } as const
-const REFUSED = { tag: HYPARVIEW_TAGS.neighbourReply, isAccepted: false } as const
-const ASK = { tag: HYPARVIEW_TAGS.neighbour, isUrgent: false } as const
-const URGENT = { tag: HYPARVIEW_TAGS.neighbour, isUrgent: true } as const
+const ACCEPTED = { tag: HYPARVIEW_TAGS.neighborReply, isAccepted: true } as const
+const REJECTED = { tag: HYPARVIEW_TAGS.neighborReply, isAccepted: false } as const
+const REQUEST = { tag: HYPARVIEW_TAGS.neighbor, isUrgent: false } as const
+const URGENT = { tag: HYPARVIEW_TAGS.neighbor, isUrgent: true } as const
 const DISCONNECT = { tag: HYPARVIEW_TAGS.disconnect, isLeaving: false } as const
 const LEAVING = { tag: HYPARVIEW_TAGS.disconnect, isLeaving: true } as const
 const ORIGIN = 90 as PeerId
 
-/** A node 0 with the neighbours 1, 2, 3…, which have asked it, and reserves 51, 52… */
-function node(neighbours: number, reserves = 0, options: Partial<HyParViewOptions> = {}): [HyParView, RecordingEnv] {
+/** Creates node 0 with neighbors 1, 2, 3… and passive peers 51, 52… */
+function node(
+  neighborCount: number,
+  passiveCount = 0,
+  options: Partial<HyParViewOptions> = {},
+): [HyParView, RecordingEnv] {
   const env = new RecordingEnv()
   const layer = new HyParView(env, options)
   layer.start()
-  for (let i = 1; i <= neighbours; i++) layer.onMessage(i as PeerId, URGENT)
-  const peers = Array.from({ length: reserves }, (_, i) => (51 + i) as PeerId)
+  for (let i = 1; i <= neighborCount; i++) layer.onMessage(i as PeerId, URGENT)
+  const peers = Array.from({ length: passiveCount }, (_, i) => (51 + i) as PeerId)
   for (const peer of peers) layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffleReply, peers: [peer] })
   env.takeSent()
   env.takeEvents()
   return [layer, env]
 }
 
-/** What was sent, without times. */
+/** Returns the messages sent, as [recipient, message] pairs. */
 function sent(env: RecordingEnv): (readonly [number, HyParViewMessage])[] {
   return env.takeSent().map(({ to, message }) => [to, message as HyParViewMessage] as const)
 }
 
-/** The reserve that was asked last to become a neighbour. */
-function reserveAsked(env: RecordingEnv): number | undefined {
+/** Returns the passive peer that most recently received a neighbor request. */
+function lastPassiveRequest(env: RecordingEnv): number | undefined {
   return sent(env).findLast(([to]) => to > 50)?.[0]
 }
 
 function undeliverable(to: number): Parameters<HyParView['onEvent']>[0] {
-  const event = { type: 'undeliverable', to: to as PeerId, message: ASK, reason: 'refused', refused: true }
+  const event = { type: 'undeliverable', to: to as PeerId, message: REQUEST, reason: 'refused', refused: true }
   return event
 }
 
-describe('a node that knows nobody but members who may be dead', () => {
-  it('turns to one of them at once, and then once in a while', () => {
+describe('a node whose only known members may be dead', () => {
+  it('rejoins through one immediately and then periodically', () => {
     const env = new RecordingEnv()
     const layer = new HyParView(env, {}, { liveCount: 2, randomLive: () => 7 as PeerId })
     layer.start()
@@ -57,230 +61,235 @@ describe('a node that knows nobody but members who may be dead', () => {
   })
 })
 
-describe('a node that joins', () => {
-  it('takes its contact for a neighbour at once, and asks to be taken in', () => {
+describe('a joining node', () => {
+  it('adds its contact as a neighbor and sends a join', () => {
     const [layer, env] = node(0)
     layer.join(7 as PeerId)
     expect(sent(env)).toEqual([[7, { tag: HYPARVIEW_TAGS.join }]])
-    expect(env.takeEvents()).toEqual([{ type: 'neighbour', peer: 7, isUp: true }])
-    expect(layer.neighbours).toEqual([7])
+    expect(env.takeEvents()).toEqual([{ type: 'neighbor', peer: 7, isUp: true }])
+    expect(layer.neighbors).toEqual([7])
   })
 
   it('does not join itself', () => {
     const [layer, env] = node(0)
     layer.join(env.self)
-    expect(layer.neighbours).toEqual([])
+    expect(layer.neighbors).toEqual([])
     expect(sent(env)).toEqual([])
   })
 })
 
 describe('a contact', () => {
-  it('takes the newcomer in, and lets walks to all other neighbours make it known', () => {
+  it('adds the new node and starts a walk through each other neighbor', () => {
     const [layer, env] = node(3)
     layer.onMessage(9 as PeerId, { tag: HYPARVIEW_TAGS.join })
     const walk = { tag: HYPARVIEW_TAGS.forwardJoin, newcomer: 9, hops: 6 }
     expect(sent(env)).toEqual([1, 2, 3].map((peer) => [peer, walk]))
-    expect(layer.neighbours).toEqual([1, 2, 3, 9])
+    expect(layer.neighbors).toEqual([1, 2, 3, 9])
   })
 
-  it('with no room drops a neighbour at random, which becomes a reserve', () => {
+  it('with a full view moves a random neighbor to the passive view', () => {
     const [layer, env] = node(5)
     layer.onMessage(9 as PeerId, { tag: HYPARVIEW_TAGS.join })
-    const [dropped] = layer.reserves
+    const [dropped] = layer.passivePeers
     expect(sent(env)[0]).toEqual([dropped, DISCONNECT])
-    expect(layer.neighbours).toContain(9)
-    expect(layer.neighbours).not.toContain(dropped)
+    expect(layer.neighbors).toContain(9)
+    expect(layer.neighbors).not.toContain(dropped)
     expect(env.takeEvents()).toEqual([
-      { type: 'neighbour', peer: dropped, isUp: false },
-      { type: 'neighbour', peer: 9, isUp: true },
+      { type: 'neighbor', peer: dropped, isUp: false },
+      { type: 'neighbor', peer: 9, isUp: true },
     ])
   })
 })
 
-describe('a walk for a newcomer', () => {
+describe('a forward-join walk', () => {
   const walk = (hops: number): HyParViewMessage => ({ tag: HYPARVIEW_TAGS.forwardJoin, newcomer: 9 as PeerId, hops })
 
-  it('goes on to another neighbour, one hop shorter', () => {
+  it('is forwarded to another neighbor with one hop less', () => {
     const [layer, env] = node(2)
     layer.onMessage(1 as PeerId, walk(5))
     expect(sent(env)).toEqual([[2, walk(4)]])
-    expect(layer.reserves).toEqual([])
+    expect(layer.passivePeers).toEqual([])
   })
 
-  it('leaves a reserve behind on the way, where the paper says so', () => {
+  it('adds the new node to the passive view when passiveWalk hops remain', () => {
     const [layer] = node(2)
     layer.onMessage(1 as PeerId, walk(3))
-    expect(layer.reserves).toEqual([9])
+    expect(layer.passivePeers).toEqual([9])
   })
 
   it.each([
-    ['its hops are over', 3, 0],
-    ['there is nowhere else to go', 1, 6],
-  ])('ends where %s: a neighbour, which is told so', (_why, neighbours, hops) => {
-    const [layer, env] = node(neighbours)
+    ['no hops remain', 3, 0],
+    ['there is no other neighbor', 1, 6],
+  ])('ends when %s, and the new node is added and notified', (_why, neighborCount, hops) => {
+    const [layer, env] = node(neighborCount)
     layer.onMessage(1 as PeerId, walk(hops))
-    expect(layer.neighbours).toContain(9)
+    expect(layer.neighbors).toContain(9)
     expect(sent(env)).toEqual([[9, URGENT]])
   })
 
-  it('is no longer than our own would be, whatever it says', () => {
+  it('is clamped to this node’s own walk length', () => {
     const [layer, env] = node(2)
     layer.onMessage(1 as PeerId, walk(1e9))
     expect(sent(env)).toEqual([[2, walk(5)]])
   })
 
-  it('that comes from a stranger tells it that it is none of our neighbours', () => {
+  it('from a non-neighbor is answered with a disconnect', () => {
     const [layer, env] = node(2)
     layer.onMessage(33 as PeerId, walk(4))
     expect(sent(env)[0]).toEqual([33, DISCONNECT])
   })
 
-  it('for ourselves ends', () => {
+  it('for this node itself is dropped', () => {
     const [layer, env] = node(2)
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.forwardJoin, newcomer: env.self, hops: 0 })
     expect(sent(env)).toEqual([])
-    expect(layer.neighbours).toEqual([1, 2])
+    expect(layer.neighbors).toEqual([1, 2])
   })
 })
 
-describe('who is asked to be a neighbour', () => {
-  it('agrees while it has room, refuses when it has not, and never refuses who has nobody', () => {
+describe('a neighbor request', () => {
+  it('is accepted if the view has room or the request is urgent, and rejected otherwise', () => {
     const [layer, env] = node(4)
-    layer.onMessage(8 as PeerId, ASK)
-    layer.onMessage(9 as PeerId, ASK)
+    layer.onMessage(8 as PeerId, REQUEST)
+    layer.onMessage(9 as PeerId, REQUEST)
     expect(sent(env).slice(0, 2)).toEqual([
       [8, ACCEPTED],
-      [9, REFUSED],
+      [9, REJECTED],
     ])
-    expect(layer.reserves).toEqual([9]) // it lives, and has room
+    expect(layer.passivePeers).toEqual([9]) // it is alive and has a free slot
     layer.onMessage(9 as PeerId, URGENT)
-    expect(layer.neighbours).toContain(9)
-    expect(layer.neighbours).toHaveLength(5)
+    expect(layer.neighbors).toContain(9)
+    expect(layer.neighbors).toHaveLength(5)
   })
 
-  it('agrees again if it is one already', () => {
+  it('is accepted from an existing neighbor', () => {
     const [layer, env] = node(5)
-    layer.onMessage(3 as PeerId, ASK)
+    layer.onMessage(3 as PeerId, REQUEST)
     expect(sent(env)).toEqual([[3, ACCEPTED]])
   })
 
-  it('and has no room asks its own neighbours whether they are any more, once between two shuffles', () => {
+  it('that is rejected triggers a probe of all neighbors, at most once per shuffle', () => {
     const [layer, env] = node(5)
-    layer.onMessage(8 as PeerId, ASK)
-    expect(sent(env)).toEqual([[8, REFUSED], ...[1, 2, 3, 4, 5].map((peer) => [peer, ASK])])
-    layer.onMessage(9 as PeerId, ASK)
-    expect(sent(env)).toEqual([[9, REFUSED]])
-    for (const peer of [1, 2, 3]) layer.onEvent(undeliverable(peer)) // nobody had noticed
-    expect(layer.neighbours).toEqual([4, 5])
+    layer.onMessage(8 as PeerId, REQUEST)
+    expect(sent(env)).toEqual([[8, REJECTED], ...[1, 2, 3, 4, 5].map((peer) => [peer, REQUEST])])
+    layer.onMessage(9 as PeerId, REQUEST)
+    expect(sent(env)).toEqual([[9, REJECTED]])
+    for (const peer of [1, 2, 3]) layer.onEvent(undeliverable(peer)) // previously undetected failures
+    expect(layer.neighbors).toEqual([4, 5])
     env.advance(layer, 10_000)
     for (const peer of [4, 5, 8, 9, 10]) layer.onMessage(peer as PeerId, URGENT)
     env.takeSent()
-    layer.onMessage(11 as PeerId, ASK)
-    expect(sent(env).filter(([, message]) => message === REFUSED || message.tag === ASK.tag).length).toBe(5)
+    layer.onMessage(11 as PeerId, REQUEST)
+    expect(sent(env).filter(([, message]) => message === REJECTED || message.tag === REQUEST.tag).length).toBe(5)
   })
 })
 
-describe('a link that ends', () => {
-  it('has the neighbour asked if it is one any more, and a stranger not', () => {
+describe('a closed connection', () => {
+  it('triggers a probe only if the peer is a neighbor', () => {
     const [layer, env] = node(2)
-    layer.onEvent({ type: 'link', peer: 2 as PeerId, isOpen: false } as never)
-    layer.onEvent({ type: 'link', peer: 7 as PeerId, isOpen: false } as never)
-    layer.onEvent({ type: 'link', peer: 1 as PeerId, isOpen: true } as never)
-    expect(sent(env)).toEqual([[2, ASK]])
-    expect(layer.neighbours).toEqual([1, 2])
+    layer.onEvent({ type: 'connection', peer: 2 as PeerId, isOpen: false } as never)
+    layer.onEvent({ type: 'connection', peer: 7 as PeerId, isOpen: false } as never)
+    layer.onEvent({ type: 'connection', peer: 1 as PeerId, isOpen: true } as never)
+    expect(sent(env)).toEqual([[2, REQUEST]])
+    expect(layer.neighbors).toEqual([1, 2])
   })
 })
 
-describe('views from before', () => {
-  it('are gone on from: nobody is asked, and nobody told', () => {
+describe('saved views', () => {
+  it('are restored without sending messages or emitting events', () => {
     const env = new RecordingEnv()
-    const views = { neighbours: [0, 1, 2, 3, 4, 5, 6], reserves: [0, 1, 51, 52] } as never
+    const views = { neighbors: [0, 1, 2, 3, 4, 5, 6], passivePeers: [0, 1, 51, 52] } as never
     const layer = new HyParView(env, {}, undefined, views)
     layer.start()
-    expect(layer.neighbours).toEqual([1, 2, 3, 4, 5])
-    expect(layer.reserves).toEqual([51, 52])
+    expect(layer.neighbors).toEqual([1, 2, 3, 4, 5])
+    expect(layer.passivePeers).toEqual([51, 52])
     expect([env.takeSent(), env.takeEvents()]).toEqual([[], []])
   })
 })
 
-describe('an island of few', () => {
-  it('asks urgently where it has asked in vain since the last shuffle', () => {
+describe('a small isolated group', () => {
+  it('sends an urgent request if all requests since the last shuffle were rejected', () => {
     const [layer, env] = node(1, 2)
-    const askedOf = (): number[] => sent(env).flatMap(([to, message]) => (message.tag === ASK.tag ? [to] : []))
-    layer.onMessage(51 as PeerId, REFUSED) // it had been asked as soon as it was known
-    for (let [to] = askedOf(); to !== undefined; [to] = askedOf()) layer.onMessage(to as PeerId, REFUSED)
+    const requestTargets = (): number[] =>
+      sent(env).flatMap(([to, message]) => (message.tag === REQUEST.tag ? [to] : []))
+    layer.onMessage(51 as PeerId, REJECTED) // it was asked as soon as it entered the passive view
+    for (let [to] = requestTargets(); to !== undefined; [to] = requestTargets()) layer.onMessage(to as PeerId, REJECTED)
     env.advance(layer, 10_000)
     expect(sent(env)).toContainEqual([expect.toBeOneOf([51, 52]), URGENT])
   })
 })
 
-describe('a neighbour that fails', () => {
-  it('is replaced by a reserve, which is asked', () => {
+describe('a failed neighbor', () => {
+  it('is replaced by a passive peer', () => {
     const [layer, env] = node(5, 1)
     layer.onEvent(undeliverable(2))
-    expect(env.takeEvents()).toEqual([{ type: 'neighbour', peer: 2, isUp: false }])
-    expect(sent(env)).toEqual([51, 1, 3, 4, 5].map((peer) => [peer, ASK])) // perhaps others have failed too
+    expect(env.takeEvents()).toEqual([{ type: 'neighbor', peer: 2, isUp: false }])
+    expect(sent(env)).toEqual([51, 1, 3, 4, 5].map((peer) => [peer, REQUEST])) // the other neighbors are probed too
     layer.onMessage(51 as PeerId, ACCEPTED)
-    expect(layer.neighbours).toEqual([1, 3, 4, 5, 51])
-    expect(layer.reserves).toEqual([])
+    expect(layer.neighbors).toEqual([1, 3, 4, 5, 51])
+    expect(layer.passivePeers).toEqual([])
   })
 
-  it('is replaced by the next one, if a reserve is dead, refuses or does not answer', () => {
+  it('is replaced by the next passive peer if one is dead, rejects or times out', () => {
     const [layer, env] = node(5, 3)
-    const asked = (): number => reserveAsked(env) as number
+    const asked = (): number => lastPassiveRequest(env) as number
     layer.onEvent(undeliverable(2))
     const first = asked()
     layer.onEvent(undeliverable(first))
     const second = asked()
-    layer.onMessage(second as PeerId, REFUSED)
+    layer.onMessage(second as PeerId, REJECTED)
     const third = asked()
     expect(new Set([first, second, third])).toEqual(new Set([51, 52, 53]))
     env.advance(layer, 2001)
-    expect(layer.reserves).toEqual([second]) // who refuses stays a reserve
+    expect(layer.passivePeers).toEqual([second]) // a peer that rejects stays in the passive view
     expect(sent(env)).toEqual([])
   })
 
-  it('that was the last has a reserve asked urgently', () => {
+  it('triggers an urgent request if it was the last neighbor', () => {
     const [layer, env] = node(1, 1)
-    layer.onMessage(51 as PeerId, REFUSED) // it had been asked as soon as it was known
+    layer.onMessage(51 as PeerId, REJECTED) // it was asked as soon as it entered the passive view
     layer.onEvent({ type: 'member-gone', member: { peer: 1 } } as never)
     env.advance(layer, 10_000)
     expect(sent(env)).toContainEqual([51, URGENT])
   })
 
-  it('among many that refuse is given up until the next shuffle', () => {
+  it('is not replaced until the next shuffle after five rejections', () => {
     const [layer, env] = node(5, 20)
     layer.onEvent(undeliverable(2))
-    let refusals = 0
-    for (let asked = reserveAsked(env); asked !== undefined && refusals < 100; asked = reserveAsked(env)) {
-      layer.onMessage(asked as PeerId, REFUSED)
-      refusals++
+    let rejections = 0
+    for (
+      let asked = lastPassiveRequest(env);
+      asked !== undefined && rejections < 100;
+      asked = lastPassiveRequest(env)
+    ) {
+      layer.onMessage(asked as PeerId, REJECTED)
+      rejections++
     }
-    expect(refusals).toBe(5)
+    expect(rejections).toBe(5)
     env.advance(layer, 10_000)
-    expect(sent(env)).toContainEqual([expect.any(Number), ASK])
+    expect(sent(env)).toContainEqual([expect.any(Number), REQUEST])
   })
 })
 
-describe('a neighbour that says so', () => {
-  it('is a reserve from then on, and its place is filled', () => {
+describe('a neighbor that disconnects', () => {
+  it('moves to the passive view, and a replacement is requested', () => {
     const [layer, env] = node(5, 1)
     layer.onMessage(4 as PeerId, DISCONNECT)
-    expect(layer.neighbours).toEqual([1, 2, 3, 5])
-    expect(layer.reserves).toContain(4)
+    expect(layer.neighbors).toEqual([1, 2, 3, 5])
+    expect(layer.passivePeers).toContain(4)
     expect(sent(env)).toHaveLength(1)
   })
 
-  it('because it leaves is nothing any more', () => {
+  it('is removed from both views if it is leaving', () => {
     const [layer] = node(5)
     layer.onMessage(4 as PeerId, LEAVING)
-    expect(layer.reserves).toEqual([])
-    expect(layer.neighbours).toEqual([1, 2, 3, 5])
+    expect(layer.passivePeers).toEqual([])
+    expect(layer.neighbors).toEqual([1, 2, 3, 5])
   })
 })
 
-describe('a node that leaves', () => {
-  it('tells its neighbours, and answers nobody afterwards', () => {
+describe('a leaving node', () => {
+  it('notifies its neighbors and then stays silent', () => {
     const [layer, env] = node(2)
     layer.leave()
     expect(sent(env)).toEqual([
@@ -292,14 +301,14 @@ describe('a node that leaves', () => {
     layer.onEvent(undeliverable(1))
     env.advance(layer, 60_000)
     expect(sent(env)).toEqual([])
-    expect(layer.neighbours).toEqual([])
+    expect(layer.neighbors).toEqual([])
   })
 })
 
 describe('a shuffle', () => {
   const hasFour = (peers: readonly PeerId[]): boolean => new Set(peers).size === 4
 
-  it('offers neighbours and reserves to the neighbours in turn', () => {
+  it('sends active and passive peers to each neighbor in turn', () => {
     const [layer, env] = node(5, 10)
     env.advance(layer, 50_000)
     const shuffles = sent(env).filter(([, { tag }]) => tag === HYPARVIEW_TAGS.shuffle)
@@ -314,8 +323,8 @@ describe('a shuffle', () => {
     }
   })
 
-  it('comes less and less often while neighbours stay, if it may, and as often as at first when one goes', () => {
-    const [layer, env] = node(5, 10, { restIntervalMs: 80_000 })
+  it('backs off while the active view is stable and resets when a neighbor leaves', () => {
+    const [layer, env] = node(5, 10, { maxShuffleIntervalMs: 80_000 })
     const counted = (ms: number): number => {
       env.advance(layer, ms)
       return sent(env).filter(([, { tag }]) => tag === HYPARVIEW_TAGS.shuffle).length
@@ -326,7 +335,7 @@ describe('a shuffle', () => {
     expect(counted(10_000)).toBe(1)
   })
 
-  it('is left out where there is nobody whom it could make known', () => {
+  it('is skipped if every member is already a neighbor', () => {
     const env = new RecordingEnv()
     const layer = new HyParView(env, {}, { liveCount: 4, randomLive: () => 1 as PeerId })
     layer.start()
@@ -336,48 +345,48 @@ describe('a shuffle', () => {
     expect(sent(env)).toEqual([])
   })
 
-  it('goes on while it has hops, and ends with an answer of as many reserves straight to its origin', () => {
+  it('is forwarded while hops remain, and then answered directly to its origin', () => {
     const [layer, env] = node(3, 10)
     const peers = [61, 62, 63] as PeerId[]
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffle, origin: ORIGIN, hops: 3, peers })
     expect(sent(env)).toEqual([[expect.any(Number), { tag: HYPARVIEW_TAGS.shuffle, origin: ORIGIN, hops: 2, peers }]])
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffle, origin: ORIGIN, hops: 1, peers })
     expect(sent(env)).toEqual([[ORIGIN, { tag: HYPARVIEW_TAGS.shuffleReply, peers: expect.toSatisfy(hasFour) }]])
-    expect(layer.reserves).toEqual(expect.arrayContaining([ORIGIN, 61, 62, 63]))
+    expect(layer.passivePeers).toEqual(expect.arrayContaining([ORIGIN, 61, 62, 63]))
   })
 
-  it('replaces what it has offered first', () => {
+  it('evicts the offered peers first', () => {
     const [layer, env] = node(5, 4, { passiveSize: 4 })
     env.advance(layer, 10_000)
     env.takeSent()
     layer.onMessage(ORIGIN, { tag: HYPARVIEW_TAGS.shuffleReply, peers: [70, 71] as PeerId[] })
-    expect(layer.reserves).toHaveLength(4)
-    expect(layer.reserves).toEqual(expect.arrayContaining([70, 71]))
+    expect(layer.passivePeers).toHaveLength(4)
+    expect(layer.passivePeers).toEqual(expect.arrayContaining([70, 71]))
   })
 
-  it('takes no more from others than it would give', () => {
+  it('accepts no more peers than this node would send', () => {
     const [layer] = node(5)
     const peers = Array.from({ length: 5000 }, (_, i) => (100 + i) as PeerId)
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffleReply, peers })
-    expect(layer.reserves).toHaveLength(8)
+    expect(layer.passivePeers).toHaveLength(8)
   })
 
-  it('that is too long is passed on no longer than our own', () => {
+  it('is truncated to this node’s own size before it is forwarded', () => {
     const [layer, env] = node(3)
     const peers = Array.from({ length: 5000 }, (_, i) => (100 + i) as PeerId)
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffle, origin: ORIGIN, hops: 3, peers })
     expect(sent(env)).toMatchObject([[expect.any(Number), { hops: 2, peers: peers.slice(0, 8) }]])
   })
 
-  it('never makes a node its own reserve, nor a neighbour one', () => {
+  it('never adds this node or a neighbor to the passive view', () => {
     const [layer] = node(5)
     layer.onMessage(1 as PeerId, { tag: HYPARVIEW_TAGS.shuffleReply, peers: [0, 3, 3, 70, 70] as PeerId[] })
-    expect(layer.reserves).toEqual([70])
+    expect(layer.passivePeers).toEqual([70])
   })
 })
 
-describe('settings', () => {
-  it('are checked, and name what is wrong', () => {
+describe('options', () => {
+  it('are validated, and the error names the invalid one', () => {
     expect(() => hyParViewOptions({ activeSize: 0 })).toThrow(
       'hyparview.activeSize is 0, but must be an integer from 1',
     )

@@ -1,8 +1,8 @@
-import { unit } from '../../../base/rng.ts'
+import { randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
-import type { Event, RuntimeEvent } from '../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { MembershipEvent, NeighbourEvent, PeerSampler } from '../../../core/ports.ts'
+import type { MembershipEvent, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
 import { HYPARVIEW_TAGS } from '../../../core/tags.ts'
 import type { Contacts } from '../contacts.ts'
 import { View } from '../view.ts'
@@ -11,25 +11,28 @@ import type {
   ForwardJoin,
   HyParViewMessage,
   Join,
-  Neighbour,
-  NeighbourReply,
+  NeighborRequest,
+  NeighborReply,
   Shuffle,
   ShuffleReply,
 } from './messages.ts'
 import { type HyParViewOptions, hyParViewOptions } from './options.ts'
 
-const TIMER = { shuffle: 0, answer: 1, enter: 2 } as const
+const TIMER = { shuffle: 0, reply: 1, rejoin: 2 } as const
 
-/** What a node knows of its overlay, as plain data; a layer can be read as its own. */
+/** A node's active and passive views as plain data. A `HyParView` layer also satisfies this interface. */
 export interface HyParViewViews {
-  readonly neighbours: readonly PeerId[]
-  readonly reserves: readonly PeerId[]
+  readonly neighbors: readonly PeerId[]
+  readonly passivePeers: readonly PeerId[]
 }
 
 /**
- * HyParView (Leitão, Pereira, Rodrigues, "HyParView: A Membership Protocol for Reliable Gossip-Based Broadcast", DSN
- * 2007, sections 4.1–4.4): a small symmetric view of neighbours, to each of whom news is sent and whose streams tell
- * when they fail, and a larger one of reserves, kept fresh by random walks. Deviations: README.md of `sampling`.
+ * The HyParView overlay (Leitão, Pereira, Rodrigues, "HyParView: A Membership Protocol for Reliable Gossip-Based
+ * Broadcast", DSN 2007, sections 4.1–4.4).
+ *
+ * Each node has a small symmetric active view of neighbors, which carries broadcasts and detects failures through its
+ * connections. A larger passive view of backup peers is refreshed by random walks. See README.md in `sampling` for
+ * deviations from the paper.
  */
 export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   readonly #env: Env<HyParViewMessage>
@@ -38,25 +41,25 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   readonly #active: View
   readonly #passive: View
   readonly #random: () => number
-  /** Reserves that were asked to become neighbours and would not, since the last shuffle. */
-  readonly #refusedBy = new Set<PeerId>()
-  /** Whether neighbours have been asked if they are any more, since the last shuffle. */
-  #hasTried = false
-  /** Who has been asked and has not answered. */
-  #asked: PeerId | undefined
-  #answerTimer: TimerId = 0
+  /** Passive peers that rejected a neighbor request since the last shuffle. */
+  readonly #rejectedBy = new Set<PeerId>()
+  /** Whether the neighbors have been probed since the last shuffle. */
+  #hasProbed = false
+  /** The peer with an outstanding neighbor request. */
+  #pendingPeer: PeerId | undefined
+  #replyTimer: TimerId = 0
   #shuffleTimer: TimerId = 0
-  /** Between two shuffles, ms: grows while nothing changes. */
+  /** The current shuffle interval in milliseconds. It grows while the active view is stable. */
   #intervalMs: number
-  /** What the last shuffle offered: the first to give way to what comes back. */
+  /** The peers offered in the last shuffle. They are evicted first to make room for the reply. */
   #offered: readonly PeerId[] = []
-  /** Whether a contact was turned to a moment ago. */
-  #isEntering = false
+  /** Whether a rejoin was attempted recently. */
+  #isRejoining = false
   #hasLeft = false
 
   /**
-   * @param views what was known before, to go on from instead of a join. Neighbours are taken at their word of then: who
-   * is none any more says so at the next walk
+   * @param views - Previous views to resume from instead of joining. The neighbors are assumed to be valid; one that is
+   *   not sends a disconnect when the next walk reaches it.
    * @throws OptionError
    */
   constructor(
@@ -72,16 +75,16 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#active = new View(this.#options.activeSize)
     this.#passive = new View(this.#options.passiveSize)
     this.#random = () => env.random()
-    for (const peer of views?.neighbours ?? []) if (peer !== env.self) this.#active.add(peer)
-    for (const peer of views?.reserves ?? []) if (!this.#passive.isFull) this.#reserve(peer)
+    for (const peer of views?.neighbors ?? []) if (peer !== env.self) this.#active.add(peer)
+    for (const peer of views?.passivePeers ?? []) if (!this.#passive.isFull) this.#addPassive(peer)
   }
 
-  get neighbours(): readonly PeerId[] {
+  get neighbors(): readonly PeerId[] {
     return this.#active.peers
   }
 
-  /** Peers that would take the place of a neighbour. */
-  get reserves(): readonly PeerId[] {
+  /** The passive view: peers that can replace a failed neighbor. */
+  get passivePeers(): readonly PeerId[] {
     return this.#passive.peers
   }
 
@@ -93,25 +96,28 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#shuffleSoon()
   }
 
-  /** Whoever sends us a walk, or a message of a tree, takes us for a neighbour; if it is none of ours, it should know. */
-  heard(from: PeerId): void {
+  /**
+   * A peer that sends a walk or a tree message considers this node its neighbor. If it is not one, it is sent a
+   * disconnect.
+   */
+  reportActive(from: PeerId): void {
     if (!this.#hasLeft && !this.#active.has(from)) this.#disconnect(from, false)
   }
 
-  /** Enters the overlay through a peer that is in it. */
+  /** Joins the overlay through a peer that is already part of it. */
   join(contact: PeerId): void {
     if (this.#hasLeft || contact === this.#env.self) return
-    this.#befriend(contact)
+    this.#addNeighbor(contact)
     const join: Join = { tag: HYPARVIEW_TAGS.join }
     this.#send(contact, join)
   }
 
-  /** Tells the neighbours that this node goes; from then on it takes part in nothing. */
+  /** Disconnects from all neighbors and stops participating in the overlay. */
   leave(): void {
     this.#hasLeft = true
     for (const peer of [...this.#active.peers]) {
       this.#disconnect(peer, true)
-      this.#setNeighbour(peer, false)
+      this.#setNeighbor(peer, false)
     }
   }
 
@@ -122,10 +128,10 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
         return this.#onJoin(from)
       case HYPARVIEW_TAGS.forwardJoin:
         return this.#onForwardJoin(from, message)
-      case HYPARVIEW_TAGS.neighbour:
-        return this.#onNeighbour(from, message)
-      case HYPARVIEW_TAGS.neighbourReply:
-        return this.#onNeighbourReply(from, message)
+      case HYPARVIEW_TAGS.neighbor:
+        return this.#onNeighborRequest(from, message)
+      case HYPARVIEW_TAGS.neighborReply:
+        return this.#onNeighborReply(from, message)
       case HYPARVIEW_TAGS.disconnect:
         return this.#onDisconnect(from, message)
       case HYPARVIEW_TAGS.shuffle:
@@ -137,104 +143,111 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
 
   onTimer(kind: number): void {
     if (this.#hasLeft) return
-    if (kind === TIMER.answer) return this.#onNoAnswer()
-    if (kind === TIMER.enter) return this.#onEntered()
-    this.#intervalMs = Math.max(this.#intervalMs, Math.min(2 * this.#intervalMs, this.#options.restIntervalMs))
+    if (kind === TIMER.reply) return this.#onReplyTimeout()
+    if (kind === TIMER.rejoin) return this.#onRejoinTimeout()
+    this.#intervalMs = Math.max(this.#intervalMs, Math.min(2 * this.#intervalMs, this.#options.maxShuffleIntervalMs))
     this.#shuffleTimer = this.#env.setTimer(this.#intervalMs, TIMER.shuffle, 0)
-    const isLonely = this.#refusedBy.size > 0 && 2 * this.#active.size < this.#options.activeSize
-    this.#refusedBy.clear()
-    this.#hasTried = false
+    const isIsolated = this.#rejectedBy.size > 0 && 2 * this.#active.size < this.#options.activeSize
+    this.#rejectedBy.clear()
+    this.#hasProbed = false
     this.#shuffle()
-    if (this.#passive.size === 0) this.#enterAnew()
-    else this.#promote(isLonely)
+    if (this.#passive.size === 0) this.#rejoin()
+    else this.#promote(isIsolated)
   }
 
-  onEvent(event: Event): void {
-    const fact = event as RuntimeEvent | MembershipEvent
-    if (fact.type === 'undeliverable') this.#onGone(fact.to)
-    else if (fact.type === 'member-gone') this.#onGone(fact.member.peer)
-    else if (fact.type === 'member-joined') this.#onMember(fact.member.peer)
-    else if (fact.type === 'link' && !fact.isOpen) this.#onLinkLost(fact.peer)
+  onEvent(event: LayerEvent): void {
+    const knownEvent = event as RuntimeEvent | MembershipEvent
+    if (knownEvent.type === 'undeliverable') this.#onGone(knownEvent.to)
+    else if (knownEvent.type === 'member-gone') this.#onGone(knownEvent.member.peer)
+    else if (knownEvent.type === 'member-joined') this.#onMember(knownEvent.member.peer)
+    else if (knownEvent.type === 'connection' && !knownEvent.isOpen) this.#onConnectionLost(knownEvent.peer)
   }
 
   #onJoin(newcomer: PeerId): void {
-    this.#befriend(newcomer)
+    this.#addNeighbor(newcomer)
     const walk: ForwardJoin = { tag: HYPARVIEW_TAGS.forwardJoin, newcomer, hops: this.#options.activeWalk }
     for (const peer of this.#active.peers) if (peer !== newcomer) this.#send(peer, walk)
   }
 
   #onForwardJoin(from: PeerId, { newcomer, hops }: ForwardJoin): void {
-    this.heard(from)
+    this.reportActive(from)
     if (newcomer === this.#env.self) return
-    const next = this.#active.draw(this.#random, (peer) => peer !== from && peer !== newcomer)
-    if (hops <= 0 || next === undefined || this.#active.size <= 1) return this.#takeIn(newcomer)
-    if (hops === this.#options.passiveWalk) this.#reserve(newcomer)
-    const left = Math.min(hops, this.#options.activeWalk) - 1
-    this.#send(next, { tag: HYPARVIEW_TAGS.forwardJoin, newcomer, hops: left })
+    const next = this.#active.pick(this.#random, (peer) => peer !== from && peer !== newcomer)
+    if (hops <= 0 || next === undefined || this.#active.size <= 1) return this.#adopt(newcomer)
+    if (hops === this.#options.passiveWalk) this.#addPassive(newcomer)
+    const remainingHops = Math.min(hops, this.#options.activeWalk) - 1
+    this.#send(next, { tag: HYPARVIEW_TAGS.forwardJoin, newcomer, hops: remainingHops })
   }
 
-  /** Makes a peer a neighbour, and tells it so. */
-  #takeIn(newcomer: PeerId): void {
+  /** Adds a peer as a neighbor and notifies it. */
+  #adopt(newcomer: PeerId): void {
     if (newcomer === this.#env.self || this.#active.has(newcomer)) return
-    this.#befriend(newcomer)
-    this.#ask(newcomer, true)
+    this.#addNeighbor(newcomer)
+    this.#requestNeighbor(newcomer, true)
   }
 
-  #onNeighbour(from: PeerId, { isUrgent }: Neighbour): void {
+  #onNeighborRequest(from: PeerId, { isUrgent }: NeighborRequest): void {
     const isAccepted = isUrgent || this.#active.has(from) || !this.#active.isFull
-    if (isAccepted) this.#befriend(from)
-    const reply: NeighbourReply = { tag: HYPARVIEW_TAGS.neighbourReply, isAccepted }
+    if (isAccepted) this.#addNeighbor(from)
+    const reply: NeighborReply = { tag: HYPARVIEW_TAGS.neighborReply, isAccepted }
     this.#send(from, reply)
     if (isAccepted) return
-    this.#reserve(from) // it lives, and has room
-    this.#tryNeighbours()
+    this.#addPassive(from) // it is alive and has a free slot
+    this.#probeNeighbors()
   }
 
   /**
-   * Somebody has failed, here or where a stranger asks: perhaps others have too, and nothing was sent to notice it by. So
-   * of many failures at once all who live soon know, also where no message comes through any more. A membership below
-   * tells of them itself.
+   * Probes all neighbors after evidence of a failure, here or at a peer that is asking for a new neighbor.
+   *
+   * Other neighbors may have failed unnoticed because nothing was sent to them. Probing lets the survivors of a mass
+   * failure detect it quickly even when no broadcast gets through. It is skipped if a membership layer reports
+   * failures.
    */
-  #tryNeighbours(): void {
-    if (this.#hasTried || this.#contacts !== undefined) return
-    this.#hasTried = true
-    for (const peer of this.#active.peers) this.#ask(peer, false)
+  #probeNeighbors(): void {
+    if (this.#hasProbed || this.#contacts !== undefined) return
+    this.#hasProbed = true
+    for (const peer of this.#active.peers) this.#requestNeighbor(peer, false)
   }
 
-  /** A link may end for many reasons: the neighbour itself shall say whether it is one, or its silence. */
-  #onLinkLost(peer: PeerId): void {
-    if (this.#active.has(peer)) this.#ask(peer, false)
+  /** A connection can close for many reasons, so probe the neighbor instead of dropping it. */
+  #onConnectionLost(peer: PeerId): void {
+    if (this.#active.has(peer)) this.#requestNeighbor(peer, false)
   }
 
-  #ask(peer: PeerId, isUrgent: boolean): void {
-    const neighbour: Neighbour = { tag: HYPARVIEW_TAGS.neighbour, isUrgent }
-    this.#send(peer, neighbour)
+  #requestNeighbor(peer: PeerId, isUrgent: boolean): void {
+    const request: NeighborRequest = { tag: HYPARVIEW_TAGS.neighbor, isUrgent }
+    this.#send(peer, request)
   }
 
-  #onNeighbourReply(from: PeerId, { isAccepted }: NeighbourReply): void {
-    if (from === this.#asked) this.#forgetAsked()
+  #onNeighborReply(from: PeerId, { isAccepted }: NeighborReply): void {
+    if (from === this.#pendingPeer) this.#clearPendingRequest()
     if (!isAccepted) {
-      this.#refusedBy.add(from)
-      this.#setNeighbour(from, false)
-    } else if (!this.#active.isFull) this.#befriend(from)
-    else if (!this.#active.has(from)) this.#disconnect(from, false) // others were quicker, and it counts on us
+      this.#rejectedBy.add(from)
+      this.#setNeighbor(from, false)
+    } else if (!this.#active.isFull) this.#addNeighbor(from)
+    else if (!this.#active.has(from)) this.#disconnect(from, false) // the view filled up meanwhile, but the peer has already added this node
     this.#promote()
   }
 
   #onDisconnect(from: PeerId, { isLeaving }: Disconnect): void {
     if (isLeaving) this.#passive.remove(from)
     if (!this.#active.has(from)) return
-    this.#setNeighbour(from, false)
-    if (!isLeaving) this.#reserve(from)
+    this.#setNeighbor(from, false)
+    if (!isLeaving) this.#addPassive(from)
     this.#promote()
   }
 
   #onShuffle(from: PeerId, { origin, hops, peers }: Shuffle): void {
-    this.heard(from)
-    const left = Math.min(hops, this.#options.activeWalk) - 1
-    const next = this.#active.draw(this.#random, (peer) => peer !== from && peer !== origin)
-    if (left > 0 && next !== undefined && this.#active.size > 1) {
-      this.#send(next, { tag: HYPARVIEW_TAGS.shuffle, origin, hops: left, peers: peers.slice(0, this.#maxOffered) })
+    this.reportActive(from)
+    const remainingHops = Math.min(hops, this.#options.activeWalk) - 1
+    const next = this.#active.pick(this.#random, (peer) => peer !== from && peer !== origin)
+    if (remainingHops > 0 && next !== undefined && this.#active.size > 1) {
+      this.#send(next, {
+        tag: HYPARVIEW_TAGS.shuffle,
+        origin,
+        hops: remainingHops,
+        peers: peers.slice(0, this.#maxOffered),
+      })
       return
     }
     if (origin === this.#env.self) return
@@ -246,11 +259,11 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   #shuffleSoon(): void {
-    this.#shuffleTimer = this.#env.setTimer(unit(this.#random) * this.#intervalMs, TIMER.shuffle, 0)
+    this.#shuffleTimer = this.#env.setTimer(randomFloat(this.#random) * this.#intervalMs, TIMER.shuffle, 0)
   }
 
-  /** A neighbour has come or gone: shuffles come as often as they did at first. */
-  #stir(): void {
+  /** Resets the shuffle interval after a neighbor is added or removed. */
+  #resetShuffleInterval(): void {
     if (this.#intervalMs === this.#options.shuffleIntervalMs) return
     this.#intervalMs = this.#options.shuffleIntervalMs
     this.#env.clearTimer(this.#shuffleTimer)
@@ -258,8 +271,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   #shuffle(): void {
-    const target = this.#active.nextInTurn() // so that each is heard of, dead or alive, in a few turns
-    if (target === undefined || this.#hasEverybody) return
+    const target = this.#active.nextRoundRobin() // round-robin, so that a dead neighbor is detected within a few shuffles
+    if (target === undefined || this.#isFullyConnected) return
     const { shuffleActive, shufflePassive, activeWalk } = this.#options
     const isOther = (peer: PeerId): boolean => peer !== target
     const own = this.#active.sample(shuffleActive, this.#random, isOther)
@@ -269,110 +282,118 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#send(target, shuffle)
   }
 
-  /** Whether there is nobody whom a shuffle could make known to us. */
-  get #hasEverybody(): boolean {
+  /** Whether every other member is already a neighbor, which makes shuffling pointless. */
+  get #isFullyConnected(): boolean {
     return this.#contacts !== undefined && this.#active.size >= this.#contacts.liveCount - 1
   }
 
-  /** Peers that a shuffle of our own brings, its origin among them. */
+  /** The maximum number of peers in one shuffle, including its origin. */
   get #maxOffered(): number {
     return this.#options.shuffleActive + this.#options.shufflePassive + 1
   }
 
   #integrate(peers: readonly PeerId[]): void {
-    for (const peer of peers.slice(0, this.#maxOffered)) this.#reserve(peer)
+    for (const peer of peers.slice(0, this.#maxOffered)) this.#addPassive(peer)
     this.#offered = []
     this.#promote()
   }
 
-  /** Keeps a peer as a reserve; if there is no room, what the other side of a shuffle has got gives way, or anybody. */
-  #reserve(peer: PeerId): void {
+  /**
+   * Adds a peer to the passive view. If the view is full, evicts a peer offered in the last shuffle, or else a random
+   * one.
+   */
+  #addPassive(peer: PeerId): void {
     if (peer === this.#env.self || this.#active.has(peer) || this.#passive.has(peer)) return
     if (this.#passive.isFull) {
       const known = this.#offered.find((offered) => this.#passive.has(offered))
-      this.#passive.remove(known ?? (this.#passive.draw(this.#random) as PeerId))
+      this.#passive.remove(known ?? (this.#passive.pick(this.#random) as PeerId))
     }
     this.#passive.add(peer)
   }
 
-  /** Makes a peer a neighbour, if need be in the place of another one. */
-  #befriend(peer: PeerId): void {
+  /** Adds a peer to the active view, dropping a random neighbor if the view is full. */
+  #addNeighbor(peer: PeerId): void {
     if (peer === this.#env.self || this.#active.has(peer)) return
     if (this.#active.isFull) {
-      const dropped = this.#active.draw(this.#random) as PeerId
+      const dropped = this.#active.pick(this.#random) as PeerId
       this.#disconnect(dropped, false)
-      this.#setNeighbour(dropped, false)
-      this.#reserve(dropped)
+      this.#setNeighbor(dropped, false)
+      this.#addPassive(dropped)
     }
     this.#passive.remove(peer)
-    this.#setNeighbour(peer, true)
+    this.#setNeighbor(peer, true)
   }
 
   /**
-   * While neighbours are missing, asks one reserve after the other.
-   * @param isLonely whether we have few neighbours for long, and all who were asked refused: perhaps an island of few
+   * Asks one passive peer at a time to become a neighbor while the active view has free slots.
+   * @param isIsolated - Whether this node has few neighbors and its requests since the last shuffle were rejected,
+   *   which suggests a small disconnected component.
    */
-  #promote(isLonely = false): void {
-    if (this.#active.isFull || this.#asked !== undefined) return
-    const isUrgent = isLonely || this.#active.size === 0
-    const isOpen = (peer: PeerId): boolean => !this.#refusedBy.has(peer)
-    const mayAsk = isUrgent || this.#refusedBy.size < MAX_REFUSALS
-    const asked = mayAsk ? this.#passive.draw(this.#random, isOpen) : undefined
-    if (asked === undefined) {
-      if (this.#active.size === 0) this.#enterAnew()
+  #promote(isIsolated = false): void {
+    if (this.#active.isFull || this.#pendingPeer !== undefined) return
+    const isUrgent = isIsolated || this.#active.size === 0
+    const isOpen = (peer: PeerId): boolean => !this.#rejectedBy.has(peer)
+    const mayAsk = isUrgent || this.#rejectedBy.size < MAX_REJECTIONS
+    const candidate = mayAsk ? this.#passive.pick(this.#random, isOpen) : undefined
+    if (candidate === undefined) {
+      if (this.#active.size === 0) this.#rejoin()
       return
     }
-    this.#asked = asked
-    this.#answerTimer = this.#env.setTimer(this.#options.answerTimeoutMs, TIMER.answer, 0)
-    this.#ask(asked, isUrgent)
+    this.#pendingPeer = candidate
+    this.#replyTimer = this.#env.setTimer(this.#options.replyTimeoutMs, TIMER.reply, 0)
+    this.#requestNeighbor(candidate, isUrgent)
   }
 
-  /** Who was taken for alive may be dead: it is tried once in a while, until membership knows better. */
-  #onEntered(): void {
-    this.#isEntering = false
+  /** The contact may be dead, so retry periodically until membership provides a live one. */
+  #onRejoinTimeout(): void {
+    this.#isRejoining = false
     if (this.#active.size === 0) this.#promote()
   }
 
-  /** We know nobody beyond our neighbours: either there is nobody, or we have been cut off. */
-  #enterAnew(): void {
+  /**
+   * Rejoins through a random member when no passive peer is available, in case this node has been partitioned from the
+   * overlay.
+   */
+  #rejoin(): void {
     const contact = this.#contacts?.randomLive()
-    if (contact === undefined || this.#active.has(contact) || this.#isEntering) return
-    this.#isEntering = true
-    this.#env.setTimer(this.#options.answerTimeoutMs, TIMER.enter, 0)
+    if (contact === undefined || this.#active.has(contact) || this.#isRejoining) return
+    this.#isRejoining = true
+    this.#env.setTimer(this.#options.replyTimeoutMs, TIMER.rejoin, 0)
     this.join(contact)
   }
 
   /**
-   * Membership has found somebody, perhaps the other half of a cluster that was cut in two: then both overlays are whole,
-   * and no view has room for the other. So of all who hear of it about as many as it has neighbours turn to it.
+   * Handles a member that joined, possibly from the other side of a healed partition. In that case both overlays are
+   * complete and no view has a free slot. Each node therefore adopts the member with a probability that gives it about
+   * `activeSize` neighbors in total.
    */
   #onMember(peer: PeerId): void {
     if (this.#contacts?.includes?.(peer) === false) return
     const others = Math.max(1, (this.#contacts?.liveCount ?? Number.POSITIVE_INFINITY) - 1)
-    if (!this.#hasLeft && unit(this.#random) < this.#options.activeSize / others) this.#takeIn(peer)
+    if (!this.#hasLeft && randomFloat(this.#random) < this.#options.activeSize / others) this.#adopt(peer)
   }
 
-  #onNoAnswer(): void {
-    const silent = this.#asked
-    this.#forgetAsked()
+  #onReplyTimeout(): void {
+    const silent = this.#pendingPeer
+    this.#clearPendingRequest()
     if (silent !== undefined) this.#passive.remove(silent)
     this.#promote()
   }
 
-  #forgetAsked(): void {
-    this.#env.clearTimer(this.#answerTimer)
-    this.#asked = undefined
+  #clearPendingRequest(): void {
+    this.#env.clearTimer(this.#replyTimer)
+    this.#pendingPeer = undefined
   }
 
-  /** A peer is dead, or cannot be reached from here. */
+  /** Handles a peer that is dead or unreachable. */
   #onGone(peer: PeerId): void {
     this.#passive.remove(peer)
-    if (peer === this.#asked) this.#forgetAsked()
-    const wasNeighbour = this.#active.has(peer)
-    this.#setNeighbour(peer, false)
+    if (peer === this.#pendingPeer) this.#clearPendingRequest()
+    const wasNeighbor = this.#active.has(peer)
+    this.#setNeighbor(peer, false)
     if (this.#hasLeft) return
     this.#promote()
-    if (wasNeighbour) this.#tryNeighbours()
+    if (wasNeighbor) this.#probeNeighbors()
   }
 
   #disconnect(peer: PeerId, isLeaving: boolean): void {
@@ -380,20 +401,23 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
     this.#send(peer, disconnect)
   }
 
-  /** Tells the layers above, if it changes anything. */
-  #setNeighbour(peer: PeerId, isUp: boolean): void {
+  /** Updates the active view and emits an event if it changed. */
+  #setNeighbor(peer: PeerId, isUp: boolean): void {
     const isChanged = isUp ? this.#active.add(peer) : this.#active.remove(peer)
     if (!isChanged) return
-    this.#stir()
-    const event: NeighbourEvent = { type: 'neighbour', peer, isUp }
+    this.#resetShuffleInterval()
+    const event: NeighborEvent = { type: 'neighbor', peer, isUp }
     this.#env.emit(event)
   }
 
-  /** Over a link: that it fails is how a neighbour's failure is noticed. */
+  /** Sends over a connection, whose failure is how a dead neighbor is detected. */
   #send(to: PeerId, message: HyParViewMessage): void {
-    this.#env.send(to, message, 'link')
+    this.#env.send(to, message, 'connection')
   }
 }
 
-/** So many refusals and we wait for the next shuffle: where all others are full, one may lack a neighbour for good. */
-const MAX_REFUSALS = 5
+/**
+ * The number of rejections after which a node waits for the next shuffle. If all other views are full, a slot may stay
+ * empty indefinitely.
+ */
+const MAX_REJECTIONS = 5

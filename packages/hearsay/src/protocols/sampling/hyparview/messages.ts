@@ -2,53 +2,63 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { HYPARVIEW_TAGS } from '../../../core/tags.ts'
 
-/** A newcomer asks its contact to be taken in. */
+/** A new node's request to join, sent to its contact. */
 export interface Join extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.join
 }
 
-/** A random walk that makes a newcomer known. */
+/** A random walk that introduces a new node to the overlay. */
 export interface ForwardJoin extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.forwardJoin
   readonly newcomer: PeerId
-  /** Hops that are left. */
+  /** The number of hops remaining. */
   readonly hops: number
 }
 
-/** Asks a peer to become a neighbour. */
-export interface Neighbour extends Message {
-  readonly tag: typeof HYPARVIEW_TAGS.neighbour
-  /** Whether the sender has no other neighbour: then nobody refuses. */
+/** Asks a peer to become a neighbor. */
+export interface NeighborRequest extends Message {
+  readonly tag: typeof HYPARVIEW_TAGS.neighbor
+  /**
+   * Whether this is a high-priority request, which is never rejected. Set, for example, when the sender has no other
+   * neighbor.
+   */
   readonly isUrgent: boolean
 }
 
-/** The answer. */
-export interface NeighbourReply extends Message {
-  readonly tag: typeof HYPARVIEW_TAGS.neighbourReply
+/** The response to a neighbor request. */
+export interface NeighborReply extends Message {
+  readonly tag: typeof HYPARVIEW_TAGS.neighborReply
   readonly isAccepted: boolean
 }
 
-/** The sender is no neighbour of the receiver any more. */
+/** Removes the sender from the receiver's active view. */
 export interface Disconnect extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.disconnect
-  /** Whether it leaves for good, and is no reserve either. */
+  /** Whether the sender is leaving the overlay and must not be kept in the passive view either. */
   readonly isLeaving: boolean
 }
 
 /** A random walk that offers peers in exchange for others. */
 export interface Shuffle extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.shuffle
-  /** Who shuffles: the answer goes there straight. */
+  /** The node that started the shuffle. The reply is sent directly to it. */
   readonly origin: PeerId
   readonly hops: number
   readonly peers: readonly PeerId[]
 }
 
-/** As many peers in exchange. */
+/** The peers returned in exchange for a shuffle. */
 export interface ShuffleReply extends Message {
   readonly tag: typeof HYPARVIEW_TAGS.shuffleReply
   readonly peers: readonly PeerId[]
 }
 
-/** Everything that HyParView's nodes say to one another. */
-export type HyParViewMessage = Join | ForwardJoin | Neighbour | NeighbourReply | Disconnect | Shuffle | ShuffleReply
+/** Any HyParView message. */
+export type HyParViewMessage =
+  | Join
+  | ForwardJoin
+  | NeighborRequest
+  | NeighborReply
+  | Disconnect
+  | Shuffle
+  | ShuffleReply

@@ -1,29 +1,35 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 
-/** HyParView's settings. Defaults are the paper's (section 5.1) but for the times: it counts cycles, these are our choice. */
+/**
+ * Options for HyParView. Size defaults come from the paper (section 5.1). The paper counts cycles, so the time defaults
+ * are not from it.
+ */
 export interface HyParViewOptions {
-  /** Neighbours, the fan-out of a flood plus one: ln n + c. Default 5, for 10,000 nodes. */
+  /** The active view size, which is the flood fan-out plus one: ln n + c. Default 5, for 10,000 nodes. */
   readonly activeSize: number
-  /** Reserves that take the place of neighbours that fail: some times more. Default 30. */
+  /** The passive view size, typically several times `activeSize`. Default 30. */
   readonly passiveSize: number
-  /** Hops after which a newcomer becomes a neighbour of whom the walk has come to (ARWL). Default 6. */
+  /** The active random walk length (ARWL). A new node becomes a neighbor of the node where the walk ends. Default 6. */
   readonly activeWalk: number
-  /** Hops left when a newcomer becomes a reserve on the way (PRWL); also those of a shuffle. Default 3. */
+  /**
+   * The passive random walk length (PRWL). A node adds the new node to its passive view when this many hops remain.
+   * Default 3.
+   */
   readonly passiveWalk: number
-  /** Neighbours that a shuffle carries (k_a). Default 3. */
+  /** The number of active peers sent in a shuffle (k_a). Default 3. */
   readonly shuffleActive: number
-  /** Reserves that a shuffle carries (k_p). Default 4. */
+  /** The number of passive peers sent in a shuffle (k_p). Default 4. */
   readonly shufflePassive: number
-  /** Time between two shuffles, ms: the paper's cycle. Default 10000. */
+  /** The interval between shuffles (the paper's cycle) in milliseconds. Default 10000. */
   readonly shuffleIntervalMs: number
   /**
-   * The time between two shuffles doubles up to this while neighbours neither come nor go, ms. Default 10000: it does
-   * not grow.
+   * The limit in milliseconds up to which the shuffle interval doubles while the active view is stable. Default 10000,
+   * which disables the backoff.
    */
-  readonly restIntervalMs: number
-  /** How long a peer has to answer whether it becomes a neighbour, ms. Default 2000. */
-  readonly answerTimeoutMs: number
+  readonly maxShuffleIntervalMs: number
+  /** How long to wait for the response to a neighbor request, in milliseconds. Default 2000. */
+  readonly replyTimeoutMs: number
 }
 
 /** The defaults of {@link HyParViewOptions}. */
@@ -35,13 +41,13 @@ export const HYPARVIEW_DEFAULTS: HyParViewOptions = {
   shuffleActive: 3,
   shufflePassive: 4,
   shuffleIntervalMs: 10_000,
-  restIntervalMs: 10_000,
-  answerTimeoutMs: 2000,
+  maxShuffleIntervalMs: 10_000,
+  replyTimeoutMs: 2000,
 }
 
-const SIZE: Limit = { least: 1, most: 1000, whole: true }
-const COUNT: Limit = { least: 0, most: 100, whole: true }
-const MS: Limit = { least: 1, most: 2_147_483_647 }
+const SIZE: NumberRange = { min: 1, max: 1000, integer: true }
+const COUNT: NumberRange = { min: 0, max: 100, integer: true }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
 const LIMITS = {
   activeSize: SIZE,
   passiveSize: SIZE,
@@ -50,13 +56,16 @@ const LIMITS = {
   shuffleActive: COUNT,
   shufflePassive: COUNT,
   shuffleIntervalMs: MS,
-  restIntervalMs: MS,
-  answerTimeoutMs: MS,
+  maxShuffleIntervalMs: MS,
+  replyTimeoutMs: MS,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function hyParViewOptions(given: Partial<HyParViewOptions> = {}): HyParViewOptions {
-  const options = checkedNumbers('hyparview', HYPARVIEW_DEFAULTS, LIMITS, given)
+/**
+ * Merges `overrides` with the defaults and validates the result.
+ * @throws OptionError for the first invalid or unknown option
+ */
+export function hyParViewOptions(overrides: Partial<HyParViewOptions> = {}): HyParViewOptions {
+  const options = resolveNumericOptions('hyparview', HYPARVIEW_DEFAULTS, LIMITS, overrides)
   const { activeWalk, passiveWalk } = options
   if (passiveWalk <= activeWalk) return options
   throw new OptionError('hyparview', 'passiveWalk', passiveWalk, `at most activeWalk (${activeWalk})`)

@@ -18,7 +18,7 @@ class Overlay {
     this.#options = options
   }
 
-  /** Adds nodes one by one, each joining through a random one of those before. */
+  /** Adds nodes one at a time, each joining through a random existing node. */
   grow(count: number, everyMs = 20): void {
     for (let i = 0; i < count; i++) {
       this.add()
@@ -43,61 +43,61 @@ class Overlay {
     if (contact !== undefined) this.layers[added]?.join(contact)
   }
 
-  /** Crashes a share of the live nodes. */
-  crash(share: number): void {
+  /** Crashes a fraction of the live nodes. */
+  crash(fraction: number): void {
     const live = this.live
-    for (const node of live) if (this.sim.workload.next() / 2 ** 32 < share) this.sim.nodes[node]?.crash()
+    for (const node of live) if (this.sim.workload.next() / 2 ** 32 < fraction) this.sim.nodes[node]?.crash()
   }
 
   get live(): number[] {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
-  randomLive(but?: PeerId): PeerId | undefined {
-    const live = this.live.filter((node) => node !== but)
+  randomLive(excluded?: PeerId): PeerId | undefined {
+    const live = this.live.filter((node) => node !== excluded)
     return live[this.sim.workload.next() % Math.max(1, live.length)] as PeerId | undefined
   }
 
-  neighbours(node: number): readonly PeerId[] {
-    return (this.layers[node] as HyParView).neighbours
+  neighbors(node: number): readonly PeerId[] {
+    return (this.layers[node] as HyParView).neighbors
   }
 
   get links(): Links {
-    return new Map(this.live.map((node) => [node, this.neighbours(node)]))
+    return new Map(this.live.map((node) => [node, this.neighbors(node)]))
   }
 
-  /** The share of live nodes that have as many neighbours as they may. */
-  fullShare(): number {
+  /** Returns the fraction of live nodes whose active view is full. */
+  fullFraction(): number {
     const { live } = this
-    const most = Math.min(5, live.length - 1)
-    return live.filter((node) => this.neighbours(node).length === most).length / live.length
+    const maxNeighbors = Math.min(5, live.length - 1)
+    return live.filter((node) => this.neighbors(node).length === maxNeighbors).length / live.length
   }
 }
 
 describe('an overlay', () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-    'of 300 is connected, symmetric and nearly regular after the joins, seed %i',
+    'of 300 nodes is connected, symmetric and nearly regular after the joins, seed %i',
     (seed) => {
       const overlay = new Overlay(seed)
       overlay.grow(300)
       overlay.sim.run(60_000)
       expect(oneSidedLinks(overlay.links)).toEqual([])
       expect(reachedByFlood(overlay.links)).toBe(300)
-      expect(overlay.fullShare()).toBeGreaterThan(0.9)
+      expect(overlay.fullFraction()).toBeGreaterThan(0.9)
     },
   )
 
-  it.each([1, 2, 3, 4])('of two to seven knows everybody, seed %i', (seed) => {
+  it.each([1, 2, 3, 4])('of two to six nodes is fully connected, seed %i', (seed) => {
     for (let size = 2; size <= 6; size++) {
       const overlay = new Overlay(seed)
       overlay.grow(size)
       overlay.sim.run(60_000)
       expect(oneSidedLinks(overlay.links)).toEqual([])
-      expect(overlay.fullShare()).toBe(1)
+      expect(overlay.fullFraction()).toBe(1)
     }
   })
 
-  it.each([1, 2, 3, 4, 5, 6])('is one again when half of it has crashed at once, seed %i', (seed) => {
+  it.each([1, 2, 3, 4, 5, 6])('reconnects after half of its nodes crash at once, seed %i', (seed) => {
     const overlay = new Overlay(seed)
     overlay.grow(300)
     overlay.sim.run(60_000)
@@ -105,16 +105,16 @@ describe('an overlay', () => {
     overlay.sim.run(60_000)
     expect(reachedByFlood(overlay.links)).toBe(overlay.live.length)
     expect(oneSidedLinks(overlay.links)).toEqual([])
-    expect(overlay.fullShare()).toBeGreaterThan(0.8)
+    expect(overlay.fullFraction()).toBeGreaterThan(0.8)
   })
 
-  it('takes in those who come back under the same address, and forgets those who have left', () => {
+  it('readmits nodes that restart at the same address and removes nodes that left', () => {
     const overlay = new Overlay(9)
     overlay.grow(60)
     overlay.sim.run(60_000)
     for (const leaver of [3, 17, 40]) (overlay.layers[leaver] as HyParView).leave()
     overlay.sim.run(60_000)
-    const remembered = overlay.layers.filter(({ neighbours }) => neighbours.some((peer) => [3, 17, 40].includes(peer)))
+    const remembered = overlay.layers.filter(({ neighbors }) => neighbors.some((peer) => [3, 17, 40].includes(peer)))
     expect(remembered).toEqual([])
     overlay.sim.nodes[5]?.restart((env) => {
       const layer = new HyParView(env)
@@ -123,10 +123,10 @@ describe('an overlay', () => {
     })
     overlay.layers[5]?.join(0 as PeerId)
     overlay.sim.run(60_000)
-    expect(overlay.neighbours(5).length).toBeGreaterThan(2)
+    expect(overlay.neighbors(5).length).toBeGreaterThan(2)
   })
 
-  it('heals after a cut: who has lost everybody enters anew', () => {
+  it('heals after a partition because isolated nodes rejoin', () => {
     const overlay = new Overlay(11)
     overlay.grow(100)
     overlay.sim.run(60_000)

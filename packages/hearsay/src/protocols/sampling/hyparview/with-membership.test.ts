@@ -14,7 +14,7 @@ import { HyParView } from './hyparview.ts'
 const SEED = 0 as PeerId
 const SIZE = 40
 
-/** Nodes with a membership below and an overlay on top, which all join through the first. */
+/** Creates a cluster with HyParView on top of SWIM, in which every node joins through the first. */
 function cluster(seed: number): { sim: Simulation; links: () => Links; known: () => number[] } {
   const { sizeOf, packetBudget } = simWire(SIZE)
   const size = (message: { readonly tag: number }): number => (message.tag >= 32 ? 60 : sizeOf(message))
@@ -24,9 +24,9 @@ function cluster(seed: number): { sim: Simulation; links: () => Links; known: ()
   for (let i = 0; i < SIZE; i++) {
     sim.addNode((env) => {
       const stack = new Stack(env)
-      const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions('lan'), { node: `n${env.self}` }))
-      stack.add(SERF_TAGS, (own) => new Serf(own, swim, SERF_DEFAULTS)) // it looks for the dead again
-      overlays[env.self] = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, {}, swim))
+      const swim = stack.add(SWIM_TAGS, (layerEnv) => new Swim(layerEnv, swimOptions('lan'), { node: `n${env.self}` }))
+      stack.add(SERF_TAGS, (layerEnv) => new Serf(layerEnv, swim, SERF_DEFAULTS)) // Serf reconnects to dead members
+      overlays[env.self] = stack.add(HYPARVIEW_TAGS, (layerEnv) => new HyParView(layerEnv, {}, swim))
       swims[env.self] = swim
       return stack
     })
@@ -36,13 +36,13 @@ function cluster(seed: number): { sim: Simulation; links: () => Links; known: ()
   const live = (): number[] => sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   return {
     sim,
-    links: () => new Map(live().map((node) => [node, (overlays[node] as HyParView).neighbours])),
+    links: () => new Map(live().map((node) => [node, (overlays[node] as HyParView).neighbors])),
     known: () => live().map((node) => (swims[node] as Swim).liveCount),
   }
 }
 
-describe('an overlay over a membership', () => {
-  it.each([1, 2, 3])('needs no joins of its own: who becomes a member becomes a neighbour, seed %i', (seed) => {
+describe('an overlay on top of membership', () => {
+  it.each([1, 2, 3])('forms from membership events without its own joins, seed %i', (seed) => {
     const { sim, links } = cluster(seed)
     sim.run(60_000)
     expect(reachedByFlood(links())).toBe(SIZE)
@@ -50,7 +50,7 @@ describe('an overlay over a membership', () => {
     expect([...links().values()].filter((peers) => peers.length === 5).length).toBeGreaterThan(SIZE * 0.8)
   })
 
-  it.each([1, 2, 3])('that was cut in two halves, both whole, is one again when the cluster is, seed %i', (seed) => {
+  it.each([1, 2, 3])('merges again after a partition into two complete halves heals, seed %i', (seed) => {
     const { sim, links, known } = cluster(seed)
     sim.run(60_000)
     const nodes = Array.from({ length: SIZE }, (_, i) => i)
@@ -59,19 +59,19 @@ describe('an overlay over a membership', () => {
     expect(new Set(known())).toEqual(new Set([SIZE / 2]))
     expect(reachedByFlood(links())).toBe(SIZE / 2)
     heal()
-    const isOne = (): boolean => known().every((live) => live === SIZE)
-    expect(sim.runUntil(isOne, 600_000, 100)).toBe(true)
+    const isMerged = (): boolean => known().every((live) => live === SIZE)
+    expect(sim.runUntil(isMerged, 600_000, 100)).toBe(true)
     sim.run(60_000)
     expect(reachedByFlood(links())).toBe(SIZE)
     expect(oneSidedLinks(links())).toEqual([])
   })
 
-  it('loses a frozen neighbour by SWIM’s verdict, though streams to it still open', () => {
+  it('drops a paused neighbor when SWIM declares it dead, although it still accepts connections', () => {
     const { sim, links } = cluster(4)
     sim.run(60_000)
     sim.nodes[7]?.pause()
     sim.run(60_000)
-    const friends = [...links()].filter(([, peers]) => peers.includes(7)).map(([node]) => node)
-    expect(friends).toEqual([])
+    const stillConnected = [...links()].filter(([, peers]) => peers.includes(7)).map(([node]) => node)
+    expect(stillConnected).toEqual([])
   })
 })

@@ -2,20 +2,20 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
 
-/** To a keeper: who has this interest? */
-export interface Meet extends Message {
-  readonly tag: typeof RENDEZVOUS_TAGS.meet
+/** Asks a tracker for the peers that have an interest. */
+export interface RendezvousLookup extends Message {
+  readonly tag: typeof RENDEZVOUS_TAGS.lookup
   readonly interest: Uint8Array
-  /** Whether the sender has it, and may be named to others from now on; else it is no longer. */
-  readonly isIn: boolean
+  /** Whether to register the sender for the interest. If `false`, any existing registration is removed. */
+  readonly isInterested: boolean
 }
 
-/** A keeper's answer: some who have it. */
-export interface Met extends Message {
-  readonly tag: typeof RENDEZVOUS_TAGS.met
+/** A tracker's response: some of the peers that have the interest. */
+export interface RendezvousPeers extends Message {
+  readonly tag: typeof RENDEZVOUS_TAGS.peers
   readonly interest: Uint8Array
   readonly peers: readonly PeerId[]
 }
 
-/** Everything that nodes say to one another to find those with the same interest. */
-export type RendezvousMessage = Meet | Met
+/** Any rendezvous message. */
+export type RendezvousMessage = RendezvousLookup | RendezvousPeers

@@ -1,39 +1,45 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** Settings of the rendezvous. Defaults are our choice. */
+/** Options for the rendezvous layer. The defaults are not from a paper. */
 export interface RendezvousOptions {
-  /** Members that keep the list of an interest: all of them have to fail at once for it to be forgotten. Default 3. */
-  readonly keepers: number
-  /** Who has an interest says so again within twice this time, ms: a keeper may have been started anew. Default 30000. */
+  /** The number of trackers per interest. A list is lost only if all of them fail at once. Default 3. */
+  readonly trackers: number
+  /**
+   * A node renews each registration within twice this time, in case a tracker has restarted. In milliseconds. Default
+   * 30000.
+   */
   readonly renewMs: number
-  /** Interests of which a node keeps the lists, at most; the oldest gives way. Default 4096. */
+  /** The maximum number of interests that one tracker stores. The oldest is evicted. Default 4096. */
   readonly maxInterests: number
-  /** Peers on a list, at most: those who said so last. Default 64. */
+  /** The maximum number of peers per interest. The most recently registered are kept. Default 64. */
   readonly maxListed: number
-  /** Peers that an answer names, at random. Default 16. */
-  readonly maxNamed: number
+  /** The maximum number of peers in a response, chosen at random. Default 16. */
+  readonly maxReturned: number
 }
 
 /** The defaults of {@link RendezvousOptions}. */
 export const RENDEZVOUS_DEFAULTS: RendezvousOptions = {
-  keepers: 3,
+  trackers: 3,
   renewMs: 30_000,
   maxInterests: 4096,
   maxListed: 64,
-  maxNamed: 16,
+  maxReturned: 16,
 }
 
-const MS: Limit = { least: 1, most: 1_000_000_000 }
-const COUNT: Limit = { least: 1, most: 1_000_000, whole: true }
+const MS: NumberRange = { min: 1, max: 1_000_000_000 }
+const COUNT: NumberRange = { min: 1, max: 1_000_000, integer: true }
 const LIMITS = {
-  keepers: COUNT,
+  trackers: COUNT,
   renewMs: MS,
   maxInterests: COUNT,
   maxListed: COUNT,
-  maxNamed: { least: 1, most: 64, whole: true },
+  maxReturned: { min: 1, max: 64, integer: true },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function rendezvousOptions(given: Partial<RendezvousOptions> = {}): RendezvousOptions {
-  return checkedNumbers('rendezvous', RENDEZVOUS_DEFAULTS, LIMITS, given)
+/**
+ * Merges `overrides` with the defaults and validates the result.
+ * @throws OptionError for the first invalid or unknown option
+ */
+export function rendezvousOptions(overrides: Partial<RendezvousOptions> = {}): RendezvousOptions {
+  return resolveNumericOptions('rendezvous', RENDEZVOUS_DEFAULTS, LIMITS, overrides)
 }

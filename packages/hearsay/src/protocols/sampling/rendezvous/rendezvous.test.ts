@@ -1,138 +1,144 @@
 import { describe, expect, it } from 'vitest'
 import { sha256 } from '../../../base/sha256.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
-import type { MetEvent } from '../../../core/ports.ts'
+import type { LayerEvent } from '../../../core/event.ts'
+import type { PeersFoundEvent } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
 import { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Participants } from '../participants.ts'
-import { Keepers } from './keepers.ts'
+import { TrackerSet } from './tracker-set.ts'
 import { Rendezvous } from './rendezvous.ts'
 
 const CHESS = sha256(Uint8Array.of(1))
 const GO = sha256(Uint8Array.of(2))
 
-/** Nodes that all know one another. */
-class Town {
+/** A simulated cluster in which every node knows every other. */
+class TestCluster {
   readonly sim = new Simulation({ seed: 1 })
   readonly stacks: Stack[] = []
-  readonly meetings: Rendezvous[] = []
-  /** By node: whom it was told of last, and how often it was told of somebody. */
-  readonly met: (readonly number[])[] = []
+  readonly layers: Rendezvous[] = []
+  /** For each node, the peers in its most recent discovery event. */
+  readonly found: (readonly number[])[] = []
 
   constructor(size: number) {
     this.sim.onEvent(({ index }, event) => {
-      if (event.type === 'met') this.met[index] = (event as MetEvent).peers.toSorted((a, b) => a - b)
+      if (event.type === 'peers-found') this.found[index] = (event as PeersFoundEvent).peers.toSorted((a, b) => a - b)
     })
-    for (let i = 0; i < size; i++) this.sim.addNode((env) => this.make(env))
-    for (let i = 0; i < size; i++) this.tell('member-joined', i)
+    for (let i = 0; i < size; i++) this.sim.addNode((env) => this.createStack(env))
+    for (let i = 0; i < size; i++) this.emitMemberEvent('member-joined', i)
   }
 
-  make(env: Env): Stack {
+  createStack(env: Env): Stack {
     const stack = new Stack(env)
-    const participants = stack.add({}, (own) => new Participants(own))
-    this.meetings[env.self] = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, `n${env.self}`, participants))
+    const participants = stack.add({}, (layerEnv) => new Participants(layerEnv))
+    this.layers[env.self] = stack.add(
+      RENDEZVOUS_TAGS,
+      (layerEnv) => new Rendezvous(layerEnv, `n${env.self}`, participants),
+    )
     this.stacks[env.self] = stack
     return stack
   }
 
-  /** Everybody hears that a member has come or gone. */
-  tell(type: 'member-joined' | 'member-gone', peer: number): void {
-    for (const [i, stack] of this.stacks.entries()) if (i !== peer) stack.onEvent(fact(type, peer))
+  /** Delivers a membership event to every other node. */
+  emitMemberEvent(type: 'member-joined' | 'member-gone', peer: number): void {
+    for (const [i, stack] of this.stacks.entries()) if (i !== peer) stack.onEvent(memberEvent(type, peer))
   }
 
-  /** Whom a node is told of when it looks. */
-  look(node: number, interest: Uint8Array): readonly number[] | undefined {
-    this.met[node] = []
-    this.meetings[node]?.look(interest)
+  /** Performs a lookup and returns the peers found. */
+  lookup(node: number, interest: Uint8Array): readonly number[] | undefined {
+    this.found[node] = []
+    this.layers[node]?.lookup(interest)
     this.sim.run(100)
-    return this.met[node]
+    return this.found[node]
   }
 
-  /** Where the list of an interest is kept. */
-  keepers(interest: Uint8Array): number[] {
-    const keepers = new Keepers(interest, 3)
-    for (const { index, state } of this.sim.nodes) if (state === 'up') keepers.offer(`n${index}`, index as PeerId)
-    return keepers.peers
+  /** Returns the trackers of an interest. */
+  trackers(interest: Uint8Array): number[] {
+    const trackers = new TrackerSet(interest, 3)
+    for (const { index, state } of this.sim.nodes) if (state === 'up') trackers.offer(`n${index}`, index as PeerId)
+    return trackers.peers
   }
 }
 
-function fact(type: string, peer: number): Event {
-  return { type, member: { node: `n${peer}`, peer: peer as PeerId, versions: [] } } as Event
+function memberEvent(type: string, peer: number): LayerEvent {
+  return { type, member: { node: `n${peer}`, peer: peer as PeerId, versions: [] } } as LayerEvent
 }
 
-describe('a rendezvous', () => {
-  it('tells whoever looks of those with the same interest, until they leave it', () => {
-    const town = new Town(50)
-    for (const node of [3, 20, 40]) town.meetings[node]?.attend(CHESS)
-    town.meetings[7]?.attend(GO)
-    town.sim.run(100)
-    expect(town.look(11, CHESS)).toEqual([3, 20, 40])
-    expect([town.look(20, CHESS), town.look(3, GO), town.look(7, GO)]).toEqual([[3, 40], [7], []])
-    town.meetings[20]?.leave(CHESS)
-    town.sim.run(100)
-    expect([town.look(11, CHESS), town.look(20, CHESS)]).toEqual([
+describe('Rendezvous', () => {
+  it('finds the peers with an interest until they unregister', () => {
+    const cluster = new TestCluster(50)
+    for (const node of [3, 20, 40]) cluster.layers[node]?.register(CHESS)
+    cluster.layers[7]?.register(GO)
+    cluster.sim.run(100)
+    expect(cluster.lookup(11, CHESS)).toEqual([3, 20, 40])
+    expect([cluster.lookup(20, CHESS), cluster.lookup(3, GO), cluster.lookup(7, GO)]).toEqual([[3, 40], [7], []])
+    cluster.layers[20]?.leave(CHESS)
+    cluster.sim.run(100)
+    expect([cluster.lookup(11, CHESS), cluster.lookup(20, CHESS)]).toEqual([
       [3, 40],
       [3, 40],
     ])
   })
 
-  it('goes on when its keepers fail, when others come in their place, and when one forgets', () => {
-    const town = new Town(20)
-    const [first, second, third] = town.keepers(CHESS) as [number, number, number]
-    const [here, there] = [0, 1, 2, 3, 4].filter((node) => ![first, second, third].includes(node)) as [number, number]
-    town.meetings[here]?.attend(CHESS)
-    town.sim.run(100)
-    for (const keeper of [first, second, third]) town.sim.nodes[keeper]?.crash()
-    for (const keeper of [first, second, third]) town.tell('member-gone', keeper)
-    town.sim.run(100)
-    expect(town.look(there, CHESS)).toEqual([here])
-    for (const keeper of [first, second, third]) town.sim.nodes[keeper]?.restart((env) => town.make(env))
-    for (let i = 0; i < 20; i++) town.tell('member-joined', i)
-    town.sim.run(100)
-    expect(town.look(there, CHESS)).toEqual([here])
-    for (const keeper of [first, second, third]) {
-      town.sim.nodes[keeper]?.crash()
-      town.sim.nodes[keeper]?.restart((env) => town.make(env)) // so quickly that nobody hears of it
-      for (let i = 0; i < 20; i++) if (i !== keeper) town.stacks[keeper]?.onEvent(fact('member-joined', i))
+  it('recovers when trackers fail, return or lose their state', () => {
+    const cluster = new TestCluster(20)
+    const [first, second, third] = cluster.trackers(CHESS) as [number, number, number]
+    const [registrant, seeker] = [0, 1, 2, 3, 4].filter((node) => ![first, second, third].includes(node)) as [
+      number,
+      number,
+    ]
+    cluster.layers[registrant]?.register(CHESS)
+    cluster.sim.run(100)
+    for (const tracker of [first, second, third]) cluster.sim.nodes[tracker]?.crash()
+    for (const tracker of [first, second, third]) cluster.emitMemberEvent('member-gone', tracker)
+    cluster.sim.run(100)
+    expect(cluster.lookup(seeker, CHESS)).toEqual([registrant])
+    for (const tracker of [first, second, third]) cluster.sim.nodes[tracker]?.restart((env) => cluster.createStack(env))
+    for (let i = 0; i < 20; i++) cluster.emitMemberEvent('member-joined', i)
+    cluster.sim.run(100)
+    expect(cluster.lookup(seeker, CHESS)).toEqual([registrant])
+    for (const tracker of [first, second, third]) {
+      cluster.sim.nodes[tracker]?.crash()
+      cluster.sim.nodes[tracker]?.restart((env) => cluster.createStack(env)) // too fast for membership to notice
+      for (let i = 0; i < 20; i++) if (i !== tracker) cluster.stacks[tracker]?.onEvent(memberEvent('member-joined', i))
     }
-    expect(town.look(there, CHESS)).toEqual([])
-    town.sim.run(30_000)
-    expect(town.look(there, CHESS)).toEqual([here])
+    expect(cluster.lookup(seeker, CHESS)).toEqual([])
+    cluster.sim.run(30_000)
+    expect(cluster.lookup(seeker, CHESS)).toEqual([registrant])
   })
 
-  it('forgets who fails, and whoever says nothing any more', () => {
-    const town = new Town(10)
-    town.meetings[2]?.attend(CHESS)
-    town.sim.run(100)
-    town.sim.nodes[2]?.crash()
-    const other = town.keepers(CHESS).includes(5) ? 6 : 5
-    expect(town.look(other, CHESS)).toEqual([2])
-    town.sim.run(91_000)
-    expect(town.look(other, CHESS)).toEqual([])
+  it('expires the registration of a crashed node', () => {
+    const cluster = new TestCluster(10)
+    cluster.layers[2]?.register(CHESS)
+    cluster.sim.run(100)
+    cluster.sim.nodes[2]?.crash()
+    const other = cluster.trackers(CHESS).includes(5) ? 6 : 5
+    expect(cluster.lookup(other, CHESS)).toEqual([2])
+    cluster.sim.run(91_000)
+    expect(cluster.lookup(other, CHESS)).toEqual([])
   })
 
-  it('works for a node that is alone', () => {
-    const town = new Town(1)
-    town.meetings[0]?.attend(CHESS)
-    expect([town.met[0], town.look(0, GO)]).toEqual([[], []])
+  it('works in a single-node cluster', () => {
+    const cluster = new TestCluster(1)
+    cluster.layers[0]?.register(CHESS)
+    expect([cluster.found[0], cluster.lookup(0, GO)]).toEqual([[], []])
   })
 
-  it('chooses keepers by chance, and the others stay when one goes', () => {
+  it('spreads trackers evenly, and keeps the others when one leaves', () => {
     const interests = Array.from({ length: 300 }, (_, i) => sha256(Uint8Array.of(i & 255, i >> 8)))
-    const keepersAmong = (interest: Uint8Array, members: readonly number[]): PeerId[] => {
-      const keepers = new Keepers(interest, 3)
-      for (const member of members) keepers.offer(`n${member}`, member as PeerId)
-      return keepers.peers
+    const trackersAmong = (interest: Uint8Array, members: readonly number[]): PeerId[] => {
+      const trackers = new TrackerSet(interest, 3)
+      for (const member of members) trackers.offer(`n${member}`, member as PeerId)
+      return trackers.peers
     }
     const all = Array.from({ length: 10 }, (_, i) => i)
     const load = all.map(() => 0)
     for (const interest of interests) {
-      const before = keepersAmong(interest, all)
-      for (const keeper of before) load[keeper] = (load[keeper] as number) + 1
-      const after = keepersAmong(interest, all.slice(1).toReversed())
-      expect(after.filter((keeper) => before.includes(keeper))).toEqual(before.filter((keeper) => keeper !== 0))
+      const before = trackersAmong(interest, all)
+      for (const tracker of before) load[tracker] = (load[tracker] as number) + 1
+      const after = trackersAmong(interest, all.slice(1).toReversed())
+      expect(after.filter((tracker) => before.includes(tracker))).toEqual(before.filter((tracker) => tracker !== 0))
     }
     for (const count of load) expect(Math.abs(count - 90)).toBeLessThan(45)
   })

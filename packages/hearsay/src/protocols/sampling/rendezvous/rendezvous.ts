@@ -1,38 +1,41 @@
 import { toHex } from '../../../base/hex.ts'
-import { drawn } from '../../../base/rng.ts'
+import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { Meetings, MembershipEvent, MetEvent } from '../../../core/ports.ts'
+import type { PeerDiscovery, MembershipEvent, PeersFoundEvent } from '../../../core/ports.ts'
 import { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
 import type { Participants } from '../participants.ts'
-import { GuestLists } from './guest-lists.ts'
-import { Keepers } from './keepers.ts'
-import type { Meet, Met, RendezvousMessage } from './messages.ts'
+import { PeerLists } from './peer-lists.ts'
+import { TrackerSet } from './tracker-set.ts'
+import type { RendezvousLookup, RendezvousPeers, RendezvousMessage } from './messages.ts'
 import { type RendezvousOptions, rendezvousOptions } from './options.ts'
 
-/** An interest of this node, and who has been told of it. */
-interface Attended {
+/** One of this node's interests and the trackers that it is registered with. */
+interface Registration {
   readonly interest: Uint8Array
-  keepers: Keepers
+  trackers: TrackerSet
 }
 
 /**
- * Brings together the members that share an interest, where few of many do: a few members that follow from the interest
- * itself keep the list. Nobody else hears of it, and any member can be one of those who ask.
+ * Peer discovery for interests that only a few members share. Each interest is hashed to a few tracker members, which
+ * store the list of interested peers. Any member can query them, and no other member is involved.
  */
-export class Rendezvous implements Layer<RendezvousMessage>, Meetings {
-  readonly hears: readonly string[] = ['member-joined', 'member-gone']
+export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
   readonly #env: Env<RendezvousMessage>
   readonly #name: string
   readonly #participants: Participants
   readonly #options: RendezvousOptions
-  /** Whose turn to be renewed is next stands first. */
-  readonly #attended = new Map<string, Attended>()
-  readonly #lists: GuestLists
+  /** Ordered by renewal: the first entry is renewed next. */
+  readonly #registrations = new Map<string, Registration>()
+  readonly #lists: PeerLists
   #isRenewing = false
 
-  /** @param name this node's own. @throws OptionError */
+  /**
+   * @param name - This node's member name.
+   * @throws OptionError
+   */
   constructor(
     env: Env<RendezvousMessage>,
     name: string,
@@ -43,112 +46,116 @@ export class Rendezvous implements Layer<RendezvousMessage>, Meetings {
     this.#name = name
     this.#participants = participants
     this.#options = rendezvousOptions(options)
-    this.#lists = new GuestLists(this.#options.maxInterests, this.#options.maxListed)
+    this.#lists = new PeerLists(this.#options.maxInterests, this.#options.maxListed)
   }
 
   includes(peer: PeerId): boolean {
     return this.#participants.includes(peer)
   }
 
-  attend(interest: Uint8Array): void {
+  register(interest: Uint8Array): void {
     const key = toHex(interest)
-    if (this.#attended.has(key)) return
-    const attended = { interest, keepers: this.#keepersOf(interest) }
-    this.#attended.set(key, attended)
+    if (this.#registrations.has(key)) return
+    const registration = { interest, trackers: this.#selectTrackers(interest) }
+    this.#registrations.set(key, registration)
     this.#renewLater()
-    this.#tell(attended.keepers.peers, interest, true)
+    this.#sendLookup(registration.trackers.peers, interest, true)
   }
 
   leave(interest: Uint8Array): void {
-    if (this.#attended.delete(toHex(interest))) this.look(interest)
+    if (this.#registrations.delete(toHex(interest))) this.lookup(interest)
   }
 
-  look(interest: Uint8Array): void {
-    const attended = this.#attended.get(toHex(interest))
-    this.#tell((attended?.keepers ?? this.#keepersOf(interest)).peers, interest, attended !== undefined)
+  lookup(interest: Uint8Array): void {
+    const registration = this.#registrations.get(toHex(interest))
+    this.#sendLookup(
+      (registration?.trackers ?? this.#selectTrackers(interest)).peers,
+      interest,
+      registration !== undefined,
+    )
   }
 
   start(): void {}
 
   onMessage(from: PeerId, message: RendezvousMessage): void {
     if (!this.includes(from)) return
-    if (message.tag === RENDEZVOUS_TAGS.met) return this.#onMet(message)
+    if (message.tag === RENDEZVOUS_TAGS.peers) return this.#onPeersFound(message)
     const { interest } = message
-    const met: Met = { tag: RENDEZVOUS_TAGS.met, interest, peers: this.#receive(from, message) }
-    this.#env.send(from, met, 'link')
+    const result: RendezvousPeers = { tag: RENDEZVOUS_TAGS.peers, interest, peers: this.#receive(from, message) }
+    this.#env.send(from, result, 'connection')
   }
 
-  /** Renews one interest; each has its turn. */
+  /** Renews one interest, in round-robin order. */
   onTimer(): void {
     this.#isRenewing = false
-    for (const [key, attended] of this.#attended) {
-      attended.keepers = this.#keepersOf(attended.interest)
-      this.#attended.delete(key)
-      this.#attended.set(key, attended)
-      this.#tell(attended.keepers.peers, attended.interest, true)
+    for (const [key, registration] of this.#registrations) {
+      registration.trackers = this.#selectTrackers(registration.interest)
+      this.#registrations.delete(key)
+      this.#registrations.set(key, registration)
+      this.#sendLookup(registration.trackers.peers, registration.interest, true)
       break
     }
     this.#renewLater()
   }
 
-  onEvent(event: Event): void {
-    const fact = event as MembershipEvent
-    if (fact.type === 'member-joined') this.#onJoined(fact.member.node, fact.member.peer)
-    else if (fact.type === 'member-gone') this.#onGone(fact.member.peer)
+  onEvent(event: LayerEvent): void {
+    const memberEvent = event as MembershipEvent
+    if (memberEvent.type === 'member-joined') this.#onJoined(memberEvent.member.node, memberEvent.member.peer)
+    else if (memberEvent.type === 'member-gone') this.#onGone(memberEvent.member.peer)
   }
 
-  /** A newcomer may be a keeper from now on. */
+  /** A new member may become a tracker. */
   #onJoined(name: string, peer: PeerId): void {
     if (!this.includes(peer)) return
-    for (const { interest, keepers } of this.#attended.values()) {
-      if (keepers.offer(name, peer)) this.#tell([peer], interest, true)
+    for (const { interest, trackers } of this.#registrations.values()) {
+      if (trackers.offer(name, peer)) this.#sendLookup([peer], interest, true)
     }
   }
 
   #onGone(peer: PeerId): void {
-    for (const attended of this.#attended.values()) {
-      if (!attended.keepers.peers.includes(peer)) continue
-      attended.keepers = this.#keepersOf(attended.interest)
-      this.#tell(attended.keepers.peers, attended.interest, true)
+    for (const registration of this.#registrations.values()) {
+      if (!registration.trackers.peers.includes(peer)) continue
+      registration.trackers = this.#selectTrackers(registration.interest)
+      this.#sendLookup(registration.trackers.peers, registration.interest, true)
     }
   }
 
-  #keepersOf(interest: Uint8Array): Keepers {
-    const keepers = new Keepers(interest, this.#options.keepers)
-    keepers.offer(this.#name, this.#env.self)
-    for (const [name, peer] of this.#participants.byName) keepers.offer(name, peer)
-    return keepers
+  #selectTrackers(interest: Uint8Array): TrackerSet {
+    const trackers = new TrackerSet(interest, this.#options.trackers)
+    trackers.offer(this.#name, this.#env.self)
+    for (const [name, peer] of this.#participants.byName) trackers.offer(name, peer)
+    return trackers
   }
 
-  #tell(keepers: readonly PeerId[], interest: Uint8Array, isIn: boolean): void {
-    const meet: Meet = { tag: RENDEZVOUS_TAGS.meet, interest, isIn }
-    for (const keeper of keepers) {
-      if (keeper !== this.#env.self) this.#env.send(keeper, meet, 'link')
-      else this.#onMet({ interest, peers: this.#receive(keeper, meet) })
+  #sendLookup(trackers: readonly PeerId[], interest: Uint8Array, isInterested: boolean): void {
+    const lookup: RendezvousLookup = { tag: RENDEZVOUS_TAGS.lookup, interest, isInterested }
+    for (const tracker of trackers) {
+      if (tracker !== this.#env.self) this.#env.send(tracker, lookup, 'connection')
+      else this.#onPeersFound({ interest, peers: this.#receive(tracker, lookup) })
     }
   }
 
-  /** As a keeper: puts the sender on the list, or off it. @returns some of the others */
-  #receive(from: PeerId, { interest, isIn }: Meet): PeerId[] {
+  /** As a tracker, registers or unregisters the sender and returns a sample of the other peers. */
+  #receive(from: PeerId, { interest, isInterested }: RendezvousLookup): PeerId[] {
     const now = this.#env.now()
-    if (isIn) this.#lists.add(interest, from, now + 3 * this.#options.renewMs)
+    if (isInterested) this.#lists.add(interest, from, now + 3 * this.#options.renewMs)
     else this.#lists.remove(interest, from)
     const others = this.#lists
-      .of(interest, now)
+      .peersFor(interest, now)
       .filter((peer) => peer !== from && (peer === this.#env.self || this.includes(peer)))
-    return drawn(others, this.#options.maxNamed, () => this.#env.random())
+    return sampleItems(others, this.#options.maxReturned, () => this.#env.random())
   }
 
-  /** Whoever is named must be a member: else a forged answer could make us turn to anybody. */
-  #onMet({ interest, peers }: Pick<Met, 'interest' | 'peers'>): void {
+  /** Keeps only current members, so that a forged response cannot direct this node to arbitrary addresses. */
+  #onPeersFound({ interest, peers }: Pick<RendezvousPeers, 'interest' | 'peers'>): void {
     const others = peers.filter((peer) => this.includes(peer))
-    const met: MetEvent = { type: 'met', interest, peers: others }
-    this.#env.emit(met)
+    const result: PeersFoundEvent = { type: 'peers-found', interest, peers: others }
+    this.#env.emit(result)
   }
 
   #renewLater(): void {
-    if (this.#isRenewing || this.#attended.size === 0) return
+    if (this.#isRenewing || this.#registrations.size === 0) return
     this.#isRenewing = true
-    this.#env.setTimer(this.#options.renewMs / this.#attended.size, 0, 0)
+    this.#env.setTimer(this.#options.renewMs / this.#registrations.size, 0, 0)
   }
 }

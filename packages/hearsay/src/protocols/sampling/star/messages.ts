@@ -1,22 +1,24 @@
 import type { Message } from '../../../core/message.ts'
 import type { STAR_TAGS } from '../../../core/tags.ts'
 
-/** Are you there? */
-export interface Ask extends Message {
-  readonly tag: typeof STAR_TAGS.ask
-  /** Whether the asked one is the asker's hub: it takes the asker for a neighbour then, or goes on to. */
+/** A liveness check. */
+export interface StarRequest extends Message {
+  readonly tag: typeof STAR_TAGS.request
+  /**
+   * Whether the receiver is the sender's hub. If so, the receiver adds the sender as a neighbor or renews its lease.
+   */
   readonly isHub: boolean
 }
 
-/** I am. */
-export interface Answer extends Message {
-  readonly tag: typeof STAR_TAGS.answer
+/** The response to a liveness check. */
+export interface StarResponse extends Message {
+  readonly tag: typeof STAR_TAGS.response
 }
 
-/** The sender has another hub now. */
+/** Notifies the previous hub that the sender has switched to another. */
 export interface Detach extends Message {
   readonly tag: typeof STAR_TAGS.detach
 }
 
-/** Everything that the nodes of a star say to one another. */
-export type StarMessage = Ask | Answer | Detach
+/** Any star overlay message. */
+export type StarMessage = StarRequest | StarResponse | Detach

@@ -1,24 +1,40 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** The star's settings. Defaults are our choice, for ways of 100 ms. */
+/** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
 export interface StarOptions {
-  /** Who has sent the hub something and heard nothing from it for so long asks whether it is there, ms. Default 1000. */
+  /**
+   * How long the hub may stay silent after a message was sent to it before it is pinged, in milliseconds. Default 1000.
+   */
   readonly silentMs: number
-  /** A hub that does not answer for so long is left, ms: several round trips. Default 1000. */
-  readonly answerMs: number
-  /** How often a node without the best hub asks the better ones, ms. Default 1000. */
-  readonly seekMs: number
-  /** How long a hub keeps a neighbour that does not renew, ms; each renews three times in it. Default 15000. */
+  /**
+   * How long to wait for the hub's response before abandoning it, in milliseconds. Allow several round trips. Default
+   * 1000.
+   */
+  readonly replyTimeoutMs: number
+  /** How often a node without the top-ranked hub pings the better candidates, in milliseconds. Default 1000. */
+  readonly searchIntervalMs: number
+  /**
+   * How long a hub keeps a neighbor that does not renew, in milliseconds. Neighbors renew three times per lease.
+   * Default 15000.
+   */
   readonly leaseMs: number
 }
 
 /** The defaults of {@link StarOptions}. */
-export const STAR_DEFAULTS: StarOptions = { silentMs: 1000, answerMs: 1000, seekMs: 1000, leaseMs: 15_000 }
+export const STAR_DEFAULTS: StarOptions = {
+  silentMs: 1000,
+  replyTimeoutMs: 1000,
+  searchIntervalMs: 1000,
+  leaseMs: 15_000,
+}
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const LIMITS = { silentMs: MS, answerMs: MS, seekMs: MS, leaseMs: MS }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const LIMITS = { silentMs: MS, replyTimeoutMs: MS, searchIntervalMs: MS, leaseMs: MS }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function starOptions(given: Partial<StarOptions> = {}): StarOptions {
-  return checkedNumbers('star', STAR_DEFAULTS, LIMITS, given)
+/**
+ * Merges `overrides` with the defaults and validates the result.
+ * @throws OptionError for the first invalid or unknown option
+ */
+export function starOptions(overrides: Partial<StarOptions> = {}): StarOptions {
+  return resolveNumericOptions('star', STAR_DEFAULTS, LIMITS, overrides)
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import type { NeighbourEvent } from '../../../core/ports.ts'
+import type { NeighborEvent } from '../../../core/ports.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { STAR_TAGS } from '../../../core/tags.ts'
 import type { StarOptions } from './options.ts'
@@ -8,7 +8,7 @@ import { Star } from './star.ts'
 
 const PEERS = [0, 1, 2, 3, 4].map((peer) => peer as PeerId)
 const [A, B, C, D] = PEERS as [PeerId, PeerId, PeerId, PeerId]
-const ANSWER = { tag: STAR_TAGS.answer } as const
+const RESPONSE = { tag: STAR_TAGS.response } as const
 
 function started(self: PeerId, options: Partial<StarOptions> = {}): { env: RecordingEnv; star: Star } {
   const env = new RecordingEnv({ self })
@@ -18,7 +18,7 @@ function started(self: PeerId, options: Partial<StarOptions> = {}): { env: Recor
 }
 
 function changes(env: RecordingEnv): string[] {
-  return (env.takeEvents() as NeighbourEvent[]).map(({ peer, isUp }) => `${isUp ? '+' : '-'}${peer}`)
+  return (env.takeEvents() as NeighborEvent[]).map(({ peer, isUp }) => `${isUp ? '+' : '-'}${peer}`)
 }
 
 function sentTo(env: RecordingEnv): string[] {
@@ -26,102 +26,102 @@ function sentTo(env: RecordingEnv): string[] {
   return env.takeSent().map(({ to, message }) => `${names.find(([, tag]) => tag === message.tag)?.[0]} ${to}`)
 }
 
-/** Its hub is silent until it is left. */
+/** Keeps the hub silent until the node abandons it. */
 function leaveHub(env: RecordingEnv, star: Star): void {
-  star.sent(A)
+  star.reportSent(A)
   env.advance(star, 2300)
 }
 
-describe('a star', () => {
-  it('begins with the first as hub, without a word', () => {
+describe('Star', () => {
+  it('starts with the first peer as hub and sends nothing', () => {
     const [hub, leaf] = [started(A), started(C)]
-    expect(hub.star.neighbours.toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4])
-    expect([leaf.star.hub, leaf.star.neighbours]).toEqual([A, [A]])
+    expect(hub.star.neighbors.toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4])
+    expect([leaf.star.hub, leaf.star.neighbors]).toEqual([A, [A]])
     expect([...hub.env.sent, ...leaf.env.sent]).toEqual([])
   })
 
-  it('says nothing while nothing is sent, but renews in time', () => {
+  it('sends only lease renewals while idle', () => {
     const { env, star } = started(C)
     env.advance(star, 4900)
     expect(env.sent).toEqual([])
     env.advance(star, 200)
-    expect(sentTo(env)).toEqual(['ask 0'])
+    expect(sentTo(env)).toEqual(['request 0'])
   })
 
-  it('asks nothing of a hub that is heard', () => {
+  it('does not ping a hub that is active', () => {
     const { env, star } = started(C, { leaseMs: 60_000 })
     for (let i = 0; i < 15; i++) {
-      star.sent(A)
+      star.reportSent(A)
       env.advance(star, 500)
-      star.heard(A)
+      star.reportActive(A)
     }
     expect([env.sent, star.hub]).toEqual([[], A])
   })
 
-  it('asks a hub that is silent after something was sent, and stays if it answers', () => {
+  it('pings a silent hub and keeps it if it responds', () => {
     const { env, star } = started(C)
-    star.sent(A)
+    star.reportSent(A)
     env.advance(star, 1100)
-    expect(sentTo(env)).toEqual(['ask 0'])
-    star.onMessage(A, ANSWER)
+    expect(sentTo(env)).toEqual(['request 0'])
+    star.onMessage(A, RESPONSE)
     env.advance(star, 3000)
     expect([star.hub, env.sent]).toEqual([A, []])
   })
 
-  it('leaves a hub that does not answer, seeks among the better ones, and turns to the best that answers', () => {
+  it('abandons an unresponsive hub and switches to the best candidate that responds', () => {
     const { env, star } = started(D)
     leaveHub(env, star)
-    expect([star.hub, star.neighbours]).toEqual([D, []])
-    expect(sentTo(env)).toEqual(['ask 0', 'detach 0', 'ask 0', 'ask 1', 'ask 2'])
-    star.onMessage(C, ANSWER)
+    expect([star.hub, star.neighbors]).toEqual([D, []])
+    expect(sentTo(env)).toEqual(['request 0', 'detach 0', 'request 0', 'request 1', 'request 2'])
+    star.onMessage(C, RESPONSE)
     expect(star.hub).toBe(C)
-    star.onMessage(B, ANSWER)
+    star.onMessage(B, RESPONSE)
     expect(star.hub).toBe(B)
-    star.onMessage(C, ANSWER)
-    expect([star.hub, star.neighbours]).toEqual([B, [B]])
+    star.onMessage(C, RESPONSE)
+    expect([star.hub, star.neighbors]).toEqual([B, [B]])
     expect(changes(env)).toEqual(['-0', '+2', '-2', '+1'])
-    expect(sentTo(env)).toEqual(['ask 2', 'detach 2', 'ask 1'])
+    expect(sentTo(env)).toEqual(['request 2', 'detach 2', 'request 1'])
   })
 
-  it('goes back to the first as soon as that answers again', () => {
+  it('returns to the first peer as soon as it responds again', () => {
     const { env, star } = started(B)
     leaveHub(env, star)
     env.takeSent()
     env.advance(star, 1100)
-    expect(sentTo(env)).toEqual(['ask 0'])
-    star.onMessage(A, ANSWER)
-    expect([star.hub, sentTo(env)]).toEqual([A, ['ask 0']])
+    expect(sentTo(env)).toEqual(['request 0'])
+    star.onMessage(A, RESPONSE)
+    expect([star.hub, sentTo(env)]).toEqual([A, ['request 0']])
   })
 
-  it('takes whoever asks it as hub for a neighbour, and tells so once', () => {
+  it('adds a leaf that selects it as hub and emits one event', () => {
     const { env, star } = started(B)
-    star.onMessage(D, { tag: STAR_TAGS.ask, isHub: false })
-    expect(star.neighbours).toEqual([A])
-    for (let i = 0; i < 2; i++) star.onMessage(D, { tag: STAR_TAGS.ask, isHub: true })
-    expect([star.neighbours, changes(env)]).toEqual([[A, D], ['+3']])
-    expect(sentTo(env)).toEqual(['answer 3', 'answer 3', 'answer 3'])
+    star.onMessage(D, { tag: STAR_TAGS.request, isHub: false })
+    expect(star.neighbors).toEqual([A])
+    for (let i = 0; i < 2; i++) star.onMessage(D, { tag: STAR_TAGS.request, isHub: true })
+    expect([star.neighbors, changes(env)]).toEqual([[A, D], ['+3']])
+    expect(sentTo(env)).toEqual(['response 3', 'response 3', 'response 3'])
     star.onMessage(D, { tag: STAR_TAGS.detach })
-    expect([star.neighbours, changes(env)]).toEqual([[A], ['-3']])
+    expect([star.neighbors, changes(env)]).toEqual([[A], ['-3']])
   })
 
-  it('lets a neighbour go that does not renew', () => {
+  it('drops a leaf that does not renew its lease', () => {
     const { env, star } = started(A, { leaseMs: 5000 })
-    for (const peer of [B, C]) star.onMessage(peer, { tag: STAR_TAGS.ask, isHub: true })
+    for (const peer of [B, C]) star.onMessage(peer, { tag: STAR_TAGS.request, isHub: true })
     env.advance(star, 4000)
-    star.onMessage(B, { tag: STAR_TAGS.ask, isHub: true })
+    star.onMessage(B, { tag: STAR_TAGS.request, isHub: true })
     env.advance(star, 4500)
-    expect(star.neighbours).toEqual([B])
+    expect(star.neighbors).toEqual([B])
   })
 
-  it('takes nobody who is better, nor anybody unknown: there is no ring', () => {
+  it('does not accept higher-ranked or unknown peers as leaves', () => {
     const { env, star } = started(C)
-    for (const peer of [A, B, 77 as PeerId]) star.onMessage(peer, { tag: STAR_TAGS.ask, isHub: true })
-    expect([star.neighbours, changes(env)]).toEqual([[A], []])
-    star.onMessage(77 as PeerId, ANSWER)
+    for (const peer of [A, B, 77 as PeerId]) star.onMessage(peer, { tag: STAR_TAGS.request, isHub: true })
+    expect([star.neighbors, changes(env)]).toEqual([[A], []])
+    star.onMessage(77 as PeerId, RESPONSE)
     expect(star.hub).toBe(A)
   })
 
-  it('asks no more than 64 at once, however many are better', () => {
+  it('pings at most 64 candidates at once', () => {
     const env = new RecordingEnv({ self: 99 })
     const star = new Star(
       env,
@@ -129,16 +129,16 @@ describe('a star', () => {
     )
     star.start()
     leaveHub(env, star)
-    expect(sentTo(env).filter((sent) => sent.startsWith('ask'))).toHaveLength(1 + 64)
+    expect(sentTo(env).filter((sent) => sent.startsWith('request'))).toHaveLength(1 + 64)
   })
 
-  it('draws from its neighbours, each once', () => {
+  it('samples distinct neighbors', () => {
     const { star } = started(A)
     expect(star.sample(9).toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4])
     expect(star.sample(2)).toHaveLength(2)
   })
 
-  it('refuses settings that cannot be, and a node that is not among the peers', () => {
+  it('rejects invalid options and a peer list without this node', () => {
     expect(() => started(A, { silentMs: 0 })).toThrow('star.silentMs is 0, but must be a number from 1')
     expect(() => started(9 as PeerId)).toThrow(RangeError)
   })

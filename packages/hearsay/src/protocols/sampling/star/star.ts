@@ -1,82 +1,87 @@
 import { shuffle } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { NeighbourEvent, PeerSampler } from '../../../core/ports.ts'
+import type { NeighborEvent, PeerSampler } from '../../../core/ports.ts'
 import { STAR_TAGS } from '../../../core/tags.ts'
 import type { StarMessage } from './messages.ts'
 import { type StarOptions, starOptions } from './options.ts'
 
-/** How often a node looks whether something is due, ms. */
+/** The interval between timeout checks, in milliseconds. */
 const TICK_MS = 100
-/** Peers that are asked at once whether they are there: among the best of so many one answers, as a rule. Our choice. */
-const MAX_SOUGHT = 64
+/**
+ * The maximum number of hub candidates pinged at once. Not from the paper; one of the best 64 is almost always
+ * reachable.
+ */
+const MAX_CANDIDATES = 64
 
 /**
- * An overlay for a few nodes that all know one another: everybody's neighbour is the hub, the first in rank that it
- * reaches, so that news is everywhere after two hops. Whoever misses its hub turns to the best ranked that answers, as
- * in the bully algorithm (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1),
- * 1982), but nobody has to agree: with two hubs at once the overlay is a tree of more hops, or two trees. As a neighbour
- * is always of better rank, there is no ring. Deviations: README.md of `sampling`.
+ * A star overlay for small clusters in which every node knows every other. Each node connects to the highest-ranked
+ * node that it can reach (its hub), so a broadcast reaches all nodes in two hops.
+ *
+ * A node that loses its hub switches to the highest-ranked node that responds, as in the bully algorithm
+ * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). No agreement is
+ * required: with two hubs the overlay is a deeper tree, or two trees. A hub always outranks its leaves, so there are no
+ * cycles. See README.md in `sampling` for deviations.
  */
 export class Star implements Layer<StarMessage>, PeerSampler {
   readonly #env: Env<StarMessage>
   readonly #options: StarOptions
-  /** Everybody, the best first, and each one's place there. */
+  /** All nodes, highest rank first. */
   readonly #peers: readonly PeerId[]
   readonly #ranks: ReadonlyMap<PeerId, number>
-  /** By neighbour that has this node for its hub: until when. */
+  /** The lease expiry time of each neighbor that uses this node as its hub. */
   readonly #leaves = new Map<PeerId, number>()
   #hub: PeerId
-  #neighbours: readonly PeerId[] = []
-  /** Since when something that was sent to the hub has had no reply of any kind. */
-  #unheardSince: number | undefined
-  /** When the hub was asked, if nothing was heard of it since. */
-  #askedAt: number | undefined
+  #neighbors: readonly PeerId[] = []
+  /** When the oldest unanswered message was sent to the hub. */
+  #unansweredSince: number | undefined
+  /** When the hub was pinged, if it has been silent since. */
+  #pingedAt: number | undefined
   #renewedAt: number
-  #soughtAt = Number.NEGATIVE_INFINITY
+  #searchedAt = Number.NEGATIVE_INFINITY
 
   /**
-   * @param peers everybody, this node included, in the same order everywhere: the first is the first hub
-   * @throws OptionError; RangeError if this node is not among them
+   * @param peers - All nodes including this one, in the same order on every node. The first is the initial hub.
+   * @throws OptionError for an invalid option; RangeError if this node is not in `peers`
    */
   constructor(env: Env<StarMessage>, peers: readonly PeerId[], options: Partial<StarOptions> = {}) {
     this.#env = env
     this.#options = starOptions(options)
     this.#peers = peers
     this.#ranks = new Map(peers.map((peer, rank) => [peer, rank]))
-    if (!this.#ranks.has(env.self)) throw new RangeError('a node of a star must be one of its peers')
+    if (!this.#ranks.has(env.self)) throw new RangeError('the peers of a star overlay must include this node')
     this.#hub = peers[0] as PeerId
     this.#renewedAt = env.now()
     if (this.#hub === env.self) for (const peer of peers.slice(1)) this.#leaves.set(peer, this.#leaseEnd())
-    this.#listNeighbours()
+    this.#updateNeighbors()
   }
 
-  /** Through whom this node hears news; itself if it knows nobody better. */
+  /** This node's hub, or the node itself if it can reach no higher-ranked node. */
   get hub(): PeerId {
     return this.#hub
   }
 
-  get neighbours(): readonly PeerId[] {
-    return this.#neighbours
+  get neighbors(): readonly PeerId[] {
+    return this.#neighbors
   }
 
   sample(count: number): PeerId[] {
-    const drawn = [...this.#neighbours]
-    shuffle(drawn, () => this.#env.random())
-    return drawn.slice(0, count)
+    const shuffled = [...this.#neighbors]
+    shuffle(shuffled, () => this.#env.random())
+    return shuffled.slice(0, count)
   }
 
-  /** The runtime, or a layer around this one, has got any message of that peer. */
-  heard(peer: PeerId): void {
+  /** Called by the runtime or a wrapping layer when any message arrives from a peer. */
+  reportActive(peer: PeerId): void {
     if (peer !== this.#hub) return
-    this.#unheardSince = undefined
-    this.#askedAt = undefined
+    this.#unansweredSince = undefined
+    this.#pingedAt = undefined
   }
 
-  /** The runtime, or a layer around this one, has sent any message to that peer. */
-  sent(peer: PeerId): void {
-    if (peer === this.#hub) this.#unheardSince ??= this.#env.now()
+  /** Called by the runtime or a wrapping layer when any message is sent to a peer. */
+  reportSent(peer: PeerId): void {
+    if (peer === this.#hub) this.#unansweredSince ??= this.#env.now()
   }
 
   start(): void {
@@ -84,13 +89,13 @@ export class Star implements Layer<StarMessage>, PeerSampler {
   }
 
   onMessage(from: PeerId, message: StarMessage): void {
-    this.heard(from)
+    this.reportActive(from)
     switch (message.tag) {
-      case STAR_TAGS.ask:
+      case STAR_TAGS.request:
         if (message.isHub) this.#attach(from)
-        return this.#env.send(from, { tag: STAR_TAGS.answer }, 'datagram')
-      case STAR_TAGS.answer:
-        return this.#isBetter(from) ? this.#turnTo(from) : undefined
+        return this.#env.send(from, { tag: STAR_TAGS.response }, 'datagram')
+      case STAR_TAGS.response:
+        return this.#isBetter(from) ? this.#switchHub(from) : undefined
       default:
         return this.#detach(from)
     }
@@ -101,60 +106,61 @@ export class Star implements Layer<StarMessage>, PeerSampler {
     const now = this.#env.now()
     for (const [leaf, end] of this.#leaves) if (end <= now) this.#detach(leaf)
     if (this.#hub !== this.#env.self) this.#watchHub(now)
-    if (this.#hub !== this.#peers[0] && now - this.#soughtAt >= this.#options.seekMs) this.#seek(now)
+    if (this.#hub !== this.#peers[0] && now - this.#searchedAt >= this.#options.searchIntervalMs)
+      this.#searchForHub(now)
   }
 
-  onEvent(_event: Event): void {}
+  onEvent(_event: LayerEvent): void {}
 
   #watchHub(now: number): void {
-    const { silentMs, answerMs, leaseMs } = this.#options
-    if (this.#askedAt !== undefined) {
-      if (now - this.#askedAt >= answerMs) this.#turnTo(this.#env.self)
+    const { silentMs, replyTimeoutMs, leaseMs } = this.#options
+    if (this.#pingedAt !== undefined) {
+      if (now - this.#pingedAt >= replyTimeoutMs) this.#switchHub(this.#env.self)
       return
     }
-    const isSilent = this.#unheardSince !== undefined && now - this.#unheardSince >= silentMs
-    if (isSilent || now - this.#renewedAt >= leaseMs / 3) this.#askHub(now)
+    const isSilent = this.#unansweredSince !== undefined && now - this.#unansweredSince >= silentMs
+    if (isSilent || now - this.#renewedAt >= leaseMs / 3) this.#pingHub(now)
   }
 
-  #askHub(now: number): void {
-    this.#askedAt = now
+  #pingHub(now: number): void {
+    this.#pingedAt = now
     this.#renewedAt = now
-    this.#env.send(this.#hub, { tag: STAR_TAGS.ask, isHub: true }, 'datagram')
+    this.#env.send(this.#hub, { tag: STAR_TAGS.request, isHub: true }, 'datagram')
   }
 
-  /** Asks the best of those that are better than the hub: an answer of such a one makes it the hub. */
-  #seek(now: number): void {
-    this.#soughtAt = now
-    for (const peer of this.#peers.slice(0, Math.min(MAX_SOUGHT, this.#rank(this.#hub)))) {
-      this.#env.send(peer, { tag: STAR_TAGS.ask, isHub: false }, 'datagram')
+  /** Pings the best candidates that outrank the current hub. One that responds becomes the hub. */
+  #searchForHub(now: number): void {
+    this.#searchedAt = now
+    for (const peer of this.#peers.slice(0, Math.min(MAX_CANDIDATES, this.#rank(this.#hub)))) {
+      this.#env.send(peer, { tag: STAR_TAGS.request, isHub: false }, 'datagram')
     }
   }
 
-  #turnTo(hub: PeerId): void {
+  #switchHub(hub: PeerId): void {
     const [before, now] = [this.#hub, this.#env.now()]
     this.#hub = hub
-    this.#unheardSince = undefined
-    this.#askedAt = undefined
+    this.#unansweredSince = undefined
+    this.#pingedAt = undefined
     if (before !== this.#env.self) this.#env.send(before, { tag: STAR_TAGS.detach }, 'datagram')
-    if (hub !== this.#env.self) this.#askHub(now)
-    this.#listNeighbours()
-    this.#tell(before, false)
-    this.#tell(hub, true)
+    if (hub !== this.#env.self) this.#pingHub(now)
+    this.#updateNeighbors()
+    this.#emitNeighborEvent(before, false)
+    this.#emitNeighborEvent(hub, true)
   }
 
   #attach(peer: PeerId): void {
     const isKnown = this.#leaves.has(peer)
-    if (!this.#isWorseThanSelf(peer)) return // it would be a ring
+    if (!this.#isWorseThanSelf(peer)) return // would create a cycle
     this.#leaves.set(peer, this.#leaseEnd())
     if (isKnown) return
-    this.#listNeighbours()
-    this.#tell(peer, true)
+    this.#updateNeighbors()
+    this.#emitNeighborEvent(peer, true)
   }
 
   #detach(peer: PeerId): void {
     if (!this.#leaves.delete(peer)) return
-    this.#listNeighbours()
-    this.#tell(peer, false)
+    this.#updateNeighbors()
+    this.#emitNeighborEvent(peer, false)
   }
 
   #isBetter(peer: PeerId): boolean {
@@ -174,14 +180,14 @@ export class Star implements Layer<StarMessage>, PeerSampler {
     return this.#env.now() + this.#options.leaseMs
   }
 
-  #listNeighbours(): void {
+  #updateNeighbors(): void {
     const hub = this.#hub === this.#env.self ? [] : [this.#hub]
-    this.#neighbours = [...hub, ...this.#leaves.keys()]
+    this.#neighbors = [...hub, ...this.#leaves.keys()]
   }
 
-  #tell(peer: PeerId, isUp: boolean): void {
+  #emitNeighborEvent(peer: PeerId, isUp: boolean): void {
     if (peer === this.#env.self) return
-    const event: NeighbourEvent = { type: 'neighbour', peer, isUp }
+    const event: NeighborEvent = { type: 'neighbor', peer, isUp }
     this.#env.emit(event)
   }
 }

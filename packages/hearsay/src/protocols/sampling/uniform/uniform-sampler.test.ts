@@ -6,7 +6,7 @@ import { UniformSampler } from './uniform-sampler.ts'
 
 const rng = new Rng(1)
 
-/** A membership of these states, the first being this node. */
+/** Creates a membership whose members have these states. The first member is this node. */
 function membership(...states: readonly MemberView['state'][]): ConstructorParameters<typeof UniformSampler>[0] {
   const members = states.map((state, i) => ({ node: `n${i}`, peer: i as PeerId, state }) as MemberView)
   const live = members.filter(({ state }) => state === 'alive' || state === 'suspect')
@@ -19,15 +19,15 @@ function membership(...states: readonly MemberView['state'][]): ConstructorParam
 }
 
 describe('a uniform sample', () => {
-  it('is of live members only, never of this node', () => {
+  it('contains only live members other than this node', () => {
     const sampler = new UniformSampler(membership('alive', 'alive', 'dead', 'suspect', 'left', 'alive'))
-    expect(sampler.neighbours).toEqual([1, 3, 5])
+    expect(sampler.neighbors).toEqual([1, 3, 5])
     expect(new Set(sampler.sample(3))).toEqual(new Set([1, 3, 5]))
     expect(sampler.sample(10)).toHaveLength(3)
     expect(new UniformSampler(membership('alive')).sample(3)).toEqual([])
   })
 
-  it('has as many different peers as are wanted, each about as often', () => {
+  it('contains the requested number of distinct peers, chosen uniformly', () => {
     const sampler = new UniformSampler(membership(...new Array<'alive'>(11).fill('alive')))
     const times = new Array<number>(11).fill(0)
     for (let i = 0; i < 2000; i++) {
@@ -39,7 +39,7 @@ describe('a uniform sample', () => {
     for (const count of times.slice(1)) expect(Math.abs(count - 800)).toBeLessThan(100)
   })
 
-  it('is whole though chance finds the same peer again and again', () => {
+  it('is complete even if the random source keeps returning the same peer', () => {
     const always = { ...membership('alive', 'alive', 'alive', 'alive', 'alive'), randomLive: () => 2 as PeerId }
     expect(new Set(new UniformSampler(always).sample(3)).size).toBe(3)
   })

@@ -1,10 +1,10 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Membership, PeerSampler } from '../../../core/ports.ts'
 
-/** Draws that find nobody new, for each peer that is wanted, before all members are looked through. */
+/** The number of random picks per requested peer before falling back to a scan of all members. */
 const TRIES = 4
 
-/** Peers drawn uniformly from a membership that knows everybody. */
+/** Samples peers uniformly from the full member list. */
 export class UniformSampler implements PeerSampler {
   readonly #membership: Pick<Membership, 'node' | 'liveCount' | 'members' | 'randomLive'>
 
@@ -12,8 +12,8 @@ export class UniformSampler implements PeerSampler {
     this.#membership = membership
   }
 
-  /** Every other live member; takes as long as there are members. */
-  get neighbours(): readonly PeerId[] {
+  /** Every other live member. Takes time linear in the number of members. */
+  get neighbors(): readonly PeerId[] {
     const peers: PeerId[] = []
     for (const { node, peer, state } of this.#membership.members()) {
       const isLive = state === 'alive' || state === 'suspect'
@@ -23,13 +23,13 @@ export class UniformSampler implements PeerSampler {
   }
 
   sample(count: number): PeerId[] {
-    if (count >= this.#membership.liveCount - 1) return [...this.neighbours].slice(0, count)
-    const drawn = new Set<PeerId>()
-    for (let tries = TRIES * count; tries > 0 && drawn.size < count; tries--) {
+    if (count >= this.#membership.liveCount - 1) return [...this.neighbors].slice(0, count)
+    const sampled = new Set<PeerId>()
+    for (let tries = TRIES * count; tries > 0 && sampled.size < count; tries--) {
       const peer = this.#membership.randomLive()
-      if (peer !== undefined) drawn.add(peer)
+      if (peer !== undefined) sampled.add(peer)
     }
-    for (const peer of drawn.size < count ? this.neighbours : []) if (drawn.size < count) drawn.add(peer)
-    return [...drawn]
+    for (const peer of sampled.size < count ? this.neighbors : []) if (sampled.size < count) sampled.add(peer)
+    return [...sampled]
   }
 }

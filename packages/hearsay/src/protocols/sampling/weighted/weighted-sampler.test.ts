@@ -8,13 +8,13 @@ import { WeightedSampler } from './weighted-sampler.ts'
 const rng = new Rng(1)
 const random = (): number => rng.next()
 
-function all(size: number, but?: number): PeerSampler {
-  const neighbours = Array.from({ length: size }, (_, i) => i as PeerId).filter((peer) => peer !== but)
-  return { neighbours, sample: () => [] }
+function all(size: number, excluded?: number): PeerSampler {
+  const neighbors = Array.from({ length: size }, (_, i) => i as PeerId).filter((peer) => peer !== excluded)
+  return { neighbors, sample: () => [] }
 }
 
-/** How often each of four peers is drawn first, of 4000 times. */
-function firsts(weightOf: (peer: PeerId) => number, floor?: number): number[] {
+/** Returns how often each of four peers is picked first in 4000 samples. */
+function firstPickCounts(weightOf: (peer: PeerId) => number, floor?: number): number[] {
   const times = [0, 0, 0, 0]
   const sampler = new WeightedSampler(all(4), weightOf, random, floor === undefined ? {} : { floor })
   for (let i = 0; i < 4000; i++) {
@@ -24,8 +24,10 @@ function firsts(weightOf: (peer: PeerId) => number, floor?: number): number[] {
   return times
 }
 
-/** Whether 60 nodes in three zones that pick five each, nearly all of their own zone, are one. */
-function isOne(floor: number): boolean {
+/**
+ * Returns whether 60 nodes in three zones are connected when each picks five peers, strongly preferring its own zone.
+ */
+function isConnected(floor: number): boolean {
   const zone = (node: number): number => node % 3
   const links = new Map<number, number[]>(Array.from({ length: 60 }, (_, i) => [i, []]))
   for (const [node, own] of links) {
@@ -39,33 +41,33 @@ function isOne(floor: number): boolean {
 }
 
 describe('a weighted sample', () => {
-  it('has peers in proportion to their weights, but for the share that passes over them', () => {
+  it('picks peers in proportion to their weights, except for the uniform fraction', () => {
     const expected = [800, 1200, 1600, 400].map((byWeight) => 0.8 * byWeight + 0.2 * 1000)
-    for (const [i, count] of firsts((peer) => [2, 3, 4, 1][peer] as number).entries()) {
+    for (const [i, count] of firstPickCounts((peer) => [2, 3, 4, 1][peer] as number).entries()) {
       expect(Math.abs(count - (expected[i] as number))).toBeLessThan(130)
     }
   })
 
-  it('never draws a weight of zero, unless nothing else is left or chance passes over it', () => {
-    expect(firsts((peer) => (peer === 2 ? 1 : 0), 0)).toEqual([0, 0, 4000, 0])
-    for (const count of firsts(() => Number.NaN, 0)) expect(count).toBeGreaterThan(800)
-    expect(firsts((peer) => [-5, Number.POSITIVE_INFINITY, 1, 0][peer] as number, 0)).toEqual([0, 0, 4000, 0])
+  it('never picks a zero-weight peer with a floor of 0, unless all weights are zero', () => {
+    expect(firstPickCounts((peer) => (peer === 2 ? 1 : 0), 0)).toEqual([0, 0, 4000, 0])
+    for (const count of firstPickCounts(() => Number.NaN, 0)) expect(count).toBeGreaterThan(800)
+    expect(firstPickCounts((peer) => [-5, Number.POSITIVE_INFINITY, 1, 0][peer] as number, 0)).toEqual([0, 0, 4000, 0])
   })
 
-  it('has different peers, all if that many are wanted', () => {
+  it('contains distinct peers, up to all of them', () => {
     const sampler = new WeightedSampler(all(10), (peer) => peer, random)
     expect(new Set(sampler.sample(4)).size).toBe(4)
-    expect(new Set(sampler.sample(50))).toEqual(new Set(all(10).neighbours))
-    expect(sampler.neighbours).toHaveLength(10)
+    expect(new Set(sampler.sample(50))).toEqual(new Set(all(10).neighbors))
+    expect(sampler.neighbors).toHaveLength(10)
   })
 
-  it('keeps zones connected by its floor alone', () => {
+  it('keeps zones connected only because of the floor', () => {
     const runs = Array.from({ length: 100 })
-    expect(runs.filter(() => isOne(0)).length).toBe(0)
-    expect(runs.filter(() => isOne(0.2)).length).toBe(100)
+    expect(runs.filter(() => isConnected(0)).length).toBe(0)
+    expect(runs.filter(() => isConnected(0.2)).length).toBe(100)
   })
 
-  it('refuses a floor that is no share', () => {
+  it('rejects a floor outside [0, 1]', () => {
     expect(() => new WeightedSampler(all(2), () => 1, random, { floor: 1.5 })).toThrow('weighted.floor is 1.5')
   })
 })

@@ -1,17 +1,20 @@
-import { unit } from '../../../base/rng.ts'
+import { randomFloat } from '../../../base/rng.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 
-/** How a {@link WeightedSampler} draws. */
+/** Options for {@link WeightedSampler}. */
 export interface WeightedOptions {
-  /** The share of draws that pass over the weights, from 0 to 1: they keep the whole connected. Default 0.2, our choice. */
+  /**
+   * The fraction of picks that ignore the weights, from 0 to 1. These keep the overlay connected. Default 0.2, which is
+   * not from a paper.
+   */
   readonly floor?: number
 }
 
 /**
- * Peers drawn by weight out of those that another sampler knows: near ones rather than far ones, those of our zone, those
- * who speak our language. By weight alone a cluster falls into islands, so a share of all draws does not look at it.
+ * Samples another sampler's peers by weight, for example to prefer nearby peers, the same zone or a compatible version.
+ * Weights alone would split the cluster into disconnected groups, so a fraction of the picks is uniform.
  */
 export class WeightedSampler implements PeerSampler {
   readonly #source: PeerSampler
@@ -20,8 +23,8 @@ export class WeightedSampler implements PeerSampler {
   readonly #floor: number
 
   /**
-   * @param weightOf 0 and above; what is no number, or below, counts as 0
-   * @param random uint32
+   * @param weightOf - Returns a peer's weight. Negative, infinite and NaN weights count as 0.
+   * @param random - A uint32 source.
    * @throws OptionError
    */
   constructor(
@@ -37,34 +40,34 @@ export class WeightedSampler implements PeerSampler {
     this.#floor = floor
   }
 
-  get neighbours(): readonly PeerId[] {
-    return this.#source.neighbours
+  get neighbors(): readonly PeerId[] {
+    return this.#source.neighbors
   }
 
   sample(count: number): PeerId[] {
-    const peers = this.#source.neighbours.slice()
+    const peers = this.#source.neighbors.slice()
     const weights = new Array<number>(peers.length)
     for (let i = 0; i < peers.length; i++) weights[i] = positive(this.#weightOf(peers[i] as PeerId))
-    const drawn: PeerId[] = []
-    while (drawn.length < count && peers.length > 0) {
-      const place = this.#draw(weights)
-      drawn.push(peers[place] as PeerId)
-      if (drawn.length === count) break
-      peers.splice(place, 1)
-      weights.splice(place, 1)
+    const sampled: PeerId[] = []
+    while (sampled.length < count && peers.length > 0) {
+      const index = this.#pickIndex(weights)
+      sampled.push(peers[index] as PeerId)
+      if (sampled.length === count) break
+      peers.splice(index, 1)
+      weights.splice(index, 1)
     }
-    return drawn
+    return sampled
   }
 
-  /** @returns a place in the list, which is not empty */
-  #draw(weights: readonly number[]): number {
+  /** Returns a random index into a nonempty list of weights. */
+  #pickIndex(weights: readonly number[]): number {
     let sum = 0
     for (let i = 0; i < weights.length; i++) sum += weights[i] as number
-    const share = unit(this.#random)
-    if (sum === 0 || unit(this.#random) < this.#floor) return Math.floor(share * weights.length)
-    let left = share * sum
-    for (let i = 0; i < weights.length; i++) if ((left -= weights[i] as number) < 0) return i
-    return weights.length - 1 // sums of fractions may fall short of the end
+    const fraction = randomFloat(this.#random)
+    if (sum === 0 || randomFloat(this.#random) < this.#floor) return Math.floor(fraction * weights.length)
+    let remaining = fraction * sum
+    for (let i = 0; i < weights.length; i++) if ((remaining -= weights[i] as number) < 0) return i
+    return weights.length - 1 // rounding may leave the sum slightly short
   }
 }
 

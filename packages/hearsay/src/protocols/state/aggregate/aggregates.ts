@@ -1,24 +1,27 @@
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import { quantileOf } from './buckets.ts'
 import type { Bucket } from './messages.ts'
 
-/** A number as this node has worked it out, and how sure it is. */
+/** An estimated value and its uncertainty. */
 export interface Estimate {
   readonly value: number
-  /** How far others were from it in the end. What nobody can know any more, as it died with a node, is not in it. */
+  /**
+   * How far peers' estimates were from `value` at the end of the epoch. It does not cover data lost with a crashed
+   * node.
+   */
   readonly error: number
 }
 
-/** What an epoch has shown of one quantity. */
+/** Cluster-wide statistics of one gauge over one epoch. */
 export class Aggregate {
-  /** How many nodes took part, whether they have a value or not. */
+  /** The number of nodes in the epoch, including those without a value. */
   readonly nodes: Estimate
-  /** How many nodes have contributed a value. */
+  /** The number of nodes that contributed a value. */
   readonly contributors: Estimate
   readonly mean: Estimate
-  /** Exact, once an epoch is over. */
-  readonly least: number
-  readonly greatest: number
+  /** The smallest value. Unlike the estimates, `min` and `max` are exact. */
+  readonly min: number
+  readonly max: number
   readonly #buckets: readonly Bucket[]
 
   /** @internal */
@@ -31,8 +34,8 @@ export class Aggregate {
     this.nodes = nodes
     this.contributors = contributors
     this.mean = mean
-    this.least = extremes[0]
-    this.greatest = extremes[1]
+    this.min = extremes[0]
+    this.max = extremes[1]
     this.#buckets = buckets
   }
 
@@ -44,25 +47,30 @@ export class Aggregate {
   }
 
   /**
-   * The value that a share of all contributors do not exceed, within 4.4 %: 0.5 for the median.
-   * @throws RangeError for a share that is not from 0 to 1
+   * Returns the value that the given fraction of the contributors do not exceed, with a relative error of at most 4.4%.
+   *
+   * @param fraction - A number from 0 to 1, such as 0.5 for the median.
+   * @throws {RangeError} If `fraction` is out of range.
+   * @example
+   * const p99 = aggregate.quantile(0.99)
    */
-  quantile(share: number): number {
-    if (!(share >= 0 && share <= 1)) throw new RangeError(`share: ${share} is not from 0 to 1`)
-    return Math.min(this.greatest, Math.max(this.least, quantileOf(this.#buckets, share)))
+  quantile(fraction: number): number {
+    if (!(fraction >= 0 && fraction <= 1))
+      throw new RangeError(`fraction is ${fraction}, but must be a number from 0 to 1`)
+    return Math.min(this.max, Math.max(this.min, quantileOf(this.#buckets, fraction)))
   }
 }
 
-/** What an epoch has shown of the cluster. */
+/** The results of one epoch for all quantities. */
 export interface Aggregates {
   readonly epoch: number
-  /** How many nodes took part. */
+  /** The number of nodes in the epoch. */
   readonly nodes: Estimate
   readonly quantities: ReadonlyMap<string, Aggregate>
 }
 
-/** An epoch is over, and this is its result. */
-export interface AggregatedEvent extends Event {
+/** Emitted with the results when an epoch finishes. */
+export interface AggregatedEvent extends LayerEvent {
   readonly type: 'aggregated'
   readonly aggregates: Aggregates
 }

@@ -4,28 +4,28 @@ import { RecordingEnv, type RecordingOptions } from '../../../core/recording-env
 import { AGGREGATION_TAGS } from '../../../core/tags.ts'
 import type { AggregatedEvent } from './aggregates.ts'
 import { Aggregation } from './aggregation.ts'
-import type { AggregationMessage, Answer, Push, Share } from './messages.ts'
+import type { AggregationMessage, PushResponse, Push, Share } from './messages.ts'
 import type { AggregationOptions } from './options.ts'
 
 const B = 1 as PeerId
 const EPOCH_MS = 30_000
 
-/** A node 0 that talks to node 1. */
+/** Creates node 0 with one quantity and node 1 as its only peer. */
 function node(
   options: Partial<AggregationOptions> = {},
   recording: RecordingOptions = {},
 ): [Aggregation, RecordingEnv] {
   const env = new RecordingEnv(recording)
-  const layer = new Aggregation(env, { neighbours: [B], sample: () => [B] }, options)
+  const layer = new Aggregation(env, { neighbors: [B], sample: () => [B] }, options)
   layer.set('load', 8)
   layer.start()
   return [layer, env]
 }
 
-/** The same, without a quantity. */
+/** Creates the same node without a quantity. */
 function idle(): [Aggregation, RecordingEnv] {
   const env = new RecordingEnv()
-  const layer = new Aggregation(env, { neighbours: [B], sample: () => [B] })
+  const layer = new Aggregation(env, { neighbors: [B], sample: () => [B] })
   layer.start()
   return [layer, env]
 }
@@ -34,50 +34,50 @@ function sent(env: RecordingEnv): AggregationMessage[] {
   return env.takeSent().map(({ message }) => message as AggregationMessage)
 }
 
-/** The first push of a node, which comes within a period. */
+/** Advances time until the node sends its first push, which takes at most one period. */
 function firstPush(layer: Aggregation, env: RecordingEnv): Push {
   while (env.sent.length === 0) env.advance(layer, 50)
   return sent(env)[0] as Push
 }
 
-/** A push as from another node that has just begun the epoch. */
-function foreign(changes: Partial<Push> = {}): Push {
+/** Returns a push from another node that has just started the epoch. */
+function remotePush(changes: Partial<Push> = {}): Push {
   const [layer, env] = node({}, { seed: 5 })
   return { ...firstPush(layer, env), ...changes }
 }
 
 function weightOf(layer: Aggregation, env: RecordingEnv, id: number): number {
-  layer.onMessage(B, { ...foreign({ id }), share: nothing() })
+  layer.onMessage(B, { ...remotePush({ id }), share: emptyShare() })
   return 2 * (sent(env).at(-1)?.share?.weight ?? Number.NaN)
 }
 
-function nothing(): Share {
+function emptyShare(): Share {
   return { weight: 0, tokens: Array.from({ length: 9 }, () => ({ rank: 0x100000000, weight: 0 })), quantities: [] }
 }
 
 describe('an exchange', () => {
-  it('gives half away and takes half of what the other had', () => {
+  it("sends half of the mass and adds the peer's half once", () => {
     const [layer, env] = node()
     const push = firstPush(layer, env)
-    expect(push).toMatchObject({ tag: AGGREGATION_TAGS.push, epoch: 1, wantsAnswer: true, share: { weight: 0.5 } })
-    expect(push.share.quantities).toMatchObject([{ name: 'load', sum: 4, least: 8, greatest: 8 }])
-    const answer: Answer = { ...push, tag: AGGREGATION_TAGS.answer, share: { ...push.share, weight: 0.25 } }
+    expect(push).toMatchObject({ tag: AGGREGATION_TAGS.push, epoch: 1, wantsResponse: true, share: { weight: 0.5 } })
+    expect(push.share.quantities).toMatchObject([{ name: 'load', sum: 4, min: 8, max: 8 }])
+    const answer: PushResponse = { ...push, tag: AGGREGATION_TAGS.response, share: { ...push.share, weight: 0.25 } }
     layer.onMessage(B, answer)
     layer.onMessage(B, answer)
     expect(weightOf(layer, env, 77)).toBe(0.75)
   })
 
-  it('is answered once, however often it is asked for: the same answer comes again', () => {
+  it('responds to a duplicate push with the cached response', () => {
     const [layer, env] = node()
-    const push = foreign()
+    const push = remotePush()
     for (let i = 0; i < 3; i++) layer.onMessage(B, push)
     const answers = sent(env)
-    expect(answers[0]).toMatchObject({ tag: AGGREGATION_TAGS.answer, id: push.id, share: { weight: 0.5 } })
+    expect(answers[0]).toMatchObject({ tag: AGGREGATION_TAGS.response, id: push.id, share: { weight: 0.5 } })
     expect([answers[1], answers[2]]).toEqual([answers[0], answers[0]])
     expect(weightOf(layer, env, 77)).toBe(1)
   })
 
-  it('is asked for eight times; then what was offered is taken back', () => {
+  it('sends an unanswered push eight times, then reclaims the share', () => {
     const [layer, env] = node()
     const { id } = firstPush(layer, env)
     env.advance(layer, 1999)
@@ -88,35 +88,35 @@ describe('an exchange', () => {
     expect(sent(env).some((message) => message.id === id)).toBe(false)
   })
 
-  it('loses nothing to a peer that is dead', () => {
+  it('loses no mass to a dead peer', () => {
     const [layer, env] = node({ periodMs: 1000 })
     env.advance(layer, 9000)
-    // what is not under way is there: of the last two or three offers each took half
+    // only the last two or three pushes are still in flight, and each took half
     expect(weightOf(layer, env, 77)).toBeGreaterThanOrEqual(0.125)
   })
 
-  it('needs no answer if it is push-sum: each gives and forgets', () => {
+  it('expects no response with push-sum', () => {
     const [layer, env] = node({ method: 'push-sum' })
     env.advance(layer, 3000)
     const pushes = sent(env) as Push[]
-    expect(pushes.map(({ wantsAnswer, share }) => [wantsAnswer, share.weight])).toEqual([
+    expect(pushes.map(({ wantsResponse, share }) => [wantsResponse, share.weight])).toEqual([
       [false, 0.5],
       [false, 0.25],
       [false, 0.125],
     ])
-    layer.onMessage(B, foreign({ wantsAnswer: false }))
+    layer.onMessage(B, remotePush({ wantsResponse: false }))
     expect(sent(env)).toEqual([])
   })
 
-  it('goes over a link if it is too large for a packet', () => {
+  it('uses a connection if the message is too large for a packet', () => {
     const [layer, env] = node({}, { sizeOf: () => 2000 })
     env.advance(layer, 1000)
-    expect(env.sent[0]?.channel).toBe('link')
+    expect(env.sent[0]?.channel).toBe('connection')
   })
 })
 
 describe('an epoch', () => {
-  it('ends with a result, and the next one begins with what is there then', () => {
+  it('produces a result, and the next epoch starts from the current values', () => {
     const [layer, env] = node()
     layer.set('load', 10)
     layer.set('new', 3)
@@ -132,10 +132,10 @@ describe('an epoch', () => {
     expect([...(layer.latest?.quantities ?? [])].map(([name, { mean }]) => [name, mean.value])).toEqual([['load', 10]])
   })
 
-  it('that is later is joined at once: with all values if it is young, else without', () => {
+  it('is joined immediately if newer, but contributed to only in its first third', () => {
     for (const [ageMs, weight] of [[9000, 1] as const, [11_000, 0] as const]) {
       const [layer, env] = node()
-      layer.onMessage(B, foreign({ epoch: 5, ageMs, share: nothing() }))
+      layer.onMessage(B, remotePush({ epoch: 5, ageMs, share: emptyShare() }))
       expect(sent(env)).toMatchObject([{ epoch: 5, share: { weight: weight / 2 } }])
       expect(env.events).toEqual([])
       env.advance(layer, EPOCH_MS - ageMs + 1000)
@@ -143,22 +143,22 @@ describe('an epoch', () => {
     }
   })
 
-  it('that is earlier is left: who is in it is told of the later one, and what it gives is not taken', () => {
+  it('is ignored if older, and the sender is informed of the current epoch', () => {
     const [layer, env] = node()
     env.advance(layer, EPOCH_MS + 1000)
     env.takeSent()
-    layer.onMessage(B, foreign())
-    expect(sent(env)).toMatchObject([{ tag: AGGREGATION_TAGS.answer, epoch: 2, share: undefined }])
+    layer.onMessage(B, remotePush())
+    expect(sent(env)).toMatchObject([{ tag: AGGREGATION_TAGS.response, epoch: 2, share: undefined }])
   })
 })
 
-describe('a node that has nothing and wants nothing', () => {
-  it('sleeps, takes part when another begins, and sleeps again when nobody has anything any more', () => {
+describe('a node without quantities', () => {
+  it("stays idle, joins a peer's epoch, and goes idle again when no quantities remain", () => {
     const [layer, env] = idle()
     env.advance(layer, 100_000)
     expect([env.pendingTimers, sent(env), layer.latest]).toEqual([0, [], undefined])
-    layer.onMessage(B, foreign())
-    expect(sent(env).map(({ tag }) => tag)).toEqual([AGGREGATION_TAGS.answer, AGGREGATION_TAGS.push])
+    layer.onMessage(B, remotePush())
+    expect(sent(env).map(({ tag }) => tag)).toEqual([AGGREGATION_TAGS.response, AGGREGATION_TAGS.push])
     env.advance(layer, EPOCH_MS + 1000)
     expect(layer.latest?.quantities.get('load')?.mean.value).toBe(8)
     env.advance(layer, EPOCH_MS + 3000)
@@ -166,9 +166,9 @@ describe('a node that has nothing and wants nothing', () => {
     expect(env.takeEvents()).toMatchObject([{ aggregates: { epoch: 1 } }, { aggregates: { epoch: 2 } }])
   })
 
-  it('wakes all by a later epoch than they know, and asks for its value whenever one begins', () => {
+  it('starts a newer epoch when a quantity is set, and polls its source once per epoch', () => {
     const [layer, env] = idle()
-    layer.onMessage(B, foreign({ epoch: 5, ageMs: 2 * EPOCH_MS }))
+    layer.onMessage(B, remotePush({ epoch: 5, ageMs: 2 * EPOCH_MS }))
     expect(env.pendingTimers).toBe(0)
     let load: number | undefined = 3
     env.takeSent()
@@ -183,10 +183,10 @@ describe('a node that has nothing and wants nothing', () => {
   })
 })
 
-describe('what makes no sense', () => {
-  it('is thrown away, so that one bad number does not spread', () => {
+describe('validation', () => {
+  it('drops messages with invalid numbers', () => {
     const [layer, env] = node()
-    const good = foreign()
+    const good = remotePush()
     const [quantity] = good.share.quantities
     const bad: readonly Partial<Push>[] = [
       { epoch: Number.NaN },
@@ -207,26 +207,27 @@ describe('what makes no sense', () => {
       ...[
         { name: 'x'.repeat(129) },
         { sum: Number.POSITIVE_INFINITY },
-        { least: 9, greatest: 8 },
-        { least: Number.NaN },
+        { min: 9, max: 8 },
+        { min: Number.NaN },
         { buckets: [{ index: 0.5, weight: 1 }] },
         { buckets: [{ index: 1, weight: Number.NaN }] },
         { buckets: Array.from({ length: 1282 }, () => ({ index: 1, weight: 0 })) },
       ].map(
-        (wrong) => ({ share: { ...good.share, quantities: [{ ...(quantity as object), ...wrong }] } }) as Partial<Push>,
+        (overrides) =>
+          ({ share: { ...good.share, quantities: [{ ...(quantity as object), ...overrides }] } }) as Partial<Push>,
       ),
     ]
     for (const changes of bad) layer.onMessage(B, { ...good, ...changes })
-    expect([layer.refused, sent(env)]).toEqual([bad.length, []])
+    expect([layer.rejected, sent(env)]).toEqual([bad.length, []])
     layer.onMessage(B, good)
     expect(sent(env).length).toBe(1)
   })
 
-  it('cannot be set either', () => {
+  it('rejects invalid values and options', () => {
     const [layer] = node({ maxQuantities: 1 })
     expect(() => layer.set('load', Number.NaN)).toThrow(RangeError)
     expect(() => layer.set('é'.repeat(65), 1)).toThrow('128 bytes')
-    expect(() => layer.set('other', 1)).toThrow('no room')
+    expect(() => layer.set('other', 1)).toThrow('limit of 1 quantities')
     expect(() => node({ method: 'pull' as 'push-sum' })).toThrow('push-pull or push-sum')
     expect(() => node({ cycles: 2 })).toThrow('aggregation.cycles')
     expect(() => layer.latest?.quantities.get('load')?.quantile(2)).not.toThrow()

@@ -1,5 +1,5 @@
-import { RecentMap } from '../../../base/recent-map.ts'
-import { uint48, unit } from '../../../base/rng.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { randomUint48, randomFloat } from '../../../base/rng.ts'
 import { utf8Length } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -7,58 +7,60 @@ import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { AGGREGATION_TAGS } from '../../../core/tags.ts'
 import type { AggregatedEvent, Aggregates } from './aggregates.ts'
-import { isSound, MAX_NAME_BYTES } from './is-sound.ts'
+import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 import { Mass } from './mass.ts'
-import type { AggregationMessage, Answer, Push, Share } from './messages.ts'
+import type { AggregationMessage, PushResponse, Push, Share } from './messages.ts'
 import { type AggregationOptions, aggregationOptions } from './options.ts'
 
 const TIMER = { cycle: 0, retry: 1 } as const
-/** Who does not answer is asked again so often in a period. */
-const TRIES_A_PERIOD = 4
-/** How often a share is offered before the peer is taken for dead and the share taken back. Our choice. */
-const TRIES = 8
-/** Exchanges of an epoch that are remembered; about one comes in each cycle. */
-const MAX_REMEMBERED = 1024
+/** Retransmissions of an unanswered push per period. */
+const RETRIES_PER_PERIOD = 4
+/** Attempts before the peer is presumed dead and the share is reclaimed. Not from the paper. */
+const MAX_ATTEMPTS = 8
+/** Responses cached per epoch to deduplicate retransmitted pushes. About one push arrives per cycle. */
+const MAX_CACHED_RESPONSES = 1024
 
 /**
- * What a node has of a quantity: a value, or who is asked for it whenever an epoch begins. Undefined, or what is not
- * finite, is none: then the node only wants to know what others have.
+ * This node's value for a quantity, or a function that is called for it at the start of each epoch. If the function
+ * returns undefined or a non-finite number, the node observes the aggregate without contributing.
  */
-export type Source = number | (() => number | undefined)
+export type QuantitySource = number | (() => number | undefined)
 
-/** A share that somebody was given and has not answered. */
-interface Offer {
+/** A share that was sent to a peer and has not been acknowledged. */
+interface PendingPush {
   readonly to: PeerId
   readonly share: Share
-  tries: number
+  attempts: number
 }
 
 /**
- * What the cluster knows of itself without a centre: how many nodes there are, and of each quantity its mean, sum,
- * extremes and quantiles. Everybody puts in what it has, then random pairs give each other half of all they hold, until
- * it looks the same everywhere (Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM
- * TOCS 23(3), 2005; one-way: Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003). An
- * epoch later all begin anew, so that no crash or loss is remembered for ever. Where nobody has or wants a quantity all
- * sleep, and send nothing. Deviations: README.md.
+ * Gossip-based aggregation: estimates the cluster size and each quantity's mean, sum, extremes and quantiles.
+ *
+ * Each node contributes its values, then random pairs exchange half of their mass until all estimates converge. Every
+ * epoch restarts from fresh values, so errors from crashes and lost messages do not accumulate. The layer sends nothing
+ * while no node has registered a quantity. See README.md for deviations from the papers.
+ *
+ * Sources: Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005
+ * (push-pull); Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003 (push-sum).
  */
 export class Aggregation implements Layer<AggregationMessage> {
-  readonly hears: readonly string[] = []
+  readonly eventTypes: readonly string[] = []
   readonly #env: Env<AggregationMessage>
   readonly #sampler: PeerSampler
   readonly #options: AggregationOptions
   readonly #epochMs: number
   readonly #random: () => number
-  readonly #sources = new Map<string, Source>()
-  /** Quantities to which this node has contributed in this epoch. */
+  readonly #sources = new Map<string, QuantitySource>()
+  /** Quantities to which this node has contributed in the current epoch. */
   readonly #contributed = new Set<string>()
-  readonly #offers = new Map<number, Offer>()
-  #answers = new RecentMap<number, Answer | undefined>(MAX_REMEMBERED)
+  readonly #pendingPushes = new Map<number, PendingPush>()
+  #responses = new BoundedMap<number, PushResponse | undefined>(MAX_CACHED_RESPONSES)
   #mass: Mass
   #epoch = 0
-  #beganAt = 0
+  #startedAt = 0
   #latest: Aggregates | undefined
-  #isAsleep = false
-  #refused = 0
+  #isIdle = false
+  #rejected = 0
 
   /** @throws OptionError */
   constructor(env: Env<AggregationMessage>, sampler: PeerSampler, options: Partial<AggregationOptions> = {}) {
@@ -70,119 +72,122 @@ export class Aggregation implements Layer<AggregationMessage> {
     this.#mass = new Mass(this.#options.maxQuantities)
   }
 
-  /** The result of the last epoch that this node has seen end; undefined while it sleeps. */
+  /** The results of the last completed epoch. Undefined while the layer is idle. */
   get latest(): Aggregates | undefined {
     return this.#latest
   }
 
-  /** Messages that made no sense and were thrown away. */
-  get refused(): number {
-    return this.#refused
+  /** The number of invalid messages dropped. */
+  get rejected(): number {
+    return this.#rejected
   }
 
   /**
-   * What this node has of a quantity, from the next epoch on; of a new quantity from this one on, if it has just begun.
-   * @throws RangeError for a value that is not finite, a name of more than 128 bytes, or one quantity too many
+   * Sets this node's value for a quantity. An update takes effect in the next epoch. A new quantity joins the current
+   * epoch if that is less than a third over.
+   * @throws {RangeError} If the value is not finite, the name exceeds 128 bytes, or `maxQuantities` is reached.
    */
-  set(name: string, source: Source): void {
+  set(name: string, source: QuantitySource): void {
     if (typeof source === 'number' && !Number.isFinite(source))
-      throw new RangeError(`${name}: ${source} is no value to aggregate`)
+      throw new RangeError(`the value of ${name} is ${source}, but must be a finite number`)
     if (utf8Length(name) > MAX_NAME_BYTES)
-      throw new RangeError(`a quantity's name has more than ${MAX_NAME_BYTES} bytes`)
+      throw new RangeError(`the name of a quantity must not exceed ${MAX_NAME_BYTES} bytes`)
     if (!this.#sources.has(name) && this.#sources.size >= this.#options.maxQuantities)
-      throw new RangeError(`there are ${this.#sources.size} quantities already: no room for ${name}`)
+      throw new RangeError(`cannot add ${name}: the limit of ${this.#sources.size} quantities is reached`)
     this.#sources.set(name, source)
-    if (this.#isAsleep) this.#wake()
-    else if (this.#mass.weight > 0 && this.#isYoung) this.#contribute(name, source)
+    if (this.#isIdle) this.#wake()
+    else if (this.#mass.weight > 0 && this.#canContribute) this.#contribute(name, source)
   }
 
-  /** This node neither has nor wants the quantity any more, from the next epoch on. */
+  /** Unregisters a quantity, effective from the next epoch. */
   withdraw(name: string): void {
     this.#sources.delete(name)
   }
 
   start(): void {
-    this.#isAsleep = true
+    this.#isIdle = true
     if (this.#sources.size > 0) this.#wake()
   }
 
   onTimer(kind: number, key: number): void {
-    if (kind === TIMER.retry) this.#offerAgain(key)
+    if (kind === TIMER.retry) this.#retryPush(key)
     else this.#cycle()
   }
 
   onMessage(from: PeerId, message: AggregationMessage): void {
-    if (!isSound(message, this.#options.maxQuantities)) {
-      this.#refused++
+    if (!isValidMessage(message, this.#options.maxQuantities)) {
+      this.#rejected++
       return
     }
     const { epoch, ageMs } = message
-    if (epoch > this.#epoch) this.#begin(epoch, ageMs)
+    if (epoch > this.#epoch) this.#startEpoch(epoch, ageMs)
     const isCurrent = epoch === this.#epoch
-    if (isCurrent) this.#beganAt = Math.min(this.#beganAt, this.#env.now() - ageMs)
+    if (isCurrent) this.#startedAt = Math.min(this.#startedAt, this.#env.now() - ageMs)
     if (message.tag === AGGREGATION_TAGS.push) this.#onPush(from, message, isCurrent)
-    else if (isCurrent) this.#onAnswer(message)
-    if (this.#isAsleep && this.#ageMs < this.#epochMs) this.#follow()
+    else if (isCurrent) this.#onResponse(message)
+    if (this.#isIdle && this.#ageMs < this.#epochMs) this.#follow()
   }
 
   onEvent(): void {}
 
   get #ageMs(): number {
-    return this.#env.now() - this.#beganAt
+    return this.#env.now() - this.#startedAt
   }
 
-  /** Whether what is put in now has time enough to spread evenly. */
-  get #isYoung(): boolean {
+  /** Whether enough of the epoch remains for a new contribution to spread evenly. */
+  get #canContribute(): boolean {
     return this.#ageMs < this.#epochMs / 3
   }
 
-  /** Begins an epoch, for all who sleep as well. */
+  /** Starts a new epoch, which also wakes idle peers. */
   #wake(): void {
-    this.#begin(this.#epoch + 1, 0)
+    this.#startEpoch(this.#epoch + 1, 0)
     this.#run()
   }
 
-  /** Somebody has begun an epoch. It is passed on at once: all must hear of it while it is young. */
+  /**
+   * Joins a peer's epoch and gossips immediately, so that all nodes learn of the epoch while they can still contribute.
+   */
   #follow(): void {
     this.#run()
     this.#exchange()
   }
 
   #run(): void {
-    this.#isAsleep = false
-    this.#env.setTimer(unit(this.#random) * this.#options.periodMs, TIMER.cycle, 0)
+    this.#isIdle = false
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, TIMER.cycle, 0)
   }
 
-  /** Nobody has or wants anything, as far as this node has heard. */
-  #sleep(): void {
-    this.#conclude()
-    this.#isAsleep = true
+  /** Goes idle because no quantity was seen during the epoch. */
+  #goIdle(): void {
+    this.#finishEpoch()
+    this.#isIdle = true
     this.#latest = undefined
-    this.#offers.clear()
+    this.#pendingPushes.clear()
   }
 
-  #begin(epoch: number, ageMs: number): void {
-    this.#conclude()
+  #startEpoch(epoch: number, ageMs: number): void {
+    this.#finishEpoch()
     this.#epoch = epoch
-    this.#beganAt = this.#env.now() - ageMs
+    this.#startedAt = this.#env.now() - ageMs
     this.#mass = new Mass(this.#options.maxQuantities)
-    this.#answers = new RecentMap(MAX_REMEMBERED)
-    this.#offers.clear()
+    this.#responses = new BoundedMap(MAX_CACHED_RESPONSES)
+    this.#pendingPushes.clear()
     this.#contributed.clear()
-    if (!this.#isYoung) return // it passes on what others have put in
+    if (!this.#canContribute) return // too late to contribute: only relays the mass of other nodes
     this.#mass.join(this.#random)
     for (const [name, source] of this.#sources) this.#contribute(name, source)
   }
 
-  /** The epoch is over for this node: it has a result, unless it was cut short. */
-  #conclude(): void {
-    if (this.#isAsleep || this.#mass.weight === 0 || this.#ageMs < (this.#epochMs * 2) / 3) return
+  /** Emits the results of the current epoch, unless less than two thirds of it have elapsed. */
+  #finishEpoch(): void {
+    if (this.#isIdle || this.#mass.weight === 0 || this.#ageMs < (this.#epochMs * 2) / 3) return
     this.#latest = this.#mass.result(this.#epoch)
     const event: AggregatedEvent = { type: 'aggregated', aggregates: this.#latest }
     this.#env.emit(event)
   }
 
-  #contribute(name: string, source: Source): void {
+  #contribute(name: string, source: QuantitySource): void {
     if (this.#contributed.has(name)) return
     const value = typeof source === 'number' ? source : source()
     if (value === undefined || !Number.isFinite(value)) return
@@ -192,8 +197,8 @@ export class Aggregation implements Layer<AggregationMessage> {
 
   #cycle(): void {
     if (this.#ageMs >= this.#epochMs) {
-      if (this.#sources.size === 0 && this.#mass.isEmpty) return this.#sleep()
-      this.#begin(this.#epoch + 1, 0)
+      if (this.#sources.size === 0 && this.#mass.isEmpty) return this.#goIdle()
+      this.#startEpoch(this.#epoch + 1, 0)
     }
     this.#env.setTimer(this.#options.periodMs, TIMER.cycle, 0)
     this.#exchange()
@@ -201,52 +206,55 @@ export class Aggregation implements Layer<AggregationMessage> {
 
   #exchange(): void {
     const [peer] = this.#sampler.sample(1)
-    if (peer !== undefined) this.#offer(peer)
+    if (peer !== undefined) this.#startPush(peer)
   }
 
-  #offer(to: PeerId): void {
-    const id = uint48(this.#random)
-    const offer: Offer = { to, share: this.#mass.give(), tries: 0 }
-    if (this.#options.method === 'push-pull') this.#offers.set(id, offer)
-    this.#push(id, offer)
+  #startPush(to: PeerId): void {
+    const id = randomUint48(this.#random)
+    const pending: PendingPush = { to, share: this.#mass.split(), attempts: 0 }
+    if (this.#options.method === 'push-pull') this.#pendingPushes.set(id, pending)
+    this.#push(id, pending)
   }
 
-  #push(id: number, offer: Offer): void {
-    const { to, share } = offer
-    const wantsAnswer = this.#options.method === 'push-pull'
-    this.#send(to, { tag: AGGREGATION_TAGS.push, epoch: this.#epoch, ageMs: this.#ageMs, id, share, wantsAnswer })
-    if (!wantsAnswer) return
-    offer.tries++
-    this.#env.setTimer(this.#options.periodMs / TRIES_A_PERIOD, TIMER.retry, id)
+  #push(id: number, pending: PendingPush): void {
+    const { to, share } = pending
+    const wantsResponse = this.#options.method === 'push-pull'
+    this.#send(to, { tag: AGGREGATION_TAGS.push, epoch: this.#epoch, ageMs: this.#ageMs, id, share, wantsResponse })
+    if (!wantsResponse) return
+    pending.attempts++
+    this.#env.setTimer(this.#options.periodMs / RETRIES_PER_PERIOD, TIMER.retry, id)
   }
 
-  /** Who does not answer is asked again, and in the end taken for one that never got anything. */
-  #offerAgain(id: number): void {
-    const offer = this.#offers.get(id)
-    if (offer === undefined) return
-    if (offer.tries < TRIES) this.#push(id, offer)
-    else if (this.#offers.delete(id)) this.#mass.take(offer.share)
+  /**
+   * Retransmits an unanswered push. After the last attempt, assumes that the peer never received it and reclaims the
+   * share.
+   */
+  #retryPush(id: number): void {
+    const pending = this.#pendingPushes.get(id)
+    if (pending === undefined) return
+    if (pending.attempts < MAX_ATTEMPTS) this.#push(id, pending)
+    else if (this.#pendingPushes.delete(id)) this.#mass.merge(pending.share)
   }
 
   #onPush(from: PeerId, push: Push, isCurrent: boolean): void {
-    if (isCurrent && !this.#answers.has(push.id)) this.#answers.set(push.id, this.#take(push))
-    const answer = isCurrent ? this.#answers.get(push.id) : this.#answer(push.id, undefined)
-    if (answer !== undefined) this.#send(from, answer)
+    if (isCurrent && !this.#responses.has(push.id)) this.#responses.set(push.id, this.#mergePush(push))
+    const response = isCurrent ? this.#responses.get(push.id) : this.#createResponse(push.id, undefined)
+    if (response !== undefined) this.#send(from, response)
   }
 
-  /** Each gives half of what it had before, so that both have the same afterwards. */
-  #take({ id, share, wantsAnswer }: Push): Answer | undefined {
-    const answer = wantsAnswer ? this.#answer(id, this.#mass.give()) : undefined
-    this.#mass.take(share)
-    return answer
+  /** Halves the local mass before adding the peer's share, so that both nodes end up with the same mass. */
+  #mergePush({ id, share, wantsResponse }: Push): PushResponse | undefined {
+    const response = wantsResponse ? this.#createResponse(id, this.#mass.split()) : undefined
+    this.#mass.merge(share)
+    return response
   }
 
-  #onAnswer({ id, share }: Answer): void {
-    if (share !== undefined && this.#offers.delete(id)) this.#mass.take(share)
+  #onResponse({ id, share }: PushResponse): void {
+    if (share !== undefined && this.#pendingPushes.delete(id)) this.#mass.merge(share)
   }
 
-  #answer(id: number, share: Share | undefined): Answer {
-    return { tag: AGGREGATION_TAGS.answer, epoch: this.#epoch, ageMs: this.#ageMs, id, share }
+  #createResponse(id: number, share: Share | undefined): PushResponse {
+    return { tag: AGGREGATION_TAGS.response, epoch: this.#epoch, ageMs: this.#ageMs, id, share }
   }
 
   #send(to: PeerId, message: AggregationMessage): void {

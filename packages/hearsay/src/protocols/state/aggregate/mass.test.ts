@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { below, Rng } from '../../../base/rng.ts'
+import { randomInt, Rng } from '../../../base/rng.ts'
 import { Mass } from './mass.ts'
 
-/** Nodes with the values 1, 2, 3… that have just begun an epoch. */
+/** Returns the masses of nodes with the values 1, 2, 3… at the start of an epoch. */
 function masses(count: number, seed = 1): Mass[] {
   const rng = new Rng(seed)
   return Array.from({ length: count }, (_, i) => {
@@ -15,13 +15,13 @@ function masses(count: number, seed = 1): Mass[] {
 }
 
 function exchange(a: Mass, b: Mass): void {
-  const [given, returned] = [a.give(), b.give()]
-  b.take(given)
-  a.take(returned)
+  const [given, returned] = [a.split(), b.split()]
+  b.merge(given)
+  a.merge(returned)
 }
 
-describe('what nodes hold together', () => {
-  it('stays as it is, however they give and take', () => {
+describe('Mass', () => {
+  it('is conserved by any sequence of exchanges', () => {
     const steps = fc.array(fc.record({ from: fc.nat(4), to: fc.nat(4), isMutual: fc.boolean() }), { maxLength: 60 })
     fc.assert(
       fc.property(steps, (all) => {
@@ -29,9 +29,9 @@ describe('what nodes hold together', () => {
         for (const { from, to, isMutual } of all) {
           const [a, b] = [nodes[from] as Mass, nodes[to] as Mass]
           if (isMutual && a !== b) exchange(a, b)
-          else b.take(a.give())
+          else b.merge(a.split())
         }
-        const shares = nodes.map((node) => node.give())
+        const shares = nodes.map((node) => node.split())
         const sum = (of: (share: (typeof shares)[number]) => number): number =>
           2 * shares.reduce((s, x) => s + of(x), 0)
         expect(sum(({ weight }) => weight)).toBeCloseTo(5, 12)
@@ -42,11 +42,11 @@ describe('what nodes hold together', () => {
     )
   })
 
-  it('says at each of them how many there are, and what they have, after some exchanges', () => {
+  it('converges to the cluster size and statistics on every node', () => {
     const nodes = masses(50, 3)
     const rng = new Rng(4)
     for (let i = 0; i < 2000; i++) {
-      const [a, b] = [below(() => rng.next(), 50), below(() => rng.next(), 50)]
+      const [a, b] = [randomInt(() => rng.next(), 50), randomInt(() => rng.next(), 50)]
       if (a !== b) exchange(nodes[a] as Mass, nodes[b] as Mass)
     }
     for (const node of nodes) {
@@ -54,13 +54,13 @@ describe('what nodes hold together', () => {
       const value = quantities.get('value')
       expect([epoch, count.value, value?.contributors.value]).toEqual([7, expect.closeTo(50, 4), expect.closeTo(50, 4)])
       expect([value?.mean.value, value?.sum.value]).toEqual([expect.closeTo(25.5, 5), expect.closeTo(1275, 3)])
-      expect([value?.least, value?.greatest]).toEqual([1, 50])
+      expect([value?.min, value?.max]).toEqual([1, 50])
       expect(Math.abs((value?.quantile(0.9) ?? 0) / 45 - 1)).toBeLessThan(0.05)
       expect([count.error, value?.mean.error].every((error) => error !== undefined && error < 1e-4)).toBe(true)
     }
   })
 
-  it('tells a partner that had another mean by the error', () => {
+  it("reports disagreement with a peer's mean as the error", () => {
     const [a, b] = masses(2) as [Mass, Mass]
     exchange(a, b)
     expect(a.result(1).quantities.get('value')?.mean).toEqual({ value: 1.5, error: 1 })
@@ -68,12 +68,12 @@ describe('what nodes hold together', () => {
     expect(a.result(1).quantities.get('value')?.mean).toEqual({ value: 1.5, error: 0.5 })
   })
 
-  it('has room for as many quantities as are allowed, whoever brings them', () => {
+  it('tracks at most maxQuantities quantities, including those from peers', () => {
     const [a] = masses(1) as [Mass]
     for (const name of ['second', 'third']) {
       const other = new Mass(2)
       other.contribute(name, 9)
-      a.take(other.give())
+      a.merge(other.split())
     }
     expect([...a.result(1).quantities.keys()]).toEqual(['value', 'second'])
   })

@@ -3,17 +3,17 @@ import type { QuantityShare, Share, Token } from './messages.ts'
 import { Quantity } from './quantity.ts'
 
 /**
- * How many nodes are counted by at once. An early death takes much of one token along, and with it one count; the middle
- * one of nine stays right. Our choice; odd, so that there is a middle.
+ * The number of independent estimates of the cluster size. An early crash can destroy much of one token and skew its
+ * estimate, but not the median of nine. Not from the paper; must be odd.
  */
 export const TOKENS = 9
-/** No node has such a rank. */
-const NOBODY = 0x100000000
+/** A rank above every uint32, which loses to any real token. */
+const NO_RANK = 0x100000000
 
-/** What this node holds of what all have put into an epoch. Giving and taking leave the sum over all nodes as it is. */
+/** This node's part of the total mass of an epoch. Splitting and merging conserve the sum over all nodes. */
 export class Mass {
   #weight = 0
-  #tokens: readonly Token[] = Array.from({ length: TOKENS }, () => ({ rank: NOBODY, weight: 0 }))
+  #tokens: readonly Token[] = Array.from({ length: TOKENS }, () => ({ rank: NO_RANK, weight: 0 }))
   readonly #quantities = new Map<string, Quantity>()
   readonly #maxQuantities: number
 
@@ -21,42 +21,42 @@ export class Mass {
     this.#maxQuantities = maxQuantities
   }
 
-  /** Of all nodes that have put something in, as far as it is here. */
+  /** This node's part of the total weight. Each contributing node adds 1. */
   get weight(): number {
     return this.#weight
   }
 
-  /** Whether nothing of any quantity has come here. */
+  /** Whether no quantity has been seen in this epoch. */
   get isEmpty(): boolean {
     return this.#quantities.size === 0
   }
 
-  /** Puts in the node itself, once. */
+  /** Adds this node's own weight and tokens. Call once per epoch. */
   join(random: () => number): void {
     this.#weight = 1
     this.#tokens = this.#tokens.map(() => ({ rank: random(), weight: 1 }))
   }
 
-  /** Puts in the node's value of a quantity, once. */
+  /** Adds this node's value for a quantity. Call once per epoch and quantity. */
   contribute(name: string, value: number): void {
     this.#quantity(name)?.contribute(value)
   }
 
-  /** Gives half away. */
-  give(): Share {
+  /** Removes and returns half of the mass. */
+  split(): Share {
     this.#weight /= 2
     this.#tokens = this.#tokens.map(({ rank, weight }) => ({ rank, weight: weight / 2 }))
-    return { weight: this.#weight, tokens: this.#tokens, quantities: this.#giveQuantities() }
+    return { weight: this.#weight, tokens: this.#tokens, quantities: this.#splitQuantities() }
   }
 
-  /** Takes what was given. */
-  take({ weight, tokens, quantities }: Share): void {
+  /** Adds a share received from a peer. */
+  merge({ weight, tokens, quantities }: Share): void {
     this.#weight += weight
-    this.#tokens = this.#tokens.map((own, i) => joined(own, tokens[i] as Token))
-    for (const share of quantities) this.#quantity(share.name)?.take(share)
+    this.#tokens = this.#tokens.map((own, i) => mergeTokens(own, tokens[i] as Token))
+    for (const share of quantities) this.#quantity(share.name)?.merge(share)
   }
 
-  /** What it says of the whole cluster. */
+  /** Returns the cluster-wide estimates implied by the local mass. */
   result(epoch: number): Aggregates {
     const nodes = this.#count(this.#weight)
     const quantities = new Map<string, Aggregate>()
@@ -67,7 +67,10 @@ export class Mass {
     return { epoch, nodes, quantities }
   }
 
-  /** One token stands for one node: the middle of the counts, and how far their middle half reaches. */
+  /**
+   * Converts a weight to a node count: the median of the tokens' estimates, with half their interquartile range as the
+   * error.
+   */
   #count(weight: number): Estimate {
     const counts = this.#tokens.map((token) => weight / token.weight).sort((a, b) => a - b)
     const [lower, middle, upper] = [1, 2, 3].map((quarter) => counts[(quarter * (TOKENS - 1)) / 4] as number)
@@ -82,16 +85,16 @@ export class Mass {
     return quantity
   }
 
-  #giveQuantities(): QuantityShare[] {
-    return Array.from(this.#quantities.values(), (quantity) => quantity.give())
+  #splitQuantities(): QuantityShare[] {
+    return Array.from(this.#quantities.values(), (quantity) => quantity.split())
   }
 }
 
 /**
- * Every node begins with a token. The lowest rank wins, wherever two meet; who has not heard of it has 0 of it, so that it
- * spreads as if it had been the only one from the beginning.
+ * Merges two tokens. Every node starts with its own token and the lowest rank wins, so the winner spreads as if it had
+ * been the only token from the start.
  */
-function joined(a: Token, b: Token): Token {
+function mergeTokens(a: Token, b: Token): Token {
   if (a.rank === b.rank) return { rank: a.rank, weight: a.weight + b.weight }
   return a.rank < b.rank ? a : b
 }

@@ -1,61 +1,61 @@
 import type { Message } from '../../../core/message.ts'
 import type { AGGREGATION_TAGS } from '../../../core/tags.ts'
 
-/** Part of the 1 that one node begins an epoch with, so that nodes can be counted. Of two only the lower rank counts. */
+/** A part of the unit weight that is used to count nodes. When two tokens meet, only the lower rank survives. */
 export interface Token {
-  /** Drawn by the node that began with it, a uint32. */
+  /** A random uint32 chosen by the node that created the token. */
   readonly rank: number
   readonly weight: number
 }
 
-/** Contributors whose values lie close together. */
+/** One histogram bucket. */
 export interface Bucket {
-  /** Which values: see `buckets.ts`. */
+  /** See `buckets.ts` for the range of values that an index covers. */
   readonly index: number
   readonly weight: number
 }
 
-/** Part of what all contributors to a quantity have put in. */
+/** A part of the total mass of one quantity. */
 export interface QuantityShare {
   readonly name: string
   readonly sum: number
-  /** Infinity, and −Infinity for the greatest, as long as no value is known. */
-  readonly least: number
-  readonly greatest: number
+  /** `min` is Infinity and `max` is -Infinity until a value is known. */
+  readonly min: number
+  readonly max: number
   readonly buckets: readonly Bucket[]
 }
 
-/** Part of what all nodes have put into an epoch. Who gives it has it no longer. */
+/** A part of the total mass of an epoch. The sender subtracts it from its own mass. */
 export interface Share {
-  /** Each node puts in 1. */
+  /** Each contributing node adds a weight of 1. */
   readonly weight: number
   readonly tokens: readonly Token[]
   readonly quantities: readonly QuantityShare[]
 }
 
-/** What both messages say. */
+/** The fields common to both messages. */
 interface Transfer extends Message {
-  /** Counts restarts, from 1. */
+  /** The epoch number, starting at 1. */
   readonly epoch: number
-  /** How long ago the epoch began, as far as the sender knows, ms. */
+  /** Time since the epoch started according to the sender, in milliseconds. */
   readonly ageMs: number
-  /** Names the exchange: 48 random bits. A message that comes again says nothing new. */
+  /** A random 48-bit exchange id, used to detect duplicates. */
   readonly id: number
 }
 
-/** Gives half of what the sender has. */
+/** Transfers half of the sender's mass. */
 export interface Push extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.push
   readonly share: Share
-  /** Whether the sender wants half of what the receiver had in return. It asks again until it gets it. */
-  readonly wantsAnswer: boolean
+  /** Whether the receiver must return half of its own mass. The sender retransmits until it gets that response. */
+  readonly wantsResponse: boolean
 }
 
-/** The other half of an exchange; or nothing, for one who is in an earlier epoch. */
-export interface Answer extends Transfer {
-  readonly tag: typeof AGGREGATION_TAGS.answer
+/** The response to a push. It carries no share if the push belonged to an earlier epoch. */
+export interface PushResponse extends Transfer {
+  readonly tag: typeof AGGREGATION_TAGS.response
   readonly share: Share | undefined
 }
 
-/** Everything that aggregation sends. */
-export type AggregationMessage = Push | Answer
+/** Any message of the aggregation protocol. */
+export type AggregationMessage = Push | PushResponse

@@ -1,41 +1,44 @@
-import { checkedNumbers, type Numbers } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type Numbers } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
 
-/** The settings of aggregation that are numbers. */
+/** The numeric aggregation options. */
 interface AggregationNumbers {
-  /** Time between two exchanges that a node begins, ms. Default 1000: our choice, as for other gossip here. */
+  /**
+   * Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, like hearsay's other gossip.
+   */
   readonly periodMs: number
   /**
-   * Exchanges in an epoch. Default 30, as in the experiments of Jelasity, Montresor and Babaoglu: errors fall to half or
-   * less with each.
+   * Exchanges per epoch. Each one at least halves the error. Default: 30, as in the experiments of Jelasity, Montresor
+   * and Babaoglu.
    */
   readonly cycles: number
-  /** Quantities that are known at most. Default 64: our choice, so that nobody fills our memory. */
+  /** Maximum number of quantities tracked, which bounds memory use. Default: 64. */
   readonly maxQuantities: number
 }
 
-/** The settings of aggregation. Epochs follow whoever has the shortest ones. */
+/** Aggregation options. If nodes disagree on the epoch length, the shortest one applies. */
 export interface AggregationOptions extends AggregationNumbers {
   /**
-   * `push-pull`: two nodes give each other half of what they have, and make sure of it. `push-sum`: one gives, with half
-   * the messages and nearly twice the cycles; what is lost is missing. Default push-pull.
+   * `push-pull` (the default): two nodes swap half of their mass, with retransmission. `push-sum`: one node sends half
+   * of its mass unacknowledged, which takes half the messages and nearly twice the cycles, and loses the mass of lost
+   * messages.
    */
   readonly method: 'push-pull' | 'push-sum'
 }
 
 const NUMBERS: AggregationNumbers = { periodMs: 1000, cycles: 30, maxQuantities: 64 }
 
-const LIMITS: Record<keyof Numbers<AggregationNumbers>, { least: number; most: number; whole?: boolean }> = {
-  periodMs: { least: 1, most: 86_400_000 },
-  /** Halved more often without an answer, a weight would be no number any more. */
-  cycles: { least: 6, most: 500, whole: true },
-  maxQuantities: { least: 1, most: 1024, whole: true },
+const LIMITS: Record<keyof Numbers<AggregationNumbers>, { min: number; max: number; integer?: boolean }> = {
+  periodMs: { min: 1, max: 86_400_000 },
+  /** A weight that is halved more often without a response could underflow. */
+  cycles: { min: 6, max: 500, integer: true },
+  maxQuantities: { min: 1, max: 1024, integer: true },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function aggregationOptions(given: Partial<AggregationOptions> = {}): AggregationOptions {
-  const { method = 'push-pull', ...rest } = given
+/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+export function aggregationOptions(overrides: Partial<AggregationOptions> = {}): AggregationOptions {
+  const { method = 'push-pull', ...rest } = overrides
   if (method !== 'push-pull' && method !== 'push-sum')
     throw new OptionError('aggregation', 'method', method, 'push-pull or push-sum')
-  return { ...checkedNumbers<AggregationNumbers>('aggregation', NUMBERS, LIMITS, rest), method }
+  return { ...resolveNumericOptions<AggregationNumbers>('aggregation', NUMBERS, LIMITS, rest), method }
 }

@@ -1,14 +1,14 @@
 import { Aggregate, type Estimate } from './aggregates.ts'
-import { bucketOf } from './buckets.ts'
+import { bucketIndex } from './buckets.ts'
 import type { QuantityShare } from './messages.ts'
 
-/** What this node holds of a quantity in an epoch. Only ratios have a meaning: what is lost takes all parts of it along. */
+/** This node's mass of one quantity. Only ratios are meaningful, because a lost share removes sum and weight alike. */
 export class Quantity {
   readonly #name: string
   #weight = 0
   #sum = 0
-  #least = Number.POSITIVE_INFINITY
-  #greatest = Number.NEGATIVE_INFINITY
+  #min = Number.POSITIVE_INFINITY
+  #max = Number.NEGATIVE_INFINITY
   readonly #buckets = new Map<number, number>()
   #disagreement = 0
 
@@ -16,53 +16,50 @@ export class Quantity {
     this.#name = name
   }
 
-  /** Puts one node's value in. */
+  /** Adds this node's own value. */
   contribute(value: number): void {
     this.#put({
       name: this.#name,
       sum: value,
-      least: value,
-      greatest: value,
-      buckets: [{ index: bucketOf(value), weight: 1 }],
+      min: value,
+      max: value,
+      buckets: [{ index: bucketIndex(value), weight: 1 }],
     })
   }
 
-  /** Gives half away; of the extremes everybody has a copy. */
-  give(): QuantityShare {
+  /** Removes and returns half of the mass. The extremes are copied rather than split. */
+  split(): QuantityShare {
     this.#weight /= 2
     this.#sum /= 2
     for (const [index, weight] of this.#buckets) this.#buckets.set(index, weight / 2)
-    return { name: this.#name, sum: this.#sum, least: this.#least, greatest: this.#greatest, buckets: this.#list() }
+    return { name: this.#name, sum: this.#sum, min: this.#min, max: this.#max, buckets: this.#list() }
   }
 
-  /** Takes what another has given, and notes how far its mean was from ours: the last ones count most. */
-  take(share: QuantityShare): void {
+  /**
+   * Adds a peer's share. Tracks the distance between the two means as a decaying maximum, which serves as the error.
+   */
+  merge(share: QuantityShare): void {
     const difference = Math.abs(this.#sum / this.#weight - share.sum / weightOf(share))
     if (Number.isFinite(difference)) this.#disagreement = Math.max(this.#disagreement / 2, difference)
     this.#put(share)
   }
 
   /**
-   * @param nodes how many there are
-   * @param count how many nodes a weight stands for
-   * @returns undefined if nothing of the quantity has come here
+   * @param nodes - The estimated cluster size.
+   * @param count - Converts a weight to a node count.
+   * @returns The aggregate, or undefined if this node holds no mass of the quantity.
    */
   result(nodes: Estimate, count: (weight: number) => Estimate): Aggregate | undefined {
     if (this.#weight === 0) return undefined
     const mean = { value: this.#sum / this.#weight, error: this.#disagreement }
-    return new Aggregate(
-      { nodes, contributors: count(this.#weight) },
-      mean,
-      [this.#least, this.#greatest],
-      this.#list(),
-    )
+    return new Aggregate({ nodes, contributors: count(this.#weight) }, mean, [this.#min, this.#max], this.#list())
   }
 
   #put(share: QuantityShare): void {
     this.#weight += weightOf(share)
     this.#sum += share.sum
-    this.#least = Math.min(this.#least, share.least)
-    this.#greatest = Math.max(this.#greatest, share.greatest)
+    this.#min = Math.min(this.#min, share.min)
+    this.#max = Math.max(this.#max, share.max)
     for (const { index, weight } of share.buckets) this.#buckets.set(index, (this.#buckets.get(index) ?? 0) + weight)
   }
 

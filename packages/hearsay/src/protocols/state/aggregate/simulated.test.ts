@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { Env } from '../../../core/env.ts'
 import { AggregatingCluster } from '../../../../../lab/src/experiments/aggregation/aggregating-cluster.ts'
-import { everybodyElse } from '../../../../../lab/src/experiments/cluster/everybody-else.ts'
+import { uniformPeerSampler } from '../../../../../lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Aggregation } from './aggregation.ts'
 
 const EPOCH_MS = 30_000
 
-/** Greatest relative errors over all live nodes that have a result: of the count, the mean and the median. */
+/** Returns the largest relative errors of the count, the mean and the median over all live nodes. */
 function errors(cluster: AggregatingCluster, loads: readonly number[]): readonly [number, number, number] {
   const mean = loads.reduce((sum, load) => sum + load, 0) / loads.length
   const median = loads[Math.ceil(0.49 * loads.length) - 1] as number
@@ -26,20 +26,17 @@ function loadsOf(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, i) => from + i)
 }
 
-describe('in a simulated cluster', () => {
-  it.each([1, 2, 3])(
-    'every node knows its size, mean and median, though a tenth of all messages is lost, seed %i',
-    (seed) => {
-      const cluster = new AggregatingCluster({ seed, nodes: 50, network: { loss: 0.1, duplication: 0.1 } })
-      cluster.sim.run(2 * EPOCH_MS + 2000)
-      const [count, mean, median] = errors(cluster, loadsOf(0, 50))
-      expect(count).toBeLessThan(1e-4)
-      expect(mean).toBeLessThan(1e-4)
-      expect(median).toBeLessThan(0.05)
-    },
-  )
+describe('aggregation in a simulated cluster', () => {
+  it.each([1, 2, 3])('estimates size, mean and median on every node despite 10% message loss, seed %i', (seed) => {
+    const cluster = new AggregatingCluster({ seed, nodes: 50, network: { loss: 0.1, duplication: 0.1 } })
+    cluster.sim.run(2 * EPOCH_MS + 2000)
+    const [count, mean, median] = errors(cluster, loadsOf(0, 50))
+    expect(count).toBeLessThan(1e-4)
+    expect(mean).toBeLessThan(1e-4)
+    expect(median).toBeLessThan(0.05)
+  })
 
-  it.each([5, 6])('the dead are forgotten with the next epoch, though they are still talked to, seed %i', (seed) => {
+  it.each([5, 6])('excludes crashed nodes from the next epoch, although they are still sampled, seed %i', (seed) => {
     const cluster = new AggregatingCluster({ seed, nodes: 50 })
     cluster.sim.run(EPOCH_MS + 15_000)
     for (let i = 0; i < 15; i++) cluster.sim.nodes[i]?.crash()
@@ -49,26 +46,23 @@ describe('in a simulated cluster', () => {
     expect(mean).toBeLessThan(0.01)
   })
 
-  it.each([7, 8])(
-    'halves that are cut apart know their own size, and soon all again that of the whole, seed %i',
-    (seed) => {
-      const cluster = new AggregatingCluster({ seed, nodes: 30 })
-      const heal = cluster.sim.network.partition(loadsOf(0, 10), loadsOf(10, 30))
-      cluster.sim.run(3 * EPOCH_MS + 2000)
-      for (const [i, { latest }] of cluster.layers.entries()) {
-        const expected = i < 10 ? 10 : 20
-        expect(Math.abs((latest?.nodes.value ?? 0) / expected - 1)).toBeLessThan(0.2)
-      }
-      heal()
-      cluster.sim.run(2 * EPOCH_MS + 2000)
-      expect(errors(cluster, loadsOf(0, 30))[0]).toBeLessThan(1e-4)
-    },
-  )
+  it.each([7, 8])("estimates each side's size during a partition and the full size after it heals, seed %i", (seed) => {
+    const cluster = new AggregatingCluster({ seed, nodes: 30 })
+    const heal = cluster.sim.network.partition(loadsOf(0, 10), loadsOf(10, 30))
+    cluster.sim.run(3 * EPOCH_MS + 2000)
+    for (const [i, { latest }] of cluster.layers.entries()) {
+      const expected = i < 10 ? 10 : 20
+      expect(Math.abs((latest?.nodes.value ?? 0) / expected - 1)).toBeLessThan(0.2)
+    }
+    heal()
+    cluster.sim.run(2 * EPOCH_MS + 2000)
+    expect(errors(cluster, loadsOf(0, 30))[0]).toBeLessThan(1e-4)
+  })
 
-  it('a hundred that sleep are woken by one, early enough to be counted, and fall asleep again', () => {
+  it('wakes 100 idle nodes in time to count them, then goes idle again', () => {
     const sim = new Simulation({ seed: 10 })
     const layers: Aggregation[] = []
-    const make = (env: Env): Aggregation => (layers[env.self] = new Aggregation(env, everybodyElse(sim, env)))
+    const make = (env: Env): Aggregation => (layers[env.self] = new Aggregation(env, uniformPeerSampler(sim, env)))
     for (let i = 0; i < 100; i++) sim.addNode(make)
     sim.run(1000)
     layers[7]?.set('load', 5)
@@ -81,10 +75,10 @@ describe('in a simulated cluster', () => {
     expect(sim.counters).toEqual(before)
   })
 
-  it('a newcomer passes on what others have put in, and counts from the next epoch on', () => {
+  it('lets a late joiner relay mass and counts it from the next epoch', () => {
     const cluster = new AggregatingCluster({ seed: 9, nodes: 30 })
     cluster.sim.run(EPOCH_MS + 15_000)
-    cluster.sim.addNode(cluster.make)
+    cluster.sim.addNode(cluster.createLayer)
     cluster.sim.run(16_000)
     expect(cluster.layers[30]?.latest?.nodes.value).toBeCloseTo(30, 1)
     cluster.sim.run(EPOCH_MS)

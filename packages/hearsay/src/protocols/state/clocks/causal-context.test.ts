@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import { CausalContext } from './causal-context.ts'
-import { Runs } from './runs.ts'
+import { IntervalSet } from './interval-set.ts'
 
 const ranges = fc.array(fc.tuple(fc.integer({ min: 1, max: 30 }), fc.nat(6)), { maxLength: 12 })
 
-function runsOf(all: readonly (readonly [number, number])[]): [Runs, Set<number>] {
-  const [runs, plain] = [new Runs(), new Set<number>()]
+function runsOf(all: readonly (readonly [number, number])[]): [IntervalSet, Set<number>] {
+  const [runs, plain] = [new IntervalSet(), new Set<number>()]
   for (const [first, more] of all) {
     const numbers = Array.from({ length: more + 1 }, (_, i) => first + i)
     expect(runs.add(first, first + more)).toBe(numbers.some((number) => !plain.has(number)))
@@ -17,33 +17,33 @@ function runsOf(all: readonly (readonly [number, number])[]): [Runs, Set<number>
   return [runs, plain]
 }
 
-function numbersOf(runs: Runs): number[] {
+function numbersOf(runs: IntervalSet): number[] {
   return [...runs].flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, i) => first + i))
 }
 
-describe('runs', () => {
-  it('hold what a plain set of numbers would', () => {
+describe('IntervalSet', () => {
+  it('behaves like a set of numbers', () => {
     fc.assert(
       fc.property(ranges, ranges, (some, others) => {
         const [[a, plainA], [b, plainB]] = [runsOf(some), runsOf(others)]
         const sorted = [...plainA].sort((x, y) => x - y)
         expect(numbersOf(a)).toEqual(sorted)
-        expect([a.size, a.greatest]).toEqual([plainA.size, sorted.at(-1) ?? 0])
+        expect([a.size, a.max]).toEqual([plainA.size, sorted.at(-1) ?? 0])
         for (let number = 0; number < 40; number++) expect(a.has(number)).toBe(plainA.has(number))
         expect(numbersOf(a.without(b))).toEqual(sorted.filter((number) => !plainB.has(number)))
       }),
     )
   })
 
-  it('take two numbers for what came in any order but is whole', () => {
-    const runs = new Runs()
+  it('merges consecutive numbers into one run, in any insertion order', () => {
+    const runs = new IntervalSet()
     for (const number of [3, 1, 5, 4, 2]) runs.add(number)
     expect([...runs]).toEqual([[1, 5]])
   })
 })
 
-describe('a causal context', () => {
-  it('has the same events after they have been bytes', () => {
+describe('CausalContext', () => {
+  it('round-trips through its encoding', () => {
     fc.assert(
       fc.property(ranges, (some) => {
         const all = [...some, [1, 0] as const]
@@ -52,14 +52,14 @@ describe('a causal context', () => {
         const writer = new ByteWriter()
         context.writeRuns('a', writer)
         const read = new CausalContext()
-        read.readRuns('a', new ByteReader(writer.written()))
+        read.readRuns('a', new ByteReader(writer.toBytes()))
         expect([...read.dots()]).toEqual([...context.dots()])
         expect([read.without(context).size, read.merge(context)]).toEqual([0, false])
       }),
     )
   })
 
-  it('claims no events beyond what can be counted', () => {
+  it('rejects event numbers beyond 2^53', () => {
     const bytes = Uint8Array.of(1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f)
     expect(() => new CausalContext().readRuns('a', new ByteReader(bytes))).toThrow('beyond 2^53')
   })

@@ -1,29 +1,29 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
-import { Runs } from './runs.ts'
+import { IntervalSet } from './interval-set.ts'
 
-/** One event: the `n`th of a replica, from 1. */
+/** Identifies one event: the `n`th of a replica, counted from 1. */
 export interface Dot {
   readonly replica: string
   readonly n: number
 }
 
 /**
- * The events that somebody has seen: a dotted version vector without limits on its dots (Almeida, Shoker, Baquero, "Delta
- * state replicated data types", JPDC 2018, section 7.2). Events in a row become one run by themselves, so that a replica
- * whose events all arrived takes two numbers, however many there were.
+ * A set of observed events: a version vector that allows any number of gaps (Almeida, Shoker, Baquero, "Delta state
+ * replicated data types", JPDC 2018, section 7.2). Consecutive events are stored as one interval, so a replica without
+ * gaps takes two numbers.
  */
 export class CausalContext {
-  readonly #runs = new Map<string, Runs>()
+  readonly #runs = new Map<string, IntervalSet>()
 
-  /** How many events there are. */
+  /** The number of events. */
   get size(): number {
     let size = 0
     for (const runs of this.#runs.values()) size += runs.size
     return size
   }
 
-  /** Whose events there are, in order. */
+  /** Returns the ids of the replicas that have events, sorted. */
   replicas(): string[] {
     return [...this.#runs.keys()].sort()
   }
@@ -32,17 +32,17 @@ export class CausalContext {
     return this.#runs.get(replica)?.has(n) === true
   }
 
-  /** The number of a replica's latest event; 0 if there is none. */
+  /** Returns the number of a replica's latest event, or 0 if it has none. */
   latest(replica: string): number {
-    return this.#runs.get(replica)?.greatest ?? 0
+    return this.#runs.get(replica)?.max ?? 0
   }
 
-  /** Adds a replica's events from `first` to `last`. @returns whether any was new */
+  /** Adds a replica's events from `first` to `last`. Returns whether any was new. */
   add(replica: string, first: number, last: number = first): boolean {
     return this.#of(replica).add(first, last)
   }
 
-  /** Adds what another has seen. @returns whether any was new */
+  /** Adds all events of another context. Returns whether any was new. */
   merge(other: CausalContext): boolean {
     let isNew = false
     for (const [replica, runs] of other.#runs) {
@@ -51,7 +51,7 @@ export class CausalContext {
     return isNew
   }
 
-  /** What the other has not seen. */
+  /** Returns the events that are not in `other`. */
   without(other: CausalContext): CausalContext {
     const left = new CausalContext()
     for (const [replica, runs] of this.#runs) {
@@ -61,21 +61,21 @@ export class CausalContext {
     return left
   }
 
-  /** What the other has seen too. */
+  /** Returns the events that are also in `other`. */
   within(other: CausalContext): CausalContext {
     return this.without(this.without(other))
   }
 
-  /** Each event; there may be very many. */
+  /** Iterates over every single event, of which there may be very many. */
   *dots(): Generator<Dot> {
     for (const [replica, runs] of this.#runs) {
       for (const [first, last] of runs) for (let n = first; n <= last; n++) yield { replica, n }
     }
   }
 
-  /** Writes the runs of one replica: how many, then for each the gap before it and its length. */
+  /** Writes one replica's intervals: their count, then the preceding gap and the length of each. */
   writeRuns(replica: string, into: ByteWriter): void {
-    const runs = this.#runs.get(replica) ?? new Runs()
+    const runs = this.#runs.get(replica) ?? new IntervalSet()
     into.integer(runs.count)
     let end = 0
     for (const [first, last] of runs) {
@@ -85,22 +85,22 @@ export class CausalContext {
     }
   }
 
-  /** Reads what {@link writeRuns} wrote. @throws DecodeError */
+  /** Reads the output of {@link writeRuns}. @throws {DecodeError} */
   readRuns(replica: string, from: ByteReader): void {
     let end = 0
     for (let left = from.count('runs of events'); left > 0; left--) {
       const first = end + 1 + from.integer('the gap before a run')
       const last = first + from.integer('the length of a run')
-      if (last >= Number.MAX_SAFE_INTEGER) from.refuse('a run of events ends beyond 2^53')
+      if (last >= Number.MAX_SAFE_INTEGER) from.fail('a run of events extends beyond 2^53')
       this.add(replica, first, last)
       end = last + 1
     }
   }
 
-  #of(replica: string): Runs {
+  #of(replica: string): IntervalSet {
     const known = this.#runs.get(replica)
     if (known !== undefined) return known
-    const runs = new Runs()
+    const runs = new IntervalSet()
     this.#runs.set(replica, runs)
     return runs
   }

@@ -1,83 +1,87 @@
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
-import { compareStamps, MAX_LOGICAL, type Stamp } from './stamp.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import { compareTimestamps, MAX_LOGICAL, type HybridTimestamp } from './timestamp.ts'
 
-/** Somebody's clock is so far ahead that taking its time over would spoil ours. */
+/** Thrown when a remote timestamp is too far in the future to be adopted. */
 export class ClockAheadError extends Error {
   readonly code = 'ERR_CLOCK_AHEAD'
-  /** The stamp that was refused; it names the node. */
-  readonly stamp: Stamp
-  /** Milliseconds from our wall clock to the stamp. */
+  /** The rejected timestamp, which identifies its node. */
+  readonly stamp: HybridTimestamp
+  /** How far the timestamp is ahead of the local wall clock, in milliseconds. */
   readonly aheadMs: number
 
-  constructor(stamp: Stamp, aheadMs: number, maxAheadMs: number) {
-    super(`the clock of node ${stamp.node} is ${aheadMs} ms ahead of ours, but at most ${maxAheadMs} ms are taken`)
+  constructor(stamp: HybridTimestamp, aheadMs: number, maxAheadMs: number) {
+    super(`the clock of node ${stamp.node} is ${aheadMs} ms ahead of ours, but at most ${maxAheadMs} ms are allowed`)
     this.name = 'ClockAheadError'
     this.stamp = stamp
     this.aheadMs = aheadMs
   }
 }
 
-/** What a {@link HybridClock} needs to know. */
+/** Options for a {@link HybridClock}. */
 export interface HybridClockOptions {
-  /** A uint32 that no other clock has: counted, or drawn at random. */
+  /** A uint32 that is unique to this clock, either assigned or random. */
   readonly node: number
   /**
-   * How far ahead of our wall clock another's stamp may be, ms. Default 60,000, our choice: clocks that anybody keeps
-   * agree within a second, and who is off by more than a minute should hear of it.
+   * How far a remote timestamp may be ahead of the local wall clock, in milliseconds. Default: 60,000. Not from the
+   * paper; chosen because synchronized clocks agree within a second, and a skew of over a minute should be reported.
    */
   readonly maxAheadMs: number
 }
 
 const LIMITS = {
-  node: { least: 0, most: 0xffffffff, whole: true },
-  maxAheadMs: { least: 0, most: Number.MAX_SAFE_INTEGER },
+  node: { min: 0, max: 0xffffffff, integer: true },
+  maxAheadMs: { min: 0, max: Number.MAX_SAFE_INTEGER },
 }
 
 /**
- * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014): its stamps
- * are close to the time of day, yet a cause always has an earlier stamp than its effect, and none is given twice, even if
- * the wall clock goes back.
+ * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014). Its
+ * timestamps stay close to wall-clock time, respect causality, and never repeat, even if the wall clock moves backward.
  */
 export class HybridClock {
   readonly #options: HybridClockOptions
   readonly #wallMs: () => number
-  #last: Stamp
+  #last: HybridTimestamp
 
   /**
-   * @param wallMs the time of day, ms since 1970
-   * @throws OptionError
+   * @param wallMs - Returns the wall-clock time in milliseconds since the Unix epoch.
+   * @throws {OptionError}
    */
   constructor(wallMs: () => number, options: Pick<HybridClockOptions, 'node'> & Partial<HybridClockOptions>) {
-    this.#options = checkedNumbers<HybridClockOptions>('HybridClock', { node: 0, maxAheadMs: 60_000 }, LIMITS, options)
+    this.#options = resolveNumericOptions<HybridClockOptions>(
+      'HybridClock',
+      { node: 0, maxAheadMs: 60_000 },
+      LIMITS,
+      options,
+    )
     this.#wallMs = wallMs
     this.#last = { wallMs: 0, logical: 0, node: this.#options.node }
   }
 
-  /** The time of day, ms since 1970; it may go back. */
+  /** The wall-clock time in milliseconds since the Unix epoch. It may move backward. */
   get wallMs(): number {
     return this.#now()
   }
 
-  /** The latest time that a stamp of others may have now, ms since 1970. */
-  get latestMs(): number {
+  /** The latest remote timestamp that is acceptable now, in milliseconds since the Unix epoch. */
+  get maxTimestampMs(): number {
     return this.#now() + this.#options.maxAheadMs
   }
 
-  /** A stamp for an event of this node, later than all that it gave and heard of, and than `seen`. */
-  next(seen: Stamp = this.#last): Stamp {
+  /** Returns a timestamp later than `seen` and than every timestamp issued or observed so far. */
+  next(seen: HybridTimestamp = this.#last): HybridTimestamp {
     const wallMs = this.#now()
-    const last = compareStamps(seen, this.#last) > 0 ? seen : this.#last
+    const last = compareTimestamps(seen, this.#last) > 0 ? seen : this.#last
     const { node } = this.#options
     this.#last = wallMs > last.wallMs ? { wallMs, logical: 0, node } : { ...successor(last), node }
     return this.#last
   }
 
-  /** Hears of another's stamp. @throws ClockAheadError, and takes nothing over */
-  observe(stamp: Stamp): void {
+  /** Advances the clock to a remote timestamp. @throws {ClockAheadError} Leaves the clock unchanged. */
+  observe(stamp: HybridTimestamp): void {
     const aheadMs = stamp.wallMs - this.#now()
     const { maxAheadMs } = this.#options
     if (aheadMs > maxAheadMs) throw new ClockAheadError(stamp, aheadMs, maxAheadMs)
-    if (compareStamps(stamp, this.#last) > 0) this.#last = stamp
+    if (compareTimestamps(stamp, this.#last) > 0) this.#last = stamp
   }
 
   #now(): number {
@@ -85,7 +89,7 @@ export class HybridClock {
   }
 }
 
-/** A full millisecond borrows from the next one. */
-function successor({ wallMs, logical }: Stamp): Pick<Stamp, 'wallMs' | 'logical'> {
+/** Increments the logical counter, carrying into the next millisecond on overflow. */
+function successor({ wallMs, logical }: HybridTimestamp): Pick<HybridTimestamp, 'wallMs' | 'logical'> {
   return logical < MAX_LOGICAL ? { wallMs, logical: logical + 1 } : { wallMs: wallMs + 1, logical: 0 }
 }

@@ -1,5 +1,5 @@
 export { CausalContext, type Dot } from './causal-context.ts'
-export { Departures, type HistoryReport } from './departures.ts'
+export { VersionVectorPruner, type HistoryReport } from './version-vector-pruner.ts'
 export { ClockAheadError, HybridClock, type HybridClockOptions } from './hybrid-clock.ts'
-export { compareStamps, readStamp, type Stamp, writeStamp } from './stamp.ts'
+export { compareTimestamps, readTimestamp, type HybridTimestamp, writeTimestamp } from './timestamp.ts'
 export { type Causality, VersionVector } from './version-vector.ts'

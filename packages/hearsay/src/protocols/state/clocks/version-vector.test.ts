@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
-import { Departures, VersionVector } from './index.ts'
+import { VersionVectorPruner, VersionVector } from './index.ts'
 
 const names = ['a', 'b', 'c', 'gone']
 const vectors = fc
@@ -13,8 +13,8 @@ function entries(vector: VersionVector): [string, number][] {
   return vector.replicas().map((name) => [name, vector.get(name)])
 }
 
-describe('a version vector', () => {
-  it('is before what it was merged into, unless nothing was new', () => {
+describe('VersionVector', () => {
+  it('is before or equal to any vector that it was merged into', () => {
     fc.assert(
       fc.property(vectors, vectors, (a, b) => {
         const both = new VersionVector(entries(a))
@@ -27,18 +27,18 @@ describe('a version vector', () => {
     )
   })
 
-  it('is after itself once something happened', () => {
+  it('is after its earlier state once advanced', () => {
     const [older, newer] = [new VersionVector([['a', 1]]), new VersionVector([['a', 1]])]
     expect([newer.advance('a'), newer.advance('b')]).toEqual([2, 1])
     expect(newer.compare(older)).toBe('after')
   })
 
-  it('is the same after it has been bytes', () => {
+  it('round-trips through its encoding', () => {
     fc.assert(
       fc.property(vectors, (vector) => {
         const writer = new ByteWriter()
         vector.write(writer)
-        expect(entries(VersionVector.read(new ByteReader(writer.written())))).toEqual(entries(vector))
+        expect(entries(VersionVector.read(new ByteReader(writer.toBytes())))).toEqual(entries(vector))
       }),
     )
     const twice = Uint8Array.of(2, 1, 97, 1, 1, 97, 2)
@@ -46,27 +46,27 @@ describe('a version vector', () => {
   })
 })
 
-/** Members that gossip their reports and histories, one pair after the other. */
+/** A member that gossips its report and version vector pairwise. */
 class Member {
   readonly name: string
   readonly seen = new VersionVector()
-  readonly departures = new Departures(['a', 'b', 'c'])
+  readonly pruner = new VersionVectorPruner(['a', 'b', 'c'])
 
   constructor(name: string) {
     this.name = name
   }
 
-  hearFrom(other: Member): void {
+  receiveFrom(other: Member): void {
     this.seen.merge(other.seen)
     for (const member of [other, this]) {
       const seen = new VersionVector(entries(member.seen))
-      this.departures.hear(member.name, { seen, settled: member.departures.settled })
+      this.pruner.addReport(member.name, { seen, settled: member.pruner.settled })
     }
   }
 }
 
-describe('the entry of a departed replica', () => {
-  it('goes when every member knows that every member has seen all of it, and no comparison changes by that', () => {
+describe('VersionVectorPruner', () => {
+  it('never changes the result of a comparison by pruning', () => {
     const pairs = fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { maxLength: 40 })
     fc.assert(
       fc.property(pairs, fc.array(fc.nat(3), { minLength: 3, maxLength: 3 }), (steps, known) => {
@@ -77,33 +77,33 @@ describe('the entry of a departed replica', () => {
         for (const [to, from] of steps) {
           const [reader, writer] = [members[to] as Member, members[from] as Member]
           writer.seen.advance(writer.name)
-          reader.hearFrom(writer)
-          const sent = writer.departures.prune(writer.seen)
-          for (const { departures, seen } of members) {
-            expect(departures.compare(departures.prune(seen), sent)).toBe(seen.compare(writer.seen))
+          reader.receiveFrom(writer)
+          const sent = writer.pruner.prune(writer.seen)
+          for (const { pruner, seen } of members) {
+            expect(pruner.compare(pruner.prune(seen), sent)).toBe(seen.compare(writer.seen))
           }
         }
       }),
     )
   })
 
-  it('does go, and those of members stay', () => {
+  it('removes departed replicas and keeps current members', () => {
     const members = ['a', 'b', 'c'].map((name) => new Member(name))
     for (const member of members) member.seen.advance(member.name)
     members[0]?.seen.advance('gone')
-    const prunedBy = (): string[][] => members.map(({ departures, seen }) => departures.prune(seen).replicas())
+    const prunedBy = (): string[][] => members.map(({ pruner, seen }) => pruner.prune(seen).replicas())
     for (let round = 0; round < 2; round++) {
-      for (const to of members) for (const from of members) to.hearFrom(from)
+      for (const to of members) for (const from of members) to.receiveFrom(from)
     }
     expect(prunedBy().some((left) => left.includes('gone'))).toBe(true)
-    for (const to of members) for (const from of members) to.hearFrom(from)
+    for (const to of members) for (const from of members) to.receiveFrom(from)
     expect(prunedBy()).toEqual([names.slice(0, 3), names.slice(0, 3), names.slice(0, 3)])
   })
 
-  it('stays while a member has not been heard, whoever else speaks', () => {
-    const departures = new Departures(['a', 'b'])
+  it('keeps an entry until every member has reported, ignoring non-members', () => {
+    const pruner = new VersionVectorPruner(['a', 'b'])
     const seen = new VersionVector([['gone', 1]])
-    for (const name of ['a', 'stranger']) departures.hear(name, { seen, settled: ['gone'] })
-    expect(departures.prune(seen).replicas()).toEqual(['gone'])
+    for (const name of ['a', 'stranger']) pruner.addReport(name, { seen, settled: ['gone'] })
+    expect(pruner.prune(seen).replicas()).toEqual(['gone'])
   })
 })

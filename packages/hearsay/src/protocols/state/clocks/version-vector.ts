@@ -1,22 +1,22 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 
-/** How one history stands to another. Of two that are concurrent, each has what the other lacks. */
+/** The causal relation of two histories. They are concurrent if each has an event that the other lacks. */
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 
 /**
- * How many events of each replica somebody has seen, none left out (Parker et al., "Detection of mutual inconsistency in
+ * The number of consecutive events observed from each replica (Parker et al., "Detection of mutual inconsistency in
  * distributed systems", IEEE TSE 1983).
  */
 export class VersionVector {
   readonly #counts: Map<string, number>
 
-  /** @param counts none of them 0 */
+  /** @param counts - Initial counts, all positive. */
   constructor(counts: Iterable<readonly [replica: string, count: number]> = []) {
     this.#counts = new Map(counts)
   }
 
-  /** Whose events there are, in order. */
+  /** Returns the ids of the replicas that have events, sorted. */
   replicas(): string[] {
     return [...this.#counts.keys()].sort()
   }
@@ -25,24 +25,24 @@ export class VersionVector {
     return this.#counts.get(replica) ?? 0
   }
 
-  /** Counts the next event of a replica. @returns its number */
+  /** Increments a replica's count and returns the new value. */
   advance(replica: string): number {
     const next = this.get(replica) + 1
     this.#counts.set(replica, next)
     return next
   }
 
-  /** Adds what another has seen. */
+  /** Takes the element-wise maximum with another vector. */
   merge(other: VersionVector): void {
     for (const [replica, count] of other.#counts) this.#counts.set(replica, Math.max(count, this.get(replica)))
   }
 
-  /** Whether everything that the other has seen has been seen here. */
+  /** Returns whether this vector includes every event of `other`. */
   covers(other: VersionVector): boolean {
     return [...other.#counts].every(([replica, count]) => this.get(replica) >= count)
   }
 
-  /** "before" means that the other has seen all of this, and more. */
+  /** Returns the causal relation to `other`. "before" means that `other` strictly includes this vector. */
   compare(other: VersionVector): Causality {
     if (this.covers(other)) return other.covers(this) ? 'equal' : 'after'
     return other.covers(this) ? 'before' : 'concurrent'

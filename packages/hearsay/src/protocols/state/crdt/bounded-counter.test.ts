@@ -1,30 +1,30 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { copies, exchange } from '../../../../../../test/support/copies.ts'
+import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import { OptionError } from '../../../base/option-error.ts'
 import { BoundedCounter } from './bounded-counter.ts'
-import type { Replica } from './replica.ts'
-import type { Tally } from './tally.ts'
+import type { CrdtReplica } from './replica.ts'
+import type { CounterTable } from './counter-table.ts'
 
-type Copy = Replica<Tally, BoundedCounter>
+type TestReplica = CrdtReplica<CounterTable, BoundedCounter>
 
-describe('a bounded counter', () => {
-  it('is never oversold, whoever sells, hands over and hears of whom', () => {
+describe('BoundedCounter', () => {
+  it('is never oversold under any sequence of takes, transfers and merges', () => {
     const step = fc.tuple(
-      fc.constantFrom('take', 'add', 'transfer', 'hear'),
+      fc.constantFrom('take', 'add', 'transfer', 'merge'),
       fc.nat(3),
       fc.nat(3),
       fc.integer({ min: 1, max: 9 }),
     )
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const shops = copies(BoundedCounter, 'abcd')
+        const shops = createReplicas(BoundedCounter, 'abcd')
         let stock = 0
-        for (const [what, who, other, amount] of steps) {
-          const [shop, neighbour] = [shops[who] as Copy, shops[other] as Copy]
-          if (what === 'hear') shop.receive(neighbour.encode())
-          else if (what === 'transfer') shop.value.transfer(neighbour.replica, amount)
-          else if (what === 'add') {
+        for (const [operation, index, other, amount] of steps) {
+          const [shop, neighbor] = [shops[index] as TestReplica, shops[other] as TestReplica]
+          if (operation === 'merge') shop.receive(neighbor.encode())
+          else if (operation === 'transfer') shop.value.transfer(neighbor.replica, amount)
+          else if (operation === 'add') {
             shop.value.add(amount)
             stock += amount
           } else if (shop.value.take(amount).granted) stock -= amount
@@ -33,19 +33,19 @@ describe('a bounded counter', () => {
         expect(stock).toBeGreaterThanOrEqual(0)
         exchange(shops)
         for (const { value } of shops) expect(value.value).toBe(stock)
-        exchange(shops) // some have handed over what others had asked for
+        exchange(shops) // delivers the transfers that were made in response to requests
         expect(shops.reduce((sum, { value }) => sum + value.available, 0)).toBe(stock)
       }),
     )
   })
 
-  it('says when it refuses how much could be had, and who has more', () => {
-    const [a, b, c] = copies(BoundedCounter, 'abc') as [Copy, Copy, Copy]
+  it('reports the available rights and the other holders when it rejects a take', () => {
+    const [a, b, c] = createReplicas(BoundedCounter, 'abc') as [TestReplica, TestReplica, TestReplica]
     a.value.add(10)
     expect(a.value.transfer('b', 3)).toEqual({ granted: true })
     c.value.add(5)
     exchange([a, b, c])
-    const refusal = {
+    const rejection = {
       granted: false,
       available: 3,
       holders: [
@@ -53,12 +53,12 @@ describe('a bounded counter', () => {
         { replica: 'c', rights: 5 },
       ],
     }
-    expect([b.value.take(4), b.value.value]).toEqual([refusal, 15])
+    expect([b.value.take(4), b.value.value]).toEqual([rejection, 15])
     expect([b.value.take(3), b.value.available, b.value.value]).toEqual([{ granted: true }, 0, 12])
   })
 
-  it('leaves to one heir what a dead replica had, though several see to it', () => {
-    const [a, b, c] = copies(BoundedCounter, 'abc') as [Copy, Copy, Copy]
+  it("transfers a failed replica's rights once, even if several replicas call inherit", () => {
+    const [a, b, c] = createReplicas(BoundedCounter, 'abc') as [TestReplica, TestReplica, TestReplica]
     a.value.add(10)
     a.value.take(4)
     exchange([a, b, c])
@@ -69,19 +69,19 @@ describe('a bounded counter', () => {
     expect(b.value.value).toBe(6)
   })
 
-  it('never reads below 0, though it heard of a sale before it heard of the stock', () => {
-    const [a, b, c] = copies(BoundedCounter, 'abc') as [Copy, Copy, Copy]
+  it('never reads below zero when a decrement arrives before its increment', () => {
+    const [a, b, c] = createReplicas(BoundedCounter, 'abc') as [TestReplica, TestReplica, TestReplica]
     a.value.add(5)
     a.value.transfer('b', 5)
     b.receive(a.encode())
-    const before = b.outline()
+    const before = b.summary()
     b.value.take(5)
     expect(c.receive(b.since(before) as Uint8Array)).toBe(true)
     expect(c.value.value).toBe(0)
   })
 
-  it('takes whole amounts above 0, and hands over to somebody', () => {
-    const [{ value }] = copies(BoundedCounter, 'a') as [Copy]
+  it('rejects invalid amounts and recipients', () => {
+    const [{ value }] = createReplicas(BoundedCounter, 'a') as [TestReplica]
     for (const amount of [0, -1, 0.5, Number.NaN]) expect(() => value.take(amount)).toThrow(OptionError)
     expect(() => value.transfer('', 1)).toThrow(OptionError)
   })

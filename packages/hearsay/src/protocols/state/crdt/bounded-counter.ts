@@ -1,23 +1,33 @@
-import type { Cell } from './crdt.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { Escrow } from './escrow.ts'
-import { Tally } from './tally.ts'
+import { CounterTable } from './counter-table.ts'
 
 /**
- * A counter that never falls below 0, though replicas take from it without asking one another (Balegas et al., "Extending
- * eventually consistent cloud databases for enforcing numeric invariants", SRDS 2015). Each may take off all that it has
- * rights for, even while it is cut off. What a replica has left when it crashes is lost to the others: `Stock` saves it.
+ * A counter that never drops below zero, although replicas decrement it without coordination. Each replica may spend
+ * the rights that it holds, even while partitioned. The rights of a crashed replica are lost; use `Stock` to recover
+ * most of them.
+ *
+ * Source: Balegas et al., "Extending eventually consistent cloud databases for enforcing numeric invariants", SRDS
+ * 2015.
+ *
+ * @example
+ * const seats = node.crdt('seats', BoundedCounter).value
+ * seats.add(100)
+ * if (seats.take(2).granted) console.log('booked')
  */
 export class BoundedCounter extends Escrow {
   static readonly kind = 'bounded-counter'
-  static readonly State: typeof Tally = Tally
+  static readonly State: typeof CounterTable = CounterTable
 
-  constructor(cell: Cell<Tally>) {
-    super(cell, 'BoundedCounter')
+  constructor(context: ReplicaContext<CounterTable>) {
+    super(context, 'BoundedCounter')
   }
 
   /**
-   * Hands to an heir what a replica that is gone for good had left. Sound only if everything that it ever did is known
-   * here (`Departures.settled` tells), and all who do this name the same heir: then they all make one and the same change.
+   * Transfers the remaining rights of a permanently failed replica to `heir`.
+   *
+   * This is safe only if this replica has received every update of the failed one, and all callers name the same heir,
+   * so that they all produce the same delta.
    */
   inherit(gone: string, heir: string): void {
     const { rights } = this.balances.get(gone) ?? { rights: 0 }

@@ -1,8 +1,8 @@
-import type { Cell, Crdt } from './crdt.ts'
+import type { ReplicaContext, Crdt } from './crdt.ts'
 import type { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
-/** A kind of value that can stand in an `OrMap` too: it keeps all that it has under a path. */
+/** A CRDT type that can be nested in an `OrMap`, because it keeps all of its state under a path. */
 export interface CausalType<Api> extends Crdt<DotStore, Api> {
-  new (cell: Cell<DotStore>, path?: Path): Api
+  new (context: ReplicaContext<DotStore>, path?: Path): Api
 }

@@ -3,89 +3,91 @@ import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 
 /**
- * What one replica knows of a value, or a part of it: a change (a delta) is a state too, and is taken in like one.
- * Merging is associative, commutative and idempotent, so messages may come in any order, late or twice.
+ * The state of a delta-state CRDT. A delta is itself a state and is merged like one. Merging must be associative,
+ * commutative and idempotent, so that messages may be reordered, delayed or duplicated.
  */
-export interface State<Self> {
-  /** Takes in another state, which stays as it is. @returns whether anything was new */
+export interface CrdtState<Self> {
+  /** Merges `other` into this state without modifying `other`. Returns whether this state changed. */
   merge(other: Self): boolean
   /**
-   * Writes what another must know of this state to find what it lacks: where that is much shorter, not the whole. Equal
-   * states, and no others, give equal bytes.
+   * Writes a summary from which a peer can compute the delta that this state lacks. The summary may be the whole state
+   * if there is no shorter form. Two states must produce the same bytes if and only if they are equal.
    */
-  writeOutline(into: ByteWriter): void
+  writeSummary(into: ByteWriter): void
   /**
-   * The part that somebody lacks whose outline this is: merged there, it does what all of this would do.
-   * @throws DecodeError
+   * Returns the delta for the replica that wrote the summary. Merging it there has the same effect as merging this
+   * whole state.
+   * @throws {DecodeError} If the summary is malformed.
    */
-  since(outline: ByteReader): Self
-  /** Writes it; equal states give equal bytes. */
+  since(summary: ByteReader): Self
+  /** Encodes the state. Equal states must produce equal bytes. */
   write(into: ByteWriter): void
 }
 
-/** Makes states: the empty one, and those that were written. */
-export interface StateClass<S> {
+/** The class of a CRDT state. Its constructor creates the empty state. */
+export interface CrdtStateClass<S> {
   new (): S
-  /** @throws DecodeError */
+  /** Decodes a state. @throws {DecodeError} If the input is malformed. */
   read(from: ByteReader): S
 }
 
-/** Where a replica keeps its state, and how it changes it. */
-export interface Cell<S> {
+/** The interface through which a CRDT object reads and updates its replica's state. */
+export interface ReplicaContext<S> {
   /**
-   * Who writes here. No other replica has this name, ever: not even the same one, if it has lost its state. (Two writers
-   * of one name number different changes alike, and one of them is lost.)
+   * The id of this replica. It must never be reused, not even by the same node after it has lost its state: two writers
+   * with one id would number different updates alike, and one of them would be lost.
    */
   readonly replica: string
   readonly clock: HybridClock
   readonly state: S
-  /** Merges a change of this replica, and tells the others. */
+  /** Merges a local delta into the state and sends it to peers. */
   apply(delta: S): void
 }
 
-/** What the object of a type may do of itself, without the application: a replica looks for these methods. */
-export interface Attentive<S> {
-  /** Others have changed something: this, which is merged by now. */
-  onNews?(delta: S): void
-  /** Replicas whose names begin so have ended, as far as anybody can tell. */
-  onGone?(prefix: string): void
-  /** This replica ends now. */
-  onEnd?(): void
+/** Optional lifecycle hooks that a replica calls on its CRDT object. */
+export interface CrdtHooks<S> {
+  /** Called after a remote delta has been merged. */
+  onRemoteDelta?(delta: S): void
+  /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
+  onReplicaGone?(prefix: string): void
+  /** Called before this replica closes. */
+  onClose?(): void
 }
 
-/** A kind of replicated value, as a class: an object of it is what the application reads and changes. */
-export interface Crdt<S extends State<S>, Api> {
-  /** Names the kind where bytes travel, so that nobody takes one for the other. */
+/** A CRDT type: a class whose instances the application reads and updates. */
+export interface Crdt<S extends CrdtState<S>, Api> {
+  /** The type's name on the wire. States of different kinds are never merged. */
   readonly kind: string
-  readonly State: StateClass<S>
-  new (cell: Cell<S>): Api
+  readonly State: CrdtStateClass<S>
+  new (context: ReplicaContext<S>): Api
 }
 
-/** The bytes of a state. Replicas that know the same have the same bytes, so a hash tells whether they agree. */
-export function encodeState<S extends State<S>>(state: S): Uint8Array {
+/** Encodes a state. The encoding is canonical, so replicas can be compared by hash. */
+export function encodeState<S extends CrdtState<S>>(state: S): Uint8Array {
   const writer = new ByteWriter()
   state.write(writer)
-  return writer.written()
+  return writer.toBytes()
 }
 
-/** The bytes of a state's outline. */
-export function encodeOutline<S extends State<S>>(state: S): Uint8Array {
+/** Encodes the summary of a state. */
+export function encodeSummary<S extends CrdtState<S>>(state: S): Uint8Array {
   const writer = new ByteWriter()
-  state.writeOutline(writer)
-  return writer.written()
+  state.writeSummary(writer)
+  return writer.toBytes()
 }
 
 /**
- * The state that bytes hold. What it takes of memory is in proportion to them, whatever they claim.
- * @param latestMs `HybridClock.latestMs`: a state with a later stamp is refused, since it would win for ever
- * @throws DecodeError
+ * Decodes a state. Memory use is proportional to the input size, whatever lengths the input claims.
+ * @param maxTimestampMs - Rejects a state with a later timestamp, which would win every conflict. See
+ *   `HybridClock.maxTimestampMs`.
+ * @throws {DecodeError}
  */
-export function decodeState<S extends State<S>>(
-  type: { readonly State: StateClass<S> },
+export function decodeState<S extends CrdtState<S>>(
+  type: { readonly State: CrdtStateClass<S> },
   bytes: Uint8Array,
-  latestMs?: number,
+  maxTimestampMs?: number,
 ): S {
-  const reader = new ByteReader(bytes, latestMs)
+  const reader = new ByteReader(bytes, maxTimestampMs)
   const state = type.State.read(reader)
   reader.end()
   return state

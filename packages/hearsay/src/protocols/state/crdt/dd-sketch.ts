@@ -1,47 +1,59 @@
 import { exp } from '../../../base/exponential.ts'
 import { ln } from '../../../base/logarithm.ts'
 import { OptionError } from '../../../base/option-error.ts'
-import type { Cell } from './crdt.ts'
-import { Tally } from './tally.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { CounterTable } from './counter-table.ts'
 
-/** Greatest relative error of a quantile: 1 %, as the authors use it. */
-const ERROR = 0.01
-const LN_GAMMA = ln((1 + ERROR) / (1 - ERROR))
+/** Maximum relative error of a quantile: 1%, as in the paper. */
+const RELATIVE_ERROR = 0.01
+const LN_GAMMA = ln((1 + RELATIVE_ERROR) / (1 - RELATIVE_ERROR))
 
 /**
- * Quantiles of numbers that many replicas measure: DDSketch (Masson, Rim, Lee, PVLDB 12, 2019). Each number falls into a
- * bucket whose ends differ by 2 %, so every quantile is within 1 % of the true one, however the numbers are distributed.
+ * A mergeable sketch of the quantiles of numbers measured on many replicas. Bucket bounds differ by 2%, so every
+ * quantile is within 1% of the true value for any distribution.
+ *
+ * Source: Masson, Rim, Lee, "DDSketch", PVLDB 12, 2019.
+ *
+ * @example
+ * const latency = node.crdt('latency', DdSketch).value
+ * latency.add(12.5)
+ * latency.quantile(0.99)
  */
 export class DdSketch {
   static readonly kind = 'dd-sketch'
-  static readonly State: typeof Tally = Tally
-  readonly #cell: Cell<Tally>
+  static readonly State: typeof CounterTable = CounterTable
+  readonly #context: ReplicaContext<CounterTable>
 
-  constructor(cell: Cell<Tally>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<CounterTable>) {
+    this.#context = context
   }
 
-  /** How many numbers were added. */
+  /** The number of values added. */
   get count(): number {
     let sum = 0
-    for (const [, , count] of this.#cell.state.entries()) sum += count
+    for (const [, , count] of this.#context.state.entries()) sum += count
     return sum
   }
 
-  /** @param value from -1e300 to 1e300; what is nearer to 0 than 1e-300 counts as 0. @throws OptionError */
+  /**
+   * Adds a value. Magnitudes below 1e-300 count as zero.
+   * @throws {OptionError} Unless the value is between -1e300 and 1e300.
+   */
   add(value: number): void {
     if (!(Math.abs(value) <= 1e300)) throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
-    const { state, replica } = this.#cell
-    this.#cell.apply(state.adding(replica, bucketOf(value), 1))
+    const { state, replica } = this.#context
+    this.#context.apply(state.incrementDelta(replica, bucketOf(value), 1))
   }
 
   /**
-   * The number below which a share of all numbers lies: `quantile(0.5)` is the median. NaN if there are none.
-   * @throws OptionError unless the share is from 0 to 1
+   * Returns the value below which the given fraction of all values lie, or NaN if the sketch is empty. `quantile(0.5)`
+   * is the median.
+   * @throws {OptionError} Unless `fraction` is between 0 and 1.
    */
-  quantile(share: number): number {
-    if (!(share >= 0 && share <= 1)) throw new OptionError('DdSketch', 'share', share, 'a number from 0 to 1')
-    let before = share * (this.count - 1)
+  quantile(fraction: number): number {
+    if (!(fraction >= 0 && fraction <= 1))
+      throw new OptionError('DdSketch', 'fraction', fraction, 'a number from 0 to 1')
+    let before = fraction * (this.count - 1)
     for (const [value, count] of this.#histogram()) {
       before -= count
       if (before < 0) return value
@@ -51,21 +63,23 @@ export class DdSketch {
 
   #histogram(): [value: number, count: number][] {
     const counts = new Map<string, number>()
-    for (const [, bucket, count] of this.#cell.state.entries()) counts.set(bucket, (counts.get(bucket) ?? 0) + count)
-    return [...counts].map(([bucket, count]): [number, number] => [valueOf(bucket), count]).sort(([a], [b]) => a - b)
+    for (const [, bucket, count] of this.#context.state.entries()) counts.set(bucket, (counts.get(bucket) ?? 0) + count)
+    return [...counts]
+      .map(([bucket, count]): [number, number] => [bucketValue(bucket), count])
+      .sort(([a], [b]) => a - b)
   }
 }
 
-/** "+12" and "-12" are the numbers in (γ^11, γ^12] and their opposites, "" is 0. */
+/** Returns a value's bucket key: "+12" for (γ^11, γ^12], "-12" for the negated range, and "" for zero. */
 function bucketOf(value: number): string {
   const size = Math.abs(value)
   if (size < 1e-300) return ''
   return `${value < 0 ? '-' : '+'}${Math.ceil(ln(size) / LN_GAMMA)}`
 }
 
-/** The middle of a bucket, as far from one end as from the other in proportion to them: 2γ^i / (γ + 1). */
-function valueOf(bucket: string): number {
+/** Returns the value with the same relative distance to both bounds of a bucket: 2γ^i / (γ + 1). */
+function bucketValue(bucket: string): number {
   if (bucket === '') return 0
-  const size = exp(Number(bucket.slice(1)) * LN_GAMMA) * (1 - ERROR)
+  const size = exp(Number(bucket.slice(1)) * LN_GAMMA) * (1 - RELATIVE_ERROR)
   return bucket.startsWith('-') ? -size : size
 }

@@ -2,49 +2,52 @@ import { CausalContext, type Dot } from '../clocks/causal-context.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import { type PlainValue, readValue, writeValue } from '../encoding/plain-value.ts'
-import type { State } from './crdt.ts'
+import type { CrdtState } from './crdt.ts'
 import { type Entry, type Path, PathTree } from './path-tree.ts'
 
-/** Steps of a path, that no peer can exhaust our stack: 31 maps in one another. Our choice. */
-const MAX_STEPS = 64
+/** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
+const MAX_PATH_LENGTH = 64
 
 /**
- * Everything that can be added and removed, in one state: entries that changes have put somewhere, and the changes that
- * were seen. An entry whose change was seen but which is not there was removed: so no tombstones are kept (the causal
- * δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7; their nested dot stores are one flat store with paths here).
+ * The state shared by all observed-remove CRDTs: live entries, each tagged with the dot of the update that created it,
+ * and a causal context of all observed dots. A dot that is in the context but has no entry was removed, so no
+ * tombstones are needed.
+ *
+ * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
+ * flattened here into one store with paths.
  */
-export class DotStore implements State<DotStore> {
-  /** The changes that were seen. */
+export class DotStore implements CrdtState<DotStore> {
+  /** All observed dots. */
   readonly context: CausalContext = new CausalContext()
   readonly #entries = new Map<string, Map<number, Entry>>()
   readonly #tree = new PathTree()
   #size = 0
 
-  /** What stands right at a path. */
+  /** Returns the entries at exactly this path. */
   at(path: Path): readonly Entry[] {
     return this.#tree.at(path)
   }
 
-  /** How paths go on behind this one. */
+  /** Returns the path segments directly below this path. */
   names(path: Path): PlainValue[] {
     return this.#tree.names(path)
   }
 
-  /** The changes that put what stands at a path or below. */
+  /** Returns the dots of the entries at or below this path. */
   dotsUnder(path: Path): CausalContext {
     return contextOf(this.#tree.under(path))
   }
 
-  /** The change by which a replica puts a value somewhere, in place of what it has seen. */
-  putting(replica: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
-    const delta = this.removing(seen)
+  /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
+  putDelta(replica: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
+    const delta = this.removeDelta(seen)
     const n = Math.max(this.context.latest(replica), seen.latest(replica)) + 1
     delta.#insert({ replica, n, path, value })
     return delta
   }
 
-  /** The change that removes what was seen. */
-  removing(seen: CausalContext): DotStore {
+  /** Returns the delta that removes the entries in `seen`. */
+  removeDelta(seen: CausalContext): DotStore {
     const delta = new DotStore()
     delta.context.merge(seen)
     return delta
@@ -52,28 +55,28 @@ export class DotStore implements State<DotStore> {
 
   merge(other: DotStore): boolean {
     const gone = [...this.#removedBy(other)]
-    const news = [...other.#all()].filter((entry) => !this.context.has(entry))
+    const added = [...other.#all()].filter((entry) => !this.context.has(entry))
     for (const entry of gone) this.#delete(entry)
-    for (const entry of news) this.#insert(entry)
-    return this.context.merge(other.context) || gone.length > 0 || news.length > 0
+    for (const entry of added) this.#insert(entry)
+    return this.context.merge(other.context) || gone.length > 0 || added.length > 0
   }
 
-  /** Which changes were seen, and which of them still stand: a few bytes for each run, however many entries there are. */
-  writeOutline(into: ByteWriter): void {
-    const standing = contextOf(this.#all())
+  /** Writes the observed dots and the live dots. Each run takes a few bytes, however many entries it covers. */
+  writeSummary(into: ByteWriter): void {
+    const live = contextOf(this.#all())
     const replicas = this.context.replicas()
     into.integer(replicas.length)
     for (const replica of replicas) {
       into.text(replica)
       this.context.writeRuns(replica, into)
-      standing.writeRuns(replica, into)
+      live.writeRuns(replica, into)
     }
   }
 
-  since(outline: ByteReader): DotStore {
-    const [seen, standing] = readOutline(outline)
-    const delta = this.removing(this.context.without(seen))
-    delta.context.merge(standing.without(contextOf(this.#all())).within(this.context))
+  since(summary: ByteReader): DotStore {
+    const [seen, live] = readSummary(summary)
+    const delta = this.removeDelta(this.context.without(seen))
+    delta.context.merge(live.without(contextOf(this.#all())).within(this.context))
     for (const entry of this.#all()) if (!seen.has(entry)) delta.#insert(entry)
     return delta
   }
@@ -105,9 +108,9 @@ export class DotStore implements State<DotStore> {
   #readEntries(replica: string, from: ByteReader): void {
     let n = 0
     for (let left = from.count('entries'); left > 0; left--) {
-      n += from.integer('the number of a change', 1)
-      if (!this.context.has({ replica, n })) from.refuse('an entry is of a change that was not seen')
-      this.#insert({ replica, n, ...readPlace(from) })
+      n += from.integer('an update number', 1)
+      if (!this.context.has({ replica, n })) from.fail("an entry's dot is not in the causal context")
+      this.#insert({ replica, n, ...readPathAndValue(from) })
     }
   }
 
@@ -119,7 +122,9 @@ export class DotStore implements State<DotStore> {
     return this.#entries.get(replica)?.get(n)
   }
 
-  /** What stands here but was removed there. A small change is looked through rather than all that stands here. */
+  /**
+   * Yields the local entries that `other` has removed. Iterates over the smaller of its context and the local entries.
+   */
   *#removedBy(other: DotStore): Generator<Entry> {
     for (const dot of other.context.size < this.#size ? other.context.dots() : this.#all()) {
       const entry = this.#get(dot)
@@ -144,22 +149,22 @@ export class DotStore implements State<DotStore> {
   }
 }
 
-/** The changes that put these entries. */
+/** Returns the dots of the given entries. */
 export function contextOf(entries: Iterable<Entry>): CausalContext {
   const context = new CausalContext()
   for (const { replica, n } of entries) context.add(replica, n)
   return context
 }
 
-function readOutline(from: ByteReader): [seen: CausalContext, standing: CausalContext] {
-  const [seen, standing] = [new CausalContext(), new CausalContext()]
+function readSummary(from: ByteReader): [seen: CausalContext, live: CausalContext] {
+  const [seen, live] = [new CausalContext(), new CausalContext()]
   let replica: string | undefined
   for (let left = from.count('replicas'); left > 0; left--) {
     replica = from.nextText('a replica', replica)
     seen.readRuns(replica, from)
-    standing.readRuns(replica, from)
+    live.readRuns(replica, from)
   }
-  return [seen, standing]
+  return [seen, live]
 }
 
 function writeEntry({ n, path, value }: Entry, previous: number, into: ByteWriter): void {
@@ -169,8 +174,8 @@ function writeEntry({ n, path, value }: Entry, previous: number, into: ByteWrite
   writeValue(value, into)
 }
 
-function readPlace(from: ByteReader): Pick<Entry, 'path' | 'value'> {
+function readPathAndValue(from: ByteReader): Pick<Entry, 'path' | 'value'> {
   const path: PlainValue[] = []
-  for (let left = from.integer('the length of a path', 0, MAX_STEPS); left > 0; left--) path.push(readValue(from))
+  for (let left = from.integer('the length of a path', 0, MAX_PATH_LENGTH); left > 0; left--) path.push(readValue(from))
   return { path, value: readValue(from) }
 }

@@ -1,174 +1,188 @@
-import { checkedAmount } from './amount.ts'
-import type { Attentive, Cell } from './crdt.ts'
-import { checkedReplica, RESERVED } from './names.ts'
-import { Tally } from './tally.ts'
+import { validateAmount } from './amount.ts'
+import type { CrdtHooks, ReplicaContext } from './crdt.ts'
+import { validateReplicaId, RESERVED } from './names.ts'
+import { CounterTable } from './counter-table.ts'
 
-/** A replica and how much it may take off the counter. */
-export interface Holder {
+/** A replica and the number of units that it may spend. */
+export interface RightsHolder {
   readonly replica: string
   readonly rights: number
 }
 
-/** What became of a wish to take something off, or to hand over the right to. */
-export type Verdict = { readonly granted: true } | Refusal
+/** The result of `take` or `transfer`. */
+export type EscrowResult = { readonly granted: true } | EscrowRejection
 
-/** There are too few rights here. Some have been asked for, if others have any. */
-export interface Refusal {
+/** The result when this replica holds too few rights. A rejected `take` also requests rights from another replica. */
+export interface EscrowRejection {
   readonly granted: false
-  /** How much could be had here. */
+  /** The number of units that this replica can spend now. */
   readonly available: number
-  /** Who else has rights, as far as is known; the richest first. */
-  readonly holders: readonly Holder[]
+  /** The other replicas known to hold rights, largest holder first. */
+  readonly holders: readonly RightsHolder[]
 }
 
-/** What an account paid out to customers. What it was given by `add` stands under its own name, what it gave under another's. */
+/**
+ * The column for units that an account has spent. Additions go under the account's own name, transfers under the
+ * recipient's.
+ */
 const TAKEN = ''
-/** Before an account's name: how much it was asked for, in all. */
-const ASKED = `${RESERVED}?`
-/** Whoever has given nothing for so long is not waited for, ms: several round trips of a wide area. Our choice. */
-const PATIENCE_MS = 1000
+/** Column prefix, followed by an account name: the total requested from that account. */
+const REQUESTED = `${RESERVED}?`
+/** How long to wait for requested rights before trying another holder: several wide-area round trips. */
+const REQUEST_TIMEOUT_MS = 1000
 
-/** Somebody was asked for rights. */
-interface Question {
+/** An outstanding request for rights. */
+interface RightsRequest {
   readonly holder: string
-  /** What it had given before. */
-  readonly given: number
+  /** The total that the holder had transferred to this account before the request. */
+  readonly transferred: number
   readonly atMs: number
 }
 
-/** What an account may still pay out, and what it has paid. */
+/** An account's remaining rights and the total that it has spent or transferred. */
 export interface Balance {
   rights: number
   paid: number
 }
 
 /**
- * A counter that never falls below 0, though replicas take from it without asking one another: who adds to it gets the
- * right to take as much off again, and takes off no more than it has rights for. Rights go where they are wanted: who
- * runs short asks the richest, which gives half of what it has more, or what is lacking if that is more.
+ * Base class of the escrow counters, which never drop below zero although replicas decrement them without coordination.
+ *
+ * Adding units gives a replica the right to spend as many. A replica that runs short requests rights from the largest
+ * holder, which transfers half the difference between their balances, or the shortfall if that is larger.
  */
-export abstract class Escrow implements Attentive<Tally> {
-  protected readonly cell: Cell<Tally>
+export abstract class Escrow implements CrdtHooks<CounterTable> {
+  protected readonly context: ReplicaContext<CounterTable>
   readonly #owner: string
-  /** What each account had asked for when it was answered last. */
-  readonly #answered = new Map<string, number>()
-  /** Who was asked and gave nothing. */
-  readonly #silent = new Set<string>()
-  #question: Question | undefined
+  /** Each account's requested total at the time of the last response to it. */
+  readonly #respondedTotals = new Map<string, number>()
+  /** Holders that did not respond to a request. */
+  readonly #unresponsive = new Set<string>()
+  #request: RightsRequest | undefined
   #balances: ReadonlyMap<string, Balance> = new Map()
-  #holders: { readonly of: ReadonlyMap<string, Balance>; readonly list: readonly Holder[] } = {
+  #holders: { readonly of: ReadonlyMap<string, Balance>; readonly list: readonly RightsHolder[] } = {
     of: this.#balances,
     list: [],
   }
   #version = -1
 
-  constructor(cell: Cell<Tally>, owner: string) {
-    this.cell = cell
+  constructor(context: ReplicaContext<CounterTable>, owner: string) {
+    this.context = context
     this.#owner = owner
   }
 
-  /** What is left, as far as is known here. */
+  /** The total remaining across all replicas, according to the local state. */
   get value(): number {
     let sum = 0
     for (const { rights } of this.balances.values()) sum += rights
-    return Math.max(0, sum) // what was taken may be heard of before what it was taken from
+    return Math.max(0, sum) // a decrement may arrive before the increment that it depends on
   }
 
-  /** How much may be taken off here, now. */
+  /** The number of units that this replica can spend now. */
   get available(): number {
     return this.payable(this.account)
   }
 
-  /** @throws OptionError unless the amount is an integer above 0 */
+  /**
+   * Adds units and gives this replica the right to spend them.
+   * @throws {OptionError} Unless `amount` is a positive integer.
+   */
   add(amount = 1): void {
-    this.count(this.account, this.account, checkedAmount(this.#owner, amount))
+    this.count(this.account, this.account, validateAmount(this.#owner, amount))
   }
 
   /**
-   * Takes off the amount, or nothing. If it is refused, others are asked for rights: try again when something has changed.
-   * @throws OptionError unless the amount is an integer above 0
+   * Spends `amount` units, or none if this replica holds too few rights. In that case it requests rights from another
+   * replica; retry after the next change.
+   * @throws {OptionError} Unless `amount` is a positive integer.
    */
-  take(amount = 1): Verdict {
-    const verdict = this.#spend(TAKEN, checkedAmount(this.#owner, amount))
-    if (!verdict.granted) this.#ask(amount - verdict.available, verdict.holders)
-    return verdict
+  take(amount = 1): EscrowResult {
+    const result = this.#spend(TAKEN, validateAmount(this.#owner, amount))
+    if (!result.granted) this.#requestRights(amount - result.available, result.holders)
+    return result
   }
 
-  /** Hands over the right to take off so much. @throws OptionError for no name, or an amount that is no integer above 0 */
-  transfer(to: string, amount: number): Verdict {
-    return this.#spend(checkedReplica(this.#owner, to), checkedAmount(this.#owner, amount))
+  /**
+   * Transfers the right to spend `amount` units to the replica with the id `to`.
+   * @throws {OptionError} If the id is invalid or `amount` is not a positive integer.
+   */
+  transfer(to: string, amount: number): EscrowResult {
+    return this.#spend(validateReplicaId(this.#owner, to), validateAmount(this.#owner, amount))
   }
 
   /** @internal */
-  onNews(delta: Tally): void {
-    for (const [asker, name, count] of delta.entries()) {
-      if (name.startsWith(ASKED) && this.isOwn(name.slice(ASKED.length))) this.#answer(asker, count)
+  onRemoteDelta(delta: CounterTable): void {
+    for (const [requester, name, count] of delta.entries()) {
+      if (name.startsWith(REQUESTED) && this.isOwn(name.slice(REQUESTED.length)))
+        this.#respondToRequest(requester, count)
     }
   }
 
-  /** @internal Leaves to the richest what would be lost. */
-  onEnd(): void {
+  /** @internal Transfers this replica's remaining rights to the largest holder. */
+  onClose(): void {
     const { available } = this
     const [heir] = this.#others()
     if (available > 0 && heir !== undefined) this.pay(this.account, heir.replica, available)
   }
 
-  /** The name under which this replica has its rights. */
+  /** The account that holds this replica's rights. */
   protected get account(): string {
-    return this.cell.replica
+    return this.context.replica
   }
 
   protected isOwn(account: string): boolean {
     return account === this.account
   }
 
-  /** Whether it is known to have ended. */
+  /** Returns whether the account's replica is known to have stopped. */
   protected isGone(_account: string): boolean {
     return false
   }
 
-  /** How much an account of this replica may pay out now. */
+  /** Returns how much one of this replica's accounts can spend now. */
   protected payable(account: string): number {
     return Math.max(0, this.balances.get(account)?.rights ?? 0)
   }
 
-  /** Up to the greatest count that there is: whoever forges counts near it must not make others fail. */
+  /**
+   * Increments a count, saturating at the largest safe integer so that a forged count cannot make other replicas throw.
+   */
   protected count(row: string, name: string, amount: number): void {
-    const most = Math.min(amount, Number.MAX_SAFE_INTEGER - this.cell.state.get(row, name))
-    if (most > 0) this.cell.apply(this.cell.state.adding(row, name, most))
+    const increment = Math.min(amount, Number.MAX_SAFE_INTEGER - this.context.state.get(row, name))
+    if (increment > 0) this.context.apply(this.context.state.incrementDelta(row, name, increment))
   }
 
-  /** Pays out of an account of this replica, without looking whether it can. */
+  /** Debits one of this replica's accounts without checking its balance. */
   protected pay(account: string, name: string, amount: number): void {
-    const { state } = this.cell
+    const { state } = this.context
     const before = state.version
     const balance = this.balances.get(account)
     this.count(account, name, amount)
     if (name !== TAKEN || balance === undefined || this.#version !== before) return
-    balance.rights -= amount // so that a sale costs the same however many replicas there are
+    balance.rights -= amount // updates the cache in place, so that `take` is O(1) in the number of replicas
     balance.paid += amount
     this.#version = before + 1
   }
 
-  /** Of every account, as far as is known here. */
+  /** The balance of every account, according to the local state. */
   protected get balances(): ReadonlyMap<string, Balance> {
-    const { version } = this.cell.state
+    const { version } = this.context.state
     if (this.#version !== version) {
-      this.#balances = this.reckon()
+      this.#balances = this.computeBalances()
       this.#version = version
     }
     return this.#balances
   }
 
-  /** What each account may pay out: what was added and given to it, without what it took off and gave away. */
-  protected reckon(): Map<string, Balance> {
+  /** Computes each account's rights: units added and received, minus units spent and transferred. */
+  protected computeBalances(): Map<string, Balance> {
     const balances = new Map<string, Balance>()
     const of = (account: string): Balance => {
       const balance = balances.get(account) ?? { rights: 0, paid: 0 }
       balances.set(account, balance)
       return balance
     }
-    for (const [account, name, count] of this.cell.state.entries()) {
+    for (const [account, name, count] of this.context.state.entries()) {
       if (name.startsWith(RESERVED)) continue
       if (name !== account) {
         of(account).rights -= count
@@ -179,7 +193,7 @@ export abstract class Escrow implements Attentive<Tally> {
     return balances
   }
 
-  #spend(name: string, amount: number): Verdict {
+  #spend(name: string, amount: number): EscrowResult {
     const { available, account } = this
     if (amount > available) {
       return { granted: false, available, holders: this.#others().filter(({ rights }) => rights > 0) }
@@ -188,44 +202,47 @@ export abstract class Escrow implements Attentive<Tally> {
     return { granted: true }
   }
 
-  /** Those who may give or be given rights, the richest first. Sales of this replica change nothing of it. */
-  #others(): readonly Holder[] {
+  /** Returns the other live accounts, largest holder first. Local spending does not invalidate the cached list. */
+  #others(): readonly RightsHolder[] {
     const { balances } = this
     if (this.#holders.of !== balances) this.#holders = { of: balances, list: this.#listOthers(balances) }
     return this.#holders.list
   }
 
-  #listOthers(balances: ReadonlyMap<string, Balance>): Holder[] {
+  #listOthers(balances: ReadonlyMap<string, Balance>): RightsHolder[] {
     return [...balances]
       .filter(([account]) => !this.isOwn(account) && !this.isGone(account))
       .map(([replica, { rights }]) => ({ replica, rights }))
       .sort((a, b) => b.rights - a.rights)
   }
 
-  /** One at a time, the richest first; who does not give is passed over until all have been asked. */
-  #ask(lacking: number, holders: readonly Holder[]): void {
-    const { state, clock } = this.cell
-    const last = this.#question
+  /** Requests rights from one holder at a time, largest first. Skips unresponsive holders until all have been tried. */
+  #requestRights(shortfall: number, holders: readonly RightsHolder[]): void {
+    const { state, clock } = this.context
+    const last = this.#request
     if (last !== undefined) {
-      if (state.get(last.holder, this.account) > last.given) this.#silent.clear()
-      else if (Math.abs(clock.wallMs - last.atMs) < PATIENCE_MS) return
-      else this.#silent.add(last.holder)
+      if (state.get(last.holder, this.account) > last.transferred) this.#unresponsive.clear()
+      else if (Math.abs(clock.wallMs - last.atMs) < REQUEST_TIMEOUT_MS) return
+      else this.#unresponsive.add(last.holder)
     }
-    const holder = holders.find(({ replica }) => !this.#silent.has(replica))?.replica
-    this.#question = undefined
-    if (holder === undefined) return this.#silent.clear()
-    this.#question = { holder, given: state.get(holder, this.account), atMs: clock.wallMs }
-    this.count(this.account, ASKED + holder, lacking)
+    const holder = holders.find(({ replica }) => !this.#unresponsive.has(replica))?.replica
+    this.#request = undefined
+    if (holder === undefined) return this.#unresponsive.clear()
+    this.#request = { holder, transferred: state.get(holder, this.account), atMs: clock.wallMs }
+    this.count(this.account, REQUESTED + holder, shortfall)
   }
 
-  /** Each question is answered once, with what there is. After a cut it may be old, and who asked may be gone. */
-  #answer(asker: string, asked: number): void {
-    const lacking = asked - (this.#answered.get(asker) ?? 0)
-    if (lacking <= 0 || this.isGone(asker)) return
-    this.#answered.set(asker, asked)
+  /**
+   * Responds to each request once, with the rights available. After a partition the request may be stale and its sender
+   * gone.
+   */
+  #respondToRequest(requester: string, requested: number): void {
+    const shortfall = requested - (this.#respondedTotals.get(requester) ?? 0)
+    if (shortfall <= 0 || this.isGone(requester)) return
+    this.#respondedTotals.set(requester, requested)
     const { available } = this
-    const half = Math.floor((available - (this.balances.get(asker)?.rights ?? 0)) / 2)
-    const amount = Math.min(available, Math.max(lacking, half))
-    if (amount > 0) this.pay(this.account, asker, amount)
+    const half = Math.floor((available - (this.balances.get(requester)?.rights ?? 0)) / 2)
+    const amount = Math.min(available, Math.max(shortfall, half))
+    if (amount > 0) this.pay(this.account, requester, amount)
   }
 }

@@ -1,30 +1,38 @@
-import type { Cell } from './crdt.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
-/** On or off. Who switches it off does so for what it has seen: a concurrent `enable` wins. */
+/**
+ * An enable-wins boolean flag. `disable` cancels only the `enable` calls that it has observed, so a concurrent `enable`
+ * wins.
+ *
+ * @example
+ * const maintenance = node.crdt('maintenance', Flag).value
+ * maintenance.enable()
+ * maintenance.value // true
+ */
 export class Flag {
   static readonly kind = 'flag'
   static readonly State: typeof DotStore = DotStore
-  readonly #cell: Cell<DotStore>
+  readonly #context: ReplicaContext<DotStore>
   readonly #path: Path
 
-  constructor(cell: Cell<DotStore>, path: Path = []) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
     this.#path = path
   }
 
   get value(): boolean {
-    return this.#cell.state.at(this.#path).length > 0
+    return this.#context.state.at(this.#path).length > 0
   }
 
   enable(): void {
-    const { state, replica } = this.#cell
-    this.#cell.apply(state.putting(replica, this.#path, null, state.dotsUnder(this.#path)))
+    const { state, replica } = this.#context
+    this.#context.apply(state.putDelta(replica, this.#path, null, state.dotsUnder(this.#path)))
   }
 
   disable(): void {
-    const { state } = this.#cell
-    this.#cell.apply(state.removing(state.dotsUnder(this.#path)))
+    const { state } = this.#context
+    this.#context.apply(state.removeDelta(state.dotsUnder(this.#path)))
   }
 }

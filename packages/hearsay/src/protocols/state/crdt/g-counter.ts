@@ -1,26 +1,33 @@
-import { checkedAmount } from './amount.ts'
-import type { Cell } from './crdt.ts'
-import { Tally } from './tally.ts'
+import { validateAmount } from './amount.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { CounterTable } from './counter-table.ts'
 
-/** A counter that only grows (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506, 2011, specification 6). */
+/**
+ * A grow-only counter (Shapiro, Preguiça, Baquero, Zawirski, INRIA RR-7506, 2011, specification 6).
+ *
+ * @example
+ * const views = node.crdt('views', GCounter).value
+ * views.add(3)
+ * views.value // 3, plus the increments of other replicas
+ */
 export class GCounter {
   static readonly kind = 'g-counter'
-  static readonly State: typeof Tally = Tally
-  readonly #cell: Cell<Tally>
+  static readonly State: typeof CounterTable = CounterTable
+  readonly #context: ReplicaContext<CounterTable>
 
-  constructor(cell: Cell<Tally>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<CounterTable>) {
+    this.#context = context
   }
 
   get value(): number {
     let sum = 0
-    for (const [, , count] of this.#cell.state.entries()) sum += count
+    for (const [, , count] of this.#context.state.entries()) sum += count
     return sum
   }
 
-  /** @throws OptionError unless the amount is an integer above 0 */
+  /** Increments the counter. @throws {OptionError} Unless `amount` is a positive integer. */
   add(amount = 1): void {
-    const { state, replica } = this.#cell
-    this.#cell.apply(state.adding(replica, '', checkedAmount('GCounter', amount)))
+    const { state, replica } = this.#context
+    this.#context.apply(state.incrementDelta(replica, '', validateAmount('GCounter', amount)))
   }
 }

@@ -1,59 +1,66 @@
 import { encodeUtf8 } from '../../../base/utf8.ts'
 import { SipHash } from '../../../base/siphash.ts'
 import { encodeValue, type PlainValue } from '../encoding/plain-value.ts'
-import type { Cell } from './crdt.ts'
-import { REGISTERS, Registers } from './registers.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { REGISTERS, HllRegisters } from './hll-registers.ts'
 
-/** The key is the same for all, or their sketches could not be merged; who wants to can therefore forge a count. */
+/** All replicas must use the same hash key to be mergeable. The key is public, so an attacker can skew the count. */
 const HASH = new SipHash(encodeUtf8('hearsay.distinct'))
-/** Bits of a hash that do not choose the register. */
+/** The hash bits that remain after selecting the register. */
 const RANK_BITS = 52
 
 /**
- * How many different values many replicas have seen, in 4 KiB: HyperLogLog (Flajolet, Fusy, Gandouet, Meunier, AofA 2007)
- * with 64-bit hashes. The standard error is 1.04/√4096 = 1.6 %. Read by Ertl's improved estimator ("New cardinality
- * estimation algorithms for HyperLogLog sketches", arXiv 1702.01284, algorithm 6): it needs no logarithm and no table of
- * corrections, and is sound from 0 to 2^64.
+ * Estimates the number of distinct values added across all replicas in 4 KiB, with a standard error of 1.04/√4096 =
+ * 1.6%.
+ *
+ * Sources: Flajolet, Fusy, Gandouet, Meunier, "HyperLogLog", AofA 2007, with 64-bit hashes; Ertl, "New cardinality
+ * estimation algorithms for HyperLogLog sketches", arXiv 1702.01284, algorithm 6. Ertl's estimator needs no logarithm
+ * or bias table and is valid from 0 to 2^64.
+ *
+ * @example
+ * const visitors = node.crdt('visitors', HyperLogLog).value
+ * visitors.add('alice')
+ * visitors.count // 1
  */
 export class HyperLogLog {
   static readonly kind = 'hyper-log-log'
-  static readonly State: typeof Registers = Registers
-  readonly #cell: Cell<Registers>
+  static readonly State: typeof HllRegisters = HllRegisters
+  readonly #context: ReplicaContext<HllRegisters>
 
-  constructor(cell: Cell<Registers>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<HllRegisters>) {
+    this.#context = context
   }
 
-  /** About how many different values were added. */
+  /** The estimated number of distinct values. */
   get count(): number {
     const ranks = new Array<number>(RANK_BITS + 2).fill(0)
     ranks[0] = REGISTERS
-    for (const [, rank] of this.#cell.state.used()) {
-      const known = Math.min(rank, RANK_BITS + 1) // a peer may have sent more than there is
+    for (const [, rank] of this.#context.state.used()) {
+      const known = Math.min(rank, RANK_BITS + 1) // a peer may have sent an out-of-range rank
       ranks[0]--
       ranks[known] = (ranks[known] as number) + 1
     }
     return Math.round(estimate(ranks))
   }
 
-  /** @throws PlainValueError */
+  /** Adds a value. @throws {PlainValueError} If it is not a plain value. */
   add(value: PlainValue): void {
     const [low, high] = HASH.hash64(encodeValue(value))
     const [register, rank] = [low % REGISTERS, rankOf(low, high)]
-    if (rank <= this.#cell.state.get(register)) return // nobody learns anything from it
-    const delta = new Registers()
+    if (rank <= this.#context.state.get(register)) return // no state change, so no delta
+    const delta = new HllRegisters()
     delta.raise(register, rank)
-    this.#cell.apply(delta)
+    this.#context.apply(delta)
   }
 }
 
-/** One more than the zeros at the beginning of the upper 52 bits. */
+/** Returns the number of leading zeros in the upper 52 bits, plus one. */
 function rankOf(low: number, high: number): number {
   if (high !== 0) return Math.clz32(high) + 1
   return 32 + Math.clz32(Math.floor(low / REGISTERS)) - 12 + 1
 }
 
-/** @param ranks how many registers have each rank */
+/** @param ranks - The number of registers with each rank. */
 function estimate(ranks: readonly number[]): number {
   const m = REGISTERS
   let sum = m * tau(1 - (ranks[RANK_BITS + 1] as number) / m)
@@ -62,7 +69,7 @@ function estimate(ranks: readonly number[]): number {
   return (m * m) / (2 * Math.LN2 * sum)
 }
 
-/** What the empty registers add: x + Σ x^(2^k)·2^(k-1); infinite if all are empty. */
+/** The correction for empty registers: x + Σ x^(2^k)·2^(k-1). Infinite if all registers are empty. */
 function sigma(share: number): number {
   if (share === 1) return Number.POSITIVE_INFINITY
   let [power, weight, sum, previous] = [share, 1, share, -1]
@@ -75,7 +82,7 @@ function sigma(share: number): number {
   return sum
 }
 
-/** What the registers of the highest rank take away. */
+/** The correction for saturated registers. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0
   let [root, weight, sum, previous] = [share, 1, 1 - share, -1]

@@ -1,8 +1,16 @@
 export { BoundedCounter } from './bounded-counter.ts'
 export type { CausalType } from './causal-type.ts'
-export { type Attentive, type Cell, type Crdt, decodeState, encodeState, type State, type StateClass } from './crdt.ts'
+export {
+  type CrdtHooks,
+  type ReplicaContext,
+  type Crdt,
+  decodeState,
+  encodeState,
+  type CrdtState,
+  type CrdtStateClass,
+} from './crdt.ts'
 export { DdSketch } from './dd-sketch.ts'
-export { type Holder, type Refusal, type Verdict } from './escrow.ts'
+export { type RightsHolder, type EscrowRejection, type EscrowResult } from './escrow.ts'
 export { Flag } from './flag.ts'
 export { GCounter } from './g-counter.ts'
 export { HyperLogLog } from './hyper-log-log.ts'
@@ -12,6 +20,6 @@ export { MvRegister } from './mv-register.ts'
 export { OrMap } from './or-map.ts'
 export { OrSet } from './or-set.ts'
 export { PnCounter } from './pn-counter.ts'
-export { Replica, type ReplicaOptions } from './replica.ts'
+export { CrdtReplica, type CrdtReplicaOptions } from './replica.ts'
 export { Stock } from './stock.ts'
-export { type Frequent, TopK } from './top-k.ts'
+export { type FrequentItem, TopK } from './top-k.ts'

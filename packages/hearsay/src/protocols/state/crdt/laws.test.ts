@@ -17,15 +17,15 @@ import {
   OrMap,
   OrSet,
   PnCounter,
-  Replica,
-  type State,
+  CrdtReplica,
+  type CrdtState,
   Stock,
   TopK,
 } from '../index.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
-import { encodeOutline } from './crdt.ts'
+import { encodeSummary } from './crdt.ts'
 
-// A new type is one line: the type, and what to do with it for a number that is drawn.
+// To test a new type, add one line with the type and an operation for a random number.
 obeysTheLaws(GCounter, (counter, n) => counter.add(n + 1))
 obeysTheLaws(PnCounter, (counter, n) => counter.add(n - 4))
 obeysTheLaws(BoundedCounter, (counter, n) =>
@@ -35,7 +35,7 @@ obeysTheLaws(Stock, (stock, n) => (n > 6 ? stock.add(n) : n > 0 ? stock.take(n) 
 obeysTheLaws(Flag, (flag, n) => (n > 4 ? flag.enable() : flag.disable()))
 obeysTheLaws(LwwRegister, (register, n) => register.set([n]))
 obeysTheLaws(LwwMap, (map, n) => (n > 2 ? map.set(`k${n % 3}`, n) : map.delete(`k${n}`)))
-obeysTheLaws(MvRegister, (register, n) => (n > 1 ? register.set({ n }) : register.settle()))
+obeysTheLaws(MvRegister, (register, n) => (n > 1 ? register.set({ n }) : register.resolve()))
 obeysTheLaws(OrSet, (set, n) => (n > 3 ? set.add(n % 4) : set.delete(n)))
 obeysTheLaws(OrMap, (map, n) => {
   if (n > 6) map.at('tags', OrSet).add(n)
@@ -47,18 +47,18 @@ obeysTheLaws(HyperLogLog, (sketch, n) => sketch.add(n))
 obeysTheLaws(TopK, (sketch, n) => sketch.add(`item ${n % 4}`, n + 1))
 obeysTheLaws(DdSketch, (sketch, n) => sketch.add((n - 4) * 1.5))
 
-/** Three copies that have changed things and heard of one another, and how to handle their states. */
-interface Scene<S> {
+/** The states of three replicas after a random history, and helpers to work with them. */
+interface Scenario<S> {
   readonly states: readonly [S, S, S]
-  /** Each of them again, put together from the changes that it made and what it heard. */
+  /** The same states, rebuilt from each replica's own and received deltas. */
   readonly fromDeltas: readonly S[]
-  /** A new state that holds what both hold. */
+  /** Merges two states into a new one. */
   readonly join: (a: S, b: S) => S
   readonly read: (bytes: Uint8Array) => S
   readonly noise: readonly (readonly [place: number, byte: number])[]
 }
 
-type Law = <S extends State<S>>(scene: Scene<S>) => void
+type Law = <S extends CrdtState<S>>(scene: Scenario<S>) => void
 
 const LAWS: Readonly<Record<string, Law>> = {
   'merging is associative'({ states: [a, b, c], join }) {
@@ -71,51 +71,51 @@ const LAWS: Readonly<Record<string, Law>> = {
     expectSame(join(a, a), a)
     expectSame(join(join(a, b), b), join(a, b))
   },
-  'merging only adds, and says whether it did'({ states: [a, b], join, read }) {
+  'merging is monotonic and reports whether the state changed'({ states: [a, b], join, read }) {
     const both = read(encodeState(a))
     expect(both.merge(b)).toBe(!isSame(a, both))
     expect(both.merge(a)).toBe(false)
     expectSame(both, join(a, b))
   },
-  'a change does what it did to its own replica'({ states, fromDeltas }) {
+  'replaying the deltas reproduces the state'({ states, fromDeltas }) {
     for (const [i, state] of states.entries()) expectSame(fromDeltas[i] as typeof state, state)
   },
-  'what another lacks does for it what everything would'({ states: [a, b], join }) {
-    const lacked = a.since(outlineOf(b))
+  'the delta for a summary has the same effect as the full state'({ states: [a, b], join }) {
+    const lacked = a.since(summaryReader(b))
     expectSame(join(b, lacked), join(b, a))
     expect(join(a, b).merge(lacked)).toBe(false)
   },
-  'who lacks nothing is sent nothing'({ states: [a, b], join }) {
-    expect(encodeState(a.since(outlineOf(join(a, b)))).length).toBe(1)
+  'the delta for an up-to-date replica is empty'({ states: [a, b], join }) {
+    expect(encodeState(a.since(summaryReader(join(a, b)))).length).toBe(1)
   },
-  'outlines are the same exactly if all that is known is'({ states: [a, b, c], join }) {
+  'summaries are equal exactly when the states are'({ states: [a, b, c], join }) {
     for (const [one, other] of [
       [a, b],
       [join(a, b), join(b, a)],
       [join(a, b), c],
     ] as const) {
-      expect(Buffer.compare(encodeOutline(one), encodeOutline(other)) === 0).toBe(isSame(one, other))
+      expect(Buffer.compare(encodeSummary(one), encodeSummary(other)) === 0).toBe(isSame(one, other))
     }
   },
-  'it is the same after it has been bytes'({ states, read }) {
+  'the state round-trips through its encoding'({ states, read }) {
     for (const state of states) expectSame(read(encodeState(state)), state)
   },
-  'bytes that were damaged are refused, or are a state like any other'({ states: [a, b], join, read, noise }) {
+  'corrupt input is rejected or decodes to a valid state'({ states: [a, b], join, read, noise }) {
     for (const damage of noise) {
-      orRefused(() => {
+      ignoreDecodeError(() => {
         const state = read(damaged(encodeState(a), damage))
         expectSame(read(encodeState(state)), state)
         expect(join(b, state).merge(state)).toBe(false)
       })
-      orRefused(() => {
-        const lacked = a.since(new ByteReader(damaged(encodeOutline(b), damage)))
+      ignoreDecodeError(() => {
+        const lacked = a.since(new ByteReader(damaged(encodeSummary(b), damage)))
         expectSame(join(a, lacked), a)
       })
     }
   },
 }
 
-function obeysTheLaws<S extends State<S>, Api>(type: Crdt<S, Api>, act: (value: Api, n: number) => unknown): void {
+function obeysTheLaws<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, act: (value: Api, n: number) => unknown): void {
   const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(7), fc.nat(9)), { maxLength: 20 })
   const noise = fc.array(fc.tuple(fc.nat(1000), fc.nat(255)), { maxLength: 8 })
   describe(type.kind, () => {
@@ -129,15 +129,15 @@ function obeysTheLaws<S extends State<S>, Api>(type: Crdt<S, Api>, act: (value: 
 }
 
 /**
- * Steps are changes, exchanges of whole states, and changes that the next copy hears of though it may lack those before.
- * The clocks stand still and share a node, so that many stamps are equal.
+ * Runs a history of local updates, full-state merges, and single deltas delivered out of order. The clocks are stopped
+ * and share a node id, so that many timestamps collide.
  */
-function play<S extends State<S>, Api>(
+function play<S extends CrdtState<S>, Api>(
   type: Crdt<S, Api>,
   act: (value: Api, n: number) => unknown,
-  steps: readonly (readonly [who: number, from: number, n: number])[],
-  noise: Scene<S>['noise'],
-): Scene<S> {
+  steps: readonly (readonly [index: number, from: number, n: number])[],
+  noise: Scenario<S>['noise'],
+): Scenario<S> {
   const read = (bytes: Uint8Array): S => decodeState(type, bytes)
   const fromDeltas = [new type.State(), new type.State(), new type.State()]
   let latest = encodeState(new type.State())
@@ -146,17 +146,17 @@ function play<S extends State<S>, Api>(
       latest = encodeState(delta)
       copy.merge(read(latest))
     }
-    return new Replica(type, { replica: 'abc'.charAt(i), clock: new HybridClock(() => 0, { node: 0 }), onDelta })
+    return new CrdtReplica(type, { replica: 'abc'.charAt(i), clock: new HybridClock(() => 0, { node: 0 }), onDelta })
   })
-  const hear = (who: number, bytes: Uint8Array): void => {
-    replicas[who]?.receive(bytes)
-    fromDeltas[who]?.merge(read(bytes))
+  const deliver = (index: number, bytes: Uint8Array): void => {
+    replicas[index]?.receive(bytes)
+    fromDeltas[index]?.merge(read(bytes))
   }
-  for (const [who, from, n] of steps) {
+  for (const [index, from, n] of steps) {
     const other = replicas[from]
-    if (other !== undefined) hear(who, other.encode())
-    else if (from === 5) hear((who + 1) % 3, latest)
-    else act((replicas[who] as Replica<S, Api>).value, n)
+    if (other !== undefined) deliver(index, other.encode())
+    else if (from === 5) deliver((index + 1) % 3, latest)
+    else act((replicas[index] as CrdtReplica<S, Api>).value, n)
   }
   const join = (a: S, b: S): S => {
     const both = read(encodeState(a))
@@ -166,18 +166,18 @@ function play<S extends State<S>, Api>(
   return { states: replicas.map(({ state }) => state) as unknown as [S, S, S], fromDeltas, join, read, noise }
 }
 
-function outlineOf<S extends State<S>>(state: S): ByteReader {
-  return new ByteReader(encodeOutline(state))
+function summaryReader<S extends CrdtState<S>>(state: S): ByteReader {
+  return new ByteReader(encodeSummary(state))
 }
 
-/** Another byte somewhere, and now and then the end is missing. */
-function damaged(bytes: Uint8Array, [place, byte]: Scene<unknown>['noise'][number]): Uint8Array {
+/** Overwrites one byte and sometimes truncates the input. */
+function damaged(bytes: Uint8Array, [place, byte]: Scenario<unknown>['noise'][number]): Uint8Array {
   const copy = bytes.slice(0, byte % 7 === 0 ? place % bytes.length : bytes.length)
   if (copy.length > 0) copy[place % copy.length] = byte
   return copy
 }
 
-function orRefused(act: () => void): void {
+function ignoreDecodeError(act: () => void): void {
   try {
     act()
   } catch (error) {
@@ -185,10 +185,10 @@ function orRefused(act: () => void): void {
   }
 }
 
-function isSame<S extends State<S>>(a: S, b: S): boolean {
+function isSame<S extends CrdtState<S>>(a: S, b: S): boolean {
   return Buffer.compare(encodeState(a), encodeState(b)) === 0
 }
 
-function expectSame<S extends State<S>>(a: S, b: S): void {
+function expectSame<S extends CrdtState<S>>(a: S, b: S): void {
   expect(Buffer.from(encodeState(a)).toString('latin1')).toBe(Buffer.from(encodeState(b)).toString('latin1'))
 }

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { copies, exchange } from '../../../../../../test/support/copies.ts'
+import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import { HybridClock } from '../clocks/hybrid-clock.ts'
 import { decodeState } from './crdt.ts'
 import { LwwMap } from './lww-map.ts'
 import { LwwRegister } from './lww-register.ts'
-import { Replica } from './replica.ts'
-import type { StampedValues } from './stamped-values.ts'
+import { CrdtReplica } from './replica.ts'
+import type { LwwState } from './lww-state.ts'
 
-type Copy<Api> = Replica<StampedValues, Api>
+type TestReplica<Api> = CrdtReplica<LwwState, Api>
 
-describe('a map in which the last write wins', () => {
-  it('has what was written last, or nothing if that was a deletion', () => {
+describe('LwwMap', () => {
+  it('keeps the last write or deletion of each key', () => {
     let now = 0
-    const [a, b] = copies(LwwMap, 'ab', () => now) as [Copy<LwwMap>, Copy<LwwMap>]
+    const [a, b] = createReplicas(LwwMap, 'ab', () => now) as [TestReplica<LwwMap>, TestReplica<LwwMap>]
     a.value.set('door', 'open')
     now = 10
     b.value.set('door', 'shut')
@@ -27,9 +27,9 @@ describe('a map in which the last write wins', () => {
     expect([b.value.get('door'), [...b.value.entries()]]).toEqual([undefined, [['lamp', 'on']]])
   })
 
-  it('lets who has seen a write overwrite it, though his clock is late', () => {
-    const [a] = copies(LwwMap, 'a', () => 50_000) as [Copy<LwwMap>]
-    const [b] = copies(LwwMap, 'b', () => 0) as [Copy<LwwMap>]
+  it('lets a replica with a slow clock overwrite a write that it has seen', () => {
+    const [a] = createReplicas(LwwMap, 'a', () => 50_000) as [TestReplica<LwwMap>]
+    const [b] = createReplicas(LwwMap, 'b', () => 0) as [TestReplica<LwwMap>]
     a.value.set('door', 'open')
     b.receive(a.encode())
     b.value.set('door', 'shut')
@@ -38,8 +38,8 @@ describe('a map in which the last write wins', () => {
     expect([a.value.get('door'), a.value.get('lamp')]).toEqual(['shut', 'on'])
   })
 
-  it('has a key of half a character like any other', () => {
-    const [a, b] = copies(LwwMap, 'ab') as [Copy<LwwMap>, Copy<LwwMap>]
+  it('supports keys with lone surrogates', () => {
+    const [a, b] = createReplicas(LwwMap, 'ab') as [TestReplica<LwwMap>, TestReplica<LwwMap>]
     a.value.set('\ud800', 1)
     exchange([a, b])
     b.value.set('\ud800', 2)
@@ -48,12 +48,12 @@ describe('a map in which the last write wins', () => {
   })
 })
 
-describe('a register in which the last write wins', () => {
-  it('takes the same of two values with one stamp, whoever asks', () => {
+describe('LwwRegister', () => {
+  it('resolves equal timestamps the same way on every replica', () => {
     const clock = (): HybridClock => new HybridClock(() => 0, { node: 0 })
-    const [a, b] = ['a', 'b'].map((replica) => new Replica(LwwRegister, { replica, clock: clock() })) as [
-      Copy<LwwRegister>,
-      Copy<LwwRegister>,
+    const [a, b] = ['a', 'b'].map((replica) => new CrdtReplica(LwwRegister, { replica, clock: clock() })) as [
+      TestReplica<LwwRegister>,
+      TestReplica<LwwRegister>,
     ]
     a.value.set('left')
     b.value.set('right')
@@ -61,11 +61,13 @@ describe('a register in which the last write wins', () => {
     expect([a.value.value, b.value.value]).toEqual(['right', 'right'])
   })
 
-  it('refuses what a clock ten years ahead has written, but reads what is stored here', () => {
-    const [a] = copies(LwwRegister, 'a', () => 3.2e11) as [Copy<LwwRegister>]
-    const [b] = copies(LwwRegister, 'b') as [Copy<LwwRegister>]
+  it('rejects a remote write from ten years ahead, but can overwrite one that is already stored', () => {
+    const [a] = createReplicas(LwwRegister, 'a', () => 3.2e11) as [TestReplica<LwwRegister>]
+    const [b] = createReplicas(LwwRegister, 'b') as [TestReplica<LwwRegister>]
     a.value.set('from the future')
-    expect(() => b.receive(a.encode())).toThrow('a stamp of node 0 is 319999940000 ms later than any that is taken')
+    expect(() => b.receive(a.encode())).toThrow(
+      'a timestamp of node 0 is 319999940000 ms later than the allowed clock skew permits',
+    )
     expect(b.value.value).toBeUndefined()
     b.state.merge(decodeState(LwwRegister, a.encode()))
     b.value.set('now')

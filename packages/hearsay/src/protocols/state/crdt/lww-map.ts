@@ -1,45 +1,50 @@
 import { copyValue, type PlainValue } from '../encoding/plain-value.ts'
-import type { Cell } from './crdt.ts'
-import { textAsRead } from './names.ts'
-import { StampedValues } from './stamped-values.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { normalizeText } from './names.ts'
+import { LwwState } from './lww-state.ts'
 
 /**
- * A map in which the last write of each key wins, by hybrid clocks. A deletion is a write too: it wins over everything
- * earlier, and its key and stamp (12 bytes) stay for ever. Where that is too much, see `OrMap`.
+ * A last-writer-wins map, ordered by hybrid logical clocks. A deletion leaves a permanent tombstone (the key and a
+ * 12-byte timestamp); use `OrMap` if keys are deleted often.
+ *
+ * @example
+ * const flags = node.crdt('flags', LwwMap).value
+ * flags.set('checkout', { on: true })
+ * flags.get('checkout') // { on: true }
  */
 export class LwwMap {
   static readonly kind = 'lww-map'
-  static readonly State: typeof StampedValues = StampedValues
-  readonly #cell: Cell<StampedValues>
+  static readonly State: typeof LwwState = LwwState
+  readonly #context: ReplicaContext<LwwState>
 
-  constructor(cell: Cell<StampedValues>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<LwwState>) {
+    this.#context = context
   }
 
   get(key: string): PlainValue | undefined {
-    return this.#cell.state.get(textAsRead(key))?.value
+    return this.#context.state.get(normalizeText(key))?.value
   }
 
-  /** @throws PlainValueError */
+  /** Sets a key to a copy of `value`. @throws {PlainValueError} If it is not a plain value. */
   set(key: string, value: PlainValue): void {
-    this.#write(textAsRead(key), copyValue(value))
+    this.#write(normalizeText(key), copyValue(value))
   }
 
-  /** @returns whether it was there */
+  /** Deletes a key. Returns whether it existed. */
   delete(key: string): boolean {
-    const isThere = this.get(key) !== undefined
-    if (isThere) this.#write(textAsRead(key), undefined)
-    return isThere
+    const exists = this.get(key) !== undefined
+    if (exists) this.#write(normalizeText(key), undefined)
+    return exists
   }
 
   *entries(): Generator<readonly [key: string, value: PlainValue]> {
-    for (const [key, { value }] of this.#cell.state.entries()) if (value !== undefined) yield [key, value]
+    for (const [key, { value }] of this.#context.state.entries()) if (value !== undefined) yield [key, value]
   }
 
   #write(key: string, value: PlainValue | undefined): void {
-    const { state, clock } = this.#cell
-    const delta = new StampedValues()
+    const { state, clock } = this.#context
+    const delta = new LwwState()
     delta.set(key, { stamp: clock.next(state.latest), value })
-    this.#cell.apply(delta)
+    this.#context.apply(delta)
   }
 }

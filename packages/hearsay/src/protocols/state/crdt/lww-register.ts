@@ -1,30 +1,37 @@
 import { copyValue, type PlainValue } from '../encoding/plain-value.ts'
-import type { Cell } from './crdt.ts'
-import { StampedValues } from './stamped-values.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { LwwState } from './lww-state.ts'
 
-/** The one key of its state. */
+/** The register is stored as a map with this single key. */
 const KEY = ''
 
-/** One value, of which the last written wins, by hybrid clocks (RR-7506, specification 8). */
+/**
+ * A last-writer-wins register, ordered by hybrid logical clocks (Shapiro et al., INRIA RR-7506, specification 8).
+ *
+ * @example
+ * const banner = node.crdt('banner', LwwRegister).value
+ * banner.set('Sale ends today')
+ * banner.value // 'Sale ends today'
+ */
 export class LwwRegister {
   static readonly kind = 'lww-register'
-  static readonly State: typeof StampedValues = StampedValues
-  readonly #cell: Cell<StampedValues>
+  static readonly State: typeof LwwState = LwwState
+  readonly #context: ReplicaContext<LwwState>
 
-  constructor(cell: Cell<StampedValues>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<LwwState>) {
+    this.#context = context
   }
 
-  /** Undefined before the first write. */
+  /** The current value, or undefined before the first write. */
   get value(): PlainValue | undefined {
-    return this.#cell.state.get(KEY)?.value
+    return this.#context.state.get(KEY)?.value
   }
 
-  /** @throws PlainValueError */
+  /** Stores a copy of `value`. @throws {PlainValueError} If it is not a plain value. */
   set(value: PlainValue): void {
-    const { state, clock } = this.#cell
-    const delta = new StampedValues()
+    const { state, clock } = this.#context
+    const delta = new LwwState()
     delta.set(KEY, { value: copyValue(value), stamp: clock.next(state.latest) })
-    this.#cell.apply(delta)
+    this.#context.apply(delta)
   }
 }

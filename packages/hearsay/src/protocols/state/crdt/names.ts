@@ -1,17 +1,17 @@
 import { OptionError } from '../../../base/option-error.ts'
 import { decodeUtf8, encodeUtf8 } from '../../../base/utf8.ts'
 
-/** A text as others will read it: halves of a character are bytes that fit in none. */
-export function textAsRead(text: string): string {
+/** Returns a string as peers will decode it: lone surrogates do not survive UTF-8 encoding. */
+export function normalizeText(text: string): string {
   return decodeUtf8(encodeUtf8(text))
 }
 
-/** What is counted under a name that begins so is no replica's: types have such names for themselves. */
+/** The prefix of names that CRDT types use internally. Replica ids must not start with it. */
 export const RESERVED = '\0'
 
-/** The name of a replica itself. @throws OptionError if it is empty or reserved, or others would read another */
-export function checkedReplica(owner: string, name: string): string {
-  if (name !== '' && !name.startsWith(RESERVED) && textAsRead(name) === name) return name
-  const expected = 'a text of whole characters, not empty, that does not begin with a zero byte'
+/** Returns the replica id. @throws {OptionError} If it is empty, reserved or not well-formed Unicode. */
+export function validateReplicaId(owner: string, name: string): string {
+  if (name !== '' && !name.startsWith(RESERVED) && normalizeText(name) === name) return name
+  const expected = 'a non-empty, well-formed string that does not start with a NUL character'
   throw new OptionError(owner, 'replica', JSON.stringify(name), expected)
 }

@@ -1,42 +1,47 @@
 import type { CausalType } from './causal-type.ts'
-import type { Cell } from './crdt.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * A map whose values are replicated values themselves, other maps too. A key is there as long as anything is under it;
- * deleting it removes what was seen there, and leaves what others change at the same time.
+ * An observed-remove map whose values are CRDTs, including nested maps. A key exists while its value has any entries.
+ * Deleting a key removes the observed updates and keeps concurrent ones.
+ *
+ * @example
+ * const article = node.crdt('article', OrMap).value
+ * article.at('likes', PnCounter).add(1)
+ * article.at('tags', OrSet).add('travel')
  */
 export class OrMap {
   static readonly kind = 'or-map'
   static readonly State: typeof DotStore = DotStore
-  readonly #cell: Cell<DotStore>
+  readonly #context: ReplicaContext<DotStore>
   readonly #path: Path
 
-  constructor(cell: Cell<DotStore>, path: Path = []) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
     this.#path = path
   }
 
-  /** The keys, in no particular order. */
+  /** Returns the keys, in no particular order. */
   keys(): string[] {
-    return this.#cell.state.names(this.#path).filter((name) => typeof name === 'string')
+    return this.#context.state.names(this.#path).filter((name) => typeof name === 'string')
   }
 
   has(key: string): boolean {
-    return this.#cell.state.names([...this.#path, key]).length > 0
+    return this.#context.state.names([...this.#path, key]).length > 0
   }
 
-  /** The value of a key, to read and to change: `map.at('likes', PnCounter).add(1)`. Another type is another value. */
+  /** Returns the nested CRDT of the given type at `key`. Different types at the same key are independent values. */
   at<Api>(key: string, type: CausalType<Api>): Api {
-    return new type(this.#cell, [...this.#path, key, type.kind])
+    return new type(this.#context, [...this.#path, key, type.kind])
   }
 
-  /** @returns whether it was there */
+  /** Deletes a key and everything under it. Returns whether it existed. */
   delete(key: string): boolean {
-    const isThere = this.has(key)
-    const { state } = this.#cell
-    if (isThere) this.#cell.apply(state.removing(state.dotsUnder([...this.#path, key])))
-    return isThere
+    const exists = this.has(key)
+    const { state } = this.#context
+    if (exists) this.#context.apply(state.removeDelta(state.dotsUnder([...this.#path, key])))
+    return exists
   }
 }

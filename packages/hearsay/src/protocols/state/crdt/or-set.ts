@@ -1,44 +1,51 @@
 import { copyValue, type PlainValue } from '../encoding/plain-value.ts'
-import type { Cell } from './crdt.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
 /**
- * A set in which a removal takes away what it has seen: an element that another adds again at the same time stays (Bieniusa
- * et al., "An optimized conflict-free replicated set", INRIA RR-8083, 2012). Elements are equal if their contents are.
+ * An observed-remove (add-wins) set: an element that is added concurrently with its removal stays. Elements are
+ * compared by value.
+ *
+ * Source: Bieniusa et al., "An optimized conflict-free replicated set", INRIA RR-8083, 2012.
+ *
+ * @example
+ * const online = node.crdt('online', OrSet).value
+ * online.add('alice')
+ * online.has('alice') // true
  */
 export class OrSet {
   static readonly kind = 'or-set'
   static readonly State: typeof DotStore = DotStore
-  readonly #cell: Cell<DotStore>
+  readonly #context: ReplicaContext<DotStore>
   readonly #path: Path
 
-  constructor(cell: Cell<DotStore>, path: Path = []) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
     this.#path = path
   }
 
-  /** The elements, in no particular order. */
+  /** Returns the elements, in no particular order. */
   values(): PlainValue[] {
-    return this.#cell.state.names(this.#path)
+    return this.#context.state.names(this.#path)
   }
 
   has(element: PlainValue): boolean {
-    return this.#cell.state.at([...this.#path, element]).length > 0
+    return this.#context.state.at([...this.#path, element]).length > 0
   }
 
-  /** @throws PlainValueError */
+  /** Adds a copy of `element`. @throws {PlainValueError} If it is not a plain value. */
   add(element: PlainValue): void {
-    const { state, replica } = this.#cell
+    const { state, replica } = this.#context
     const path = [...this.#path, copyValue(element)]
-    this.#cell.apply(state.putting(replica, path, null, state.dotsUnder(path)))
+    this.#context.apply(state.putDelta(replica, path, null, state.dotsUnder(path)))
   }
 
-  /** @returns whether it was there */
+  /** Removes an element. Returns whether it existed. */
   delete(element: PlainValue): boolean {
-    const isThere = this.has(element)
-    const { state } = this.#cell
-    if (isThere) this.#cell.apply(state.removing(state.dotsUnder([...this.#path, element])))
-    return isThere
+    const exists = this.has(element)
+    const { state } = this.#context
+    if (exists) this.#context.apply(state.removeDelta(state.dotsUnder([...this.#path, element])))
+    return exists
   }
 }

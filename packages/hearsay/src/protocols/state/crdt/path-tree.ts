@@ -1,10 +1,10 @@
 import type { Dot } from '../clocks/causal-context.ts'
 import { keyOfValue, type PlainValue } from '../encoding/plain-value.ts'
 
-/** Where something stands in a replicated structure: the key in a map, the element of a set, … */
+/** A location in a nested CRDT: a sequence of map keys, type names and set elements. */
 export type Path = readonly PlainValue[]
 
-/** What one change has put somewhere; the dot names the change. */
+/** A value at a path, tagged with the dot of the update that wrote it. */
 export interface Entry extends Dot {
   readonly path: Path
   readonly value: PlainValue
@@ -16,16 +16,16 @@ interface Branch {
   children: Map<string, Branch> | undefined
 }
 
-/** Entries by their paths. What has nothing below it is not there. */
+/** An index of entries by path. Empty branches are removed. */
 export class PathTree {
   readonly #root: Branch = { name: null, entries: [], children: undefined }
 
-  /** What stands right at a path. */
+  /** Returns the entries at exactly this path. */
   at(path: Path): readonly Entry[] {
     return this.#find(path)?.entries ?? []
   }
 
-  /** What stands at a path or anywhere below. */
+  /** Yields the entries at or below this path. */
   *under(path: Path): Generator<Entry> {
     const start = this.#find(path)
     const waiting = start === undefined ? [] : [start]
@@ -35,7 +35,7 @@ export class PathTree {
     }
   }
 
-  /** How paths go on behind this one. */
+  /** Returns the path segments directly below this path. */
   names(path: Path): PlainValue[] {
     return Array.from(this.#find(path)?.children?.values() ?? [], ({ name }) => name)
   }
@@ -46,7 +46,7 @@ export class PathTree {
     branch.entries.push(entry)
   }
 
-  /** Removes an entry, and the branches that it leaves empty. */
+  /** Removes an entry and any branches that become empty. */
   remove(entry: Entry): void {
     removeFrom(this.#root, entry, 0)
   }
@@ -68,7 +68,7 @@ function childOf(parent: Branch, name: PlainValue): Branch {
   return child
 }
 
-/** @returns whether nothing is left */
+/** Returns whether the branch is empty afterward. */
 function removeFrom(branch: Branch, entry: Entry, depth: number): boolean {
   if (depth === entry.path.length) branch.entries = branch.entries.filter((other) => other !== entry)
   else {

@@ -1,17 +1,24 @@
 import { OptionError } from '../../../base/option-error.ts'
-import type { Cell } from './crdt.ts'
+import type { ReplicaContext } from './crdt.ts'
 import { contextOf, DotStore } from './dot-store.ts'
 import type { Entry, Path } from './path-tree.ts'
 
-/** A counter that goes up and down. Each replica has one entry: the sum of all that it added and took off. */
+/**
+ * A counter that can be incremented and decremented. Each replica keeps one entry with its net total.
+ *
+ * @example
+ * const votes = node.crdt('votes', PnCounter).value
+ * votes.add(5)
+ * votes.add(-2)
+ */
 export class PnCounter {
   static readonly kind = 'pn-counter'
   static readonly State: typeof DotStore = DotStore
-  readonly #cell: Cell<DotStore>
+  readonly #context: ReplicaContext<DotStore>
   readonly #path: Path
 
-  constructor(cell: Cell<DotStore>, path: Path = []) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<DotStore>, path: Path = []) {
+    this.#context = context
     this.#path = path
   }
 
@@ -21,26 +28,28 @@ export class PnCounter {
     return sum
   }
 
-  /** @param amount may be negative. @throws OptionError unless it is an integer below 2^53 */
+  /** Adds `amount`, which may be negative. @throws {OptionError} Unless it is a safe integer. */
   add(amount = 1): void {
     if (!Number.isSafeInteger(amount)) throw new OptionError('PnCounter', 'amount', amount, 'an integer below 2^53')
-    const { state, replica } = this.#cell
+    const { state, replica } = this.#context
     const sum = amountOf(this.#newest().get(replica)) + amount
     const own = state.at(this.#path).filter((entry) => entry.replica === replica)
-    this.#cell.apply(state.putting(replica, this.#path, sum, contextOf(own)))
+    this.#context.apply(state.putDelta(replica, this.#path, sum, contextOf(own)))
   }
 
-  /** A change that went missing leaves an older sum beside the newest, until the next full exchange. */
+  /**
+   * Returns each replica's newest entry. After a lost delta, an older entry remains until the next anti-entropy round.
+   */
   #newest(): Map<string, Entry> {
     const newest = new Map<string, Entry>()
-    for (const entry of this.#cell.state.at(this.#path)) {
+    for (const entry of this.#context.state.at(this.#path)) {
       if (entry.n > (newest.get(entry.replica)?.n ?? 0)) newest.set(entry.replica, entry)
     }
     return newest
   }
 }
 
-/** A peer may have sent anything. */
+/** Treats a non-numeric value from a peer as 0. */
 function amountOf(entry: Entry | undefined): number {
   return typeof entry?.value === 'number' ? entry.value : 0
 }

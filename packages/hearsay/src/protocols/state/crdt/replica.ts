@@ -1,36 +1,44 @@
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
-import { type Attentive, type Cell, type Crdt, decodeState, encodeOutline, encodeState, type State } from './crdt.ts'
-import { checkedReplica } from './names.ts'
+import {
+  type CrdtHooks,
+  type ReplicaContext,
+  type Crdt,
+  decodeState,
+  encodeSummary,
+  encodeState,
+  type CrdtState,
+} from './crdt.ts'
+import { validateReplicaId } from './names.ts'
 
-/** What a {@link Replica} needs. */
-export interface ReplicaOptions<S> {
-  /** See {@link Cell.replica}. */
+/** Options for a {@link CrdtReplica}. */
+export interface CrdtReplicaOptions<S> {
+  /** See {@link ReplicaContext.replica}. */
   readonly replica: string
   readonly clock: HybridClock
-  /** Gets each change that is made here, to send it on; several may be merged into one before. */
+  /** Called with each local delta, to send it to peers. Deltas may be merged before they are sent. */
   readonly onDelta?: (delta: S) => void
 }
 
-/** One copy of a replicated value, in memory. */
-export class Replica<S extends State<S>, Api> implements Cell<S> {
+/** One in-memory replica of a CRDT. */
+export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<S> {
   readonly replica: string
   readonly clock: HybridClock
   readonly state: S
-  /** What the application reads and changes. */
+  /** The CRDT object that the application reads and updates. */
   readonly value: Api
-  /** The same, as who sees to the replica needs it. */
-  readonly attentive: Attentive<S>
+  /** The same object, typed for its lifecycle hooks. */
+  readonly hooks: CrdtHooks<S>
   readonly #type: Crdt<S, Api>
   readonly #onDelta: ((delta: S) => void) | undefined
 
-  /** @throws OptionError if the replica's name is no name */
-  constructor(type: Crdt<S, Api>, { replica, clock, onDelta }: ReplicaOptions<S>) {
-    this.replica = checkedReplica('Replica', replica)
+  /** @throws {OptionError} If the replica id is invalid. */
+  constructor(type: Crdt<S, Api>, { replica, clock, onDelta }: CrdtReplicaOptions<S>) {
+    this.replica = validateReplicaId('Replica', replica)
     this.clock = clock
     this.state = new type.State()
     this.value = new type(this)
-    this.attentive = this.value as Attentive<S>
+    this.hooks = this.value as CrdtHooks<S>
     this.#type = type
     this.#onDelta = onDelta
   }
@@ -40,28 +48,28 @@ export class Replica<S extends State<S>, Api> implements Cell<S> {
     this.#onDelta?.(delta)
   }
 
-  /** Takes in a delta or a whole state of another copy. @returns whether anything was new. @throws DecodeError */
+  /** Merges an encoded delta or full state. Returns whether the state changed. @throws {DecodeError} */
   receive(bytes: Uint8Array): boolean {
-    const delta = decodeState(this.#type, bytes, this.clock.latestMs)
+    const delta = decodeState(this.#type, bytes, this.clock.maxTimestampMs)
     const isNew = this.state.merge(delta)
-    if (isNew) this.attentive.onNews?.(delta)
+    if (isNew) this.hooks.onRemoteDelta?.(delta)
     return isNew
   }
 
-  /** What another copy must know to send exactly what this one lacks. */
-  outline(): Uint8Array {
-    return encodeOutline(this.state)
+  /** Returns the summary from which a peer computes the delta that this replica lacks. */
+  summary(): Uint8Array {
+    return encodeSummary(this.state)
   }
 
-  /** What a copy lacks that sent its outline, to be received there; undefined if nothing. @throws DecodeError */
-  since(outline: Uint8Array): Uint8Array | undefined {
-    const reader = new ByteReader(outline)
+  /** Returns the encoded delta for a peer's summary, or undefined if the peer lacks nothing. @throws {DecodeError} */
+  since(summary: Uint8Array): Uint8Array | undefined {
+    const reader = new ByteReader(summary)
     const delta = this.state.since(reader)
     reader.end()
     return new this.#type.State().merge(delta) ? encodeState(delta) : undefined
   }
 
-  /** All that is known here, to send or to store. */
+  /** Encodes the full state. */
   encode(): Uint8Array {
     return encodeState(this.state)
   }

@@ -1,52 +1,52 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { copies, exchange } from '../../../../../../test/support/copies.ts'
+import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
 import { OptionError } from '../../../base/option-error.ts'
-import { below, Rng } from '../../../base/rng.ts'
+import { randomInt, Rng } from '../../../base/rng.ts'
 import { DdSketch } from './dd-sketch.ts'
 import { HyperLogLog } from './hyper-log-log.ts'
-import type { Replica } from './replica.ts'
-import type { Summaries } from './summaries.ts'
-import type { Tally } from './tally.ts'
+import type { CrdtReplica } from './replica.ts'
+import type { TopKState } from './top-k-state.ts'
+import type { CounterTable } from './counter-table.ts'
 import { TopK } from './top-k.ts'
 
-describe('a count of different values', () => {
-  it('is right to the last one while they are few', () => {
-    const [sketch] = copies(HyperLogLog, 'a')
+describe('HyperLogLog', () => {
+  it('is exact for small counts', () => {
+    const [sketch] = createReplicas(HyperLogLog, 'a')
     for (let n = 0; n <= 12; n++) {
       expect(sketch?.value.count).toBe(n)
       for (let times = 0; times < 2; times++) sketch?.value.add(`visitor ${n}`)
     }
   })
 
-  it('has the error that it should have, however many there are', () => {
+  it('stays within its standard error for large counts', () => {
     for (const size of [1000, 6000]) {
       const errors = Array.from({ length: 8 }, (_, trial) => {
-        const [a, b] = copies(HyperLogLog, 'ab')
+        const [a, b] = createReplicas(HyperLogLog, 'ab')
         for (let i = 0; i < size; i++) (i % 3 === 0 ? a : b)?.value.add(trial * 1e6 + i)
         if (a !== undefined && b !== undefined) exchange([a, b])
         expect(a?.value.count).toBe(b?.value.count)
         return (a?.value.count ?? 0) / size - 1
       })
       const deviation = Math.sqrt(errors.reduce((sum, error) => sum + error * error, 0) / errors.length)
-      expect(deviation).toBeLessThan(1.5 * 0.01625) // of eight normal errors; the draws are always the same
+      expect(deviation).toBeLessThan(1.5 * 0.01625) // over eight normally distributed errors, with fixed inputs
     }
   })
 })
 
-describe('the most frequent items', () => {
-  it('have counts within their bounds, and none is missing that came often enough', () => {
-    const all = copies(TopK, 'abc')
+describe('TopK', () => {
+  it('keeps counts within their bounds and lists every frequent item', () => {
+    const all = createReplicas(TopK, 'abc')
     const truth = new Map<string, number>()
     const rng = new Rng(1)
     const draw = (): number => rng.next()
     for (let i = 0; i < 9000; i++) {
-      const item = `item ${Math.floor(3000 / (1 + below(draw, 3000)))}-${below(draw, 30)}`
+      const item = `item ${Math.floor(3000 / (1 + randomInt(draw, 3000)))}-${randomInt(draw, 30)}`
       all[i % 3]?.value.add(item)
       truth.set(item, (truth.get(item) ?? 0) + 1)
     }
     exchange(all)
-    const [{ value }] = all as [Replica<Summaries, TopK>]
+    const [{ value }] = all as [CrdtReplica<TopKState, TopK>]
     const found = value.top(Number.POSITIVE_INFINITY)
     for (const { item, count, error } of found) {
       const times = truth.get(item) as number
@@ -62,15 +62,18 @@ describe('the most frequent items', () => {
   })
 })
 
-describe('quantiles', () => {
-  it('are within 1 % of the true ones, wherever the numbers lie', () => {
+describe('DdSketch', () => {
+  it('estimates quantiles within 1% for any distribution', () => {
     const numbers = fc.double({ min: -1e300, max: 1e300, noNaN: true })
     fc.assert(
       fc.property(
         fc.array(numbers, { minLength: 1, maxLength: 60 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
         (all, share) => {
-          const [a, b] = copies(DdSketch, 'ab') as [Replica<Tally, DdSketch>, Replica<Tally, DdSketch>]
+          const [a, b] = createReplicas(DdSketch, 'ab') as [
+            CrdtReplica<CounterTable, DdSketch>,
+            CrdtReplica<CounterTable, DdSketch>,
+          ]
           for (const [i, number] of all.entries()) (i % 2 === 0 ? a : b).value.add(number)
           exchange([a, b])
           const exact = [...all].sort((x, y) => x - y)[Math.floor(share * (all.length - 1))] as number
@@ -82,10 +85,10 @@ describe('quantiles', () => {
     )
   })
 
-  it('are of numbers, and there are none of nothing', () => {
-    const [{ value }] = copies(DdSketch, 'a') as [Replica<Tally, DdSketch>]
+  it('returns NaN when empty and rejects invalid arguments', () => {
+    const [{ value }] = createReplicas(DdSketch, 'a') as [CrdtReplica<CounterTable, DdSketch>]
     expect(value.quantile(0.5)).toBeNaN()
     for (const bad of [Number.NaN, Number.POSITIVE_INFINITY]) expect(() => value.add(bad)).toThrow(OptionError)
-    expect(() => value.quantile(50)).toThrow('DdSketch.share is 50')
+    expect(() => value.quantile(50)).toThrow('DdSketch.fraction is 50')
   })
 })

@@ -1,30 +1,30 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { copies, exchange } from '../../../../../../test/support/copies.ts'
-import type { Replica } from './replica.ts'
+import { createReplicas, exchange } from '../../../../../../test/support/replicas.ts'
+import type { CrdtReplica } from './replica.ts'
 import { RESERVED } from './names.ts'
 import { Stock } from './stock.ts'
-import type { Tally } from './tally.ts'
+import type { CounterTable } from './counter-table.ts'
 
-type Copy = Replica<Tally, Stock>
+type TestReplica = CrdtReplica<CounterTable, Stock>
 
-/** Copies that know one another. */
-function shops(names: string): Copy[] {
-  const all = copies(Stock, names)
-  for (const { value } of all) value.onGone('nobody')
+/** Returns replicas that know each other's accounts. */
+function shops(names: string): TestReplica[] {
+  const all = createReplicas(Stock, names)
+  for (const { value } of all) value.onReplicaGone('unknown')
   exchange(all)
   return all
 }
 
-/** Until nobody has anything to say. */
-function settle(all: readonly Copy[]): void {
+/** Exchanges states until the replicas have converged. */
+function settle(all: readonly TestReplica[]): void {
   for (let round = 0; round < 12; round++) exchange(all)
 }
 
-describe('a stock', () => {
-  it('is never oversold, though anybody may be held for dead at any time and go on selling', () => {
+describe('Stock', () => {
+  it('is never oversold, even if replicas that are presumed dead keep selling', () => {
     const step = fc.tuple(
-      fc.constantFrom('take', 'take', 'add', 'transfer', 'hear', 'hear', 'hear', 'bury'),
+      fc.constantFrom('take', 'take', 'add', 'transfer', 'merge', 'merge', 'merge', 'presume-dead'),
       fc.nat(4),
       fc.nat(4),
       fc.integer({ min: 1, max: 9 }),
@@ -33,12 +33,12 @@ describe('a stock', () => {
       fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
         const all = shops('abcde')
         let left = 0
-        for (const [what, who, other, amount] of steps) {
-          const [shop, neighbour] = [all[who] as Copy, all[other] as Copy]
-          if (what === 'hear') shop.receive(neighbour.encode())
-          else if (what === 'bury') shop.value.onGone(neighbour.replica)
-          else if (what === 'transfer') shop.value.transfer(neighbour.replica, amount)
-          else if (what === 'add') {
+        for (const [operation, index, other, amount] of steps) {
+          const [shop, neighbor] = [all[index] as TestReplica, all[other] as TestReplica]
+          if (operation === 'merge') shop.receive(neighbor.encode())
+          else if (operation === 'presume-dead') shop.value.onReplicaGone(neighbor.replica)
+          else if (operation === 'transfer') shop.value.transfer(neighbor.replica, amount)
+          else if (operation === 'add') {
             shop.value.add(5 * amount)
             left += 5 * amount
           } else if (shop.value.take(amount).granted) left -= amount
@@ -49,15 +49,15 @@ describe('a stock', () => {
     )
   })
 
-  it('leaves to others what a dead replica had, but for what it may have sold without telling', () => {
+  it("recovers a dead replica's rights, except for those that it may have spent", () => {
     const all = shops('abcdef')
-    const [dead, ...live] = all as [Copy, ...Copy[]]
+    const [dead, ...live] = all as [TestReplica, ...TestReplica[]]
     dead.value.add(100)
     settle(all)
-    const untold = dead.value.available
-    expect(untold).toBe(25)
-    expect(dead.value.take(untold).granted).toBe(true) // nobody hears of it
-    for (const { value } of live) value.onGone(dead.replica)
+    const unreported = dead.value.available
+    expect(unreported).toBe(25)
+    expect(dead.value.take(unreported).granted).toBe(true) // no other replica learns of this sale
+    for (const { value } of live) value.onReplicaGone(dead.replica)
     settle(live)
     let sold = 0
     for (let round = 0; round < 200; round++) {
@@ -67,12 +67,12 @@ describe('a stock', () => {
     expect(sold).toBe(75)
   })
 
-  it('is sold to the last one by a replica that was only cut off', () => {
+  it('loses nothing when a partitioned replica is presumed dead', () => {
     const all = shops('abcdef')
-    const [lost, ...others] = all as [Copy, ...Copy[]]
+    const [lost, ...others] = all as [TestReplica, ...TestReplica[]]
     lost.value.add(40)
     settle(all)
-    for (const { value } of others) value.onGone(lost.replica)
+    for (const { value } of others) value.onReplicaGone(lost.replica)
     settle(all)
     let sold = 0
     for (let round = 0; round < 100; round++) {
@@ -82,12 +82,12 @@ describe('a stock', () => {
     expect([sold, lost.value.value]).toEqual([40, 0])
   })
 
-  it('is handed over by a replica that ends', () => {
+  it('hands over the rights of a replica that closes', () => {
     const all = shops('abcdef')
-    const [leaving, ...others] = all as [Copy, ...Copy[]]
+    const [leaving, ...others] = all as [TestReplica, ...TestReplica[]]
     leaving.value.add(100)
     settle(all)
-    leaving.value.onEnd()
+    leaving.value.onClose()
     for (const copy of others) copy.receive(leaving.encode())
     settle(others)
     expect(leaving.value.available).toBe(0)
@@ -95,13 +95,13 @@ describe('a stock', () => {
     expect(others[0]?.value.value).toBe(100)
   })
 
-  it('has nobody to wait for where there is one replica', () => {
-    const [alone] = copies(Stock, 'a') as [Copy]
+  it('needs no witnesses with a single replica', () => {
+    const [alone] = createReplicas(Stock, 'a') as [TestReplica]
     alone.value.add(3)
     expect([alone.value.take(3).granted, alone.value.take().granted]).toEqual([true, false])
   })
 
-  it('survives forged counts', () => {
+  it('tolerates forged counts', () => {
     const name = fc.constantFrom(
       '',
       'a',
@@ -115,8 +115,8 @@ describe('a stock', () => {
     fc.assert(
       fc.property(forged, (counts) => {
         const all = shops('abc')
-        const liar = copies(Stock, 'z')[0] as Copy
-        for (const [row, what, amount] of counts) liar.state.raise(row, what, amount)
+        const liar = createReplicas(Stock, 'z')[0] as TestReplica
+        for (const [row, operation, amount] of counts) liar.state.raise(row, operation, amount)
         for (const shop of all) shop.receive(liar.encode())
         for (const shop of all) shop.value.take(3)
         settle(all)

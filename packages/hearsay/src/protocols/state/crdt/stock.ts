@@ -1,95 +1,104 @@
-import type { Cell } from './crdt.ts'
-import { type Balance, Escrow, type Verdict } from './escrow.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { type Balance, Escrow, type EscrowResult } from './escrow.ts'
 import { RESERVED } from './names.ts'
-import { Tally } from './tally.ts'
+import { CounterTable } from './counter-table.ts'
 
-/** What stands in an account's own row: that it is there, and one more than it has witnesses. */
+/** Column in an account's own row: its number of witnesses plus one. A non-zero count means that the account exists. */
 const SIZE = `${RESERVED}#`
-/** How much the account wants to be able to pay out, in all. */
+/** Column: the cumulative spending limit that the account requests from its witnesses. */
 const WANTED = `${RESERVED}^`
-/** Its replica has begun another one. */
+/** Column: set when the replica has moved to a newer account. */
 const RETIRED = `${RESERVED}>`
-/** Its replica has ended. Anybody may say so, and all say the same. */
+/** Column: set when the replica has stopped. Any replica may set it, and all write the same count. */
 const GONE = `${RESERVED}~`
-/** One more than it has paid out in all: its replica gives its word not to pay out of it again. */
+/** Column: the account's final spent total plus one. The replica promises never to spend from the account again. */
 const SETTLED = `${RESERVED}$`
-/** Before the name of a witness. */
+/** Column prefix, followed by the name of a witness. */
 const WITNESS = `${RESERVED}@`
-/** In a witness's row, before an account's name: how much that may pay out. */
+/** Column prefix in a witness's row, followed by an account name: the cumulative limit granted to that account. */
 const GRANTED = `${RESERVED}=`
-/** Likewise, once and for ever: one more than it was granted when the witness closed it. */
+/** Like `GRANTED`, but written once: the limit at the time the witness closed the account, plus one. */
 const CLOSED = `${RESERVED}!`
 
-/** How much of what it has a replica lets itself be granted at a time. Our choice: so much is lost if it crashes. */
-const SHARE = 1 / 4
-/** Two of them may fail. Our choice: with three, two nodes that crash at once can freeze what others have. */
+/** The fraction of its rights that a replica requests at a time. This bounds what a crash can lose. */
+const GRANT_FRACTION = 1 / 4
+/**
+ * Tolerates two failed witnesses. With only three, two simultaneous crashes could freeze the rights of other replicas.
+ */
 const MAX_WITNESSES = 5
 
 /**
- * A stock that is sold on many nodes, is never oversold, and is not lost with them. Each replica has an account with five
- * witnesses, and pays out only what half of them have granted beforehand: a quarter of what it has, then a quarter of the
- * rest, and so on. When it ends, they grant no more, and all beyond what they had granted is its heir's. README.md has the proof.
+ * An escrow counter that is never oversold and recovers most of a crashed replica's rights.
+ *
+ * Each replica has an account with up to five witnesses and spends only what at least half of them have granted in
+ * advance, a quarter of its remaining rights at a time. When the replica stops, the witnesses close the account, and
+ * all rights beyond their grants pass to an heir.
+ *
+ * @example
+ * const tickets = node.crdt('tickets', Stock).value
+ * tickets.add(1000)
+ * const { granted } = tickets.take(1) // false until the witnesses have granted a limit
  */
 export class Stock extends Escrow {
   static readonly kind = 'stock'
-  static readonly State: typeof Tally = Tally
-  /** They never change. */
+  static readonly State: typeof CounterTable = CounterTable
+  /** Cached witness lists, which never change. */
   readonly #witnesses = new Map<string, readonly string[]>()
   #latest = 0
 
-  constructor(cell: Cell<Tally>) {
-    super(cell, 'Stock')
+  constructor(context: ReplicaContext<CounterTable>) {
+    super(context, 'Stock')
   }
 
   override add(amount = 1): void {
     super.add(amount)
-    this.#tend()
+    this.#maintainAccounts()
   }
 
-  override take(amount = 1): Verdict {
-    const verdict = super.take(amount)
-    this.#want(this.account, amount)
-    return verdict
+  override take(amount = 1): EscrowResult {
+    const result = super.take(amount)
+    this.#requestGrant(this.account, amount)
+    return result
   }
 
   /** @internal */
-  override onNews(delta: Tally): void {
-    let mayConcernUs = false
+  override onRemoteDelta(delta: CounterTable): void {
+    let isRelevant = false
     for (const [account, name] of delta.entries()) {
       if (name === WANTED || name === GONE || name === SIZE) this.#attest(account)
-      mayConcernUs ||= this.#mayConcernUs(name)
+      isRelevant ||= this.#isRelevant(name)
     }
-    if (mayConcernUs) this.#tend()
-    super.onNews(delta)
+    if (isRelevant) this.#maintainAccounts()
+    super.onRemoteDelta(delta)
   }
 
-  /** @internal It does no harm if they live: they begin new accounts. */
-  onGone(prefix: string): void {
-    const { state } = this.cell
+  /** @internal A false positive is safe: a replica that is still alive opens a new account. */
+  onReplicaGone(prefix: string): void {
+    const { state } = this.context
     const gone = [...state.replicas()].filter(
       (account) => account.startsWith(prefix) && !this.isOwn(account) && !this.isGone(account),
     )
-    if (gone.length > 0) this.#bury(gone)
+    if (gone.length > 0) this.#markGone(gone)
     for (const account of gone) this.#attest(account)
-    this.#tend()
+    this.#maintainAccounts()
   }
 
   /** @internal */
-  override onEnd(): void {
-    super.onEnd()
+  override onClose(): void {
+    super.onClose()
     const accounts = this.#accounts()
-    this.#bury(accounts)
+    this.#markGone(accounts)
     for (const account of accounts) this.#settle(account)
   }
 
-  /** The latest one. Another is begun when the witnesses may soon be too few, or have closed it. */
+  /** The newest account. A new one is opened when the witnesses have closed the old one or too few of them remain. */
   protected override get account(): string {
     while (this.#has(this.#nth(this.#latest + 1), SIZE)) this.#latest++
     return this.#nth(this.#latest)
   }
 
   protected override isOwn(account: string): boolean {
-    const { replica } = this.cell
+    const { replica } = this.context
     return account.startsWith(replica) && /^(\+\d+)?$/.test(account.slice(replica.length))
   }
 
@@ -103,14 +112,14 @@ export class Stock extends Escrow {
     return Math.max(0, Math.min(rights, this.#grantedTo(account) - paid))
   }
 
-  /** Of a closed account, what goes beyond the grants is the heir's, who may be gone too. */
-  protected override reckon(): Map<string, Balance> {
-    const balances = super.reckon()
-    const estates = this.#estates()
+  /** Also moves the rights of a closed account that exceed its grants to its heir, whose account may be closed too. */
+  protected override computeBalances(): Map<string, Balance> {
+    const balances = super.computeBalances()
+    const closedAccounts = this.#closedAccounts()
     let isMoving = true
-    for (let round = estates.length; isMoving && round > 0; round--) {
+    for (let round = closedAccounts.length; isMoving && round > 0; round--) {
       isMoving = false
-      for (const { account, heir, granted } of estates) {
+      for (const { account, heir, granted } of closedAccounts) {
         const { rights, paid } = balances.get(account) ?? { rights: 0, paid: 0 }
         const rest = rights + paid - granted
         if (rest <= 0) continue
@@ -123,9 +132,9 @@ export class Stock extends Escrow {
     return balances
   }
 
-  /** Accounts that most of their witnesses have closed. */
-  #estates(): { readonly account: string; readonly heir: string; readonly granted: number }[] {
-    const { state } = this.cell
+  /** Returns the accounts that a majority of their witnesses have closed. */
+  #closedAccounts(): { readonly account: string; readonly heir: string; readonly granted: number }[] {
+    const { state } = this.context
     return [...state.replicas()]
       .filter((account) => this.isGone(account))
       .flatMap((account) => {
@@ -138,30 +147,33 @@ export class Stock extends Escrow {
       })
   }
 
-  /** What enough witnesses have granted. Who has none needs none, and loses everything when it ends. */
+  /**
+   * Returns the limit granted by a quorum of witnesses. An account without witnesses has no limit, and a crash loses
+   * all of it.
+   */
   #grantedTo(account: string): number {
-    const { state } = this.cell
+    const { state } = this.context
     const witnesses = this.#witnessesOf(account)
     if (witnesses.length === 0) return this.#has(account, SIZE) ? Number.POSITIVE_INFINITY : 0
     const grants = witnesses.map((witness) => state.get(witness, GRANTED + account)).sort((a, b) => b - a)
-    return grants[enoughOf(witnesses) - 1] as number
+    return grants[grantQuorum(witnesses) - 1] as number
   }
 
   #witnessesOf(account: string): readonly string[] {
     const known = this.#witnesses.get(account)
     if (known !== undefined) return known
-    const { state } = this.cell
+    const { state } = this.context
     const size = state.get(account, SIZE)
     const names = [...state.row(account)].map(([name]) => name).filter((name) => name.startsWith(WITNESS))
-    if (names.length !== size - 1) return [] // of some of them no majority can be told
+    if (names.length !== size - 1) return [] // the list is incomplete, so a majority cannot be determined
     const witnesses = names.map((name) => name.slice(WITNESS.length)).sort(ringFrom(account))
     this.#witnesses.set(account, witnesses)
     return witnesses
   }
 
-  /** As a witness: grants what is wanted, or closes the account of a replica that has ended. */
+  /** Acts as a witness: grants the requested limit, or closes the account if its replica has stopped. */
   #attest(account: string): void {
-    const { state } = this.cell
+    const { state } = this.context
     const witness = this.#witnessesOf(account).find((name) => this.isOwn(name))
     if (witness === undefined || this.#has(witness, CLOSED + account)) return
     const granted = state.get(witness, GRANTED + account)
@@ -171,8 +183,8 @@ export class Stock extends Escrow {
     }
   }
 
-  /** Sales of others are most of the news, and nothing to act on. */
-  #mayConcernUs(name: string): boolean {
+  /** Filters out other replicas' sales, which make up most deltas and require no action. */
+  #isRelevant(name: string): boolean {
     if (name.startsWith(GRANTED)) return this.isOwn(name.slice(GRANTED.length))
     return (
       name === SIZE ||
@@ -183,91 +195,94 @@ export class Stock extends Escrow {
     )
   }
 
-  /** Begins a new account if need be, and empties the old ones into it. */
-  #tend(): void {
-    if (this.#needsAccount()) this.#begin()
+  /** Opens a new account if necessary and moves the rights of older accounts into it. */
+  #maintainAccounts(): void {
+    if (this.#needsAccount()) this.#openAccount()
     const { account } = this
     for (const own of this.#accounts()) {
       const amount = own === account ? 0 : this.payable(own)
       if (amount > 0) this.pay(own, account, amount)
       if (own !== account && this.isGone(own) && this.#witnessesOf(own).length > 0) this.#settle(own)
-      else this.#want(own)
+      else this.#requestGrant(own)
     }
   }
 
-  /** What only some witnesses had granted would be nobody's. */
+  /** Publishes the final spent total. Otherwise the rights that were granted but not spent would be lost. */
   #settle(account: string): void {
     const paid = this.balances.get(account)?.paid ?? 0
     if (!this.#has(account, SETTLED)) this.count(account, SETTLED, paid + 1)
   }
 
-  /** Asks for grants early, so that there are some when they are needed. */
-  #want(account: string, amount = 0): void {
+  /** Requests grants ahead of demand. */
+  #requestGrant(account: string, amount = 0): void {
     const { rights, paid } = this.balances.get(account) ?? { rights: 0, paid: 0 }
-    const wanted = this.cell.state.get(account, WANTED)
+    const wanted = this.context.state.get(account, WANTED)
     if (rights <= 0 || this.isGone(account) || this.#witnessesOf(account).length === 0) return
-    if (wanted - paid >= Math.max(amount, (rights * SHARE) / 2)) return
-    const most = Math.min(rights, Math.max(amount, Math.ceil(rights * SHARE)))
-    if (paid + most > wanted) this.count(account, WANTED, paid + most - wanted)
+    if (wanted - paid >= Math.max(amount, (rights * GRANT_FRACTION) / 2)) return
+    const amountToRequest = Math.min(rights, Math.max(amount, Math.ceil(rights * GRANT_FRACTION)))
+    if (paid + amountToRequest > wanted) this.count(account, WANTED, paid + amountToRequest - wanted)
   }
 
-  /** Who has nothing needs no more witnesses. */
+  /** Returns whether a new account is needed. An account without rights does not need new witnesses. */
   #needsAccount(): boolean {
     const { account } = this
     if (!this.#has(account, SIZE) || this.isGone(account)) return true
     if ((this.balances.get(account)?.rights ?? 0) <= 0) return false
     const witnesses = this.#witnessesOf(account)
     const live = witnesses.filter((witness) => !this.isGone(witness)).length
-    return live <= enoughOf(witnesses) && live < this.#candidates().length
+    return live <= grantQuorum(witnesses) && live < this.#candidates().length
   }
 
-  #begin(): void {
+  #openAccount(): void {
     const { account } = this
     const isFirst = !this.#has(account, SIZE)
     const next = isFirst ? account : this.#nth(this.#latest + 1)
     const candidates = this.#candidates()
-    const delta = new Tally()
+    const delta = new CounterTable()
     delta.raise(next, SIZE, candidates.length + 1)
     for (const witness of candidates) delta.raise(next, WITNESS + witness, 1)
     if (!isFirst) delta.raise(account, RETIRED, 1)
-    this.cell.apply(delta)
+    this.context.apply(delta)
   }
 
-  /** The next on the ring of names: so each is a witness of as many. One alone would take everything with it. */
+  /**
+   * Picks the next accounts on the ring of names, which spreads the load evenly. A single witness would be a single
+   * point of failure.
+   */
   #candidates(): string[] {
-    const names = [...this.cell.state.replicas()]
+    const names = [...this.context.state.replicas()]
       .filter((name) => this.#has(name, SIZE) && !this.#has(name, RETIRED) && !this.isGone(name) && !this.isOwn(name))
-      .sort(ringFrom(this.cell.replica))
+      .sort(ringFrom(this.context.replica))
       .slice(0, MAX_WITNESSES)
     return names.length < 2 ? [] : names
   }
 
-  #bury(accounts: readonly string[]): void {
-    const delta = new Tally()
+  #markGone(accounts: readonly string[]): void {
+    const delta = new CounterTable()
     for (const account of accounts) delta.raise(account, GONE, 1)
-    this.cell.apply(delta)
+    this.context.apply(delta)
   }
 
   #accounts(): string[] {
-    const { account } = this // the latest is found by this
+    const { account } = this // the getter updates #latest
     return this.#has(account, SIZE) ? Array.from({ length: this.#latest + 1 }, (_, n) => this.#nth(n)) : []
   }
 
   #nth(n: number): string {
-    return n === 0 ? this.cell.replica : `${this.cell.replica}+${n}`
+    return n === 0 ? this.context.replica : `${this.context.replica}+${n}`
   }
 
   #has(row: string, name: string): boolean {
-    return this.cell.state.get(row, name) > 0
+    return this.context.state.get(row, name) > 0
   }
 }
 
-/** How many grants count: half of all will do, since more than half must close an account. */
-function enoughOf({ length }: readonly string[]): number {
+/** Returns the grant quorum. Half of the witnesses suffice, because closing an account takes more than half. */
+function grantQuorum({ length }: readonly string[]): number {
   return (length + 1) >> 1
 }
 
-/** Names after this one first, then those before it. */
+/** Returns a comparator that sorts the names after `start` first, then wraps around. */
 function ringFrom(start: string): (a: string, b: string) => number {
   return (a, b) => Number(a < start) - Number(b < start) || (a < b ? -1 : 1)
 }

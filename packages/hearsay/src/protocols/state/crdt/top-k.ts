@@ -1,38 +1,48 @@
-import { checkedAmount } from './amount.ts'
-import type { Cell } from './crdt.ts'
-import { textAsRead } from './names.ts'
-import { CAPACITY, type Estimate, Summaries, type Summary } from './summaries.ts'
+import { validateAmount } from './amount.ts'
+import type { ReplicaContext } from './crdt.ts'
+import { normalizeText } from './names.ts'
+import { CAPACITY, type CountEstimate, TopKState, type ItemCounters } from './top-k-state.ts'
 
-/** An item that came often: `count - error` times at least, `count` times at most. */
-export interface Frequent extends Estimate {
+/** An item that occurred at least `count - error` times and at most `count` times. */
+export interface FrequentItem extends CountEstimate {
   readonly item: string
 }
 
 /**
- * What many replicas see most often. Each keeps 256 counters by Space-Saving (Metwally, Agrawal, El Abbadi, ICDT 2005), and
- * they are added when they are read (Agarwal et al., "Mergeable summaries", PODS 2012). No count is off by more than a
- * 256th of all that was added, so whatever came more often than that is listed.
+ * Tracks the most frequent items across all replicas. No count is off by more than 1/256 of the total, so every item
+ * more frequent than that is listed.
+ *
+ * Each replica keeps 256 Space-Saving counters (Metwally, Agrawal, El Abbadi, ICDT 2005), which are summed on read
+ * (Agarwal et al., "Mergeable summaries", PODS 2012).
+ *
+ * @example
+ * const searches = node.crdt('searches', TopK).value
+ * searches.add('gossip')
+ * searches.top(10) // [{ item: 'gossip', count: 1, error: 0 }]
  */
 export class TopK {
   static readonly kind = 'top-k'
-  static readonly State: typeof Summaries = Summaries
-  readonly #cell: Cell<Summaries>
+  static readonly State: typeof TopKState = TopKState
+  readonly #context: ReplicaContext<TopKState>
 
-  constructor(cell: Cell<Summaries>) {
-    this.#cell = cell
+  constructor(context: ReplicaContext<TopKState>) {
+    this.#context = context
   }
 
-  /** Counts an item. The change that is sent holds all counters of this replica. @throws OptionError */
+  /**
+   * Counts an item. The resulting delta contains all of this replica's counters.
+   * @throws {OptionError} Unless `times` is a positive integer.
+   */
   add(item: string, times = 1): void {
-    const { state, replica } = this.#cell
-    const delta = new Summaries()
-    delta.replace(replica, counted(state.get(replica), textAsRead(item), checkedAmount('TopK', times)))
-    this.#cell.apply(delta)
+    const { state, replica } = this.#context
+    const delta = new TopKState()
+    delta.replace(replica, addToCounters(state.get(replica), normalizeText(item), validateAmount('TopK', times)))
+    this.#context.apply(delta)
   }
 
-  /** The most frequent items, the first one most. */
-  top(most: number): Frequent[] {
-    const summaries = [...this.#cell.state.all()].map(({ items }) => ({ items, unlisted: minOf(items) }))
+  /** Returns up to `limit` items, most frequent first. */
+  top(limit: number): FrequentItem[] {
+    const summaries = [...this.#context.state.all()].map(({ items }) => ({ items, unlisted: unlistedEstimate(items) }))
     const names = new Set(summaries.flatMap(({ items }) => [...items.keys()]))
     return [...names]
       .map((item) => {
@@ -40,32 +50,32 @@ export class TopK {
         return { item, count: sumOf(estimates, 'count'), error: sumOf(estimates, 'error') }
       })
       .sort((a, b) => b.count - a.count || (a.item < b.item ? -1 : 1))
-      .slice(0, most)
+      .slice(0, limit)
   }
 }
 
-/** Space-Saving: a new item takes the place of the rarest, and its count, which may all be error. */
-function counted({ total, items }: Summary, item: string, times: number): Summary {
+/** One Space-Saving step: when full, a new item evicts the rarest one and inherits its count as the error. */
+function addToCounters({ total, items }: ItemCounters, item: string, times: number): ItemCounters {
   const counts = new Map(items)
-  const known = counts.get(item) ?? minOf(items)
+  const known = counts.get(item) ?? unlistedEstimate(items)
   if (!counts.has(item) && counts.size === CAPACITY) counts.delete(rarestOf(items))
   counts.set(item, { count: known.count + times, error: known.error })
   return { total: total + times, items: counts }
 }
 
-/** What is known of an item that is not listed: with room left it never came, else no more often than the rarest. */
-function minOf(items: ReadonlyMap<string, Estimate>): Estimate {
+/** Returns the bounds for an unlisted item: zero if counters are free, otherwise up to the rarest item's count. */
+function unlistedEstimate(items: ReadonlyMap<string, CountEstimate>): CountEstimate {
   if (items.size < CAPACITY) return { count: 0, error: 0 }
   const count = items.get(rarestOf(items))?.count ?? 0
   return { count, error: count }
 }
 
-function rarestOf(items: ReadonlyMap<string, Estimate>): string {
-  let [rarest, least] = ['', Number.POSITIVE_INFINITY]
-  for (const [item, { count }] of items) if (count < least) [rarest, least] = [item, count]
+function rarestOf(items: ReadonlyMap<string, CountEstimate>): string {
+  let [rarest, minCount] = ['', Number.POSITIVE_INFINITY]
+  for (const [item, { count }] of items) if (count < minCount) [rarest, minCount] = [item, count]
   return rarest
 }
 
-function sumOf(estimates: readonly Estimate[], field: keyof Estimate): number {
+function sumOf(estimates: readonly CountEstimate[], field: keyof CountEstimate): number {
   return estimates.reduce((sum, estimate) => sum + estimate[field], 0)
 }

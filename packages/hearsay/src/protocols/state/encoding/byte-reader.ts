@@ -2,85 +2,86 @@ import { decodeUtf8 } from '../../../base/utf8.ts'
 import { VarintReader } from '../../../base/varint.ts'
 import { DecodeError } from './decode-error.ts'
 
-/** Reads what a ByteWriter wrote. Each `what` names the thing in the error that is thrown if it is not there. */
+/** Decodes the output of a ByteWriter. The `label` argument of each method names the field in error messages. */
 export class ByteReader {
-  /** Times after this one are refused, ms since 1970: somebody's clock is wrong. */
-  readonly latestMs: number
+  /** Timestamps later than this are rejected as clock skew. In milliseconds since the Unix epoch. */
+  readonly maxTimestampMs: number
   readonly #reader: VarintReader
   readonly #length: number
 
-  constructor(bytes: Uint8Array, latestMs: number = Number.POSITIVE_INFINITY) {
+  constructor(bytes: Uint8Array, maxTimestampMs: number = Number.POSITIVE_INFINITY) {
     this.#reader = new VarintReader(bytes)
     this.#length = bytes.length
-    this.latestMs = latestMs
+    this.maxTimestampMs = maxTimestampMs
   }
 
-  /** Whether everything has been read. */
+  /** Whether all input has been consumed. */
   get isAtEnd(): boolean {
     return this.#reader.isAtEnd
   }
 
-  /** An integer from `least` to `most`. @throws DecodeError */
-  integer(what: string, least = 0, most: number = Number.MAX_SAFE_INTEGER): number {
+  /** Reads a varint between `min` and `max`. @throws {DecodeError} */
+  integer(label: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     const { at } = this.#reader
     const value = this.#reader.next()
-    if (Number.isNaN(value)) throw new DecodeError(`${what} is cut off or too large`, at)
-    if (value < least || value > most) throw new DecodeError(`${what} is ${value}, not in ${least}…${most}`, at)
+    if (Number.isNaN(value)) throw new DecodeError(`${label} is truncated or too large`, at)
+    if (value < min || value > max) throw new DecodeError(`${label} is ${value}, not in ${min}…${max}`, at)
     return value
   }
 
   /**
-   * How many things follow. As each takes a byte or more, a claim beyond what is left is refused before anybody makes
-   * room for it. @throws DecodeError
+   * Reads the length of a list. Each element takes at least one byte, so a length that exceeds the remaining input is
+   * rejected before anything is allocated.
+   * @throws {DecodeError}
    */
-  count(what: string, least = 0): number {
-    return this.integer(`the number of ${what}`, least, this.#length - this.#reader.at)
+  count(label: string, min = 0): number {
+    return this.integer(`the number of ${label}`, min, this.#length - this.#reader.at)
   }
 
-  /** So many bytes, not copied. @throws DecodeError */
-  raw(what: string, length: number): Uint8Array {
+  /** Reads `length` bytes without copying them. @throws {DecodeError} */
+  raw(label: string, length: number): Uint8Array {
     const { at } = this.#reader
     const bytes = this.#reader.take(length)
-    if (bytes === undefined) throw new DecodeError(`${what} is cut off`, at)
+    if (bytes === undefined) throw new DecodeError(`${label} is truncated`, at)
     return bytes
   }
 
-  /** One byte. @throws DecodeError */
-  byte(what: string): number {
-    return this.raw(what, 1)[0] as number
+  /** Reads one byte. @throws {DecodeError} */
+  byte(label: string): number {
+    return this.raw(label, 1)[0] as number
   }
 
-  /** @throws DecodeError */
-  double(what: string): number {
-    const { buffer, byteOffset } = this.raw(what, 8)
+  /** Reads a big-endian double. @throws {DecodeError} */
+  double(label: string): number {
+    const { buffer, byteOffset } = this.raw(label, 8)
     return new DataView(buffer, byteOffset).getFloat64(0)
   }
 
-  /** Bytes behind their length, copied. @throws DecodeError */
-  bytes(what: string): Uint8Array {
-    return this.raw(what, this.integer(`the length of ${what}`)).slice()
+  /** Reads and copies length-prefixed bytes. @throws {DecodeError} */
+  bytes(label: string): Uint8Array {
+    return this.raw(label, this.integer(`the length of ${label}`)).slice()
   }
 
-  /** @throws DecodeError */
-  text(what: string): string {
-    return decodeUtf8(this.raw(what, this.integer(`the length of ${what}`)))
+  /** Reads a length-prefixed UTF-8 string. @throws {DecodeError} */
+  text(label: string): string {
+    return decodeUtf8(this.raw(label, this.integer(`the length of ${label}`)))
   }
 
-  /** A list of names has each once, in order: so one state has one encoding. @throws DecodeError */
-  nextText(what: string, previous: string | undefined): string {
+  /** Reads a string that must sort strictly after `previous`, which keeps encodings canonical. @throws {DecodeError} */
+  nextText(label: string, previous: string | undefined): string {
     const { at } = this.#reader
-    const text = this.text(what)
-    if (previous !== undefined && text <= previous) throw new DecodeError(`${what} is out of order`, at)
+    const text = this.text(label)
+    if (previous !== undefined && text <= previous) throw new DecodeError(`${label} is out of order`, at)
     return text
   }
 
-  /** @throws DecodeError saying where what was read last ended */
-  refuse(wrong: string): never {
-    throw new DecodeError(wrong, this.#reader.at)
+  /** Throws a DecodeError at the current offset. */
+  fail(problem: string): never {
+    throw new DecodeError(problem, this.#reader.at)
   }
 
-  /** @throws DecodeError if there is more */
+  /** Throws a DecodeError if any input remains. */
   end(): void {
-    if (!this.#reader.isAtEnd) this.refuse('something follows the end')
+    if (!this.#reader.isAtEnd) this.fail('unexpected trailing bytes')
   }
 }

@@ -1,12 +1,12 @@
 import { utf8Length, writeUtf8 } from '../../../base/utf8.ts'
 import { varintLength, writeVarint } from '../../../base/varint.ts'
 
-/** Bytes that grow as they are written. */
+/** A growable output buffer. */
 export class ByteWriter {
   #bytes = new Uint8Array(64)
   #length = 0
 
-  /** Bytes that were written. */
+  /** The number of bytes written. */
   get length(): number {
     return this.#length
   }
@@ -16,31 +16,31 @@ export class ByteWriter {
     this.#bytes[at] = value
   }
 
-  /** An integer in [0, 2^53). @throws RangeError */
+  /** Writes an integer in [0, 2^53) as a varint. @throws {RangeError} */
   integer(value: number): void {
     const at = this.#grow(varintLength(value))
     writeVarint(value, this.#bytes, at)
   }
 
-  /** The eight bytes of a double, the highest first. */
+  /** Writes a big-endian double. */
   double(value: number): void {
     const at = this.#grow(8)
     new DataView(this.#bytes.buffer).setFloat64(at, value)
   }
 
-  /** Bytes as they are. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Uint8Array): void {
     const at = this.#grow(bytes.length)
     this.#bytes.set(bytes, at)
   }
 
-  /** Bytes behind their length. */
+  /** Writes length-prefixed bytes. */
   bytes(bytes: Uint8Array): void {
     this.integer(bytes.length)
     this.raw(bytes)
   }
 
-  /** UTF-8 behind its length. */
+  /** Writes a length-prefixed UTF-8 string. */
   text(text: string): void {
     const length = utf8Length(text)
     this.integer(length)
@@ -48,12 +48,12 @@ export class ByteWriter {
     writeUtf8(text, this.#bytes, at)
   }
 
-  /** What was written, copied. */
-  written(): Uint8Array {
+  /** Returns a copy of the bytes written. */
+  toBytes(): Uint8Array {
     return this.#bytes.slice(0, this.#length)
   }
 
-  /** Makes room. @returns where it begins */
+  /** Reserves `length` bytes and returns their offset. */
   #grow(length: number): number {
     const at = this.#length
     this.#length += length

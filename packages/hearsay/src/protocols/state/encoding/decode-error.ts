@@ -1,10 +1,10 @@
-/** Bytes that are not what they should be; the message says what was wrong, and where. */
+/** Thrown for malformed input. The message gives the problem and its byte offset. */
 export class DecodeError extends Error {
   readonly code = 'ERR_BAD_ENCODING'
 
-  /** @param at the first byte of what was wrong */
-  constructor(wrong: string, at: number) {
-    super(`${wrong}, at byte ${at}`)
+  /** @param at - The offset of the first invalid byte. */
+  constructor(problem: string, at: number) {
+    super(`${problem}, at byte ${at}`)
     this.name = 'DecodeError'
   }
 }

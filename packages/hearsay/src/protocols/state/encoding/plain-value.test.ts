@@ -1,3 +1,4 @@
+import { runInNewContext, runInThisContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { PlainValueError } from '../index.ts'
@@ -20,7 +21,7 @@ const values = fc.letrec<{ value: PlainValue }>((tie) => ({
 })).value
 
 describe('a plain value', () => {
-  it('is the same after it has been bytes', () => {
+  it('round-trips through its encoding', () => {
     fc.assert(
       fc.property(values, (value) => {
         expect(encodeValue(copyValue(value))).toEqual(encodeValue(value))
@@ -30,12 +31,12 @@ describe('a plain value', () => {
     expect(copyValue(sample)).toEqual(sample)
   })
 
-  it('has the same bytes whatever the order of its fields', () => {
+  it('has the same encoding regardless of key order', () => {
     expect(encodeValue({ a: 1, b: 2 })).toEqual(encodeValue({ b: 2, a: 1 }))
     expect(encodeValue(-0)).toEqual(encodeValue(0))
   })
 
-  it('has its place in one order of all values', () => {
+  it('is totally ordered', () => {
     fc.assert(
       fc.property(values, values, values, (a, b, c) => {
         expect(compareValues(a, b) + compareValues(b, a)).toBe(0)
@@ -45,14 +46,35 @@ describe('a plain value', () => {
     )
   })
 
-  it('is nothing that others could not read', () => {
+  it('cannot contain unsupported types or excessive nesting', () => {
     const nested = Array.from({ length: 70 }).reduce<PlainValue>((inner) => [inner], 1)
     for (const value of [undefined, Number.NaN, () => 1, new Date(0), 1n, [undefined], nested]) {
       expect(() => encodeValue(value as PlainValue)).toThrow(PlainValueError)
     }
   })
 
-  it('is read from any bytes, or they are refused', () => {
+  it('may be an object, array or Uint8Array from another realm', () => {
+    const foreign = runInNewContext('({ on: true, list: [1, { bytes: Uint8Array.of(1, 2) }] })') as PlainValue
+    expect(encodeValue(foreign)).toEqual(encodeValue({ on: true, list: [1, { bytes: Uint8Array.of(1, 2) }] }))
+  })
+
+  it.each([
+    'new (class Point {})()',
+    'new (class Object {})()',
+    'Object.create(class extends null {}.prototype)',
+    'Object.create(Object.create(null))',
+    'Object.create({ inherited: true })',
+    'new Date(0)',
+    'new Map()',
+    'new Uint16Array(1)',
+    'new DataView(new ArrayBuffer(1))',
+  ])('cannot be %s, from any realm', (source) => {
+    for (const value of [runInThisContext(source), runInNewContext(source)] as PlainValue[]) {
+      expect(() => encodeValue(value)).toThrow(PlainValueError)
+    }
+  })
+
+  it('is decoded from arbitrary bytes or rejected with DecodeError', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {

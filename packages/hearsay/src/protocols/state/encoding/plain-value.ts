@@ -1,8 +1,9 @@
-import { flatText } from '../../../base/flat-text.ts'
+import { flatString } from '../../../base/flat-string.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
+import { isPlainObject, isUint8Array } from './type-checks.ts'
 
-/** What replicas may hold: what JSON can say, and bytes. Once given away it must not be changed. */
+/** A value that a CRDT can hold: JSON data or bytes. Treat values read from a CRDT as immutable. */
 export type PlainValue =
   | null
   | boolean
@@ -12,25 +13,28 @@ export type PlainValue =
   | readonly PlainValue[]
   | { readonly [name: string]: PlainValue }
 
-/** A value that cannot be sent: a function, undefined, NaN, an object of a class, too much nesting. */
+/**
+ * Thrown for a value that cannot be replicated, such as a function, undefined, NaN, a class instance or excessive
+ * nesting.
+ */
 export class PlainValueError extends Error {
   readonly code = 'ERR_NOT_PLAIN'
 
-  constructor(wrong: string) {
+  constructor(problem: string) {
     super(
-      `${wrong} cannot be shared: replicas hold null, booleans, finite numbers, text, bytes, lists and plain objects`,
+      `${problem} cannot be replicated: use null, booleans, finite numbers, strings, Uint8Arrays, arrays and plain objects`,
     )
     this.name = 'PlainValueError'
   }
 }
 
-/** Lists and records within one another. Our choice: more is a mistake or an attack on the stack. */
+/** Maximum nesting of arrays and objects. Deeper values are a mistake or an attempt to overflow the stack. */
 const MAX_NESTING = 64
 
 const NULL = 0
 const FALSE = 1
 const TRUE = 2
-const WHOLE = 3
+const INTEGER = 3
 const NEGATIVE = 4
 const DOUBLE = 5
 const TEXT = 6
@@ -38,9 +42,9 @@ const BYTES = 7
 const LIST = 8
 const RECORD = 9
 
-/** Writes a value; equal values give equal bytes. @throws PlainValueError */
+/** Writes a value in canonical form: equal values produce equal bytes. @throws {PlainValueError} */
 export function writeValue(value: PlainValue, into: ByteWriter, nesting = 0): void {
-  if (nesting > MAX_NESTING) throw new PlainValueError(`more than ${MAX_NESTING} lists in one another`)
+  if (nesting > MAX_NESTING) throw new PlainValueError(`a value nested more than ${MAX_NESTING} levels deep`)
   if (value === null) into.byte(NULL)
   else if (typeof value === 'boolean') into.byte(value ? TRUE : FALSE)
   else if (typeof value === 'number') writeNumber(value, into)
@@ -51,9 +55,9 @@ export function writeValue(value: PlainValue, into: ByteWriter, nesting = 0): vo
   else writeObject(value, into, nesting)
 }
 
-/** Reads what {@link writeValue} wrote. @throws DecodeError */
+/** Reads the output of {@link writeValue}. @throws {DecodeError} */
 export function readValue(from: ByteReader, nesting = 0): PlainValue {
-  if (nesting > MAX_NESTING) from.refuse('a value is nested too deeply')
+  if (nesting > MAX_NESTING) from.fail('a value is nested too deeply')
   switch (from.byte('the type of a value')) {
     case NULL:
       return null
@@ -61,14 +65,14 @@ export function readValue(from: ByteReader, nesting = 0): PlainValue {
       return false
     case TRUE:
       return true
-    case WHOLE:
+    case INTEGER:
       return from.integer('a number')
     case NEGATIVE:
       return -from.integer('a number', 1)
     case DOUBLE:
       return readDouble(from)
     case TEXT:
-      return from.text('a text')
+      return from.text('a string')
     case BYTES:
       return from.bytes('a byte array')
     case LIST:
@@ -76,28 +80,28 @@ export function readValue(from: ByteReader, nesting = 0): PlainValue {
     case RECORD:
       return readRecord(from, nesting)
     default:
-      return from.refuse('there is no such type of value')
+      return from.fail('unknown value type')
   }
 }
 
-/** The bytes of a value. @throws PlainValueError */
+/** Encodes a value. @throws {PlainValueError} */
 export function encodeValue(value: PlainValue): Uint8Array {
   const writer = new ByteWriter()
   writeValue(value, writer)
-  return writer.written()
+  return writer.toBytes()
 }
 
-/** The value as others will read it, sharing nothing with the one given. @throws PlainValueError */
+/** Returns a deep copy of a value, exactly as peers will decode it. @throws {PlainValueError} */
 export function copyValue(value: PlainValue): PlainValue {
   return readValue(new ByteReader(encodeValue(value)))
 }
 
-/** A text that two values have in common only if they are equal. @throws PlainValueError */
+/** Returns a string that is equal for two values only if the values are equal. @throws {PlainValueError} */
 export function keyOfValue(value: PlainValue): string {
-  return flatText(encodeValue(value))
+  return flatString(encodeValue(value))
 }
 
-/** A total order over all values, the same everywhere; it is that of their bytes, not the alphabet's. */
+/** Compares two values by their encodings. This is a deterministic total order, but not an alphabetical one. */
 export function compareValues(a: PlainValue, b: PlainValue): number {
   const [first, second] = [keyOfValue(a), keyOfValue(b)]
   return first === second ? 0 : first < second ? -1 : 1
@@ -110,17 +114,17 @@ function writeNumber(value: number, into: ByteWriter): void {
     into.double(value)
     return
   }
-  into.byte(value < 0 ? NEGATIVE : WHOLE)
+  into.byte(value < 0 ? NEGATIVE : INTEGER)
   into.integer(Math.abs(value))
 }
 
 function readDouble(from: ByteReader): number {
   const value = from.double('a number')
-  return Number.isFinite(value) ? value : from.refuse('a number is not finite')
+  return Number.isFinite(value) ? value : from.fail('a number is not finite')
 }
 
 function writeObject(value: PlainValue & object, into: ByteWriter, nesting: number): void {
-  if (value instanceof Uint8Array) {
+  if (isUint8Array(value)) {
     into.byte(BYTES)
     into.bytes(value)
   } else if (Array.isArray(value)) {
@@ -131,8 +135,7 @@ function writeObject(value: PlainValue & object, into: ByteWriter, nesting: numb
 }
 
 function writeRecord(record: Readonly<Record<string, PlainValue>>, into: ByteWriter, nesting: number): void {
-  const prototype: unknown = Object.getPrototypeOf(record)
-  if (prototype !== Object.prototype && prototype !== null) throw new PlainValueError('an object of a class')
+  if (!isPlainObject(record)) throw new PlainValueError('a class instance')
   const names = Object.keys(record).sort()
   into.byte(RECORD)
   into.integer(names.length)
@@ -142,14 +145,14 @@ function writeRecord(record: Readonly<Record<string, PlainValue>>, into: ByteWri
   }
 }
 
-/** Grows item by item: room for what lists within lists claim to hold would add up. */
+/** Appends items one by one, because preallocating the claimed lengths of nested arrays could exhaust memory. */
 function readList(from: ByteReader, nesting: number): PlainValue {
   const items: PlainValue[] = []
   for (let left = from.count('items'); left > 0; left--) items.push(readValue(from, nesting + 1))
   return items
 }
 
-/** By entries, since a name may be "__proto__". */
+/** Uses `Object.fromEntries`, because a key may be "__proto__". */
 function readRecord(from: ByteReader, nesting: number): PlainValue {
   const entries: [string, PlainValue][] = []
   for (let left = from.count('fields'); left > 0; left--) {

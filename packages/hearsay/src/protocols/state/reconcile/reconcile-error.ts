@@ -1,12 +1,12 @@
 /**
- * Why a reconciliation cannot go on.
+ * The reason why a reconciliation failed.
  *
- * - `ERR_CONTRADICTION`: what the other side says cannot all be true, or it speaks another version.
- * - `ERR_TOO_LARGE`: it would take more messages, bytes or memory than was allowed.
+ * - `ERR_CONTRADICTION`: the responder's replies are inconsistent, or it uses another protocol version.
+ * - `ERR_TOO_LARGE`: the reconciliation would exceed a limit on messages, bytes or memory.
  */
 export type ReconcileErrorCode = 'ERR_CONTRADICTION' | 'ERR_TOO_LARGE'
 
-/** A reconciliation has failed; both sets are as they were. */
+/** Thrown when a reconciliation fails. Neither set is modified. */
 export class ReconcileError extends Error {
   readonly code: ReconcileErrorCode
 

@@ -1,71 +1,78 @@
-import { checkedNumbers } from '../../../base/checked-numbers.ts'
-import type { Asker, Difference } from './dialogue.ts'
+import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import type { Initiator, Difference } from './protocol.ts'
 import { ReconcileError } from './reconcile-error.ts'
 
-/** What a reconciliation may cost. */
+/** Limits on the cost of one reconciliation. */
 export interface ReconcilerLimits {
-  /** Messages there and back. Default 1000: our choice, far above what any honest answer needs. */
+  /** Maximum number of round trips. Default: 1000, far more than an honest responder needs. */
   readonly maxRoundTrips: number
-  /** Bytes of all messages. Default 1 GiB: our choice. */
+  /** Maximum total size of all messages, in bytes. Default: 1 GiB. */
   readonly maxBytes: number
 }
 
 const DEFAULTS: ReconcilerLimits = { maxRoundTrips: 1000, maxBytes: 0x40000000 }
 const LIMITS = {
-  maxRoundTrips: { least: 1, most: 0x7fffffff, whole: true },
-  maxBytes: { least: 1, most: Number.MAX_SAFE_INTEGER, whole: true },
+  maxRoundTrips: { min: 1, max: 0x7fffffff, integer: true },
+  maxBytes: { min: 1, max: Number.MAX_SAFE_INTEGER, integer: true },
 }
 
 /**
- * One reconciliation by any method, as a state machine: bytes in, bytes out, whatever carries them. It counts what it
- * costs and stops who would make it endless. Only the side that asks learns the difference.
+ * Drives one reconciliation as a transport-independent state machine. It counts round trips and bytes and enforces
+ * limits on both. Only the initiator learns the difference.
+ *
+ * @example
+ * const reconciler = new Reconciler(new AutoInitiator(coded))
+ * let request: Uint8Array | undefined = reconciler.begin()
+ * while (request !== undefined) request = reconciler.receive(await send(request))
+ * const { have, need } = reconciler.difference
  */
 export class Reconciler {
-  readonly #asker: Asker
+  readonly #initiator: Initiator
   readonly #limits: ReconcilerLimits
   #roundTrips = 0
   #bytes = 0
   #isDone = false
 
-  /** @throws OptionError */
-  constructor(asker: Asker, limits: Partial<ReconcilerLimits> = {}) {
-    this.#asker = asker
-    this.#limits = checkedNumbers('Reconciler', DEFAULTS, LIMITS, limits)
+  /** @throws {OptionError} If a limit is invalid. */
+  constructor(initiator: Initiator, limits: Partial<ReconcilerLimits> = {}) {
+    this.#initiator = initiator
+    this.#limits = resolveNumericOptions('Reconciler', DEFAULTS, LIMITS, limits)
   }
 
   get isDone(): boolean {
     return this.#isDone
   }
 
-  /** Messages there and back. */
+  /** The number of round trips so far. */
   get roundTrips(): number {
     return this.#roundTrips
   }
 
-  /** Bytes of all messages in both directions. */
+  /** The total size of all requests and replies so far, in bytes. */
   get bytes(): number {
     return this.#bytes
   }
 
-  /** All that is known so far; whole once it is done. */
+  /** The difference found so far. It is complete once `isDone` is true. */
   get difference(): Difference {
-    return this.#asker.difference
+    return this.#initiator.difference
   }
 
-  /** The first message to the other side. */
+  /** Returns the first request. */
   begin(): Uint8Array {
-    return this.#count(this.#asker.first())
+    return this.#count(this.#initiator.first())
   }
 
   /**
-   * Takes a reply.
-   * @returns the next message; undefined when all is known
-   * @throws DecodeError for bytes that are no reply, ReconcileError for what contradicts itself or goes beyond the limits
+   * Processes a reply.
+   * @returns The next request, or undefined when the difference is complete.
+   * @throws {DecodeError} If the reply is malformed.
+   * @throws {ReconcileError} If the replies are inconsistent or a limit is exceeded.
    */
   receive(reply: Uint8Array): Uint8Array | undefined {
     this.#roundTrips++
     this.#count(reply)
-    const message = this.#asker.next(reply)
+    const message = this.#initiator.next(reply)
     this.#isDone = message === undefined
     if (message === undefined) return undefined
     if (this.#roundTrips >= this.#limits.maxRoundTrips)

@@ -1,4 +1,4 @@
-/** Words of 32 bits as bytes, the lowest first. */
+/** Converts 32-bit words to little-endian bytes. */
 export function wordsToBytes(words: ArrayLike<number>): Uint8Array {
   const bytes = new Uint8Array(4 * words.length)
   const view = new DataView(bytes.buffer)
@@ -6,7 +6,7 @@ export function wordsToBytes(words: ArrayLike<number>): Uint8Array {
   return bytes
 }
 
-/** Bytes as signed words of 32 bits, the lowest byte first. */
+/** Converts little-endian bytes to signed 32-bit words. */
 export function bytesToWords(bytes: Uint8Array): Int32Array {
   const words = new Int32Array(bytes.length / 4)
   const view = new DataView(bytes.buffer, bytes.byteOffset)
@@ -14,7 +14,7 @@ export function bytesToWords(bytes: Uint8Array): Int32Array {
   return words
 }
 
-/** Whether two byte strings of the same length are equal. */
+/** Returns whether `b` starts with the bytes of `a`, which is equality if both have the same length. */
 export function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
   return true

@@ -1,187 +1,199 @@
-import { RecentMap } from '../../../base/recent-map.ts'
-import { compareStamps, type Stamp } from '../clocks/stamp.ts'
-import { type Cause, distinctCauses, placeOf } from './causes.ts'
-import { isLinked, type Sealed, type StoreRecord } from './record.ts'
-import type { Change, Records } from './records.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import { compareTimestamps, type HybridTimestamp } from '../clocks/timestamp.ts'
+import { type CausalDependency, distinctDependencies, dependencyKey } from './dependencies.ts'
+import { hasDependencies, type EncodedRecord, type StoreRecord } from './record.ts'
+import type { Change, RecordTable } from './record-table.ts'
 import { covers, type Version } from './version.ts'
 
-/** Places of writes that were found to be shown, so that nobody looks again: some 2 MB. Our choice. */
-const MAX_FOUND = 10_000
+/** Capacity of the cache of satisfied dependencies, about 2 MB. */
+const MAX_SATISFIED = 10_000
 
-/** A record that is stored, but not shown as it is: something that it follows from is not here yet. */
-interface Veiled {
-  /** What is seen instead; the stored one itself as soon as it can be. */
-  shown: Sealed | undefined
-  readonly stored: Sealed
-  /** What is not here; undefined while that is being found out. */
-  missing: Cause | undefined
+/** A stored record that is hidden from sessions because one of its dependencies has not arrived. */
+interface HiddenRecord {
+  /** The record that sessions see instead. It becomes `stored` once the dependencies are satisfied. */
+  shown: EncodedRecord | undefined
+  readonly stored: EncodedRecord
+  /** The missing dependency. Undefined while the record is being checked. */
+  missing: CausalDependency | undefined
 }
 
-/** What a {@link CausalView} needs to know. */
+/** Options for a {@link CausalView}. */
 export interface CausalViewOptions {
-  /** The time of day, ms since 1970. */
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   readonly wallMs: () => number
-  /** Older causes count as known. */
+  /** Dependencies older than this many milliseconds count as satisfied. */
   readonly causalMs: number
 }
 
 /**
- * What sessions see of the records: never an effect without its causes. A record whose causes are not all shown is veiled,
- * and what was there before is seen instead (Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual", SOSP 2011).
- * Records that follow from one another are unveiled together.
+ * The causally consistent view of the records that sessions read. A record stays hidden, and its previous version
+ * visible, until all of its dependencies are visible (Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual",
+ * SOSP 2011). Records that depend on each other become visible together.
  */
 export class CausalView {
-  readonly #records: Records
+  readonly #records: RecordTable
   readonly #options: CausalViewOptions
-  readonly #veiled = new Map<string, Veiled>()
-  /** By the key of what is missing: what waits for it. */
+  readonly #hidden = new Map<string, HiddenRecord>()
+  /** The keys of hidden records, indexed by the key of the dependency that they wait for. */
   readonly #waiting = new Map<string, Set<string>>()
-  /** The latest write of a key by a clock that was found to be shown. What was shown once stays known. */
-  readonly #found = new RecentMap<string, Stamp>(MAX_FOUND)
+  /** The latest write known to be visible, per key and clock. A dependency that was satisfied once stays satisfied. */
+  readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
 
-  /** @param linked keys of records that may have causes */
-  constructor(records: Records, options: CausalViewOptions, linked: readonly string[]) {
+  /** @param linked - The keys of the records that may have dependencies. */
+  constructor(records: RecordTable, options: CausalViewOptions, dependentKeys: readonly string[]) {
     this.#records = records
     this.#options = options
-    for (const key of linked) {
+    for (const key of dependentKeys) {
       const stored = records.read(key)
-      const isRecent = causesOf(stored).some((cause) => !this.isOld(cause))
-      if (stored !== undefined && isRecent) this.#veiled.set(key, { shown: undefined, stored, missing: undefined })
+      const isRecent = dependenciesOf(stored).some((dependency) => !this.isExpired(dependency))
+      if (stored !== undefined && isRecent) this.#hidden.set(key, { shown: undefined, stored, missing: undefined })
     }
-    this.#lookAgain(linked)
+    this.#recheck(dependentKeys)
   }
 
-  /** What is seen of a key. */
-  read(key: string): Sealed | undefined {
-    const veiled = this.#veiled.get(key)
-    return veiled === undefined ? this.#records.read(key) : veiled.shown
+  /** Returns the record that sessions see for a key. */
+  read(key: string): EncodedRecord | undefined {
+    const hidden = this.#hidden.get(key)
+    return hidden === undefined ? this.#records.read(key) : hidden.shown
   }
 
-  /** What is stored of a key, if that is not what is seen. */
-  behind(key: string): Sealed | undefined {
-    return this.#veiled.get(key)?.stored
+  /** Returns the stored record of a key if it is currently hidden. */
+  hiddenRecord(key: string): EncodedRecord | undefined {
+    return this.#hidden.get(key)?.stored
   }
 
-  /** Whether a write is shown, or one that has replaced it. */
-  has(cause: Cause): boolean {
-    const found = this.#found.get(placeOf(cause))
-    if (this.isOld(cause) || (found !== undefined && compareStamps(found, cause.stamp) >= 0)) return true
-    const record = this.read(cause.key)
-    if (record !== undefined && isIn(record, cause)) this.#found.set(placeOf(cause), cause.stamp)
-    if (record !== undefined) return isIn(record, cause)
-    return cause.untilMs <= this.#options.wallMs() || this.#records.isDamaged(cause.key)
+  /** Returns whether a dependency is satisfied: the write, or one that replaced it, is visible. */
+  has(dependency: CausalDependency): boolean {
+    const found = this.#satisfied.get(dependencyKey(dependency))
+    if (this.isExpired(dependency) || (found !== undefined && compareTimestamps(found, dependency.stamp) >= 0))
+      return true
+    const record = this.read(dependency.key)
+    if (record !== undefined && satisfies(record, dependency))
+      this.#satisfied.set(dependencyKey(dependency), dependency.stamp)
+    if (record !== undefined) return satisfies(record, dependency)
+    return dependency.untilMs <= this.#options.wallMs() || this.#records.isDamaged(dependency.key)
   }
 
   /**
-   * How a write is named as a cause. One that may be gone before others hear of what follows from it brings its own
-   * causes along.
-   * @param keepsAll whether the key keeps all values that did not know of each other, so that no other one will do
+   * Returns the dependencies that refer to a write. A write that may expire before its dependents arrive is listed
+   * together with its own dependencies.
+   * @param keepsAll - Whether the key keeps all concurrent values, in which case a later write cannot stand in for this
+   *   one.
    */
-  namesOf(key: string, { stamp, untilMs, causes }: Version, keepsAll = false): readonly Cause[] {
-    const isExact = keepsAll || causes !== undefined
+  dependenciesOn(
+    key: string,
+    { stamp, untilMs, dependencies }: Version,
+    keepsAll = false,
+  ): readonly CausalDependency[] {
+    const isExact = keepsAll || dependencies !== undefined
     if (untilMs >= stamp.wallMs + this.#options.causalMs)
       return [{ key, stamp, untilMs: Number.POSITIVE_INFINITY, isExact }]
-    return [{ key, stamp, untilMs, isExact }, ...(causes ?? [])]
+    return [{ key, stamp, untilMs, isExact }, ...(dependencies ?? [])]
   }
 
   /**
-   * Fewer causes that say as much: none that is old, and of a key with several what is shown of it, which has taken them
-   * all in.
+   * Returns an equivalent, shorter list: expired dependencies are dropped, and several on one key are replaced by the
+   * visible versions that cover them.
    */
-  inShort(causes: readonly Cause[]): readonly Cause[] {
-    const byKey = new Map<string, Cause[]>()
-    for (const cause of distinctCauses(causes)) {
-      const some = byKey.get(cause.key) ?? []
-      if (!this.isOld(cause)) byKey.set(cause.key, [...some, cause])
+  compact(dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
+    const byKey = new Map<string, CausalDependency[]>()
+    for (const dependency of distinctDependencies(dependencies)) {
+      const some = byKey.get(dependency.key) ?? []
+      if (!this.isExpired(dependency)) byKey.set(dependency.key, [...some, dependency])
     }
-    return distinctCauses([...byKey].flatMap(([key, some]) => (some.length > 1 ? this.#standingFor(key, some) : some)))
+    return distinctDependencies(
+      [...byKey].flatMap(([key, some]) => (some.length > 1 ? this.#coveringVersions(key, some) : some)),
+    )
   }
 
-  /** Whether a cause counts no more. */
-  isOld({ stamp }: Pick<Cause, 'stamp'>): boolean {
+  /** Returns whether a dependency is older than `causalMs` and no longer enforced. */
+  isExpired({ stamp }: Pick<CausalDependency, 'stamp'>): boolean {
     return stamp.wallMs < this.#options.wallMs() - this.#options.causalMs
   }
 
-  /** Hears of changes before they are stored. */
+  /** Updates the view. Must be called before the changes are stored. */
   onChanges(changes: readonly Change[]): void {
-    const isPlain = ({ after }: Change): boolean => after === undefined || !isLinked(after)
-    if (this.#veiled.size === 0 && changes.every(isPlain)) return
-    for (const change of changes) this.#veil(change)
-    this.#lookAgain(changes.map(({ key }) => key))
+    const isPlain = ({ after }: Change): boolean => after === undefined || !hasDependencies(after)
+    if (this.#hidden.size === 0 && changes.every(isPlain)) return
+    for (const change of changes) this.#hide(change)
+    this.#recheck(changes.map(({ key }) => key))
   }
 
-  /** Time has passed: what is missing may count no more. */
+  /** Reveals the records whose missing dependencies have expired. */
   onTime(): void {
-    const late = [...this.#veiled.values()].flatMap(({ missing }) => (missing && this.has(missing) ? missing.key : []))
-    if (late.length > 0) this.#lookAgain(late)
+    const late = [...this.#hidden.values()].flatMap(({ missing }) => (missing && this.has(missing) ? missing.key : []))
+    if (late.length > 0) this.#recheck(late)
   }
 
-  #standingFor(key: string, causes: readonly Cause[]): readonly Cause[] {
+  #coveringVersions(key: string, dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
     const record = this.read(key)
-    const isFit = causes.every((cause) => cause.isExact && record !== undefined && isIn(record, cause))
-    const standing = record?.versions ?? []
-    if (!isFit || standing.length >= causes.length || standing.some((one) => one.causes === undefined)) return causes
-    return standing.flatMap((version) => this.namesOf(key, version))
+    const isFit = dependencies.every(
+      (dependency) => dependency.isExact && record !== undefined && satisfies(record, dependency),
+    )
+    const versions = record?.versions ?? []
+    if (!isFit || versions.length >= dependencies.length || versions.some((one) => one.dependencies === undefined))
+      return dependencies
+    return versions.flatMap((version) => this.dependenciesOn(key, version))
   }
 
-  #veil({ key, before, after, shown }: Change): void {
-    const known = this.#veiled.get(key)
-    if (after === undefined) this.#veiled.delete(key)
-    else this.#veiled.set(key, { shown: shown ?? (known ? known.shown : before), stored: after, missing: undefined })
+  #hide({ key, before, after, shown }: Change): void {
+    const known = this.#hidden.get(key)
+    if (after === undefined) this.#hidden.delete(key)
+    else this.#hidden.set(key, { shown: shown ?? (known ? known.shown : before), stored: after, missing: undefined })
   }
 
-  /** @param changed keys of which more is known; what waits for them may wait no more */
-  #lookAgain(changed: readonly string[]): void {
+  /** Rechecks the changed keys and the records that wait for them. */
+  #recheck(changed: readonly string[]): void {
     const keys = new Set(changed)
     for (const key of changed) {
       for (const waiting of this.#waiting.get(key) ?? []) keys.add(waiting)
       this.#waiting.delete(key)
     }
     for (const key of keys) {
-      const veiled = this.#veiled.get(key)
-      if (veiled !== undefined) veiled.missing = undefined
+      const hidden = this.#hidden.get(key)
+      if (hidden !== undefined) hidden.missing = undefined
     }
-    for (const key of keys) this.#unveil(key)
+    for (const key of keys) this.#reveal(key)
     for (const key of keys) {
-      const veiled = this.#veiled.get(key)
-      if (veiled !== undefined && veiled.shown === veiled.stored) this.#veiled.delete(key)
+      const hidden = this.#hidden.get(key)
+      if (hidden !== undefined && hidden.shown === hidden.stored) this.#hidden.delete(key)
     }
   }
 
-  /** Shows a record, together with those that it follows from, unless something is missing. */
-  #unveil(key: string): void {
+  /** Reveals a record together with the hidden records that it depends on, unless a dependency is missing. */
+  #reveal(key: string): void {
     const group = new Set([key])
     for (const one of group) {
-      for (const cause of causesOf(this.#veiled.get(one)?.stored)) {
-        if (this.has(cause)) continue
-        const veiled = this.#veiled.get(cause.key)
-        const missing = veiled !== undefined && isIn(veiled.stored, cause) ? veiled.missing : cause
+      for (const dependency of dependenciesOf(this.#hidden.get(one)?.stored)) {
+        if (this.has(dependency)) continue
+        const hidden = this.#hidden.get(dependency.key)
+        const missing = hidden !== undefined && satisfies(hidden.stored, dependency) ? hidden.missing : dependency
         if (missing !== undefined) return this.#wait(key, missing)
-        group.add(cause.key) // and so is looked at in its turn
+        group.add(dependency.key) // visited by a later iteration of this loop
       }
     }
     for (const one of group) {
-      const veiled = this.#veiled.get(one)
-      if (veiled !== undefined) veiled.shown = veiled.stored
+      const hidden = this.#hidden.get(one)
+      if (hidden !== undefined) hidden.shown = hidden.stored
     }
   }
 
-  #wait(key: string, missing: Cause): void {
-    const veiled = this.#veiled.get(key)
-    if (veiled === undefined) return
-    veiled.missing = missing
+  #wait(key: string, missing: CausalDependency): void {
+    const hidden = this.#hidden.get(key)
+    if (hidden === undefined) return
+    hidden.missing = missing
     const waiting = this.#waiting.get(missing.key)
     if (waiting === undefined) this.#waiting.set(missing.key, new Set([key]))
     else waiting.add(key)
   }
 }
 
-function causesOf(record: StoreRecord | undefined): readonly Cause[] {
-  return record?.versions.flatMap(({ causes = [] }) => causes) ?? []
+function dependenciesOf(record: StoreRecord | undefined): readonly CausalDependency[] {
+  return record?.versions.flatMap(({ dependencies = [] }) => dependencies) ?? []
 }
 
-/** Whether a record says all that a write says. */
-function isIn({ versions, seen }: StoreRecord, { stamp, isExact }: Cause): boolean {
+/** Returns whether a record satisfies a dependency. */
+function satisfies({ versions, seen }: StoreRecord, { stamp, isExact }: CausalDependency): boolean {
   const [latest] = versions
-  return covers(seen, stamp) || (!isExact && latest !== undefined && compareStamps(latest.stamp, stamp) >= 0)
+  return covers(seen, stamp) || (!isExact && latest !== undefined && compareTimestamps(latest.stamp, stamp) >= 0)
 }

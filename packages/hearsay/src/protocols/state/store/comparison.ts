@@ -1,49 +1,49 @@
 import type { PeerId } from '../../../core/env.ts'
 
-/** What this node has fetched by comparing since the store was opened. */
-export interface Fetched {
-  /** Records that it lacked, and now has. */
+/** Anti-entropy totals since the store was opened. */
+export interface FetchStats {
+  /** The number of missing records fetched. */
   readonly records: number
-  /** What they take: the least that had to be moved. */
+  /** The size of those records in bytes, which is the minimum possible transfer. */
   readonly bytes: number
-  /** What was moved to find and to fetch them, in both directions. */
+  /** The bytes actually sent and received to find and fetch them. */
   readonly movedBytes: number
 }
 
-/** How this node's copy differed from another one, when it had fetched what it lacked. */
+/** The result of a completed comparison with a peer. */
 export interface StoreComparison {
   readonly peer: PeerId
-  /** When it began, ms since 1970: what the peer had then is here. */
-  readonly beganMs: number
-  /** Records that were missing here, of which some may be later ones of keys that were there. */
-  readonly missingHere: number
-  /** Records that only this node had; the peer finds them when it compares. */
-  readonly missingThere: number
+  /** The start time in milliseconds since the Unix epoch. This node now has everything that the peer had then. */
+  readonly startedAtMs: number
+  /** Records that only the peer had, including newer versions of existing keys. */
+  readonly missingLocally: number
+  /** Records that only this node had. The peer fetches them in its own comparison. */
+  readonly missingRemotely: number
 }
 
-/** A comparison that found a difference, as the ones before it did. */
+/** The latest of a run of consecutive comparisons with one peer that all found differences. */
 export interface Divergence extends StoreComparison {
-  /** When the first of them began, ms since 1970. */
+  /** The start time of the first comparison in the run, in milliseconds since the Unix epoch. */
   readonly sinceMs: number
 }
 
-/** A comparison that somebody has asked for. */
-export interface CopyDifference extends StoreComparison {
-  /** By key; at most 10,000. */
+/** The result of an explicitly requested comparison. */
+export interface ReplicaDifference extends StoreComparison {
+  /** The keys that differed, sorted. At most 10,000 are listed. */
   readonly keys: readonly KeyDifference[]
 }
 
-/** What two copies knew of a key. */
+/** The last write of one key on each of two replicas. */
 export interface KeyDifference {
   readonly key: string
-  /** Undefined if nothing was known of it here, or it was forgotten. */
-  readonly here: LastWrite | undefined
-  readonly there: LastWrite | undefined
+  /** Undefined if that replica had no live record or tombstone for the key. */
+  readonly local: LastWrite | undefined
+  readonly remote: LastWrite | undefined
 }
 
 /** The last write of a key. */
 export interface LastWrite {
-  /** By the clock of who wrote it, ms since 1970. */
+  /** The time of the write by the writer's clock, in milliseconds since the Unix epoch. */
   readonly writtenAt: number
   readonly isDeletion: boolean
 }

@@ -1,35 +1,38 @@
-import type { Stamp } from '../clocks/stamp.ts'
+import type { HybridTimestamp } from '../clocks/timestamp.ts'
 
-/** What the application reads. */
+/** The result of reading a key. */
 export interface StoreEntry {
-  /** One; or several, the latest first, where the policy is to show all that did not know of each other. */
+  /** The values, newest first. There is more than one only if the conflict policy keeps concurrent values. */
   readonly values: readonly Uint8Array[]
-  /** When the latest of them was written. */
-  readonly stamp: Stamp
-  /** To be given to a write that is to replace what was read here, and nothing else. */
-  readonly seen: readonly Stamp[]
+  /** The timestamp of the newest value. */
+  readonly stamp: HybridTimestamp
+  /** The causal context of this read. Pass it to a write to replace exactly these values. */
+  readonly seen: readonly HybridTimestamp[]
 }
 
-/** How a key is written. */
+/** Options for writing one key. */
 export interface WriteOptions {
-  /** How long the value is there, ms. Default for ever. */
+  /** Time to live in milliseconds. By default, the value does not expire. */
   readonly ttlMs?: number
-  /** What the writer has read, where several values may be kept. Default all that is here. */
-  readonly seen?: readonly Stamp[]
+  /**
+   * The `seen` of an earlier read. If the key keeps concurrent values, only those are replaced. Default: all local
+   * values.
+   */
+  readonly seen?: readonly HybridTimestamp[]
 }
 
-/** One of the writes of a batch. */
+/** One write in a batch. */
 export interface StoreWrite extends WriteOptions {
   readonly key: string
   /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined
 }
 
-/** A key has changed, wherever it was written. */
+/** A local or remote change to one key. */
 export interface StoreChange {
   readonly key: string
-  /** Undefined if it was deleted, or has expired. */
+  /** Undefined if the key was deleted or has expired. */
   readonly entry: StoreEntry | undefined
-  /** To be given to `Store.watch` by who goes on later. */
+  /** Pass this to `StoreReplica.watch` to resume after this change. */
   readonly version: number
 }

@@ -1,25 +1,25 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** Something that a peer sent, or that is stored here, was not taken. What was right of it elsewhere is fetched. */
-export interface StoreRefusedEvent extends Event {
-  readonly type: 'store-refused'
-  /** This node itself if its own storage is damaged. */
+/** Emitted when a received or stored record, or a message, is rejected. A valid copy is fetched if a peer has one. */
+export interface StoreRejectedEvent extends LayerEvent {
+  readonly type: 'store-rejected'
+  /** The sender, or this node if its own storage is corrupt. */
   readonly from: PeerId
-  /** Undefined if it was no record, or its key could not be read; of a damaged one the key may be wrong too. */
+  /** Undefined if no record is involved or its key is unreadable. The key of a corrupt record may be wrong. */
   readonly key: string | undefined
-  /** A sentence for people. */
+  /** A human-readable explanation. */
   readonly reason: string
 }
 
 /**
- * This node was away for so long that nobody may remember what was deleted meanwhile. What it alone had of before is
- * gone; what was written here since is kept.
+ * Emitted when this node was out of sync for longer than tombstones are kept. The listed keys predate the outage and
+ * are missing on the peer, so they were dropped. Writes made since then are kept.
  */
-export interface StoreRenewedEvent extends Event {
-  readonly type: 'store-renewed'
+export interface StoreResyncedEvent extends LayerEvent {
+  readonly type: 'store-resynced'
   readonly keys: readonly string[]
 }
 
-/** The rare facts of a store. */
-export type StoreEvent = StoreRefusedEvent | StoreRenewedEvent
+/** Any event that a store replica emits. */
+export type StoreEvent = StoreRejectedEvent | StoreResyncedEvent

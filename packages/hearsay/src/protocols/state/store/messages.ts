@@ -1,65 +1,65 @@
 import type { Message } from '../../../core/message.ts'
 import type { STORE_TAGS } from '../../../core/tags.ts'
 
-/** Records that are new where they come from. */
-export interface News extends Message {
-  readonly tag: typeof STORE_TAGS.news
-  /** Random, if the sender wants to hear when they are durable; else 0. */
-  readonly turn: number
-  /** Whether their writer tells everybody itself: then nobody passes them on. */
-  readonly isMailed: boolean
+/** Pushes records that are new to the sender. */
+export interface RecordPush extends Message {
+  readonly tag: typeof STORE_TAGS.updates
+  /** A random id if the sender requests an acknowledgment, otherwise 0. */
+  readonly requestId: number
+  /** Whether the writer is pushing to all peers directly, in which case receivers do not forward the records. */
+  readonly isDirect: boolean
   readonly records: readonly Uint8Array[]
 }
 
-/** What came as news is durable here. */
-export interface Kept extends Message {
-  readonly tag: typeof STORE_TAGS.kept
-  /** Names the news. */
-  readonly turn: number
+/** Acknowledges that the records of a push are durable. */
+export interface PushAck extends Message {
+  readonly tag: typeof STORE_TAGS.writeAck
+  /** The id of the push. */
+  readonly requestId: number
 }
 
-/** Part of a reconciliation. What is asked again is the same message. */
-interface Turn extends Message {
-  /** 32 random bits that name the request; the answer repeats them. */
-  readonly turn: number
+/** A request or response in an anti-entropy exchange. */
+interface ExchangeMessage extends Message {
+  /** A random 32-bit request id, echoed in the response. */
+  readonly requestId: number
 }
 
-/** What both sides of a reconciliation say. */
-interface Comparison extends Turn {
-  /** Until when the sender has heard of all that others had, ms since 1970; 0 if never. */
-  readonly heardUntilMs: number
-  /** Of a `Reconciler`, or of who answers it. */
+/** The fields common to reconciliation requests and responses. */
+interface ReconcileMessage extends ExchangeMessage {
+  /** The time of the sender's last recorded sync, in milliseconds since the Unix epoch, or 0 if it has never synced. */
+  readonly syncedUntilMs: number
+  /** A message of the set reconciliation protocol. */
   readonly body: Uint8Array
 }
 
-/** Asks in what two copies differ. */
-export interface Ask extends Comparison {
-  readonly tag: typeof STORE_TAGS.ask
-  /** Names the secret by which it compares: see `answerers.ts`. */
+/** One request of a set reconciliation. */
+export interface ReconcileRequest extends ReconcileMessage {
+  readonly tag: typeof STORE_TAGS.request
+  /** The id of the reconciliation secret. See `responder-cache.ts`. */
   readonly secret: number
 }
 
-/** Answers that. */
-export interface Answer extends Comparison {
-  readonly tag: typeof STORE_TAGS.answer
+/** The response to a {@link ReconcileRequest}. */
+export interface ReconcileResponse extends ReconcileMessage {
+  readonly tag: typeof STORE_TAGS.response
 }
 
-/** Asks for records. */
-export interface Want extends Turn {
+/** Requests records by id. */
+export interface FetchRequest extends ExchangeMessage {
   readonly tag: typeof STORE_TAGS.want
-  /** Of 32 bytes each. */
+  /** Record ids of 32 bytes each. */
   readonly ids: readonly Uint8Array[]
 }
 
-/** Some of the records that were wanted. */
-export interface Portion extends Turn {
-  readonly tag: typeof STORE_TAGS.portion
+/** One batch of the response to a {@link FetchRequest}. */
+export interface RecordBatch extends ExchangeMessage {
+  readonly tag: typeof STORE_TAGS.batch
   readonly records: readonly Uint8Array[]
-  /** Which portion of this request it is, from 0 on: large ones may be overtaken. */
+  /** The index of this batch, starting at 0. Large batches may arrive out of order. */
   readonly number: number
-  /** Whether there are no more for this request. */
+  /** Whether this is the last batch of the response. */
   readonly isLast: boolean
 }
 
-/** Everything that a store sends. */
-export type StoreMessage = News | Kept | Ask | Answer | Want | Portion
+/** Any message that a store replica sends. */
+export type StoreMessage = RecordPush | PushAck | ReconcileRequest | ReconcileResponse | FetchRequest | RecordBatch

@@ -1,30 +1,39 @@
-import { checkedNumbers, type Limit } from '../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 
-/** The settings of a store that are numbers. All nodes should have the same. */
+/** The numeric store options. Use the same values on all nodes. */
 export interface StoreOptions {
-  /** Time between two comparisons with a random peer, ms. Default 1000: our choice, as for other gossip here. */
+  /** Interval between anti-entropy comparisons with a random peer, in milliseconds. Default: 1000. */
   readonly periodMs: number
-  /** Peers to whom a node passes on what is new to it. Default 4: of such rumours 2 % of the nodes hear nothing, and find out. */
-  readonly fanout: number
-  /** Bytes a second that this node sends on average. Default 8 MiB: our choice, two thirds of a link of 100 Mbit/s. */
-  readonly bytesPerSecond: number
-  /** How long a deletion is told to others, ms. Default a day: our choice, longer than most restarts and cuts. */
-  readonly certificateMs: number
   /**
-   * How long a deletion is remembered after that, ms. Default 30 days, as Demers et al. had it. Through cuts and stops
-   * that are shorter, nothing deleted comes back.
+   * The number of peers to which a new record is forwarded. Default: 4, which leaves about 2% of nodes to anti-entropy.
+   */
+  readonly fanout: number
+  /** Average outbound bandwidth limit in bytes per second. Default: 8 MiB, two thirds of a 100 Mbit/s link. */
+  readonly bytesPerSecond: number
+  /**
+   * How long a tombstone is actively replicated, in milliseconds. Default: one day, longer than most restarts and
+   * partitions.
+   */
+  readonly tombstoneMs: number
+  /**
+   * How long a tombstone is kept dormant after that, in milliseconds. Dormant tombstones stop a returning node from
+   * resurrecting deleted keys. Default: 30 days, as in Demers et al.
    */
   readonly dormantMs: number
-  /** Default 1 MiB: our choice; the hash of so much takes some 30 ms. */
+  /** Maximum value size in bytes, up to 4 MiB. Default: 1 MiB, which takes about 30 ms to hash. */
   readonly maxValueBytes: number
-  /** Records, deletions too. Default a million: our choice, some 400 MB of memory beside the storage. */
+  /**
+   * Maximum number of records, including tombstones. Default: one million, about 400 MB of memory on top of the
+   * storage.
+   */
   readonly maxRecords: number
   /**
-   * How long a write counts as a cause of what follows from it, ms. Default ten minutes: our choice, longer than most
-   * cuts. Sessions see effects before older causes if a cut was longer; a cause that is lost hides its effects so long.
+   * How long sessions enforce a causal dependency, in milliseconds. After a longer partition, sessions may see a write
+   * before its dependencies. A lost dependency hides its dependents for this long. Default: ten minutes, longer than
+   * most partitions.
    */
   readonly causalMs: number
-  /** How far ahead of our clock others may be, ms. Default 60,000, as for a `HybridClock`. */
+  /** How far a peer's clock may be ahead of the local clock, in milliseconds. Default: 60,000. */
   readonly maxAheadMs: number
 }
 
@@ -34,7 +43,7 @@ const DEFAULTS: StoreOptions = {
   periodMs: 1000,
   fanout: 4,
   bytesPerSecond: 8_388_608,
-  certificateMs: DAY_MS,
+  tombstoneMs: DAY_MS,
   dormantMs: 30 * DAY_MS,
   maxValueBytes: 1_048_576,
   maxRecords: 1_000_000,
@@ -42,19 +51,19 @@ const DEFAULTS: StoreOptions = {
   maxAheadMs: 60_000,
 }
 
-const LIMITS: Record<keyof StoreOptions, Limit> = {
-  periodMs: { least: 1, most: DAY_MS },
-  fanout: { least: 0, most: 64, whole: true },
-  bytesPerSecond: { least: 1000, most: Number.MAX_SAFE_INTEGER },
-  certificateMs: { least: 1, most: 3650 * DAY_MS, whole: true },
-  dormantMs: { least: 1, most: 3650 * DAY_MS, whole: true },
-  maxValueBytes: { least: 0, most: 0x400000, whole: true },
-  maxRecords: { least: 1, most: 0x1000000, whole: true },
-  causalMs: { least: 1, most: DAY_MS, whole: true },
-  maxAheadMs: { least: 0, most: DAY_MS },
+const LIMITS: Record<keyof StoreOptions, NumberRange> = {
+  periodMs: { min: 1, max: DAY_MS },
+  fanout: { min: 0, max: 64, integer: true },
+  bytesPerSecond: { min: 1000, max: Number.MAX_SAFE_INTEGER },
+  tombstoneMs: { min: 1, max: 3650 * DAY_MS, integer: true },
+  dormantMs: { min: 1, max: 3650 * DAY_MS, integer: true },
+  maxValueBytes: { min: 0, max: 0x400000, integer: true },
+  maxRecords: { min: 1, max: 0x1000000, integer: true },
+  causalMs: { min: 1, max: DAY_MS, integer: true },
+  maxAheadMs: { min: 0, max: DAY_MS },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function storeOptions(given: Partial<StoreOptions>): StoreOptions {
-  return checkedNumbers('store', DEFAULTS, LIMITS, given)
+/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+export function storeOptions(overrides: Partial<StoreOptions>): StoreOptions {
+  return resolveNumericOptions('store', DEFAULTS, LIMITS, overrides)
 }

@@ -1,33 +1,34 @@
-import { ByPrefix } from './by-prefix.ts'
-import type { Keeping } from './join.ts'
+import { PrefixMap } from './prefix-map.ts'
+import type { VersionRetention } from './merge.ts'
 
 /**
- * Makes one value of several that did not know of each other. It runs wherever somebody reads, and nothing of what it
- * says is stored or sent: so it need not bear being done twice, but must say the same on every node. It may depend on
- * nothing but its arguments, no clock, no chance. The values come in the same order everywhere, the latest first.
+ * Merges concurrent values into one. The values arrive newest first, in the same order on every node.
+ *
+ * The function runs on each read, and its result is never stored or sent, so it need not be associative or idempotent.
+ * It must be deterministic: it may depend only on its arguments, not on clocks or randomness.
  */
 export type MergeValues = (values: readonly Uint8Array[], key: string) => Uint8Array
 
 /**
- * What the application sees of writes that did not know of each other: the latest one, all of them, or what a function
- * makes of all.
+ * How concurrent writes to a key are read: only the latest (`'last-writer'`), all of them (`'all'`), or merged by a
+ * function.
  */
 export type ConflictPolicy = 'last-writer' | 'all' | MergeValues
 
-/** Policies by the beginnings of keys. */
-export class Policies {
-  readonly #byPrefix: ByPrefix<ConflictPolicy>
+/** Conflict policies by key prefix. */
+export class ConflictPolicies {
+  readonly #byPrefix: PrefixMap<ConflictPolicy>
 
-  /** @param byPrefix of several the longest prefix counts; where there is none, the last writer wins */
+  /** @param byPrefix - The longest matching prefix applies. Keys without a match use last-writer-wins. */
   constructor(byPrefix: Readonly<Record<string, ConflictPolicy>>) {
-    this.#byPrefix = new ByPrefix(byPrefix)
+    this.#byPrefix = new PrefixMap(byPrefix)
   }
 
-  keepingOf(key: string): Keeping {
+  retentionOf(key: string): VersionRetention {
     return this.#of(key) === 'last-writer' ? 'latest' : 'all'
   }
 
-  /** What the application is to see of all values, of which there is at least one. */
+  /** Applies the key's merge function, if it has one, to a non-empty list of concurrent values. */
   shown(key: string, values: readonly Uint8Array[]): readonly Uint8Array[] {
     const policy = this.#of(key)
     return typeof policy === 'function' && values.length > 1 ? [policy(values, key)] : values

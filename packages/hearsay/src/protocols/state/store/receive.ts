@@ -1,28 +1,31 @@
 import { areEqual } from '../reconcile/words.ts'
-import { join, type Keeping } from './join.ts'
-import { awakened, certificateOf, endOf } from './life.ts'
-import type { Sealed } from './record.ts'
+import { mergeRecords, type VersionRetention } from './merge.ts'
+import { reactivate, toTombstone, expiryOf } from './expiry.ts'
+import type { EncodedRecord } from './record.ts'
 
-/** What {@link received} must know. */
+/** Options for {@link mergeReceived}. */
 export interface ReceiveOptions {
-  readonly keeping: Keeping
-  /** The time of day, ms since 1970. */
+  readonly retention: VersionRetention
+  /** The wall-clock time in milliseconds since the Unix epoch. */
   readonly nowMs: number
-  /** How long a certificate counts again that was needed. */
-  readonly certificateMs: number
+  /** How long a reactivated tombstone stays active, in milliseconds. */
+  readonly tombstoneMs: number
 }
 
 /**
- * What becomes of a key when another node's record of it has come. Should that be older than a dormant certificate, the
- * certificate counts again, and spreads until it has reached whoever still holds the old value (Demers et al. 1987,
- * section 2).
- * @returns our record itself if there is nothing new; undefined if nothing is to be kept
+ * Merges a peer's record into the local one. If the peer's record is older than a dormant tombstone, the tombstone is
+ * reactivated and spreads to the nodes that still hold the old value (Demers et al. 1987, section 2).
+ * @returns `ours` itself if nothing changed, or undefined if nothing should be stored.
  */
-export function received(ours: Sealed | undefined, theirs: Sealed, options: ReceiveOptions): Sealed | undefined {
-  const { keeping, nowMs, certificateMs } = options
-  const isOver = endOf(theirs) <= nowMs
-  if (ours === undefined) return isOver ? undefined : theirs
-  const joined = join(ours, isOver ? certificateOf(theirs) : theirs, keeping)
-  const isObsolete = joined === ours && !isOver && !areEqual(ours.id, theirs.id)
-  return isObsolete && endOf(ours) <= nowMs ? awakened(ours, nowMs, certificateMs) : joined
+export function mergeReceived(
+  ours: EncodedRecord | undefined,
+  theirs: EncodedRecord,
+  options: ReceiveOptions,
+): EncodedRecord | undefined {
+  const { retention, nowMs, tombstoneMs } = options
+  const isExpired = expiryOf(theirs) <= nowMs
+  if (ours === undefined) return isExpired ? undefined : theirs
+  const joined = mergeRecords(ours, isExpired ? toTombstone(theirs) : theirs, retention)
+  const isObsolete = joined === ours && !isExpired && !areEqual(ours.id, theirs.id)
+  return isObsolete && expiryOf(ours) <= nowMs ? reactivate(ours, nowMs, tombstoneMs) : joined
 }

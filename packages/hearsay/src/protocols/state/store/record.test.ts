@@ -1,13 +1,21 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sha256 } from '../../../base/sha256.ts'
-import type { Stamp } from '../clocks/stamp.ts'
+import type { HybridTimestamp } from '../clocks/timestamp.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
-import { type Cause, distinctCauses } from './causes.ts'
-import { join, type Keeping, replacedIn, write } from './join.ts'
-import { isLinked, keyIn, lastWriteIn, seal, type Sealed, type StoreRecord, unseal } from './record.ts'
+import { type CausalDependency, distinctDependencies } from './dependencies.ts'
+import { mergeRecords, type VersionRetention, replacedIn, applyWrite } from './merge.ts'
+import {
+  hasDependencies,
+  peekKey,
+  peekLastWrite,
+  encodeRecord,
+  type EncodedRecord,
+  type StoreRecord,
+  decodeRecord,
+} from './record.ts'
 
-const at = (wallMs: number, node = 1): Stamp => ({ wallMs, logical: 0, node })
+const at = (wallMs: number, node = 1): HybridTimestamp => ({ wallMs, logical: 0, node })
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 
 const SAMPLE: StoreRecord = {
@@ -24,7 +32,7 @@ const LINKED: StoreRecord = {
   versions: [
     {
       ...SAMPLE.versions[0]!,
-      causes: [
+      dependencies: [
         { key: 'stock', stamp: at(7, 3), untilMs: Number.POSITIVE_INFINITY, isExact: true },
         { key: 'ö', stamp: at(7, 1), untilMs: 12, isExact: false },
       ],
@@ -33,7 +41,7 @@ const LINKED: StoreRecord = {
   ],
 }
 
-/** Writes and joins at three nodes, in some order: whatever happens to a key. */
+/** A write or a merge on one of three nodes. */
 type Step =
   | { readonly node: number; readonly value: number | undefined; readonly follows: boolean }
   | { readonly node: number; readonly from: number }
@@ -46,105 +54,112 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { minLength: 4, maxLength: 20 },
 )
 
-/** What each of three nodes has of a key after all steps. */
-function play(all: readonly Step[], keeping: Keeping): Sealed[] {
-  const nodes = [0, 1, 2].map((i) => seal(write(undefined, 'k', { ...SAMPLE.versions[0]!, stamp: at(1, i) }, keeping)))
+/** Returns each node's record after all steps. */
+function play(all: readonly Step[], retention: VersionRetention): EncodedRecord[] {
+  const nodes = [0, 1, 2].map((i) =>
+    encodeRecord(applyWrite(undefined, 'k', { ...SAMPLE.versions[0]!, stamp: at(1, i) }, retention)),
+  )
   for (const [i, step] of all.entries()) {
-    const own = nodes[step.node] as Sealed
-    if ('from' in step) nodes[step.node] = join(own, nodes[step.from] as Sealed, keeping)
+    const own = nodes[step.node] as EncodedRecord
+    if ('from' in step) nodes[step.node] = mergeRecords(own, nodes[step.from] as EncodedRecord, retention)
     else {
       const value = step.value === undefined ? undefined : Uint8Array.of(step.value)
       const version = { stamp: at(i + 2, step.node), untilMs: 1000, value }
-      const causes = [...(step.follows ? [causeAt(i + 1, step.node)] : []), ...causesOf({ versions: replacedIn(own) })]
-      const isPlain = !step.follows && !isLinked(own)
-      const latest = isPlain ? version : { ...version, causes: distinctCauses(causes) }
-      nodes[step.node] = seal(write(own, 'k', latest, keeping))
+      const dependencies = [
+        ...(step.follows ? [dependencyAt(i + 1, step.node)] : []),
+        ...dependenciesOf({ versions: replacedIn(own) }),
+      ]
+      const isPlain = !step.follows && !hasDependencies(own)
+      const latest = isPlain ? version : { ...version, dependencies: distinctDependencies(dependencies) }
+      nodes[step.node] = encodeRecord(applyWrite(own, 'k', latest, retention))
     }
   }
   return nodes
 }
 
-function causeAt(wallMs: number, clock: number): Cause {
+function dependencyAt(wallMs: number, clock: number): CausalDependency {
   return { key: 'other', stamp: at(wallMs, clock), untilMs: Number.POSITIVE_INFINITY, isExact: true }
 }
 
-function causesOf({ versions }: Pick<StoreRecord, 'versions'>): Cause[] {
-  return versions.flatMap(({ causes = [] }) => causes)
+function dependenciesOf({ versions }: Pick<StoreRecord, 'versions'>): CausalDependency[] {
+  return versions.flatMap(({ dependencies = [] }) => dependencies)
 }
 
 describe('a record', () => {
-  it('is the same after it has been bytes', () => {
+  it('round-trips through its encoding', () => {
     for (const record of [SAMPLE, LINKED]) {
-      const sealed = seal(record)
-      expect(unseal(sealed.bytes)).toEqual(sealed)
-      expect(keyIn(sealed.bytes)).toBe(SAMPLE.key)
-      expect(lastWriteIn(sealed.bytes)).toEqual({ key: SAMPLE.key, writtenAt: 9, isDeletion: false })
+      const encoded = encodeRecord(record)
+      expect(decodeRecord(encoded.bytes)).toEqual(encoded)
+      expect(peekKey(encoded.bytes)).toBe(SAMPLE.key)
+      expect(peekLastWrite(encoded.bytes)).toEqual({ key: SAMPLE.key, writtenAt: 9, isDeletion: false })
     }
   })
 
-  it('takes 26 bytes beside its key and value', () => {
-    const { bytes: all } = seal(write(undefined, 'key', SAMPLE.versions[0]!, 'latest'))
+  it('takes 26 bytes plus its key and value', () => {
+    const { bytes: all } = encodeRecord(applyWrite(undefined, 'key', SAMPLE.versions[0]!, 'latest'))
     expect(all.length).toBe(26 + 'key'.length + 'five'.length)
-    const latest = { ...SAMPLE.versions[0]!, causes: [causeAt(1, 1)] }
-    expect(seal(write(undefined, 'key', latest, 'latest')).bytes.length).toBe(all.length + 2 + 14 + 'other'.length)
+    const latest = { ...SAMPLE.versions[0]!, dependencies: [dependencyAt(1, 1)] }
+    expect(encodeRecord(applyWrite(undefined, 'key', latest, 'latest')).bytes.length).toBe(
+      all.length + 2 + 14 + 'other'.length,
+    )
   })
 
-  it('is refused if any one bit is not as it was, or if it is cut off', () => {
-    const whole = seal(SAMPLE).bytes
+  it('is rejected if any bit is flipped or it is truncated', () => {
+    const whole = encodeRecord(SAMPLE).bytes
     for (let bit = 0; bit < 8 * whole.length; bit++) {
       const damaged = whole.slice()
       damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7))
-      expect(() => unseal(damaged)).toThrow(DecodeError)
+      expect(() => decodeRecord(damaged)).toThrow(DecodeError)
     }
     for (let length = 0; length < whole.length; length++)
-      expect(() => unseal(whole.subarray(0, length))).toThrow(DecodeError)
+      expect(() => decodeRecord(whole.subarray(0, length))).toThrow(DecodeError)
   })
 
-  it('is read or refused, never another error, whatever stands before a sound checksum', () => {
-    const body = seal(LINKED).bytes.slice(0, -8)
+  it('decodes or throws DecodeError for any content with a valid checksum', () => {
+    const body = encodeRecord(LINKED).bytes.slice(0, -8)
     const edits = fc.array(fc.tuple(fc.nat(body.length - 1), fc.nat(255)), { maxLength: 4 })
-    let refused = 0
+    let rejected = 0
     fc.assert(
       fc.property(edits, fc.nat(body.length), (changes, length) => {
         const other = body.slice(0, length)
         for (const [place, byte] of changes) if (place < length) other[place] = byte
         try {
-          unseal(Uint8Array.of(...other, ...sha256(other).subarray(0, 8)))
+          decodeRecord(Uint8Array.of(...other, ...sha256(other).subarray(0, 8)))
         } catch (error) {
           expect(error).toBeInstanceOf(DecodeError)
-          refused++
+          rejected++
         }
-        for (const key of [keyIn(other), lastWriteIn(other)?.key]) expect(typeof key).toMatch(/string|undefined/)
+        for (const key of [peekKey(other), peekLastWrite(other)?.key]) expect(typeof key).toMatch(/string|undefined/)
       }),
     )
-    expect(refused).toBeGreaterThan(50)
+    expect(rejected).toBeGreaterThan(50)
   })
 
-  it('is refused if its stamp is later than any that is taken', () => {
-    expect(() => unseal(seal(SAMPLE).bytes, 8)).toThrow('a stamp of node 2 is 1 ms later')
+  it('is rejected if its timestamp is too far in the future', () => {
+    expect(() => decodeRecord(encodeRecord(SAMPLE).bytes, 8)).toThrow('a timestamp of node 2 is 1 ms later')
   })
 })
 
-describe.each(['latest', 'all'] as const)('records of which %s is kept', (keeping) => {
-  it('join to the same, in whatever order and however often', () => {
+describe.each(['latest', 'all'] as const)('mergeRecords with retention %s', (retention) => {
+  it('is associative, commutative and idempotent', () => {
     fc.assert(
       fc.property(steps, (all) => {
-        const [a, b, c] = play(all, keeping) as [Sealed, Sealed, Sealed]
-        const joined = join(join(a, b, keeping), c, keeping)
-        expect(join(a, join(c, b, keeping), keeping).bytes).toEqual(joined.bytes)
-        expect(join(joined, b, keeping)).toBe(joined)
-        expect(unseal(joined.bytes)).toEqual(joined)
+        const [a, b, c] = play(all, retention) as [EncodedRecord, EncodedRecord, EncodedRecord]
+        const joined = mergeRecords(mergeRecords(a, b, retention), c, retention)
+        expect(mergeRecords(a, mergeRecords(c, b, retention), retention).bytes).toEqual(joined.bytes)
+        expect(mergeRecords(joined, b, retention)).toBe(joined)
+        expect(decodeRecord(joined.bytes)).toEqual(joined)
       }),
     )
   })
 })
 
-describe.each(['latest', 'all'] as const)('what writes follow from, where %s is kept,', (keeping) => {
-  it('is never lost, whoever has replaced them', () => {
+describe.each(['latest', 'all'] as const)('dependencies with retention %s', (retention) => {
+  it('survive any sequence of overwrites and merges', () => {
     fc.assert(
       fc.property(steps, (all) => {
-        const joined = play(all, keeping).reduce((a, b) => join(a, b, keeping))
-        const known = causesOf(joined).map(({ stamp }) => stamp)
+        const joined = play(all, retention).reduce((a, b) => mergeRecords(a, b, retention))
+        const known = dependenciesOf(joined).map(({ stamp }) => stamp)
         for (const [i, step] of all.entries()) {
           if ('from' in step || !step.follows) continue
           expect(known.some((stamp) => stamp.node === step.node && stamp.wallMs >= i + 1)).toBe(true)
@@ -154,27 +169,27 @@ describe.each(['latest', 'all'] as const)('what writes follow from, where %s is 
   })
 })
 
-describe('writes that did not know of each other', () => {
-  const first = seal(write(undefined, 'k', { stamp: at(1), untilMs: 99, value: bytes('a') }, 'all'))
-  const left = seal(write(first, 'k', { stamp: at(2, 1), untilMs: 99, value: bytes('b') }, 'all'))
-  const right = seal(write(first, 'k', { stamp: at(3, 2), untilMs: 99, value: bytes('c') }, 'all'))
+describe('concurrent writes', () => {
+  const first = encodeRecord(applyWrite(undefined, 'k', { stamp: at(1), untilMs: 99, value: bytes('a') }, 'all'))
+  const left = encodeRecord(applyWrite(first, 'k', { stamp: at(2, 1), untilMs: 99, value: bytes('b') }, 'all'))
+  const right = encodeRecord(applyWrite(first, 'k', { stamp: at(3, 2), untilMs: 99, value: bytes('c') }, 'all'))
   const valuesOf = ({ versions }: StoreRecord): (string | undefined)[] =>
     versions.map(({ value }) => value && Buffer.from(value).toString())
 
-  it('are all kept, until one has seen them', () => {
-    const both = join(left, right, 'all')
+  it('are all kept until a write that has seen them replaces them', () => {
+    const both = mergeRecords(left, right, 'all')
     expect(valuesOf(both)).toEqual(['c', 'b'])
-    const next = write(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all')
-    expect(valuesOf(join(seal(next), left, 'all'))).toEqual(['d'])
+    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all')
+    expect(valuesOf(mergeRecords(encodeRecord(next), left, 'all'))).toEqual(['d'])
   })
 
-  it('leave what its writer had not seen when it began', () => {
-    const both = join(left, right, 'all')
-    const next = write(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all', left.seen)
+  it('survive a write whose causal context does not include them', () => {
+    const both = mergeRecords(left, right, 'all')
+    const next = applyWrite(both, 'k', { stamp: at(4, 3), untilMs: 99, value: bytes('d') }, 'all', left.seen)
     expect(valuesOf(next)).toEqual(['d', 'c'])
   })
 
-  it('give way to the latest where only that is kept', () => {
-    expect(valuesOf(join(left, right, 'latest'))).toEqual(['c'])
+  it('lose to the latest under last-writer-wins', () => {
+    expect(valuesOf(mergeRecords(left, right, 'latest'))).toEqual(['c'])
   })
 })

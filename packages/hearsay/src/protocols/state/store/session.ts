@@ -1,91 +1,105 @@
-import { compareStamps } from '../clocks/stamp.ts'
+import { compareTimestamps } from '../clocks/timestamp.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 import type { CausalView } from './causal-view.ts'
-import { type Cause, distinctCauses, MAX_CAUSES, placeOf, readCauses, writeCauses } from './causes.ts'
+import {
+  type CausalDependency,
+  distinctDependencies,
+  MAX_DEPENDENCIES,
+  dependencyKey,
+  readDependencies,
+  writeDependencies,
+} from './dependencies.ts'
 import type { StoreEntry, StoreWrite, WriteOptions } from './entry.ts'
-import type { Sealed } from './record.ts'
+import type { EncodedRecord } from './record.ts'
 import { StoreError } from './store-error.ts'
 import type { Version } from './version.ts'
-import type { LinkedChange } from './writer.ts'
+import type { SessionChange } from './record-builder.ts'
 
 /** The first byte of a token. */
 const TOKEN_FORMAT = 1
 
-/** What a {@link Session} needs of its store. */
-export interface SessionHost {
+/** The store services that a {@link CausalSession} uses. */
+export interface CausalSessionHost {
   readonly view: CausalView
-  /** The latest time that a stamp may have now, ms since 1970. */
-  readonly latestMs: () => number
+  /** Returns the latest acceptable timestamp, in milliseconds since the Unix epoch. */
+  readonly maxTimestampMs: () => number
   readonly keys: (prefix: string) => Iterable<string>
-  /** @throws StoreError `ERR_DAMAGED` */
-  readonly read: (key: string) => Sealed | undefined
-  readonly entryOf: (record: Sealed) => StoreEntry | undefined
-  /** The versions that the application sees, or that it sees to be over. */
-  readonly countingIn: (record: Sealed) => readonly Version[]
+  /** @throws {StoreError} `ERR_DAMAGED`. */
+  readonly read: (key: string) => EncodedRecord | undefined
+  readonly entryOf: (record: EncodedRecord) => StoreEntry | undefined
+  /** Returns the versions that a read observes, including deleted and expired ones. */
+  readonly observedVersions: (record: EncodedRecord) => readonly Version[]
   readonly keepsAll: (key: string) => boolean
-  /** What writes would change that follow from some others. @throws StoreError, RangeError */
-  readonly changesBy: (writes: readonly StoreWrite[], causes: readonly Cause[]) => readonly LinkedChange[]
-  readonly keep: (changes: readonly LinkedChange[], onDurable?: () => void) => void
-  /** Calls back once something is so. @returns a function that ends the waiting */
-  readonly once: (isSo: () => boolean, tell: () => void) => () => void
+  /** Builds the changes for writes with the given dependencies. @throws {StoreError | RangeError} */
+  readonly buildChanges: (
+    writes: readonly StoreWrite[],
+    dependencies: readonly CausalDependency[],
+  ) => readonly SessionChange[]
+  readonly keep: (changes: readonly SessionChange[], onDurable?: () => void) => void
+  /** Calls `callback` once the condition is true. Returns a function that cancels the wait. */
+  readonly once: (condition: () => boolean, callback: () => void) => () => void
 }
 
 /**
- * One client's way into a store. It reads its own writes, never goes back, and never sees an effect without its causes:
- * what it writes is shown to other sessions, on every node, only with all that it had seen before. A client that changes
- * nodes takes its {@link token} along. Made by `Store.session`; guarantees and limits: README.md.
+ * A causally consistent session for one client, created by `StoreReplica.session`. It reads its own writes, its reads
+ * are monotonic, and its writes become visible to other sessions only together with everything that it had seen. A
+ * client that moves to another node passes its {@link token} along. See README.md for guarantees and limits.
  */
-export class Session {
-  readonly #host: SessionHost
-  /** What it has seen since its last write, and that write; each stands for all that it follows from. */
-  readonly #causes = new Map<string, Cause>()
-  /** What it has seen elsewhere, and is not here yet. */
-  #awaited: readonly Cause[]
-  /** The latest that it has seen, but had no room to remember. */
-  #forgotten: Cause | undefined
+export class CausalSession {
+  readonly #host: CausalSessionHost
+  /** The last write and everything read since. Each entry implies its own dependencies. */
+  readonly #dependencies = new Map<string, CausalDependency>()
+  /** Dependencies from the token that have not reached this node. */
+  #awaited: readonly CausalDependency[]
+  /** The latest dependency that did not fit within the limit. */
+  #overflow: CausalDependency | undefined
 
-  /** @throws DecodeError for a token that is none */
-  constructor(host: SessionHost, token?: Uint8Array) {
+  /** @throws {DecodeError} If the token is invalid. */
+  constructor(host: CausalSessionHost, token?: Uint8Array) {
     this.#host = host
-    this.#awaited = token === undefined ? [] : causesIn(token, host.latestMs())
-    for (const cause of this.#awaited) this.#causes.set(placeOf(cause), cause)
+    this.#awaited = token === undefined ? [] : decodeToken(token, host.maxTimestampMs())
+    for (const dependency of this.#awaited) this.#dependencies.set(dependencyKey(dependency), dependency)
   }
 
   /**
-   * Whether this node has all that the session has seen elsewhere. Before that it can neither be read nor written. It
-   * mostly takes less than a second or two.
+   * Whether this node has all of the token's dependencies. Reads and writes throw until then, usually for a second or
+   * two at most.
    */
   get isCaughtUp(): boolean {
-    this.#awaited = this.#awaited.filter((cause) => !this.#host.view.has(cause))
+    this.#awaited = this.#awaited.filter((dependency) => !this.#host.view.has(dependency))
     return this.#awaited.length === 0
   }
 
-  /** Calls back once {@link isCaughtUp}, maybe before this returns. @returns a function that ends the waiting */
-  onceCaughtUp(tell: () => void): () => void {
-    return this.#host.once(() => this.isCaughtUp, tell)
+  /**
+   * Calls `callback` once {@link isCaughtUp} is true, possibly synchronously. Returns a function that cancels the wait.
+   */
+  onceCaughtUp(callback: () => void): () => void {
+    return this.#host.once(() => this.isCaughtUp, callback)
   }
 
   /**
-   * What another node must have before this client goes on there: 16 bytes and a key after a write, more after many
-   * reads. To be given to `Store.session`; take it once the last write is durable.
-   * @throws StoreError `ERR_TOO_MANY_CAUSES`
+   * The session's dependencies, for `StoreReplica.session` on another node. It takes 16 bytes plus a key after a write,
+   * and more after many reads. Read it once the last write is durable.
+   * @throws {StoreError} `ERR_TOO_MANY_DEPENDENCIES`.
    */
   get token(): Uint8Array {
     const out = new ByteWriter()
     out.byte(TOKEN_FORMAT)
-    writeCauses(this.#allCauses(), out)
-    return out.written()
+    writeDependencies(this.#allDependencies(), out)
+    return out.toBytes()
   }
 
-  /** @throws StoreError `ERR_NOT_CAUGHT_UP`, `ERR_DAMAGED` */
+  /** @throws {StoreError} `ERR_NOT_CAUGHT_UP` or `ERR_DAMAGED`. */
   get(key: string): StoreEntry | undefined {
     this.#checkCaughtUp()
     const record = this.#host.read(key)
     return record && this.#read(record)
   }
 
-  /** All keys with a prefix that are there, in order. What is damaged is left out. @throws StoreError `ERR_NOT_CAUGHT_UP` */
+  /**
+   * Yields the entries under `prefix` in key order, skipping corrupt records. @throws {StoreError} `ERR_NOT_CAUGHT_UP`.
+   */
   *entries(prefix = ''): Generator<[key: string, entry: StoreEntry]> {
     this.#checkCaughtUp()
     for (const key of [...this.#host.keys(prefix)]) {
@@ -95,79 +109,87 @@ export class Session {
     }
   }
 
-  /** As `Store.set`. @throws StoreError also `ERR_NOT_CAUGHT_UP`, `ERR_TOO_MANY_CAUSES`; then nothing is written */
+  /**
+   * Like `StoreReplica.set`.
+   * @throws {StoreError} Also `ERR_NOT_CAUGHT_UP` or `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing is written.
+   */
   set(key: string, value: Uint8Array, options: WriteOptions = {}, onDurable?: () => void): void {
     this.batch([{ ...options, key, value }], onDurable)
   }
 
-  /** As `Store.delete`. For the rest see {@link set}. */
+  /** Like `StoreReplica.delete`. Throws like {@link set}. */
   delete(key: string, onDurable?: () => void): void {
     this.batch([{ key, value: undefined }], onDurable)
   }
 
-  /** Several writes at once: every session sees all of them or none, on every node. For the rest see {@link set}. */
+  /**
+   * Applies several writes atomically: every session on every node sees all of them or none. Throws like {@link set}.
+   */
   batch(writes: readonly StoreWrite[], onDurable?: () => void): void {
     this.#checkCaughtUp()
-    const changes = this.#host.changesBy(writes, this.#allCauses())
-    if (changes.length > 0) this.#causes.clear()
+    const changes = this.#host.buildChanges(writes, this.#allDependencies())
+    if (changes.length > 0) this.#dependencies.clear()
     for (const { key, shown } of changes) this.#see(key, shown.versions.slice(0, 1))
     this.#host.keep(changes, onDurable)
   }
 
-  #read(record: Sealed): StoreEntry | undefined {
-    this.#see(record.key, this.#host.countingIn(record))
+  #read(record: EncodedRecord): StoreEntry | undefined {
+    this.#see(record.key, this.#host.observedVersions(record))
     return this.#host.entryOf(record)
   }
 
-  /** What was seen stands for its own causes, which need not be named any more. */
+  /** Adds the observed versions as dependencies and drops the dependencies that they imply. */
   #see(key: string, versions: readonly Version[]): void {
-    for (const cause of versions.flatMap(({ causes = [] }) => causes)) {
-      const known = this.#causes.get(placeOf(cause))
-      if (known !== undefined && compareStamps(known.stamp, cause.stamp) <= 0) this.#causes.delete(placeOf(cause))
+    for (const dependency of versions.flatMap(({ dependencies = [] }) => dependencies)) {
+      const known = this.#dependencies.get(dependencyKey(dependency))
+      if (known !== undefined && compareTimestamps(known.stamp, dependency.stamp) <= 0)
+        this.#dependencies.delete(dependencyKey(dependency))
     }
     for (const version of versions)
-      for (const cause of this.#host.view.namesOf(key, version, this.#host.keepsAll(key))) this.#add(cause)
+      for (const dependency of this.#host.view.dependenciesOn(key, version, this.#host.keepsAll(key)))
+        this.#add(dependency)
   }
 
-  #add(cause: Cause): void {
+  #add(dependency: CausalDependency): void {
     const { view } = this.#host
-    if (view.isOld(cause)) return
-    const place = placeOf(cause)
-    if (this.#causes.size >= MAX_CAUSES && !this.#causes.has(place)) this.#dropOld()
-    if (this.#causes.size < MAX_CAUSES || this.#causes.has(place)) this.#causes.set(place, cause)
-    else if (this.#forgotten === undefined || compareStamps(cause.stamp, this.#forgotten.stamp) > 0)
-      this.#forgotten = cause
+    if (view.isExpired(dependency)) return
+    const id = dependencyKey(dependency)
+    if (this.#dependencies.size >= MAX_DEPENDENCIES && !this.#dependencies.has(id)) this.#dropOld()
+    if (this.#dependencies.size < MAX_DEPENDENCIES || this.#dependencies.has(id)) this.#dependencies.set(id, dependency)
+    else if (this.#overflow === undefined || compareTimestamps(dependency.stamp, this.#overflow.stamp) > 0)
+      this.#overflow = dependency
   }
 
   #dropOld(): void {
-    for (const [place, cause] of this.#causes) if (this.#host.view.isOld(cause)) this.#causes.delete(place)
+    for (const [id, dependency] of this.#dependencies)
+      if (this.#host.view.isExpired(dependency)) this.#dependencies.delete(id)
   }
 
-  #allCauses(): readonly Cause[] {
-    if (this.#forgotten !== undefined && !this.#host.view.isOld(this.#forgotten))
+  #allDependencies(): readonly CausalDependency[] {
+    if (this.#overflow !== undefined && !this.#host.view.isExpired(this.#overflow))
       throw new StoreError(
-        'ERR_TOO_MANY_CAUSES',
-        `this session has read more than ${MAX_CAUSES} recent writes since its own last one; read what does not matter for the next write through the store itself`,
+        'ERR_TOO_MANY_DEPENDENCIES',
+        `this session has read more than ${MAX_DEPENDENCIES} recent writes since its last write; read keys that the next write does not depend on from the store directly`,
       )
-    this.#forgotten = undefined
+    this.#overflow = undefined
     this.#dropOld()
-    return distinctCauses([...this.#causes.values()])
+    return distinctDependencies([...this.#dependencies.values()])
   }
 
   #checkCaughtUp(): void {
     if (!this.isCaughtUp)
       throw new StoreError(
         'ERR_NOT_CAUGHT_UP',
-        `this node lacks ${this.#awaited.length} writes that the session has seen elsewhere, such as one of ${this.#awaited[0]?.key}; wait until they are here`,
+        `this node is missing ${this.#awaited.length} writes that the session has seen elsewhere, such as one to ${this.#awaited[0]?.key}; wait until the session is ready`,
       )
   }
 }
 
-function causesIn(token: Uint8Array, latestMs: number): readonly Cause[] {
-  const reader = new ByteReader(token, latestMs)
+function decodeToken(token: Uint8Array, maxTimestampMs: number): readonly CausalDependency[] {
+  const reader = new ByteReader(token, maxTimestampMs)
   const format = reader.byte('the format of a token')
-  if (format !== TOKEN_FORMAT) reader.refuse(`tokens of format ${format} are not known here`)
-  const causes = readCauses(reader)
+  if (format !== TOKEN_FORMAT) reader.fail(`unknown token format ${format}`)
+  const dependencies = readDependencies(reader)
   reader.end()
-  return causes
+  return dependencies
 }

@@ -1,6 +1,6 @@
 import { SortedList } from './sorted-list.ts'
 
-/** The keys of a storage, each once, in the order of `<`. */
+/** A set of storage keys, ordered by the `<` operator. */
 export class SortedKeys {
   readonly #keys = new SortedList<string>((a, b) => (a === b ? 0 : a < b ? -1 : 1))
 
@@ -12,7 +12,7 @@ export class SortedKeys {
     this.#keys.delete(key)
   }
 
-  /** All that begin with a prefix. None may be added or deleted meanwhile. */
+  /** Yields the keys that start with `prefix`. The set must not be modified during iteration. */
   *from(prefix: string): Generator<string> {
     for (const key of this.#keys.from(prefix)) {
       if (!key.startsWith(prefix)) return

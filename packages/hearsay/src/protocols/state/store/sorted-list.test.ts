@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { Rng } from '../../../base/rng.ts'
 import { SortedList } from './sorted-list.ts'
 
-describe('a sorted list', () => {
-  it('has what a set would have, in order, from anywhere on', () => {
+describe('SortedList', () => {
+  it('behaves like a sorted set and iterates from any item', () => {
     const random = new Rng(1)
     const list = new SortedList<number>((a, b) => a - b)
     const set = new Set<number>()

@@ -1,28 +1,28 @@
 import { SortedKeys } from './sorted-keys.ts'
 
-/** A record to be written under its key; undefined deletes what is there. */
+/** A key and its encoded record. An undefined record deletes the key. */
 export type StorageWrite = readonly [key: string, record: Uint8Array | undefined]
 
 /**
- * Where a store keeps its records: bytes by key. To be implemented for each kind of storage.
+ * The storage engine of a store: an ordered map from keys to bytes. Implement it to use a custom database.
  *
- * Contract for implementers:
- * - `get` and `keys` see what was written at once, whether it is durable or not.
- * - A write is kept whole or not at all, and after a crash no earlier one is missing.
- * - `onDurable` is called once the write would survive a crash: during `write`, or later, but then between two handlers
- *   of the node. Calls come in the order of the writes. A storage that fails never calls it again: then nothing is
- *   acknowledged any more, nobody hears of it, and the process must start anew.
- * - Bytes that are given in either direction are not changed by anybody, but what is kept must be copied: it may be part
- *   of a large packet.
+ * An implementation must meet this contract:
+ * - `get` and `keys` reflect a write immediately, even before it is durable.
+ * - Each write is atomic, and a write that survives a crash implies that all earlier writes do.
+ * - `onDurable` is called once the write would survive a crash, in write order, either during `write` or later between
+ *   two of the node's handlers. After a failure it is never called again: no further write is acknowledged or pushed to
+ *   peers, and the process must restart.
+ * - Neither side modifies bytes passed to the other. Copy any bytes that you retain, because they may be a view of a
+ *   large packet.
  */
 export interface RecordStorage {
   get(key: string): Uint8Array | undefined
-  /** All keys that begin with a prefix, in the order of `<`. Nothing is written while somebody reads them. */
+  /** Returns the keys that start with `prefix`, ordered by the `<` operator. No write occurs during iteration. */
   keys(prefix: string): Iterable<string>
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }
 
-/** Keeps records as long as the process lives. */
+/** Keeps records in memory for the lifetime of the process. */
 export class MemoryStorage implements RecordStorage {
   readonly #records = new Map<string, Uint8Array>()
   readonly #keys = new SortedKeys()
@@ -42,7 +42,7 @@ export class MemoryStorage implements RecordStorage {
         this.#keys.delete(key)
       } else {
         if (!this.#records.has(key)) this.#keys.add(key)
-        this.#records.set(key, new Uint8Array(record)) // `slice` of a Buffer copies nothing
+        this.#records.set(key, new Uint8Array(record)) // `slice` would not copy a Buffer
       }
     }
     onDurable()

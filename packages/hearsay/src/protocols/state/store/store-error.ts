@@ -1,22 +1,22 @@
 /**
- * Why a store did not do what it was asked to.
+ * The reason why a store operation failed.
  *
- * - `ERR_BAD_KEY`: a key is text of 1 to 512 bytes, of whole characters.
- * - `ERR_TOO_LARGE`: the value has more bytes than are allowed.
- * - `ERR_STORE_FULL`: there are as many records as are allowed.
- * - `ERR_DAMAGED`: what is stored of the key is not as it was written. It is being fetched from others.
- * - `ERR_NOT_CAUGHT_UP`: a session has come from another node, and this one has not yet heard of all that it saw there.
- * - `ERR_TOO_MANY_CAUSES`: what a session writes follows from more recent writes than a record can name.
+ * - `ERR_BAD_KEY`: the key is not a well-formed string of 1 to 512 bytes.
+ * - `ERR_TOO_LARGE`: the value exceeds `maxValueBytes`.
+ * - `ERR_STORE_FULL`: the store has reached `maxRecords`.
+ * - `ERR_DAMAGED`: the key's stored record is corrupt and is being fetched from peers.
+ * - `ERR_NOT_CAUGHT_UP`: this node does not yet have all writes that the session saw on another node.
+ * - `ERR_TOO_MANY_DEPENDENCIES`: a session's write depends on more recent writes than a record can list.
  */
 export type StoreErrorCode =
   | 'ERR_BAD_KEY'
   | 'ERR_TOO_LARGE'
   | 'ERR_STORE_FULL'
-  | 'ERR_DAMAGED'
+  | 'ERR_CORRUPT'
   | 'ERR_NOT_CAUGHT_UP'
-  | 'ERR_TOO_MANY_CAUSES'
+  | 'ERR_TOO_MANY_DEPENDENCIES'
 
-/** The store is as it was before. */
+/** Thrown when a store operation fails. The store is left unchanged. */
 export class StoreError extends Error {
   readonly code: StoreErrorCode
 

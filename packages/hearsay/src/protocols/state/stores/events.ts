@@ -1,10 +1,10 @@
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { StoreEvent } from '../store/events.ts'
 
-/** A store has what another node had when it was asked, or no other node has it open. */
-export interface StoreReadyEvent extends Event {
+/** Emitted when a store has synced with a peer, or no peer has it open. */
+export interface StoreReadyEvent extends LayerEvent {
   readonly type: 'store-ready'
 }
 
-/** What is told of a store, and of which. The name is empty if that could not be read. */
-export type StoresEvent = (StoreEvent | StoreReadyEvent) & { readonly store: string }
+/** A store's event, tagged with the store's name. The name is empty if it could not be determined. */
+export type StoreMultiplexerEvent = (StoreEvent | StoreReadyEvent) & { readonly store: string }

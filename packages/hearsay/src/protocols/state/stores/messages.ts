@@ -1,18 +1,18 @@
 import type { Message } from '../../../core/message.ts'
 import type { STORES_TAGS } from '../../../core/tags.ts'
 import type { StoreMessage } from '../store/messages.ts'
-import type { LetterPart, MoreOfLetter } from '../values/messages.ts'
+import type { MessageFragment, FragmentRequest } from '../values/messages.ts'
 
-/** Whose a message is. */
-export interface StoreSender {
-  /** Which store: 48 bits that follow from its name. */
+/** The header that identifies the sending store. */
+export interface StoreHeader {
+  /** A 48-bit hash of the store's name. */
   readonly store: number
-  /** Whether it has just been opened, and has yet to hear what others have. */
-  readonly isBehind: boolean
+  /** Whether the sending replica has not yet caught up with its peers. */
+  readonly isCatchingUp: boolean
 }
 
-/** What a store says. */
-export type Addressed = StoreMessage & StoreSender
+/** A store message with its header. */
+export type Addressed = StoreMessage & StoreHeader
 
 /** The sender does not have this store open. */
 export interface StoreClosed extends Message {
@@ -20,16 +20,16 @@ export interface StoreClosed extends Message {
   readonly store: number
 }
 
-/** Everything that nodes with stores say to one another. What is too large for a packet comes in parts. */
-export type StoresMessage =
+/** Any message of the store multiplexer. Oversized messages are sent as fragments. */
+export type StoreMultiplexerMessage =
   | Addressed
   | StoreClosed
-  | LetterPart<typeof STORES_TAGS.part>
-  | MoreOfLetter<typeof STORES_TAGS.more>
+  | MessageFragment<typeof STORES_TAGS.part>
+  | FragmentRequest<typeof STORES_TAGS.more>
 
-/** Turns messages into bytes and back. */
-export interface MessageBytes {
+/** Encodes and decodes messages for fragmentation. */
+export interface StoreMessageCodec {
   write(message: Message): Uint8Array
-  /** Undefined for what is no message. */
+  /** Returns undefined if the bytes are not a valid message. */
   read(bytes: Uint8Array): Message | undefined
 }

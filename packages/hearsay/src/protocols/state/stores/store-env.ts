@@ -1,38 +1,38 @@
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
 import { WrappedEnv } from '../../../core/wrapped-env.ts'
-import type { StoreSender } from './messages.ts'
+import type { StoreHeader } from './messages.ts'
 
-/** Kinds of timers from here on are those of stores. */
+/** Timer kinds from this number up belong to store replicas. */
 export const STORE_TIMERS = 16
-/** Keys of a store's timers are below this; above stands whose timer it is. */
+/** A replica's timer keys are below this number. The higher bits identify the replica. */
 export const TIMER_KEYS = 0x100000000
 
-/** What tells one store from the others of its node. */
+/** Identifies one store among those of its node. */
 interface StoreAddress {
   readonly name: string
-  /** Tells its timers from those of an earlier one of this name. */
+  /** Distinguishes this replica's timers from those of an earlier replica with the same name. */
   readonly id: number
-  /** What its messages say of it now. */
-  sender(): StoreSender
+  /** Returns the current message header. */
+  sender(): StoreHeader
 }
 
-/** A message of a store as it travels. */
+/** A message, its form with the header added, and the size of that form. */
 interface Addressed {
   readonly message: Message
   readonly addressed: Message
   readonly size: number
 }
 
-/** What one store sees of the environment that it shares with others. */
+/** One replica's view of the shared environment. It tags messages, timers and events with the store's identity. */
 export class StoreEnv extends WrappedEnv {
   readonly #address: StoreAddress
   readonly #send: (to: PeerId, message: Message, size: number) => void
-  /** One message to many is measured and addressed once. */
+  /** Caches the last message, so that one sent to many peers is tagged and measured once. */
   #last: Addressed | undefined
 
-  /** @param send takes what is to go to a peer, however large */
+  /** @param send - Sends a message of any size to a peer. */
   constructor(outer: Env, address: StoreAddress, send: (to: PeerId, message: Message, size: number) => void) {
     super(outer)
     this.#address = address
@@ -52,8 +52,8 @@ export class StoreEnv extends WrappedEnv {
     return super.setTimer(delayMs, STORE_TIMERS + kind, this.#address.id * TIMER_KEYS + key)
   }
 
-  override emit(event: Event): void {
-    super.emit({ ...event, store: this.#address.name } as Event)
+  override emit(event: LayerEvent): void {
+    super.emit({ ...event, store: this.#address.name } as LayerEvent)
   }
 
   #addressed(message: Message): Addressed {

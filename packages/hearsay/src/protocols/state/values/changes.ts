@@ -2,39 +2,39 @@ import { DecodeError } from '../encoding/decode-error.ts'
 import { ByteReader } from '../encoding/byte-reader.ts'
 import { ByteWriter } from '../encoding/byte-writer.ts'
 
-/** A change of a value, on its way to everybody. */
+/** A delta of a named CRDT, as it is broadcast. */
 export interface Change {
   readonly name: string
   readonly kind: string
-  /** A state: the change alone. */
+  /** The encoded delta state. */
   readonly delta: Uint8Array
 }
 
-/** Bytes of changes in one broadcast, names aside: with them it fits into a packet of a link. */
+/** Maximum bytes of deltas per broadcast, so that the broadcast fits in one packet on a connection. */
 export const MAX_CHANGE_BYTES = 49_152
-/** The first number of such a broadcast; that of a post is 1. */
-const MARK = 2
+/** The first byte of a delta broadcast. Topic messages use 1. */
+const BROADCAST_TYPE = 2
 
-/** Writes changes as broadcasts, as few as they fit into. What is too large for one is left out. */
+/** Packs deltas into broadcasts in order. A delta too large for one broadcast is skipped and left to anti-entropy. */
 export function encodeChanges(changes: readonly Change[]): Uint8Array[] {
   const batches: Change[][] = []
-  let room = 0
+  let remaining = 0
   for (const change of changes) {
     const size = change.delta.length + OVERHEAD
     if (size > MAX_CHANGE_BYTES) continue
-    if (size > room) {
+    if (size > remaining) {
       batches.push([])
-      room = MAX_CHANGE_BYTES
+      remaining = MAX_CHANGE_BYTES
     }
     batches.at(-1)?.push(change)
-    room -= size
+    remaining -= size
   }
   return batches.map(encodeBatch)
 }
 
-/** The changes of a broadcast, or undefined if it is something else, or spoilt. */
+/** Returns the deltas in a broadcast, or undefined if it is another kind of broadcast or is malformed. */
 export function decodeChanges(payload: Uint8Array): Change[] | undefined {
-  if (payload[0] !== MARK) return undefined
+  if (payload[0] !== BROADCAST_TYPE) return undefined
   try {
     return readBatch(new ByteReader(payload.subarray(1)))
   } catch (error) {
@@ -43,19 +43,19 @@ export function decodeChanges(payload: Uint8Array): Change[] | undefined {
   }
 }
 
-/** Bytes that names may take beside a change. */
+/** Bytes reserved for the name and kind of each delta. */
 const OVERHEAD = 200
 
 function encodeBatch(changes: readonly Change[]): Uint8Array {
   const writer = new ByteWriter()
-  writer.byte(MARK)
+  writer.byte(BROADCAST_TYPE)
   writer.integer(changes.length)
   for (const { name, kind, delta } of changes) {
     writer.text(name)
     writer.text(kind)
     writer.bytes(delta)
   }
-  return writer.written()
+  return writer.toBytes()
 }
 
 function readBatch(reader: ByteReader): Change[] {

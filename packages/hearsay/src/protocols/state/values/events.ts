@@ -1,26 +1,26 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Event } from '../../../core/event.ts'
+import type { LayerEvent } from '../../../core/event.ts'
 
-/** A value has changed, here or elsewhere. */
-interface ValueChangedEvent extends Event {
+/** Emitted after a local or remote change to a value. */
+interface ValueChangedEvent extends LayerEvent {
   readonly type: 'value-changed'
   readonly name: string
 }
 
-/** A value has what another node had when it was asked, or no other node has it open. */
-interface ValueReadyEvent extends Event {
+/** Emitted when a value has synced with a peer, or no peer has it open. */
+interface ValueReadyEvent extends LayerEvent {
   readonly type: 'value-ready'
   readonly name: string
 }
 
-/** What a peer has of a value cannot be merged, or not be sent: the two copies stay apart. */
-interface ValueRefusedEvent extends Event {
-  readonly type: 'value-refused'
-  /** Empty if it could not be read. */
+/** Emitted when a state cannot be merged from or sent to a peer, so the two replicas stay apart. */
+interface ValueRejectedEvent extends LayerEvent {
+  readonly type: 'value-rejected'
+  /** Empty if the name could not be decoded. */
   readonly name: string
   readonly peer: PeerId
   readonly reason: string
 }
 
-/** What the layer tells. */
-export type ValuesEvent = ValueChangedEvent | ValueReadyEvent | ValueRefusedEvent
+/** Any event that the CRDT replicator emits. */
+export type CrdtReplicatorEvent = ValueChangedEvent | ValueReadyEvent | ValueRejectedEvent

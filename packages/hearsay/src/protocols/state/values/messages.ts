@@ -1,37 +1,37 @@
 import type { Message } from '../../../core/message.ts'
 import type { VALUES_TAGS } from '../../../core/tags.ts'
 
-/** What the sender has of a value, by the hash of its outline: replicas that know the same have the same. */
+/** Announces the hash of the sender's summary of a value. Equal replicas have equal hashes. */
 export interface ValueDigest extends Message {
   readonly tag: typeof VALUES_TAGS.digest
   readonly name: string
-  /** {@link NOT_OPEN} if the sender does not have the value. */
+  /** {@link NOT_OPEN} if the sender does not have the value open. */
   readonly hash: number
-  /** Whether this is the second half of an exchange; there is no third. */
-  readonly isBack: boolean
+  /** Whether this belongs to the reverse half of an exchange, which triggers no further round. */
+  readonly isReply: boolean
 }
 
-/** A part of a letter, which may be all of it. Other layers have tags of their own for it. */
-export interface LetterPart<Tag extends number = typeof VALUES_TAGS.part> extends Message {
+/** One fragment of a message, or all of a small message. Each layer that uses fragments has its own tags. */
+export interface MessageFragment<Tag extends number = typeof VALUES_TAGS.part> extends Message {
   readonly tag: Tag
-  /** Names the letter: 48 random bits. */
+  /** A random 48-bit message id. */
   readonly id: number
-  /** Bytes of the whole letter. */
+  /** The size of the whole message in bytes. */
   readonly size: number
-  /** Where in the letter this part begins. */
+  /** The offset of this fragment in the message. */
   readonly at: number
   readonly bytes: Uint8Array
 }
 
-/** Asks for the part of a letter that begins there. */
-export interface MoreOfLetter<Tag extends number = typeof VALUES_TAGS.more> extends Message {
+/** Requests the fragment that starts at offset `at`. */
+export interface FragmentRequest<Tag extends number = typeof VALUES_TAGS.more> extends Message {
   readonly tag: Tag
   readonly id: number
   readonly at: number
 }
 
-/** Everything that nodes say to one another, but for changes, which are broadcast. */
-export type ValuesMessage = ValueDigest | LetterPart | MoreOfLetter
+/** Any point-to-point message of the CRDT replicator. Local deltas are broadcast instead. */
+export type CrdtReplicatorMessage = ValueDigest | MessageFragment | FragmentRequest
 
-/** Instead of a hash: the value is not open here. */
+/** The hash that means that the sender does not have the value open. */
 export const NOT_OPEN = 0

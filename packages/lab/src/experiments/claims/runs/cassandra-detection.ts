@@ -1,38 +1,38 @@
-import { PER_LN10 } from '../../../../../hearsay/src/base/logarithm.ts'
-import { deriveSeed, Rng, unit } from '../../../../../hearsay/src/base/rng.ts'
+import { deriveSeed, LOG10_E, randomFloat, Rng } from 'hearsay/internal/base'
 import { chooseOthers } from '../../spreading/choose-others.ts'
 import { quantile } from '../../measure.ts'
 
-/** Cassandra's initial interval, in gossip intervals: twice its second (FailureDetector.java, INITIAL_VALUE_NANOS). */
+/** Cassandra's initial interval, in gossip intervals of one second (FailureDetector.java, INITIAL_VALUE_NANOS). */
 const INITIAL = 2
 /** Longer intervals are not recorded (FailureDetector.java, MAX_INTERVAL_IN_NANO). */
 const MAX_RECORDED = 2
 const WARM_UP = 60
-/** After the crash until the last news of the dead has settled. */
+/** Gossip intervals after the crash for the last heartbeat to finish spreading. */
 const SETTLING = 40
 
-/** When the members convict one that crashed, in gossip intervals after the crash. */
+/** The times at which members convict a crashed member, in gossip intervals after the crash. */
 export interface Detection {
   readonly first: number
   readonly median: number
-  /** 99 % of the members have convicted it by then. */
-  readonly nearlyAll: number
-  /** Mean interval between two news of the same member, as the members measured it. */
+  /** The time by which 99% of the members have convicted it. */
+  readonly p99: number
+  /** The mean interval between heartbeat updates, as observed by the members. */
   readonly meanInterval: number
 }
 
 /**
- * The mean intervals after which φ passes a threshold: φ · ln 10, as φ = t / mean · 1 / ln 10 (FailureDetector.java,
- * PHI_FACTOR).
+ * Returns the number of mean intervals after which φ exceeds `threshold`. This is threshold · ln 10, because φ = t /
+ * mean · 1 / ln 10 (FailureDetector.java, PHI_FACTOR).
  */
 export function convictionInMeans(threshold: number): number {
-  return threshold / PER_LN10
+  return threshold / LOG10_E
 }
 
 /**
- * Follows one member's heartbeat through n members in which each exchanges with one random other once per interval, at
- * a phase of its own, and both keep the newer version. Then the member crashes, and every other convicts it by φ.
- * Seeds and unreachable members are left out: they add less than one exchange per interval.
+ * Simulates the spread of one member's heartbeat among n members, then crashes that member and computes when each of
+ * the others convicts it. Every member exchanges state with one random peer per interval, at its own phase, and both
+ * keep the newer version. Exchanges with seeds and unreachable members are omitted; they add less than one exchange per
+ * interval.
  */
 export function detectCrash(n: number, threshold: number, seed: number): Detection {
   const views = new HeartbeatViews(n, seed)
@@ -40,67 +40,69 @@ export function detectCrash(n: number, threshold: number, seed: number): Detecti
   const crash = WARM_UP
   for (let round = crash; round < crash + SETTLING; round++) views.round(round, false)
   const means = views.means()
-  const convictions = means.map((mean, i) => (views.lastNews[i + 1] as number) + convictionInMeans(threshold) * mean)
+  const convictions = means.map(
+    (mean, i) => (views.lastUpdateAt[i + 1] as number) + convictionInMeans(threshold) * mean,
+  )
   const after = convictions.map((at) => at - crash)
   return {
     first: Math.min(...after),
     median: quantile(after, 0.5),
-    nearlyAll: quantile(after, 0.99),
+    p99: quantile(after, 0.99),
     meanInterval: means.reduce((sum, mean) => sum + mean, 0) / means.length,
   }
 }
 
-/** What every member knows of member 0's heartbeat, and when it last heard something new. */
+/** Each member's version of member 0's heartbeat, and the time of its last update. */
 class HeartbeatViews {
-  readonly lastNews: Float64Array
+  readonly lastUpdateAt: Float64Array
   readonly #n: number
   readonly #version: Int32Array
   readonly #sum: Float64Array
   readonly #count: Int32Array
-  /** Members in the order of their phases. */
+  /** The members, sorted by phase. */
   readonly #order: readonly { readonly member: number; readonly phase: number }[]
   readonly #random: () => number
-  readonly #partner = [0]
+  readonly #peer = [0]
 
   constructor(n: number, seed: number) {
     const rng = new Rng(deriveSeed(seed, n))
     this.#n = n
     this.#random = () => rng.next()
     this.#version = new Int32Array(n)
-    this.lastNews = new Float64Array(n).fill(Number.NaN)
+    this.lastUpdateAt = new Float64Array(n).fill(Number.NaN)
     this.#sum = new Float64Array(n).fill(INITIAL)
     this.#count = new Int32Array(n).fill(1)
-    const members = Array.from({ length: n }, (_, member) => ({ member, phase: unit(this.#random) }))
+    const members = Array.from({ length: n }, (_, member) => ({ member, phase: randomFloat(this.#random) }))
     this.#order = members.toSorted((a, b) => a.phase - b.phase)
   }
 
-  /** One interval: each member's exchange at its phase. Member 0 beats at its own, while it lives. */
+  /** Runs one interval. Each member exchanges state at its phase; member 0 also advances its heartbeat while alive. */
   round(round: number, isAlive: boolean): void {
     for (const { member, phase } of this.#order) {
       if (member === 0 && !isAlive) continue
       if (member === 0) this.#version[0] = round + 1
-      chooseOthers(this.#random, this.#n, member, this.#partner)
-      const partner = this.#partner[0] as number
-      if (partner === 0 && !isAlive) continue
-      this.#exchange(member, partner, round + phase)
+      chooseOthers(this.#random, this.#n, member, this.#peer)
+      const peer = this.#peer[0] as number
+      if (peer === 0 && !isAlive) continue
+      this.#exchange(member, peer, round + phase)
     }
   }
 
-  /** The mean interval of each member but the first. */
+  /** Returns the mean interval observed by each member other than member 0. */
   means(): number[] {
     return Array.from(this.#sum.subarray(1), (sum, i) => sum / (this.#count[i + 1] as number))
   }
 
   #exchange(a: number, b: number, at: number): void {
     const newest = Math.max(this.#version[a] as number, this.#version[b] as number)
-    for (const member of [a, b]) if ((this.#version[member] as number) < newest) this.#hear(member, newest, at)
+    for (const member of [a, b]) if ((this.#version[member] as number) < newest) this.#update(member, newest, at)
   }
 
-  #hear(member: number, version: number, at: number): void {
+  #update(member: number, version: number, at: number): void {
     this.#version[member] = version
-    const interval = at - (this.lastNews[member] as number)
-    this.lastNews[member] = at
-    if (!(interval <= MAX_RECORDED)) return // too long, or the first news
+    const interval = at - (this.lastUpdateAt[member] as number)
+    this.lastUpdateAt[member] = at
+    if (!(interval <= MAX_RECORDED)) return // the interval is too long, or this is the first update
     this.#sum[member] = (this.#sum[member] as number) + interval
     this.#count[member] = (this.#count[member] as number) + 1
   }

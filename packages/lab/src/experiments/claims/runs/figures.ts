@@ -1,6 +1,6 @@
 import type { Measurement } from '../../experiment.ts'
 
-/** A figure that was worked out: nothing in it is left to chance. */
+/** Wraps a computed value, which has no sampling error, as a measurement. */
 export function exactly(value: number): Measurement {
   return { value }
 }

@@ -1,14 +1,15 @@
-import type { SmallRun } from '../ledger-entry.ts'
+import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 
 const BLOCKS = 100
 
 /**
- * Whether a large message needs time in proportion to n, as a bound of n/B would have it. A tree in which each member
- * passes blocks on while others still come shows what is possible, and a bound cannot demand more than that.
+ * Checks whether a large message needs time proportional to n, as a bound of n/B implies. A tree that pipelines blocks
+ * is a counterexample: no lower bound can exceed its time.
  */
-export const largeMessageRun: SmallRun = {
-  says: 'a message of 100 blocks down a binary tree of 15, 255 and 4095, each member sending one block per round',
+export const largeMessageRun: LedgerCheck = {
+  description:
+    'a 100-block message sent down binary trees of 15, 255 and 4095 members, each sending one block per round',
   run: () => {
     const [small, middle, large] = [15, 255, 4095].map(treeRounds) as [number, number, number]
     const figures = {
@@ -21,7 +22,7 @@ export const largeMessageRun: SmallRun = {
   },
 }
 
-/** Rounds until the last member has the last block. */
+/** Returns the number of rounds until the last member has the last block. */
 function treeRounds(n: number): number {
   const arrivals: number[][] = [new Array<number>(BLOCKS).fill(0)]
   let last = 0
@@ -33,7 +34,10 @@ function treeRounds(n: number): number {
   return last
 }
 
-/** When both children have each block: a block is sent on once it is there, one per round, to one child after the other. */
+/**
+ * Returns the arrival time of each block at both children. A member sends one block per round, alternating between
+ * them.
+ */
 function forward(arrived: readonly number[]): [number[], number[]] {
   const [left, right]: [number[], number[]] = [[], []]
   let now = 0

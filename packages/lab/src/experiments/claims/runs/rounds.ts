@@ -1,10 +1,9 @@
-import { ln } from '../../../../../hearsay/src/base/logarithm.ts'
-import { deriveSeed, Rng } from '../../../../../hearsay/src/base/rng.ts'
+import { deriveSeed, ln, Rng } from 'hearsay/internal/base'
 import type { Measurement } from '../../experiment.ts'
 import { meanOf } from '../../measure.ts'
 import { type Calls, SynchronousSpread } from '../../spreading/synchronous-spread.ts'
 
-/** News among n members until all know, often. */
+/** Options for {@link measureRounds}. */
 export interface RoundsOptions {
   readonly n: number
   readonly calls: Calls
@@ -13,14 +12,14 @@ export interface RoundsOptions {
   readonly runs: number
 }
 
-/** What came of it, over the runs. */
+/** Means over all runs. */
 export interface Rounds {
   readonly rounds: Measurement
-  /** Transmissions per member until all know, with a stop that only an onlooker could give. */
+  /** Transmissions per member, assuming that gossip stops the moment every member is informed. */
   readonly messagesPerMember: Measurement
 }
 
-/** Measures rounds and transmissions until all know. */
+/** Measures the rounds and transmissions needed to inform every member. */
 export function measureRounds({ n, calls, fanout = 1, seed, runs }: RoundsOptions): Rounds {
   const all = Array.from({ length: runs }, (_, run) => {
     const rng = new Rng(deriveSeed(seed, n, fanout, run))
@@ -33,22 +32,24 @@ export function measureRounds({ n, calls, fanout = 1, seed, runs }: RoundsOption
   }
 }
 
-/** The logarithm to base 2. */
+/** Returns the base-2 logarithm. */
 export function log2(x: number): number {
   return ln(x) / ln(2)
 }
 
-/** log2 n + ln n: push (Frieze and Grimmett 1985, Pittel 1987), up to a constant near 1. */
+/**
+ * Returns the expected rounds of push, log2 n + ln n, up to a constant near 1 (Frieze and Grimmett 1985, Pittel 1987).
+ */
 export function pushLaw(n: number): number {
   return log2(n) + ln(n)
 }
 
-/** log2 n + log2 ln n: pull, up to a constant near 1. */
+/** Returns the expected rounds of pull, log2 n + log2 ln n, up to a constant near 1. */
 export function pullLaw(n: number): number {
   return log2(n) + log2(ln(n))
 }
 
-/** log3 n + log2 ln n: push-pull (Karp et al. 2000), up to a constant near 0. */
+/** Returns the expected rounds of push-pull, log3 n + log2 ln n, up to a constant near 0 (Karp et al. 2000). */
 export function pushPullLaw(n: number): number {
   return ln(n) / ln(3) + log2(ln(n))
 }

@@ -4,47 +4,47 @@ import { convictionInMeans, detectCrash } from './cassandra-detection.ts'
 import { removalRun } from './consul-runs.ts'
 import { largeMessageRun } from './large-message.ts'
 import { measureRounds, pullLaw, pushLaw, pushPullLaw } from './rounds.ts'
-import { rumourResidueRun, stoppingRateRun } from './rumour-residue.ts'
+import { rumorResidueRun, stoppingRateRun } from './rumor-residue.ts'
 import { crashTimes } from './swim-times.ts'
 
 function value(figures: Measurements, name: string): number {
   return figures[name]?.value ?? Number.NaN
 }
 
-describe('a crash in Cassandra', () => {
-  it('is convicted after 18.42 mean intervals at the default φ', () => {
+describe('crash detection in Cassandra', () => {
+  it('convicts after 18.42 mean intervals at the default φ', () => {
     expect(convictionInMeans(8)).toBeCloseTo(18.42, 2)
   })
 
-  it('is known to the first before it is known to half and to nearly all, the later the higher φ is', () => {
+  it('orders the first, median and 99th percentile convictions, and convicts later at a higher φ', () => {
     const [low, high] = [detectCrash(200, 2, 1), detectCrash(200, 8, 1)]
-    for (const { first, median, nearlyAll } of [low, high]) {
+    for (const { first, median, p99 } of [low, high]) {
       expect(first).toBeLessThan(median)
-      expect(median).toBeLessThan(nearlyAll)
+      expect(median).toBeLessThan(p99)
     }
     expect(low.first).toBeLessThan(high.first)
-    expect(low.nearlyAll).toBeLessThan(high.nearlyAll)
+    expect(low.p99).toBeLessThan(high.p99)
   })
 
-  it('is not convicted before φ allows it, and news comes about once an interval', () => {
+  it('does not convict before φ allows, and observes about one update per interval', () => {
     const { first, meanInterval } = detectCrash(200, 8, 2)
     expect(first).toBeGreaterThan(convictionInMeans(8) * 0.8)
     expect(meanInterval).toBeGreaterThan(1)
     expect(meanInterval).toBeLessThan(1.5)
   })
 
-  it('takes the same course with the same seed', () => {
+  it('is deterministic for a seed', () => {
     expect(detectCrash(100, 8, 3)).toEqual(detectCrash(100, 8, 3))
     expect(detectCrash(100, 8, 3)).not.toEqual(detectCrash(100, 8, 4))
   })
 })
 
-describe('a removal within some seconds', () => {
-  it('follows memberlist’s suspicion: 12 s among 1000', () => {
-    expect(crashTimes(1000, 1)).toMatchObject({ suspicion: 12, probe: 1, least: 13 })
+describe('removalRun', () => {
+  it('uses memberlist’s suspicion timeout of 12 s for 1000 members', () => {
+    expect(crashTimes(1000, 1)).toMatchObject({ suspicion: 12, probe: 1, min: 13 })
   })
 
-  it('is impossible, possible or usual, by the time that it may take', () => {
+  it('returns wrong, plausible or right depending on the claimed time', () => {
     expect([5, 15, 60].map((seconds) => removalRun(1000, seconds).run(1).verdict)).toEqual([
       'wrong',
       'plausible',
@@ -52,16 +52,16 @@ describe('a removal within some seconds', () => {
     ])
   })
 
-  it('names the greatest cluster in which it is possible', () => {
+  it('reports the largest cluster that can meet the claimed time', () => {
     const { figures } = removalRun(128, 10).run(1)
-    const n = value(figures, 'greatest n whose least is in time')
-    expect(crashTimes(n, 1).least).toBeLessThanOrEqual(10)
-    expect(crashTimes(n + 1, 1).least).toBeGreaterThan(10)
+    const n = value(figures, 'largest n whose minimum meets the claim')
+    expect(crashTimes(n, 1).min).toBeLessThanOrEqual(10)
+    expect(crashTimes(n + 1, 1).min).toBeGreaterThan(10)
   })
 })
 
-describe('rounds until all know', () => {
-  it('are what theory says, give or take its constant', () => {
+describe('measureRounds', () => {
+  it('matches theory up to the known constants', () => {
     const rounds = (calls: 'push' | 'pull' | 'push-pull'): number =>
       measureRounds({ n: 1000, calls, seed: 1, runs: 100 }).rounds.value
     expect(Math.abs(rounds('push') - pushLaw(1000) - 1.15)).toBeLessThan(0.5)
@@ -70,21 +70,21 @@ describe('rounds until all know', () => {
   })
 })
 
-describe('a rumour', () => {
-  it('leaves what Demers and others measured: 18 %, 3.7 % and 1.1 %', () => {
-    const { figures } = rumourResidueRun.run(1)
-    expect(value(figures, 'never hear it, k = 1')).toBeCloseTo(0.18, 1)
-    expect(Math.abs(value(figures, 'never hear it, k = 2') - 0.037)).toBeLessThan(0.004)
-    expect(Math.abs(value(figures, 'never hear it, k = 3') - 0.011)).toBeLessThan(0.002)
+describe('rumor mongering', () => {
+  it('leaves the residues measured by Demers et al.: 18 %, 3.7 % and 1.1 %', () => {
+    const { figures } = rumorResidueRun.run(1)
+    expect(value(figures, 'never informed, k = 1')).toBeCloseTo(0.18, 1)
+    expect(Math.abs(value(figures, 'never informed, k = 2') - 0.037)).toBeLessThan(0.004)
+    expect(Math.abs(value(figures, 'never informed, k = 3') - 0.011)).toBeLessThan(0.002)
   })
 
-  it('that were dropped at a constant rate would leave a fifth', () => {
-    expect(value(stoppingRateRun.run(1).figures, 'never hear it, constant rate')).toBeCloseTo(0.203, 3)
+  it('would leave a residue of one fifth with a constant stopping rate', () => {
+    expect(value(stoppingRateRun.run(1).figures, 'never informed, constant rate')).toBeCloseTo(0.203, 3)
   })
 })
 
-describe('a large message down a tree', () => {
-  it('takes two rounds a block, and two more a level', () => {
+describe('largeMessageRun', () => {
+  it('takes two rounds per block plus two per tree level', () => {
     const { figures } = largeMessageRun.run(1)
     expect(value(figures, 'rounds among 15')).toBe(2 * 100 + 2 * 2)
     expect(value(figures, 'rounds among 4095')).toBe(2 * 100 + 2 * 10)

@@ -1,15 +1,16 @@
-import { suspicionTimeoutMs } from '../../../../../hearsay/src/protocols/membership/swim/formulas.ts'
-import { PROFILES } from '../../../../../hearsay/src/protocols/membership/swim/options.ts'
-import type { SmallRun } from '../ledger-entry.ts'
+import { PROFILES } from 'hearsay'
+import { suspicionTimeoutMs } from 'hearsay/protocols'
+import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 import { measureRounds } from './rounds.ts'
 
 const N = 2500
 const PERIOD_S = 0.5
 
-/** A suspicion of five seconds beside what memberlist takes for the same period. */
-export const fixedSuspicionRun: SmallRun = {
-  says: 'memberlist’s least suspicion time with a period of 1 s: among 1000, and where it passes 5 s',
+/** Compares a five-second suspicion timeout with memberlist's timeout for the same protocol period. */
+export const fixedSuspicionRun: LedgerCheck = {
+  description:
+    'memberlist’s minimum suspicion timeout with a 1 s period: its value at 1000 members, and the size at which it exceeds 5 s',
   run: () => {
     const { suspicionMult } = PROFILES.lan
     const seconds = (n: number): number => suspicionTimeoutMs(suspicionMult, n, 1000) / 1000
@@ -20,14 +21,15 @@ export const fixedSuspicionRun: SmallRun = {
   },
 }
 
-/** Whether three periods are enough for the suspect to hear of it and to answer. */
-export const shortSuspicionRun: SmallRun = {
-  says: 'push-pull once per period of 500 ms among 2500: time until all know, beside a suspicion of three periods',
+/** Checks whether three periods are enough for the suspect to learn of the suspicion and refute it. */
+export const shortSuspicionRun: LedgerCheck = {
+  description:
+    'push-pull once per 500 ms period among 2500 nodes: time to reach every node, compared with a suspicion timeout of three periods',
   run: (seed) => {
     const { rounds } = measureRounds({ n: N, calls: 'push-pull', seed, runs: 60 })
     const spreading = rounds.value * PERIOD_S
     const figures = {
-      'until all know, s': exactly(spreading),
+      'time to reach all nodes, s': exactly(spreading),
       'suspicion of three periods, s': exactly(3 * PERIOD_S),
       'suspicion as memberlist would scale it, s': exactly(scaledSuspicion()),
     }
@@ -39,15 +41,18 @@ function scaledSuspicion(): number {
   return suspicionTimeoutMs(3, N, PERIOD_S * 1000) / 1000
 }
 
-/** Fifteen seconds on average beside a suspicion of sixty, and beside the multiplier that the same settings name. */
-export const contradictionRun: SmallRun = {
-  says: 'a probe period of 500 ms and then the suspicion: 60 s, and with the multiplier 3 among 2500',
+/**
+ * Compares a claimed mean of 15 seconds with the 60-second timeout, and with the multiplier, from the same settings.
+ */
+export const contradictionRun: LedgerCheck = {
+  description:
+    'a 500 ms probe period plus the suspicion timeout: either 60 s, or from a multiplier of 3 with 2500 members',
   run: () => {
-    const least = PERIOD_S + 60
+    const min = PERIOD_S + 60
     const figures = {
-      'least with the 60 s, s': exactly(least),
-      'least with the multiplier, s': exactly(PERIOD_S + scaledSuspicion()),
+      'minimum with the 60 s timeout, s': exactly(min),
+      'minimum with the multiplier, s': exactly(PERIOD_S + scaledSuspicion()),
     }
-    return { figures, verdict: least <= 15 ? 'plausible' : 'wrong' }
+    return { figures, verdict: min <= 15 ? 'plausible' : 'wrong' }
   },
 }

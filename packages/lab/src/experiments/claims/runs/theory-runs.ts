@@ -1,17 +1,17 @@
-import { ln } from '../../../../../hearsay/src/base/logarithm.ts'
-import { deriveSeed, Rng } from '../../../../../hearsay/src/base/rng.ts'
+import { deriveSeed, ln, Rng } from 'hearsay/internal/base'
 import type { Measurement } from '../../experiment.ts'
 import { meanOf } from '../../measure.ts'
 import { SynchronousSpread } from '../../spreading/synchronous-spread.ts'
-import type { SmallRun } from '../ledger-entry.ts'
+import type { LedgerCheck } from '../ledger-entry.ts'
 import { exactly } from './figures.ts'
 import { log2, measureRounds, pullLaw, pushLaw, pushPullLaw } from './rounds.ts'
 
 const N = 1000
 
-/** The notes' formula for who is left by pull, held against pull. */
-export const pullFormulaRun: SmallRun = {
-  says: 'pull among 1000: the share that does not know after 20 rounds, measured and by the formula of the notes',
+/** Compares the notes' formula for the uninformed share under pull with a simulation. */
+export const pullFormulaRun: LedgerCheck = {
+  description:
+    'pull among 1000 nodes: the uninformed share after 20 rounds, simulated and from the formula in the notes',
   run: (seed) => {
     const rounds = 20
     const left = meanOf(Array.from({ length: 300 }, (_, run) => shareLeft(deriveSeed(seed, run), rounds)))
@@ -29,9 +29,10 @@ function shareLeft(seed: number, rounds: number): number {
   return 1 - spread.informed / N
 }
 
-/** Whether rounds grow like log n on the complete graph, beside a graph on which they do not. */
-export const logarithmicRun: SmallRun = {
-  says: 'push among 250, 1000 and 4000: what each fourfold adds; and the same on a ring of 1000',
+/** Checks that rounds grow as log n on a complete graph, with a ring for contrast. */
+export const logarithmicRun: LedgerCheck = {
+  description:
+    'push among 250, 1000 and 4000 nodes: the rounds added by each fourfold increase; also push on a ring of 1000',
   run: (seed) => {
     const [small, middle, large] = [250, 1000, 4000].map((n) => meanRounds('push', n, seed)) as Triple
     const figures = {
@@ -51,7 +52,7 @@ function meanRounds(calls: 'push' | 'pull' | 'push-pull', n: number, seed: numbe
   return measureRounds({ n, calls, seed, runs: n > 1000 ? 60 : 200 }).rounds
 }
 
-/** Push on a ring: everybody knows only the two neighbours. */
+/** Returns the rounds of push on a ring, where each node knows only its two neighbors. */
 function ringRounds(seed: number): number {
   const rng = new Rng(seed)
   const random = (): number => rng.next()
@@ -61,9 +62,9 @@ function ringRounds(seed: number): number {
   return new SynchronousSpread({ n: N, calls: 'push', random, choose }).runToEnd()
 }
 
-/** Whether log2 n rounds are enough, as doubling would have it. */
-export const doublingRun: SmallRun = {
-  says: 'push among 1000: rounds until all know, beside log2 n and log2 n + ln n',
+/** Checks whether log2 n rounds are enough, as doubling would imply. */
+export const doublingRun: LedgerCheck = {
+  description: 'push among 1000 nodes: rounds to inform every node, compared with log2 n and log2 n + ln n',
   run: (seed) => {
     const rounds = meanRounds('push', N, seed)
     const figures = { 'rounds, measured': rounds, 'log2 n': exactly(log2(N)), 'log2 n + ln n': exactly(pushLaw(N)) }
@@ -71,9 +72,9 @@ export const doublingRun: SmallRun = {
   },
 }
 
-/** Whether pull's rounds are logarithmic, with the constant that theory gives. */
-export const pullRoundsRun: SmallRun = {
-  says: 'pull among 1000: rounds until all know, beside log2 n + log2 ln n + 1',
+/** Checks that pull takes logarithmic rounds, with the constant that theory predicts. */
+export const pullRoundsRun: LedgerCheck = {
+  description: 'pull among 1000 nodes: rounds to inform every node, compared with log2 n + log2 ln n + 1',
   run: (seed) => {
     const rounds = meanRounds('pull', N, seed)
     const law = pullLaw(N) + 1
@@ -82,9 +83,9 @@ export const pullRoundsRun: SmallRun = {
   },
 }
 
-/** Which form push's rounds have: with log log n or with a second logarithm. */
-export const pushFormRun: SmallRun = {
-  says: 'push among 4000: rounds until all know, beside log2 n + log2 ln n and log2 n + ln n',
+/** Checks whether the second term of push's rounds is log log n or ln n. */
+export const pushFormRun: LedgerCheck = {
+  description: 'push among 4000 nodes: rounds to inform every node, compared with log2 n + log2 ln n and log2 n + ln n',
   run: (seed) => {
     const rounds = meanRounds('push', 4000, seed)
     const [withLogLog, withSecondLog] = [pullLaw(4000), pushLaw(4000)]
@@ -98,9 +99,10 @@ export const pushFormRun: SmallRun = {
   },
 }
 
-/** Push-pull beside what theory says is possible, and beside push and pull. */
-export const pushPullRun: SmallRun = {
-  says: 'push, pull and push-pull among 1000: rounds until all know, beside log3 n + log2 ln n',
+/** Compares push-pull with theory, and with push and pull alone. */
+export const pushPullRun: LedgerCheck = {
+  description:
+    'push, pull and push-pull among 1000 nodes: rounds to inform every node, compared with log3 n + log2 ln n',
   run: (seed) => {
     const [push, pull, both] = (['push', 'pull', 'push-pull'] as const).map((calls) =>
       meanRounds(calls, N, seed),
@@ -116,9 +118,10 @@ export const pushPullRun: SmallRun = {
   },
 }
 
-/** Whether pull is slow to start and slower in all. */
-export const pullIsSlowRun: SmallRun = {
-  says: 'push and pull among 1000: how 10 who know multiply in a round, and rounds until all know',
+/** Checks whether pull starts slowly and finishes later than push. */
+export const pullIsSlowRun: LedgerCheck = {
+  description:
+    'push and pull among 1000 nodes: growth in one round from 10 informed nodes, and rounds to inform every node',
   run: (seed) => {
     const [push, pull] = [meanRounds('push', N, seed), meanRounds('pull', N, seed)]
     const [pushGrowth, pullGrowth] = [earlyGrowth('push', seed), earlyGrowth('pull', seed)]
@@ -133,7 +136,7 @@ export const pullIsSlowRun: SmallRun = {
   },
 }
 
-/** From 10 of 1000, so that the luck of the first one is out of it. */
+/** Measures growth from 10 informed nodes out of 1000, which avoids the high variance of a single source. */
 function earlyGrowth(calls: 'push' | 'pull', seed: number): Measurement {
   const informed = 10
   const growths = Array.from({ length: 200 }, (_, run) => {
@@ -145,25 +148,25 @@ function earlyGrowth(calls: 'push' | 'pull', seed: number): Measurement {
   return meanOf(growths)
 }
 
-/** Whether push's transmissions are n log n. */
-export const pushMessagesRun: SmallRun = {
-  says: 'push among 500 and 4000: transmissions per member, and divided by ln n',
+/** Checks that push sends n log n messages. */
+export const pushMessagesRun: LedgerCheck = {
+  description: 'push among 500 and 4000 nodes: transmissions per member, also divided by ln n',
   run: (seed) => {
     const [small, large] = pushMessages(seed)
     const figures = {
       'per member among 500': small,
       'per member among 4000': large,
-      'per member and ln n among 500': exactly(small.value / ln(500)),
-      'per member and ln n among 4000': exactly(large.value / ln(4000)),
+      'per member / ln n among 500': exactly(small.value / ln(500)),
+      'per member / ln n among 4000': exactly(large.value / ln(4000)),
     }
     const ratio = large.value / ln(4000) / (small.value / ln(500))
     return { figures, verdict: Math.abs(ratio - 1) < 0.1 ? 'right' : 'wrong' }
   },
 }
 
-/** Whether transmissions per member stay the same as the cluster grows. */
-export const linearMessagesRun: SmallRun = {
-  says: 'push among 500 and 4000: transmissions per member, which would be equal if the total were linear',
+/** Checks whether transmissions per member stay constant as the cluster grows. */
+export const linearMessagesRun: LedgerCheck = {
+  description: 'push among 500 and 4000 nodes: transmissions per member, which would be equal if the total were linear',
   run: (seed) => {
     const [small, large] = pushMessages(seed)
     const figures = { 'per member among 500': small, 'per member among 4000': large }

@@ -10,34 +10,34 @@ import { SERF_VERSIONS } from '../../../membership/swim/versions.ts'
 import { type NetworkOptions, type SimNode, Simulation } from '../../../../sim/index.ts'
 import type { Heartbeats } from '../heartbeats/heartbeats.ts'
 import { addAccrual } from './add-accrual.ts'
-import { CautiousLevel } from './cautious-level.ts'
+import { HealthScaledLevel } from './health-scaled-level.ts'
 import { hasFeature, withFeatures } from '../../../../core/features.ts'
 import { ACCRUAL_DEFAULTS, accrualOptions } from './options.ts'
 
-/** Probes and exchanges are too rare to find or mend anything: what is suspected is suspected for its silence. */
+/** Probes and push-pulls are too rare to matter, so every suspicion comes from heartbeats. */
 const RARE_PROBES = swimOptions('lan', { probeIntervalMs: 600_000, pushPullIntervalMs: 600_000 })
 const SEED = 0 as PeerId
 
-interface Told {
+interface Observation {
   readonly at: number
   readonly by: number
   readonly of: number
-  readonly what: 'member-suspected' | 'member-refuted' | 'member-gone'
+  readonly kind: 'member-suspected' | 'member-refuted' | 'member-gone'
 }
 
-/** Nodes in virtual time whose messages are really encoded. */
+/** A simulated cluster that encodes its messages with the real codec. */
 class Cluster {
   readonly sim: Simulation
-  readonly told: Told[] = []
+  readonly observations: Observation[] = []
   readonly swims: Swim[] = []
   readonly heartbeats: (Heartbeats | undefined)[] = []
 
   constructor(size: number, hasAccrual: (node: number) => boolean = () => true, network: NetworkOptions = {}) {
     this.sim = new Simulation({ seed: 5, network, ...simWire(100) })
     this.sim.onEvent(({ index }, event) => {
-      const { type, member } = event as Extract<MembershipEvent, { readonly type: Told['what'] }>
+      const { type, member } = event as Extract<MembershipEvent, { readonly type: Observation['kind'] }>
       if (type !== 'member-suspected' && type !== 'member-refuted' && type !== 'member-gone') return
-      this.told.push({ at: this.sim.now, by: index, of: member.peer, what: type })
+      this.observations.push({ at: this.sim.now, by: index, of: member.peer, kind: type })
     })
     for (let i = 0; i < size; i++) this.add(hasAccrual(i))
   }
@@ -50,9 +50,11 @@ class Cluster {
     return this.sim.nodes[index] as SimNode
   }
 
-  /** Who says so of whom, each pair once. */
-  sayings(what: Told['what']): string[] {
-    return [...new Set(this.told.filter((saying) => saying.what === what).map(({ by, of }) => `${by} of ${of}`))].sort()
+  /** Returns the distinct "observer of subject" pairs for an event type. */
+  pairs(kind: Observation['kind']): string[] {
+    return [
+      ...new Set(this.observations.filter((entry) => entry.kind === kind).map(({ by, of }) => `${by} of ${of}`)),
+    ].sort()
   }
 
   #stack(env: Env, hasAccrual: boolean): Stack {
@@ -67,58 +69,61 @@ class Cluster {
 }
 
 describe('heartbeats as evidence for SWIM', () => {
-  it('have a silent member suspected by all; it refutes when it is heard again, and nobody is declared dead', () => {
+  it('make all members suspect a silent member, which refutes once it is reachable and is never declared dead', () => {
     const cluster = new Cluster(6)
     const [others, silent] = [[0, 1, 2, 3, 4], 5]
     cluster.sim.run(30_000)
-    expect(cluster.told).toEqual([])
-    const heal = cluster.sim.network.cut([silent], others)
+    expect(cluster.observations).toEqual([])
+    const heal = cluster.sim.network.partitionOneWay([silent], others)
     cluster.sim.run(4000)
-    expect(cluster.sayings('member-suspected')).toEqual(others.map((by) => `${by} of ${silent}`))
+    expect(cluster.pairs('member-suspected')).toEqual(others.map((by) => `${by} of ${silent}`))
     heal()
     cluster.sim.run(30_000)
-    expect(cluster.sayings('member-refuted')).toEqual(others.map((by) => `${by} of ${silent}`))
-    expect(cluster.sayings('member-gone')).toEqual([])
+    expect(cluster.pairs('member-refuted')).toEqual(others.map((by) => `${by} of ${silent}`))
+    expect(cluster.pairs('member-gone')).toEqual([])
   })
 
-  it('lead to no lasting doubt on the other side of a cut, whose accusations all were lost', () => {
+  it('clear the suspicions of an isolated node whose suspect messages were all lost', () => {
     const cluster = new Cluster(6)
-    const [others, lonely] = [[0, 1, 2, 3, 4], 5]
+    const [others, isolated] = [[0, 1, 2, 3, 4], 5]
     cluster.sim.run(30_000)
-    const heal = cluster.sim.network.partition([lonely], others)
-    cluster.sim.run(15_000) // long enough for its news to have been sent as often as it will be
-    const doubts = cluster.sayings('member-suspected').filter((saying) => saying.startsWith(`${lonely} of`))
-    expect(doubts).toHaveLength(3) // whom it watches
+    const heal = cluster.sim.network.partition([isolated], others)
+    cluster.sim.run(15_000) // long enough to exhaust the retransmissions
+    const suspicions = cluster.pairs('member-suspected').filter((entry) => entry.startsWith(`${isolated} of`))
+    expect(suspicions).toHaveLength(3) // the members it monitors
     heal()
     cluster.sim.run(3000)
-    expect([...(cluster.swims[lonely] as Swim).members()].map(({ state }) => state)).toEqual(new Array(6).fill('alive'))
-    expect(cluster.sayings('member-gone')).toEqual([])
+    expect([...(cluster.swims[isolated] as Swim).members()].map(({ state }) => state)).toEqual(
+      new Array(6).fill('alive'),
+    )
+    expect(cluster.pairs('member-gone')).toEqual([])
   })
 
-  it('lead to a verdict on a crashed member by SWIM’s own rules', () => {
+  it('lead SWIM to declare a crashed member dead', () => {
     const cluster = new Cluster(6)
     cluster.sim.run(30_000)
     cluster.node(2).crash()
     cluster.sim.run(10_000)
-    expect(cluster.told.filter(({ of }) => of !== 2)).toEqual([])
-    const firstAt = (what: Told['what']): number => cluster.told.find((saying) => saying.what === what)?.at ?? Infinity
+    expect(cluster.observations.filter(({ of }) => of !== 2)).toEqual([])
+    const firstAt = (kind: Observation['kind']): number =>
+      cluster.observations.find((entry) => entry.kind === kind)?.at ?? Infinity
     expect(firstAt('member-suspected')).toBeGreaterThan(31_000)
     expect(firstAt('member-suspected')).toBeLessThan(33_000)
     cluster.sim.run(3_600_000)
-    expect(cluster.sayings('member-gone')).toEqual([0, 1, 3, 4, 5].map((by) => `${by} of 2`))
+    expect(cluster.pairs('member-gone')).toEqual([0, 1, 3, 4, 5].map((by) => `${by} of 2`))
   })
 
-  it('are not believed by a node that was blocked: it accuses nobody when it runs on', () => {
+  it('cause no suspicions by a node that resumes after a pause', () => {
     const cluster = new Cluster(6)
     cluster.sim.run(30_000)
     cluster.node(3).pause()
     cluster.sim.run(20_000)
     cluster.node(3).resume()
     cluster.sim.run(60_000)
-    expect(cluster.told.filter(({ of }) => of !== 3)).toEqual([])
+    expect(cluster.observations.filter(({ of }) => of !== 3)).toEqual([])
   })
 
-  it('accuse nobody while members come, one after the other and many at once', () => {
+  it('cause no suspicions while members join, one by one or in bulk', () => {
     const cluster = new Cluster(3)
     for (let i = 0; i < 20; i++) {
       cluster.sim.run(1500)
@@ -126,22 +131,22 @@ describe('heartbeats as evidence for SWIM', () => {
     }
     for (let i = 0; i < 30; i++) cluster.add()
     cluster.sim.run(60_000)
-    expect(cluster.told).toEqual([])
+    expect(cluster.observations).toEqual([])
     expect(cluster.heartbeats.map((one) => [...(one?.watched() ?? [])].length)).toEqual(new Array(53).fill(3))
   })
 
-  it('are sent to those only who take part, and say nothing of the others', () => {
+  it('involve only members that have the feature enabled', () => {
     const cluster = new Cluster(8, (node) => node % 2 === 0)
     cluster.sim.run(60_000)
-    expect(cluster.told).toEqual([])
-    const taking = [0, 2, 4, 6]
-    const watched = taking.flatMap((node) => [...(cluster.heartbeats[node]?.watched() ?? [])])
-    expect(new Set(watched)).toEqual(new Set(taking))
+    expect(cluster.observations).toEqual([])
+    const enabled = [0, 2, 4, 6]
+    const watched = enabled.flatMap((node) => [...(cluster.heartbeats[node]?.watched() ?? [])])
+    expect(new Set(watched)).toEqual(new Set(enabled))
     const known = [...(cluster.swims[1] as Swim).members()].filter((member) => hasFeature(member, 'heartbeats'))
-    expect(known.map(({ peer }) => peer).sort((a, b) => a - b)).toEqual(taking)
+    expect(known.map(({ peer }) => peer).sort((a, b) => a - b)).toEqual(enabled)
   })
 
-  it('do not condemn a member that comes back without them before anybody missed it', () => {
+  it('do not fail a member that quickly restarts with the feature disabled', () => {
     const cluster = new Cluster(4)
     cluster.sim.run(30_000)
     cluster.node(1).crash()
@@ -152,23 +157,23 @@ describe('heartbeats as evidence for SWIM', () => {
       return swim
     })
     cluster.sim.run(120_000)
-    expect(cluster.sayings('member-gone')).toEqual([])
+    expect(cluster.pairs('member-gone')).toEqual([])
     expect([...(cluster.swims[0] as Swim).members()].map(({ state }) => state)).toEqual(new Array(4).fill('alive'))
   })
 })
 
-describe('the φ that SWIM acts at', () => {
-  it('rises while the node doubts itself', () => {
+describe('HealthScaledLevel', () => {
+  it('rises with the local health score', () => {
     let health = 0
-    const level = new CautiousLevel(8, () => health)
+    const level = new HealthScaledLevel(8, () => health)
     expect(level.value).toBe(8)
     health = 2
     expect(level.value).toBe(24)
   })
 })
 
-describe('the settings', () => {
-  it('are checked, and name what is wrong', () => {
+describe('accrualOptions', () => {
+  it('names invalid and unknown options', () => {
     expect(accrualOptions()).toEqual(ACCRUAL_DEFAULTS)
     expect(() => accrualOptions({ threshold: 0 })).toThrow('accrual.threshold is 0, but must be a number from 0.001')
     expect(() => accrualOptions({ intervalMs: 1 })).toThrow('accrual.intervalMs is 1')

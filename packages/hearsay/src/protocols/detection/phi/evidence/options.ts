@@ -1,23 +1,37 @@
-import { checkedNumbers } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
 import { AKKA_PHI_DEFAULTS, AkkaPhiAccrual } from '../akka-phi-accrual.ts'
 import type { HeartbeatOptions } from '../heartbeats/options.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
 
-/** How a member watches others by heartbeats, as evidence for SWIM. The detectors are {@link AkkaPhiAccrual}. */
+/**
+ * Options for heartbeat monitoring, which feeds suspicions to SWIM. Each peer is monitored with an
+ * {@link AkkaPhiAccrual} detector.
+ */
 export interface AccrualOptions {
-  /** The φ from which a member is suspected; times 1 + the health score, as Lifeguard stretches time-outs. Default 8 (Akka: threshold). */
+  /**
+   * The φ at which a member is suspected. It is multiplied by 1 + the local health score, just as Lifeguard scales
+   * timeouts. Default: 8, as in Akka.
+   */
   readonly threshold: number
-  /** Time between two heartbeats, ms. Default 500, measured: see README.md of `detection/phi` (Akka: heartbeat-interval, 1000). */
+  /**
+   * The heartbeat interval, in milliseconds. Default: 500, chosen by measurement (Akka's `heartbeat-interval` is 1000).
+   */
   readonly intervalMs: number
-  /** Silence that is normal on top of the interval, ms. Default 1000: two heartbeats may be lost (Akka has 3000, and there it is a verdict). */
+  /**
+   * The delay tolerated on top of the interval, in milliseconds. Default: 1000, which allows two lost heartbeats. Akka
+   * uses 3000, but its detector gives the final verdict.
+   */
   readonly acceptablePauseMs: number
-  /** Least standard deviation of the intervals, ms. Default 100 (Akka: min-std-deviation). */
+  /** The minimum standard deviation of the intervals, in milliseconds. Default: 100, as Akka's `min-std-deviation`. */
   readonly minDeviationMs: number
-  /** How many members watch each one. Default 3, our choice: a suspicion, and the two confirmations that Lifeguard looks for. */
+  /**
+   * The number of members that monitor each member. Default: 3, enough for a suspicion and the two confirmations that
+   * Lifeguard expects.
+   */
   readonly watchers: number
 }
 
-/** The defaults of {@link AccrualOptions}. */
+/** The default {@link AccrualOptions}. */
 export const ACCRUAL_DEFAULTS: AccrualOptions = {
   threshold: AKKA_PHI_DEFAULTS.threshold,
   intervalMs: 500,
@@ -26,31 +40,34 @@ export const ACCRUAL_DEFAULTS: AccrualOptions = {
   watchers: 3,
 }
 
-/** How finely silence is looked at, ms; shorter intervals are looked at ten times each. */
+/** The longest time between checks, in milliseconds. Short heartbeat intervals are checked ten times each. */
 const MAX_CHECK_MS = 100
 
 const LIMITS = {
   threshold: THRESHOLD,
-  intervalMs: { ...POSITIVE_MS, least: 10 },
+  intervalMs: { ...POSITIVE_MS, min: 10 },
   acceptablePauseMs: MS,
   minDeviationMs: POSITIVE_MS,
   watchers: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function accrualOptions(given: Partial<AccrualOptions> = {}): AccrualOptions {
-  return checkedNumbers('accrual', ACCRUAL_DEFAULTS, LIMITS, given)
+/**
+ * Applies overrides to the defaults and validates the result.
+ * @throws {OptionError} Naming the first invalid or unknown option.
+ */
+export function accrualOptions(overrides: Partial<AccrualOptions> = {}): AccrualOptions {
+  return resolveNumericOptions('accrual', ACCRUAL_DEFAULTS, LIMITS, overrides)
 }
 
-/** What the heartbeats under these options are like, but for the level. */
+/** Derives the options of {@link Heartbeats}, except `levels`. */
 export function heartbeatSettings(options: AccrualOptions): Omit<HeartbeatOptions, 'levels'> {
   const { threshold, intervalMs, acceptablePauseMs, minDeviationMs, watchers } = options
   const detector = { threshold, acceptablePauseMs, minDeviationMs, firstIntervalMs: intervalMs }
   return {
     intervalMs,
     checkIntervalMs: Math.min(MAX_CHECK_MS, intervalMs / 10),
-    firstHeartbeatWithinMs: Number.POSITIVE_INFINITY, // who was never heard may not know of us yet: probes will tell
+    firstHeartbeatWithinMs: Number.POSITIVE_INFINITY, // a peer that has never sent a heartbeat may not know this node yet; probes cover that case
     watchers,
-    makeDetector: () => new AkkaPhiAccrual(detector),
+    createDetector: () => new AkkaPhiAccrual(detector),
   }
 }

@@ -1,26 +1,26 @@
 import type { PeerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 
-/** The silence of a peer has reached a threshold. */
-export interface AccrualSuspectEvent extends Event {
+/** Emitted when a peer's φ reaches a threshold. */
+export interface AccrualSuspectEvent extends LayerEvent {
   readonly type: 'accrual-suspect'
   readonly peer: PeerId
-  /** How suspicious the silence is; at least the threshold. */
+  /** The current φ, which is at least `threshold`. */
   readonly phi: number
-  /** The level that was reached, as it stands now if it adapts. */
+  /** The threshold that was reached. For an adaptive level, its current value. */
   readonly threshold: number
 }
 
-/** A peer that was suspected at this threshold has been heard again. */
-export interface AccrualTrustEvent extends Event {
+/** Emitted when a heartbeat arrives from a peer that was suspected at this threshold. */
+export interface AccrualTrustEvent extends LayerEvent {
   readonly type: 'accrual-trust'
   readonly peer: PeerId
-  /** How suspicious it still is, now that it has been heard. */
+  /** The φ after the heartbeat. */
   readonly phi: number
   readonly threshold: number
-  /** Whether it is the same process as before, so that the suspicion was wrong. */
-  readonly wasWrong: boolean
+  /** `true` if the heartbeat came from the same instance, so the suspicion was false; `false` if the peer restarted. */
+  readonly wasFalseAlarm: boolean
 }
 
-/** What {@link Heartbeats} tells. */
+/** The events that {@link Heartbeats} emits. */
 export type AccrualEvent = AccrualSuspectEvent | AccrualTrustEvent

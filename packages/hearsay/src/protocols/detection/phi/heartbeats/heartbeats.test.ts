@@ -11,30 +11,30 @@ import type { HeartbeatOptions } from './options.ts'
 
 const PEER = 1 as PeerId
 
-interface Setting {
+interface Fixture {
   readonly env: RecordingEnv
   readonly layer: Heartbeats
-  /** Lets the peer send `count` heartbeats, one at the end of each second. */
-  readonly hear: (count: number, life?: number) => void
+  /** Delivers `count` heartbeats from the peer, one per second. */
+  readonly receive: (count: number, instanceId?: number) => void
 }
 
-function setting(options: Partial<HeartbeatOptions> = {}): Setting {
+function setup(options: Partial<HeartbeatOptions> = {}): Fixture {
   const env = new RecordingEnv()
   const layer = new Heartbeats(env, [env.self, PEER], options)
   layer.start()
   let sequence = 0
-  const hear = (count: number, life = 7): void => {
+  const receive = (count: number, instanceId = 7): void => {
     for (let i = 0; i < count; i++) {
       env.advance(layer, 1000)
-      layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life, sequence: ++sequence })
+      layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId, sequence: ++sequence })
     }
   }
-  return { env, layer, hear }
+  return { env, layer, receive }
 }
 
-describe('heartbeats', () => {
-  it('go out once an interval to everyone else, numbered, from a random phase on', () => {
-    const { env, layer } = setting()
+describe('Heartbeats', () => {
+  it('sends numbered heartbeats to every other peer once per interval, with a random phase', () => {
+    const { env, layer } = setup()
     env.advance(layer, 5000)
     const sent = env.takeSent()
     expect(sent.map(({ to, channel }) => [to, channel])).toEqual(Array.from({ length: 5 }, () => [PEER, 'datagram']))
@@ -43,78 +43,78 @@ describe('heartbeats', () => {
     expect(sent[0]?.at).not.toBe(0)
   })
 
-  it('that stay away are told at each level by itself, and once', () => {
-    const { env, layer, hear } = setting({ levels: [1, 8, 100] })
-    hear(20)
+  it('reports a silent peer once per level', () => {
+    const { env, layer, receive } = setup({ levels: [1, 8, 100] })
+    receive(20)
     expect(env.takeEvents()).toEqual([])
     env.advance(layer, 20_000)
-    const told = env.takeEvents() as unknown as { type: string; peer: PeerId; threshold: number; phi: number }[]
-    expect(told.map(({ type, peer, threshold }) => [type, peer, threshold])).toEqual([
+    const events = env.takeEvents() as unknown as { type: string; peer: PeerId; threshold: number; phi: number }[]
+    expect(events.map(({ type, peer, threshold }) => [type, peer, threshold])).toEqual([
       ['accrual-suspect', PEER, 1],
       ['accrual-suspect', PEER, 8],
       ['accrual-suspect', PEER, 100],
     ])
-    for (const { phi, threshold } of told) expect(phi).toBeGreaterThanOrEqual(threshold)
+    for (const { phi, threshold } of events) expect(phi).toBeGreaterThanOrEqual(threshold)
   })
 
-  it('that come again end the suspicion, which was wrong if the process is the same', () => {
-    const { env, layer, hear } = setting()
-    hear(20)
+  it('reports a false alarm when the same instance sends again', () => {
+    const { env, layer, receive } = setup()
+    receive(20)
     env.advance(layer, 20_000)
     env.takeEvents()
-    hear(1)
-    expect(env.takeEvents()).toMatchObject([{ type: 'accrual-trust', peer: PEER, threshold: 8, wasWrong: true }])
+    receive(1)
+    expect(env.takeEvents()).toMatchObject([{ type: 'accrual-trust', peer: PEER, threshold: 8, wasFalseAlarm: true }])
   })
 
-  it('of another process begin anew, even if they are numbered lower', () => {
-    const { env, layer, hear } = setting()
-    hear(20)
+  it('starts over for a new instance, even with lower sequence numbers', () => {
+    const { env, layer, receive } = setup()
+    receive(20)
     env.advance(layer, 3_600_000)
     env.takeEvents()
-    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life: 8, sequence: 1 })
+    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 8, sequence: 1 })
     const [trust, ...more] = env.takeEvents()
-    expect([trust, more]).toMatchObject([{ type: 'accrual-trust', wasWrong: false }, []])
+    expect([trust, more]).toMatchObject([{ type: 'accrual-trust', wasFalseAlarm: false }, []])
     expect((trust as AccrualTrustEvent).phi).toBeLessThan(0.1)
     expect(layer.phi(PEER)).toBeLessThan(0.1)
     env.advance(layer, 5000)
     expect(env.takeEvents()).toMatchObject([{ type: 'accrual-suspect' }])
   })
 
-  it('of the former process that come late do not bring it back', () => {
-    const { env, layer, hear } = setting()
-    hear(20)
-    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life: 8, sequence: 1 })
+  it('ignores late heartbeats from the previous instance', () => {
+    const { env, layer, receive } = setup()
+    receive(20)
+    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 8, sequence: 1 })
     env.advance(layer, 1100)
     const before = layer.phi(PEER)
-    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life: 7, sequence: 21 })
+    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 7, sequence: 21 })
     expect(before).toBeGreaterThan(0)
     expect(layer.phi(PEER)).toBe(before)
   })
 
-  it('that were overtaken or come twice say nothing', () => {
-    const { env, layer, hear } = setting()
-    hear(20)
+  it('ignores reordered and duplicate heartbeats', () => {
+    const { env, layer, receive } = setup()
+    receive(20)
     env.advance(layer, 1100)
     const before = layer.phi(PEER)
-    for (const sequence of [20, 3]) layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life: 7, sequence })
+    for (const sequence of [20, 3]) layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 7, sequence })
     expect(layer.phi(PEER)).toBe(before)
   })
 
-  it('that never came are missed too', () => {
-    const { env, layer } = setting()
+  it('suspects a peer that never sends a heartbeat', () => {
+    const { env, layer } = setup()
     env.advance(layer, 900)
     expect(layer.phi(PEER)).toBe(0)
     env.advance(layer, 10_000)
     expect(env.takeEvents()).toMatchObject([{ type: 'accrual-suspect', peer: PEER }])
   })
 
-  it('of strangers are ignored', () => {
-    const { layer } = setting()
-    layer.onMessage(9 as PeerId, { tag: HEARTBEAT_TAGS.heartbeat, life: 1, sequence: 1 })
+  it('ignores heartbeats from unknown peers', () => {
+    const { layer } = setup()
+    layer.onMessage(9 as PeerId, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 1, sequence: 1 })
     expect([[...layer.watched()], layer.phi(9 as PeerId)]).toEqual([[PEER], undefined])
   })
 
-  it('of strangers have the members looked at again: one that takes part since its restart is not told of', () => {
+  it('refreshes the member list after a heartbeat from an unknown peer', () => {
     const env = new RecordingEnv()
     const [meta, versions, incarnation] = [new Uint8Array(0), [], 1]
     const peer = { node: 'peer', peer: PEER, meta, versions, incarnation, state: 'alive' } as const
@@ -124,15 +124,15 @@ describe('heartbeats', () => {
     members.push(peer)
     env.advance(layer, 5000)
     expect([...layer.watched()]).toEqual([])
-    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, life: 7, sequence: 1 })
+    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 7, sequence: 1 })
     env.advance(layer, 1000)
     expect([...layer.watched()]).toEqual([PEER])
     expect(env.takeSent()).toMatchObject([{ to: PEER }])
   })
 
-  it('that this node could not hear are not held against the peer', () => {
-    const { env, layer, hear } = setting()
-    hear(20)
+  it('does not count a local pause against the peer', () => {
+    const { env, layer, receive } = setup()
+    receive(20)
     env.advance(layer, 1000)
     const lag: LagEvent = { type: 'lag', ms: 60_000 }
     layer.onEvent(lag)
@@ -140,24 +140,24 @@ describe('heartbeats', () => {
     expect(env.takeEvents()).toEqual([])
   })
 
-  it('move a level that adapts: up when a suspicion was wrong, down while the peer is trusted', () => {
+  it('raises an adaptive level on a false alarm and lowers it while the peer is trusted', () => {
     const level = new AdaptiveThreshold({ start: 8, step: 1, targetIntervalMs: 100_000 })
-    const { env, layer, hear } = setting({ levels: [level] })
-    hear(20)
+    const { env, layer, receive } = setup({ levels: [level] })
+    receive(20)
     expect(level.observedMs).toBeCloseTo(20_000, 3)
     expect(level.value).toBeCloseTo(7.8, 6)
     env.advance(layer, 20_000)
     expect(level.observedMs).toBeLessThan(23_000)
     const low = level.value
-    hear(1)
+    receive(1)
     expect(level.value).toBeCloseTo(low + 1, 6)
     env.advance(layer, 20_000)
-    hear(1, 8)
+    receive(1, 8)
     expect([level.falseAlarms, level.value < low + 1]).toEqual([1, true])
   })
 
-  it('say what is wrong with their settings', () => {
-    expect(() => setting({ intervalMs: 0 })).toThrow('Heartbeats.intervalMs is 0')
-    expect(() => setting({ levels: [8, 0] })).toThrow('Heartbeats.levels is 0, but must be a number from 0.001 to 1000')
+  it('rejects invalid options', () => {
+    expect(() => setup({ intervalMs: 0 })).toThrow('Heartbeats.intervalMs is 0')
+    expect(() => setup({ levels: [8, 0] })).toThrow('Heartbeats.levels is 0, but must be a number from 0.001 to 1000')
   })
 })

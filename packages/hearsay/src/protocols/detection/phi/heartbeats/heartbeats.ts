@@ -1,41 +1,48 @@
-import { unit } from '../../../../base/rng.ts'
+import { randomFloat } from '../../../../base/rng.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { Event, RuntimeEvent } from '../../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { Membership, MembershipEvent } from '../../../../core/ports.ts'
 import { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
 import type { AccrualEvent } from './events.ts'
 import type { Heartbeat } from './messages.ts'
 import { type HeartbeatOptions, heartbeatOptions, phiOf } from './options.ts'
-import { Watch } from './watch.ts'
-import { neighbours } from './watch-ring.ts'
+import { PeerMonitor } from './peer-monitor.ts'
+import { ringNeighbors } from './watch-ring.ts'
 
 const TIMER = { beat: 0, check: 1 } as const
 
-/** The members that take part in heartbeats, among them this node. */
+/** Provides the members that exchange heartbeats, including this node. */
 export type MemberSource = Pick<Membership, 'node' | 'members'>
 
-/** Peers that are all sent to and all watched (each pinned by whoever gives them), or the members of a cluster. */
+/**
+ * A membership, or a fixed list of peers that all monitor each other. The caller must keep listed peers pinned in the
+ * address book.
+ */
 export type PeerSource = MemberSource | readonly PeerId[]
 
 /**
- * Accrual failure detection as a layer: sends a heartbeat each interval, listens to those of others with one detector
- * each, and tells when the silence of one reaches a level, and when it ends. Who gets and who gives heartbeats follows
- * the membership, each member being watched by a few; or it is a fixed list.
+ * A protocol layer for accrual failure detection. It sends a heartbeat every interval, runs one detector per monitored
+ * peer, and emits an event when a peer's φ reaches a level and when the peer recovers. With a membership, each member
+ * is monitored by a few others; with a fixed list, by all.
+ *
+ * @example
+ * const peers = [0, 1, 2] as PeerId[]
+ * for (const _ of peers) sim.addNode((env) => new Heartbeats(env, peers, { levels: [3, 8] }))
  */
 export class Heartbeats implements Layer<Heartbeat> {
   readonly #env: Env<Heartbeat>
   readonly #source: PeerSource
   readonly #options: HeartbeatOptions
-  readonly #watches = new Map<PeerId, Watch>()
+  readonly #watches = new Map<PeerId, PeerMonitor>()
   #targets: readonly PeerId[] = []
   #isStale = true
-  #heardStranger = false
-  #life = 0
+  #sawUnknownSender = false
+  #instanceId = 0
   #sequence = 0
   #checkedAt = 0
 
-  /** @throws OptionError */
+  /** @throws {OptionError} If an option is invalid. */
   constructor(env: Env, source: PeerSource, options: Partial<HeartbeatOptions> = {}) {
     this.#env = env
     this.#source = source
@@ -43,50 +50,54 @@ export class Heartbeats implements Layer<Heartbeat> {
   }
 
   start(): void {
-    this.#life = this.#env.random()
+    this.#instanceId = this.#env.random()
     this.#checkedAt = this.#env.now()
     this.#refresh()
-    // at a random phase: nodes that started together shall not all send at once
-    const phase = unit(() => this.#env.random())
+    // A random phase keeps nodes that start together from sending in lockstep.
+    const phase = randomFloat(() => this.#env.random())
     this.#env.setTimer(phase * this.#options.intervalMs, TIMER.beat, 0)
     this.#env.setTimer(this.#options.checkIntervalMs, TIMER.check, 0)
   }
 
-  /** Who is listened to. */
+  /** Returns the peers that this node monitors. */
   watched(): Iterable<PeerId> {
     return this.#watches.keys()
   }
 
-  /** How suspicious a peer's silence is now; undefined if it is not listened to. */
+  /** Returns a peer's current φ, or `undefined` if the peer is not monitored. */
   phi(peer: PeerId): number | undefined {
     return this.#watches.get(peer)?.detector.phi(this.#env.now())
   }
 
   onMessage(from: PeerId, message: Heartbeat): void {
     const watch = this.#watches.get(from)
-    if (watch === undefined) this.#heardStranger = true
-    else if (watch.isAnotherLife(message)) this.#beginAnew(from, watch, message)
-    else if (watch.hear(message, this.#env.now())) this.#trust(from, watch, true)
+    if (watch === undefined) this.#sawUnknownSender = true
+    else if (watch.isNewInstance(message)) this.#onRestart(from, watch, message)
+    else if (watch.record(message, this.#env.now())) this.#trust(from, watch, true)
   }
 
   onTimer(kind: number): void {
-    if (kind === TIMER.beat) this.#beat()
+    if (kind === TIMER.beat) this.#sendHeartbeats()
     else this.#check()
   }
 
-  onEvent(event: Event): void {
+  onEvent(event: LayerEvent): void {
     const { type } = event as RuntimeEvent | MembershipEvent
     if (type === 'member-joined' || type === 'member-gone') this.#isStale = true
     else if (type === 'lag') this.#resume()
   }
 
-  #beat(): void {
+  #sendHeartbeats(): void {
     this.#env.setTimer(this.#options.intervalMs, TIMER.beat, 0)
-    // whoever beats for us takes us for its watcher: it may know better, for not every change of a member is told
-    if (this.#heardStranger) this.#isStale = true
-    this.#heardStranger = false
+    // An unexpected heartbeat suggests that the ring is stale, since not every member change emits an event.
+    if (this.#sawUnknownSender) this.#isStale = true
+    this.#sawUnknownSender = false
     this.#refresh()
-    const heartbeat: Heartbeat = { tag: HEARTBEAT_TAGS.heartbeat, life: this.#life, sequence: ++this.#sequence }
+    const heartbeat: Heartbeat = {
+      tag: HEARTBEAT_TAGS.heartbeat,
+      instanceId: this.#instanceId,
+      sequence: ++this.#sequence,
+    }
     for (const peer of this.#targets) this.#env.send(peer, heartbeat, 'datagram')
   }
 
@@ -96,10 +107,10 @@ export class Heartbeats implements Layer<Heartbeat> {
     const now = this.#env.now()
     this.#observe(now - this.#checkedAt)
     this.#checkedAt = now
-    for (const [peer, watch] of this.#watches) this.#judge(peer, watch, now)
+    for (const [peer, watch] of this.#watches) this.#evaluate(peer, watch, now)
   }
 
-  #judge(peer: PeerId, watch: Watch, now: number): void {
+  #evaluate(peer: PeerId, watch: PeerMonitor, now: number): void {
     const isOverdue = !watch.detector.hasStarted && now - watch.since >= this.#options.firstHeartbeatWithinMs
     if (isOverdue) watch.detector.heartbeat(now)
     const phi = watch.detector.phi(now)
@@ -107,31 +118,31 @@ export class Heartbeats implements Layer<Heartbeat> {
       const threshold = phiOf(level)
       if (phi < threshold || watch.suspected[i] === true) continue
       watch.suspected[i] = true
-      this.#tell({ type: 'accrual-suspect', peer, phi, threshold })
+      this.#emit({ type: 'accrual-suspect', peer, phi, threshold })
     }
   }
 
-  /** Only an arrival ends a suspicion: silence that a moved threshold no longer minds is silence still. */
-  #trust(peer: PeerId, watch: Watch, wasWrong: boolean): void {
+  /** Clears a peer's suspicions. Only a heartbeat does this; a raised threshold does not. */
+  #trust(peer: PeerId, watch: PeerMonitor, wasFalseAlarm: boolean): void {
     const phi = this.phi(peer) ?? 0
     for (const [i, level] of this.#options.levels.entries()) {
       if (watch.suspected[i] !== true) continue
       watch.suspected[i] = false
-      if (wasWrong && typeof level !== 'number') level.onFalseAlarm()
-      this.#tell({ type: 'accrual-trust', peer, phi, threshold: phiOf(level), wasWrong })
+      if (wasFalseAlarm && typeof level !== 'number') level.onFalseAlarm()
+      this.#emit({ type: 'accrual-trust', peer, phi, threshold: phiOf(level), wasFalseAlarm })
     }
   }
 
-  /** Another process answers under the same address: it has its own rhythm, and who suspected the first was right. */
-  #beginAnew(peer: PeerId, before: Watch, message: Heartbeat): void {
+  /** Starts a new detector for a restarted peer. Suspicions of the previous instance do not count as false alarms. */
+  #onRestart(peer: PeerId, before: PeerMonitor, message: Heartbeat): void {
     const now = this.#env.now()
-    const watch = this.#newWatch(now, before.life)
+    const watch = this.#newWatch(now, before.instanceId)
     this.#watches.set(peer, watch)
-    watch.hear(message, now)
+    watch.record(message, now)
     this.#trust(peer, before, false)
   }
 
-  /** The time that live peers were watched; who is suspected is not taken for alive. */
+  /** Reports the observation time of unsuspected peers to the adaptive levels. */
   #observe(ms: number): void {
     for (const [i, level] of this.#options.levels.entries()) {
       if (typeof level === 'number') continue
@@ -141,7 +152,7 @@ export class Heartbeats implements Layer<Heartbeat> {
     }
   }
 
-  /** What this node did not hear while it did not run is nobody's silence. */
+  /** Discounts the silence that accumulated while this node was paused. */
   #resume(): void {
     const now = this.#env.now()
     for (const { detector } of this.#watches.values()) detector.resume(now)
@@ -158,8 +169,8 @@ export class Heartbeats implements Layer<Heartbeat> {
     for (const peer of wanted) if (!this.#watches.has(peer)) this.#watches.set(peer, this.#newWatch(now))
   }
 
-  #newWatch(now: number, former?: number): Watch {
-    return new Watch(now, this.#options.makeDetector(), this.#options.levels.length, former)
+  #newWatch(now: number, previousInstanceId?: number): PeerMonitor {
+    return new PeerMonitor(now, this.#options.createDetector(), this.#options.levels.length, previousInstanceId)
   }
 
   #peers(): { readonly watchers: readonly PeerId[]; readonly watched: readonly PeerId[] } {
@@ -172,12 +183,12 @@ export class Heartbeats implements Layer<Heartbeat> {
     for (const { node, peer, state } of source.members()) {
       if (state === 'alive' || state === 'suspect') peers.set(node, peer)
     }
-    const ring = neighbours(peers.keys(), source.node, this.#options.watchers)
-    const numbers = (names: readonly string[]): PeerId[] => names.map((name) => peers.get(name) as PeerId)
-    return { watchers: numbers(ring.watchers), watched: numbers(ring.watched) }
+    const ring = ringNeighbors(peers.keys(), source.node, this.#options.watchers)
+    const toPeers = (names: readonly string[]): PeerId[] => names.map((name) => peers.get(name) as PeerId)
+    return { watchers: toPeers(ring.watchers), watched: toPeers(ring.watched) }
   }
 
-  #tell(event: AccrualEvent): void {
+  #emit(event: AccrualEvent): void {
     this.#env.emit(event)
   }
 }

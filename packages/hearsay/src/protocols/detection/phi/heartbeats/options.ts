@@ -1,66 +1,80 @@
 import { OptionError } from '../../../../base/option-error.ts'
-import { checkedNumbers } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
 import type { AccrualDetector } from '../accrual-detector.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
 import { PHI_ACCRUAL_DEFAULTS, PhiAccrual } from '../phi-accrual.ts'
 
-/** The numbers among the settings of {@link Heartbeats}. */
-export interface HeartbeatNumbers {
-  /** Time between two heartbeats, ms. Default 1000 (Akka: heartbeat-interval). */
+/** The numeric options of {@link Heartbeats}. */
+export interface HeartbeatNumericOptions {
+  /** The heartbeat interval, in milliseconds. Default: 1000, as Akka's `heartbeat-interval`. */
   readonly intervalMs: number
-  /** How often silence is judged, ms. Default 100, our choice: a tenth of an interval adds little to the detection. */
+  /** How often φ is evaluated, in milliseconds. Default: 100, which adds little to the detection time. */
   readonly checkIntervalMs: number
-  /** Who has not been heard at all for this long is taken as heard once, so that it can be suspected, ms. Default 1000 (Akka: expected-response-after). */
+  /**
+   * How long to wait for a peer's first heartbeat, in milliseconds. After that, one is assumed so that the peer can be
+   * suspected. Default: 1000, as Akka's `expected-response-after`.
+   */
   readonly firstHeartbeatWithinMs: number
-  /** How many members watch each one, if they come from a membership. Default 9 (Akka: monitored-by-nr-of-members). */
+  /**
+   * The number of members that monitor each member, when peers come from a membership. Default: 9, as Akka's
+   * `monitored-by-nr-of-members`.
+   */
   readonly watchers: number
 }
 
-/** A φ that moves, and is told what it may go by; an `AdaptiveThreshold` is one. */
-export interface MovingLevel {
+/** A φ threshold that changes over time, such as an `AdaptiveThreshold`. */
+export interface AdaptiveLevel {
   readonly value: number
-  /** Live peers were watched for this long, ms; of several peers the sum. */
+  /** Records time spent monitoring live peers, in milliseconds, summed over all peers. */
   observe(ms: number): void
-  /** Somebody was suspected, and it was wrong. */
+  /** Records a false suspicion. */
   onFalseAlarm(): void
 }
 
-/** A φ to report at. */
-export type Level = number | MovingLevel
+/** A fixed or adaptive φ threshold. */
+export type Level = number | AdaptiveLevel
 
-/** The settings of {@link Heartbeats}. */
-export interface HeartbeatOptions extends HeartbeatNumbers {
-  /** At which φ to report; each is reported by itself. Default 8 alone. */
+/** Options for {@link Heartbeats}. */
+export interface HeartbeatOptions extends HeartbeatNumericOptions {
+  /** The thresholds to report, each with its own events. Default: `[8]`. */
   readonly levels: readonly Level[]
-  /** Makes the detector of one peer. Default: a {@link PhiAccrual} that expects a heartbeat each interval. */
-  readonly makeDetector: () => AccrualDetector
+  /** Creates the detector for one peer. Default: a {@link PhiAccrual} that expects one heartbeat per interval. */
+  readonly createDetector: () => AccrualDetector
 }
 
-const DEFAULTS: HeartbeatNumbers = { intervalMs: 1000, checkIntervalMs: 100, firstHeartbeatWithinMs: 1000, watchers: 9 }
+const DEFAULTS: HeartbeatNumericOptions = {
+  intervalMs: 1000,
+  checkIntervalMs: 100,
+  firstHeartbeatWithinMs: 1000,
+  watchers: 9,
+}
 const LIMITS = {
-  intervalMs: { ...POSITIVE_MS, least: 1 },
-  checkIntervalMs: { ...POSITIVE_MS, least: 1 },
+  intervalMs: { ...POSITIVE_MS, min: 1 },
+  checkIntervalMs: { ...POSITIVE_MS, min: 1 },
   firstHeartbeatWithinMs: MS,
   watchers: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError */
-export function heartbeatOptions(given: Partial<HeartbeatOptions> = {}): HeartbeatOptions {
-  const { levels = [PHI_ACCRUAL_DEFAULTS.threshold], makeDetector, ...numbers } = given
-  const checked = checkedNumbers('Heartbeats', DEFAULTS, LIMITS, numbers)
+/**
+ * Applies overrides to the defaults and validates the result.
+ * @throws {OptionError} If an option is invalid.
+ */
+export function heartbeatOptions(overrides: Partial<HeartbeatOptions> = {}): HeartbeatOptions {
+  const { levels = [PHI_ACCRUAL_DEFAULTS.threshold], createDetector, ...numbers } = overrides
+  const checked = resolveNumericOptions('Heartbeats', DEFAULTS, LIMITS, numbers)
   for (const level of levels) checkLevel(level)
-  const makeDefault = (): AccrualDetector => new PhiAccrual({ firstIntervalMs: checked.intervalMs })
-  return { ...checked, levels, makeDetector: makeDetector ?? makeDefault }
+  const createDefault = (): AccrualDetector => new PhiAccrual({ firstIntervalMs: checked.intervalMs })
+  return { ...checked, levels, createDetector: createDetector ?? createDefault }
 }
 
-/** The φ that a level stands at. */
+/** Returns a level's current φ. */
 export function phiOf(level: Level): number {
   return typeof level === 'number' ? level : level.value
 }
 
 function checkLevel(level: Level): void {
   const phi = phiOf(level)
-  if (phi >= THRESHOLD.least && phi <= THRESHOLD.most) return
-  const expected = `a number from ${THRESHOLD.least} to ${THRESHOLD.most}`
+  if (phi >= THRESHOLD.min && phi <= THRESHOLD.max) return
+  const expected = `a number from ${THRESHOLD.min} to ${THRESHOLD.max}`
   throw new OptionError('Heartbeats', 'levels', phi, expected)
 }

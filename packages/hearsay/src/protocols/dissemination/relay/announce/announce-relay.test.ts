@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { sha256 } from '../../../../../../../test/support/sha256.ts'
 import type { PeerId } from '../../../../core/env.ts'
-import type { DeliveredEvent, NeighbourEvent } from '../../../../core/ports.ts'
+import type { DeliveredEvent, NeighborEvent } from '../../../../core/ports.ts'
 import { RecordingEnv, type RecordingOptions } from '../../../../core/recording-env.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
 import { contentId } from '../content-id.ts'
@@ -12,23 +12,23 @@ import { type AnnounceOptions, announceOptions } from './options.ts'
 const PAYLOAD = Uint8Array.of(7)
 const QUIET = 1_000_000
 
-/** A node 0 whose neighbours are 1, 2, 3… It announces after 50 ms. */
+/** Creates node 0 with the neighbors 1, 2, 3, … It announces after 50 ms. */
 function node(
-  neighbours: number,
+  neighbors: number,
   options: Partial<AnnounceOptions> = {},
   setup: Partial<AnnounceSetup> = {},
   recording: RecordingOptions = {},
 ): [AnnounceRelay, RecordingEnv] {
   const env = new RecordingEnv(recording)
-  const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
+  const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
   const own = { trickleMs: 50, requestTimeoutMs: 100, catchUpMs: QUIET, ...options }
-  const sampler = { neighbours: peers, sample: () => [] }
+  const sampler = { neighbors: peers, sample: () => [] }
   const layer = new AnnounceRelay(env, sampler, { hash: sha256, schedule: 'fixed', ...setup }, own)
   layer.start()
   return [layer, env]
 }
 
-/** The body and the number of a message of somebody else. */
+/** Returns the body and id of a message from another node. */
 function foreign(text: string, size = 4): { readonly id: number; readonly body: Uint8Array } {
   const body = new Uint8Array(8 + size)
   body.set(new TextEncoder().encode(text))
@@ -55,12 +55,12 @@ function delivered(env: RecordingEnv): number[] {
   return env.takeEvents().map((event) => (event as DeliveredEvent).id)
 }
 
-function neighbour(peer: number, isUp: boolean): NeighbourEvent {
-  return { type: 'neighbour', peer: peer as PeerId, isUp }
+function neighbor(peer: number, isUp: boolean): NeighborEvent {
+  return { type: 'neighbor', peer: peer as PeerId, isUp }
 }
 
-describe('a message of our own', () => {
-  it('is delivered to us, announced to all, and given to who asks', () => {
+describe('a local message', () => {
+  it('is delivered locally, announced to all neighbors, and sent on request', () => {
     const [layer, env] = node(2)
     const id = layer.broadcast(PAYLOAD)
     expect(env.takeEvents()).toEqual([{ type: 'delivered', id, from: 0, hops: 0, payload: PAYLOAD }])
@@ -76,26 +76,26 @@ describe('a message of our own', () => {
     expect(contentId(sha256, (message as { body: Uint8Array }).body)).toBe(id)
   })
 
-  it('is another one each time, though it says the same', () => {
+  it('gets a new id even if the payload is the same', () => {
     const [layer] = node(1)
     expect(layer.broadcast(PAYLOAD)).not.toBe(layer.broadcast(PAYLOAD))
   })
 
-  it('shares its announcement with others', () => {
+  it('is announced in a batch with others', () => {
     const [layer, env] = node(1)
     const ids = [1, 2, 3].map((byte) => layer.broadcast(Uint8Array.of(byte)))
     env.advance(layer, 50)
     expect(sent(env)).toEqual([[1, announce(...ids)]])
   })
 
-  it('that is too large is refused', () => {
+  it('is rejected if it is too large', () => {
     const [layer] = node(1, { maxPayloadBytes: 3 })
     expect(() => layer.broadcast(new Uint8Array(4))).toThrow(RangeError)
   })
 })
 
-describe('a message that is announced', () => {
-  it('is asked for, delivered when it comes, and announced to the others', () => {
+describe('an announced message', () => {
+  it('is requested, delivered on arrival, and announced to the other neighbors', () => {
     const [layer, env] = node(3)
     const { id, body } = foreign('a')
     layer.onMessage(2 as PeerId, announce(id))
@@ -110,7 +110,7 @@ describe('a message that is announced', () => {
     ])
   })
 
-  it('is not announced to who has announced it', () => {
+  it('is not announced back to its announcers', () => {
     const [layer, env] = node(3)
     const { id, body } = foreign('a')
     for (const peer of [1, 2, 3]) layer.onMessage(peer as PeerId, announce(id))
@@ -119,7 +119,7 @@ describe('a message that is announced', () => {
     expect(sent(env)).toEqual([])
   })
 
-  it('is asked of the next announcer when the first does not answer, or has it no more', () => {
+  it('is requested from the next announcer after a timeout or a not-found', () => {
     const [layer, env] = node(3)
     const { id } = foreign('a')
     for (const peer of [1, 2, 3]) layer.onMessage(peer as PeerId, announce(id))
@@ -134,7 +134,7 @@ describe('a message that is announced', () => {
     expect(layer.timeouts).toBe(1)
   })
 
-  it('shares its request with others of the moment', () => {
+  it('is requested in a batch with others announced at the same time', () => {
     const [layer, env] = node(1)
     layer.onMessage(1 as PeerId, announce(1, 2, 3))
     layer.onMessage(1 as PeerId, announce(4))
@@ -142,7 +142,7 @@ describe('a message that is announced', () => {
     expect(sent(env)).toEqual([[1, request(1, 2, 3, 4)]])
   })
 
-  it('is delivered once, however often it comes', () => {
+  it('is delivered only once', () => {
     const [layer, env] = node(2)
     const { id, body } = foreign('a')
     for (const peer of [1, 2, 1]) layer.onMessage(peer as PeerId, item(body))
@@ -150,7 +150,7 @@ describe('a message that is announced', () => {
     expect(layer.counters.duplicates).toBe(2)
   })
 
-  it('cannot be replaced by another body: that is another message, and the next announcer is asked', () => {
+  it('is requested from the next announcer if the first sends a different body', () => {
     const [layer, env] = node(2)
     const [right, wrong] = [foreign('right'), foreign('wrong')]
     for (const peer of [1, 2]) layer.onMessage(peer as PeerId, announce(right.id))
@@ -164,7 +164,7 @@ describe('a message that is announced', () => {
     expect(delivered(env)).toEqual([wrong.id, right.id])
   })
 
-  it('that is not acceptable is not passed on, nor asked for again', () => {
+  it('is neither relayed nor requested again if the application rejects it', () => {
     const [layer, env] = node(2, {}, { accepts: () => false })
     const { id, body } = foreign('a')
     layer.onMessage(1 as PeerId, item(body))
@@ -173,7 +173,7 @@ describe('a message that is announced', () => {
     expect([sent(env), delivered(env), layer.counters.rejected]).toEqual([[], [], 1])
   })
 
-  it('goes over a stream when it fits into no packet', () => {
+  it('goes over a stream if it does not fit in a packet', () => {
     const sizeOf = (message: { readonly tag: number }): number =>
       ((message as { body?: Uint8Array }).body?.length ?? 0) + 20
     const [layer, env] = node(1, {}, {}, { sizeOf })
@@ -185,7 +185,7 @@ describe('a message that is announced', () => {
 })
 
 describe('announcements', () => {
-  it('wait a time that is drawn anew, with the mean that was asked for', () => {
+  it('are delayed by a random time with the configured mean', () => {
     const [layer, env] = node(1, { trickleMs: 1000 }, { schedule: 'poisson' })
     const waits: number[] = []
     for (let i = 0; i < 2000; i++) {
@@ -201,7 +201,7 @@ describe('announcements', () => {
     expect(new Set(waits).size).toBeGreaterThan(1900)
   })
 
-  it('are repeated to one neighbour after the other, of what is kept and the neighbour may lack', () => {
+  it('are repeated to each neighbor in turn for retained messages it may lack', () => {
     const [layer, env] = node(2, { catchUpMs: 1000 })
     const id = layer.broadcast(PAYLOAD)
     env.advance(layer, 950)
@@ -211,47 +211,47 @@ describe('announcements', () => {
     expect(sent(env)).toEqual([[2, announce(id)]])
   })
 
-  it('of all that is kept await a new neighbour, and none goes to one that is gone', () => {
+  it('of all retained messages go to a new neighbor, and none to a departed one', () => {
     const [layer, env] = node(1)
     const id = layer.broadcast(PAYLOAD)
-    layer.onEvent(neighbour(1, false))
-    layer.onEvent(neighbour(9, true))
+    layer.onEvent(neighbor(1, false))
+    layer.onEvent(neighbor(9, true))
     env.advance(layer, 50)
     expect(sent(env)).toEqual([[9, announce(id)]])
   })
 
-  it('of a neighbour that is gone are asked of others', () => {
+  it('of a departed neighbor are requested from other announcers', () => {
     const [layer, env] = node(2)
     for (const peer of [1, 2]) layer.onMessage(peer as PeerId, announce(5))
-    layer.onEvent(neighbour(1, false))
+    layer.onEvent(neighbor(1, false))
     env.advance(layer, 0)
     expect(sent(env)).toEqual([[2, request(5)]])
   })
 })
 
-describe('what nobody honest sends', () => {
-  it('does not grow: a flood of announcements', () => {
+describe('hostile input', () => {
+  it('stays bounded under a flood of announcements', () => {
     const [layer, env] = node(2, { maxWanted: 300, maxAnnounced: 200, maxInFlight: 10, maxQueued: 100 })
     for (let i = 0; i < 1000; i++) {
       layer.onMessage(1 as PeerId, announce(...Array.from({ length: 200 }, (_, j) => i * 200 + j)))
     }
-    expect(layer.missing).toBe(210) // ten are asked for, and 200 wait
-    expect(layer.counters.unheeded).toBe(200_000 - 210)
+    expect(layer.missing).toBe(210) // 10 are in flight and 200 are queued
+    expect(layer.counters.ignored).toBe(200_000 - 210)
     env.advance(layer, 0)
     expect(sent(env).flatMap(([, message]) => (message as { readonly ids: readonly number[] }).ids).length).toBe(10)
-    layer.onMessage(2 as PeerId, announce(999_999)) // there is room for others
+    layer.onMessage(2 as PeerId, announce(999_999)) // other peers still have room
     expect(layer.missing).toBe(211)
   })
 
-  it('is not heeded: announcements and messages of strangers', () => {
+  it('ignores announcements and messages from non-neighbors', () => {
     const [layer, env] = node(1)
     layer.onMessage(7 as PeerId, announce(1, 2))
     layer.onMessage(7 as PeerId, item(foreign('a').body))
-    expect([layer.missing, layer.counters.unheeded, layer.counters.rejected]).toEqual([0, 2, 1])
+    expect([layer.missing, layer.counters.ignored, layer.counters.rejected]).toEqual([0, 2, 1])
     expect(delivered(env)).toEqual([])
   })
 
-  it('is refused: requests for what was never announced to who asks, or too often', () => {
+  it('denies requests for unannounced messages and repeated requests', () => {
     const [layer, env] = node(2)
     const id = layer.broadcast(PAYLOAD)
     layer.onMessage(1 as PeerId, request(id, 123))
@@ -262,10 +262,10 @@ describe('what nobody honest sends', () => {
     layer.onMessage(9 as PeerId, request(id))
     const items = sent(env).filter(([, { tag }]) => tag === RELAY_TAGS.item)
     expect(items.length).toBe(3)
-    expect(layer.counters.refused).toBe(2 + 7 + 1)
+    expect(layer.counters.denied).toBe(2 + 7 + 1)
   })
 
-  it('is rejected: a body that is too large, or too short for its salt', () => {
+  it('rejects a body that is too large or shorter than its salt', () => {
     const [layer, env] = node(1, { maxPayloadBytes: 10 })
     for (const size of [11, 1000]) layer.onMessage(1 as PeerId, item(foreign('a', size).body))
     layer.onMessage(1 as PeerId, item(new Uint8Array(7)))
@@ -274,7 +274,7 @@ describe('what nobody honest sends', () => {
 })
 
 describe('options', () => {
-  it('have defaults, and are checked', () => {
+  it('have defaults and are validated', () => {
     expect(announceOptions()).toMatchObject({ trickleMs: 2000, maxInFlight: 100 })
     expect(() => announceOptions({ maxInFlight: 0 })).toThrow('maxInFlight')
   })

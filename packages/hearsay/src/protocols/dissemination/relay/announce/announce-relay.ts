@@ -1,78 +1,82 @@
 import { ln } from '../../../../base/logarithm.ts'
 import { shuffle } from '../../../../base/rng.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
-import type { DeliveredEvent, Dissemination, NeighbourEvent, PeerSampler } from '../../../../core/ports.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
-import { Remembered } from '../../remembered.ts'
-import { contentId, type Hash, payloadOf, SALT_BYTES, salted } from '../content-id.ts'
-import { Requests } from '../requests.ts'
-import { Link } from './link.ts'
+import { MessageHistory } from '../../message-history.ts'
+import { contentId, type Hash, stripSalt, SALT_BYTES, salted } from '../content-id.ts'
+import { RequestTracker } from '../request-tracker.ts'
+import { AnnounceLink } from './announce-link.ts'
 import type { AnnounceMessage, Item } from './messages.ts'
 import { type AnnounceOptions, announceOptions } from './options.ts'
 import { Reconciliation } from './reconciliation.ts'
 
 const TIMER = { missing: 0, trickle: 1, request: 2, catchUp: 3, reconcile: 4 } as const
 
-/** What announce–request needs to be told. */
+/** The dependencies and policies of {@link AnnounceRelay}. */
 export interface AnnounceSetup {
   readonly hash: Hash
   /**
-   * `poisson`: announcements to a neighbour go after a time that is drawn anew each time, which hides how long we have
-   * had a message (Bitcoin); `fixed`: after that time. Default `poisson`.
+   * How announcements are delayed. `'poisson'` samples a new delay each time, which hides how long this node has had a
+   * message, as Bitcoin does. `'fixed'` uses `trickleMs`. Default: `'poisson'`.
    */
   readonly schedule?: 'poisson' | 'fixed'
-  /** Whether a payload is worth passing on. What is not is neither delivered nor relayed. Default: all are. */
+  /** Validates a payload. A rejected payload is neither delivered nor relayed. Default: accept all. */
   readonly accepts?: (payload: Uint8Array, from: PeerId) => boolean
 }
 
-/** What the layer counts, for metrics. */
+/** Counters of the announce-request relay, for metrics. */
 export interface AnnounceCounters {
-  /** Numbers that were announced to neighbours. */
+  /** Ids announced to neighbors. */
   announced: number
-  /** Numbers that neighbours were asked for. */
+  /** Ids requested from neighbors. */
   requested: number
   /** Payloads sent. */
   payloads: number
-  /** Payloads that had come before. */
+  /** Payloads received more than once. */
   duplicates: number
-  /** Announcements that were not believed: of strangers, or too many. */
-  unheeded: number
-  /** Requests for what was not announced to who asks, was given too often, or is gone. */
-  refused: number
-  /** Payloads that are too large, that nobody asked a stranger for, or that are not acceptable. */
+  /** Announcements ignored because they came from a non-neighbor or exceeded a limit. */
+  ignored: number
+  /** Requests denied because the message was not announced to the peer, was sent too often, or was evicted. */
+  denied: number
+  /** Payloads that were too large, unsolicited from a non-neighbor, or rejected by `accepts`. */
   rejected: number
 }
 
 /**
- * Announce–request: a message is announced to neighbours, who ask for it if they lack it, as Bitcoin's inv, getdata and tx
- * do it. Each payload comes over one link, each announcement over nearly all. Deviations: README.md of `relay`.
+ * Announce-request relay, like Bitcoin's inv, getdata and tx: messages are announced to neighbors, which request the
+ * ones they lack. A node receives each payload over one link and its announcement over almost all. See `../README.md`
+ * for deviations.
  */
 export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   readonly #env: Env<AnnounceMessage>
   readonly #sampler: PeerSampler
   readonly #setup: AnnounceSetup
   readonly #options: AnnounceOptions
-  readonly #links = new Map<PeerId, Link>()
-  readonly #remembered: Remembered
-  readonly #requests: Requests
-  /** What is to be asked for at the end of this moment, by whom to ask. */
-  readonly #asks = new Map<PeerId, number[]>()
+  readonly #links = new Map<PeerId, AnnounceLink>()
+  readonly #history: MessageHistory
+  readonly #requests: RequestTracker
+  /** The ids to request at the end of the current tick, by peer. */
+  readonly #queuedRequests = new Map<PeerId, number[]>()
   readonly #reconciliation: Reconciliation
-  #caughtUp = 0
-  #reconciled = 0
+  #catchUpIndex = 0
+  #reconcileIndex = 0
   readonly #counters: AnnounceCounters = {
     announced: 0,
     requested: 0,
     payloads: 0,
     duplicates: 0,
-    unheeded: 0,
-    refused: 0,
+    ignored: 0,
+    denied: 0,
     rejected: 0,
   }
 
-  /** @param sampler whose neighbours are symmetric, and told by events. @throws OptionError */
+  /**
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @throws {OptionError} If an option is invalid.
+   */
   constructor(
     env: Env<AnnounceMessage>,
     sampler: PeerSampler,
@@ -83,9 +87,9 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     this.#sampler = sampler
     this.#setup = setup
     this.#options = announceOptions(options)
-    const { rememberMs, maxRemembered, maxKeptBytes } = this.#options
-    this.#remembered = new Remembered(rememberMs, maxRemembered, maxKeptBytes)
-    this.#requests = new Requests(env, TIMER.missing, this.#options, (peer, id) => this.#ask(peer, id))
+    const { seenTtlMs, maxSeenIds, maxRetainedBytes } = this.#options
+    this.#history = new MessageHistory(seenTtlMs, maxSeenIds, maxRetainedBytes)
+    this.#requests = new RequestTracker(env, TIMER.missing, this.#options, (peer, id) => this.#queueRequest(peer, id))
     this.#reconciliation = new Reconciliation({
       env,
       links: this.#links,
@@ -98,32 +102,32 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     return this.#counters
   }
 
-  /** Messages that were announced and have not come. */
+  /** The number of messages that were announced but have not arrived. */
   get missing(): number {
     return this.#requests.size
   }
 
-  /** Requests that were not answered in time. */
+  /** The number of requests that timed out. */
   get timeouts(): number {
     return this.#requests.timeouts
   }
 
-  /** Whether a message has arrived, and is remembered. */
+  /** Returns whether a message has been received and is still in the history. */
   has(id: number): boolean {
-    return this.#remembered.has(id)
+    return this.#history.has(id)
   }
 
   start(): void {
-    for (const peer of this.#sampler.neighbours) this.#links.set(peer, new Link(this.#options.maxQueued))
+    for (const peer of this.#sampler.neighbors) this.#links.set(peer, new AnnounceLink(this.#options.maxQueued))
     this.#env.setTimer(this.#options.catchUpMs, TIMER.catchUp, 0)
     if (this.#isReconciling) this.#env.setTimer(this.#options.reconcileMs, TIMER.reconcile, 0)
   }
 
-  /** @throws RangeError if the payload is too large */
+  /** @throws {RangeError} If the payload is too large. */
   broadcast(payload: Uint8Array): number {
     const { maxPayloadBytes } = this.#options
     if (payload.length > maxPayloadBytes) {
-      throw new RangeError(`a payload has at most ${maxPayloadBytes} bytes, not ${payload.length}`)
+      throw new RangeError(`the payload is ${payload.length} bytes, but the limit is ${maxPayloadBytes}`)
     }
     const body = salted(payload, () => this.#env.random())
     const id = contentId(this.#setup.hash, body)
@@ -140,10 +144,10 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
       case RELAY_TAGS.item:
         return this.#onItem(from, message)
       case RELAY_TAGS.notFound:
-        for (const id of message.ids.slice(0, MAX_IDS)) this.#requests.refused(from, id)
+        for (const id of message.ids.slice(0, MAX_IDS)) this.#requests.fail(from, id)
         return
       default:
-        this.#reconciliation.onMessage(from, message) // also with who alone wants it
+        this.#reconciliation.onMessage(from, message) // even if only the peer has reconciliation enabled
     }
   }
 
@@ -155,29 +159,29 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     else this.#catchUp()
   }
 
-  onEvent(event: Event): void {
-    const { type, peer, isUp } = event as NeighbourEvent
-    if (type !== 'neighbour') return
+  onEvent(event: LayerEvent): void {
+    const { type, peer, isUp } = event as NeighborEvent
+    if (type !== 'neighbor') return
     if (isUp) {
-      this.#links.set(peer, new Link(this.#options.maxQueued))
-      this.#queueKept(peer)
+      this.#links.set(peer, new AnnounceLink(this.#options.maxQueued))
+      this.#queueRetained(peer)
     } else {
       this.#links.delete(peer)
       this.#reconciliation.forget(peer)
-      this.#asks.delete(peer)
+      this.#queuedRequests.delete(peer)
       this.#requests.forget(peer)
     }
   }
 
   #onAnnounce(from: PeerId, ids: readonly number[]): void {
     const link = this.#links.get(from)
-    const heeded = link === undefined ? [] : ids.slice(0, MAX_IDS)
-    this.#counters.unheeded += ids.length - heeded.length
-    for (const id of heeded) {
-      const isAgain = link?.know(id)
-      if (this.#remembered.has(id)) {
-        if (isAgain === true && this.#isReconciling) link?.reveal(id)
-      } else if (!this.#requests.announced(from, id)) this.#counters.unheeded++
+    const accepted = link === undefined ? [] : ids.slice(0, MAX_IDS)
+    this.#counters.ignored += ids.length - accepted.length
+    for (const id of accepted) {
+      const wasKnown = link?.markKnown(id)
+      if (this.#history.has(id)) {
+        if (wasKnown === true && this.#isReconciling) link?.forceReconcile(id)
+      } else if (!this.#requests.addAnnouncement(from, id)) this.#counters.ignored++
     }
   }
 
@@ -185,48 +189,48 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     const link = this.#links.get(from)
     const missing: number[] = []
     for (const id of ids.slice(0, MAX_IDS)) {
-      const body = link?.serve(id) === true ? this.#remembered.payload(id) : undefined
+      const body = link?.serve(id) === true ? this.#history.payload(id) : undefined
       if (body === undefined) missing.push(id)
       else this.#sendItem(from, id, body)
     }
-    this.#counters.refused += missing.length
+    this.#counters.denied += missing.length
     if (link !== undefined && missing.length > 0) this.#send(from, { tag: RELAY_TAGS.notFound, ids: missing })
   }
 
   #sendItem(to: PeerId, id: number, body: Uint8Array): void {
     this.#counters.payloads++
-    this.#send(to, { tag: RELAY_TAGS.item, hops: (this.#remembered.hops(id) ?? 0) + 1, body })
+    this.#send(to, { tag: RELAY_TAGS.item, hops: (this.#history.hops(id) ?? 0) + 1, body })
   }
 
   #onItem(from: PeerId, { hops, body }: Item): void {
-    const id = this.#idOf(body)
+    const id = this.#validatedId(body)
     const link = this.#links.get(from)
     if (id === undefined || (link === undefined && !this.#requests.has(id))) {
       this.#counters.rejected++
       return
     }
-    link?.know(id)
-    if (this.#remembered.has(id)) this.#counters.duplicates++
-    else this.#take(from, id, hops, body)
+    link?.markKnown(id)
+    if (this.#history.has(id)) this.#counters.duplicates++
+    else this.#accept(from, id, hops, body)
   }
 
-  /** @returns undefined if it is no body that anyone honest would send */
-  #idOf(body: Uint8Array): number | undefined {
+  /** Returns the id of a body, or `undefined` if its size is invalid. */
+  #validatedId(body: Uint8Array): number | undefined {
     const size = body.length - SALT_BYTES
     return size < 0 || size > this.#options.maxPayloadBytes ? undefined : contentId(this.#setup.hash, body)
   }
 
-  #take(from: PeerId, id: number, hops: number, body: Uint8Array): void {
+  #accept(from: PeerId, id: number, hops: number, body: Uint8Array): void {
     this.#requests.done(id)
-    if (this.#setup.accepts?.(payloadOf(body), from) !== false) return this.#deliver(from, id, hops, body)
+    if (this.#setup.accepts?.(stripSalt(body), from) !== false) return this.#deliver(from, id, hops, body)
     this.#counters.rejected++
-    this.#remembered.add(id, hops, NOTHING, this.#env.now()) // not asked for again, nor given to anyone
+    this.#history.add(id, hops, REJECTED, this.#env.now()) // so it is neither requested again nor served
   }
 
   #deliver(from: PeerId, id: number, hops: number, body: Uint8Array): void {
-    this.#remembered.add(id, hops, body, this.#env.now())
-    this.#pass(id, from)
-    const event: DeliveredEvent = { type: 'delivered', id, from, hops, payload: payloadOf(body) }
+    this.#history.add(id, hops, body, this.#env.now())
+    this.#relay(id, from)
+    const event: DeliveredEvent = { type: 'delivered', id, from, hops, payload: stripSalt(body) }
     this.#env.emit(event)
   }
 
@@ -234,25 +238,25 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     return this.#options.reconcileMs > 0
   }
 
-  /** Tells the neighbours of a message; if they also find out by reconciliation, only some of them. */
-  #pass(id: number, from: PeerId): void {
+  /** Announces a message to all neighbors, or only to a few if the rest will learn of it by reconciliation. */
+  #relay(id: number, from: PeerId): void {
     const others = [...this.#links.keys()].filter((peer) => peer !== from)
     if (this.#isReconciling) {
       shuffle(others, () => this.#env.random())
-      for (const peer of others.splice(this.#options.maxTold)) this.#links.get(peer)?.compare(id)
+      for (const peer of others.splice(this.#options.floodFanout)) this.#links.get(peer)?.addToReconcile(id)
     }
     for (const peer of others) this.#queue(peer, id)
   }
 
   #queue(peer: PeerId, id: number): void {
-    const link = this.#links.get(peer) as Link
+    const link = this.#links.get(peer) as AnnounceLink
     link.queue(id)
-    if (link.isTimed || link.queued === 0) return
-    link.isTimed = true
+    if (link.isFlushScheduled || link.queued === 0) return
+    link.isFlushScheduled = true
     this.#env.setTimer(this.#trickleMs(), TIMER.trickle, peer)
   }
 
-  /** A Poisson process has no memory: drawn when there is something to say, it is the one that always ran. */
+  /** A Poisson process is memoryless, so sampling on demand is equivalent to a continuously running timer. */
   #trickleMs(): number {
     const { trickleMs } = this.#options
     if (this.#setup.schedule === 'fixed') return trickleMs
@@ -262,12 +266,12 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   #announce(peer: PeerId): void {
     const link = this.#links.get(peer)
     if (link === undefined) return
-    link.isTimed = false
+    link.isFlushScheduled = false
     this.#sendAnnouncements(peer, link.takeQueue())
   }
 
   #announceNow(peer: PeerId, ids: readonly number[]): void {
-    for (const id of ids) this.#links.get(peer)?.promise(id)
+    for (const id of ids) this.#links.get(peer)?.markAnnounced(id)
     this.#sendAnnouncements(peer, ids)
   }
 
@@ -278,45 +282,45 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
     }
   }
 
-  /** Requests of one moment to one peer share a message. */
-  #ask(peer: PeerId, id: number): void {
-    if (this.#asks.size === 0) this.#env.setTimer(0, TIMER.request, 0)
-    const asks = this.#asks.get(peer)
-    if (asks === undefined) this.#asks.set(peer, [id])
-    else asks.push(id)
+  /** Batches the requests of one tick per peer. */
+  #queueRequest(peer: PeerId, id: number): void {
+    if (this.#queuedRequests.size === 0) this.#env.setTimer(0, TIMER.request, 0)
+    const queued = this.#queuedRequests.get(peer)
+    if (queued === undefined) this.#queuedRequests.set(peer, [id])
+    else queued.push(id)
   }
 
   #sendRequests(): void {
-    for (const [peer, asks] of this.#asks) {
-      const ids = asks.filter((id) => this.#requests.askedFor(id) === peer)
+    for (const [peer, queued] of this.#queuedRequests) {
+      const ids = queued.filter((id) => this.#requests.requestedFrom(id) === peer)
       this.#counters.requested += ids.length
       for (let at = 0; at < ids.length; at += MAX_IDS) {
         this.#send(peer, { tag: RELAY_TAGS.request, ids: ids.slice(at, at + MAX_IDS) })
       }
     }
-    this.#asks.clear()
+    this.#queuedRequests.clear()
   }
 
-  /** What announcements that were lost, or came while a link had two opinions, did not bring. */
+  /** Re-announces retained messages to one neighbor, in case announcements were lost or the link was one-sided. */
   #catchUp(): void {
     this.#env.setTimer(this.#options.catchUpMs, TIMER.catchUp, 0)
-    const { neighbours } = this.#sampler
-    const peer = neighbours[this.#caughtUp++ % Math.max(1, neighbours.length)]
-    if (peer !== undefined && this.#links.has(peer)) this.#queueKept(peer)
+    const { neighbors } = this.#sampler
+    const peer = neighbors[this.#catchUpIndex++ % Math.max(1, neighbors.length)]
+    if (peer !== undefined && this.#links.has(peer)) this.#queueRetained(peer)
   }
 
-  #queueKept(peer: PeerId): void {
-    for (const id of this.#remembered.kept()) {
-      if (this.#remembered.payload(id) === NOTHING) continue
-      if (this.#isReconciling) this.#links.get(peer)?.compare(id)
+  #queueRetained(peer: PeerId): void {
+    for (const id of this.#history.payloadIds()) {
+      if (this.#history.payload(id) === REJECTED) continue
+      if (this.#isReconciling) this.#links.get(peer)?.addToReconcile(id)
       else this.#queue(peer, id)
     }
   }
 
   #reconcile(): void {
     this.#env.setTimer(this.#options.reconcileMs, TIMER.reconcile, 0)
-    const { neighbours } = this.#sampler
-    const peer = neighbours[this.#reconciled++ % Math.max(1, neighbours.length)]
+    const { neighbors } = this.#sampler
+    const peer = neighbors[this.#reconcileIndex++ % Math.max(1, neighbors.length)]
     if (peer !== undefined) this.#reconciliation.begin(peer)
   }
 
@@ -326,6 +330,6 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   }
 }
 
-/** Numbers in one message: some 1000 bytes. */
+/** Maximum ids per message (about 1000 bytes). */
 const MAX_IDS = 128
-const NOTHING = new Uint8Array(0)
+const REJECTED = new Uint8Array(0)

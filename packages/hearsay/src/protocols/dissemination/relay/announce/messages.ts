@@ -1,69 +1,69 @@
 import type { Message } from '../../../../core/message.ts'
 import type { RELAY_TAGS } from '../../../../core/tags.ts'
 
-/** What the sender has: Bitcoin's inv. */
+/** Announces messages that the sender has (Bitcoin's inv). */
 export interface Announce extends Message {
   readonly tag: typeof RELAY_TAGS.announce
   readonly ids: readonly number[]
 }
 
-/** What the sender wants of that: Bitcoin's getdata. */
+/** Requests announced messages (Bitcoin's getdata). */
 export interface Request extends Message {
   readonly tag: typeof RELAY_TAGS.request
   readonly ids: readonly number[]
 }
 
-/** A message itself. Its number follows from the body. */
+/** A message. Its id is derived from the body. */
 export interface Item extends Message {
   readonly tag: typeof RELAY_TAGS.item
   readonly hops: number
-  /** A salt, then the payload. */
+  /** A salt followed by the payload. */
   readonly body: Uint8Array
 }
 
-/** What was wanted and cannot be had. */
+/** Lists requested messages that the sender cannot provide. */
 export interface NotFound extends Message {
   readonly tag: typeof RELAY_TAGS.notFound
   readonly ids: readonly number[]
 }
 
-/** Begins a round of reconciliation: BIP330's reqrecon. */
+/** Starts a reconciliation round (BIP330's reqrecon). */
 export interface Compare extends Message {
   readonly tag: typeof RELAY_TAGS.compare
-  /** A random number of 32 bits that names the round, and without which short ids cannot be foreseen. */
+  /** A random 32-bit round id, which also salts the short ids. */
   readonly round: number
-  /** What the sender would announce. */
+  /** The size of the sender's reconciliation set. */
   readonly size: number
-  /** How much of what both would announce differed the last time, as a share of the smaller set. */
+  /** The set difference in the previous round, as a fraction of the smaller set. */
   readonly share: number
 }
 
-/** Sums of the short ids of what the sender would announce: BIP330's sketch. */
+/** A sketch of the short ids in the sender's reconciliation set (BIP330's sketch). */
 export interface Sketch extends Message {
   readonly tag: typeof RELAY_TAGS.sketch
   readonly round: number
-  /** Four bytes each. */
+  /** The power sums, four bytes each. */
   readonly sums: Uint8Array
 }
 
-/** The sums were too few: BIP330's reqsketchext. */
+/** Requests a larger sketch because decoding failed (BIP330's reqsketchext). */
 export interface Extend extends Message {
   readonly tag: typeof RELAY_TAGS.extend
   readonly round: number
 }
 
-/** Ends a round: BIP330's reconcildiff. */
+/** Ends a round (BIP330's reconcildiff). */
 export interface Settle extends Message {
   readonly tag: typeof RELAY_TAGS.settle
   readonly round: number
-  /** Whether the sender knows now what differs; else both announce everything. */
+  /** Whether the difference was decoded. If not, both sides announce their whole set. */
   readonly isKnown: boolean
-  /** Short ids of what the sender lacks. */
+  /** The short ids that the sender lacks. */
   readonly wanted: readonly number[]
 }
 
-/** What is said to find out who lacks what. */
+/** The messages of set reconciliation. */
 export type ReconciliationMessage = Compare | Sketch | Extend | Settle
 
-/** Everything that nodes that relay by announcements say to one another. */
+/** The messages of the announce-request protocol. */
 export type AnnounceMessage = Announce | Request | Item | NotFound | ReconciliationMessage

@@ -1,14 +1,14 @@
 import { SipHash } from '../../../../base/siphash.ts'
 import { PinSketch } from '../sketch/pin-sketch.ts'
 
-/** Numbers of messages under their short ids, which another round gives them anew: nobody can make some that collide. */
+/** Message ids indexed by short id. Short ids are salted per round, so an attacker cannot craft collisions. */
 export class ShortSet {
   readonly round: number
-  /** Numbers whose short id another one has: they cannot be compared. */
+  /** Ids whose short id was already taken, and which therefore cannot be reconciled. */
   readonly collided: number[] = []
   readonly #ids = new Map<number, number>()
 
-  /** @param round a random number of 32 bits */
+  /** @param round - A random 32-bit round id. */
   constructor(round: number, ids: Iterable<number>) {
     this.round = round
     const key = new Uint8Array(16)
@@ -29,7 +29,6 @@ export class ShortSet {
     return this.#ids.has(short)
   }
 
-  /** By short id. */
   entries(): Iterable<readonly [short: number, id: number]> {
     return this.#ids
   }
@@ -45,7 +44,7 @@ export class ShortSet {
   }
 }
 
-/** As in BIP330, from 1 to 2^32 - 1. */
+/** Returns a short id from 1 to 2^32 - 1, as in BIP330. */
 function shortIdOf(hash: SipHash, id: number): number {
   const bytes = new Uint8Array(8)
   new DataView(bytes.buffer).setFloat64(0, id)

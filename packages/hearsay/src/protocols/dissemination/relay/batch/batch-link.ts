@@ -1,22 +1,22 @@
-import { RecentMap } from '../../../../base/recent-map.ts'
+import { BoundedMap } from '../../../../base/bounded-map.ts'
 
-/** What a node remembers of one neighbour. */
+/** The batch relay state for one neighbor. */
 export class BatchLink {
-  /** Whether it wants compact batches unasked. */
-  wantsHigh = false
-  readonly #known = new RecentMap<number, true>(MAX_REMEMBERED)
-  readonly #served = new RecentMap<number, number>(MAX_REMEMBERED)
+  /** Whether the neighbor wants unsolicited compact batches (BIP152's high-bandwidth mode). */
+  isHighBandwidth = false
+  readonly #known = new BoundedMap<number, true>(MAX_TRACKED)
+  readonly #served = new BoundedMap<number, number>(MAX_TRACKED)
 
-  /** Whether the neighbour has a batch, by its own word. */
+  /** Returns whether the neighbor is known to have a batch. */
   has(id: number): boolean {
     return this.#known.has(id)
   }
 
-  know(id: number): void {
+  markKnown(id: number): void {
     this.#known.set(id, true)
   }
 
-  /** @returns whether the neighbour has not asked for the same batch too often */
+  /** Counts a request. Returns whether the neighbor is within the limit for this batch. */
   serve(id: number): boolean {
     const served = this.#served.get(id) ?? 0
     if (served >= MAX_SERVED) return false
@@ -25,7 +25,7 @@ export class BatchLink {
   }
 }
 
-/** Batches of which something is remembered. */
-const MAX_REMEMBERED = 1024
-/** Answers on one batch: its short ids, its items, all of it, each twice. */
+/** Maximum batches tracked per neighbor. */
+const MAX_TRACKED = 1024
+/** Maximum responses per batch: the compact form, missing items and the full batch, each twice. */
 const MAX_SERVED = 6

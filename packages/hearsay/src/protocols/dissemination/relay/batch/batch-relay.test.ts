@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { sha256 } from '../../../../../../../test/support/sha256.ts'
 import type { PeerId } from '../../../../core/env.ts'
-import type { DeliveredEvent, NeighbourEvent } from '../../../../core/ports.ts'
+import type { DeliveredEvent, NeighborEvent } from '../../../../core/ports.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
-import { type Batch, batchId, batchOf, type CompactForm } from './batch.ts'
+import { type Batch, batchId, createBatch, type CompactForm } from './batch.ts'
 import { BatchRelay, type BatchSetup } from './batch-relay.ts'
 import { compactForm } from './encode.ts'
 import type { BatchEvent, BatchMessage } from './messages.ts'
@@ -18,16 +18,16 @@ function items(count: number, from = 0): Uint8Array[] {
   return Array.from({ length: count }, (_, i) => Uint8Array.of(from + i, 0, 0, 0, 0, 0))
 }
 
-/** A node 0 whose neighbours are 1, 2, 3… */
+/** Creates node 0 with the neighbors 1, 2, 3, … */
 function node(
-  neighbours: number,
+  neighbors: number,
   options: Partial<BatchOptions> = {},
   setup: Partial<BatchSetup> = {},
 ): [BatchRelay, RecordingEnv] {
   const env = new RecordingEnv()
-  const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
+  const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
   const own = { requestTimeoutMs: 100, catchUpMs: QUIET, ...options }
-  const layer = new BatchRelay(env, { neighbours: peers, sample: () => [] }, { hash: sha256, ...setup }, own)
+  const layer = new BatchRelay(env, { neighbors: peers, sample: () => [] }, { hash: sha256, ...setup }, own)
   layer.start()
   return [layer, env]
 }
@@ -53,8 +53,8 @@ function delivered(env: RecordingEnv): BatchEvent[] {
   return env.takeEvents() as BatchEvent[]
 }
 
-/** For each short id of a form of one byte each, an item of that name that is not in the batch. */
-function namesakes({ header: own, nonce, shortIds }: CompactForm): Uint8Array[] {
+/** For each one-byte short id in a compact batch, returns an item outside the batch with the same short id. */
+function collidingItems({ header: own, nonce, shortIds }: CompactForm): Uint8Array[] {
   const names = new ShortIds(sha256, own, nonce, 1)
   return [...shortIds].map((id) => {
     for (let i = 0; ; i++) {
@@ -64,13 +64,13 @@ function namesakes({ header: own, nonce, shortIds }: CompactForm): Uint8Array[] 
   })
 }
 
-const batch = batchOf(sha256, HEADER, items(10))
+const batch = createBatch(sha256, HEADER, items(10))
 const ID = batchId(sha256, batch.header)
 const header = { tag: RELAY_TAGS.header, header: batch.header } as const
 const { header: H, mode: M, compact: C, batchRequest: R, itemsRequest: I, batch: B } = RELAY_TAGS
 
-describe('a batch by short ids', () => {
-  it('is whole at once for who has its items, and comes from below', () => {
+describe('a compact batch', () => {
+  it('is reconstructed immediately from pooled items', () => {
     const [layer, env] = node(3)
     for (const payload of batch.items.slice(0, 9)) {
       layer.onEvent({ type: 'delivered', id: 1, from: 1, hops: 1, payload } as DeliveredEvent)
@@ -79,10 +79,10 @@ describe('a batch by short ids', () => {
     layer.onMessage(2 as PeerId, message(compact(batch)))
     expect(delivered(env)).toEqual([{ type: 'batch', id: ID, from: 2, header: HEADER, items: batch.items }])
     expect(tags(env)).toEqual([`2:${M}`, `1:${H}`, `3:${H}`])
-    expect([layer.counters.atOnce, layer.pooled, layer.favourites]).toEqual([1, 0, [2]])
+    expect([layer.counters.reconstructed, layer.pooled, layer.highBandwidthPeers]).toEqual([1, 0, [2]])
   })
 
-  it('needs nothing but itself if all it has is prefilled, and one more exchange if something is missing', () => {
+  it('needs no request if fully prefilled, and one round trip if items are missing', () => {
     const [whole, wholeEnv] = node(1)
     const all = batch.items.map((_, i) => i)
     whole.onMessage(1 as PeerId, message(compact(batch, all)))
@@ -94,10 +94,10 @@ describe('a batch by short ids', () => {
     const missing = [6, 8, 9].map((index) => batch.items[index] as Uint8Array)
     layer.onMessage(1 as PeerId, { tag: RELAY_TAGS.items, id: ID, items: missing })
     expect(delivered(env)[0]).toMatchObject({ id: ID, items: batch.items })
-    expect(layer.counters).toMatchObject({ atOnce: 0, withMissing: 1, fallbacks: 0 })
+    expect(layer.counters).toMatchObject({ reconstructed: 0, withMissing: 1, fallbacks: 0 })
   })
 
-  it('carries on what was sent whole and what was missing: others will lack it too', () => {
+  it('is relayed with the items that this node lacked prefilled', () => {
     const [layer, env] = node(2)
     for (const item of batch.items.slice(2)) layer.offer(item)
     layer.onMessage(2 as PeerId, { tag: M, isHigh: true })
@@ -107,7 +107,7 @@ describe('a batch by short ids', () => {
     expect(passed.prefilled.map(({ index }) => index)).toEqual([0, 1])
   })
 
-  it('is asked for when its header was announced, of one announcer after the other', () => {
+  it('is requested from each announcer of its header in turn', () => {
     const [layer, env] = node(3)
     for (const peer of [1, 2, 3]) layer.onMessage(peer as PeerId, header)
     env.advance(layer, 200)
@@ -115,10 +115,10 @@ describe('a batch by short ids', () => {
     expect(sent(env)).toEqual([1, 2, 3].map((to) => [to, request]))
   })
 
-  it('is asked for as a whole when its short ids made another batch of it', () => {
+  it('is requested in full when reconstruction yields the wrong items', () => {
     const [layer, env] = node(2, { shortIdBytes: 1 })
     const form = compact(batch, [], { shortIdBytes: 1 })
-    for (const foreign of namesakes(form)) layer.offer(foreign)
+    for (const foreign of collidingItems(form)) layer.offer(foreign)
     layer.onMessage(1 as PeerId, message(form))
     expect(sent(env)).toEqual([[1, { tag: R, id: ID, isFull: true }]])
     expect(layer.counters.fallbacks).toBe(1)
@@ -126,10 +126,10 @@ describe('a batch by short ids', () => {
     expect(delivered(env).map(({ items: own }) => own)).toEqual([batch.items])
   })
 
-  it('is asked of another when whoever was asked for all of it sends short ids again', () => {
+  it('is requested elsewhere when a full request gets another compact batch', () => {
     const [layer, env] = node(2, { shortIdBytes: 1 })
     const form = compact(batch, [], { shortIdBytes: 1 })
-    for (const foreign of namesakes(form)) layer.offer(foreign)
+    for (const foreign of collidingItems(form)) layer.offer(foreign)
     layer.onMessage(1 as PeerId, message(form))
     layer.onMessage(2 as PeerId, header)
     layer.onMessage(1 as PeerId, message(form))
@@ -137,16 +137,16 @@ describe('a batch by short ids', () => {
     expect(layer.counters.rejected).toBe(1)
   })
 
-  it('has what two known items may be sent, and is no other batch for it', () => {
+  it('requests the items whose short id matches two pooled items', () => {
     const [layer, env] = node(2, { shortIdBytes: 1 })
     const form = compact(batch, [], { shortIdBytes: 1 })
-    for (const item of [...batch.items, ...namesakes(form).slice(4, 6)]) layer.offer(item)
+    for (const item of [...batch.items, ...collidingItems(form).slice(4, 6)]) layer.offer(item)
     layer.onMessage(1 as PeerId, message(form))
     expect(sent(env)).toEqual([[1, { tag: I, id: ID, indexes: [4, 5] }]])
     expect(layer.counters.collisions).toBe(2)
   })
 
-  it('is asked of another when whoever was asked for all of it sends other items', () => {
+  it('is requested elsewhere when a full request gets the wrong items', () => {
     const [layer, env] = node(2, {}, { push: 'root' })
     for (const peer of [1, 2]) layer.onMessage(peer as PeerId, header)
     layer.onMessage(1 as PeerId, { tag: B, header: batch.header, items: items(10, 50) })
@@ -164,7 +164,7 @@ describe('a batch by short ids', () => {
     expect(layer.counters.duplicates).toBe(3)
   })
 
-  it('does not wait for a slow one when another brings it whole', () => {
+  it('does not wait for a slow peer when another provides it', () => {
     const [layer, env] = node(2)
     layer.onMessage(1 as PeerId, header)
     for (const item of batch.items) layer.offer(item)
@@ -174,8 +174,8 @@ describe('a batch by short ids', () => {
   })
 })
 
-describe('a batch of our own', () => {
-  it('goes by short ids to who wants it so, by its header to others, and carries what nobody can have', () => {
+describe('a local batch', () => {
+  it('goes compact to high-bandwidth peers and as a header to others, with unpooled items prefilled', () => {
     const [layer, env] = node(3)
     for (const item of batch.items.slice(1)) layer.offer(item)
     layer.onMessage(2 as PeerId, { tag: M, isHigh: true })
@@ -188,20 +188,20 @@ describe('a batch of our own', () => {
     expect([delivered(env), sent(env)]).toEqual([[], []])
   })
 
-  it('prefills no more than it may', () => {
+  it('respects maxPrefilledBytes', () => {
     const form = compact(batch, [0, 1, 2, 3], { maxPrefilledBytes: 13 })
     expect(form.prefilled.map(({ index }) => index)).toEqual([0, 1])
     expect(form.shortIds.length).toBe(6 * 8)
   })
 
-  it('has no short id twice, if that can be had', () => {
+  it('avoids duplicate short ids where possible', () => {
     for (let from = 0; from < 40; from++) {
-      const { shortIds } = compact(batchOf(sha256, Uint8Array.of(from), items(8)), [], { shortIdBytes: 1 })
+      const { shortIds } = compact(createBatch(sha256, Uint8Array.of(from), items(8)), [], { shortIdBytes: 1 })
       expect(new Set(shortIds).size).toBe(8)
     }
   })
 
-  it('is given to who asks: by short ids, some items, all of it; but not for ever', () => {
+  it('is served compact, item by item or in full, up to a limit', () => {
     const [layer, env] = node(1)
     layer.broadcast(HEADER, batch.items)
     env.takeSent()
@@ -214,20 +214,20 @@ describe('a batch of our own', () => {
     expect(all).toEqual({ tag: B, ...batch })
     for (let i = 0; i < 100; i++) layer.onMessage(1 as PeerId, { tag: R, id: ID, isFull: true })
     expect(sent(env).length).toBe(3)
-    expect(layer.counters.refused).toBe(97)
+    expect(layer.counters.denied).toBe(97)
   })
 
-  it('that is too large is refused', () => {
+  it('is rejected if it is too large', () => {
     const [layer] = node(1, { maxItems: 9 })
     expect(() => layer.broadcast(HEADER, batch.items)).toThrow(RangeError)
   })
 })
 
-describe('favourites', () => {
-  it('are the last three who brought a batch first; who has to go is told', () => {
+describe('high-bandwidth peers', () => {
+  it('are the last three to deliver a batch first, and an evicted peer is notified', () => {
     const [layer, env] = node(5)
     const modes = (peer: number): (readonly [number, BatchMessage])[] => {
-      const next = batchOf(sha256, Uint8Array.of(peer, layer.counters.atOnce), [])
+      const next = createBatch(sha256, Uint8Array.of(peer, layer.counters.reconstructed), [])
       layer.onMessage(peer as PeerId, message(compact(next)))
       return sent(env).filter(([, { tag }]) => tag === M)
     }
@@ -237,14 +237,14 @@ describe('favourites', () => {
       [4, { tag: M, isHigh: true }],
       [2, { tag: M, isHigh: false }],
     ])
-    layer.onEvent({ type: 'neighbour', peer: 4, isUp: false } as NeighbourEvent)
-    expect(layer.favourites).toEqual([1, 3])
+    layer.onEvent({ type: 'neighbor', peer: 4, isUp: false } as NeighborEvent)
+    expect(layer.highBandwidthPeers).toEqual([1, 3])
   })
 
-  it('are told again if they wait to be asked', () => {
+  it('are sent the mode again if they only announce a batch', () => {
     const [layer, env] = node(1)
     for (const byte of [1, 2]) {
-      const next = batchOf(sha256, Uint8Array.of(byte), [])
+      const next = createBatch(sha256, Uint8Array.of(byte), [])
       layer.onMessage(1 as PeerId, { tag: H, header: next.header })
       layer.onMessage(1 as PeerId, message(compact(next)))
       expect(tags(env)).toEqual([`1:${R}`, `1:${M}`])
@@ -252,8 +252,8 @@ describe('favourites', () => {
   })
 })
 
-describe('a batch that is pushed whole', () => {
-  it('goes to as many as the square root of the neighbours, its header to the others', () => {
+describe('square-root push', () => {
+  it('sends the full batch to the square root of the neighbor count, and the header to the rest', () => {
     const [layer, env] = node(10, {}, { push: 'root' })
     layer.broadcast(HEADER, batch.items)
     const all = sent(env)
@@ -262,10 +262,10 @@ describe('a batch that is pushed whole', () => {
     expect(new Set(all.map(([to]) => to)).size).toBe(10)
   })
 
-  it('goes on only if its header is worth it, and its items are those that the header names', () => {
+  it('relays a batch only if its header is accepted and matches its items', () => {
     const [layer, env] = node(9, {}, { push: 'root', accepts: (own) => own[0] === 1 })
     layer.onMessage(1 as PeerId, { tag: B, header: batch.header, items: items(3) })
-    const worthless = batchOf(sha256, Uint8Array.of(2), items(3))
+    const worthless = createBatch(sha256, Uint8Array.of(2), items(3))
     layer.onMessage(1 as PeerId, { tag: B, ...worthless })
     expect([sent(env), delivered(env), layer.counters.rejected]).toEqual([[], [], 2])
     layer.onMessage(2 as PeerId, { tag: B, ...batch })
@@ -273,13 +273,13 @@ describe('a batch that is pushed whole', () => {
   })
 })
 
-describe('what nobody honest sends', () => {
+describe('hostile input', () => {
   it.each<[string, Partial<CompactForm>]>([
-    ['short ids that are cut short', { shortIds: new Uint8Array(7) }],
-    ['more short ids than a batch has items', { shortIds: new Uint8Array(6 * 30) }],
-    ['a place beyond the batch', { prefilled: [{ index: 10, item: HEADER }] }],
+    ['truncated short ids', { shortIds: new Uint8Array(7) }],
+    ['more short ids than maxItems', { shortIds: new Uint8Array(6 * 30) }],
+    ['an index beyond the batch', { prefilled: [{ index: 10, item: HEADER }] }],
     [
-      'places that do not rise',
+      'indexes that do not increase',
       {
         prefilled: [
           { index: 3, item: HEADER },
@@ -287,33 +287,33 @@ describe('what nobody honest sends', () => {
         ],
       },
     ],
-    ['a place that is none', { prefilled: [{ index: 0.5, item: HEADER }] }],
-    ['items larger than a batch', { prefilled: [{ index: 0, item: new Uint8Array(2000) }] }],
+    ['a fractional index', { prefilled: [{ index: 0.5, item: HEADER }] }],
+    ['items larger than maxBatchBytes', { prefilled: [{ index: 0, item: new Uint8Array(2000) }] }],
     ['a nonce of more than 64 bits', { nonce: 1n << 64n }],
     ['a header that is too long', { header: new Uint8Array(300) }],
     ['a header that is too short', { header: new Uint8Array(31) }],
-  ])('is rejected, and another is asked: a compact batch with %s', (_, wrong) => {
+  ])('rejects a compact batch with %s and asks another peer', (_, invalid) => {
     const [layer, env] = node(2, { maxItems: 20, maxBatchBytes: 1000 })
     for (const peer of [1, 2]) layer.onMessage(peer as PeerId, header)
-    const form = { ...compact(batch), shortIds: new Uint8Array(6 * 9), ...wrong }
+    const form = { ...compact(batch), shortIds: new Uint8Array(6 * 9), ...invalid }
     layer.onMessage(1 as PeerId, message(form))
     env.advance(layer, 100)
     expect([layer.counters.rejected, tags(env), delivered(env)]).toEqual([1, [`1:${R}`, `2:${R}`], []])
   })
 
-  it('is rejected: items that nobody asked for, too many, too few, or of another', () => {
+  it('rejects items that are unsolicited, of the wrong count, or from the wrong peer', () => {
     const [layer, env] = node(2)
-    const give = (peer: number, own: readonly Uint8Array[]): void =>
+    const sendItems = (peer: number, own: readonly Uint8Array[]): void =>
       layer.onMessage(peer as PeerId, { tag: RELAY_TAGS.items, id: ID, items: own })
-    give(1, batch.items)
+    sendItems(1, batch.items)
     layer.onMessage(1 as PeerId, message(compact(batch)))
-    give(2, batch.items)
-    give(1, items(11))
-    give(1, batch.items) // too late: it has had its turn
+    sendItems(2, batch.items)
+    sendItems(1, items(11))
+    sendItems(1, batch.items) // too late: the request has moved on
     expect([layer.counters.rejected, delivered(env)]).toEqual([4, []])
   })
 
-  it('is rejected: indexes that are wrong; and refused: batches that are not kept', () => {
+  it('rejects invalid indexes and denies requests for batches that are not retained', () => {
     const [layer, env] = node(1)
     layer.broadcast(HEADER, batch.items)
     env.takeSent()
@@ -322,30 +322,30 @@ describe('what nobody honest sends', () => {
     }
     layer.onMessage(1 as PeerId, { tag: I, id: 12, indexes: [0] })
     layer.onMessage(7 as PeerId, { tag: R, id: ID, isFull: true })
-    expect([layer.counters.rejected, layer.counters.refused, sent(env)]).toEqual([5, 2, []])
+    expect([layer.counters.rejected, layer.counters.denied, sent(env)]).toEqual([5, 2, []])
   })
 
-  it('does not grow: a flood of headers', () => {
+  it('stays bounded under a flood of headers', () => {
     const [layer] = node(2, { maxAnnounced: 5, maxInFlight: 3, maxWanted: 10 })
     for (let i = 0; i < 5000; i++) {
-      const own = batchOf(sha256, Uint8Array.of(i & 255, i >> 8), []).header
+      const own = createBatch(sha256, Uint8Array.of(i & 255, i >> 8), []).header
       layer.onMessage(1 as PeerId, { tag: H, header: own })
     }
     expect(layer.missing).toBe(8)
     expect(layer.counters.rejected).toBe(5000 - 8)
   })
 
-  it('costs no more than a few looks at the pool: a flood of compact batches', () => {
+  it('limits pool scans under a flood of compact batches', () => {
     const [layer, env] = node(2, { maxInFlight: 3 })
     for (let i = 0; i < 100; i++)
-      layer.onMessage(1 as PeerId, message(compact(batchOf(sha256, Uint8Array.of(i), items(2)))))
+      layer.onMessage(1 as PeerId, message(compact(createBatch(sha256, Uint8Array.of(i), items(2)))))
     expect([layer.missing, layer.counters.rejected]).toEqual([3, 97])
     layer.onMessage(2 as PeerId, message(compact(batch)))
     for (let i = 0; i < 100; i++) layer.onMessage(1 as PeerId, message(compact(batch)))
     expect([layer.missing, layer.counters.rejected, delivered(env)]).toEqual([4, 197, []])
   })
 
-  it('is not heeded: anything of strangers', () => {
+  it('ignores messages from non-neighbors', () => {
     const [layer, env] = node(1)
     for (const own of [header, message(compact(batch)), { tag: B, ...batch }] as const)
       layer.onMessage(8 as PeerId, own)
@@ -354,12 +354,12 @@ describe('what nobody honest sends', () => {
   })
 })
 
-describe('a neighbour', () => {
-  it('that is new, or has its turn, is told of the batches that are kept', () => {
-    const [layer, env] = node(1, { catchUpMs: 1000, maxKept: 2 })
+describe('catch-up', () => {
+  it('announces retained batches to a new neighbor, and periodically to each in turn', () => {
+    const [layer, env] = node(1, { catchUpMs: 1000, maxRetained: 2 })
     for (const byte of [1, 2, 3]) layer.broadcast(Uint8Array.of(byte), [])
     env.takeSent()
-    layer.onEvent({ type: 'neighbour', peer: 5, isUp: true } as NeighbourEvent)
+    layer.onEvent({ type: 'neighbor', peer: 5, isUp: true } as NeighborEvent)
     expect(tags(env)).toEqual([`5:${H}`, `5:${H}`])
     env.advance(layer, 1000)
     expect(tags(env)).toEqual([`1:${H}`, `1:${H}`])
@@ -367,7 +367,7 @@ describe('a neighbour', () => {
 })
 
 describe('the pool', () => {
-  it('keeps what is young, as much as there is room for', () => {
+  it('keeps the newest items within its count and size limits', () => {
     const [layer] = node(1, { maxPooled: 5 })
     for (const item of items(20)) layer.offer(item)
     for (const item of items(20)) layer.offer(item)

@@ -1,17 +1,17 @@
-import { RecentMap } from '../../../../base/recent-map.ts'
+import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { shuffle } from '../../../../base/rng.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
-import type { DeliveredEvent, NeighbourEvent, PeerSampler } from '../../../../core/ports.ts'
+import type { DeliveredEvent, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
 import type { Hash } from '../content-id.ts'
-import { Requests } from '../requests.ts'
-import { type Batch, batchId, batchOf, type CompactForm, isWhole, ownHeader } from './batch.ts'
+import { RequestTracker } from '../request-tracker.ts'
+import { type Batch, batchId, createBatch, type CompactForm, matchesHeader, applicationHeader } from './batch.ts'
 import { BatchLink } from './batch-link.ts'
-import { areSoundIndexes, areSoundItems, isSoundBatch, isSoundForm, isSoundHeader } from './check.ts'
+import { areValidIndexes, areValidItems, isValidBatch, isValidCompactForm, isValidHeader } from './validate.ts'
 import { compactForm } from './encode.ts'
-import { Favourites } from './favourites.ts'
+import { HighBandwidthPeers } from './high-bandwidth-peers.ts'
 import { ItemPool } from './item-pool.ts'
 import type { BatchEvent, BatchMessage, BatchRequest, Items, ItemsRequest } from './messages.ts'
 import { type BatchOptions, batchOptions } from './options.ts'
@@ -19,48 +19,50 @@ import { Reconstruction } from './reconstruction.ts'
 
 const TIMER = { missing: 0, catchUp: 1 } as const
 
-/** What the relaying of batches needs to be told. */
+/** The dependencies and policies of {@link BatchRelay}. */
 export interface BatchSetup {
   readonly hash: Hash
   /**
-   * `compact`: by short ids, unasked to those who want it so, announced by header to the others (BIP152); `root`: whole
-   * to as many neighbours as the square root of their number, announced to the others (devp2p, eth/68). Default `compact`.
+   * How batches are pushed. Default: `'compact'`.
+   *
+   * - `'compact'`: a compact batch to high-bandwidth peers and a header to the others (BIP152).
+   * - `'root'`: the full batch to the square root of the neighbor count and a header to the others (devp2p, eth/68).
    */
   readonly push?: 'compact' | 'root'
-  /** Whether a header is worth its batch (proof of work, say), before any item is known. Default: all are. */
+  /** Validates a header (for example, its proof of work) before any item is fetched. Default: accept all. */
   readonly accepts?: (header: Uint8Array) => boolean
 }
 
-/** What the layer counts, for metrics. */
+/** Counters of the batch relay, for metrics. */
 export interface BatchCounters {
-  /** Batches that came by short ids and were whole at once. */
-  atOnce: number
-  /** Batches some of whose items had to be asked for. */
+  /** Compact batches reconstructed without a further request. */
+  reconstructed: number
+  /** Compact batches for which items had to be requested. */
   withMissing: number
-  /** Batches of which short ids made something else, so that all of it had to be asked for. */
+  /** Compact batches that were reconstructed incorrectly and had to be requested in full. */
   fallbacks: number
-  /** Short ids that fitted two items. */
+  /** Short ids that matched two items. */
   collisions: number
-  /** Batches that had come before. */
+  /** Batches received more than once. */
   duplicates: number
-  /** What is malformed, too large, unwanted, or from a stranger. */
+  /** Messages that were malformed, too large, unsolicited, or from a non-neighbor. */
   rejected: number
-  /** Requests for what is not kept, was asked for too often, or by a stranger. */
-  refused: number
+  /** Requests denied because the batch is not retained, was requested too often, or came from a non-neighbor. */
+  denied: number
 }
 
-/** A batch that others may ask for. */
-interface Kept {
+/** A batch retained to serve requests. */
+interface RetainedBatch {
   readonly batch: Batch
-  /** Places of what this node lacked before: others will, too. */
-  readonly lacked: readonly number[]
+  /** Indexes of the items that this node lacked, and that other nodes probably lack too. */
+  readonly unpooled: readonly number[]
   form: CompactForm | undefined
 }
 
 /**
- * Relays batches of items that most nodes have already, as Bitcoin relays blocks (Corallo, BIP152, "Compact Block
- * Relay", 2016): by short ids, out of which the receiver makes the batch with what it has, and asks for the rest. Items
- * come from a layer below by {@link DeliveredEvent}. Deviations: README.md of `relay`.
+ * Relays batches of items that most nodes already have, as Bitcoin relays blocks (Corallo, BIP152, "Compact Block
+ * Relay", 2016). Items are sent as short ids. The receiver reconstructs the batch from its pool and requests the rest.
+ * The pool is filled by the {@link DeliveredEvent}s of a lower layer. See `../README.md` for deviations.
  */
 export class BatchRelay implements Layer<BatchMessage> {
   readonly #env: Env<BatchMessage>
@@ -68,76 +70,81 @@ export class BatchRelay implements Layer<BatchMessage> {
   readonly #setup: BatchSetup
   readonly #options: BatchOptions
   readonly #links = new Map<PeerId, BatchLink>()
-  readonly #favourites: Favourites
+  readonly #highBandwidth: HighBandwidthPeers
   readonly #pool: ItemPool
-  readonly #seen: RecentMap<number, true>
-  readonly #kept: RecentMap<number, Kept>
-  readonly #requests: Requests
-  /** What is known of a batch whose items have been asked for; `full` if all of it has. */
-  readonly #partials: RecentMap<number, Reconstruction | 'full'>
-  #caughtUp = 0
+  readonly #seen: BoundedMap<number, true>
+  readonly #retained: BoundedMap<number, RetainedBatch>
+  readonly #requests: RequestTracker
+  /** Partially reconstructed batches whose items have been requested, or `'full'` if the whole batch has been. */
+  readonly #partials: BoundedMap<number, Reconstruction | 'full'>
+  #catchUpIndex = 0
   readonly #counters: BatchCounters = {
-    atOnce: 0,
+    reconstructed: 0,
     withMissing: 0,
     fallbacks: 0,
     collisions: 0,
     duplicates: 0,
     rejected: 0,
-    refused: 0,
+    denied: 0,
   }
 
-  /** @param sampler whose neighbours are symmetric, and told by events. @throws OptionError */
+  /**
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @throws {OptionError} If an option is invalid.
+   */
   constructor(env: Env<BatchMessage>, sampler: PeerSampler, setup: BatchSetup, options: Partial<BatchOptions> = {}) {
     this.#env = env
     this.#sampler = sampler
     this.#setup = setup
     this.#options = batchOptions(options)
-    const { maxHigh, maxPooled, maxPooledBytes, maxRemembered, maxKept, maxWanted } = this.#options
-    this.#favourites = new Favourites(maxHigh)
+    const { maxHighBandwidthPeers, maxPooled, maxPooledBytes, maxSeenIds, maxRetained, maxWanted } = this.#options
+    this.#highBandwidth = new HighBandwidthPeers(maxHighBandwidthPeers)
     this.#pool = new ItemPool(setup.hash, maxPooled, maxPooledBytes)
-    this.#seen = new RecentMap(maxRemembered)
-    this.#kept = new RecentMap(maxKept)
-    this.#partials = new RecentMap(maxWanted)
-    this.#requests = new Requests(env, TIMER.missing, this.#options, (peer, id) => this.#ask(peer, id))
+    this.#seen = new BoundedMap(maxSeenIds)
+    this.#retained = new BoundedMap(maxRetained)
+    this.#partials = new BoundedMap(maxWanted)
+    this.#requests = new RequestTracker(env, TIMER.missing, this.#options, (peer, id) => this.#request(peer, id))
   }
 
   get counters(): Readonly<BatchCounters> {
     return this.#counters
   }
 
-  /** Batches that were announced and have not come. */
+  /** The number of batches that were announced but have not arrived. */
   get missing(): number {
     return this.#requests.size
   }
 
-  /** Items that may be in a batch to come. */
+  /** The number of items in the pool. */
   get pooled(): number {
     return this.#pool.size
   }
 
-  /** Neighbours that were asked to send compact batches unasked. */
-  get favourites(): readonly PeerId[] {
-    return this.#favourites.peers
+  /** The neighbors that were asked to send unsolicited compact batches. */
+  get highBandwidthPeers(): readonly PeerId[] {
+    return this.#highBandwidth.peers
   }
 
   start(): void {
-    for (const peer of this.#sampler.neighbours) this.#links.set(peer, new BatchLink())
+    for (const peer of this.#sampler.neighbors) this.#links.set(peer, new BatchLink())
     this.#env.setTimer(this.#options.catchUpMs, TIMER.catchUp, 0)
   }
 
-  /** Keeps an item that may be in a batch to come. */
+  /** Adds an item to the pool, because it may appear in a future batch. */
   offer(item: Uint8Array): void {
     this.#pool.add(item)
   }
 
   /**
-   * Sends a batch to all. Items that were not offered before are taken for news to all.
-   * @returns its number, which follows from header and items
-   * @throws RangeError if it is larger than allowed
+   * Broadcasts a batch. Items that are not in the pool are assumed to be new to all nodes.
+   *
+   * @returns The batch id, derived from the header and the items.
+   * @throws {RangeError} If the batch exceeds a size limit.
    */
   broadcast(header: Uint8Array, items: readonly Uint8Array[]): number {
-    const batch = batchOf(this.#setup.hash, header, items)
-    if (!isSoundBatch(batch, this.#options)) throw new RangeError('the batch is larger than the options allow')
+    const batch = createBatch(this.#setup.hash, header, items)
+    if (!isValidBatch(batch, this.#options))
+      throw new RangeError('the batch exceeds maxHeaderBytes, maxItems or maxBatchBytes')
     const id = batchId(this.#setup.hash, batch.header)
     if (!this.#seen.has(id)) this.#deliver(this.#env.self, id, batch, this.#notPooled(items))
     return id
@@ -167,205 +174,205 @@ export class BatchRelay implements Layer<BatchMessage> {
     else this.#catchUp()
   }
 
-  onEvent(event: Event): void {
-    const fact = event as NeighbourEvent | DeliveredEvent
-    if (fact.type === 'delivered') this.#pool.add(fact.payload)
-    else if (fact.type === 'neighbour') this.#onNeighbour(fact)
+  onEvent(event: LayerEvent): void {
+    const layerEvent = event as NeighborEvent | DeliveredEvent
+    if (layerEvent.type === 'delivered') this.#pool.add(layerEvent.payload)
+    else if (layerEvent.type === 'neighbor') this.#onNeighbor(layerEvent)
   }
 
-  #onNeighbour({ peer, isUp }: NeighbourEvent): void {
+  #onNeighbor({ peer, isUp }: NeighborEvent): void {
     if (isUp) {
       this.#links.set(peer, new BatchLink())
-      this.#announceKept(peer)
+      this.#announceRetained(peer)
     } else {
       this.#links.delete(peer)
-      this.#favourites.forget(peer)
+      this.#highBandwidth.forget(peer)
       this.#requests.forget(peer)
     }
   }
 
   #onHeader(from: PeerId, header: Uint8Array): void {
-    const id = this.#wanted(from, header)
-    if (id !== undefined && !this.#requests.announced(from, id)) this.#counters.rejected++
+    const id = this.#checkHeader(from, header)
+    if (id !== undefined && !this.#requests.addAnnouncement(from, id)) this.#counters.rejected++
   }
 
-  /** @returns the number of a batch that we lack and would have; undefined for any other */
-  #wanted(from: PeerId, header: Uint8Array): number | undefined {
+  /** Returns the batch id if the header is valid, new and accepted, and `undefined` otherwise. */
+  #checkHeader(from: PeerId, header: Uint8Array): number | undefined {
     const link = this.#links.get(from)
-    if (link === undefined || !isSoundHeader(header, this.#options)) {
+    if (link === undefined || !isValidHeader(header, this.#options)) {
       this.#counters.rejected++
       return undefined
     }
     const id = batchId(this.#setup.hash, header)
     if (this.#seen.has(id)) {
-      link.know(id)
+      link.markKnown(id)
       this.#counters.duplicates++
       return undefined
     }
-    if (this.#setup.accepts?.(ownHeader(header)) === false) {
+    if (this.#setup.accepts?.(applicationHeader(header)) === false) {
       this.#counters.rejected++
       return undefined
     }
-    link.know(id)
+    link.markKnown(id)
     return id
   }
 
   #onMode(from: PeerId, isHigh: boolean): void {
     const link = this.#links.get(from)
-    if (link !== undefined) link.wantsHigh = isHigh
+    if (link !== undefined) link.isHighBandwidth = isHigh
   }
 
-  #ask(peer: PeerId, id: number): void {
+  #request(peer: PeerId, id: number): void {
     this.#partials.delete(id)
-    this.#askForBatch(peer, id, this.#setup.push === 'root')
+    this.#requestBatch(peer, id, this.#setup.push === 'root')
   }
 
-  #askForBatch(peer: PeerId, id: number, isFull: boolean): void {
+  #requestBatch(peer: PeerId, id: number, isFull: boolean): void {
     if (isFull) this.#partials.set(id, 'full')
     this.#send(peer, { tag: RELAY_TAGS.batchRequest, id, isFull })
   }
 
   #onCompact(from: PeerId, form: CompactForm): void {
-    const id = this.#wanted(from, form.header)
+    const id = this.#checkHeader(from, form.header)
     if (id === undefined) return
-    if (!isSoundForm(form, this.#options)) return this.#reject(from, id)
+    if (!isValidCompactForm(form, this.#options)) return this.#reject(from, id)
     if (!this.#mayReconstruct(from, id)) return this.#reject(from, id)
     const { hash } = this.#setup
     const partial = new Reconstruction(form, this.#pool, hash, this.#options.shortIdBytes)
     this.#counters.collisions += partial.collisions
     if (partial.missing.length === 0) return this.#onComplete(from, id, partial, [])
-    if (!this.#requests.takes(from, id)) this.#requests.announced(from, id)
-    else this.#askForItems(from, id, partial)
+    if (!this.#requests.claim(from, id)) this.#requests.addAnnouncement(from, id)
+    else this.#requestItems(from, id, partial)
   }
 
-  /** It costs as much as the pool is large: once for each peer and batch, and for few batches at once. */
+  /** Reconstruction scans the whole pool, so it is allowed once per peer and batch, and for few batches at a time. */
   #mayReconstruct(from: PeerId, id: number): boolean {
-    const isAsked = this.#requests.askedFor(id) === from
-    if (isAsked) return !this.#partials.has(id) // else it was asked for something else
+    const isAsked = this.#requests.requestedFrom(id) === from
+    if (isAsked) return !this.#partials.has(id) // otherwise items or the full batch were requested
     return !this.#requests.hasAnnounced(from, id) && this.#requests.inFlight(from) < this.#options.maxInFlight
   }
 
-  #askForItems(from: PeerId, id: number, partial: Reconstruction): void {
+  #requestItems(from: PeerId, id: number, partial: Reconstruction): void {
     this.#partials.set(id, partial)
-    this.#requests.goesOn(id)
+    this.#requests.extendTimeout(id)
     this.#send(from, { tag: RELAY_TAGS.itemsRequest, id, indexes: partial.missing })
   }
 
   #onItems(from: PeerId, { id, items }: Items): void {
     const partial = this.#partials.get(id)
-    const isAsked = partial instanceof Reconstruction && this.#requests.askedFor(id) === from
-    if (!isAsked || items.length !== partial.missing.length || !areSoundItems(items, this.#options)) {
+    const isAsked = partial instanceof Reconstruction && this.#requests.requestedFrom(id) === from
+    if (!isAsked || items.length !== partial.missing.length || !areValidItems(items, this.#options)) {
       return this.#reject(from, id)
     }
     this.#onComplete(from, id, partial, items)
   }
 
-  /** All items are there; whether they are the right ones the header says. */
+  /** Verifies a fully reconstructed batch against its header, and requests it in full on a mismatch. */
   #onComplete(from: PeerId, id: number, partial: Reconstruction, sent: readonly Uint8Array[]): void {
     const batch = partial.batch(sent)
-    if (isWhole(this.#setup.hash, batch)) {
+    if (matchesHeader(this.#setup.hash, batch)) {
       if (sent.length > 0) this.#counters.withMissing++
-      else this.#counters.atOnce++
-      return this.#deliver(from, id, batch, partial.lacked)
+      else this.#counters.reconstructed++
+      return this.#deliver(from, id, batch, partial.unpooled)
     }
     this.#counters.fallbacks++
-    if (!this.#requests.takes(from, id)) return void this.#requests.announced(from, id)
-    this.#requests.goesOn(id)
-    this.#askForBatch(from, id, true)
+    if (!this.#requests.claim(from, id)) return void this.#requests.addAnnouncement(from, id)
+    this.#requests.extendTimeout(id)
+    this.#requestBatch(from, id, true)
   }
 
   #onBatch(from: PeerId, batch: Batch): void {
-    const id = this.#wanted(from, batch.header)
+    const id = this.#checkHeader(from, batch.header)
     if (id === undefined) return
-    const isWelcome = this.#setup.push === 'root' || this.#requests.askedFor(id) === from
-    const isRight = isWelcome && isSoundBatch(batch, this.#options) && isWhole(this.#setup.hash, batch)
-    if (!isRight) return this.#reject(from, id)
+    const isExpected = this.#setup.push === 'root' || this.#requests.requestedFrom(id) === from
+    const isValid = isExpected && isValidBatch(batch, this.#options) && matchesHeader(this.#setup.hash, batch)
+    if (!isValid) return this.#reject(from, id)
     this.#deliver(from, id, batch, this.#notPooled(batch.items))
   }
 
-  /** What a peer sent is of no use: if it was asked for it, another is. */
+  /** Rejects a peer's message. If the batch was requested from that peer, the next announcer is asked. */
   #reject(from: PeerId, id: number): void {
     this.#counters.rejected++
-    this.#requests.refused(from, id)
+    this.#requests.fail(from, id)
   }
 
-  #deliver(from: PeerId, id: number, batch: Batch, lacked: readonly number[]): void {
-    const wasAsked = this.#requests.askedFor(id) === from
+  #deliver(from: PeerId, id: number, batch: Batch, unpooled: readonly number[]): void {
+    const wasAsked = this.#requests.requestedFrom(id) === from
     this.#requests.done(id)
     this.#partials.delete(id)
     this.#seen.set(id, true)
-    this.#kept.set(id, { batch, lacked, form: undefined })
+    this.#retained.set(id, { batch, unpooled, form: undefined })
     for (const item of batch.items) this.#pool.remove(item)
-    this.#favour(from, wasAsked)
+    this.#promote(from, wasAsked)
     this.#relay(from, id, batch)
-    const event: BatchEvent = { type: 'batch', id, from, header: ownHeader(batch.header), items: batch.items }
+    const event: BatchEvent = { type: 'batch', id, from, header: applicationHeader(batch.header), items: batch.items }
     this.#env.emit(event)
   }
 
-  /** @param wasAsked then it does not send unasked: it has forgotten, or never heard, that it should */
-  #favour(peer: PeerId, wasAsked: boolean): void {
-    if (this.#setup.push === 'root' || this.#options.maxHigh === 0 || !this.#links.has(peer)) return
-    const { isNew, gone } = this.#favourites.favour(peer)
+  /** @param wasAsked - The batch had to be requested, so the peer has lost or never received the mode message. */
+  #promote(peer: PeerId, wasAsked: boolean): void {
+    if (this.#setup.push === 'root' || this.#options.maxHighBandwidthPeers === 0 || !this.#links.has(peer)) return
+    const { isNew, evicted } = this.#highBandwidth.promote(peer)
     if (isNew || wasAsked) this.#send(peer, { tag: RELAY_TAGS.mode, isHigh: true })
-    if (gone !== undefined) this.#send(gone, { tag: RELAY_TAGS.mode, isHigh: false })
+    if (evicted !== undefined) this.#send(evicted, { tag: RELAY_TAGS.mode, isHigh: false })
   }
 
-  /** What we pass on we have, and it is right: whoever gets it will not tell us of it again. */
+  /** Relays a verified batch to the neighbors that are not known to have it. */
   #relay(from: PeerId, id: number, { header, items }: Batch): void {
     const isRoot = this.#setup.push === 'root'
     const others = [...this.#links].filter(([peer, link]) => peer !== from && !link.has(id))
     if (isRoot) shuffle(others, () => this.#env.random())
     const whole = isRoot ? Math.floor(Math.sqrt(this.#links.size)) : 0
-    for (const [i, [peer, { wantsHigh }]] of others.entries()) {
+    for (const [i, [peer, { isHighBandwidth }]] of others.entries()) {
       if (i < whole) this.#send(peer, { tag: RELAY_TAGS.batch, header, items })
-      else if (wantsHigh && !isRoot) this.#sendCompact(peer, id)
+      else if (isHighBandwidth && !isRoot) this.#sendCompact(peer, id)
       else this.#send(peer, { tag: RELAY_TAGS.header, header })
     }
   }
 
   #sendCompact(peer: PeerId, id: number): void {
-    const kept = this.#kept.get(id) as Kept
+    const retained = this.#retained.get(id) as RetainedBatch
     const { shortIdBytes, maxPrefilledBytes } = this.#options
     const rules = { hash: this.#setup.hash, shortIdBytes, maxPrefilledBytes, random: () => this.#env.random() }
-    kept.form ??= compactForm(kept.batch, kept.lacked, rules)
-    this.#send(peer, { tag: RELAY_TAGS.compact, ...kept.form })
+    retained.form ??= compactForm(retained.batch, retained.unpooled, rules)
+    this.#send(peer, { tag: RELAY_TAGS.compact, ...retained.form })
   }
 
   #onBatchRequest(from: PeerId, { id, isFull }: BatchRequest): void {
-    const kept = this.#serve(from, id)
-    if (kept === undefined) return
-    if (isFull) this.#send(from, { tag: RELAY_TAGS.batch, ...kept.batch })
+    const retained = this.#serve(from, id)
+    if (retained === undefined) return
+    if (isFull) this.#send(from, { tag: RELAY_TAGS.batch, ...retained.batch })
     else this.#sendCompact(from, id)
   }
 
   #onItemsRequest(from: PeerId, { id, indexes }: ItemsRequest): void {
-    const kept = this.#serve(from, id)
-    if (kept === undefined) return
-    if (!areSoundIndexes(indexes, kept.batch.items.length)) {
+    const retained = this.#serve(from, id)
+    if (retained === undefined) return
+    if (!areValidIndexes(indexes, retained.batch.items.length)) {
       this.#counters.rejected++
       return
     }
-    const items = indexes.map((index) => kept.batch.items[index] as Uint8Array)
+    const items = indexes.map((index) => retained.batch.items[index] as Uint8Array)
     this.#send(from, { tag: RELAY_TAGS.items, id, items })
   }
 
-  #serve(peer: PeerId, id: number): Kept | undefined {
-    const kept = this.#kept.get(id)
-    if (kept !== undefined && this.#links.get(peer)?.serve(id) === true) return kept
-    this.#counters.refused++
+  #serve(peer: PeerId, id: number): RetainedBatch | undefined {
+    const retained = this.#retained.get(id)
+    if (retained !== undefined && this.#links.get(peer)?.serve(id) === true) return retained
+    this.#counters.denied++
     return undefined
   }
 
-  /** What announcements that were lost did not bring. */
+  /** Re-announces retained batches to one neighbor, in case announcements were lost. */
   #catchUp(): void {
     this.#env.setTimer(this.#options.catchUpMs, TIMER.catchUp, 0)
-    const { neighbours } = this.#sampler
-    const peer = neighbours[this.#caughtUp++ % Math.max(1, neighbours.length)]
-    if (peer !== undefined) this.#announceKept(peer)
+    const { neighbors } = this.#sampler
+    const peer = neighbors[this.#catchUpIndex++ % Math.max(1, neighbors.length)]
+    if (peer !== undefined) this.#announceRetained(peer)
   }
 
-  #announceKept(peer: PeerId): void {
-    for (const [id, { batch }] of this.#kept.entries()) {
+  #announceRetained(peer: PeerId): void {
+    for (const [id, { batch }] of this.#retained.entries()) {
       if (this.#links.get(peer)?.has(id) === false) this.#send(peer, { tag: RELAY_TAGS.header, header: batch.header })
     }
   }

@@ -1,60 +1,60 @@
 import { contentId, HASH_BYTES, type Hash } from '../content-id.ts'
 
-/** Items in an order, and a header that names them. */
+/** An ordered list of items with a header that commits to them. */
 export interface Batch {
-  /** The root of the items, then what the application says of the batch. */
+  /** The root hash of the items, followed by the application's header. */
   readonly header: Uint8Array
   readonly items: readonly Uint8Array[]
 }
 
-/** An item that is sent whole, at its place in the batch. */
-export interface PlacedItem {
+/** An item sent in full, with its index in the batch. */
+export interface PrefilledItem {
   readonly index: number
   readonly item: Uint8Array
 }
 
-/** A batch in which most items are named by a few bytes each. */
+/** A batch in which most items are replaced by short ids. */
 export interface CompactForm {
   readonly header: Uint8Array
-  /** Makes the key of the short ids another one for each sender; 64 bits. */
+  /** A 64-bit value that gives each sender a different short id key. */
   readonly nonce: bigint
-  /** Those of all items that are not prefilled, in order. */
+  /** The short ids of the items that are not prefilled, in order. */
   readonly shortIds: Uint8Array
-  /** Rising. */
-  readonly prefilled: readonly PlacedItem[]
+  /** In ascending order of index. */
+  readonly prefilled: readonly PrefilledItem[]
 }
 
-/** The bytes by which a header names its items: the hash of their hashes, one after the other. */
-function rootOf(hash: Hash, items: readonly Uint8Array[]): Uint8Array {
+/** Returns the root hash: the hash of the concatenated item hashes. */
+function rootHash(hash: Hash, items: readonly Uint8Array[]): Uint8Array {
   const hashes = new Uint8Array(items.length * HASH_BYTES)
   for (const [i, item] of items.entries()) hashes.set(hash(item).subarray(0, HASH_BYTES), i * HASH_BYTES)
   return hash(hashes).slice(0, HASH_BYTES)
 }
 
-/** A batch of what the application gives. */
-export function batchOf(hash: Hash, header: Uint8Array, items: readonly Uint8Array[]): Batch {
-  const whole = new Uint8Array(HASH_BYTES + header.length)
-  whole.set(rootOf(hash, items))
-  whole.set(header, HASH_BYTES)
-  return { header: whole, items }
+/** Creates a batch from the application's header and items. */
+export function createBatch(hash: Hash, header: Uint8Array, items: readonly Uint8Array[]): Batch {
+  const fullHeader = new Uint8Array(HASH_BYTES + header.length)
+  fullHeader.set(rootHash(hash, items))
+  fullHeader.set(header, HASH_BYTES)
+  return { header: fullHeader, items }
 }
 
-/** Whether the items are those that the header names. */
-export function isWhole(hash: Hash, { header, items }: Batch): boolean {
-  return rootOf(hash, items).every((byte, i) => byte === header[i])
+/** Returns whether the items match the root hash in the header. */
+export function matchesHeader(hash: Hash, { header, items }: Batch): boolean {
+  return rootHash(hash, items).every((byte, i) => byte === header[i])
 }
 
-/** The number of a batch. */
+/** Returns the id of a batch. */
 export function batchId(hash: Hash, header: Uint8Array): number {
   return contentId(hash, header)
 }
 
-/** What the application said of the batch. */
-export function ownHeader(header: Uint8Array): Uint8Array {
+/** Returns the application's part of a header. */
+export function applicationHeader(header: Uint8Array): Uint8Array {
   return header.subarray(HASH_BYTES)
 }
 
-/** Bytes of all items. */
+/** Returns the total size of the items, in bytes. */
 export function sizeOfItems(items: readonly Uint8Array[]): number {
   return items.reduce((sum, item) => sum + item.length, 0)
 }

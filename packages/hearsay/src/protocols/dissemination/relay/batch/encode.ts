@@ -1,8 +1,8 @@
 import type { Hash } from '../content-id.ts'
-import type { Batch, CompactForm, PlacedItem } from './batch.ts'
+import type { Batch, CompactForm, PrefilledItem } from './batch.ts'
 import { ShortIds } from './short-ids.ts'
 
-/** How a batch is made compact. */
+/** The parameters of {@link compactForm}. */
 export interface CompactRules {
   readonly hash: Hash
   readonly shortIdBytes: number
@@ -11,13 +11,14 @@ export interface CompactRules {
 }
 
 /**
- * A batch by short ids, no two of which are the same if that can be had with a few nonces.
- * @param lacked places of items that the receivers will hardly have; they are sent whole while there is room
+ * Encodes a batch with short ids, trying a few nonces to avoid collisions.
+ *
+ * @param unpooled - Indexes of items that receivers probably lack. They are prefilled up to `maxPrefilledBytes`.
  */
-export function compactForm(batch: Batch, lacked: readonly number[], rules: CompactRules): CompactForm {
-  const prefilled = prefill(batch, lacked, rules.maxPrefilledBytes)
-  const whole = new Set(prefilled.map(({ index }) => index))
-  const hashes = batch.items.filter((_, i) => !whole.has(i)).map((item) => rules.hash(item).subarray(0, 32))
+export function compactForm(batch: Batch, unpooled: readonly number[], rules: CompactRules): CompactForm {
+  const prefilled = prefill(batch, unpooled, rules.maxPrefilledBytes)
+  const prefilledIndexes = new Set(prefilled.map(({ index }) => index))
+  const hashes = batch.items.filter((_, i) => !prefilledIndexes.has(i)).map((item) => rules.hash(item).subarray(0, 32))
   for (let tries = 1; ; tries++) {
     const nonce = (BigInt(rules.random()) << 32n) | BigInt(rules.random())
     const shortIds = new ShortIds(rules.hash, batch.header, nonce, rules.shortIdBytes)
@@ -27,17 +28,17 @@ export function compactForm(batch: Batch, lacked: readonly number[], rules: Comp
   }
 }
 
-function prefill({ items }: Batch, lacked: readonly number[], maxBytes: number): PlacedItem[] {
-  let room = maxBytes
-  const prefilled: PlacedItem[] = []
-  for (const index of lacked) {
+function prefill({ items }: Batch, unpooled: readonly number[], maxBytes: number): PrefilledItem[] {
+  let remainingBytes = maxBytes
+  const prefilled: PrefilledItem[] = []
+  for (const index of unpooled) {
     const item = items[index] as Uint8Array
-    if (item.length > room) continue
-    room -= item.length
+    if (item.length > remainingBytes) continue
+    remainingBytes -= item.length
     prefilled.push({ index, item })
   }
   return prefilled
 }
 
-/** With 6 bytes the first nonce is the last one but for one batch of 10^4 items in five million. */
+/** With 6-byte short ids, only one in five million batches of 10^4 items needs a second nonce. */
 const MAX_TRIES = 8

@@ -1,5 +1,5 @@
-import { RecentMap } from '../../../../base/recent-map.ts'
-import { HASH_BYTES, type Hash, numberOf } from '../content-id.ts'
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { HASH_BYTES, type Hash, idFromDigest } from '../content-id.ts'
 
 /** An item with its hash. */
 export interface HashedItem {
@@ -7,30 +7,30 @@ export interface HashedItem {
   readonly item: Uint8Array
 }
 
-/** Items that have come and may be in a batch to come. The oldest goes when there are too many. */
+/** Received items that may appear in a future batch. The oldest are evicted first. */
 export class ItemPool {
   readonly #hash: Hash
   readonly #maxBytes: number
-  readonly #items: RecentMap<number, HashedItem>
+  readonly #items: BoundedMap<number, HashedItem>
   #bytes = 0
 
-  constructor(hash: Hash, most: number, maxBytes: number) {
+  constructor(hash: Hash, maxItems: number, maxBytes: number) {
     this.#hash = hash
     this.#maxBytes = maxBytes
-    this.#items = new RecentMap(most)
+    this.#items = new BoundedMap(maxItems)
   }
 
   get size(): number {
     return this.#items.size
   }
 
-  /** Bytes of all items. */
+  /** The total size of the items, in bytes. */
   get bytes(): number {
     return this.#bytes
   }
 
   has(item: Uint8Array): boolean {
-    return this.#items.has(numberOf(this.#hash(item)))
+    return this.#items.has(idFromDigest(this.#hash(item)))
   }
 
   items(): Iterable<HashedItem> {
@@ -39,11 +39,11 @@ export class ItemPool {
 
   add(item: Uint8Array): void {
     const hash = this.#hash(item).slice(0, HASH_BYTES)
-    const key = numberOf(hash)
+    const key = idFromDigest(hash)
     if (this.#items.has(key)) return
     this.#bytes += item.length
-    const gone = this.#items.set(key, { hash, item })
-    this.#bytes -= gone?.item.length ?? 0
+    const evicted = this.#items.set(key, { hash, item })
+    this.#bytes -= evicted?.item.length ?? 0
     for (const oldest of this.#items.keys()) {
       if (this.#bytes <= this.#maxBytes) break
       this.#remove(oldest)
@@ -51,7 +51,7 @@ export class ItemPool {
   }
 
   remove(item: Uint8Array): void {
-    this.#remove(numberOf(this.#hash(item)))
+    this.#remove(idFromDigest(this.#hash(item)))
   }
 
   #remove(key: number): void {

@@ -1,64 +1,64 @@
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import type { Message } from '../../../../core/message.ts'
 import type { RELAY_TAGS } from '../../../../core/tags.ts'
 import type { Batch, CompactForm } from './batch.ts'
 
-/** That a batch can be had: its header, which says whether it is worth asking for. */
+/** Announces a batch by its header, from which the receiver decides whether to request it. */
 export interface HeaderAnnounce extends Message {
   readonly tag: typeof RELAY_TAGS.header
   readonly header: Uint8Array
 }
 
-/** Whether the sender wants compact batches unasked from now on: BIP152's sendcmpct. */
+/** Turns unsolicited compact batches (high-bandwidth mode) on or off: BIP152's sendcmpct. */
 export interface Mode extends Message {
   readonly tag: typeof RELAY_TAGS.mode
   readonly isHigh: boolean
 }
 
-/** A batch by short ids: BIP152's cmpctblock. */
+/** A compact batch: BIP152's cmpctblock. */
 export interface Compact extends Message, CompactForm {
   readonly tag: typeof RELAY_TAGS.compact
 }
 
-/** Asks for a batch that was announced. */
+/** Requests an announced batch. */
 export interface BatchRequest extends Message {
   readonly tag: typeof RELAY_TAGS.batchRequest
   readonly id: number
-  /** Whether all items are wanted, or short ids. */
+  /** Whether to send the full batch rather than its compact form. */
   readonly isFull: boolean
 }
 
-/** Asks for items that a compact batch left out and the receiver lacks: BIP152's getblocktxn. */
+/** Requests the items missing from a compact batch: BIP152's getblocktxn. */
 export interface ItemsRequest extends Message {
   readonly tag: typeof RELAY_TAGS.itemsRequest
   readonly id: number
-  /** Places in the batch, rising. */
+  /** Indexes in the batch, ascending. */
   readonly indexes: readonly number[]
 }
 
-/** Those items, in that order: BIP152's blocktxn. */
+/** The requested items, in order: BIP152's blocktxn. */
 export interface Items extends Message {
   readonly tag: typeof RELAY_TAGS.items
   readonly id: number
   readonly items: readonly Uint8Array[]
 }
 
-/** A whole batch. */
-export interface WholeBatch extends Message, Batch {
+/** A full batch. */
+export interface FullBatch extends Message, Batch {
   readonly tag: typeof RELAY_TAGS.batch
 }
 
-/** Everything that nodes that relay batches say to one another. */
-export type BatchMessage = HeaderAnnounce | Mode | Compact | BatchRequest | ItemsRequest | Items | WholeBatch
+/** The messages of the batch relay protocol. */
+export type BatchMessage = HeaderAnnounce | Mode | Compact | BatchRequest | ItemsRequest | Items | FullBatch
 
-/** A batch has arrived, for the first time, whole and as its header says. */
-export interface BatchEvent extends Event {
+/** Emitted when a complete, verified batch is received for the first time. */
+export interface BatchEvent extends LayerEvent {
   readonly type: 'batch'
   readonly id: number
-  /** Who passed it on; this node itself for its own. */
+  /** The peer it was received from, or the local node for its own batches. */
   readonly from: PeerId
-  /** As it was given to `broadcast`. */
+  /** The header that was passed to `broadcast`. */
   readonly header: Uint8Array
   readonly items: readonly Uint8Array[]
 }

@@ -1,51 +1,51 @@
-import { checkedNumbers, type Limit } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
 
-/** Settings of the relaying of batches. Defaults named BIP152's or Bitcoin's are so; the others are our choice. */
+/** Options for the batch relay. Defaults are hearsay's own unless a source is named. */
 export interface BatchOptions {
-  /** Bytes of a short id, the same at all nodes. Default 6, BIP152's. */
+  /** Size of a short id, in bytes. Must be the same on all nodes. Default: 6 (BIP152). */
   readonly shortIdBytes: number
-  /** Neighbours that are asked to send compact batches unasked. Default 3, BIP152's. */
-  readonly maxHigh: number
-  /** Bytes of items that a compact batch carries whole, at most. Default 10000, BIP152's. */
+  /** Number of neighbors asked to send unsolicited compact batches. Default: 3 (BIP152). */
+  readonly maxHighBandwidthPeers: number
+  /** Maximum total size of the prefilled items in a compact batch, in bytes. Default: 10000 (BIP152). */
   readonly maxPrefilledBytes: number
-  /** How long one who was asked has to answer, ms. Default 2000. */
+  /** Request timeout, in milliseconds. Default: 2000. */
   readonly requestTimeoutMs: number
-  /** Batches that are waited for at once. Default 64. */
+  /** Maximum missing batches tracked at once. Default: 64. */
   readonly maxWanted: number
-  /** Of these, that one neighbour has announced. Default 16. */
+  /** Maximum unrequested announcements tracked per neighbor. Default: 16. */
   readonly maxAnnounced: number
-  /** Requests that one neighbour has not answered. Default 16, Bitcoin's. */
+  /** Maximum outstanding requests per neighbor. Default: 16 (Bitcoin Core). */
   readonly maxInFlight: number
-  /** How often one neighbour, each in turn, is told again of the batches that are kept, ms. Default 30000. */
+  /** Interval at which retained batches are re-announced to one neighbor in turn, in milliseconds. Default: 30000. */
   readonly catchUpMs: number
-  /** Batches that are kept for those who ask. Default 10: so deep does Bitcoin Core answer for items. */
-  readonly maxKept: number
-  /** Numbers of batches that are remembered: a copy that comes later would be delivered again. Default 100000. */
-  readonly maxRemembered: number
-  /** Items that may be in a batch to come. Default 100000. */
+  /** Number of batches retained to serve requests. Default: 10, the depth to which Bitcoin Core serves items. */
+  readonly maxRetained: number
+  /** Maximum batch ids kept for deduplication. A later copy is delivered again. Default: 100000. */
+  readonly maxSeenIds: number
+  /** Maximum number of items in the pool. Default: 100000. */
   readonly maxPooled: number
-  /** Bytes of these. Default 32 MiB. */
+  /** Maximum total size of the pool, in bytes. Default: 32 MiB. */
   readonly maxPooledBytes: number
-  /** Items of one batch. Default 65536: BIP152's indexes have 16 bits. */
+  /** Maximum items per batch. Default: 65536, because BIP152's indexes have 16 bits. */
   readonly maxItems: number
-  /** Bytes of all items of one batch. Default 4 MiB, about Bitcoin's. */
+  /** Maximum total size of a batch's items, in bytes. Default: 4 MiB, about Bitcoin's limit. */
   readonly maxBatchBytes: number
-  /** Bytes of what the application says in a header. Default 256. */
+  /** Maximum size of the application's header, in bytes. Default: 256. */
   readonly maxHeaderBytes: number
 }
 
-/** The defaults of {@link BatchOptions}. */
+/** The default {@link BatchOptions}. */
 export const BATCH_DEFAULTS: BatchOptions = {
   shortIdBytes: 6,
-  maxHigh: 3,
+  maxHighBandwidthPeers: 3,
   maxPrefilledBytes: 10_000,
   requestTimeoutMs: 2000,
   maxWanted: 64,
   maxAnnounced: 16,
   maxInFlight: 16,
   catchUpMs: 30_000,
-  maxKept: 10,
-  maxRemembered: 100_000,
+  maxRetained: 10,
+  maxSeenIds: 100_000,
   maxPooled: 100_000,
   maxPooledBytes: 32 * 1024 * 1024,
   maxItems: 65_536,
@@ -53,28 +53,32 @@ export const BATCH_DEFAULTS: BatchOptions = {
   maxHeaderBytes: 256,
 }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
-const FROM_ZERO: Limit = { ...COUNT, least: 0 }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
+const FROM_ZERO: NumberRange = { ...COUNT, min: 0 }
 const LIMITS = {
-  shortIdBytes: { least: 1, most: 6, whole: true },
-  maxHigh: FROM_ZERO,
+  shortIdBytes: { min: 1, max: 6, integer: true },
+  maxHighBandwidthPeers: FROM_ZERO,
   maxPrefilledBytes: FROM_ZERO,
   requestTimeoutMs: MS,
   maxWanted: COUNT,
   maxAnnounced: COUNT,
   maxInFlight: COUNT,
   catchUpMs: MS,
-  maxKept: COUNT,
-  maxRemembered: COUNT,
+  maxRetained: COUNT,
+  maxSeenIds: COUNT,
   maxPooled: COUNT,
   maxPooledBytes: FROM_ZERO,
-  maxItems: { ...COUNT, most: 65_536 },
+  maxItems: { ...COUNT, max: 65_536 },
   maxBatchBytes: COUNT,
-  maxHeaderBytes: { ...FROM_ZERO, most: 65_536 },
+  maxHeaderBytes: { ...FROM_ZERO, max: 65_536 },
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function batchOptions(given: Partial<BatchOptions> = {}): BatchOptions {
-  return checkedNumbers('batch', BATCH_DEFAULTS, LIMITS, given)
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function batchOptions(overrides: Partial<BatchOptions> = {}): BatchOptions {
+  return resolveNumericOptions('batch', BATCH_DEFAULTS, LIMITS, overrides)
 }

@@ -3,30 +3,30 @@ import type { Batch, CompactForm } from './batch.ts'
 import type { ItemPool } from './item-pool.ts'
 import { ShortIds } from './short-ids.ts'
 
-/** A batch that came by short ids, as far as its items are known. */
+/** A compact batch, reconstructed as far as possible from the pool. */
 export class Reconstruction {
   readonly header: Uint8Array
-  /** Places whose item is not known, rising. */
+  /** Indexes of the unknown items, ascending. */
   readonly missing: readonly number[]
-  /** Places of what was not in the pool, rising: what is missing, and what was sent whole for good reason. */
-  readonly lacked: readonly number[]
-  /** Places whose item has to be sent because two could be meant. */
+  /** Indexes of the items that were not in the pool, whether missing or prefilled, ascending. */
+  readonly unpooled: readonly number[]
+  /** The number of ambiguous short ids, whose items have to be requested. */
   readonly collisions: number
   readonly #items: (Uint8Array | undefined)[]
 
-  /** @param form whose bounds and places have been checked */
+  /** @param form - A compact batch that has already been validated. */
   constructor(form: CompactForm, pool: ItemPool, hash: Hash, shortIdBytes: number) {
     this.header = form.header
     const shortIds = new ShortIds(hash, form.header, form.nonce, shortIdBytes)
     const ids = shortIds.read(form.shortIds)
     this.#items = new Array<Uint8Array | undefined>(ids.length + form.prefilled.length).fill(undefined)
     for (const { index, item } of form.prefilled) this.#items[index] = item
-    const places = new Places(ids, this.#items)
-    for (const known of pool.items()) places.fill(shortIds.of(known.hash), known.item)
-    this.collisions = places.collisions
+    const slots = new SlotIndex(ids, this.#items)
+    for (const known of pool.items()) slots.fill(shortIds.of(known.hash), known.item)
+    this.collisions = slots.collisions
     this.missing = this.#items.flatMap((item, i) => (item === undefined ? [i] : []))
-    const news = form.prefilled.filter(({ item }) => !pool.has(item)).map(({ index }) => index)
-    this.lacked = [...this.missing, ...news].sort((a, b) => a - b)
+    const newlyPrefilled = form.prefilled.filter(({ item }) => !pool.has(item)).map(({ index }) => index)
+    this.unpooled = [...this.missing, ...newlyPrefilled].sort((a, b) => a - b)
   }
 
   get size(): number {
@@ -34,8 +34,9 @@ export class Reconstruction {
   }
 
   /**
-   * The batch, once the missing items are there.
-   * @param sent as many as are missing
+   * Returns the complete batch.
+   *
+   * @param sent - The missing items, in order.
    */
   batch(sent: readonly Uint8Array[]): Batch {
     const items = this.#items.slice()
@@ -44,36 +45,36 @@ export class Reconstruction {
   }
 }
 
-/** Which place each short id names. */
-class Places {
+/** Maps short ids to their slots in the batch. */
+class SlotIndex {
   collisions = 0
   readonly #items: (Uint8Array | undefined)[]
   readonly #byId = new Map<number, number>()
 
   constructor(ids: readonly number[], items: (Uint8Array | undefined)[]) {
     this.#items = items
-    let place = 0
+    let slot = 0
     for (const id of ids) {
-      while (items[place] !== undefined) place++
+      while (items[slot] !== undefined) slot++
       if (this.#byId.has(id)) {
-        this.collisions++ // two places of one name: neither can be filled
-        this.#byId.set(id, NEITHER)
-      } else this.#byId.set(id, place)
-      place++
+        this.collisions++ // two slots share a short id, so neither can be filled
+        this.#byId.set(id, AMBIGUOUS)
+      } else this.#byId.set(id, slot)
+      slot++
     }
   }
 
   fill(id: number, item: Uint8Array): void {
-    const place = this.#byId.get(id)
-    if (place === undefined || place === NEITHER) return
-    if (this.#items[place] === undefined) {
-      this.#items[place] = item
+    const slot = this.#byId.get(id)
+    if (slot === undefined || slot === AMBIGUOUS) return
+    if (this.#items[slot] === undefined) {
+      this.#items[slot] = item
       return
     }
     this.collisions++
-    this.#items[place] = undefined
-    this.#byId.set(id, NEITHER)
+    this.#items[slot] = undefined
+    this.#byId.set(id, AMBIGUOUS)
   }
 }
 
-const NEITHER = -1
+const AMBIGUOUS = -1

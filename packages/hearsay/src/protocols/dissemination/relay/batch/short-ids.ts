@@ -1,20 +1,20 @@
 import { SipHash } from '../../../../base/siphash.ts'
 import type { Hash } from '../content-id.ts'
 
-/** Bytes of a short id by BIP152. */
+/** Size of a short id in BIP152, in bytes. */
 const SHORT_ID_BYTES = 6
 
 /**
- * Names items by the first bytes of SipHash-2-4 of their hashes. Its key is the first 16 bytes of SHA-256(header, nonce
- * as 8 bytes, the lowest first), so nobody can make items whose names collide at those who get another nonce (BIP152,
- * "Short transaction IDs").
+ * Computes short ids: the first bytes of the SipHash-2-4 of an item's hash. The key is the first 16 bytes of
+ * SHA-256(header, 8-byte little-endian nonce), so an attacker cannot craft items that collide under other nonces
+ * (BIP152, "Short transaction IDs").
  */
 export class ShortIds {
   readonly #sip: SipHash
   readonly #bytes: number
   #space = 1
 
-  /** @param bytes of a short id, at most 6 */
+  /** @param bytes - The size of a short id, at most 6. */
   constructor(hash: Hash, header: Uint8Array, nonce: bigint, bytes: number = SHORT_ID_BYTES) {
     const seed = new Uint8Array(header.length + 8)
     seed.set(header)
@@ -24,12 +24,12 @@ export class ShortIds {
     for (let i = 0; i < bytes; i++) this.#space *= 256
   }
 
-  /** The short id of an item, from its hash. */
+  /** Returns the short id for an item's hash. */
   of(itemHash: Uint8Array): number {
     return this.#sip.hash48(itemHash) % this.#space
   }
 
-  /** Short ids one after the other, of each the lowest byte first. */
+  /** Encodes short ids as consecutive little-endian integers. */
   write(ids: readonly number[]): Uint8Array {
     const bytes = new Uint8Array(ids.length * this.#bytes)
     let at = 0
@@ -39,7 +39,7 @@ export class ShortIds {
     return bytes
   }
 
-  /** What {@link write} wrote. */
+  /** Decodes the output of {@link write}. */
   read(bytes: Uint8Array): number[] {
     const ids: number[] = []
     for (let end = this.#bytes; end <= bytes.length; end += this.#bytes) {

@@ -1,10 +1,10 @@
 /**
- * The field of 2^32 elements that BIP330 uses: polynomials over GF(2) modulo x^32 + x^7 + x^3 + x^2 + 1. An element is a
- * signed 32-bit integer whose bits are its coefficients; the sum of two is their xor.
+ * The field GF(2^32) used by BIP330: polynomials over GF(2) modulo x^32 + x^7 + x^3 + x^2 + 1. An element is a signed
+ * 32-bit integer whose bits are its coefficients. Addition is XOR.
  */
 const MODULUS = 0b10001101
 
-/** The product of two elements. */
+/** Returns the product of two elements. */
 export function multiply(a: number, b: number): number {
   let product = 0
   for (let bit = 31; bit >= 0; bit--) {
@@ -13,7 +13,7 @@ export function multiply(a: number, b: number): number {
   return product
 }
 
-/** What gives 1 when it is multiplied by an element. @param a not 0 */
+/** Returns the multiplicative inverse of a nonzero element. */
 export function inverse(a: number): number {
   let [power, result] = [a, 1]
   for (let i = 1; i < 32; i++) {

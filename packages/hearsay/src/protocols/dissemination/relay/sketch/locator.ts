@@ -2,17 +2,18 @@ import { inverse, multiply } from './field.ts'
 import type { Polynomial } from './polynomial.ts'
 
 /**
- * The polynomial whose roots are the elements of which these are the sums of odd powers, if they are few enough: by
- * Berlekamp and Massey (Massey, "Shift-Register Synthesis and BCH Decoding", 1969). Its last coefficient is 1.
- * @param odd the sums of the powers 1, 3, 5…
- * @returns undefined if there is none of the degree that it should have
+ * Returns the monic locator polynomial, whose roots are the elements with the given odd power sums, using
+ * Berlekamp-Massey (Massey, "Shift-Register Synthesis and BCH Decoding", 1969).
+ *
+ * @param odd - The sums of the powers 1, 3, 5, …
+ * @returns `undefined` if no polynomial of the expected degree exists.
  */
-export function locatorOf(odd: Int32Array): Polynomial | undefined {
+export function findLocator(odd: Int32Array): Polynomial | undefined {
   const sums = allPowerSums(odd)
   let [current, previous]: [number[], readonly number[]] = [[1], [1]]
   let [degree, gap, divisor] = [0, 1, 1]
   for (let at = 0; at < sums.length; at += 2, gap += 2) {
-    const discrepancy = discrepancyAt(at, sums, current) // always 0 for the even powers between
+    const discrepancy = discrepancyAt(at, sums, current) // always 0 for the even powers
     if (discrepancy === 0) continue
     const next = corrected(current, previous, multiply(discrepancy, inverse(divisor)), gap)
     if (2 * degree <= at) {
@@ -27,7 +28,7 @@ export function locatorOf(odd: Int32Array): Polynomial | undefined {
   return current.length === degree + 1 ? current.reverse() : undefined
 }
 
-/** A sum of even powers is the square of one before. */
+/** Derives the even power sums, each of which is the square of an earlier sum. */
 function allPowerSums(odd: Int32Array): Int32Array {
   const sums = new Int32Array(2 * odd.length)
   for (let power = 1; power <= sums.length; power++) {
@@ -50,5 +51,5 @@ function corrected(current: readonly number[], previous: readonly number[], fact
   for (const [i, coefficient] of previous.entries()) {
     next[i + gap] = (next[i + gap] ?? 0) ^ multiply(factor, coefficient)
   }
-  return Array.from(next, (coefficient) => coefficient ?? 0) // there may be holes
+  return Array.from(next, (coefficient) => coefficient ?? 0) // the array may be sparse
 }

@@ -17,7 +17,7 @@ function sorted(elements: Iterable<number> | undefined): number[] | undefined {
 }
 
 describe('the field of 2^32 elements', () => {
-  it('is one', () => {
+  it('satisfies the field axioms', () => {
     fc.assert(
       fc.property(ELEMENT, ELEMENT, ELEMENT, (a, b, c) => {
         expect(multiply(a, 1)).toBe(a | 0)
@@ -29,14 +29,14 @@ describe('the field of 2^32 elements', () => {
     )
   })
 
-  it('is that of BIP330: x^32 is x^7 + x^3 + x^2 + 1', () => {
+  it('uses the modulus of BIP330: x^32 = x^7 + x^3 + x^2 + 1', () => {
     expect(multiply(0x80000000, 2)).toBe(0b10001101)
-    expect(multiply(101, 101)).toBe(0b1010000010001) // nothing to reduce: each bit goes to twice its place
+    expect(multiply(101, 101)).toBe(0b1010000010001) // no reduction: bit i moves to bit 2i
   })
 })
 
 describe('a sketch', () => {
-  it('gives back what is in it, if that is less than its capacity', () => {
+  it('decodes its elements if there are fewer than its capacity', () => {
     fc.assert(
       fc.property(fc.uniqueArray(ELEMENT, { maxLength: 20 }), fc.integer({ min: 1, max: 8 }), (elements, spare) => {
         expect(sorted(sketchOf(elements, elements.length + spare).elements())).toEqual(sorted(elements))
@@ -44,10 +44,10 @@ describe('a sketch', () => {
     )
   })
 
-  it('says so if it holds too much', () => {
+  it('fails to decode when it is over capacity', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.nat(), fc.integer(), (length, seed, draw) => {
-        // only of elements that are like hashes, as short ids are: 24, 26, 28 and 30 add up to nothing
+        // elements must look random, as short ids do: 24, 26, 28 and 30 would cancel out
         const rng = new Rng(seed)
         const elements = Array.from({ length }, () => rng.next())
         const capacity = 1 + (Math.abs(draw) % elements.length)
@@ -56,7 +56,7 @@ describe('a sketch', () => {
     )
   })
 
-  it('merged with that of another set holds what only one of both has', () => {
+  it('holds the symmetric difference after a merge', () => {
     const set = fc.uniqueArray(ELEMENT, { maxLength: 12 })
     fc.assert(
       fc.property(set, set, set, (common, ours, theirs) => {
@@ -68,7 +68,7 @@ describe('a sketch', () => {
     )
   })
 
-  it('grows by what a larger one has more', () => {
+  it('can be extended with the additional sums of a larger sketch', () => {
     const elements = [1, 2, 3, 0xffffffff]
     const sketch = PinSketch.from(sketchOf(elements, 3).bytes())
     expect(sketch.elements()).toBeUndefined()
@@ -76,12 +76,12 @@ describe('a sketch', () => {
     expect(sorted(sketch.elements())).toEqual(elements)
   })
 
-  it('has the bytes that BIP330 gives it: sums of odd powers in little-endian order', () => {
+  it('serializes as in BIP330: odd power sums, little-endian', () => {
     expect([...sketchOf([2], 3).bytes()]).toEqual([2, 0, 0, 0, 8, 0, 0, 0, 32, 0, 0, 0])
     expect([...sketchOf([2, 3], 2).bytes()]).toEqual([1, 0, 0, 0, 7, 0, 0, 0]) // 3^3 is 15
   })
 
-  it('of any bytes is read or refused', () => {
+  it('decodes arbitrary bytes consistently or not at all', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         const sketch = PinSketch.from(bytes)

@@ -1,23 +1,23 @@
 import { multiply } from './field.ts'
-import { locatorOf } from './locator.ts'
-import { rootsOf } from './polynomial.ts'
+import { findLocator } from './locator.ts'
+import { findRoots } from './polynomial.ts'
 
 const SUM_BYTES = 4
 
 /**
- * A set of numbers from 1 to 2^32 - 1 in four bytes for each that shall be found: the sums of their odd powers, as BIP330
- * has them (PinSketch: Dodis, Ostrovsky, Reyzin, Smith, "Fuzzy Extractors", section 6.3). Two merged are a sketch of what
- * only one of both sets has, whatever they have in common.
+ * A sketch of a set of numbers from 1 to 2^32 - 1, stored as their odd power sums with four bytes per unit of capacity,
+ * as in BIP330 (PinSketch: Dodis, Ostrovsky, Reyzin, Smith, "Fuzzy Extractors", section 6.3). Merging two sketches
+ * gives a sketch of the symmetric difference, however large the intersection is.
  */
 export class PinSketch {
   #sums: Int32Array
 
-  /** @param capacity sums that it has */
+  /** @param capacity - The number of power sums. */
   constructor(capacity: number) {
     this.#sums = new Int32Array(capacity)
   }
 
-  /** Of bytes that {@link bytes} gave; a rest that is no whole sum is left out. */
+  /** Decodes the output of {@link bytes}. Trailing bytes that do not form a whole sum are ignored. */
   static from(bytes: Uint8Array): PinSketch {
     const sketch = new PinSketch(0)
     sketch.append(bytes)
@@ -28,7 +28,7 @@ export class PinSketch {
     return this.#sums.length
   }
 
-  /** Adds an element, or takes it out again. */
+  /** Adds an element, or removes it if it is present. */
   toggle(element: number): void {
     const square = multiply(element, element)
     let power = element | 0
@@ -38,12 +38,12 @@ export class PinSketch {
     }
   }
 
-  /** Puts in all of another sketch, and takes out what both have. @param other of the same capacity */
+  /** Turns this sketch into the symmetric difference with another sketch of the same capacity. */
   merge(other: PinSketch): void {
     for (let i = 0; i < this.#sums.length; i++) this.#sums[i] = (this.#sums[i] as number) ^ (other.#sums[i] ?? 0)
   }
 
-  /** Puts further sums behind those that are there. */
+  /** Extends the sketch with further encoded sums. */
   append(bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     const count = Math.floor(bytes.length / SUM_BYTES)
@@ -51,7 +51,7 @@ export class PinSketch {
     this.#sums = Int32Array.of(...this.#sums, ...more)
   }
 
-  /** The sums from place `from` on, in little-endian order. */
+  /** Encodes the sums from index `from` on, little-endian. */
   bytes(from = 0): Uint8Array {
     const sums = this.#sums.subarray(from)
     const bytes = new Uint8Array(SUM_BYTES * sums.length)
@@ -61,12 +61,12 @@ export class PinSketch {
   }
 
   /**
-   * What is in it, if that is less than its capacity: one sum more than elements proves that there are no others, which
-   * holds by chance only once in 2^32 times.
+   * Decodes the elements, or returns `undefined` unless there are fewer than the capacity. The spare sum verifies the
+   * result, with a false positive rate of 2^-32.
    */
   elements(): number[] | undefined {
-    const locator = locatorOf(this.#sums)
+    const locator = findLocator(this.#sums)
     if (locator === undefined || locator.length > this.capacity) return undefined
-    return rootsOf(locator)?.map((root) => root >>> 0)
+    return findRoots(locator)?.map((root) => root >>> 0)
   }
 }

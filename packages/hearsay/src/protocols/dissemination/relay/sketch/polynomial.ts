@@ -1,19 +1,20 @@
 import { inverse, multiply } from './field.ts'
 
-/** Coefficients in the field, that of x^0 first; the last is not 0, and there is none if it is the polynomial 0. */
+/** Field coefficients, starting with that of x^0. The last is nonzero, and the zero polynomial is empty. */
 export type Polynomial = readonly number[]
 
 const X: Polynomial = [0, 1]
-/** Squarings after which every element of the field is itself again. */
+/** Squaring any field element this many times gives the element itself. */
 const BITS = 32
 
 /**
- * The roots of a polynomial, if it is a product of different factors x + r; else undefined. By traces (Berlekamp,
- * "Factoring Polynomials Over Large Finite Fields", 1970): the trace of b·r is 0 for half of all r, so the greatest common
- * divisor with it divides the polynomial in two, and for any two roots some b of a basis does.
- * @param polynomial whose last coefficient is 1
+ * Returns the roots of a monic polynomial, or `undefined` if it is not a product of distinct factors x + r.
+ *
+ * Uses the trace algorithm (Berlekamp, "Factoring Polynomials Over Large Finite Fields", 1970). The trace of b·r is 0
+ * for half of all r, so the GCD with the trace polynomial splits the polynomial, and some basis element b separates any
+ * two roots.
  */
-export function rootsOf(polynomial: Polynomial): number[] | undefined {
+export function findRoots(polynomial: Polynomial): number[] | undefined {
   if (polynomial.length <= 2) return polynomial.slice(0, -1)
   const conjugates = [X]
   for (let i = 0; i < BITS; i++) conjugates.push(squared(conjugates[i] as Polynomial, polynomial))
@@ -22,13 +23,13 @@ export function rootsOf(polynomial: Polynomial): number[] | undefined {
 }
 
 /**
- * @param conjugates of x, modulo the polynomial
- * @param from the first bit that may tell roots apart
+ * @param conjugates - The conjugates of x, modulo the polynomial.
+ * @param from - The first bit that may separate the roots.
  */
 function split(polynomial: Polynomial, conjugates: readonly Polynomial[], from: number): number[] {
   if (polynomial.length === 2) return [polynomial[0] as number]
   for (let bit = from; bit < BITS; bit++) {
-    const part = commonDivisor(polynomial, trace(1 << bit, conjugates))
+    const part = gcd(polynomial, trace(1 << bit, conjugates))
     if (part.length === 1 || part.length === polynomial.length) continue
     return [part, quotient(polynomial, part)].flatMap((factor) => {
       const reduced = conjugates.map((conjugate) => remainder(conjugate, factor))
@@ -38,7 +39,7 @@ function split(polynomial: Polynomial, conjugates: readonly Polynomial[], from: 
   return []
 }
 
-/** The trace of `factor` times x: the sum of its conjugates. */
+/** Returns the trace of `factor` times x: the sum of its conjugates. */
 function trace(factor: number, conjugates: readonly Polynomial[]): Polynomial {
   let power = factor
   let total: Polynomial = []
@@ -64,8 +65,8 @@ function sum(a: Polynomial, b: Polynomial): Polynomial {
   return trimmed(long.map((coefficient, i) => coefficient ^ (short[i] ?? 0)))
 }
 
-/** The greatest one that divides both, with 1 as its last coefficient. */
-function commonDivisor(a: Polynomial, b: Polynomial): Polynomial {
+/** Returns the monic greatest common divisor. */
+function gcd(a: Polynomial, b: Polynomial): Polynomial {
   let [greater, lesser] = [a, b]
   while (lesser.length > 0) {
     const divisor = monic(lesser)
@@ -83,7 +84,7 @@ function quotient(polynomial: Polynomial, divisor: Polynomial): Polynomial {
   return divided(polynomial, divisor).slice(divisor.length - 1)
 }
 
-/** The remainder, as long as it may be, and behind it the quotient. @param divisor whose last coefficient is 1 */
+/** Divides by a monic polynomial. Returns the untrimmed remainder followed by the quotient. */
 function divided(polynomial: Polynomial, divisor: Polynomial): number[] {
   const left = polynomial.slice()
   const last = divisor.length - 1
@@ -91,8 +92,8 @@ function divided(polynomial: Polynomial, divisor: Polynomial): number[] {
     const factor = left[at] as number
     if (factor === 0) continue
     for (let i = 0; i < last; i++) {
-      const place = at - last + i
-      left[place] = (left[place] as number) ^ multiply(factor, divisor[i] as number)
+      const index = at - last + i
+      left[index] = (left[index] as number) ^ multiply(factor, divisor[i] as number)
     }
   }
   return left

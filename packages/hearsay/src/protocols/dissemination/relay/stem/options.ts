@@ -1,55 +1,70 @@
-import { checkedNumbers, type Limit } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
 
-/** Settings of stem-and-fluff. Defaults are those of BIP156 and its implementation for Bitcoin Core where they have any. */
+/**
+ * Options for the stem-and-fluff relay. Defaults follow BIP156 and its Bitcoin Core implementation where they define
+ * one.
+ */
 export interface StemOptions {
-  /** How long a node keeps its part and its stem peers, ms. Default 600000, the paper's 10 minutes. */
+  /** How long a node keeps its role and its stem peers, in milliseconds. Default: 600000, the paper's 10 minutes. */
   readonly epochMs: number
-  /** How surely a node fluffs what comes along a stem in an epoch. Default 0.1: stems of ten hops on average. */
-  readonly fluffChance: number
-  /** Neighbours to whom stems go on in an epoch. Default 2: the paper's graph is as anonymous as it can be with that. */
+  /**
+   * Probability that a node fluffs stem messages in an epoch. Default: 0.1, which gives stems of ten hops on average.
+   */
+  readonly fluffProbability: number
+  /** Number of stem peers per epoch. Default: 2, which maximizes anonymity in the paper's graph. */
   readonly stemPeers: number
-  /** How long whoever passes a message on waits at least for it to come back by fluff, ms. Default 10000. */
+  /**
+   * Minimum time a relaying node waits for a message to be fluffed before fluffing it itself, in milliseconds. Default:
+   * 10000.
+   */
   readonly embargoMinMs: number
-  /** How much longer on average, exponentially distributed, so that not all fluff at once, ms. Default 20000. */
+  /**
+   * Mean of the exponential delay added to the embargo so that nodes do not fluff at once, in milliseconds. Default:
+   * 20000.
+   */
   readonly embargoMeanMs: number
-  /** Messages on a stem that are held at once; what comes on top fluffs. Default 1000. */
-  readonly maxHeld: number
-  /** Of these, from one neighbour. Default 100. */
-  readonly maxHeldOfOne: number
-  /** Messages that are remembered: a copy that comes later would be delivered again. Default 100000. */
-  readonly maxRemembered: number
-  /** Bytes of one payload, at most. Default 1 MiB. */
+  /** Maximum stem messages under embargo. Further messages are fluffed. Default: 1000. */
+  readonly maxEmbargoed: number
+  /** Maximum messages under embargo per neighbor. Default: 100. */
+  readonly maxEmbargoedPerPeer: number
+  /** Maximum message ids kept for deduplication. A later copy is delivered again. Default: 100000. */
+  readonly maxSeenIds: number
+  /** Maximum payload size, in bytes. Default: 1 MiB minus the 8-byte salt. */
   readonly maxPayloadBytes: number
 }
 
-/** The defaults of {@link StemOptions}. */
+/** The default {@link StemOptions}. */
 export const STEM_DEFAULTS: StemOptions = {
   epochMs: 600_000,
-  fluffChance: 0.1,
+  fluffProbability: 0.1,
   stemPeers: 2,
   embargoMinMs: 10_000,
   embargoMeanMs: 20_000,
-  maxHeld: 1000,
-  maxHeldOfOne: 100,
-  maxRemembered: 100_000,
+  maxEmbargoed: 1000,
+  maxEmbargoedPerPeer: 100,
+  maxSeenIds: 100_000,
   maxPayloadBytes: 1024 * 1024 - 8,
 }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
 const LIMITS = {
   epochMs: MS,
-  fluffChance: { least: 0, most: 1 },
-  stemPeers: { ...COUNT, most: 16 },
-  embargoMinMs: { ...MS, least: 0 },
-  embargoMeanMs: { ...MS, least: 0, most: 3_600_000 },
-  maxHeld: COUNT,
-  maxHeldOfOne: COUNT,
-  maxRemembered: COUNT,
+  fluffProbability: { min: 0, max: 1 },
+  stemPeers: { ...COUNT, max: 16 },
+  embargoMinMs: { ...MS, min: 0 },
+  embargoMeanMs: { ...MS, min: 0, max: 3_600_000 },
+  maxEmbargoed: COUNT,
+  maxEmbargoedPerPeer: COUNT,
+  maxSeenIds: COUNT,
   maxPayloadBytes: COUNT,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function stemOptions(given: Partial<StemOptions> = {}): StemOptions {
-  return checkedNumbers('stem', STEM_DEFAULTS, LIMITS, given)
+/**
+ * Merges overrides with the defaults and validates the result.
+ *
+ * @throws {OptionError} For the first invalid or unknown option.
+ */
+export function stemOptions(overrides: Partial<StemOptions> = {}): StemOptions {
+  return resolveNumericOptions('stem', STEM_DEFAULTS, LIMITS, overrides)
 }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { sha256 } from '../../../../../../../test/support/sha256.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { Message } from '../../../../core/message.ts'
-import type { DeliveredEvent, Dissemination, NeighbourEvent } from '../../../../core/ports.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent } from '../../../../core/ports.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
 import { contentId } from '../content-id.ts'
@@ -13,11 +13,11 @@ import { type StemOptions, stemOptions } from './options.ts'
 import { StemRelay } from './stem-relay.ts'
 
 const PAYLOAD = Uint8Array.of(7)
-const NEVER_FLUFF = { fluffChance: 0 }
+const NEVER_FLUFF = { fluffProbability: 0 }
 
-/** Spreads nothing, but writes down what it is given, and delivers it at once. */
-class Spreader implements Layer, Dissemination {
-  readonly given: Uint8Array[] = []
+/** A fake inner layer that records broadcasts and delivers them locally at once. */
+class FakeBroadcast implements Layer, Dissemination {
+  readonly broadcasts: Uint8Array[] = []
   readonly inputs: string[] = []
   readonly #env: Env
 
@@ -31,9 +31,9 @@ class Spreader implements Layer, Dissemination {
   }
 
   broadcast(payload: Uint8Array): number {
-    this.given.push(payload)
-    this.tell(this.#env.self, payload, 0)
-    return this.given.length
+    this.broadcasts.push(payload)
+    this.deliver(this.#env.self, payload, 0)
+    return this.broadcasts.length
   }
 
   onMessage(from: PeerId, { tag }: Message): void {
@@ -44,11 +44,11 @@ class Spreader implements Layer, Dissemination {
     this.inputs.push(`timer ${kind} ${key}`)
   }
 
-  onEvent({ type }: Event): void {
+  onEvent({ type }: LayerEvent): void {
     this.inputs.push(`event ${type}`)
   }
 
-  tell(from: PeerId, payload: Uint8Array, hops: number): void {
+  deliver(from: PeerId, payload: Uint8Array, hops: number): void {
     const event: DeliveredEvent = { type: 'delivered', id: 99, from, hops, payload }
     this.#env.emit(event)
   }
@@ -58,15 +58,19 @@ class Spreader implements Layer, Dissemination {
   }
 }
 
-/** A node 0 whose neighbours are 1, 2, 3… */
-function node(neighbours: number, options: Partial<StemOptions> = {}, seed = 1): [StemRelay, RecordingEnv, Spreader] {
+/** Creates node 0 with the neighbors 1, 2, 3, … */
+function node(
+  neighbors: number,
+  options: Partial<StemOptions> = {},
+  seed = 1,
+): [StemRelay, RecordingEnv, FakeBroadcast] {
   const env = new RecordingEnv({ seed })
-  const peers = Array.from({ length: neighbours }, (_, i) => (i + 1) as PeerId)
-  let spreader: Spreader | undefined
-  const sampler = { neighbours: peers, sample: () => [] }
-  const layer = new StemRelay(env, sampler, sha256, (own) => (spreader = new Spreader(own)), options)
+  const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
+  let inner: FakeBroadcast | undefined
+  const sampler = { neighbors: peers, sample: () => [] }
+  const layer = new StemRelay(env, sampler, sha256, (own) => (inner = new FakeBroadcast(own)), options)
   layer.start()
-  return [layer, env, spreader as Spreader]
+  return [layer, env, inner as FakeBroadcast]
 }
 
 function stem(text: string, size = 4): Stem & { readonly id: number } {
@@ -79,146 +83,146 @@ function targets(env: RecordingEnv): number[] {
   return env.takeSent().map(({ to }) => to)
 }
 
-describe('a message of our own', () => {
-  it('is delivered to us, and goes to one neighbour, even when we fluff what others send', () => {
-    const [layer, env, spreader] = node(5, { fluffChance: 1 })
+describe('a local message', () => {
+  it('is delivered locally and sent to one neighbor, even by a node in the fluff role', () => {
+    const [layer, env, inner] = node(5, { fluffProbability: 1 })
     const id = layer.broadcast(PAYLOAD)
     expect(env.takeEvents()).toEqual([{ type: 'delivered', id, from: 0, hops: 0, payload: PAYLOAD }])
     const [{ message }] = env.sent as unknown as [{ message: Stem }]
-    expect([env.sent.length, contentId(sha256, message.body), spreader.given]).toEqual([1, id, []])
+    expect([env.sent.length, contentId(sha256, message.body), inner.broadcasts]).toEqual([1, id, []])
   })
 
-  it('goes the same way as all of ours in an epoch', () => {
+  it('takes the same route as all local messages in an epoch', () => {
     const [layer, env] = node(9)
     for (let i = 0; i < 20; i++) layer.broadcast(PAYLOAD)
     expect(new Set(targets(env)).size).toBe(1)
   })
 
-  it('is fluffed at once when there is nobody', () => {
-    const [layer, env, spreader] = node(0)
+  it('is fluffed immediately when there are no neighbors', () => {
+    const [layer, env, inner] = node(0)
     layer.broadcast(PAYLOAD)
-    expect([spreader.given.length, env.takeEvents().length, layer.held]).toEqual([1, 1, 0])
+    expect([inner.broadcasts.length, env.takeEvents().length, layer.embargoed]).toEqual([1, 1, 0])
   })
 
-  it('that is too large is refused', () => {
+  it('is rejected if it is too large', () => {
     const [layer] = node(1, { maxPayloadBytes: 3 })
     expect(() => layer.broadcast(new Uint8Array(4))).toThrow(RangeError)
   })
 })
 
-describe('a message on a stem', () => {
-  it('goes on to one of two, the same for all of one neighbour, and is not delivered yet', () => {
+describe('a stem message', () => {
+  it('is forwarded to one of two stem peers, fixed per sender, and not delivered yet', () => {
     const [layer, env] = node(20, NEVER_FLUFF)
-    const ways = Array.from({ length: 20 }, (_, i) => i + 1).map((from) => {
+    const routes = Array.from({ length: 20 }, (_, i) => i + 1).map((from) => {
       for (const text of ['a', 'b', 'c']) layer.onMessage(from as PeerId, stem(`${text}${from}`))
       const own = new Set(targets(env))
       expect([own.size, own.has(from)]).toEqual([1, false])
       return [...own][0]
     })
-    expect(new Set(ways).size).toBe(2)
-    expect([env.takeEvents(), layer.held]).toEqual([[], 60])
+    expect(new Set(routes).size).toBe(2)
+    expect([env.takeEvents(), layer.embargoed]).toEqual([[], 60])
   })
 
-  it('is fluffed by a node whose part it is, as it came', () => {
-    const [layer, env, spreader] = node(5, { fluffChance: 1 })
+  it('is fluffed unchanged by a node in the fluff role', () => {
+    const [layer, env, inner] = node(5, { fluffProbability: 1 })
     const message = stem('a')
     layer.onMessage(1 as PeerId, message)
-    expect([targets(env), spreader.given, layer.held]).toEqual([[], [message.body], 0])
+    expect([targets(env), inner.broadcasts, layer.embargoed]).toEqual([[], [message.body], 0])
     const payload = message.body.subarray(8)
     expect(env.takeEvents()).toEqual([{ type: 'delivered', id: message.id, from: 0, hops: 0, payload }])
   })
 
-  it('is fluffed when it comes around in a circle', () => {
-    const [layer, , spreader] = node(5, NEVER_FLUFF)
+  it('is fluffed when it loops', () => {
+    const [layer, , inner] = node(5, NEVER_FLUFF)
     layer.onMessage(1 as PeerId, stem('a'))
     layer.onMessage(2 as PeerId, stem('a'))
-    expect([spreader.given.length, layer.counters.loops]).toEqual([1, 1])
+    expect([inner.broadcasts.length, layer.counters.loops]).toEqual([1, 1])
     layer.onMessage(2 as PeerId, stem('a'))
-    expect([spreader.given.length, layer.counters.rejected]).toEqual([1, 1])
+    expect([inner.broadcasts.length, layer.counters.rejected]).toEqual([1, 1])
   })
 
-  it('is fluffed by whoever passed it on if it does not come back in time, each at another time', () => {
+  it('is fluffed after a randomized embargo if it is not seen again', () => {
     const times = [1, 2, 3, 4].map((seed) => {
-      const [layer, env, spreader] = node(5, { ...NEVER_FLUFF, embargoMinMs: 1000, embargoMeanMs: 500 }, seed)
+      const [layer, env, inner] = node(5, { ...NEVER_FLUFF, embargoMinMs: 1000, embargoMeanMs: 500 }, seed)
       layer.onMessage(1 as PeerId, stem('a'))
       env.advance(layer, 999)
-      expect(spreader.given).toEqual([])
-      while (spreader.given.length === 0) env.advance(layer, 1)
-      expect([layer.counters.embargoes, layer.held]).toEqual([1, 0])
+      expect(inner.broadcasts).toEqual([])
+      while (inner.broadcasts.length === 0) env.advance(layer, 1)
+      expect([layer.counters.embargoes, layer.embargoed]).toEqual([1, 0])
       return env.now()
     })
     expect(new Set(times).size).toBe(4)
   })
 
-  it('is not fluffed again once it came back, and is delivered once, however often it fluffs', () => {
-    const [layer, env, spreader] = node(5, NEVER_FLUFF)
+  it('is not fluffed again once seen, and is delivered only once', () => {
+    const [layer, env, inner] = node(5, NEVER_FLUFF)
     const { id, body, tag } = stem('a')
     layer.onMessage(1 as PeerId, { tag, body } as Stem)
-    for (const from of [3, 4]) spreader.tell(from as PeerId, body, 6)
+    for (const from of [3, 4]) inner.deliver(from as PeerId, body, 6)
     env.advance(layer, 1_000_000)
-    expect(spreader.given).toEqual([])
+    expect(inner.broadcasts).toEqual([])
     expect(env.takeEvents()).toEqual([{ type: 'delivered', id, from: 3, hops: 6, payload: body.subarray(8) }])
   })
 
-  it('that is too large, or too short for its salt, goes nowhere', () => {
-    const [layer, env, spreader] = node(5, { maxPayloadBytes: 10 })
+  it('is dropped if it is too large or shorter than its salt', () => {
+    const [layer, env, inner] = node(5, { maxPayloadBytes: 10 })
     layer.onMessage(1 as PeerId, stem('a', 11))
     layer.onMessage(1 as PeerId, { tag: RELAY_TAGS.stem, body: new Uint8Array(7) } as Stem)
-    spreader.tell(1 as PeerId, new Uint8Array(7), 1)
-    expect([layer.counters.rejected, targets(env), spreader.given, env.takeEvents()]).toEqual([3, [], [], []])
+    inner.deliver(1 as PeerId, new Uint8Array(7), 1)
+    expect([layer.counters.rejected, targets(env), inner.broadcasts, env.takeEvents()]).toEqual([3, [], [], []])
   })
 
-  it('is fluffed at once if it is one too many, of one neighbour or of all: what is held is bounded', () => {
-    const [layer, , spreader] = node(9, { ...NEVER_FLUFF, maxHeld: 25, maxHeldOfOne: 10 })
+  it('is fluffed immediately when the per-peer or total embargo limit is reached', () => {
+    const [layer, , inner] = node(9, { ...NEVER_FLUFF, maxEmbargoed: 25, maxEmbargoedPerPeer: 10 })
     for (let from = 1; from <= 3; from++) {
       for (let i = 0; i < 12; i++) layer.onMessage(from as PeerId, stem(`${from} ${i}`))
     }
-    expect([layer.held, spreader.given.length]).toEqual([25, 11])
+    expect([layer.embargoed, inner.broadcasts.length]).toEqual([25, 11])
   })
 })
 
 describe('an epoch', () => {
-  it('ends, and everybody draws part and way anew', () => {
-    const [layer, env] = node(50, { epochMs: 1000, fluffChance: 0.3, maxHeldOfOne: 1000 })
+  it('re-samples the role and routes when it ends', () => {
+    const [layer, env] = node(50, { epochMs: 1000, fluffProbability: 0.3, maxEmbargoedPerPeer: 1000 })
     let fluffed = 0
-    const ways = new Set<number>()
+    const routes = new Set<number>()
     for (let i = 0; i < 300; i++) {
       env.advance(layer, 1000)
       const before = layer.counters.fluffed
       layer.onMessage(1 as PeerId, stem(`${i}`))
       fluffed += layer.counters.fluffed - before
-      for (const to of targets(env)) ways.add(to)
+      for (const to of targets(env)) routes.add(to)
     }
     expect(fluffed / 300).toBeGreaterThan(0.2)
     expect(fluffed / 300).toBeLessThan(0.4)
-    expect(ways.size).toBeGreaterThan(40)
+    expect(routes.size).toBeGreaterThan(40)
   })
 
-  it('goes on with another stem peer when one is gone', () => {
+  it('replaces a stem peer that has left', () => {
     const [layer, env] = node(9)
     layer.broadcast(PAYLOAD)
     const [first] = targets(env) as [number]
-    layer.onEvent({ type: 'neighbour', peer: first, isUp: false } as NeighbourEvent)
+    layer.onEvent({ type: 'neighbor', peer: first, isUp: false } as NeighborEvent)
     layer.broadcast(PAYLOAD)
     expect(targets(env)).not.toContain(first)
   })
 })
 
-describe('the layer within', () => {
-  it('gets its own messages, timers and events, and its other facts pass', () => {
-    const [layer, env, spreader] = node(2)
+describe('the inner layer', () => {
+  it('receives its messages, timers and events, and its other events pass through', () => {
+    const [layer, env, inner] = node(2)
     layer.onMessage(2 as PeerId, { tag: 5 })
     layer.onEvent({ type: 'lag' })
     env.advance(layer, 10)
-    spreader.other()
-    expect(spreader.inputs).toEqual(['start', 'message 2 5', 'event lag', 'timer 3 4'])
+    inner.other()
+    expect(inner.inputs).toEqual(['start', 'message 2 5', 'event lag', 'timer 3 4'])
     expect(env.takeEvents()).toEqual([{ type: 'other' }])
   })
 })
 
 describe('options', () => {
-  it('have defaults, and are checked', () => {
-    expect(stemOptions()).toMatchObject({ epochMs: 600_000, fluffChance: 0.1, stemPeers: 2 })
-    expect(() => stemOptions({ fluffChance: 1.5 })).toThrow('fluffChance')
+  it('have defaults and are validated', () => {
+    expect(stemOptions()).toMatchObject({ epochMs: 600_000, fluffProbability: 0.1, stemPeers: 2 })
+    expect(() => stemOptions({ fluffProbability: 1.5 })).toThrow('fluffProbability')
   })
 })

@@ -1,47 +1,47 @@
 import { ln } from '../../../../base/logarithm.ts'
-import { RecentMap } from '../../../../base/recent-map.ts'
-import { unit } from '../../../../base/rng.ts'
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { randomFloat } from '../../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { Message } from '../../../../core/message.ts'
-import type { DeliveredEvent, Dissemination, NeighbourEvent, PeerSampler } from '../../../../core/ports.ts'
+import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
 import { WrappedEnv } from '../../../../core/wrapped-env.ts'
-import { contentId, type Hash, payloadOf, SALT_BYTES, salted } from '../content-id.ts'
+import { contentId, type Hash, stripSalt, SALT_BYTES, salted } from '../content-id.ts'
 import type { Stem } from './messages.ts'
 import { type StemOptions, stemOptions } from './options.ts'
 import { StemRoutes } from './stem-routes.ts'
 
-/** Above those of the layer within, which numbers its timers from 0. */
+/** Higher than the inner layer's timer kinds, which start at 0. */
 const TIMER = { embargo: 254, epoch: 255 } as const
 
-/** What a node is waiting to see fluffed. */
-interface Held {
+/** A forwarded stem message that has not been seen fluffed yet. */
+interface EmbargoedMessage {
   readonly body: Uint8Array
   readonly from: PeerId
   readonly timer: TimerId
 }
 
-/** What the layer counts, for metrics. */
+/** Counters of the stem relay, for metrics. */
 export interface StemCounters {
-  /** Messages passed on along a stem, our own included. */
-  passedOn: number
-  /** Messages this node fluffed, for whatever reason. */
+  /** Messages forwarded along a stem, including local ones. */
+  forwarded: number
+  /** Messages that this node fluffed, for any reason. */
   fluffed: number
-  /** Of these, those that had not come back before their embargo was over. */
+  /** Messages fluffed because their embargo expired. */
   embargoes: number
-  /** Of these, those that had come around in a circle. */
+  /** Messages fluffed because their stem looped. */
   loops: number
-  /** What is malformed, too large, or was delivered before. */
+  /** Messages that were malformed, too large or already delivered. */
   rejected: number
 }
 
 /**
- * Hides where messages begin: each goes a random way from one node to one other, the stem, before it is spread as any
- * message is, the fluff (Dandelion++; BIP156). All who passed it on spread it themselves if it does not come back, so a
- * node on the way that swallows messages only makes them late. Holds the layer that spreads within itself, and tells of
- * each message once, however often it fluffs. Deviations: README.md of `relay`.
+ * Hides the origin of messages (Dandelion++; BIP156). A message first takes a random single path, the stem, and is then
+ * broadcast normally, the fluff. Every node on the stem fluffs the message itself if it does not see it broadcast in
+ * time, so a node that drops messages only delays them. Wraps the broadcast layer and delivers each message once,
+ * however often it is fluffed. See `../README.md` for deviations.
  */
 export class StemRelay implements Layer, Dissemination {
   readonly #env: Env
@@ -49,56 +49,57 @@ export class StemRelay implements Layer, Dissemination {
   readonly #options: StemOptions
   readonly #routes: StemRoutes
   readonly #inner: Layer & Dissemination
-  readonly #held = new Map<number, Held>()
-  readonly #heldOf = new Map<PeerId, number>()
-  readonly #delivered: RecentMap<number, true>
-  readonly #counters: StemCounters = { passedOn: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
+  readonly #embargoed = new Map<number, EmbargoedMessage>()
+  readonly #countByPeer = new Map<PeerId, number>()
+  readonly #delivered: BoundedMap<number, true>
+  readonly #counters: StemCounters = { forwarded: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
 
   /**
-   * @param sampler whose neighbours are symmetric, and told by events
-   * @param makeInner the layer that spreads; it may use timer kinds below 254, and its tags belong to this layer too
-   * @throws OptionError
+   * @param sampler - Must provide symmetric neighbors and report changes as events.
+   * @param createInner - Creates the broadcast layer. It may use timer kinds below 254, and its message tags must be
+   *   routed to this layer.
+   * @throws {OptionError} If an option is invalid.
    */
   constructor(
     env: Env,
     sampler: PeerSampler,
     hash: Hash,
-    makeInner: (env: Env) => Layer & Dissemination,
+    createInner: (env: Env) => Layer & Dissemination,
     options: Partial<StemOptions> = {},
   ) {
     this.#env = env
     this.#hash = hash
     this.#options = stemOptions(options)
     this.#routes = new StemRoutes(sampler, this.#options.stemPeers, () => env.random())
-    this.#delivered = new RecentMap(this.#options.maxRemembered)
-    this.#inner = makeInner(new InnerEnv(env, (event) => this.#onFluff(event)))
+    this.#delivered = new BoundedMap(this.#options.maxSeenIds)
+    this.#inner = createInner(new InnerEnv(env, (event) => this.#onFluff(event)))
   }
 
   get counters(): Readonly<StemCounters> {
     return this.#counters
   }
 
-  /** Messages that have been passed on and were not seen fluffed yet. */
-  get held(): number {
-    return this.#held.size
+  /** The number of forwarded messages that have not been seen fluffed yet. */
+  get embargoed(): number {
+    return this.#embargoed.size
   }
 
   start(): void {
-    this.#routes.renew(this.#options.fluffChance)
-    this.#env.setTimer(unit(() => this.#env.random()) * this.#options.epochMs, TIMER.epoch, 0)
+    this.#routes.renew(this.#options.fluffProbability)
+    this.#env.setTimer(randomFloat(() => this.#env.random()) * this.#options.epochMs, TIMER.epoch, 0)
     this.#inner.start()
   }
 
-  /** @throws RangeError if the payload is too large */
+  /** @throws {RangeError} If the payload is too large. */
   broadcast(payload: Uint8Array): number {
     const { maxPayloadBytes } = this.#options
     if (payload.length > maxPayloadBytes) {
-      throw new RangeError(`a payload has at most ${maxPayloadBytes} bytes, not ${payload.length}`)
+      throw new RangeError(`the payload is ${payload.length} bytes, but the limit is ${maxPayloadBytes}`)
     }
     const body = salted(payload, () => this.#env.random())
     const id = contentId(this.#hash, body)
     this.#deliver({ id, from: this.#env.self, hops: 0, payload })
-    this.#passOn(this.#env.self, id, body) // our own goes along a stem whatever our part is
+    this.#forward(this.#env.self, id, body) // local messages always take a stem, whatever the role
     return id
   }
 
@@ -113,9 +114,9 @@ export class StemRelay implements Layer, Dissemination {
     else this.#inner.onTimer(kind, key)
   }
 
-  onEvent(event: Event): void {
-    const { type, peer, isUp } = event as NeighbourEvent
-    if (type === 'neighbour' && !isUp) this.#routes.forget(peer)
+  onEvent(event: LayerEvent): void {
+    const { type, peer, isUp } = event as NeighborEvent
+    if (type === 'neighbor' && !isUp) this.#routes.forget(peer)
     this.#inner.onEvent(event)
   }
 
@@ -124,7 +125,7 @@ export class StemRelay implements Layer, Dissemination {
   }
 
   #onEpoch(): void {
-    this.#routes.renew(this.#options.fluffChance)
+    this.#routes.renew(this.#options.fluffProbability)
     this.#env.setTimer(this.#options.epochMs, TIMER.epoch, 0)
   }
 
@@ -132,12 +133,12 @@ export class StemRelay implements Layer, Dissemination {
     const size = body.length - SALT_BYTES
     if (size < 0 || size > this.#options.maxPayloadBytes) return this.#reject()
     const id = contentId(this.#hash, body)
-    if (this.#held.has(id)) {
+    if (this.#embargoed.has(id)) {
       this.#counters.loops++
       this.#fluff(id, body)
     } else if (this.#delivered.has(id)) this.#reject()
     else if (this.#routes.fluffs || !this.#hasRoomFor(from)) this.#fluff(id, body)
-    else this.#passOn(from, id, body)
+    else this.#forward(from, id, body)
   }
 
   #reject(): void {
@@ -145,27 +146,27 @@ export class StemRelay implements Layer, Dissemination {
   }
 
   #hasRoomFor(from: PeerId): boolean {
-    const { maxHeld, maxHeldOfOne } = this.#options
-    return this.#held.size < maxHeld && (this.#heldOf.get(from) ?? 0) < maxHeldOfOne
+    const { maxEmbargoed, maxEmbargoedPerPeer } = this.#options
+    return this.#embargoed.size < maxEmbargoed && (this.#countByPeer.get(from) ?? 0) < maxEmbargoedPerPeer
   }
 
-  #passOn(from: PeerId, id: number, body: Uint8Array): void {
+  #forward(from: PeerId, id: number, body: Uint8Array): void {
     const to = this.#routes.next(from)
     if (to === undefined) return this.#fluff(id, body)
     const { embargoMinMs, embargoMeanMs } = this.#options
     const waitMs = embargoMinMs - ln((this.#env.random() + 0.5) / 0x100000000) * embargoMeanMs
-    this.#held.set(id, { body, from, timer: this.#env.setTimer(waitMs, TIMER.embargo, id) })
-    this.#heldOf.set(from, (this.#heldOf.get(from) ?? 0) + 1)
-    this.#counters.passedOn++
+    this.#embargoed.set(id, { body, from, timer: this.#env.setTimer(waitMs, TIMER.embargo, id) })
+    this.#countByPeer.set(from, (this.#countByPeer.get(from) ?? 0) + 1)
+    this.#counters.forwarded++
     const stem: Stem = { tag: RELAY_TAGS.stem, body }
     this.#env.send(to, stem, this.#env.sizeOf(stem) <= this.#env.packetBudget ? 'datagram' : 'stream')
   }
 
   #onEmbargo(id: number): void {
-    const held = this.#held.get(id)
-    if (held === undefined) return
+    const embargoed = this.#embargoed.get(id)
+    if (embargoed === undefined) return
     this.#counters.embargoes++
-    this.#fluff(id, held.body)
+    this.#fluff(id, embargoed.body)
   }
 
   #fluff(id: number, body: Uint8Array): void {
@@ -174,25 +175,25 @@ export class StemRelay implements Layer, Dissemination {
     this.#inner.broadcast(body)
   }
 
-  /** The layer within tells what it delivers, and everything else. */
-  #onFluff(event: Event): void {
-    const fact = event as DeliveredEvent
-    if (fact.type !== 'delivered') return this.#env.emit(event)
-    const { from, hops, payload: body } = fact
+  /** Handles an event from the inner layer: deduplicates deliveries and passes other events through. */
+  #onFluff(event: LayerEvent): void {
+    const delivery = event as DeliveredEvent
+    if (delivery.type !== 'delivered') return this.#env.emit(event)
+    const { from, hops, payload: body } = delivery
     if (body.length < SALT_BYTES) return this.#reject()
     const id = contentId(this.#hash, body)
     this.#release(id)
-    if (!this.#delivered.has(id)) this.#deliver({ id, from, hops, payload: payloadOf(body) })
+    if (!this.#delivered.has(id)) this.#deliver({ id, from, hops, payload: stripSalt(body) })
   }
 
   #release(id: number): void {
-    const held = this.#held.get(id)
-    if (held === undefined) return
-    this.#env.clearTimer(held.timer)
-    this.#held.delete(id)
-    const left = (this.#heldOf.get(held.from) ?? 1) - 1
-    if (left > 0) this.#heldOf.set(held.from, left)
-    else this.#heldOf.delete(held.from)
+    const embargoed = this.#embargoed.get(id)
+    if (embargoed === undefined) return
+    this.#env.clearTimer(embargoed.timer)
+    this.#embargoed.delete(id)
+    const left = (this.#countByPeer.get(embargoed.from) ?? 1) - 1
+    if (left > 0) this.#countByPeer.set(embargoed.from, left)
+    else this.#countByPeer.delete(embargoed.from)
   }
 
   #deliver(message: Omit<DeliveredEvent, 'type'>): void {
@@ -202,16 +203,16 @@ export class StemRelay implements Layer, Dissemination {
   }
 }
 
-/** What the layer within sees: its facts go to the one around it. */
+/** The inner layer's environment, which routes its events to the stem relay. */
 class InnerEnv extends WrappedEnv {
-  readonly #onEmit: (event: Event) => void
+  readonly #onEmit: (event: LayerEvent) => void
 
-  constructor(outer: Env, onEmit: (event: Event) => void) {
+  constructor(outer: Env, onEmit: (event: LayerEvent) => void) {
     super(outer)
     this.#onEmit = onEmit
   }
 
-  override emit(event: Event): void {
+  override emit(event: LayerEvent): void {
     this.#onEmit(event)
   }
 }

@@ -1,13 +1,13 @@
-import { RecentMap } from '../../../../base/recent-map.ts'
-import { below, unit } from '../../../../base/rng.ts'
+import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { randomInt, randomFloat } from '../../../../base/rng.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import type { PeerSampler } from '../../../../core/ports.ts'
 
 /**
- * A node's part in one epoch of Dandelion++ (Fanti and others, "Dandelion++: Lightweight Cryptocurrency Networking with
- * Formal Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1): whether it fluffs, and to which of few stem
- * peers it passes on what comes from each neighbour. One neighbour's messages all go one way, so that a spy does not
- * learn more from more of them.
+ * A node's routing state for one epoch of Dandelion++ (Fanti et al., "Dandelion++: Lightweight Cryptocurrency
+ * Networking with Formal Anonymity Guarantees", SIGMETRICS 2018, section 4, algorithm 1): whether it fluffs, and which
+ * stem peer each neighbor's messages go to. All messages from one neighbor take the same route, so that observing more
+ * of them reveals nothing more.
  */
 export class StemRoutes {
   readonly #sampler: PeerSampler
@@ -15,61 +15,61 @@ export class StemRoutes {
   readonly #count: number
   #fluffs = false
   #peers: PeerId[] = []
-  #ways = new RecentMap<PeerId, PeerId>(MAX_WAYS)
+  #routes = new BoundedMap<PeerId, PeerId>(MAX_ROUTES)
 
-  /** @param count of stem peers */
+  /** @param count - The number of stem peers. */
   constructor(sampler: PeerSampler, count: number, random: () => number) {
     this.#sampler = sampler
     this.#count = count
     this.#random = random
   }
 
-  /** Whether this node fluffs what comes along a stem. */
+  /** Whether this node fluffs stem messages in this epoch. */
   get fluffs(): boolean {
     return this.#fluffs
   }
 
-  /** To whom stems go on. */
+  /** The stem peers of this epoch. */
   get peers(): readonly PeerId[] {
     return this.#peers
   }
 
-  /** Begins an epoch. */
-  renew(fluffChance: number): void {
-    this.#fluffs = unit(this.#random) < fluffChance
+  /** Starts a new epoch. */
+  renew(fluffProbability: number): void {
+    this.#fluffs = randomFloat(this.#random) < fluffProbability
     this.#peers = []
-    this.#ways = new RecentMap(MAX_WAYS)
+    this.#routes = new BoundedMap(MAX_ROUTES)
     this.#fill()
   }
 
-  /** Where to what comes from a peer goes on (what is our own comes from ourselves); undefined if there is nobody. */
+  /** Returns the stem peer for messages from `from` (the local node for its own), or `undefined` if there is none. */
   next(from: PeerId): PeerId | undefined {
-    const known = this.#ways.get(from)
+    const known = this.#routes.get(from)
     if (known !== undefined) return known
     if (this.#peers.length === 0) this.#fill()
-    const others = this.#peers.filter((peer) => peer !== from) // back would be a circle
-    const chosen = others[below(this.#random, others.length)]
-    if (chosen !== undefined) this.#ways.set(from, chosen)
+    const others = this.#peers.filter((peer) => peer !== from) // sending it back would be a loop
+    const chosen = others[randomInt(this.#random, others.length)]
+    if (chosen !== undefined) this.#routes.set(from, chosen)
     return chosen
   }
 
-  /** A peer is no neighbour any more. */
+  /** Removes a departed neighbor and replaces it if it was a stem peer. */
   forget(peer: PeerId): void {
-    this.#ways.delete(peer)
-    for (const [from, to] of [...this.#ways.entries()]) if (to === peer) this.#ways.delete(from)
+    this.#routes.delete(peer)
+    for (const [from, to] of [...this.#routes.entries()]) if (to === peer) this.#routes.delete(from)
     const at = this.#peers.indexOf(peer)
     if (at === -1) return
     this.#peers.splice(at, 1)
     this.#fill(peer)
   }
 
-  #fill(but?: PeerId): void {
-    const others = this.#sampler.neighbours.filter((peer) => peer !== but && !this.#peers.includes(peer))
+  #fill(exclude?: PeerId): void {
+    const others = this.#sampler.neighbors.filter((peer) => peer !== exclude && !this.#peers.includes(peer))
     while (this.#peers.length < this.#count && others.length > 0) {
-      this.#peers.push(...others.splice(below(this.#random, others.length), 1))
+      this.#peers.push(...others.splice(randomInt(this.#random, others.length), 1))
     }
   }
 }
 
-/** Whoever sends is remembered: more than any node has neighbours, and no more. */
-const MAX_WAYS = 1000
+/** Maximum routes stored, more than any node has neighbors. */
+const MAX_ROUTES = 1000

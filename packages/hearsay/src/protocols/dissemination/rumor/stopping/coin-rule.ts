@@ -1,12 +1,13 @@
-import { below } from '../../../../base/rng.ts'
+import { randomInt } from '../../../../base/rng.ts'
 import { CycleContacts } from './cycle-contacts.ts'
 import { Interest, type StoppingRule } from './interest.ts'
 
 /**
- * Coin (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4): interest is
- * lost with chance 1/k; blind after every cycle, with feedback after each in which the rumour was told to some, all of
- * whom knew it.
- * @param random uint32
+ * The coin rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4). A
+ * node loses interest with probability 1/k: after every cycle if blind, or, with feedback, after each cycle in which it
+ * sent the rumor only to peers that already knew it.
+ *
+ * @param random - Returns a random uint32.
  */
 export function coinRule(k: number, isBlind: boolean, random: () => number): StoppingRule {
   return { needsFeedback: !isBlind, needsStates: false, begin: () => new CoinInterest(k, isBlind, random) }
@@ -25,12 +26,12 @@ class CoinInterest extends Interest {
     this.#random = random
   }
 
-  override contact(isNeeded: boolean): void {
+  override onContact(isNeeded: boolean): void {
     this.#contacts.add(isNeeded)
   }
 
-  goesOn(): boolean {
+  shouldContinue(): boolean {
     const isTossed = this.#contacts.take() === 'needless' || this.#isBlind
-    return !isTossed || below(this.#random, this.#k) !== 0
+    return !isTossed || randomInt(this.#random, this.#k) !== 0
   }
 }

@@ -2,9 +2,10 @@ import { CycleContacts } from './cycle-contacts.ts'
 import { Interest, type StoppingRule } from './interest.ts'
 
 /**
- * Counter (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4): interest is
- * lost after k cycles; with feedback only those count in which the rumour was told to some, all of whom knew it, and one
- * in which somebody needed it starts the count again. Without that the paper's tables do not come out.
+ * The counter rule (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4).
+ * A node loses interest after k cycles. With feedback, only cycles in which it sent the rumor only to peers that
+ * already knew it count, and a useful contact resets the count. The paper's tables cannot be reproduced without that
+ * reset.
  */
 export function counterRule(k: number, isBlind: boolean): StoppingRule {
   return { needsFeedback: !isBlind, needsStates: false, begin: () => new CounterInterest(k, isBlind) }
@@ -22,11 +23,11 @@ class CounterInterest extends Interest {
     this.#isBlind = isBlind
   }
 
-  override contact(isNeeded: boolean): void {
+  override onContact(isNeeded: boolean): void {
     this.#contacts.add(isNeeded)
   }
 
-  goesOn(): boolean {
+  shouldContinue(): boolean {
     const seen = this.#contacts.take()
     if (this.#isBlind || seen === 'needless') this.#count++
     else if (seen === 'needed') this.#count = 0

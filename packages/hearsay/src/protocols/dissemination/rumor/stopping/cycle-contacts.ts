@@ -1,16 +1,16 @@
-/** What a rumour's contacts of one cycle showed. */
+/** Summarizes one cycle's contacts for a rumor. */
 export class CycleContacts {
-  #seen: 'nobody' | 'needless' | 'needed' = 'nobody'
+  #seen: 'none' | 'needless' | 'needed' = 'none'
 
   add(isNeeded: boolean): void {
     if (isNeeded) this.#seen = 'needed'
-    else if (this.#seen === 'nobody') this.#seen = 'needless'
+    else if (this.#seen === 'none') this.#seen = 'needless'
   }
 
-  /** What the cycle was: needed if anybody needed it. The next one begins. */
-  take(): 'nobody' | 'needless' | 'needed' {
+  /** Returns the cycle's result, `'needed'` if any peer needed the rumor, and resets it for the next cycle. */
+  take(): 'none' | 'needless' | 'needed' {
     const seen = this.#seen
-    this.#seen = 'nobody'
+    this.#seen = 'none'
     return seen
   }
 }

@@ -1,31 +1,31 @@
 /**
- * One node's interest in one rumour: when it loses it, it carries the rumour no more. Made when the rumour is heard,
- * asked once a cycle.
+ * A node's interest in one rumor. Created when the rumor arrives and consulted once per cycle. The node stops spreading
+ * the rumor when it loses interest.
  */
 export abstract class Interest {
-  /** How far it is, as partners are told; 0 where the rule does not say. */
+  /** The state sent to peers, or 0 if the rule has none. */
   get counter(): number {
     return 0
   }
 
-  /** Before the first cycle in which the node tells the rumour: it was told it by a node that is so far. */
-  heard(_counter: number): void {}
+  /** Records the state of a peer that sent the rumor, before this node starts spreading it. */
+  onReceived(_counter: number): void {}
 
-  /** In this cycle the rumour was told to a partner, who needed it or not. */
-  contact(_isNeeded: boolean): void {}
+  /** Records that the rumor was sent to a peer in this cycle, and whether the peer needed it. */
+  onContact(_isNeeded: boolean): void {}
 
-  /** In this cycle a partner was met that is so far with the rumour; 0 if it does not tell it. */
-  met(_counter: number): void {}
+  /** Records the state of a peer contacted in this cycle, or 0 if the peer is not spreading the rumor. */
+  onPeerState(_counter: number): void {}
 
-  /** A cycle is over in which the node told the rumour: whether it goes on. */
-  abstract goesOn(): boolean
+  /** Ends a cycle in which the rumor was spread. Returns whether to keep spreading it. */
+  abstract shouldContinue(): boolean
 }
 
-/** When nodes lose interest in rumours. */
+/** Decides when nodes lose interest in rumors. */
 export interface StoppingRule {
-  /** Whether whom a rumour is told must say if it was news. */
+  /** Whether receivers must report if a rumor was new to them. */
   readonly needsFeedback: boolean
-  /** Whether partners must tell how far they are, also where they have no news for each other. */
+  /** Whether peers must exchange their states even if they have no new rumors for each other. */
   readonly needsStates: boolean
   begin(): Interest
 }

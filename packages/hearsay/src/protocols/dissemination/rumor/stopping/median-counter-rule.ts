@@ -1,13 +1,13 @@
 import { Interest, type StoppingRule } from './interest.ts'
 
 /**
- * The median counter (Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS 2000, section 3), for
- * push-pull. A node that knows is in state B-1, B-2, …, then C, then D, in which it is silent.
+ * The median-counter rule for push-pull (Karp, Schindelhauer, Shenker, Vöcking, "Randomized rumor spreading", FOCS
+ * 2000, section 3). A node that knows the rumor moves through the states B-1, B-2, …, C and D, in which it is silent.
  *
- * - B-m becomes B-(m+1) after a cycle in which it met more partners in B-m' with m' ≥ m, or in C, than others: those that
- *   do not know, are in B-m' with m' < m, or in D. Beyond B-ctrMax it is C.
- * - C lasts ctrMax + 1 cycles: the paper says O(ln ln n).
- * - Who hears from nodes in B begins in B-1; who hears from nodes in C only begins in C.
+ * - B-m becomes B-(m+1) after a cycle in which the majority of contacted peers were in C or in B-m' with m' ≥ m. The
+ *   others are peers that do not know the rumor, are in B-m' with m' < m, or are in D. B-ctrMax is followed by C.
+ * - C lasts ctrMax + 1 cycles. The paper specifies O(ln ln n).
+ * - A node starts in B-1 if it receives the rumor from a node in B, and in C if it receives it only from nodes in C.
  */
 export function medianCounterRule(ctrMax: number): StoppingRule {
   return { needsFeedback: false, needsStates: true, begin: () => new MedianInterest(ctrMax) }
@@ -15,11 +15,11 @@ export function medianCounterRule(ctrMax: number): StoppingRule {
 
 class MedianInterest extends Interest {
   readonly #ctrMax: number
-  /** Up to ctrMax: B; above: C, and for how many cycles. */
+  /** Values up to ctrMax are the B states. Higher values are C and count the cycles spent in it. */
   #state = 1
   #heardB = false
   #heardC = false
-  /** Partners of this cycle that are as far or further, minus those that are not. */
+  /** Peers in this cycle with an equal or higher state, minus those with a lower one. */
   #ahead = 0
   #hasBegun = false
 
@@ -33,16 +33,16 @@ class MedianInterest extends Interest {
     return this.#state
   }
 
-  override heard(counter: number): void {
+  override onReceived(counter: number): void {
     if (counter > this.#ctrMax) this.#heardC = true
     else if (counter > 0) this.#heardB = true
   }
 
-  override met(counter: number): void {
+  override onPeerState(counter: number): void {
     this.#ahead += counter >= this.counter ? 1 : -1
   }
 
-  goesOn(): boolean {
+  shouldContinue(): boolean {
     const state = this.counter
     const rises = state > this.#ctrMax || this.#ahead > 0
     this.#ahead = 0

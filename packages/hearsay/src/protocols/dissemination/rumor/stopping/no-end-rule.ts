@@ -1,14 +1,14 @@
 import { Interest, type StoppingRule } from './interest.ts'
 
-/** Interest is never lost: the rumour goes on until it is too old, as it would in anti-entropy. */
+/** Never loses interest: a rumor spreads until it reaches the age limit, like anti-entropy. */
 export const NO_END_RULE: StoppingRule = {
   needsFeedback: false,
   needsStates: false,
-  begin: () => new Tireless(),
+  begin: () => new PermanentInterest(),
 }
 
-class Tireless extends Interest {
-  goesOn(): boolean {
+class PermanentInterest extends Interest {
+  shouldContinue(): boolean {
     return true
   }
 }

@@ -6,10 +6,10 @@ import { medianCounterRule } from './median-counter-rule.ts'
 import { NO_END_RULE } from './no-end-rule.ts'
 
 /**
- * The rule by its name.
- * @param k of coins and counters; the median counter's ctrMax
- * @param random uint32
- * @returns undefined for infect-and-die, which tells a rumour once and never carries it
+ * Creates a stopping rule by name. Returns `undefined` for infect-and-die, which sends each rumor only once.
+ *
+ * @param k - The parameter of the coin and counter rules, or ctrMax of the median counter.
+ * @param random - Returns a random uint32.
  */
 export function stoppingRule(kind: StopKind, k: number, random: () => number): StoppingRule | undefined {
   switch (kind) {

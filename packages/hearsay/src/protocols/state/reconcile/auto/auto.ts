@@ -1,42 +1,48 @@
-import { FRAME_BYTES } from '../any-answerer.ts'
-import type { Asker, Difference } from '../dialogue.ts'
+import { FRAME_BYTES } from '../any-responder.ts'
+import type { Initiator, Difference } from '../protocol.ts'
 import { ID_BYTES } from '../items/item.ts'
-import { ListAsker } from '../list/list.ts'
-import { RangeAsker } from '../ranges/negentropy.ts'
+import { ListInitiator } from '../list/list.ts'
+import { RangeInitiator } from '../ranges/negentropy.ts'
 import type { CodedSet } from '../rateless/coded-set.ts'
-import { RatelessAsker } from '../rateless/rateless.ts'
+import { RatelessInitiator } from '../rateless/rateless.ts'
 import { ReconcileError } from '../reconcile-error.ts'
 
-/** A method, and why it was chosen. */
-export interface Choice {
+/** The reconciliation method that an {@link AutoInitiator} has selected. */
+export interface MethodChoice {
   readonly method: 'list' | 'ranges' | 'rateless'
-  /** A sentence for people. */
+  /** A human-readable explanation. */
   readonly reason: string
 }
 
-/** Bytes of a coded symbol on the wire, about: id, hash, count. */
+/** Approximate wire size of a coded symbol: id, hash and count. */
 const SYMBOL_BYTES = ID_BYTES + 9
 
 /**
- * Chooses what costs least. It begins with coded symbols, whose counts tell how large the difference is, and goes over
- * to another method if that will be cheaper: so the estimate costs nothing where coded symbols are best, which is
- * wherever less than half is different, and 5 kB at most elsewhere.
+ * Selects the cheapest reconciliation method.
+ *
+ * It starts with rateless coded symbols, estimates the size of the difference from their counts, and switches to a full
+ * list or to ranges if that is cheaper. Coded symbols win whenever less than half of the items differ; otherwise the
+ * estimate wastes at most 5 kB.
+ *
+ * @example
+ * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))
  */
-export class AutoAsker implements Asker {
+export class AutoInitiator implements Initiator {
   readonly #coded: CodedSet
-  readonly #rateless: RatelessAsker
-  #chosen: Asker
-  #choice: Choice = { method: 'rateless', reason: 'it finds a small difference at once' }
+  readonly #rateless: RatelessInitiator
+  #chosen: Initiator
+  #choice: MethodChoice = { method: 'rateless', reason: 'a small difference is found in one round trip' }
 
   constructor(coded: CodedSet) {
     this.#coded = coded
-    this.#rateless = new RatelessAsker(coded)
+    this.#rateless = new RatelessInitiator(coded)
     this.#chosen = this.#rateless
-    if (coded.set.size === 0) this.#choose(new ListAsker(coded.set), 'list', 'there is nothing here, so all is missing')
+    if (coded.set.size === 0)
+      this.#choose(new ListInitiator(coded.set), 'list', 'the local set is empty, so every item is missing')
   }
 
-  /** What it does now. */
-  get choice(): Choice {
+  /** The method currently in use. */
+  get choice(): MethodChoice {
     return this.#choice
   }
 
@@ -51,35 +57,46 @@ export class AutoAsker implements Asker {
   next(reply: Uint8Array): Uint8Array | undefined {
     if (this.#chosen !== this.#rateless) return this.#chosen.next(reply)
     const message = this.#decode(reply)
-    if (message !== undefined) this.#judge()
+    if (message !== undefined) this.#reconsider()
     return this.#chosen === this.#rateless ? message : this.#chosen.first()
   }
 
-  /** Ranges need neither so many coded symbols nor a set that stands still. */
+  /** Falls back to ranges, which have no symbol limit and tolerate concurrent changes to the set. */
   #decode(reply: Uint8Array): Uint8Array | undefined {
     try {
       return this.#rateless.next(reply)
     } catch (error) {
       if (!(error instanceof ReconcileError && error.code === 'ERR_TOO_LARGE')) throw error
-      this.#choose(new RangeAsker(this.#coded.set, FRAME_BYTES), 'ranges', error.message)
+      this.#choose(new RangeInitiator(this.#coded.set, FRAME_BYTES), 'ranges', error.message)
       return undefined
     }
   }
 
-  /** Coded symbols go on unless a list is shorter than those that are wanted next, or more are wanted than may be. */
-  #judge(): void {
-    const { estimate, received, wanted, theirSize } = this.#rateless
+  /**
+   * Switches to a list if that is smaller than the next batch of symbols, or to ranges if the symbol limit would be
+   * exceeded.
+   */
+  #reconsider(): void {
+    const { estimate, received, target, theirSize } = this.#rateless
     const { set, maxSymbols } = this.#coded
     const about = `about ${Math.round(estimate.value)} items differ (± ${Math.round(100 * estimate.error)} %)`
-    if (theirSize * ID_BYTES < (wanted - received) * SYMBOL_BYTES)
-      this.#choose(new ListAsker(set), 'list', `${about}, of ${theirSize}: a list of all is shorter than a code`)
-    else if (wanted > maxSymbols)
-      this.#choose(new RangeAsker(set, FRAME_BYTES), 'ranges', `${about}: more than coded symbols may be used for`)
-    else this.#choice = { method: 'rateless', reason: `${about}: a code is shorter than a list of all ${theirSize}` }
+    if (theirSize * ID_BYTES < (target - received) * SYMBOL_BYTES)
+      this.#choose(
+        new ListInitiator(set),
+        'list',
+        `${about}, of ${theirSize}: a full list is smaller than coded symbols`,
+      )
+    else if (target > maxSymbols)
+      this.#choose(new RangeInitiator(set, FRAME_BYTES), 'ranges', `${about}: too many for the coded symbol limit`)
+    else
+      this.#choice = {
+        method: 'rateless',
+        reason: `${about}: coded symbols are smaller than a list of all ${theirSize}`,
+      }
   }
 
-  #choose(asker: Asker, method: Choice['method'], reason: string): void {
-    this.#chosen = asker
+  #choose(initiator: Initiator, method: MethodChoice['method'], reason: string): void {
+    this.#chosen = initiator
     this.#choice = { method, reason }
   }
 }

@@ -1,32 +1,34 @@
 import { type Bound, ID_BYTES, type Item } from './item.ts'
 import { addId } from './sums.ts'
 
-/** Items of a block: few enough to be moved and summed quickly, many enough that the tree over them fits the cache. */
-export const BLOCK = 64
+/**
+ * Items per block: few enough to shift and sum quickly, and enough that the tree over the blocks fits in the CPU cache.
+ */
+export const BLOCK_SIZE = 64
 
-/** Sorted items in blocks that lie one behind the other in memory. A block keeps its first item when it is emptied. */
+/** Blocks of sorted items in contiguous memory. An emptied block retains the data of its first item. */
 export class ItemBlocks {
-  #lengths = new Uint8Array(FIRST_ROOM)
-  #times = new Float64Array(FIRST_ROOM * BLOCK)
-  #ids = new Uint8Array(FIRST_ROOM * BLOCK * ID_BYTES)
+  #lengths = new Uint8Array(INITIAL_CAPACITY)
+  #times = new Float64Array(INITIAL_CAPACITY * BLOCK_SIZE)
+  #ids = new Uint8Array(INITIAL_CAPACITY * BLOCK_SIZE * ID_BYTES)
   #view = new DataView(this.#ids.buffer)
 
   length(block: number): number {
     return this.#lengths[block] as number
   }
 
-  /** Makes room for blocks below a number. */
+  /** Grows the storage to hold at least this many blocks. */
   reserve(blocks: number): void {
     if (blocks <= this.#lengths.length) return
-    const room = Math.max(blocks, 2 * this.#lengths.length)
-    this.#lengths = widened(this.#lengths, new Uint8Array(room))
-    this.#times = widened(this.#times, new Float64Array(room * BLOCK))
-    this.#ids = widened(this.#ids, new Uint8Array(room * BLOCK * ID_BYTES))
+    const capacity = Math.max(blocks, 2 * this.#lengths.length)
+    this.#lengths = copyInto(this.#lengths, new Uint8Array(capacity))
+    this.#times = copyInto(this.#times, new Float64Array(capacity * BLOCK_SIZE))
+    this.#ids = copyInto(this.#ids, new Uint8Array(capacity * BLOCK_SIZE * ID_BYTES))
     this.#view = new DataView(this.#ids.buffer)
   }
 
-  /** How many items of a block are before a bound. */
-  placeOf(block: number, bound: Bound): number {
+  /** Returns the number of items in a block that precede `bound`. */
+  indexIn(block: number, bound: Bound): number {
     let [low, high] = [0, this.length(block)]
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -36,17 +38,17 @@ export class ItemBlocks {
     return low
   }
 
-  isBefore(block: number, place: number, bound: Bound): boolean {
-    return this.compare(block, place, bound) < 0
+  isBefore(block: number, index: number, bound: Bound): boolean {
+    return this.compare(block, index, bound) < 0
   }
 
-  holds(block: number, place: number, item: Item): boolean {
-    return place < this.length(block) && this.compare(block, place, item) === 0
+  holds(block: number, index: number, item: Item): boolean {
+    return index < this.length(block) && this.compare(block, index, item) === 0
   }
 
-  /** Negative if an item is before a bound, 0 if it is there: its id begins with the bound's. */
-  compare(block: number, place: number, { time, id }: Bound): number {
-    const cell = block * BLOCK + place
+  /** Compares an item to a bound. Returns 0 if the times are equal and the item's id starts with the bound's id. */
+  compare(block: number, index: number, { time, id }: Bound): number {
+    const cell = block * BLOCK_SIZE + index
     const ours = this.#times[cell] as number
     if (ours !== time) return ours < time ? -1 : 1
     for (let i = 0, at = cell * ID_BYTES; i < id.length; i++, at++) {
@@ -56,55 +58,59 @@ export class ItemBlocks {
     return 0
   }
 
-  /** An item; its id is not copied. */
-  at(block: number, place: number): Item {
-    const cell = block * BLOCK + place
+  /** Returns an item without copying its id. */
+  at(block: number, index: number): Item {
+    const cell = block * BLOCK_SIZE + index
     return { time: this.#times[cell] as number, id: this.#ids.subarray(cell * ID_BYTES, (cell + 1) * ID_BYTES) }
   }
 
-  /** Ids [from, to) of a block, not copied. */
+  /** Returns the ids [from, to) of a block without copying them. */
   ids(block: number, from: number, to: number): Uint8Array {
-    return this.#ids.subarray((block * BLOCK + from) * ID_BYTES, (block * BLOCK + to) * ID_BYTES)
+    return this.#ids.subarray((block * BLOCK_SIZE + from) * ID_BYTES, (block * BLOCK_SIZE + to) * ID_BYTES)
   }
 
   /** Adds the ids [from, to) of a block to a sum. */
   addIds(sum: Uint32Array, block: number, from: number, to: number): void {
-    for (let place = from; place < to; place++) addId(sum, this.#view, (block * BLOCK + place) * ID_BYTES)
+    for (let index = from; index < to; index++) addId(sum, this.#view, (block * BLOCK_SIZE + index) * ID_BYTES)
   }
 
-  /** The block must have room. */
-  insert(block: number, place: number, { time, id }: Item): void {
-    this.#move(block, place, place + 1)
-    this.#times[block * BLOCK + place] = time
-    this.#ids.set(id, (block * BLOCK + place) * ID_BYTES)
+  /** Inserts an item. The block must not be full. */
+  insert(block: number, index: number, { time, id }: Item): void {
+    this.#move(block, index, index + 1)
+    this.#times[block * BLOCK_SIZE + index] = time
+    this.#ids.set(id, (block * BLOCK_SIZE + index) * ID_BYTES)
     this.#lengths[block] = this.length(block) + 1
   }
 
-  remove(block: number, place: number): void {
-    this.#move(block, place + 1, place)
+  remove(block: number, index: number): void {
+    this.#move(block, index + 1, index)
     this.#lengths[block] = this.length(block) - 1
   }
 
-  /** Moves the items from a place on to an empty block. */
-  moveTail(block: number, place: number, to: number): void {
-    const [start, end] = [block * BLOCK + place, block * BLOCK + this.length(block)]
-    this.#times.copyWithin(to * BLOCK, start, end)
-    this.#ids.copyWithin(to * BLOCK * ID_BYTES, start * ID_BYTES, end * ID_BYTES)
+  /** Moves the items from `index` onward into the empty block `to`. */
+  moveTail(block: number, index: number, to: number): void {
+    const [start, end] = [block * BLOCK_SIZE + index, block * BLOCK_SIZE + this.length(block)]
+    this.#times.copyWithin(to * BLOCK_SIZE, start, end)
+    this.#ids.copyWithin(to * BLOCK_SIZE * ID_BYTES, start * ID_BYTES, end * ID_BYTES)
     this.#lengths[to] = end - start
-    this.#lengths[block] = place
+    this.#lengths[block] = index
   }
 
   #move(block: number, from: number, to: number): void {
-    const [start, end, target] = [block * BLOCK + from, block * BLOCK + this.length(block), block * BLOCK + to]
+    const [start, end, target] = [
+      block * BLOCK_SIZE + from,
+      block * BLOCK_SIZE + this.length(block),
+      block * BLOCK_SIZE + to,
+    ]
     this.#times.copyWithin(target, start, end)
     this.#ids.copyWithin(target * ID_BYTES, start * ID_BYTES, end * ID_BYTES)
   }
 }
 
-const FIRST_ROOM = 2
+const INITIAL_CAPACITY = 2
 
-/** A typed array's content in a larger one. */
-export function widened<A extends Int32Array | Float64Array | Uint8Array | Uint32Array>(from: A, into: A): A {
+/** Copies a typed array into a larger one and returns the larger one. */
+export function copyInto<A extends Int32Array | Float64Array | Uint8Array | Uint32Array>(from: A, into: A): A {
   into.set(from)
   return into
 }

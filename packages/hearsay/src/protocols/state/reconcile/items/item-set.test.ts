@@ -4,7 +4,7 @@ import { toHex } from '../../../../base/hex.ts'
 import { eachId, ItemSet } from './item-set.ts'
 import type { Item } from './item.ts'
 
-/** Few ids, so that many changes meet; they differ in the first or the last byte. */
+/** A small id space, so that operations collide often. Ids differ in the first or last byte. */
 const item = fc.tuple(fc.nat(3), fc.nat(20), fc.nat(2)).map(([time, first, last]): Item => {
   const id = new Uint8Array(32).fill(0xf0)
   id[0] = first
@@ -24,8 +24,8 @@ function valueOf(littleEndian: Uint8Array): bigint {
   return BigInt(`0x${toHex(littleEndian.slice().reverse())}`)
 }
 
-describe('the set of items', () => {
-  it('does what a sorted list does, whatever comes and goes', () => {
+describe('ItemSet', () => {
+  it('behaves like a sorted list under random additions and deletions', () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.boolean(), item), { maxLength: 250, size: 'max' }),
@@ -51,7 +51,7 @@ describe('the set of items', () => {
     )
   })
 
-  it('keeps its order and its sums when thousands come in order and go in disorder', () => {
+  it('keeps order and sums after thousands of sorted inserts and scattered deletes', () => {
     const set = new ItemSet()
     const items = Array.from({ length: 10_000 }, (_, time): Item => ({ time, id: new Uint8Array(32).fill(time) }))
     for (const one of items) set.add(one)
@@ -62,7 +62,7 @@ describe('the set of items', () => {
     expect(valueOf(new Uint8Array(set.sum(3, 90).buffer))).toBe(sumOf(left.slice(3, 90)))
   })
 
-  it('orders ids by their bytes, and takes a shorter bound for the lesser', () => {
+  it('orders ids bytewise and sorts a prefix before longer ids', () => {
     const set = new ItemSet()
     for (const first of [1, 2, 2, 3]) set.add({ time: 5, id: new Uint8Array(32).fill(set.size, 1).fill(first, 0, 1) })
     expect(set.indexOf({ time: 5, id: Uint8Array.of(2) })).toBe(1)
@@ -71,23 +71,23 @@ describe('the set of items', () => {
     expect(set.indexOf({ time: 6, id: new Uint8Array(0) })).toBe(4)
   })
 
-  it('refuses what is no item', () => {
+  it('rejects invalid items and indexes', () => {
     const set = new ItemSet()
-    expect(() => set.add({ time: -1, id: new Uint8Array(32) })).toThrow('-1 is no time')
+    expect(() => set.add({ time: -1, id: new Uint8Array(32) })).toThrow('time is -1')
     expect(() => set.add({ time: 0, id: new Uint8Array(31) })).toThrow('32 bytes, not 31')
     expect(() => set.at(0)).toThrow(RangeError)
   })
 
-  it('tells its watchers of each change until they leave', () => {
+  it('notifies watchers of each change until they unregister', () => {
     const set = new ItemSet()
-    const heard: string[] = []
-    const leave = set.watch({ added: (id) => heard.push(`+${id[0]}`), removed: (id) => heard.push(`-${id[0]}`) })
+    const events: string[] = []
+    const leave = set.watch({ added: (id) => events.push(`+${id[0]}`), removed: (id) => events.push(`-${id[0]}`) })
     const [first, second] = [1, 2].map((byte) => ({ time: 0, id: new Uint8Array(32).fill(byte) })) as [Item, Item]
     set.add(first)
     set.add(first)
     set.replace(first, second)
     leave()
     set.delete(second)
-    expect(heard).toEqual(['+1', '-1', '+2'])
+    expect(events).toEqual(['+1', '-1', '+2'])
   })
 })

@@ -2,15 +2,19 @@ import { type Bound, ID_BYTES, type Item } from './item.ts'
 import { ItemTree } from './item-tree.ts'
 import { subtractSum, WORDS } from './sums.ts'
 
-/** Told of each change of a set, after it. */
+/** Receives a call after each change to an {@link ItemSet}. */
 export interface ItemWatcher {
   added(id: Uint8Array): void
   removed(id: Uint8Array): void
 }
 
 /**
- * A sorted set of items that all methods of reconciliation work on. Each change costs O(log n), and so do the count and
- * the sum of any range. Some 60 bytes an item.
+ * The sorted set on which all reconciliation methods operate. Updates, range counts and range sums take O(log n) time.
+ * Each item takes about 60 bytes.
+ *
+ * @example
+ * const items = new ItemSet()
+ * items.add({ time: 0, id: createHash('sha256').update('row 1').digest() })
  */
 export class ItemSet {
   readonly #tree = new ItemTree()
@@ -20,23 +24,24 @@ export class ItemSet {
     return this.#tree.size
   }
 
-  /** @returns whether it was missing. @throws RangeError if it is no item */
+  /** Adds an item and returns whether it was new. @throws {RangeError} If its time or id is invalid. */
   add(item: Item): boolean {
-    if (!Number.isSafeInteger(item.time) || item.time < 0) throw new RangeError(`${item.time} is no time of an item`)
-    if (item.id.length !== ID_BYTES) throw new RangeError(`an id has ${ID_BYTES} bytes, not ${item.id.length}`)
+    if (!Number.isSafeInteger(item.time) || item.time < 0)
+      throw new RangeError(`an item's time is ${item.time}, but must be a non-negative safe integer`)
+    if (item.id.length !== ID_BYTES) throw new RangeError(`an id must have ${ID_BYTES} bytes, not ${item.id.length}`)
     if (!this.#tree.insert(item)) return false
     for (const watcher of this.#watchers) watcher.added(item.id)
     return true
   }
 
-  /** @returns whether it was there */
+  /** Removes an item and returns whether it existed. */
   delete(item: Item): boolean {
     if (!this.#tree.remove(item)) return false
     for (const watcher of this.#watchers) watcher.removed(item.id)
     return true
   }
 
-  /** What a write does: the item of the old value goes, that of the new one comes. */
+  /** Removes `before` and adds `after`, for example when a row is updated. */
   replace(before: Item, after: Item): void {
     this.delete(before)
     this.add(after)
@@ -46,25 +51,29 @@ export class ItemSet {
     return this.#tree.has(item)
   }
 
-  /** How many items are before a bound, which is the index of the first that is not. */
+  /** Returns the number of items that precede `bound`, which is the index of the first item at or after it. */
   indexOf(bound: Bound): number {
     return this.#tree.rank(bound)
   }
 
-  /** @throws RangeError if there is none */
+  /** Returns the item at `index`. @throws {RangeError} If the index is out of range. */
   at(index: number): Item {
-    if (!(index >= 0 && index < this.size)) throw new RangeError(`there is no item ${index} among ${this.size}`)
+    if (!(index >= 0 && index < this.size))
+      throw new RangeError(`index ${index} is out of range for ${this.size} items`)
     return this.#tree.at(index)
   }
 
-  /** The ids of the items [from, to), one behind the other. */
+  /** Returns the concatenated ids of the items [from, to). */
   ids(from = 0, to: number = this.size): Uint8Array {
     const ids = new Uint8Array(Math.max(0, to - from) * ID_BYTES)
     this.#tree.copyIds(from, to, ids)
     return ids
   }
 
-  /** The sum of the ids of the items [from, to) as little-endian numbers modulo 2^256: eight words, the lowest first. */
+  /**
+   * Returns the sum of the ids [from, to) as little-endian numbers modulo 2^256, in eight words, least significant
+   * first.
+   */
   sum(from: number, to: number): Uint32Array {
     const [sum, before] = [new Uint32Array(WORDS), new Uint32Array(WORDS)]
     this.#tree.addFirst(to, sum)
@@ -73,14 +82,14 @@ export class ItemSet {
     return sum
   }
 
-  /** @returns a function that ends it */
+  /** Registers a watcher and returns a function that unregisters it. */
   watch(watcher: ItemWatcher): () => void {
     this.#watchers.add(watcher)
     return () => void this.#watchers.delete(watcher)
   }
 }
 
-/** Cuts ids that lie one behind the other; not copied. */
+/** Splits concatenated ids into views of 32 bytes each. */
 export function eachId(ids: Uint8Array): Uint8Array[] {
   return Array.from({ length: ids.length / ID_BYTES }, (_, i) => ids.subarray(i * ID_BYTES, (i + 1) * ID_BYTES))
 }

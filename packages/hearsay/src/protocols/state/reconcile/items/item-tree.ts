@@ -1,15 +1,15 @@
-import { BLOCK, ItemBlocks, widened } from './item-blocks.ts'
+import { BLOCK_SIZE, ItemBlocks, copyInto } from './item-blocks.ts'
 import { type Bound, ID_BYTES, type Item } from './item.ts'
 import { addSum, subtractSum, WORDS } from './sums.ts'
 
-/** A side may have this many times the nodes of the other (Hirai and Yamamoto, "Balancing weight-balanced trees", 2011). */
+/** Maximum weight ratio of two sibling subtrees (Hirai and Yamamoto, "Balancing weight-balanced trees", 2011). */
 const MAX_RATIO = 3
-/** From this ratio of its inner child to its outer one on, one rotation would not help. */
+/** The inner-to-outer weight ratio from which a double rotation is needed. */
 const DOUBLE_RATIO = 2
-/** Blocks with fewer items are dissolved. */
-const FEW = BLOCK / 4
+/** A block with fewer items is merged into its neighbors. */
+const MIN_BLOCK_ITEMS = BLOCK_SIZE / 4
 
-/** Items that come to all nodes above them, or go: what is added to the counts and to the sums. */
+/** A change to the totals of a node and its ancestors. */
 interface Change {
   readonly items: number
   readonly nodes: number
@@ -17,21 +17,21 @@ interface Change {
 }
 
 /**
- * A weight-balanced search tree (Nievergelt and Reingold, 1973) of blocks. Each node knows how many items are below it
- * and the sum of their ids, so places, counts and sums of any range cost O(log n). It balances by counts alone: whoever
- * chooses the items cannot make it deep. Node 0 is nobody.
+ * A weight-balanced search tree (Nievergelt and Reingold, 1973) of item blocks. Each node stores the item count and id
+ * sum of its subtree, so ranks and range sums take O(log n) time. Balance depends only on counts, so adversarial items
+ * cannot make the tree deep. Node 0 is the null node.
  */
 export class ItemTree {
   readonly #blocks = new ItemBlocks()
-  #left = new Int32Array(FIRST_ROOM)
-  #right = new Int32Array(FIRST_ROOM)
-  /** Nodes, items and sums of whole subtrees. */
-  #nodes = new Int32Array(FIRST_ROOM)
-  #items = new Int32Array(FIRST_ROOM)
-  #sums = new Uint32Array(FIRST_ROOM * WORDS)
+  #left = new Int32Array(INITIAL_CAPACITY)
+  #right = new Int32Array(INITIAL_CAPACITY)
+  /** Per-subtree totals: nodes, items and id sums. */
+  #nodes = new Int32Array(INITIAL_CAPACITY)
+  #items = new Int32Array(INITIAL_CAPACITY)
+  #sums = new Uint32Array(INITIAL_CAPACITY * WORDS)
   #root = 0
   #used = 1
-  /** Nodes that were given back, linked by their left side. */
+  /** Head of the free list, linked through `#left`. */
   #free = 0
 
   get size(): number {
@@ -40,33 +40,33 @@ export class ItemTree {
 
   has(item: Item): boolean {
     const node = this.#nodeOf(item)
-    return this.#blocks.holds(node, this.#blocks.placeOf(node, item), item)
+    return this.#blocks.holds(node, this.#blocks.indexIn(node, item), item)
   }
 
-  /** @returns whether it was missing */
+  /** Returns whether the item was new. */
   insert(item: Item): boolean {
-    if (this.#root === 0) this.#root = this.#takeNode()
+    if (this.#root === 0) this.#root = this.#allocateNode()
     const node = this.#nodeOf(item)
-    const place = this.#blocks.placeOf(node, item)
-    if (this.#blocks.holds(node, place, item)) return false
-    this.#blocks.insert(node, place, item)
-    this.#applyTo(node, this.#changeOf(node, place, place + 1), 1)
-    if (this.#blocks.length(node) === BLOCK) this.#split(node)
+    const index = this.#blocks.indexIn(node, item)
+    if (this.#blocks.holds(node, index, item)) return false
+    this.#blocks.insert(node, index, item)
+    this.#applyTo(node, this.#changeOf(node, index, index + 1), 1)
+    if (this.#blocks.length(node) === BLOCK_SIZE) this.#split(node)
     return true
   }
 
-  /** @returns whether it was there */
+  /** Returns whether the item existed. */
   remove(item: Item): boolean {
     const node = this.#nodeOf(item)
-    const place = this.#blocks.placeOf(node, item)
-    if (!this.#blocks.holds(node, place, item)) return false
-    this.#applyTo(node, this.#changeOf(node, place, place + 1), -1)
-    this.#blocks.remove(node, place)
-    if (this.#blocks.length(node) < FEW && this.#nodes[this.#root] !== 1) this.#dissolve(node)
+    const index = this.#blocks.indexIn(node, item)
+    if (!this.#blocks.holds(node, index, item)) return false
+    this.#applyTo(node, this.#changeOf(node, index, index + 1), -1)
+    this.#blocks.remove(node, index)
+    if (this.#blocks.length(node) < MIN_BLOCK_ITEMS && this.#nodes[this.#root] !== 1) this.#removeBlock(node)
     return true
   }
 
-  /** How many items are before a bound. */
+  /** Returns the number of items that precede `bound`. */
   rank(bound: Bound): number {
     let [node, passed, block, before] = [this.#root, 0, 0, 0]
     while (node !== 0) {
@@ -77,20 +77,20 @@ export class ItemTree {
         node = this.#right[node] as number
       } else node = this.#left[node] as number
     }
-    return before + this.#blocks.placeOf(block, bound)
+    return before + this.#blocks.indexIn(block, bound)
   }
 
-  /** The item with so many before it, with a copy of its id. */
+  /** Returns the item at `index`, with a copy of its id. */
   at(index: number): Item {
     let [node, rest] = [this.#root, index]
     for (;;) {
-      const place = rest - (this.#items[this.#left[node] as number] as number)
-      if (place >= 0 && place < this.#blocks.length(node)) {
-        const { time, id } = this.#blocks.at(node, place)
+      const index = rest - (this.#items[this.#left[node] as number] as number)
+      if (index >= 0 && index < this.#blocks.length(node)) {
+        const { time, id } = this.#blocks.at(node, index)
         return { time, id: id.slice() }
       }
-      if (place >= 0) rest = place - this.#blocks.length(node)
-      node = (place < 0 ? this.#left : this.#right)[node] as number
+      if (index >= 0) rest = index - this.#blocks.length(node)
+      node = (index < 0 ? this.#left : this.#right)[node] as number
     }
   }
 
@@ -99,26 +99,26 @@ export class ItemTree {
     let [node, rest] = [this.#root, count]
     while (rest > 0 && node !== 0) {
       const [left, right] = [this.#left[node] as number, this.#right[node] as number]
-      const place = rest - (this.#items[left] as number)
-      if (place <= 0) node = left
-      else if (place < this.#blocks.length(node)) {
+      const index = rest - (this.#items[left] as number)
+      if (index <= 0) node = left
+      else if (index < this.#blocks.length(node)) {
         addSum(sum, 0, this.#sums, left * WORDS)
-        return this.#blocks.addIds(sum, node, 0, place)
+        return this.#blocks.addIds(sum, node, 0, index)
       } else {
         addSum(sum, 0, this.#sums, node * WORDS)
         subtractSum(sum, 0, this.#sums, right * WORDS)
-        rest = place - this.#blocks.length(node)
+        rest = index - this.#blocks.length(node)
         node = right
       }
     }
   }
 
-  /** Copies the ids of the items [from, to) one behind the other. */
+  /** Copies the ids of the items [from, to) into a buffer. */
   copyIds(from: number, to: number, into: Uint8Array): void {
     this.#copy(this.#root, from, to, into, -from)
   }
 
-  /** @param shift from the place of an item below this node to its place in `into` */
+  /** @param shift - The offset from an item's index in this subtree to its index in `into`. */
   #copy(node: number, from: number, to: number, into: Uint8Array, shift: number): void {
     if (node === 0 || to <= 0 || from >= (this.#items[node] as number)) return
     const start = this.#items[this.#left[node] as number] as number
@@ -129,7 +129,7 @@ export class ItemTree {
     this.#copy(this.#right[node] as number, from - end, to - end, into, shift + end)
   }
 
-  /** The node whose block has an item, or should take it. */
+  /** Returns the node whose block holds the item, or would hold it. */
   #nodeOf(item: Item): number {
     let [node, best, first] = [this.#root, 0, 0]
     while (node !== 0) {
@@ -141,7 +141,7 @@ export class ItemTree {
     return best === 0 ? first : best
   }
 
-  /** Tells a node and all above it of a change of its items. */
+  /** Applies a change to the totals of a node and all of its ancestors. */
   #applyTo(node: number, change: Change, times: 1 | -1): void {
     const { id, time } = this.#blocks.at(node, 0)
     for (let at = this.#root; at !== 0; ) {
@@ -164,21 +164,21 @@ export class ItemTree {
     return { items: to - from, nodes, sum }
   }
 
-  /** The upper half of a block becomes a node of its own. */
+  /** Moves the upper half of a block into a new node. */
   #split(node: number): void {
-    const upper = this.#takeNode()
-    this.#applyTo(node, this.#changeOf(node, BLOCK / 2, BLOCK), -1)
-    this.#blocks.moveTail(node, BLOCK / 2, upper)
-    const change = this.#changeOf(upper, 0, BLOCK / 2, 1)
+    const upper = this.#allocateNode()
+    this.#applyTo(node, this.#changeOf(node, BLOCK_SIZE / 2, BLOCK_SIZE), -1)
+    this.#blocks.moveTail(node, BLOCK_SIZE / 2, upper)
+    const change = this.#changeOf(upper, 0, BLOCK_SIZE / 2, 1)
     this.#apply(upper, { ...change, nodes: 0 }, 1)
     this.#root = this.#insert(this.#root, upper, this.#blocks.at(upper, 0), change)
   }
 
-  /** The items of a block go to its neighbours. */
-  #dissolve(node: number): void {
+  /** Removes a node and reinserts its items into the neighboring blocks. */
+  #removeBlock(node: number): void {
     const length = this.#blocks.length(node)
-    const items = Array.from({ length }, (_, place): Item => {
-      const { time, id } = this.#blocks.at(node, place)
+    const items = Array.from({ length }, (_, index): Item => {
+      const { time, id } = this.#blocks.at(node, index)
       return { time, id: id.slice() }
     })
     this.#root = this.#remove(this.#root, node, this.#blocks.at(node, 0), this.#changeOf(node, 0, length, 1))
@@ -203,7 +203,7 @@ export class ItemTree {
     return this.#balanced(at)
   }
 
-  /** Two neighbours as one tree: the heavier gives its nearest node as the root. */
+  /** Joins two adjacent subtrees. The innermost node of the heavier one becomes the root. */
   #joined(left: number, right: number): number {
     if (left === 0 || right === 0) return left + right
     const fromLeft = (this.#nodes[left] as number) > (this.#nodes[right] as number)
@@ -221,19 +221,19 @@ export class ItemTree {
 
   #balanced(node: number): number {
     const [left, right] = [this.#weight(this.#left[node] as number), this.#weight(this.#right[node] as number)]
-    if (right > MAX_RATIO * left) return this.#lightened(node, this.#right, this.#left)
-    if (left > MAX_RATIO * right) return this.#lightened(node, this.#left, this.#right)
+    if (right > MAX_RATIO * left) return this.#rebalanceHeavy(node, this.#right, this.#left)
+    if (left > MAX_RATIO * right) return this.#rebalanceHeavy(node, this.#left, this.#right)
     return node
   }
 
-  #lightened(node: number, heavy: Int32Array, light: Int32Array): number {
+  #rebalanceHeavy(node: number, heavy: Int32Array, light: Int32Array): number {
     const child = heavy[node] as number
     const isInnerHeavy = this.#weight(light[child] as number) >= DOUBLE_RATIO * this.#weight(heavy[child] as number)
     if (isInnerHeavy) heavy[node] = this.#rotated(child, light, heavy)
     return this.#rotated(node, heavy, light)
   }
 
-  /** The child on one side takes the node's place, and its totals. */
+  /** Rotates a child into its parent's position and updates the totals. */
   #rotated(node: number, from: Int32Array, to: Int32Array): number {
     const child = from[node] as number
     const inner = to[child] as number
@@ -261,29 +261,29 @@ export class ItemTree {
     this.#sums.set(sum, node * WORDS)
   }
 
-  /** An empty node without children. */
-  #takeNode(): number {
+  /** Allocates an empty leaf node. */
+  #allocateNode(): number {
     const node = this.#free === 0 ? this.#used++ : this.#free
     if (node === this.#free) this.#free = this.#left[node] as number
-    if (node === this.#left.length) this.#widen()
+    if (node === this.#left.length) this.#grow()
     this.#left[node] = 0
     this.#right[node] = 0
     this.#setTotals(node, { items: 0, nodes: 1, sum: new Uint32Array(WORDS) })
     return node
   }
 
-  #widen(): void {
-    const room = 2 * this.#left.length
-    this.#blocks.reserve(room)
-    this.#left = widened(this.#left, new Int32Array(room))
-    this.#right = widened(this.#right, new Int32Array(room))
-    this.#nodes = widened(this.#nodes, new Int32Array(room))
-    this.#items = widened(this.#items, new Int32Array(room))
-    this.#sums = widened(this.#sums, new Uint32Array(room * WORDS))
+  #grow(): void {
+    const capacity = 2 * this.#left.length
+    this.#blocks.reserve(capacity)
+    this.#left = copyInto(this.#left, new Int32Array(capacity))
+    this.#right = copyInto(this.#right, new Int32Array(capacity))
+    this.#nodes = copyInto(this.#nodes, new Int32Array(capacity))
+    this.#items = copyInto(this.#items, new Int32Array(capacity))
+    this.#sums = copyInto(this.#sums, new Uint32Array(capacity * WORDS))
   }
 }
 
-const FIRST_ROOM = 2
+const INITIAL_CAPACITY = 2
 
 function outermost(from: number, side: Int32Array): number {
   let node = from

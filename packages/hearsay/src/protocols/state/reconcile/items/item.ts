@@ -1,21 +1,21 @@
-/** Bytes of an item's id. */
+/** The length of an item's id in bytes. */
 export const ID_BYTES = 32
 
 /**
- * What two sides compare: a hash, such as SHA-256, of a key with its version, so that a new value is another item.
- * Items are ordered by time, and among equal times by id.
+ * An element of a reconciled set. The id is a hash, such as SHA-256, of a key and its version, so an updated value is a
+ * different item. Items are ordered by time, then by id.
  */
 export interface Item {
-  /** An integer in [0, 2^53), the same on all sides; 0 where only the id matters. */
+  /** An integer in [0, 2^53) that is the same on both sides. Use 0 if only the id matters. */
   readonly time: number
-  /** 32 bytes. */
+  /** A 32-byte hash. */
   readonly id: Uint8Array
 }
 
-/** A place in the order of items: before the first whose time is greater, or equal with an id that is not less. */
+/** A position in the item order: just before the first item that is not less than (`time`, `id`). */
 export interface Bound {
-  /** Infinity is behind everything. */
+  /** Infinity is after every item. */
   readonly time: number
-  /** The first bytes of an id; the rest counts as absent, which is less than any byte. */
+  /** An id prefix. It sorts before every longer id that starts with it. */
   readonly id: Uint8Array
 }

@@ -1,9 +1,9 @@
 import { ID_BYTES } from './item.ts'
 
-/** Words of a sum of ids: little-endian numbers modulo 2^256, the lowest word first. */
+/** The number of words in a sum of ids, which is a little-endian number modulo 2^256. */
 export const WORDS = 8
 
-/** Adds the sum at one place to that at another. */
+/** Adds the sum at `from[start]` to the sum at `to[at]`. */
 export function addSum(to: Uint32Array, at: number, from: Uint32Array, start: number): void {
   let carry = 0
   for (let i = 0; i < WORDS; i++) {
@@ -13,7 +13,7 @@ export function addSum(to: Uint32Array, at: number, from: Uint32Array, start: nu
   }
 }
 
-/** Takes the sum at one place from that at another. */
+/** Subtracts the sum at `from[start]` from the sum at `to[at]`. */
 export function subtractSum(to: Uint32Array, at: number, from: Uint32Array, start: number): void {
   let borrow = 0
   for (let i = 0; i < WORDS; i++) {
@@ -23,7 +23,7 @@ export function subtractSum(to: Uint32Array, at: number, from: Uint32Array, star
   }
 }
 
-/** Adds the id at some byte to a sum. */
+/** Adds the id at byte offset `start` to a sum. */
 export function addId(sum: Uint32Array, ids: DataView, start: number): void {
   let carry = 0
   for (let i = 0; i < WORDS; i++) {

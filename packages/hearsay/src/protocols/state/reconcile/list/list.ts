@@ -1,20 +1,20 @@
 import { ByteReader } from '../../encoding/byte-reader.ts'
 import { ByteWriter } from '../../encoding/byte-writer.ts'
-import { Differences } from '../compare-ids.ts'
-import type { Answerer, Asker, Difference } from '../dialogue.ts'
+import { DifferenceCollector } from '../difference-collector.ts'
+import type { Responder, Initiator, Difference } from '../protocol.ts'
 import type { ItemSet } from '../items/item-set.ts'
 import { ID_BYTES, type Item } from '../items/item.ts'
 
 /** The first byte of each request. */
 export const LIST_TAG = 1
-/** Ids of one reply: 1 MiB. */
+/** Ids per reply, which makes 1 MiB. */
 const PAGE = 32_768
 
-/** Asks for all ids, page by page: the cheapest where most are missing. */
-export class ListAsker implements Asker {
+/** Requests all ids, page by page. This is the cheapest method when most items are missing. */
+export class ListInitiator implements Initiator {
   readonly #set: ItemSet
-  readonly #found = new Differences()
-  /** The last item that was listed. */
+  readonly #found = new DifferenceCollector()
+  /** The last item of the previous page. */
   #last: Item | undefined
 
   constructor(set: ItemSet) {
@@ -39,26 +39,26 @@ export class ListAsker implements Asker {
   }
 }
 
-/** Answers a {@link ListAsker}. Keeps nothing between messages. */
-export class ListAnswerer implements Answerer {
+/** Responds to a {@link ListInitiator}. It keeps no state between messages. */
+export class ListResponder implements Responder {
   readonly #set: ItemSet
 
   constructor(set: ItemSet) {
     this.#set = set
   }
 
-  answer(message: Uint8Array): Uint8Array {
+  respond(message: Uint8Array): Uint8Array {
     const from = indexAfter(this.#set, readLast(message))
     const to = Math.min(this.#set.size, from + PAGE)
     const out = new ByteWriter()
     out.integer(to - from)
     out.raw(this.#set.ids(from, to))
     if (to - from === PAGE) out.integer(this.#set.at(to - 1).time)
-    return out.written()
+    return out.toBytes()
   }
 }
 
-/** Ids, and the last item if there may be more. @throws DecodeError */
+/** Reads a page of ids, and its last item if more pages may follow. @throws {DecodeError} */
 function readPage(reply: Uint8Array): { ids: Uint8Array; last: Item | undefined } {
   const reader = new ByteReader(reply)
   const count = reader.integer('the number of ids', 0, PAGE)
@@ -73,7 +73,7 @@ function requestAfter({ time, id }: Item): Uint8Array {
   out.byte(LIST_TAG)
   out.integer(time)
   out.raw(id)
-  return out.written()
+  return out.toBytes()
 }
 
 /** @throws DecodeError */

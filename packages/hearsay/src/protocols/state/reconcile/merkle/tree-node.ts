@@ -5,23 +5,23 @@ import type { ItemSet } from '../items/item-set.ts'
 import { type Bound, ID_BYTES } from '../items/item.ts'
 import { wordsToBytes } from '../words.ts'
 
-/** Children of a node: four binary levels at once, so that a trip goes down by four. */
+/** The tree's fanout. One round trip descends four binary levels. */
 export const CHILDREN = 16
-/** The deepest: below it are equal ids only. */
+/** The depth at which a node covers a single id. */
 export const MAX_DEPTH: number = 2 * ID_BYTES
 
-/** The items whose ids begin with some half bytes. */
+/** A tree node: all items whose ids start with a given sequence of nibbles. */
 export interface TreeNode {
-  /** How many half bytes. */
+  /** The number of nibbles in the prefix. */
   readonly depth: number
-  /** They, and zeros. */
+  /** The nibbles, padded with zero to a whole byte. */
   readonly prefix: Uint8Array
 }
 
-/** Every item. */
+/** The node that covers all items. */
 export const ROOT: TreeNode = { depth: 0, prefix: new Uint8Array(0) }
 
-/** One of a node's children. */
+/** Returns a node's child for the given nibble. */
 export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   const longer = new Uint8Array((depth >>> 1) + 1)
   longer.set(prefix)
@@ -29,13 +29,13 @@ export function childOf({ depth, prefix }: TreeNode, child: number): TreeNode {
   return { depth: depth + 1, prefix: longer }
 }
 
-/** Where a node's children begin in the order of items, and where the last ends. */
+/** Returns the start index of each child in the set, followed by the end index of the last child. */
 export function childBounds(set: ItemSet, node: TreeNode): number[] {
   const starts = Array.from({ length: CHILDREN }, (_, child) => set.indexOf(boundOf(childOf(node, child).prefix)))
   return [...starts, endOf(set, node)]
 }
 
-/** How many items are before the end of a node. */
+/** Returns the index just past a node's last item. */
 export function endOf(set: ItemSet, { depth, prefix }: TreeNode): number {
   const next = prefix.slice()
   let step = depth % 2 === 0 ? 1 : 16
@@ -48,7 +48,7 @@ export function endOf(set: ItemSet, { depth, prefix }: TreeNode): number {
   return set.size
 }
 
-/** How many items are before the first of a node. */
+/** Returns the index of a node's first item. */
 export function startOf(set: ItemSet, { prefix }: TreeNode): number {
   return set.indexOf(boundOf(prefix))
 }
@@ -57,31 +57,31 @@ function boundOf(id: Uint8Array): Bound {
   return { time: 0, id }
 }
 
-/** Its depth, then as many bytes as that takes. */
+/** Writes a node's depth and prefix. */
 export function writeNode(out: ByteWriter, { depth, prefix }: TreeNode): void {
   out.byte(depth)
   out.raw(prefix)
 }
 
-/** @throws DecodeError if there is none */
+/** Reads the output of {@link writeNode}. @throws {DecodeError} */
 export function readNode(reader: ByteReader): TreeNode {
   const depth = reader.integer('the depth of a node', 0, MAX_DEPTH)
   return { depth, prefix: reader.raw('a node', (depth + 1) >>> 1) }
 }
 
 /**
- * A node's digest: SipHash-2-4 of the sum of its ids and their count. It needs a key: with 64 bits and no secret,
- * anybody could search for items that hide a difference.
+ * Computes node digests as SipHash-2-4 of the id sum and the item count. The hash is keyed because an attacker could
+ * otherwise search for 64-bit collisions that hide a difference.
  */
 export class NodeDigests {
   readonly #hash: SipHash
 
-  /** @param key 16 bytes */
+  /** @param key - A 16-byte secret. */
   constructor(key: Uint8Array) {
     this.#hash = new SipHash(key)
   }
 
-  /** Eight bytes for the items [from, to). */
+  /** Returns the 8-byte digest of the items [from, to). */
   of(set: ItemSet, from: number, to: number): Uint8Array {
     return wordsToBytes(this.#hash.hash64(wordsToBytes([...set.sum(from, to), to - from])))
   }

@@ -3,10 +3,12 @@ import type { ItemSet } from '../items/item-set.ts'
 import { wordsToBytes } from '../words.ts'
 import { bigEndianVarint } from './varint.ts'
 
-/** Bytes of a fingerprint. */
+/** The length of a fingerprint in bytes. */
 export const FINGERPRINT_BYTES = 16
 
-/** Negentropy's fingerprint of the items [from, to): the first half of SHA-256 over the sum of their ids and their count. */
+/**
+ * Returns Negentropy's fingerprint of the items [from, to): the first half of the SHA-256 of their id sum and count.
+ */
 export function fingerprint(set: ItemSet, from: number, to: number): Uint8Array {
   const input = Uint8Array.of(...wordsToBytes(set.sum(from, to)), ...bigEndianVarint(to - from))
   return sha256(input).subarray(0, FINGERPRINT_BYTES)

@@ -1,17 +1,17 @@
 import { OptionError } from '../../../../base/option-error.ts'
 
-/** Room for the end of a message (the reference's). */
+/** Bytes reserved for the end of a message, as in the reference implementation. */
 const RESERVE = 200
-const LEAST = 4096
+const MIN_FRAME_BYTES = 4096
 
-/** Bytes that a message of Negentropy may have; 0 for no limit. What does not fit is left for the next message. */
+/** The size limit of a Negentropy message, or 0 for none. Ranges that do not fit are deferred to the next message. */
 export class FrameLimit {
   readonly #limit: number
 
-  /** @throws OptionError below 4096, the reference's least */
+  /** @throws {OptionError} If the limit is below 4096, the reference implementation's minimum. */
   constructor(bytes: number) {
-    if (bytes !== 0 && !(bytes >= LEAST))
-      throw new OptionError('ranges', 'frameBytes', bytes, `0, or at least ${LEAST}`)
+    if (bytes !== 0 && !(bytes >= MIN_FRAME_BYTES))
+      throw new OptionError('ranges', 'frameBytes', bytes, `0, or at least ${MIN_FRAME_BYTES}`)
     this.#limit = bytes === 0 ? Number.POSITIVE_INFINITY : bytes - RESERVE
   }
 
@@ -19,7 +19,7 @@ export class FrameLimit {
     return length > this.#limit
   }
 
-  /** How many ids may follow `length` bytes: as long as there is room the next one is taken. */
+  /** Returns how many ids may follow `length` bytes. An id is added as long as the limit is not yet exceeded. */
   idsAfter(length: number): number {
     return Math.max(0, Math.floor((this.#limit - length) / 32) + 1)
   }

@@ -1,24 +1,31 @@
-import { Differences } from '../compare-ids.ts'
-import type { Answerer, Asker, Difference } from '../dialogue.ts'
+import { DifferenceCollector } from '../difference-collector.ts'
+import type { Responder, Initiator, Difference } from '../protocol.ts'
 import type { ItemSet } from '../items/item-set.ts'
 import type { Bound } from '../items/item.ts'
 import { ReconcileError } from '../reconcile-error.ts'
 import { FrameLimit } from './frame-limit.ts'
 import { RangeReader } from './range-reader.ts'
-import { answerRanges, type Reply } from './range-walk.ts'
+import { respondToRanges, type RangeReply } from './range-walk.ts'
 import { END, RangeWriter, VERSION } from './range-writer.ts'
 import { writeSplit } from './split.ts'
 
 /**
- * Asks by ranges, as Negentropy does in version 1 (Meyer, "Range-Based Set Reconciliation", 2022; hoytech/negentropy).
- * Works with any program that speaks it.
+ * Reconciles by ranges using version 1 of the Negentropy protocol, and interoperates with its other implementations.
+ *
+ * Sources: Meyer, "Range-Based Set Reconciliation", 2022; hoytech/negentropy.
+ *
+ * @example
+ * const reconciler = new Reconciler(new RangeInitiator(items))
  */
-export class RangeAsker implements Asker {
+export class RangeInitiator implements Initiator {
   readonly #set: ItemSet
   readonly #limit: FrameLimit
-  readonly #found = new Differences()
+  readonly #found = new DifferenceCollector()
 
-  /** @param frameBytes the most that a message has; 0 for no limit. @throws OptionError below 4096 */
+  /**
+   * @param frameBytes - Maximum message size in bytes, or 0 for no limit.
+   * @throws {OptionError} If the limit is below 4096.
+   */
   constructor(set: ItemSet, frameBytes = 0) {
     this.#set = set
     this.#limit = new FrameLimit(frameBytes)
@@ -40,39 +47,47 @@ export class RangeAsker implements Asker {
     if (version !== VERSION)
       throw new ReconcileError(
         'ERR_CONTRADICTION',
-        `the other side speaks version ${version - 0x60} of Negentropy, not 1`,
+        `the responder uses Negentropy version ${version - 0x60}, but only version 1 is supported`,
       )
-    const message = answerRanges(this.#set, reader, this.#limit, ({ bound, content }, from, to, out) => {
+    const message = respondToRanges(this.#set, reader, this.#limit, ({ bound, content }, from, to, out) => {
       this.#found.compare(this.#set.ids(from, to), content)
-      out.pass(bound)
+      out.skipTo(bound)
       return to
     })
     return message.length === 1 ? undefined : message
   }
 }
 
-/** Answers a {@link RangeAsker}, or any other program that speaks Negentropy. Keeps nothing between messages. */
-export class RangeAnswerer implements Answerer {
+/**
+ * Responds to a {@link RangeInitiator} or any other Negentropy client. It keeps no state between messages.
+ *
+ * @example
+ * const reply = new RangeResponder(items).respond(request)
+ */
+export class RangeResponder implements Responder {
   readonly #set: ItemSet
   readonly #limit: FrameLimit
 
-  /** @param frameBytes the most that a message has; 0 for no limit. @throws OptionError below 4096 */
+  /**
+   * @param frameBytes - Maximum message size in bytes, or 0 for no limit.
+   * @throws {OptionError} If the limit is below 4096.
+   */
   constructor(set: ItemSet, frameBytes = 0) {
     this.#set = set
     this.#limit = new FrameLimit(frameBytes)
   }
 
-  answer(message: Uint8Array): Uint8Array {
+  respond(message: Uint8Array): Uint8Array {
     const reader = new RangeReader(message)
-    if (reader.version() !== VERSION) return Uint8Array.of(VERSION) // which tells the asker what is spoken here
-    return answerRanges(this.#set, reader, this.#limit, ({ bound }, from, to, reply) =>
-      this.#giveIds(bound, from, to, reply),
+    if (reader.version() !== VERSION) return Uint8Array.of(VERSION) // announces the supported version
+    return respondToRanges(this.#set, reader, this.#limit, ({ bound }, from, to, reply) =>
+      this.#writeIds(bound, from, to, reply),
     )
   }
 
-  #giveIds(bound: Bound, from: number, to: number, reply: Reply): number {
+  #writeIds(bound: Bound, from: number, to: number, reply: RangeReply): number {
     const end = Math.min(to, from + this.#limit.idsAfter(reply.writer.length))
-    reply.settle()
+    reply.flushSkip()
     reply.writer.ids(end === to ? bound : this.#set.at(end), this.#set.ids(from, end))
     return end
   }

@@ -7,42 +7,44 @@ import type { Range, RangeReader } from './range-reader.ts'
 import { END, Mode, RangeWriter } from './range-writer.ts'
 import { writeSplit } from './split.ts'
 
-/** What a side does with a range of which the other gave all its ids. Gives the index up to which it is done. */
-export type OnIds = (range: Range, from: number, to: number, out: Reply) => number
+/** Handles a range for which the peer listed all of its ids. Returns the index up to which the range was processed. */
+export type OnIds = (range: Range, from: number, to: number, out: RangeReply) => number
 
-/** A message that grows while the other's is read. Ranges that need no word are joined into one that is skipped. */
-export class Reply {
+/**
+ * Builds a reply while the peer's message is read. Consecutive matching ranges are coalesced into one skipped range.
+ */
+export class RangeReply {
   readonly writer: RangeWriter = new RangeWriter()
   #skippedTo: Bound | undefined
 
-  /** There is nothing to say up to here. */
-  pass(bound: Bound): void {
+  /** Marks everything up to `bound` as needing no reply. */
+  skipTo(bound: Bound): void {
     this.#skippedTo = bound
   }
 
-  /** To be called before a range is written. */
-  settle(): void {
+  /** Writes the pending skipped range. Call before writing another range. */
+  flushSkip(): void {
     if (this.#skippedTo !== undefined) this.writer.skip(this.#skippedTo)
     this.#skippedTo = undefined
   }
 }
 
-/** Answers each range of a message in turn, until the reply is full: then the rest is one fingerprint. */
-export function answerRanges(set: ItemSet, reader: RangeReader, limit: FrameLimit, onIds: OnIds): Uint8Array {
-  const reply = new Reply()
+/** Responds to each range of a message. Once the reply is full, the remainder is covered by a single fingerprint. */
+export function respondToRanges(set: ItemSet, reader: RangeReader, limit: FrameLimit, onIds: OnIds): Uint8Array {
+  const reply = new RangeReply()
   const { writer } = reply
   let from = 0
   for (let range = reader.next(); range !== undefined; range = reader.next()) {
-    let sound = writer.length
+    let validLength = writer.length
     let to = Math.max(from, set.indexOf(range.bound))
-    if (range.mode === Mode.skip) reply.pass(range.bound)
-    else if (range.mode === Mode.fingerprint) answerFingerprint(set, range, from, to, reply)
+    if (range.mode === Mode.skip) reply.skipTo(range.bound)
+    else if (range.mode === Mode.fingerprint) respondToFingerprint(set, range, from, to, reply)
     else {
       to = onIds(range, from, to, reply)
-      sound = writer.length
+      validLength = writer.length
     }
     if (limit.isExceededBy(writer.length)) {
-      writer.truncate(sound)
+      writer.truncate(validLength)
       writer.fingerprint(END, fingerprint(set, to, set.size))
       break
     }
@@ -51,8 +53,14 @@ export function answerRanges(set: ItemSet, reader: RangeReader, limit: FrameLimi
   return writer.finish()
 }
 
-function answerFingerprint(set: ItemSet, { bound, content }: Range, from: number, to: number, reply: Reply): void {
-  if (areEqual(fingerprint(set, from, to), content)) return reply.pass(bound)
-  reply.settle()
+function respondToFingerprint(
+  set: ItemSet,
+  { bound, content }: Range,
+  from: number,
+  to: number,
+  reply: RangeReply,
+): void {
+  if (areEqual(fingerprint(set, from, to), content)) return reply.skipTo(bound)
+  reply.flushSkip()
   writeSplit(set, from, to, bound, reply.writer)
 }

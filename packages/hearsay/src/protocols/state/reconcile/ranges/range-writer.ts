@@ -6,16 +6,16 @@ import { bigEndianVarint } from './varint.ts'
 /** The first byte of each message: version 1. */
 export const VERSION = 0x61
 
-/** What a message says of a range. */
+/** The range modes of the Negentropy protocol. */
 export const Mode = { skip: 0, fingerprint: 1, ids: 2 } as const
 
-/** Behind every item. */
+/** The bound after every item. */
 export const END: Bound = { time: Number.POSITIVE_INFINITY, id: new Uint8Array(0) }
 
-/** Writes a message: ranges one behind the other, each with the bound where it ends. */
+/** Builds a Negentropy message: a sequence of ranges, each with its upper bound. */
 export class RangeWriter {
   #out = new ByteWriter()
-  /** Times are written as differences. */
+  /** Times are delta-encoded. */
   #lastTime = 0
 
   constructor() {
@@ -35,14 +35,17 @@ export class RangeWriter {
     this.#out.raw(fingerprint.subarray(0, FINGERPRINT_BYTES))
   }
 
-  /** @param ids one behind the other */
+  /** @param ids - Concatenated ids. */
   ids(bound: Bound, ids: Uint8Array): void {
     this.#begin(bound, Mode.ids)
     this.#out.raw(bigEndianVarint(ids.length / 32))
     this.#out.raw(ids)
   }
 
-  /** Drops what is behind the first `length` bytes. Only an {@link END} may follow, as the last time is not known any more. */
+  /**
+   * Truncates the message to `length` bytes. Only a range ending at {@link END} may follow, because the delta base is
+   * lost.
+   */
   truncate(length: number): void {
     const kept = this.finish().subarray(0, length)
     this.#out = new ByteWriter()
@@ -50,7 +53,7 @@ export class RangeWriter {
   }
 
   finish(): Uint8Array {
-    return this.#out.written()
+    return this.#out.toBytes()
   }
 
   #begin({ time, id }: Bound, mode: number): void {

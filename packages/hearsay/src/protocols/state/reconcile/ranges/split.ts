@@ -3,10 +3,10 @@ import { type Bound, ID_BYTES, type Item } from '../items/item.ts'
 import { fingerprint } from './fingerprint.ts'
 import type { RangeWriter } from './range-writer.ts'
 
-/** Parts that a range is split into (the reference's). */
+/** The number of parts that a range is split into, as in the reference implementation. */
 const PARTS = 16
 
-/** Says what the items [from, to) are: their ids if they are few, else fingerprints of parts. */
+/** Describes the items [from, to) by their ids if there are few, and otherwise by the fingerprints of subranges. */
 export function writeSplit(set: ItemSet, from: number, to: number, bound: Bound, out: RangeWriter): void {
   const count = to - from
   if (count < 2 * PARTS) return out.ids(bound, set.ids(from, to))
@@ -18,7 +18,7 @@ export function writeSplit(set: ItemSet, from: number, to: number, bound: Bound,
   }
 }
 
-/** The shortest bound between an item and the one before it. */
+/** Returns the shortest bound that separates an item from its predecessor. */
 function boundAt(set: ItemSet, index: number): Bound {
   const [before, item]: [Item, Item] = [set.at(index - 1), set.at(index)]
   if (before.time !== item.time) return { time: item.time, id: new Uint8Array(0) }

@@ -1,74 +1,78 @@
-import { checkedNumbers } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
 import { eachId, type ItemSet, type ItemWatcher } from '../items/item-set.ts'
 import { ID_BYTES } from '../items/item.ts'
 import { ReconcileError } from '../reconcile-error.ts'
 import { CodedSymbols } from './coded-symbols.ts'
 import { SymbolHasher } from './symbol.ts'
 
-/** Settings of a {@link CodedSet}. */
+/** Options for a {@link CodedSet}. */
 export interface CodedSetOptions {
   /**
-   * Coded symbols that it may have, of 44 bytes each. They find differences of up to three quarters of their number.
-   * Default 262,144: our choice, 11 MiB.
+   * Maximum number of coded symbols, at 44 bytes each. They can decode a difference of up to three quarters of their
+   * number. Default: 262,144 (11 MiB).
    */
   readonly maxSymbols: number
-  /** The last changes that are remembered, so that reconciliations under way see the set as it was. Default 16,384. */
-  readonly rememberedChanges: number
+  /** The number of recent changes kept, so that a running reconciliation sees a stable snapshot. Default: 16,384. */
+  readonly changeLogSize: number
 }
 
-const DEFAULTS: CodedSetOptions = { maxSymbols: 262_144, rememberedChanges: 16_384 }
+const DEFAULTS: CodedSetOptions = { maxSymbols: 262_144, changeLogSize: 16_384 }
 const LIMITS = {
-  maxSymbols: { least: 16, most: 0x1000000, whole: true },
-  rememberedChanges: { least: 1, most: 0x1000000, whole: true },
+  maxSymbols: { min: 16, max: 0x1000000, integer: true },
+  changeLogSize: { min: 1, max: 0x1000000, integer: true },
 }
-/** Ids that are taken out of the set at a time. */
+/** The number of ids read from the set at a time. */
 const CHUNK = 4096
 
 /**
- * The coded symbols of a set, kept true as it changes: a write touches about 2 ln(n) of n. They are made when they are
- * first asked for, by one pass over the set.
+ * Maintains the coded symbols of an {@link ItemSet} for rateless reconciliation. Symbols are computed on first use in
+ * one pass over the set. After that, each change updates about 2 ln(n) of n symbols.
+ *
+ * @example
+ * const coded = new CodedSet(items, key) // key: 16 secret bytes shared by both sides
  */
 export class CodedSet implements ItemWatcher {
   readonly set: ItemSet
-  /** 16 secret bytes that all who reconcile share. */
+  /** The 16-byte secret shared by both sides. */
   readonly key: Uint8Array
   readonly hasher: SymbolHasher
   readonly maxSymbols: number
   readonly #symbols: CodedSymbols
-  /** The last changes in a ring: ids, and 1 for what came, -1 for what went. */
+  /** A ring buffer of recent changes: the id, and 1 for an addition or -1 for a removal. */
   readonly #changedIds: Uint8Array
   readonly #changedBy: Int8Array
   readonly #unwatch: () => void
   #version = 0
 
   /**
-   * @param key 16 bytes: who knows them can choose ids that stop a reconciliation
-   * @throws OptionError, RangeError for another length of the key
+   * @param key - A 16-byte secret. An attacker who knows it can craft ids that make a reconciliation fail.
+   * @throws {OptionError} If an option is invalid.
+   * @throws {RangeError} If the key is not 16 bytes long.
    */
   constructor(set: ItemSet, key: Uint8Array, options: Partial<CodedSetOptions> = {}) {
-    const { maxSymbols, rememberedChanges } = checkedNumbers('CodedSet', DEFAULTS, LIMITS, options)
+    const { maxSymbols, changeLogSize } = resolveNumericOptions('CodedSet', DEFAULTS, LIMITS, options)
     this.set = set
     this.key = key
     this.hasher = new SymbolHasher(key, ID_BYTES)
     this.maxSymbols = maxSymbols
-    this.#changedIds = new Uint8Array(rememberedChanges * ID_BYTES)
-    this.#changedBy = new Int8Array(rememberedChanges)
+    this.#changedIds = new Uint8Array(changeLogSize * ID_BYTES)
+    this.#changedBy = new Int8Array(changeLogSize)
     this.#symbols = new CodedSymbols(this.hasher.width)
     this.#unwatch = set.watch(this)
   }
 
-  /** It is not kept true any more, and must not be used. */
+  /** Stops tracking the set. The object must not be used afterward. */
   close(): void {
     this.#unwatch()
   }
 
-  /** Grows with each change of the set. */
+  /** Increases with each change to the set. */
   get version(): number {
     return this.#version
   }
 
-  /** Whether the set as it was then can still be told. */
-  remembers(version: number): boolean {
+  /** Returns whether the set's state at `version` can still be reconstructed from the change log. */
+  hasVersion(version: number): boolean {
     return version <= this.#version && this.#version - version <= this.#changedBy.length
   }
 
@@ -81,15 +85,15 @@ export class CodedSet implements ItemWatcher {
   }
 
   /**
-   * Copies of the coded symbols [from, to) as they were at a version.
-   * @param to at most {@link maxSymbols}
-   * @throws ReconcileError unless the version is remembered
+   * Returns copies of the coded symbols [from, to) as of `version`.
+   * @param to - At most {@link maxSymbols}.
+   * @throws {ReconcileError} If the version is no longer in the change log.
    */
   at(version: number, from: number, to: number): CodedSymbols {
-    if (!this.remembers(version))
+    if (!this.hasVersion(version))
       throw new ReconcileError(
         'ERR_TOO_LARGE',
-        `the set changed too often since version ${version}: it has ${this.#version}`,
+        `the set changed too often since version ${version}: it is now at version ${this.#version}`,
       )
     this.#extend(to)
     const copy = new CodedSymbols(this.hasher.width, to - from)
@@ -109,11 +113,11 @@ export class CodedSet implements ItemWatcher {
     this.#changedBy[place] = times
   }
 
-  /** At least doubles them, so that the passes over the set are few. */
-  #extend(wanted: number): void {
+  /** Computes more symbols, at least doubling their number to keep passes over the set rare. */
+  #extend(target: number): void {
     const from = this.#symbols.length
-    if (wanted <= from) return
-    const to = Math.min(this.maxSymbols, Math.max(wanted, 2 * from, MIN_SYMBOLS))
+    if (target <= from) return
+    const to = Math.min(this.maxSymbols, Math.max(target, 2 * from, MIN_SYMBOLS))
     this.#symbols.extend(to)
     for (let start = 0; start < this.set.size; start += CHUNK) {
       for (const id of eachId(this.set.ids(start, Math.min(this.set.size, start + CHUNK)))) {

@@ -1,16 +1,16 @@
 import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol } from './symbol.ts'
 
-/** Beside the words of the sum: the low and the high half of the hashes' xor, and the count. */
+/** The words that follow the sum in each symbol: the low and high halves of the hash XOR, and the count. */
 const EXTRA = 3
 
-/** A row of coded symbols: of those that fall into each, the xor, the xor of their hashes, and how many they are. */
+/** A sequence of coded symbols. Each holds the XOR of its source symbols, the XOR of their hashes, and their count. */
 export class CodedSymbols {
-  /** Words of a symbol. */
+  /** Words per source symbol. */
   readonly width: number
   readonly #stride: number
   #length = 0
-  /** One behind the other, so that each lies in one place of memory. */
+  /** All symbols in one array, each stored contiguously. */
   #cells: Int32Array = new Int32Array(0)
 
   constructor(width: number, length = 0) {
@@ -23,7 +23,7 @@ export class CodedSymbols {
     return this.#length
   }
 
-  /** Adds empty ones until there are `length`. */
+  /** Appends empty symbols until there are `length`. */
   extend(length: number): void {
     this.#length = Math.max(this.#length, length)
     if (length * this.#stride <= this.#cells.length) return
@@ -32,7 +32,7 @@ export class CodedSymbols {
     this.#cells = wider
   }
 
-  /** Xors a symbol into one; `times` is 1 to put it in, -1 to take it out. */
+  /** XORs a source symbol into one coded symbol. `times` is 1 to add it and -1 to remove it. */
   toggle(at: number, { words, low, high }: HashedSymbol, times: number): void {
     const cells = this.#cells
     let cell = at * this.#stride
@@ -43,9 +43,9 @@ export class CodedSymbols {
   }
 
   /**
-   * Xors a symbol into all that it is part of.
-   * @param from the first that may be touched
-   * @param origin the place in the whole row of the first that is here
+   * XORs a source symbol into every coded symbol that it maps to.
+   * @param from - The first index to update.
+   * @param origin - The index of this object's first symbol in the full sequence.
    */
   scatter(symbol: HashedSymbol, times: number, from = 0, origin = 0): void {
     const sequence = new IndexSequence(symbol.low, symbol.high)
@@ -54,7 +54,7 @@ export class CodedSymbols {
     for (; sequence.index < end; sequence.advance()) this.toggle(sequence.index - origin, symbol, times)
   }
 
-  /** Puts one of other coded symbols into one of these; with `times` -1 it is taken out. */
+  /** Adds a coded symbol of another sequence to the one at `at`, or subtracts it if `times` is -1. */
   add(at: number, from: CodedSymbols, index: number, times: number): void {
     const symbol = { words: from.sum(index), low: from.hashLow(index), high: from.hashHigh(index) }
     this.toggle(at, symbol, times * from.count(index))
@@ -72,12 +72,12 @@ export class CodedSymbols {
     return (this.#cells[at * this.#stride + this.width + 1] as number) >>> 0
   }
 
-  /** The xor of the symbols, not copied. */
+  /** Returns the XOR of the source symbols without copying it. */
   sum(at: number): Int32Array {
     return this.#cells.subarray(at * this.#stride, at * this.#stride + this.width)
   }
 
-  /** Whether nothing is in it, as far as hashes tell. */
+  /** Returns whether a coded symbol's count and hash are both zero. */
   isEmpty(at: number): boolean {
     return this.count(at) === 0 && this.hashLow(at) === 0 && this.hashHigh(at) === 0
   }

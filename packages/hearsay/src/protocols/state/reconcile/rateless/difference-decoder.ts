@@ -4,24 +4,24 @@ import type { CodedSymbols } from './coded-symbols.ts'
 import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol, SymbolHasher } from './symbol.ts'
 
-/** A symbol that was found, and how far it has been taken out. */
+/** A decoded source symbol and how far it has been subtracted from the sequence. */
 interface Found {
   readonly symbol: HashedSymbol
-  /** 1 if only the other side has it, -1 if only this one. */
+  /** 1 if only the responder has the symbol, -1 if only the initiator has it. */
   readonly side: number
   readonly sequence: IndexSequence
 }
 
 /**
- * Finds the symbols of a difference by peeling: a coded symbol that holds one gives it away; taken out of the others, it
- * leaves more that hold one.
+ * A peeling decoder: a coded symbol that contains exactly one source symbol reveals it, and subtracting that symbol
+ * from the others reveals more.
  */
 export class DifferenceDecoder {
-  /** What is left of the others' coded symbols less ours; who adds to them calls {@link peel}. */
+  /** The remote minus the local coded symbols, less those decoded so far. Call {@link peel} after appending. */
   readonly symbols: CodedSymbols
   readonly #hasher: SymbolHasher
   readonly #found: Found[] = []
-  /** So many have been looked at. */
+  /** The number of coded symbols processed. */
   #seen = 0
 
   constructor(hasher: SymbolHasher, symbols: CodedSymbols) {
@@ -29,40 +29,40 @@ export class DifferenceDecoder {
     this.symbols = symbols
   }
 
-  /** Whether all is known. Everything is in the first coded symbol, so it is empty only then. */
+  /** Whether decoding is complete. Every source symbol maps to the first coded symbol, which is empty only then. */
   get isDone(): boolean {
     return this.#seen > 0 && this.symbols.isEmpty(0)
   }
 
-  /** The symbols that only one side has: 1 for the other, -1 for this one. */
+  /** Returns the symbols that only one side has: 1 for the responder, -1 for the initiator. */
   of(side: 1 | -1): Uint8Array[] {
     return this.#found.filter((found) => found.side === side).map(({ symbol }) => wordsToBytes(symbol.words))
   }
 
-  /** Works off the coded symbols that are new. @throws ReconcileError if they contradict themselves */
+  /** Decodes as much as the new coded symbols allow. @throws {ReconcileError} If they are inconsistent. */
   peel(): void {
     const single: number[] = []
-    for (const found of this.#found) this.#takeOut(found, single)
+    for (const found of this.#found) this.#subtract(found, single)
     for (let i = this.#seen; i < this.symbols.length; i++) if (this.#mayBeSingle(i)) single.push(i)
     this.#seen = this.symbols.length
-    for (let at = single.pop(); at !== undefined; at = single.pop()) this.#open(at, single)
+    for (let at = single.pop(); at !== undefined; at = single.pop()) this.#decodeSingle(at, single)
   }
 
-  #open(at: number, single: number[]): void {
+  #decodeSingle(at: number, single: number[]): void {
     if (!this.#mayBeSingle(at)) return
     const symbol = this.#hasher.ofWords(this.symbols.sum(at))
     if (symbol.low !== this.symbols.hashLow(at) || symbol.high !== this.symbols.hashHigh(at)) return
     if (this.#found.length >= this.symbols.length)
       throw new ReconcileError(
         'ERR_CONTRADICTION',
-        `${this.symbols.length} coded symbols hold more symbols than they can`,
+        `${this.symbols.length} coded symbols decode to more source symbols than is possible`,
       )
     const found: Found = { symbol, side: this.symbols.count(at), sequence: new IndexSequence(symbol.low, symbol.high) }
     this.#found.push(found)
-    this.#takeOut(found, single)
+    this.#subtract(found, single)
   }
 
-  #takeOut({ symbol, side, sequence }: Found, single: number[]): void {
+  #subtract({ symbol, side, sequence }: Found, single: number[]): void {
     for (; sequence.index < this.symbols.length; sequence.advance()) {
       this.symbols.toggle(sequence.index, symbol, -side)
       if (this.#mayBeSingle(sequence.index)) single.push(sequence.index)

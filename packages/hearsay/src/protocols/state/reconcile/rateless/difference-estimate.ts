@@ -1,32 +1,36 @@
 /**
- * Tells from the counts of coded symbols how many symbols two sets differ in, at no cost in bytes: the difference of
- * two counts at place i scatters by d ρ(1 − ρ) around its mean, where ρ = 2 / (i + 2) is the share of all symbols that
- * are in it. One count alone says little; m of them leave an error of √(2/m) (one standard deviation).
+ * Estimates the size d of the difference from the counts of the coded symbols, at no extra cost in bytes.
+ *
+ * The difference of the two counts at index i has variance d·ρ(1 − ρ), where ρ = 2 / (i + 2) is the fraction of source
+ * symbols that map to it. With m counts, the relative standard error is √(2/m).
  */
 export class DifferenceEstimate {
   #surplus = 0
   #sum = 0
-  #places = 0
+  #samples = 0
 
-  /** @param difference of the counts at the next place: theirs less ours */
+  /** @param difference - The remote count minus the local count at the next index. */
   add(difference: number): void {
-    const share = 2 / (this.#places + 2)
-    if (this.#places++ === 0) this.#surplus = difference
-    else this.#sum += squared(difference - share * this.#surplus) / (share * (1 - share))
+    const fraction = 2 / (this.#samples + 2)
+    if (this.#samples++ === 0) this.#surplus = difference
+    else this.#sum += squared(difference - fraction * this.#surplus) / (fraction * (1 - fraction))
   }
 
-  /** How many symbols differ, about; never fewer than one side has more. */
+  /** The estimated number of differing items. It is never less than the difference of the set sizes. */
   get value(): number {
-    return Math.max(Math.abs(this.#surplus), this.#places < 2 ? 0 : this.#sum / (this.#places - 1))
+    return Math.max(Math.abs(this.#surplus), this.#samples < 2 ? 0 : this.#sum / (this.#samples - 1))
   }
 
-  /** What {@link value} may be wrong by, as a share of it: one standard deviation. */
+  /** The relative standard error of {@link value}. */
   get error(): number {
-    return this.#places < 3 ? 1 : Math.sqrt(2 / (this.#places - 1))
+    return this.#samples < 3 ? 1 : Math.sqrt(2 / (this.#samples - 1))
   }
 }
 
-/** Coded symbols that a difference needs on average: fitted to the reference's 200 runs of each size, within 5 %. */
+/**
+ * Returns the mean number of coded symbols needed to decode a difference. Fitted within 5% to 200 reference runs per
+ * size.
+ */
 export function symbolsFor(difference: number): number {
   return 1.35 * difference + Math.sqrt(difference)
 }

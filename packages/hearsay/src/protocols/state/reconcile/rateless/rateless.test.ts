@@ -1,30 +1,30 @@
 import { describe, expect, it } from 'vitest'
 import { codedSetOf, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../../test/support/item-sets.ts'
 import type { Item } from '../items/item.ts'
-import { RatelessAnswerer, RatelessAsker } from './rateless.ts'
+import { RatelessResponder, RatelessInitiator } from './rateless.ts'
 
-describe('reconciliation by coded symbols', () => {
+describe('rateless reconciliation', () => {
   const items = itemsOf(2, 3000)
 
-  it('of equal sets takes one trip and a dozen bytes', () => {
+  it('takes one round trip and 11 bytes for equal sets', () => {
     const { bytes, roundTrips } = reconcile(
-      new RatelessAsker(codedSetOf(items)),
-      new RatelessAnswerer(codedSetOf(items)),
+      new RatelessInitiator(codedSetOf(items)),
+      new RatelessResponder(codedSetOf(items)),
     )
     expect({ bytes, roundTrips }).toEqual({ bytes: 11, roundTrips: 1 })
   })
 
-  it('compares both sets as they were at its beginning, while they change', () => {
+  it('compares snapshots of both sets while they change', () => {
     const [ours, other] = [codedSetOf(items.slice(0, 2500)), codedSetOf(items.slice(500))]
     const extra = itemsOf(3, 100)
-    const { difference } = reconcile(new RatelessAsker(ours), new RatelessAnswerer(other), () => {
+    const { difference } = reconcile(new RatelessInitiator(ours), new RatelessResponder(other), () => {
       for (const { set } of [ours, other]) set.replace(extra.pop() as Item, extra.pop() as Item)
       other.set.delete(items[1000] as Item)
     })
     expect(idsOf(difference)).toEqual(differenceOf(items.slice(0, 500), items.slice(2500)))
   })
 
-  it('keeps coded symbols true through changes: they are those of a set that was made anew', () => {
+  it('maintains the same coded symbols incrementally as a rebuild would', () => {
     const changed = codedSetOf(items.slice(0, 1000))
     changed.at(changed.version, 0, 500)
     for (let i = 0; i < 500; i++) changed.set.replace(items[i] as Item, items[1000 + i] as Item)
@@ -38,9 +38,9 @@ describe('reconciliation by coded symbols', () => {
 
   it('estimates a difference of any size from a few dozen counts', () => {
     for (const difference of [50, 500, 2000]) {
-      const asker = new RatelessAsker(codedSetOf(items.slice(0, 3000 - difference / 2)))
-      reconcile(asker, new RatelessAnswerer(codedSetOf(items.slice(difference / 2))))
-      const { value, error } = asker.estimate
+      const initiator = new RatelessInitiator(codedSetOf(items.slice(0, 3000 - difference / 2)))
+      reconcile(initiator, new RatelessResponder(codedSetOf(items.slice(difference / 2))))
+      const { value, error } = initiator.estimate
       expect(Math.abs(value / difference - 1)).toBeLessThan(4 * error)
     }
   })

@@ -1,25 +1,29 @@
 import { SipHash } from '../../../../base/siphash.ts'
 import { bytesToWords, wordsToBytes } from '../words.ts'
 
-/** An id with its hash. */
+/** A source symbol: an id with its hash. */
 export interface HashedSymbol {
-  /** Its words, the lowest byte first. */
+  /** The id as little-endian words. */
   readonly words: Int32Array
-  /** The low and the high half of the hash. */
+  /** The low and high 32 bits of the hash. */
   readonly low: number
   readonly high: number
 }
 
 /**
- * Hashes symbols with SipHash-2-4. It decides where a symbol goes and whether a coded symbol holds just one: with a
- * known hash anybody could choose ids that never decode (the paper, section 4.3).
+ * Hashes source symbols with SipHash-2-4. The hash determines a symbol's indexes and detects coded symbols with a
+ * single source. It is keyed because an attacker could otherwise craft ids that never decode (section 4.3 of the
+ * paper).
  */
 export class SymbolHasher {
-  /** Words of a symbol. */
+  /** Words per symbol. */
   readonly width: number
   readonly #hash: SipHash
 
-  /** @param key 16 bytes, the same on both sides. @param symbolBytes a multiple of 4 */
+  /**
+   * @param key - A 16-byte secret shared by both sides.
+   * @param symbolBytes - A multiple of 4.
+   */
   constructor(key: Uint8Array, symbolBytes: number) {
     this.width = symbolBytes / 4
     this.#hash = new SipHash(key)
@@ -30,7 +34,7 @@ export class SymbolHasher {
     return { words: bytesToWords(id), low, high }
   }
 
-  /** The symbol of some words, which are copied. */
+  /** Hashes an id given as words, which are copied. */
   ofWords(words: Int32Array): HashedSymbol {
     return this.ofBytes(wordsToBytes(words))
   }

@@ -1,26 +1,26 @@
 import type { PeerId } from '../../../../core/env.ts'
-import type { Event } from '../../../../core/event.ts'
+import type { LayerEvent } from '../../../../core/event.ts'
 
-/** A key of a participant, this node included, has a new value. Values that were replaced on the way are not told. */
-export interface KeyChangedEvent extends Event {
+/** Emitted when a key of any participant, including this node, has a new value. Intermediate values may be skipped. */
+export interface KeyChangedEvent extends LayerEvent {
   readonly type: 'key-changed'
   readonly peer: PeerId
   readonly key: string
   readonly value: Uint8Array
 }
 
-/** A participant has begun a new life, or is known for the first time: what was known of it is void. */
-export interface LifeBegunEvent extends Event {
-  readonly type: 'life-begun'
+/** Emitted when a participant is first seen or has restarted. Its previous keys are discarded. */
+export interface InstanceStartedEvent extends LayerEvent {
+  readonly type: 'instance-started'
   readonly peer: PeerId
 }
 
-/** How much this node may update has changed by a tenth or more since it was told last. */
-export interface UpdateRateEvent extends Event {
+/** Emitted when this node's allowed update rate has changed by 10% or more since the last such event. */
+export interface UpdateRateEvent extends LayerEvent {
   readonly type: 'update-rate'
   /** Updates per second. */
   readonly rate: number
 }
 
-/** Everything that Scuttlebutt tells. */
-export type ScuttlebuttEvent = KeyChangedEvent | LifeBegunEvent | UpdateRateEvent
+/** Any event that Scuttlebutt emits. */
+export type ScuttlebuttEvent = KeyChangedEvent | InstanceStartedEvent | UpdateRateEvent

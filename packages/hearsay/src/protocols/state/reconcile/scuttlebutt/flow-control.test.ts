@@ -1,14 +1,14 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { FlowControl, ownShare } from './flow-control.ts'
+import { ScuttlebuttFlowControl, ownShare } from './flow-control.ts'
 import { type FlowOptions, SCUTTLEBUTT_DEFAULTS } from './options.ts'
 
-function flow(options: Partial<FlowOptions> = {}): FlowControl {
-  return new FlowControl({ ...SCUTTLEBUTT_DEFAULTS, rate: 2, burst: 1, ...options }, 0)
+function flow(options: Partial<FlowOptions> = {}): ScuttlebuttFlowControl {
+  return new ScuttlebuttFlowControl({ ...SCUTTLEBUTT_DEFAULTS, rate: 2, burst: 1, ...options }, 0)
 }
 
-/** One that has asked for so many updates per second for long. */
-function eager(wanted: number, options: Partial<FlowOptions> = {}): FlowControl {
+/** Returns a flow control whose demand has settled at `wanted` updates per second. */
+function eager(wanted: number, options: Partial<FlowOptions> = {}): ScuttlebuttFlowControl {
   const control = flow(options)
   for (let period = 0; period < 60; period++) {
     for (let i = 0; i < wanted; i++) control.offer()
@@ -20,8 +20,8 @@ function eager(wanted: number, options: Partial<FlowOptions> = {}): FlowControl 
 const rate = fc.double({ min: 0, max: 1000, noNaN: true })
 const rates = fc.record({ rate, wanted: rate })
 
-describe('what two may do together', () => {
-  it('is divided so that neither the sum nor anybody’s half is lost (section 4.1)', () => {
+describe('rate redistribution', () => {
+  it('conserves the total and guarantees each node up to half (section 4.1)', () => {
     fc.assert(
       fc.property(rates, rates, (own, other) => {
         const sum = own.rate + other.rate
@@ -34,14 +34,14 @@ describe('what two may do together', () => {
     )
   })
 
-  it('goes by need: all to whom wants it, the rest in halves', () => {
+  it('satisfies demand first and splits the rest evenly', () => {
     expect(ownShare({ rate: 1, wanted: 9 }, { rate: 5, wanted: 9 })).toBe(3)
     expect(ownShare({ rate: 1, wanted: 9 }, { rate: 5, wanted: 1 })).toBe(5)
     expect(ownShare({ rate: 1, wanted: 1 }, { rate: 5, wanted: 9 })).toBe(1)
     expect(ownShare({ rate: 1, wanted: 1 }, { rate: 5, wanted: 1 })).toBe(3)
   })
 
-  it('is told the other one as what it wins', () => {
+  it("returns the peer's gain", () => {
     const control = eager(9)
     expect(control.divide({ rate: 6, wanted: 9 }, 0)).toBeCloseTo(-2, 9)
     expect(control.rates.rate).toBeCloseTo(4, 9)
@@ -49,7 +49,7 @@ describe('what two may do together', () => {
     expect(control.rates.rate).toBeCloseTo(3, 9)
   })
 
-  it('does not change by nonsense', () => {
+  it('ignores invalid rates', () => {
     const control = flow()
     for (const bad of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
       expect(control.divide({ rate: bad, wanted: 1 }, 0)).toBe(0)
@@ -61,8 +61,8 @@ describe('what two may do together', () => {
   })
 })
 
-describe('the rate', () => {
-  it('falls by a share when not everything fits, and rises by a share of the increase when it does', () => {
+describe('the allowed rate', () => {
+  it('decreases multiplicatively after truncation and increases additively otherwise', () => {
     const control = eager(9, { increase: 4, decrease: 0.5 })
     control.adapt(true, 100, 0)
     expect(control.rates.rate).toBe(1)
@@ -70,7 +70,7 @@ describe('the rate', () => {
     expect(control.rates.rate).toBeCloseTo(1.04, 9)
   })
 
-  it('does not rise while less than half of it is wanted', () => {
+  it('does not increase while demand is below half of it', () => {
     const control = flow()
     control.adapt(false, 1, 0)
     expect(control.rates.rate).toBe(2)
@@ -86,7 +86,7 @@ describe('the rate', () => {
     expect(control.rates.rate).toBe(1)
   })
 
-  it('knows what was asked for lately, and that what waits is wanted', () => {
+  it('tracks recent demand, including queued updates', () => {
     expect(eager(7).rates.wanted).toBeCloseTo(7, 3)
     const control = eager(8)
     control.onPeriod(1000, 0)
@@ -96,8 +96,8 @@ describe('the rate', () => {
   })
 })
 
-describe('updates', () => {
-  it('are allowed at the rate, and those that were not made are saved up to a burst', () => {
+describe('the token bucket', () => {
+  it('allows updates at the rate and accumulates tokens up to the burst size', () => {
     const control = flow({ burst: 3 })
     expect([1, 2, 3, 4].map(() => control.take(0))).toEqual([true, true, true, false])
     expect(control.msUntilNext(0)).toBe(500)
@@ -105,7 +105,7 @@ describe('updates', () => {
     expect(Array.from({ length: 5 }, () => control.take(1e9))).toEqual([true, true, true, false, false])
   })
 
-  it('are saved by the rate of the time, not by that of later', () => {
+  it('accrues tokens at the rate in effect at the time', () => {
     const control = flow({ burst: 10 })
     for (let i = 0; i < 10; i++) control.take(0)
     control.gain(998, 1000)

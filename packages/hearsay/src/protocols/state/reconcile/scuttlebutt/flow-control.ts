@@ -2,94 +2,95 @@ import type { Rates } from './messages.ts'
 import type { FlowOptions } from './options.ts'
 
 /**
- * How fast this node may update (section 4 of the paper): what all may do together rises a little with each exchange in
- * which everything fits, and falls by a share with each in which it does not; and two that meet divide what they have.
+ * Limits this node's update rate (section 4 of the paper). The rate increases additively after each exchange in which
+ * all updates fit and decreases multiplicatively after each truncated one. Two nodes that gossip redistribute their
+ * combined rate.
  */
-export class FlowControl {
+export class ScuttlebuttFlowControl {
   readonly #options: FlowOptions
   #rate: number
   #wanted = 0
   #offered = 0
-  #saved: number
-  #savedAt: number
+  #tokens: number
+  #refilledAt: number
 
   constructor(options: FlowOptions, now: number) {
     this.#options = options
     this.#rate = options.rate
-    this.#saved = options.burst
-    this.#savedAt = now
+    this.#tokens = options.burst
+    this.#refilledAt = now
   }
 
-  /** Updates per second that are allowed, and those that the application has lately asked for. */
+  /** The allowed rate and the application's recent demand, in updates per second. */
   get rates(): Rates {
     return { rate: this.#rate, wanted: this.#wanted }
   }
 
-  /** The application asks for an update, allowed or not. */
+  /** Records that the application attempted an update, whether or not it is allowed. */
   offer(): void {
     this.#offered++
   }
 
-  /** A period of `ms` is over: what was asked for in it counts, and what waits is asked for still. */
+  /** Updates the demand estimate after a period of `ms` milliseconds. Queued updates count as demand. */
   onPeriod(ms: number, waiting: number): void {
     const perSecond = (1000 * Math.max(this.#offered, waiting)) / ms
     this.#wanted += (perSecond - this.#wanted) * WEIGHT
     this.#offered = 0
   }
 
-  /** Spends what was saved for one update. @returns whether there was enough */
+  /** Consumes the token for one update. Returns whether one was available. */
   take(now: number): boolean {
-    this.#save(now)
-    if (this.#saved < 1) return false
-    this.#saved--
+    this.#refill(now)
+    if (this.#tokens < 1) return false
+    this.#tokens--
     return true
   }
 
-  /** Milliseconds until there is enough for one more. */
+  /** Returns the time until the next token is available, in milliseconds. */
   msUntilNext(now: number): number {
-    this.#save(now)
-    return this.#saved >= 1 ? 0 : (1000 * (1 - this.#saved)) / this.#rate
+    this.#refill(now)
+    return this.#tokens >= 1 ? 0 : (1000 * (1 - this.#tokens)) / this.#rate
   }
 
-  /** An exchange had room for everything, or not (section 4.2). */
-  adapt(isCut: boolean, participants: number, now: number): void {
-    if (isCut) this.#become(this.#rate * this.#options.decrease, now)
-    // a rate that is not used says nothing about what the cluster bears
-    else if (2 * this.#wanted >= this.#rate) this.#become(this.#rate + this.#options.increase / participants, now)
+  /** Adjusts the rate according to whether an exchange was truncated (section 4.2). */
+  adapt(isTruncated: boolean, participants: number, now: number): void {
+    if (isTruncated) this.#setRate(this.#rate * this.#options.decrease, now)
+    // an unused rate says nothing about the cluster's capacity
+    else if (2 * this.#wanted >= this.#rate) this.#setRate(this.#rate + this.#options.increase / participants, now)
   }
 
-  /** Divides what both are allowed (section 4.1). @returns what the other one wins by it */
+  /** Redistributes the combined rate of this node and a peer (section 4.1). Returns the peer's gain. */
   divide(theirs: Rates, now: number): number {
-    if (!areSound(theirs)) return 0
+    if (!areValidRates(theirs)) return 0
     const ours = this.rates
     const own = ownShare(ours, theirs)
-    this.#become(own, now)
+    this.#setRate(own, now)
     return ours.rate - this.#rate
   }
 
-  /** The other one has divided. */
+  /** Applies the gain from a peer's redistribution. */
   gain(amount: number, now: number): void {
-    if (Number.isFinite(amount)) this.#become(this.#rate + amount, now)
+    if (Number.isFinite(amount)) this.#setRate(this.#rate + amount, now)
   }
 
-  #become(rate: number, now: number): void {
-    this.#save(now) // by the rate of until now
+  #setRate(rate: number, now: number): void {
+    this.#refill(now) // accrues tokens at the old rate first
     this.#rate = Math.min(this.#options.maxRate, Math.max(this.#options.minRate, rate))
   }
 
-  #save(now: number): void {
-    const saved = this.#saved + ((now - this.#savedAt) * this.#rate) / 1000
-    this.#saved = Math.min(this.#options.burst, saved)
-    this.#savedAt = now
+  #refill(now: number): void {
+    const tokens = this.#tokens + ((now - this.#refilledAt) * this.#rate) / 1000
+    this.#tokens = Math.min(this.#options.burst, tokens)
+    this.#refilledAt = now
   }
 }
 
-/** What weight the last period has among those before it. */
+/** The weight of the latest period in the moving average of demand. */
 const WEIGHT = 0.25
 
 /**
- * What one of two may do out of what both may: as much as it wants and half of what is left, if there is enough for both;
- * else half, unless one wants less than that.
+ * Returns one node's share of the combined rate. If both demands fit, that is its demand plus half of the surplus.
+ * Otherwise the rate is split in half, unless one node needs less than half.
  */
 export function ownShare(own: Rates, other: Rates): number {
   const sum = own.rate + other.rate
@@ -99,6 +100,6 @@ export function ownShare(own: Rates, other: Rates): number {
   return other.wanted < sum / 2 ? sum - other.wanted : sum / 2
 }
 
-function areSound({ rate, wanted }: Rates): boolean {
+function areValidRates({ rate, wanted }: Rates): boolean {
   return Number.isFinite(rate) && rate >= 0 && Number.isFinite(wanted) && wanted >= 0
 }

@@ -17,8 +17,8 @@ const options = fc.record({
   countsStarts: fc.boolean(),
 })
 
-describe('whatever is lost, doubled, late or out of order, and whoever restarts', () => {
-  it('no version is missing below the one that a node claims, and no digest falls, in 10,000 schedules', () => {
+describe('Scuttlebutt under loss, duplication, reordering and restarts', () => {
+  it('never has a gap below a claimed version or a decreasing digest, in 10,000 schedules', () => {
     const property = fc.property(
       options,
       fc.array(step, { minLength: 20, maxLength: 70, size: 'max' }),
@@ -30,7 +30,7 @@ describe('whatever is lost, doubled, late or out of order, and whoever restarts'
     fc.assert(property, { numRuns: 10_000, seed: 20_080_915 })
   }, 300_000)
 
-  it('in peace all hold the same in the end', () => {
+  it('converges once the faults stop', () => {
     for (let seed = 1; seed <= 150; seed++) expect(runSchedule(seed)).toBeUndefined()
   })
 })

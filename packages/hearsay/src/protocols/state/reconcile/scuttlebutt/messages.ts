@@ -2,60 +2,63 @@ import type { PeerId } from '../../../../core/env.ts'
 import type { Message } from '../../../../core/message.ts'
 import type { SCUTTLEBUTT_TAGS } from '../../../../core/tags.ts'
 
-/** One mapping of a participant. The version is the participant's own count of its updates, from 1. */
+/** One key-value pair of a participant. The version is the participant's own update counter, starting at 1. */
 export interface Update {
   readonly key: string
   readonly value: Uint8Array
   readonly version: number
 }
 
-/** How much of one participant somebody has: everything up to a version of one of its lives. */
-export interface DigestLine {
+/** One digest entry: the sender has all updates of a participant's instance up to a version. */
+export interface DigestEntry {
   readonly peer: PeerId
-  /** Which life of the participant: of two, the later one has the greater number. */
-  readonly life: number
-  /** The greatest version that is held; 0 if none is. */
+  /** The participant's instance id. A later instance has a larger id. */
+  readonly instance: number
+  /** The highest version held, or 0. */
   readonly version: number
-  /** A 32-bit sum of what is held: of two that have the same version, whether they hold the same. */
-  readonly mark: number
+  /** A 32-bit checksum of the versions held. It detects different contents at the same version. */
+  readonly checksum: number
 }
 
-/** Updates of one participant, in the order of their versions, without a gap from the base on. */
+/** Updates of one participant in version order, with no gap after `base`. */
 export interface DeltaGroup {
   readonly peer: PeerId
-  readonly life: number
-  /** What the receiver must have at least: up to it, it has said, it has everything. */
+  readonly instance: number
+  /** The version that the receiver must already have, taken from its digest. */
   readonly base: number
   readonly updates: readonly Update[]
 }
 
-/** What a participant may update, and what it would like to, in updates per second. */
+/** A participant's allowed rate and its demand, in updates per second. */
 export interface Rates {
   readonly rate: number
   readonly wanted: number
 }
 
-/** Begins an exchange: what the sender has. */
+/** Starts an exchange with the sender's digest. */
 export interface ScuttlebuttDigest extends Message {
   readonly tag: typeof SCUTTLEBUTT_TAGS.digest
-  readonly lines: readonly DigestLine[]
+  readonly lines: readonly DigestEntry[]
   readonly rates: Rates
 }
 
-/** The same of whom was asked. */
+/** The responder's digest. */
 export interface ScuttlebuttDigestReply extends Message {
   readonly tag: typeof SCUTTLEBUTT_TAGS.digestReply
-  readonly lines: readonly DigestLine[]
+  readonly lines: readonly DigestEntry[]
   readonly rates: Rates
 }
 
-/** What the receiver does not have. */
+/** The updates that the receiver lacks. */
 export interface ScuttlebuttDeltas extends Message {
   readonly tag: typeof SCUTTLEBUTT_TAGS.deltas
   readonly groups: readonly DeltaGroup[]
-  /** What the receiver's rate rises by, in updates per second; below 0 it falls. The sender's does the opposite. */
+  /**
+   * The change to the receiver's rate in updates per second, which may be negative. The sender applies the opposite
+   * change.
+   */
   readonly gain: number
 }
 
-/** Everything that Scuttlebutt's nodes say to one another. */
+/** Any Scuttlebutt message. */
 export type ScuttlebuttMessage = ScuttlebuttDigest | ScuttlebuttDigestReply | ScuttlebuttDeltas

@@ -1,53 +1,61 @@
-import { checkedNumbers, type Limit } from '../../../../base/checked-numbers.ts'
+import { resolveNumericOptions, type NumberRange } from '../../../../base/numeric-options.ts'
 import { OptionError } from '../../../../base/option-error.ts'
 
-/** How updates are ordered that do not all fit: participants in turn, or one after the other. */
+/**
+ * Which updates to send first if not all fit: round-robin across participants (breadth) or one participant at a time
+ * (depth).
+ */
 export type DeltaOrdering = 'breadth' | 'depth'
 
-/** Settings of the flow control. Defaults are our choice, as the paper leaves them open. */
+/** Flow control options. The paper does not specify defaults. */
 export interface FlowOptions {
-  /** Updates per second that are allowed at first. Default 10; exchanges make it what the cluster can bear. */
+  /** The initial rate in updates per second, which then adapts to the cluster's capacity. Default: 10. */
   readonly rate: number
-  /** No rate falls below it, so that nobody is silenced. Default 0.01. */
+  /** The minimum rate, so that no node is starved. Default: 0.01. */
   readonly minRate: number
-  /** No rate rises above it. Default 10000. */
+  /** The maximum rate. Default: 10,000. */
   readonly maxRate: number
   /**
-   * Updates per second that all participants together win with each exchange in which everything fits; each wins its
-   * share of it, so that large clusters do not overshoot. Default 1.25.
+   * The additive increase after an exchange in which all updates fit, in updates per second. It is divided by the
+   * number of participants, so that large clusters do not overshoot. Default: 1.25.
    */
   readonly increase: number
-  /** What is left of the rate after an exchange in which not everything fits. Default 0.95. */
+  /** The factor applied to the rate after a truncated exchange. Default: 0.95. */
   readonly decrease: number
-  /** Updates that may be saved up while none are made. Default 10. */
+  /** The token bucket's capacity, in updates. Default: 10. */
   readonly burst: number
 }
 
-/** Scuttlebutt's settings that are numbers. Defaults are our choice where the paper has none. */
+/** The numeric Scuttlebutt options. Defaults are not from the paper unless noted. */
 export interface ScuttlebuttNumbers extends FlowOptions {
-  /** Time between two exchanges that a node begins, ms. Default 1000, the paper's. */
+  /** Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, as in the paper. */
   readonly periodMs: number
-  /** Bytes of updates that one side sends in one exchange; never more than a packet takes. Default 65535. */
+  /** Maximum bytes of updates that one side sends per exchange, further capped at one packet. Default: 65,535. */
   readonly exchangeBytes: number
-  /** Participants that are known at most, this node included. Default 4096. */
+  /** Maximum number of participants, including this node. Default: 4096. */
   readonly maxParticipants: number
-  /** Keys of one participant at most. Default 1024. */
+  /** Maximum number of keys per participant. Default: 1024. */
   readonly maxKeys: number
-  /** Bytes of a key at most. Default 256. */
+  /** Maximum key size in bytes. Default: 256. */
   readonly maxKeyBytes: number
-  /** Bytes of a value at most. What does not fit into a packet goes over a stream, alone. Default 65536. */
+  /** Maximum value size in bytes. A value too large for a packet is sent alone over a stream. Default: 65,536. */
   readonly maxValueBytes: number
-  /** Bytes of keys and values of all participants at most. Default 64 MiB. */
+  /** Maximum total size of all participants' keys and values, in bytes. Default: 64 MiB. */
   readonly maxBytes: number
-  /** How long the mappings of a participant are kept that is gone, ms; its line in the digest twice as long. Default an hour. */
+  /**
+   * How long a departed participant's keys are kept, in milliseconds. Its digest entry is kept twice as long. Default:
+   * one hour.
+   */
   readonly forgetAfterMs: number
 }
 
-/** Scuttlebutt's settings. */
+/** Options for Scuttlebutt. */
 export interface ScuttlebuttOptions extends ScuttlebuttNumbers {
-  /** Default depth, which the paper finds better. */
+  /** Default: `'depth'`, which performs better in the paper. */
   readonly ordering: DeltaOrdering
-  /** Whether updates beyond the rate wait; without it each is made at once. Default true. */
+  /**
+   * Whether updates above the allowed rate are queued. If false, every update is applied immediately. Default: true.
+   */
   readonly flowControl: boolean
 }
 
@@ -71,16 +79,16 @@ const NUMBERS: ScuttlebuttNumbers = {
 /** The defaults of {@link ScuttlebuttOptions}. */
 export const SCUTTLEBUTT_DEFAULTS: ScuttlebuttOptions = { ...NUMBERS, ordering: 'depth', flowControl: true }
 
-const MS: Limit = { least: 1, most: 2_147_483_647 }
-const COUNT: Limit = { least: 1, most: 0x40000000, whole: true }
-const RATE: Limit = { least: 0.000001, most: 1e9 }
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
+const RATE: NumberRange = { min: 0.000001, max: 1e9 }
 const LIMITS = {
   rate: RATE,
   minRate: RATE,
   maxRate: RATE,
   increase: RATE,
-  decrease: { least: 0.01, most: 0.999 },
-  burst: { least: 1, most: 1e6 },
+  decrease: { min: 0.01, max: 0.999 },
+  burst: { min: 1, max: 1e6 },
   periodMs: MS,
   exchangeBytes: COUNT,
   maxParticipants: COUNT,
@@ -91,10 +99,14 @@ const LIMITS = {
   forgetAfterMs: MS,
 }
 
-/** The defaults with what was given, checked. @throws OptionError naming the first that is wrong or unknown */
-export function scuttlebuttOptions(given: Partial<ScuttlebuttOptions> = {}): ScuttlebuttOptions {
-  const { ordering = SCUTTLEBUTT_DEFAULTS.ordering, flowControl = SCUTTLEBUTT_DEFAULTS.flowControl, ...rest } = given
-  const numbers = checkedNumbers<ScuttlebuttNumbers>('scuttlebutt', NUMBERS, LIMITS, rest)
+/** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
+export function scuttlebuttOptions(overrides: Partial<ScuttlebuttOptions> = {}): ScuttlebuttOptions {
+  const {
+    ordering = SCUTTLEBUTT_DEFAULTS.ordering,
+    flowControl = SCUTTLEBUTT_DEFAULTS.flowControl,
+    ...rest
+  } = overrides
+  const numbers = resolveNumericOptions<ScuttlebuttNumbers>('scuttlebutt', NUMBERS, LIMITS, rest)
   if (ordering !== 'depth' && ordering !== 'breadth')
     throw new OptionError('scuttlebutt', 'ordering', ordering, 'depth or breadth')
   if (typeof flowControl !== 'boolean')

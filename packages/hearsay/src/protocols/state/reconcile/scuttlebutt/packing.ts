@@ -1,116 +1,127 @@
-import { below, shuffle } from '../../../../base/rng.ts'
+import { randomInt, shuffle } from '../../../../base/rng.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import { SCUTTLEBUTT_TAGS } from '../../../../core/tags.ts'
-import type { DeltaGroup, DigestLine, ScuttlebuttDeltas, Update } from './messages.ts'
+import type { DeltaGroup, DigestEntry, ScuttlebuttDeltas, Update } from './messages.ts'
 import type { DeltaOrdering } from './options.ts'
-import type { Replica } from './replica.ts'
+import type { ParticipantMap } from './participant-map.ts'
 
-/** How updates are chosen when they do not all fit. */
+/** Options for selecting the updates that go into one message. */
 export interface PackingOptions {
   readonly ordering: DeltaOrdering
-  /** Bytes of the message. */
+  /** Maximum message size in bytes. */
   readonly limit: number
   readonly sizeOf: (message: ScuttlebuttDeltas) => number
   readonly random: () => number
 }
 
-/** Updates for one peer, and whether some did not fit. */
+/** The updates selected for a peer, and whether any had to be left out. */
 export interface Packed {
   readonly groups: readonly DeltaGroup[]
-  readonly isCut: boolean
+  readonly isTruncated: boolean
 }
 
-/** What the other does not have of one participant. */
-interface Lack {
+/** The updates of one participant that the peer lacks. */
+interface Backlog {
   readonly peer: PeerId
-  readonly life: number
+  readonly instance: number
   readonly base: number
   readonly updates: readonly Update[]
 }
 
-/** What whoever sent a digest does not have, of each participant the oldest first, as much as fits. */
+/** Selects as many of the updates missing from a digest as fit, oldest first for each participant. */
 export function packDeltas(
-  replicas: Iterable<readonly [PeerId, Replica]>,
-  digest: ReadonlyMap<PeerId, DigestLine>,
+  replicas: Iterable<readonly [PeerId, ParticipantMap]>,
+  digest: ReadonlyMap<PeerId, DigestEntry>,
   options: PackingOptions,
 ): Packed {
-  const lacks = lacksOf(replicas, digest)
-  shuffle(lacks, options.random)
+  const backlogs = findBacklogs(replicas, digest)
+  shuffle(backlogs, options.random)
   const packing = new Packing(options)
-  const isWhole = options.ordering === 'depth' ? packDepth(packing, lacks) : packBreadth(packing, lacks)
-  if (isWhole) packInTurn(packing, differing(replicas, digest, options.random))
-  return { groups: packing.groups, isCut: !isWhole }
+  const isWhole = options.ordering === 'depth' ? packDepth(packing, backlogs) : packBreadth(packing, backlogs)
+  if (isWhole) packInTurn(packing, findMismatches(replicas, digest, options.random))
+  return { groups: packing.groups, isTruncated: !isWhole }
 }
 
-/** Scuttle-depth (section 3.2): who lacks most comes first, and whole. @returns whether everything fitted */
-function packDepth(packing: Packing, lacks: readonly Lack[]): boolean {
+/** Scuttle-depth (section 3.2): packs participants with the largest backlog first. Returns whether everything fit. */
+function packDepth(packing: Packing, backlogs: readonly Backlog[]): boolean {
   return packInTurn(
     packing,
-    [...lacks].sort((a, b) => b.updates.length - a.updates.length),
+    [...backlogs].sort((a, b) => b.updates.length - a.updates.length),
   )
 }
 
-/** One participant after the other, each whole. @returns whether everything fitted */
-function packInTurn(packing: Packing, lacks: readonly Lack[]): boolean {
-  return lacks.every((lack) =>
-    lack.updates.length === 0 ? packing.announce(lack) : lack.updates.every((update) => packing.add(lack, update)),
+/** Packs one participant's whole backlog after another. Returns whether everything fit. */
+function packInTurn(packing: Packing, backlogs: readonly Backlog[]): boolean {
+  return backlogs.every((backlog) =>
+    backlog.updates.length === 0
+      ? packing.announce(backlog)
+      : backlog.updates.every((update) => packing.add(backlog, update)),
   )
 }
 
-/** Scuttle-breadth (section 3.2): the oldest of each, then the second oldest of each, and so on. */
-function packBreadth(packing: Packing, lacks: readonly Lack[]): boolean {
-  const most = lacks.reduce((greatest, { updates }) => Math.max(greatest, updates.length), 0)
-  for (const lack of lacks) if (lack.updates.length === 0 && !packing.announce(lack)) return false
-  for (let rank = 0; rank < most; rank++) {
-    for (const lack of lacks) {
-      const update = lack.updates[rank]
-      if (update !== undefined && !packing.add(lack, update)) return false
+/** Scuttle-breadth (section 3.2): packs each participant's oldest update, then each second oldest, and so on. */
+function packBreadth(packing: Packing, backlogs: readonly Backlog[]): boolean {
+  const maxLength = backlogs.reduce((max, { updates }) => Math.max(max, updates.length), 0)
+  for (const backlog of backlogs) if (backlog.updates.length === 0 && !packing.announce(backlog)) return false
+  for (let rank = 0; rank < maxLength; rank++) {
+    for (const backlog of backlogs) {
+      const update = backlog.updates[rank]
+      if (update !== undefined && !packing.add(backlog, update)) return false
     }
   }
   return true
 }
 
-function lacksOf(replicas: Iterable<readonly [PeerId, Replica]>, digest: ReadonlyMap<PeerId, DigestLine>): Lack[] {
-  const lacks: Lack[] = []
+function findBacklogs(
+  replicas: Iterable<readonly [PeerId, ParticipantMap]>,
+  digest: ReadonlyMap<PeerId, DigestEntry>,
+): Backlog[] {
+  const backlogs: Backlog[] = []
   for (const [peer, replica] of replicas) {
     const line = digest.get(peer)
-    const { life } = replica
-    if (line !== undefined && line.life > life) continue
-    const isNewLife = line?.life !== life
-    const base = isNewLife ? 0 : line.version
+    const { instance } = replica
+    if (line !== undefined && line.instance > instance) continue
+    const isNewInstance = line?.instance !== instance
+    const base = isNewInstance ? 0 : line.version
     const updates = replica.after(base)
-    if (isNewLife || updates.length > 0) lacks.push({ peer, life, base, updates })
+    if (isNewInstance || updates.length > 0) backlogs.push({ peer, instance, base, updates })
   }
-  return lacks
+  return backlogs
 }
 
 /**
- * Who holds the same version as the other, and not the same map: a participant that replaces an update passes it over,
- * and if it dies then, what replaced it comes to nobody. What fits of their mappings, from the first or from any; in an
- * order by chance, for some cannot be made equal: a node that has forgotten a participant takes nothing of it.
+ * Finds participants whose version matches the digest but whose checksum does not. That happens when an overwritten
+ * update is skipped and its owner dies before the replacement spreads.
+ *
+ * Returns either the whole map or a random suffix for each, in random order, because some mismatches are permanent: a
+ * node that has forgotten a participant accepts none of its updates.
  */
-function differing(
-  replicas: Iterable<readonly [PeerId, Replica]>,
-  digest: ReadonlyMap<PeerId, DigestLine>,
+function findMismatches(
+  replicas: Iterable<readonly [PeerId, ParticipantMap]>,
+  digest: ReadonlyMap<PeerId, DigestEntry>,
   random: () => number,
-): Lack[] {
-  const lacks: Lack[] = []
+): Backlog[] {
+  const backlogs: Backlog[] = []
   for (const [peer, replica] of replicas) {
     const line = digest.get(peer)
-    if (line?.life !== replica.life || line.version !== replica.version || line.mark === replica.mark) continue
+    if (line?.instance !== replica.instance || line.version !== replica.version || line.checksum === replica.checksum)
+      continue
     const all = replica.current()
-    const updates = below(random, 2) === 0 ? all : all.slice(below(random, all.length))
-    if (updates.length > 0) lacks.push({ peer, life: line.life, base: 0, updates })
+    const updates = randomInt(random, 2) === 0 ? all : all.slice(randomInt(random, all.length))
+    if (updates.length > 0) backlogs.push({ peer, instance: line.instance, base: 0, updates })
   }
-  shuffle(lacks, random)
-  return lacks
+  shuffle(backlogs, random)
+  return backlogs
 }
 
-/** A message that is being filled. The first update always fits: else a large one would stop everything after it. */
+/**
+ * Fills one message. The first update is always accepted, because an oversized one would otherwise block all later
+ * ones.
+ */
 class Packing {
   readonly groups: (DeltaGroup & { readonly updates: Update[] })[] = []
   readonly #options: PackingOptions
-  readonly #opened = new Map<Lack, Update[]>()
+  readonly #opened = new Map<Backlog, Update[]>()
   readonly #emptySize: number
   #size: number
 
@@ -120,37 +131,37 @@ class Packing {
     this.#size = this.#emptySize
   }
 
-  /** Says that a life has begun in which nothing was written. @returns false if that does not fit */
-  announce(lack: Lack): boolean {
-    return this.#fits(this.#groupSize(lack, [])) && this.#open(lack, [])
+  /** Announces a new instance that has no updates yet. Returns false if that does not fit. */
+  announce(backlog: Backlog): boolean {
+    return this.#fits(this.#groupSize(backlog, [])) && this.#open(backlog, [])
   }
 
-  /** Adds a participant's next update. @returns false if it does not fit */
-  add(lack: Lack, update: Update): boolean {
-    const opened = this.#opened.get(lack)
-    const whole = this.#groupSize(lack, [update])
-    if (!this.#fits(opened === undefined ? whole : whole - this.#groupSize(lack, []))) return false
-    if (opened === undefined) return this.#open(lack, [update])
+  /** Adds a participant's next update. Returns false if it does not fit. */
+  add(backlog: Backlog, update: Update): boolean {
+    const opened = this.#opened.get(backlog)
+    const whole = this.#groupSize(backlog, [update])
+    if (!this.#fits(opened === undefined ? whole : whole - this.#groupSize(backlog, []))) return false
+    if (opened === undefined) return this.#open(backlog, [update])
     opened.push(update)
     return true
   }
 
-  /** Takes the room, if there is any. */
+  /** Reserves `size` bytes if they are available. */
   #fits(size: number): boolean {
     if (this.#size + size > this.#options.limit && this.groups.length > 0) return false
     this.#size += size
     return true
   }
 
-  #open(lack: Lack, updates: Update[]): true {
-    const { peer, life, base } = lack
-    this.groups.push({ peer, life, base, updates })
-    this.#opened.set(lack, updates)
+  #open(backlog: Backlog, updates: Update[]): true {
+    const { peer, instance, base } = backlog
+    this.groups.push({ peer, instance, base, updates })
+    this.#opened.set(backlog, updates)
     return true
   }
 
-  #groupSize({ peer, life, base }: Lack, updates: readonly Update[]): number {
-    return this.#sizeWith([{ peer, life, base, updates }]) - this.#emptySize
+  #groupSize({ peer, instance, base }: Backlog, updates: readonly Update[]): number {
+    return this.#sizeWith([{ peer, instance, base, updates }]) - this.#emptySize
   }
 
   #sizeWith(groups: readonly DeltaGroup[]): number {

@@ -2,24 +2,24 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../core/env.ts'
 import { RecordingEnv, type RecordingOptions } from '../../../../core/recording-env.ts'
 import { SCUTTLEBUTT_TAGS } from '../../../../core/tags.ts'
-import { lifeOf } from './life.ts'
-import type { DeltaGroup, DigestLine, ScuttlebuttMessage, Update } from './messages.ts'
+import { instanceId } from './instance-id.ts'
+import type { DeltaGroup, DigestEntry, ScuttlebuttMessage, Update } from './messages.ts'
 import { type ScuttlebuttOptions, scuttlebuttOptions } from './options.ts'
 import { Scuttlebutt } from './scuttlebutt.ts'
 
 const B = 1 as PeerId
 const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)
-const NOBODY_WANTS = { rate: 10, wanted: 0 }
+const NO_DEMAND = { rate: 10, wanted: 0 }
 
-/** A node 0 that talks to node 1. */
+/** Creates node 0 with node 1 as its only peer. */
 function node(
   options: Partial<ScuttlebuttOptions> = {},
   recording: RecordingOptions = {},
   generation = 0,
 ): [Scuttlebutt, RecordingEnv] {
   const env = new RecordingEnv(recording)
-  const layer = new Scuttlebutt(env, { neighbours: [B], sample: () => [B] }, options, generation)
+  const layer = new Scuttlebutt(env, { neighbors: [B], sample: () => [B] }, options, generation)
   layer.start()
   return [layer, env]
 }
@@ -28,28 +28,28 @@ function sent(env: RecordingEnv): ScuttlebuttMessage[] {
   return env.takeSent().map(({ message }) => message as ScuttlebuttMessage)
 }
 
-function digest(...lines: readonly DigestLine[]): ScuttlebuttMessage {
-  return { tag: SCUTTLEBUTT_TAGS.digest, lines, rates: NOBODY_WANTS }
+function digest(...lines: readonly DigestEntry[]): ScuttlebuttMessage {
+  return { tag: SCUTTLEBUTT_TAGS.digest, lines, rates: NO_DEMAND }
 }
 
 function deltas(...groups: readonly DeltaGroup[]): ScuttlebuttMessage {
   return { tag: SCUTTLEBUTT_TAGS.deltas, groups, gain: 0 }
 }
 
-function group(peer: number, life: number, base: number, ...updates: readonly Update[]): DeltaGroup {
-  return { peer: peer as PeerId, life, base, updates }
+function group(peer: number, instance: number, base: number, ...updates: readonly Update[]): DeltaGroup {
+  return { peer: peer as PeerId, instance, base, updates }
 }
 
-function lifeOfOwn(layer: Scuttlebutt): number {
-  return ownLine(layer).life
+function ownInstance(layer: Scuttlebutt): number {
+  return ownLine(layer).instance
 }
 
-function ownLine(layer: Scuttlebutt): DigestLine {
-  return layer.digest()[0] as DigestLine
+function ownLine(layer: Scuttlebutt): DigestEntry {
+  return layer.digest()[0] as DigestEntry
 }
 
 describe('an exchange', () => {
-  it('begins once a period with what is held, at a random moment at first', () => {
+  it('starts once per period with a digest, after a random initial delay', () => {
     const [layer, env] = node()
     layer.set('a', ONE)
     env.advance(layer, 3000)
@@ -62,35 +62,35 @@ describe('an exchange', () => {
     expect(layer.counters.exchanges).toBe(3)
   })
 
-  it('is answered with what is held here and what the other lacks', () => {
+  it('responds to a digest with its own digest and the missing updates', () => {
     const [layer, env] = node()
     layer.set('a', ONE)
     layer.set('b', TWO)
-    const life = lifeOfOwn(layer)
+    const instance = ownInstance(layer)
     layer.onMessage(B, digest({ ...ownLine(layer), version: 1 }))
     expect(sent(env)).toEqual([
       { tag: SCUTTLEBUTT_TAGS.digestReply, lines: layer.digest(), rates: { rate: 10, wanted: 0 } },
-      { ...deltas(group(0, life, 1, { key: 'b', value: TWO, version: 2 })) },
+      { ...deltas(group(0, instance, 1, { key: 'b', value: TWO, version: 2 })) },
     ])
     expect(layer.counters.updates).toBe(1)
   })
 
-  it('ends with what the one that was asked lacks, and nothing if that is nothing', () => {
+  it('finishes with the updates that the responder lacks, if any', () => {
     const [layer, env] = node()
     layer.set('a', ONE)
-    const life = lifeOfOwn(layer)
+    const instance = ownInstance(layer)
     const reply = (version: number): ScuttlebuttMessage => ({
       tag: SCUTTLEBUTT_TAGS.digestReply,
       lines: [{ ...ownLine(layer), version }],
-      rates: NOBODY_WANTS,
+      rates: NO_DEMAND,
     })
     layer.onMessage(B, reply(0))
-    expect(sent(env)).toEqual([deltas(group(0, life, 0, { key: 'a', value: ONE, version: 1 }))])
+    expect(sent(env)).toEqual([deltas(group(0, instance, 0, { key: 'a', value: ONE, version: 1 }))])
     layer.onMessage(B, reply(1))
     expect(sent(env)).toEqual([])
   })
 
-  it('goes over streams where a packet has no room', () => {
+  it('uses a stream for messages too large for a packet', () => {
     const sizeOf = (message: { readonly tag: number }): number => (message.tag === SCUTTLEBUTT_TAGS.deltas ? 100 : 1500)
     const [layer, env] = node({}, { sizeOf })
     layer.set('a', ONE)
@@ -99,8 +99,8 @@ describe('an exchange', () => {
   })
 })
 
-describe('updates of others', () => {
-  it('are told key by key, and the beginning of a life before them', () => {
+describe('remote updates', () => {
+  it('are emitted key by key, after the start of a new instance', () => {
     const [layer, env] = node()
     const updates = [
       { key: 'x', value: ONE, version: 1 },
@@ -108,7 +108,7 @@ describe('updates of others', () => {
     ]
     layer.onMessage(B, deltas(group(2, 77, 0, ...updates)))
     expect(env.takeEvents()).toEqual([
-      { type: 'life-begun', peer: 2 },
+      { type: 'instance-started', peer: 2 },
       { type: 'key-changed', peer: 2, key: 'x', value: ONE },
       { type: 'key-changed', peer: 2, key: 'y', value: TWO },
     ])
@@ -122,13 +122,13 @@ describe('updates of others', () => {
     expect(env.takeEvents()).toEqual([])
   })
 
-  it('that would leave a gap are not taken, and counted', () => {
+  it('are rejected and counted if they would leave a gap', () => {
     const [layer, env] = node()
     layer.onMessage(B, deltas(group(2, 77, 3, { key: 'x', value: ONE, version: 4 })))
     expect([env.takeEvents(), layer.counters.gaps, layer.entries(2 as PeerId)]).toEqual([[], 1, []])
   })
 
-  it('who is gone are forgotten after a time, unless it comes back', () => {
+  it('are forgotten some time after their participant departs, unless it returns', () => {
     const [layer, env] = node({ forgetAfterMs: 5000 })
     layer.onMessage(B, deltas(group(2, 77, 0, { key: 'x', value: ONE, version: 1 })))
     layer.onMessage(B, deltas(group(3, 77, 0, { key: 'x', value: ONE, version: 1 })))
@@ -142,40 +142,40 @@ describe('updates of others', () => {
   })
 })
 
-describe('an earlier life of this node', () => {
-  it('that others remember is outdone, and its mappings stay', () => {
+describe('an earlier instance of this node', () => {
+  it('is superseded if peers remember it, and the local entries are kept', () => {
     const [layer, env] = node()
     layer.set('a', ONE)
-    const earlier = lifeOf(4, () => 5)
-    layer.onMessage(B, digest({ ...ownLine(layer), life: earlier, version: 100 }))
-    expect(lifeOfOwn(layer)).toBeGreaterThan(earlier)
-    expect(sent(env)).toContainEqual(deltas(group(0, lifeOfOwn(layer), 0, { key: 'a', value: ONE, version: 1 })))
+    const earlier = instanceId(4, () => 5)
+    layer.onMessage(B, digest({ ...ownLine(layer), instance: earlier, version: 100 }))
+    expect(ownInstance(layer)).toBeGreaterThan(earlier)
+    expect(sent(env)).toContainEqual(deltas(group(0, ownInstance(layer), 0, { key: 'a', value: ONE, version: 1 })))
   })
 
-  it('is known to be one where somebody counts', () => {
+  it('is recognized by its lower generation', () => {
     const [layer] = node({}, {}, 7)
-    const life = lifeOfOwn(layer)
-    layer.onMessage(B, digest({ ...ownLine(layer), life: lifeOf(6, () => 0xfffff), version: 100 }))
-    layer.onMessage(B, digest({ ...ownLine(layer), life: Number.MAX_SAFE_INTEGER, version: 100 }))
-    expect(lifeOfOwn(layer)).toBe(life)
+    const instance = ownInstance(layer)
+    layer.onMessage(B, digest({ ...ownLine(layer), instance: instanceId(6, () => 0xfffff), version: 100 }))
+    layer.onMessage(B, digest({ ...ownLine(layer), instance: Number.MAX_SAFE_INTEGER, version: 100 }))
+    expect(ownInstance(layer)).toBe(instance)
     for (const generation of [-1, 0.5, Number.NaN, 2 ** 33]) {
       expect(() => node({}, {}, generation)).toThrow('generation')
     }
   })
 
-  it('cannot have gone further in the same life: if it did, it is another', () => {
+  it('is detected when peers claim a higher version under the same instance id', () => {
     const [layer] = node()
     layer.set('a', ONE)
-    const life = lifeOfOwn(layer)
+    const instance = ownInstance(layer)
     layer.onMessage(B, digest({ ...ownLine(layer), version: 1 }))
-    expect(lifeOfOwn(layer)).toBe(life)
+    expect(ownInstance(layer)).toBe(instance)
     layer.onMessage(B, digest({ ...ownLine(layer), version: 2 }))
-    expect(lifeOfOwn(layer)).toBeGreaterThan(life)
+    expect(ownInstance(layer)).toBeGreaterThan(instance)
   })
 })
 
-describe('updates beyond the rate', () => {
-  it('wait, only the last of each key, and are made as the rate allows', () => {
+describe('flow control', () => {
+  it('queues and coalesces updates above the rate, then applies them at the rate', () => {
     const [layer, env] = node({ rate: 2, burst: 1 })
     const made = ['a', 'b', 'c', 'b'].map((key, i) => layer.set(key, Uint8Array.of(i)))
     expect([made, layer.waiting]).toEqual([[true, false, false, false], 2])
@@ -189,7 +189,7 @@ describe('updates beyond the rate', () => {
     expect(env.pendingTimers).toBe(1)
   })
 
-  it('never overtake one that waits', () => {
+  it('never lets an update overtake a queued one', () => {
     const [layer, env] = node({ rate: 1, burst: 1 })
     for (const key of ['a', 'b']) layer.set(key, ONE)
     env.advance(layer, 999)
@@ -198,7 +198,7 @@ describe('updates beyond the rate', () => {
     expect(layer.get(0 as PeerId, 'b')).toEqual(TWO)
   })
 
-  it('do not exist without flow control', () => {
+  it('can be disabled', () => {
     const [layer, env] = node({ rate: 1, burst: 1, flowControl: false })
     expect(Array.from({ length: 100 }, (_, i) => layer.set(`k${i}`, ONE)).every(Boolean)).toBe(true)
     layer.onMessage(B, { tag: SCUTTLEBUTT_TAGS.digestReply, lines: [], rates: { rate: 50, wanted: 50 } })
@@ -206,7 +206,7 @@ describe('updates beyond the rate', () => {
     expect(sent(env).map((message) => (message as { gain?: number }).gain)).toEqual([0])
   })
 
-  it('are told to have another rate when it has changed by a tenth', () => {
+  it('emits an event when the rate changes by 10%', () => {
     const [layer, env] = node({ rate: 2 })
     layer.onMessage(B, { tag: SCUTTLEBUTT_TAGS.deltas, groups: [], gain: 0.1 })
     env.advance(layer, 1000)
@@ -216,11 +216,11 @@ describe('updates beyond the rate', () => {
     expect(env.takeEvents()).toEqual([{ type: 'update-rate', rate: 3 }])
   })
 
-  it('become fewer when not everything fits, and the rate is divided with whom was asked', () => {
+  it('lowers the rate after truncation and redistributes it with the responder', () => {
     const [layer, env] = node({ rate: 2, exchangeBytes: 1 })
     for (const key of ['a', 'b']) layer.set(key, ONE)
     layer.onMessage(B, digest())
-    expect([layer.counters.cuts, layer.updateRate]).toEqual([1, 1.9])
+    expect([layer.counters.truncations, layer.updateRate]).toEqual([1, 1.9])
     env.takeSent()
     const rates = { rate: 4, wanted: 0 }
     const lines = layer.digest()
@@ -230,11 +230,11 @@ describe('updates beyond the rate', () => {
   })
 })
 
-describe('what there is no room for', () => {
-  it('is refused, whatever waits counted too', () => {
+describe('size limits', () => {
+  it('reject oversized writes, counting queued updates too', () => {
     const [layer] = node({ maxKeys: 3, maxKeyBytes: 4, maxValueBytes: 10, maxBytes: 30, rate: 1, burst: 1 })
     for (const key of ['a', 'b', 'c', 'b', 'a']) layer.set(key, ONE)
-    expect(() => layer.set('d', ONE)).toThrow('no room for key "d"')
+    expect(() => layer.set('d', ONE)).toThrow('cannot set key "d"')
     expect(() => layer.set('a', new Uint8Array(11))).toThrow(RangeError)
     expect(() => node({ maxKeyBytes: 4 })[0].set('longer', ONE)).toThrow(RangeError)
     layer.set('b', new Uint8Array(10))
@@ -243,8 +243,8 @@ describe('what there is no room for', () => {
   })
 })
 
-describe('settings', () => {
-  it('are checked, and name what is wrong', () => {
+describe('scuttlebuttOptions', () => {
+  it('names the invalid option', () => {
     expect(() => scuttlebuttOptions({ periodMs: 0 })).toThrow('scuttlebutt.periodMs is 0')
     expect(() => scuttlebuttOptions({ ordering: 'width' as never })).toThrow('scuttlebutt.ordering is width')
     expect(() => scuttlebuttOptions({ flowControl: 1 as never })).toThrow('scuttlebutt.flowControl is 1')

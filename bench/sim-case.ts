@@ -1,4 +1,0 @@
-import { answerApart } from '../test/support/run-apart.ts'
-import { measureSim } from './measure-sim.ts'
-
-await answerApart(measureSim)

@@ -1,0 +1,22 @@
+import { escapeForTerminal } from 'hearsay/internal/base'
+import type { KeysResponse } from '../../index.ts'
+import { CliError, EXIT } from '../exit-codes.ts'
+import type { Output } from '../output/output.ts'
+
+/** Prints the result of a key listing, one row per key. */
+export function printKeys(output: Output, response: KeysResponse): void {
+  if (output.mode === 'json') return output.json(response)
+  const { keys, primaryKeys, answered } = response
+  const rows = Object.entries(keys).map(([key, members]) => [key, String(members), String(primaryKeys[key] ?? 0)])
+  output.rows(['KEY', `ON (OF ${answered})`, 'ENCRYPTS ON'], rows)
+}
+
+/** @throws {CliError} Naming the members that failed or did not respond. */
+export function assertAllSucceeded({ answered, expected, errors }: KeysResponse): void {
+  const failures = Object.entries(errors)
+  if (failures.length === 0) return
+  const details = failures
+    .map(([name, reason]) => `${escapeForTerminal(name)}: ${escapeForTerminal(reason)}`)
+    .join('; ')
+  throw new CliError(EXIT.partial, `${answered} of ${expected} members responded; ${details}`)
+}

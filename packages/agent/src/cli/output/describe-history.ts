@@ -1,0 +1,59 @@
+import type { HistoryEntry, ProbeFailure } from 'hearsay/internal'
+import { escapeForTerminal } from 'hearsay/internal/base'
+
+/** Formats a member history entry as one line, without its time. */
+export function describeHistoryEntry(entry: HistoryEntry): string {
+  switch (entry.type) {
+    case 'join':
+      return `joined with incarnation ${entry.incarnation}`
+    case 'leave':
+      return 'left gracefully'
+    case 'refute':
+      return `refuted the suspicion with incarnation ${entry.incarnation}`
+    case 'reap':
+      return 'removed from the member list'
+    case 'probe':
+      return describeProbe(entry)
+    case 'silence':
+      return `heartbeats stopped (φ ${entry.phi.toFixed(1)}, threshold ${entry.threshold})`
+    case 'suspect':
+      return `suspected by ${escapeForTerminal(entry.by)}${refusalNote(entry.refused)}`
+    case 'second':
+      return `suspicion confirmed by ${escapeForTerminal(entry.by)}${refusalNote(entry.refused)}`
+    case 'fail':
+      return entry.by === null ? 'declared failed' : `declared failed by ${escapeForTerminal(entry.by)}`
+    case 'plane':
+      return `${entry.plane}s from here ${entry.isUp ? 'get through again' : 'do not get through, but the other transport works'}`
+    case 'conflict':
+      return `its name is also claimed by ${escapeForTerminal(entry.claimant)}`
+    case 'accused':
+      return `refuted a suspicion from ${escapeForTerminal(entry.by)}`
+  }
+}
+
+function refusalNote(refused: boolean): string {
+  return refused ? ' (connection refused)' : ''
+}
+
+/** Returns, for example, "missed a probe from this node: no ack within 1000 ms, no ack through 1 other member". */
+function describeProbe({ times, afterMs, helpers, nacks, stream }: ProbeFailure): string {
+  const probes = times === 1 ? 'a probe' : `${times} probes`
+  const details = [
+    `no ack within ${afterMs.toFixed(0)} ms`,
+    ...describeIndirectProbes(helpers, nacks),
+    ...TCP_OUTCOMES[stream],
+  ]
+  return `missed ${probes} from this node: ${details.join(', ')}`
+}
+
+function describeIndirectProbes(helpers: number, nacks: number): string[] {
+  if (helpers === 0) return ['no members available for indirect probes']
+  const members = helpers === 1 ? '1 other member' : `${helpers} other members`
+  return [nacks === 0 ? `no ack through ${members}` : `no ack through ${members} (${nacks} sent a nack)`]
+}
+
+const TCP_OUTCOMES: Readonly<Record<ProbeFailure['stream'], readonly string[]>> = {
+  untried: [],
+  silent: ['no ack over TCP'],
+  refused: ['TCP connection refused'],
+}

@@ -1,0 +1,41 @@
+import { type Command, CommanderError } from 'commander'
+import { CliError, EXIT } from './exit-codes.ts'
+
+/**
+ * Runs a commander program, reports any error on standard error, and sets `process.exitCode`. Never rejects.
+ *
+ * @param args - The command line, without the paths of Node.js and the script.
+ */
+export async function runCommandLine(program: Command, args: readonly string[]): Promise<void> {
+  throwInsteadOfExit(program)
+  try {
+    await program.parseAsync([...args], { from: 'user' })
+  } catch (error) {
+    process.exitCode = reportError(program.name(), error)
+  }
+}
+
+/** Exits quietly when the reader of standard output closes it early, as in `hearsay members | head -1`. */
+export function exitOnClosedOutput(): void {
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.failed)
+  })
+}
+
+/** By default commander calls `process.exit()`, which skips cleanup and uses its own exit codes. */
+function throwInsteadOfExit(command: Command): void {
+  command.exitOverride()
+  for (const child of command.commands) throwInsteadOfExit(child)
+}
+
+/** Prints an error to standard error and returns its exit code. */
+function reportError(programName: string, error: unknown): number {
+  // Commander has already printed its own errors.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage
+  if (error instanceof CliError) {
+    process.stderr.write(`${programName}: ${error.message}\n`)
+    return error.exitCode
+  }
+  process.stderr.write(`${programName}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`)
+  return EXIT.failed
+}

@@ -1,0 +1,46 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { LocalAgent } from './local-agent.ts'
+import type { LocalCluster } from './local-cluster.ts'
+import type { UpLine } from './up-line.ts'
+
+/** How long the converged cluster runs before the drill kills an agent, in milliseconds. */
+const DRILL_DELAY_MS = 1500
+
+/**
+ * Supervises an unattended cluster. An agent that exits is restarted only after every survivor has marked it as failed,
+ * so that the output shows the complete failure detection.
+ */
+export class AgentSupervisor {
+  readonly #cluster: LocalCluster
+  readonly #signal: AbortSignal
+  readonly #onLine = (line: UpLine): void => {
+    if (line.type === 'failed-everywhere') void this.#restart(line.name)
+  }
+
+  constructor(cluster: LocalCluster, signal: AbortSignal) {
+    this.#cluster = cluster
+    this.#signal = signal
+    cluster.on('line', this.#onLine)
+    signal.addEventListener('abort', () => cluster.off('line', this.#onLine), { once: true })
+  }
+
+  /**
+   * Waits for convergence, kills the last agent, and waits until it has restarted and the cluster has converged again.
+   */
+  async drill(): Promise<void> {
+    const victim = this.#cluster.agents.at(-1) as LocalAgent
+    await this.#cluster.until(() => this.#cluster.isConverged, this.#signal)
+    await sleep(DRILL_DELAY_MS, undefined, { signal: this.#signal })
+    await this.#cluster.kill(victim)
+    await this.#cluster.until(() => victim.state === 'running', this.#signal)
+    await this.#cluster.until(() => this.#cluster.isConverged, this.#signal)
+  }
+
+  async #restart(name: string): Promise<void> {
+    const agent = this.#cluster.agents.find((candidate) => candidate.name === name)
+    if (agent === undefined || agent.state !== 'down' || this.#signal.aborted) return
+    await this.#cluster
+      .restart(agent)
+      .catch((error: unknown) => this.#cluster.reportProblem(`${name} did not start`, error))
+  }
+}

@@ -1,0 +1,120 @@
+import * as v from 'valibot'
+import type { MemberStatus } from 'hearsay'
+import type { HistoryEntry } from 'hearsay/internal'
+import { decodeUtf8 } from 'hearsay/internal/base'
+
+/** A member's response to a survey. Later versions may add fields. */
+export interface SurveyResponse {
+  /** A digest of the member's membership view. */
+  readonly view: string
+  /** The member's hearsay version, or null if unknown. */
+  readonly version: string | null
+  /** The time on the member's clock, in milliseconds since the Unix epoch. */
+  readonly at: number
+  readonly upMs: number
+  readonly health: number
+  readonly lagMs: number
+  /** Key fingerprints, primary key first. Empty without encryption. */
+  readonly keys: readonly string[]
+  /** The quorum status, or null if partition detection is disabled. */
+  readonly standing: string | null
+}
+
+/** A member's entry in another member's view. */
+export interface ViewEntry {
+  readonly status: MemberStatus
+  readonly incarnation: number
+}
+
+/** One page of a member's view, sorted by name. */
+export interface ViewPage {
+  readonly members: readonly (readonly [name: string, status: MemberStatus, incarnation: number])[]
+  /** Whether another page follows. */
+  readonly more: boolean
+}
+
+/** One member's information about another. `status` is null if it does not know that member. */
+export interface OpinionResponse {
+  readonly status: MemberStatus | null
+  readonly incarnation: number
+  /** The latest entries of the member history. */
+  readonly entries: readonly HistoryEntry[]
+}
+
+/** A response must fit in a datagram. */
+const MAX_BYTES = 65_536
+const name = v.pipe(v.string(), v.maxLength(512))
+const word = v.pipe(v.string(), v.maxLength(64))
+const number = v.pipe(v.number(), v.finite())
+const status = v.picklist(['alive', 'suspect', 'leaving', 'left', 'failed'])
+
+const survey: v.GenericSchema<unknown, SurveyResponse> = v.object({
+  view: v.pipe(v.string(), v.regex(/^[\w+/]{171}=$/)),
+  version: v.nullable(word),
+  at: number,
+  upMs: number,
+  health: number,
+  lagMs: number,
+  keys: v.pipe(v.array(word), v.maxLength(16)),
+  standing: v.nullable(word),
+})
+
+const view: v.GenericSchema<unknown, ViewPage> = v.object({
+  members: v.array(v.tuple([name, status, number])),
+  more: v.boolean(),
+})
+
+const at = number
+const incarnation = number
+const refused = v.boolean()
+const historyEntry: v.GenericSchema<unknown, HistoryEntry> = v.variant('type', [
+  v.object({ at, type: v.picklist(['join', 'leave', 'refute', 'reap']), incarnation }),
+  v.object({
+    at,
+    type: v.literal('probe'),
+    times: number,
+    afterMs: number,
+    helpers: number,
+    nacks: number,
+    stream: v.picklist(['untried', 'silent', 'refused']),
+  }),
+  v.object({ at, type: v.literal('silence'), phi: number, threshold: number }),
+  v.object({ at, type: v.picklist(['suspect', 'second']), by: name, refused }),
+  v.object({ at, type: v.literal('fail'), by: v.nullable(name), incarnation }),
+  v.object({ at, type: v.literal('plane'), plane: v.picklist(['datagram', 'stream']), isUp: v.boolean() }),
+  v.object({ at, type: v.literal('conflict'), claimant: name }),
+  v.object({ at, type: v.literal('accused'), by: name }),
+])
+
+const opinion: v.GenericSchema<unknown, OpinionResponse> = v.object({
+  status: v.nullable(status),
+  incarnation,
+  entries: v.array(historyEntry),
+})
+
+/** Parses a survey response. Returns undefined for any other payload, such as the output of a Serf event handler. */
+export function readSurvey(payload: Uint8Array): SurveyResponse | undefined {
+  return read(survey, payload)
+}
+
+/** Parses a page of a view. Returns undefined for any other payload. */
+export function readView(payload: Uint8Array): ViewPage | undefined {
+  return read(view, payload)
+}
+
+/** Parses a member report. Returns undefined for any other payload. */
+export function readOpinion(payload: Uint8Array): OpinionResponse | undefined {
+  return read(opinion, payload)
+}
+
+function read<T>(schema: v.GenericSchema<unknown, T>, payload: Uint8Array): T | undefined {
+  if (payload.length > MAX_BYTES) return undefined
+  let value: unknown
+  try {
+    value = JSON.parse(decodeUtf8(payload))
+  } catch {
+    return undefined
+  }
+  const result = v.safeParse(schema, value)
+  return result.success ? result.output : undefined
+}

@@ -1,0 +1,255 @@
+import type {
+  Aggregate,
+  Coordinate,
+  JoinResult,
+  Member,
+  MessageArrival,
+  MessageTrace,
+  NodeEvent,
+  NodeStats,
+  Partition,
+  PartitionView,
+  PublishResult,
+  QueryAnswer,
+  QuerySummary,
+  ReceivedQuery,
+  SendResult,
+  TopicGap,
+  TopicMessage,
+  UserEventDelivery,
+} from 'hearsay'
+import type { HandlerStats } from '../handlers/handler-stats.ts'
+
+/** The version of the JSON API. It increases when a field is removed or changes meaning, but not when one is added. */
+export const SCHEMA = 1
+
+/** The version field of every JSON response. */
+export interface Versioned {
+  readonly schema: typeof SCHEMA
+}
+
+/** `GET members`. */
+export interface MembersResponse extends Versioned {
+  readonly members: readonly Member[]
+}
+
+/** `GET stats`. */
+export interface StatsResponse extends Versioned, NodeStats {}
+
+/** `GET info`. */
+export interface InfoResponse extends Versioned {
+  readonly name: string
+  readonly address: string
+  readonly http: string
+  /** Null if the RPC server is disabled. */
+  readonly rpc: RpcInfo | null
+  /** The address of the separate health and metrics endpoint, or "off". */
+  readonly monitor: string
+  readonly version: string
+  readonly pid: number
+  /** Milliseconds since the agent was started. */
+  readonly uptimeMs: number
+  readonly profile: string
+  readonly dialect: string
+  readonly encrypted: boolean
+  readonly label: string | null
+  readonly tags: Readonly<Record<string, string>>
+  readonly stats: NodeStats
+  /** Null if partition detection is disabled. */
+  readonly partition: PartitionInfo | null
+  /** The cluster-wide aggregates, by name. */
+  readonly aggregates: Readonly<Record<string, AggregateInfo>>
+  /** The counters of each event handler. */
+  readonly handlers: readonly HandlerStats[]
+}
+
+/** The state of the Serf RPC server. */
+export interface RpcInfo {
+  readonly address: string
+  /** The number of connected clients. */
+  readonly clients: number
+  /** The number of connections rejected at the client limit. */
+  readonly rejected: number
+  /** The number of events and log lines dropped for slow clients. */
+  readonly lost: number
+}
+
+/** The quorum status, and whether this node accepts writes. */
+export type PartitionInfo = PartitionView & Pick<Partition, 'mayWrite'>
+
+/** A cluster-wide aggregate in JSON form. */
+export type AggregateInfo = Pick<Aggregate, 'nodes' | 'contributors' | 'mean' | 'min' | 'max'>
+
+/** `GET rtt`. */
+export interface RttResponse extends Versioned {
+  readonly a: string
+  readonly b: string
+  /** The estimated round-trip time, in milliseconds. */
+  readonly rttMs: number
+}
+
+/** `GET coordinates`: the members whose coordinates are known. */
+export interface CoordinatesResponse extends Versioned {
+  readonly coordinates: readonly (Coordinate & { readonly name: string })[]
+}
+
+/** `POST join`. */
+export interface JoinResponse extends Versioned, JoinResult {}
+
+/** `POST event`. */
+export interface EventResponse extends Versioned, SendResult {}
+
+/** `POST publish`. */
+export interface PublishResponse extends Versioned, PublishResult {}
+
+/** `GET trace`. `publisher` and `publishedAt` are null if no member knows the message. */
+export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'unaware' | 'silent'> {
+  readonly publisher: string | null
+  /** Milliseconds since the Unix epoch. */
+  readonly publishedAt: number | null
+  readonly arrivals: readonly ArrivalLine[]
+}
+
+/** The arrival of a message at one member, in JSON form. */
+export interface ArrivalLine extends Omit<MessageArrival, 'hops' | 'via'> {
+  /** Null if the message was recovered by repair. */
+  readonly hops: number | null
+  /** The peer that sent the message. Null at the publisher. */
+  readonly via: string | null
+}
+
+/** `GET tags`, `PUT tags`, `PATCH tags`. */
+export interface TagsResponse extends Versioned {
+  readonly tags: Readonly<Record<string, string>>
+}
+
+/** `POST remove`. */
+export interface RemoveResponse extends Versioned {
+  readonly removed: true
+}
+
+/** `POST leave`. */
+export interface LeaveResponse extends Versioned {
+  readonly left: true
+}
+
+/** The body of an error response. */
+export interface ErrorResponse extends Versioned {
+  readonly error: { readonly code: string; readonly message: string }
+}
+
+/** One line of `GET events`: a node event, with any payload as base64 and, if valid UTF-8, as text. */
+export type EventLine =
+  | Exclude<NodeEvent, { readonly type: 'broadcast' | 'event' | 'query' }>
+  | { readonly type: 'broadcast'; readonly at: number; readonly message: BroadcastLine }
+  | { readonly type: 'event'; readonly at: number; readonly event: UserEventLine }
+  | { readonly type: 'query'; readonly at: number; readonly query: QueryLine }
+
+/** A payload in JSON form. */
+export interface PayloadLine {
+  /** The payload in base64. */
+  readonly payload: string
+  /** The payload as text, or null if it is not valid UTF-8. */
+  readonly text: string | null
+}
+
+/** A user event in JSON form. */
+export interface UserEventLine extends PayloadLine {
+  readonly name: string
+  readonly ltime: number
+  readonly coalesce: boolean
+}
+
+/** A received query in JSON form. */
+export interface QueryLine extends PayloadLine {
+  /** The id to pass to `POST respond`. */
+  readonly id: string
+  readonly name: string
+  readonly from: string
+  readonly remainingMs: number
+}
+
+/** One line of `POST query`: a response, an acknowledgment, or the final summary. */
+export type QueryResponseLine =
+  | ({ readonly type: QueryAnswer['type'] } & Pick<QueryAnswer, 'from' | 'afterMs'> & PayloadLine)
+  | ({ readonly type: 'summary' } & QuerySummary)
+
+/** `POST respond`. */
+export interface RespondResponse extends Versioned {
+  readonly responded: true
+}
+
+/** A broadcast in JSON form. */
+export interface BroadcastLine extends PayloadLine {
+  readonly id: string
+  readonly from: string
+}
+
+/** One line of `GET subscribe`: a message or a gap. */
+export type TopicLine =
+  | { readonly type: 'message'; readonly at: number; readonly message: TopicMessageLine }
+  | { readonly type: 'gap'; readonly at: number; readonly gap: TopicGapLine }
+
+/** A topic message in JSON form. */
+export interface TopicMessageLine extends BroadcastLine {
+  readonly sequence: number
+  /** Null if the message was recovered by repair. */
+  readonly hops: number | null
+}
+
+/** Messages that a subscriber missed. */
+export interface TopicGapLine extends Pick<TopicGap, 'missed' | 'reason'> {
+  /** The publisher. Null if the subscriber was too slow, which can affect messages from any publisher. */
+  readonly from: string | null
+}
+
+/** Converts a node event to JSON form. */
+export function toEventLine(event: NodeEvent): EventLine {
+  if (event.type === 'broadcast') {
+    const { id, from, payload } = event.message
+    return { type: 'broadcast', at: event.at, message: { id, from, ...payloadLine(payload) } }
+  }
+  if (event.type === 'query') return { type: 'query', at: event.at, query: toQueryLine(event.query) }
+  if (event.type !== 'event') return event
+  return { type: 'event', at: event.at, event: toUserEventLine(event.event) }
+}
+
+/** Converts a received query to JSON form. */
+export function toQueryLine({ id, name, from, remainingMs, payload }: ReceivedQuery): QueryLine {
+  return { id, name, from, remainingMs, ...payloadLine(payload) }
+}
+
+/** Converts a user event to JSON form. */
+export function toUserEventLine({ name, ltime, coalesce, payload }: UserEventDelivery): UserEventLine {
+  return { name, ltime, coalesce, ...payloadLine(payload) }
+}
+
+/** Converts a message trace to a response body. */
+export function toTraceResponse({ publisher, publishedAt, arrivals, ...trace }: MessageTrace): TraceResponse {
+  const lines = arrivals.map(({ hops, via, ...rest }) => ({ ...rest, hops: hops ?? null, via: via ?? null }))
+  return { schema: SCHEMA, ...trace, publisher: publisher ?? null, publishedAt: publishedAt ?? null, arrivals: lines }
+}
+
+/** Converts a topic message to JSON form. */
+export function toMessageLine({ at, id, from, sequence, hops, payload }: TopicMessage): TopicLine {
+  return { type: 'message', at, message: { id, from, sequence, hops: hops ?? null, ...payloadLine(payload) } }
+}
+
+/** Converts a query response to JSON form. */
+export function toQueryResponseLine({ type, from, afterMs, payload }: QueryAnswer): QueryResponseLine {
+  return { type, from, afterMs, ...payloadLine(payload) }
+}
+
+/** Converts a payload to JSON form. */
+export function payloadLine(payload: Uint8Array): PayloadLine {
+  const bytes = Buffer.from(payload)
+  return { payload: bytes.toString('base64'), text: decodeText(bytes) }
+}
+
+function decodeText(bytes: Buffer): string | null {
+  try {
+    return new TextDecoder('utf8', { fatal: true, ignoreBOM: true }).decode(bytes)
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,86 @@
+import type {
+  ComparisonInfo,
+  KeyDifference,
+  LastWrite,
+  StoredChange,
+  StoredEntry,
+  StoreDifference,
+  StoreInfo,
+} from 'hearsay'
+import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './responses.ts'
+
+/** The state of a store in JSON form. */
+export interface StoreLine extends Omit<StoreInfo, 'comparison'> {
+  /** The last comparison with a peer, or null if there has been none. */
+  readonly comparison: ComparisonInfo | null
+}
+
+/** `GET stores`. */
+export interface StoresResponse extends Versioned {
+  /** The store used by requests that name none. */
+  readonly defaultStore: string
+  readonly stores: readonly StoreLine[]
+}
+
+/** A store entry in JSON form. */
+export interface EntryLine extends PayloadLine, Pick<StoredEntry, 'writtenAt'> {
+  readonly key: string
+  /** The values of concurrent writes. Only the `all` conflict policy keeps them. */
+  readonly others: readonly PayloadLine[]
+  /**
+   * The time up to which this replica has a peer's writes, in milliseconds since the Unix epoch. Null before the first
+   * sync.
+   */
+  readonly syncedAt: number | null
+}
+
+/** `GET store`. */
+export interface EntryResponse extends Versioned, EntryLine {}
+
+/** `PUT store` and `DELETE store`. The write has been committed on this node. */
+export interface WriteResponse extends Versioned {
+  /** The store version after the write. Pass it to `GET store/watch` as `since` to get later changes. */
+  readonly version: number
+}
+
+/** One line of `GET store/watch`. */
+export interface ChangeLine {
+  readonly type: 'change'
+  readonly key: string
+  /** Null if the key was deleted or has expired. */
+  readonly entry: EntryLine | null
+  /** Pass this as `since` to resume watching after this change. */
+  readonly version: number
+}
+
+/** `POST store/compare`. */
+export interface DifferenceResponse extends Versioned, Omit<StoreDifference, 'keys'> {
+  readonly keys: readonly KeyDifferenceLine[]
+}
+
+/** The last write to a key in each of two replicas. Null if a replica has none. */
+export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
+  readonly local: LastWrite | null
+  readonly remote: LastWrite | null
+}
+
+/** Converts a store's state to JSON form. */
+export function toStoreLine(info: StoreInfo): StoreLine {
+  return { ...info, comparison: info.comparison ?? null }
+}
+
+/** Converts a store entry to JSON form. */
+export function toEntryLine(key: string, { value, values, writtenAt, syncedAt }: StoredEntry): EntryLine {
+  return { key, ...payloadLine(value), writtenAt, others: values.slice(1).map(payloadLine), syncedAt: syncedAt ?? null }
+}
+
+/** Converts a store change to JSON form. */
+export function toChangeLine({ key, entry, version }: StoredChange): ChangeLine {
+  return { type: 'change', key, entry: entry === undefined ? null : toEntryLine(key, entry), version }
+}
+
+/** Converts a store comparison to a response body. */
+export function toDifferenceResponse({ keys, ...comparison }: StoreDifference): DifferenceResponse {
+  const lines = keys.map(({ key, local, remote }) => ({ key, local: local ?? null, remote: remote ?? null }))
+  return { schema: SCHEMA, ...comparison, keys: lines }
+}

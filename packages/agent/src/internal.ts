@@ -1,0 +1,11 @@
+// `hearsay-agent/internal`: command-line helpers shared with hearsay-lab. Not a public API.
+export { CliError, EXIT } from './cli/exit-codes.ts'
+export { examples } from './cli/help.ts'
+export { countUpTo, durationHelp, durationIn, seedNumber, shareAboveZero } from './cli/numbers.ts'
+export { Output, outputMode } from './cli/output/output.ts'
+export { ProgressBar, estimateSecondsLeft } from './cli/output/progress.ts'
+export { terminalSize } from './cli/output/terminal-size.ts'
+export { wrapText } from './cli/output/wrap-text.ts'
+export { exitOnClosedOutput, runCommandLine } from './cli/run-command-line.ts'
+export { untilInterrupted } from './cli/until-interrupted.ts'
+export { VERSION } from './version.ts'

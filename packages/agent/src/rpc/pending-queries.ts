@@ -1,0 +1,24 @@
+import type { ReceivedQuery } from 'hearsay'
+
+/** The maximum number of queries that can await a response from one client. Beyond it, the oldest are dropped. */
+const MAX_OPEN = 1024
+
+/** The queries that a client has received and can respond to, by per-connection id. */
+export class PendingRpcQueries {
+  readonly #open = new Map<number, ReceivedQuery>()
+  #lastId = 0
+
+  /** Returns the id with which the client can respond. */
+  add(query: ReceivedQuery): number {
+    for (const [id, { remainingMs }] of this.#open)
+      if (remainingMs === 0 || this.#open.size >= MAX_OPEN) this.#open.delete(id)
+    this.#open.set(++this.#lastId, query)
+    return this.#lastId
+  }
+
+  /** Returns a query, unless it is unknown or has expired. */
+  find(id: number): ReceivedQuery | undefined {
+    const query = this.#open.get(id)
+    return query === undefined || query.remainingMs === 0 ? undefined : query
+  }
+}

@@ -1,0 +1,53 @@
+import type { PartitionPolicy } from '../../protocols/guard/index.ts'
+import { type ConflictPolicy, type StoreOptions, storeOptions } from '../../protocols/state/index.ts'
+import { HearsayError } from '../errors.ts'
+import { checkName } from '../topic-options.ts'
+import type { OpenStoreOptions } from './store-api.ts'
+
+/** Validated store options, with defaults applied. */
+export interface ValidatedStoreOptions extends Pick<OpenStoreOptions, 'signal'> {
+  readonly policy: PartitionPolicy<string>
+  readonly conflicts: Readonly<Record<string, ConflictPolicy>>
+  readonly priorities: Readonly<Record<string, number>>
+  readonly settings: StoreOptions
+}
+
+/**
+ * Validates the name and options passed to `node.store`.
+ * @param partition - The node's partition detector, if the `partition` option is set.
+ * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_ABORTED`.
+ * @throws {OptionError} If a numeric option is out of range or unknown.
+ */
+export function validateStoreOptions(
+  name: string,
+  options: OpenStoreOptions,
+  partition: object | undefined,
+): ValidatedStoreOptions {
+  checkName('store', name)
+  const { durable: _durable, conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
+  if (signal?.aborted === true)
+    throw new HearsayError('ERR_ABORTED', `cannot open store "${name}": the signal is already aborted`)
+  validatePolicy(policy, partition)
+  for (const [prefix, conflict] of Object.entries(conflicts)) {
+    if (conflict !== 'last-writer' && conflict !== 'all' && typeof conflict !== 'function')
+      throw badOption(`conflicts["${prefix}"] is ${String(conflict)}, but must be "last-writer", "all" or a function`)
+  }
+  for (const [prefix, weight] of Object.entries(priorities))
+    if (!Number.isFinite(weight)) throw badOption(`priorities["${prefix}"] is ${String(weight)}, but must be a number`)
+  const kept = { policy, conflicts, priorities, settings: storeOptions(settings) }
+  return { ...kept, ...(signal === undefined ? {} : { signal }) }
+}
+
+function validatePolicy(policy: PartitionPolicy<string>, partition: object | undefined): void {
+  if (policy === 'serve') return
+  if (policy !== 'read-only-minority' && typeof policy !== 'function')
+    throw badOption(`policy is ${String(policy)}, but must be "serve", "read-only-minority" or a function`)
+  if (partition === undefined)
+    throw badOption(
+      'this policy requires partition detection: set the node option "partition", for example { expected: 5 }',
+    )
+}
+
+function badOption(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', message)
+}

@@ -1,0 +1,152 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { LogState } from './messages.ts'
+import { SequenceMap } from './sequence-map.ts'
+
+/** An inclusive range of sequence numbers. */
+export interface Range {
+  readonly first: number
+  readonly last: number
+}
+
+/** Maximum distance between the first hole and the highest known number. Holes further behind are declared lost. */
+export const MAX_AHEAD = 4096
+
+/** Tracks the publications received from one publisher on one topic. */
+export class PublisherLog {
+  /** The key of this log's request timer. */
+  readonly id: number
+  readonly topic: string
+  readonly origin: number
+  /** The publisher's node name. Empty until one of its publications has arrived. */
+  publisher = ''
+  /** The highest floor seen in a publication: the lowest sequence number that is still recent. */
+  floor = 1
+  /** When the log last received a new publication, in milliseconds. */
+  activeAt: number
+  /** The peer that revealed the missing publications. */
+  reportedBy: PeerId | undefined
+  /** When publications were last requested, in milliseconds. */
+  requestedAt: number = Number.NEGATIVE_INFINITY
+  /** Whether a request timer is running. */
+  isRequestScheduled = false
+  /** Maps the sequence numbers of retained publications to their rows in the retransmit buffer. */
+  retained: SequenceMap<number> = new SequenceMap()
+  retainedBytes = 0
+  readonly #ahead = new Set<number>()
+  /** Sequence numbers up to this one were not expected when the log was created. */
+  readonly begin: number
+  /** Sequence numbers up to `begin` that arrived anyway. */
+  readonly #early = new Set<number>()
+  #through: number
+  #known: number
+  #holeSince = 0
+
+  /** @param through - Sequence numbers up to this one are not expected. */
+  constructor(id: number, topic: string, origin: number, through: number, now: number) {
+    this.id = id
+    this.topic = topic
+    this.origin = origin
+    this.activeAt = now
+    this.#through = through
+    this.#known = through
+    this.begin = through
+  }
+
+  /** All sequence numbers up to this one have arrived or been declared lost. */
+  get through(): number {
+    return this.#through
+  }
+
+  get hasHoles(): boolean {
+    return this.#through < this.#known
+  }
+
+  /** When the first hole was detected or became the first, in milliseconds. */
+  get holeSince(): number {
+    return this.#holeSince
+  }
+
+  has(sequence: number): boolean {
+    return sequence <= this.#through || this.#ahead.has(sequence)
+  }
+
+  /**
+   * Accepts a publication from before the start of the log, which happens when a digest overtakes it. Returns whether
+   * it is new.
+   */
+  acceptEarly(sequence: number): boolean {
+    if (sequence > this.begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
+    this.#early.add(sequence)
+    return true
+  }
+
+  /** Records a received publication. */
+  add(sequence: number, now: number): void {
+    if (sequence <= this.#through) return
+    if (sequence === this.#through + 1 && this.#known === this.#through) {
+      this.#known = ++this.#through // the common case
+      return
+    }
+    const { hasHoles } = this
+    this.#ahead.add(sequence)
+    this.#known = Math.max(this.#known, sequence)
+    this.#advance(now)
+    if (!hasHoles) this.#holeSince = now
+  }
+
+  /** Records that publications up to this sequence number exist. */
+  note(sequence: number, now: number): void {
+    if (!this.hasHoles) this.#holeSince = now
+    this.#known = Math.max(this.#known, sequence)
+  }
+
+  /** Returns up to `limit` missing ranges, in order. */
+  holes(limit: number): Range[] {
+    const present = [...this.#ahead].sort((a, b) => a - b)
+    const holes: Range[] = []
+    let first = this.#through + 1
+    for (const sequence of [...present, this.#known + 1]) {
+      if (holes.length < limit && sequence > first) holes.push({ first, last: sequence - 1 })
+      first = sequence + 1
+    }
+    return holes
+  }
+
+  /** Stops waiting for the first hole, or for all holes before a given number. Returns the lost ranges. */
+  skipHoles(now: number, before: number = this.#firstAhead()): Range[] {
+    const lost = this.holes(Number.POSITIVE_INFINITY).filter(({ first }) => first < before)
+    this.#through = Math.max(this.#through, before - 1)
+    for (const sequence of this.#ahead) if (sequence <= this.#through) this.#ahead.delete(sequence)
+    this.#holeSince = now
+    this.#advance(now)
+    return lost.map(({ first, last }) => ({ first, last: Math.min(last, before - 1) }))
+  }
+
+  /** The sequence number before which holes exceed {@link MAX_AHEAD} and must be skipped, if there is one. */
+  get tooFarBehind(): number | undefined {
+    const lowest = this.#known - MAX_AHEAD
+    return this.#through < lowest ? lowest + 1 : undefined
+  }
+
+  /** Returns the log's entry for a digest. */
+  state(): LogState {
+    let greatest = this.#through
+    for (const sequence of this.#ahead) greatest = Math.max(greatest, sequence)
+    const { topic, origin, through, floor } = this
+    return { topic, origin, through, greatest, floor }
+  }
+
+  #firstAhead(): number {
+    let lowest = this.#known + 1
+    for (const sequence of this.#ahead) lowest = Math.min(lowest, sequence)
+    return lowest
+  }
+
+  #advance(now: number): void {
+    while (this.#ahead.delete(this.#through + 1)) {
+      this.#through++
+      this.#holeSince = now
+    }
+    this.#known = Math.max(this.#known, this.#through)
+  }
+}

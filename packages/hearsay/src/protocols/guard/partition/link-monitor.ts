@@ -1,0 +1,83 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { BrokenLink } from './events.ts'
+import type { InstanceId, LinkEnd, InstanceRecord } from './messages.ts'
+import type { InstanceTable } from './instance-table.ts'
+
+/** The maximum number of links that one node tracks. */
+export const MAX_LINKS = 8
+/**
+ * The number of consecutive unanswered requests that makes a link suspect. Fewer would happen by accident on a lossy
+ * network.
+ */
+const SUSPECT_AFTER = 5
+
+/**
+ * Detects broken links between nodes that other nodes can reach. A node whose requests go unanswered flags the link,
+ * and both ends then publish whether they receive from the other. That shows whether the link is broken in one
+ * direction or both.
+ */
+export class LinkMonitor {
+  readonly #self: InstanceId
+  readonly #table: InstanceTable
+  readonly #silenceTimeoutMs: number
+  /** The number of consecutive unanswered requests, by instance. */
+  readonly #unanswered = new Map<InstanceId, number>()
+  #turn = 0
+
+  /** @param silenceTimeoutMs - How long without a direct message before the inbound direction counts as broken. */
+  constructor(self: InstanceId, table: InstanceTable, silenceTimeoutMs: number) {
+    this.#self = self
+    this.#table = table
+    this.#silenceTimeoutMs = silenceTimeoutMs
+  }
+
+  /** Records a request to an instance. */
+  onRequest(instanceId: InstanceId): void {
+    const count = this.#unanswered.get(instanceId)
+    if (count !== undefined || this.#unanswered.size < MAX_LINKS) this.#unanswered.set(instanceId, (count ?? 0) + 1)
+  }
+
+  /** Records a response from an instance. */
+  onResponse(instanceId: InstanceId): void {
+    this.#unanswered.delete(instanceId)
+  }
+
+  /** Returns the next peer to retry, in round-robin order among unanswered and suspect links. */
+  next(ends: readonly LinkEnd[]): PeerId | undefined {
+    const instances = [...new Set([...this.#unanswered.keys(), ...ends.map(({ instanceId }) => instanceId)])]
+    const instanceId = instances[this.#turn++ % Math.max(1, instances.length)]
+    return instanceId === undefined ? undefined : this.#table.record(instanceId)?.peer
+  }
+
+  /** Returns this node's end of each suspect link. */
+  ends(present: readonly InstanceRecord[], now: number): LinkEnd[] {
+    const instances = new Set(present.map(({ instanceId }) => instanceId))
+    for (const instanceId of this.#unanswered.keys())
+      if (!instances.has(instanceId)) this.#unanswered.delete(instanceId) // unreachable altogether
+    const ends: LinkEnd[] = []
+    for (const { instanceId, links } of present) {
+      if (instanceId === this.#self || ends.length >= MAX_LINKS) continue
+      const isHeard = this.#table.silence(instanceId, now) < this.#silenceTimeoutMs
+      const other = links.find((end) => end.instanceId === this.#self)
+      const isSuspect = (this.#unanswered.get(instanceId) ?? 0) >= SUSPECT_AFTER
+      if (isSuspect || (other !== undefined && !(isHeard && other.isHeard))) ends.push({ instanceId, isHeard })
+    }
+    return ends
+  }
+}
+
+/** Returns the broken links that both ends have reported. */
+export function findBrokenLinks(present: readonly InstanceRecord[]): BrokenLink[] {
+  const records = new Map(present.map((record) => [record.instanceId, record]))
+  const brokenLinks: BrokenLink[] = []
+  for (const record of present) {
+    for (const { instanceId, isHeard } of record.links) {
+      const other = records.get(instanceId)
+      const back = other?.links.find((end) => end.instanceId === record.instanceId)
+      if (other === undefined || back === undefined || record.instanceId > instanceId) continue // each pair once
+      if (isHeard && !back.isHeard) brokenLinks.push({ from: record.peer, to: other.peer, isOneWay: true })
+      else if (!isHeard) brokenLinks.push({ from: other.peer, to: record.peer, isOneWay: back.isHeard })
+    }
+  }
+  return brokenLinks
+}

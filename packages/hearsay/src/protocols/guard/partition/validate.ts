@@ -1,0 +1,43 @@
+import { PARTITION_TAGS } from '../../../core/tags.ts'
+import { MAX_PROPOSED } from './agreement.ts'
+import { MAX_LINKS } from './link-monitor.ts'
+import type { Configuration, PartitionMessage, InstanceRecord, Sighting } from './messages.ts'
+
+/** The number of records per message, small enough to fit in a packet. */
+export const MAX_SIGHTINGS = 16
+/** The number of most recently stopped instances that a record lists. */
+export const MAX_ENDED = 8
+
+/** Larger numbers are rejected, so that counters always have room to grow. */
+const MAX_COUNTER = 0x10000000000000
+
+/** Returns whether a message is within the protocol's bounds. */
+export function isValidPartitionMessage(message: PartitionMessage, maxMembers: number): boolean {
+  if (message.tag !== PARTITION_TAGS.configurations) {
+    const { from, sightings } = message
+    return isCount(from) && sightings.length <= MAX_SIGHTINGS && sightings.every(isValidSighting)
+  }
+  const { agreed, proposed } = message
+  return (
+    proposed.length <= MAX_PROPOSED &&
+    [agreed, ...proposed].every((configuration) => isConfiguration(configuration, maxMembers))
+  )
+}
+
+function isConfiguration({ id, number, members }: Configuration, maxMembers: number): boolean {
+  return isCount(id) && isCount(number) && members.length <= maxMembers && members.every(isCount)
+}
+
+function isValidSighting({ record, ageMs }: Sighting): boolean {
+  return Number.isFinite(ageMs) && ageMs >= 0 && isValidRecord(record)
+}
+
+function isValidRecord({ instanceId, beat, ended, agreed, highest, votes, links, data }: InstanceRecord): boolean {
+  const isBounded = ended.length <= MAX_ENDED && votes.length <= MAX_PROPOSED && links.length <= MAX_LINKS
+  const numbers = [instanceId, beat, agreed, highest, ...ended, ...votes, ...links.map((end) => end.instanceId)]
+  return isBounded && numbers.every(isCount) && (data === undefined || (data.unrepaired >= 0 && isCount(data.digest)))
+}
+
+function isCount(number: number): boolean {
+  return Number.isInteger(number) && number >= 0 && number < MAX_COUNTER
+}

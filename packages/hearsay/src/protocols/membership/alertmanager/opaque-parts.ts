@@ -1,0 +1,38 @@
+/** Limits on the number and total size of stored parts. No known Alertmanager version sends unknown keys. */
+const MAX_PARTS = 256
+const MAX_BYTES = 4 * 1024 * 1024
+
+/** State received under an unknown key. */
+export interface OpaquePart {
+  readonly key: string
+  readonly data: Uint8Array
+}
+
+/**
+ * Stores parts whose merge rule is unknown. Each distinct part is kept verbatim, so that members that know the key can
+ * merge them in any order. The oldest parts are evicted at the limit; push-pull exchanges also carry them.
+ */
+export class OpaqueParts {
+  #parts: OpaquePart[] = []
+  #bytes = 0
+
+  get all(): readonly OpaquePart[] {
+    return this.#parts
+  }
+
+  /** Returns whether the part was new and has been stored. */
+  add(part: OpaquePart): boolean {
+    const { length } = part.data
+    if (length === 0 || length > MAX_BYTES || this.#parts.some((known) => isSame(known, part))) return false
+    this.#parts.push(part)
+    this.#bytes += length
+    while (this.#parts.length > MAX_PARTS || this.#bytes > MAX_BYTES) {
+      this.#bytes -= this.#parts.shift()?.data.length ?? 0
+    }
+    return true
+  }
+}
+
+function isSame(a: OpaquePart, b: OpaquePart): boolean {
+  return a.key === b.key && a.data.length === b.data.length && a.data.every((byte, i) => byte === b.data[i])
+}

@@ -1,0 +1,80 @@
+import type { MemberView } from '../../../core/ports.ts'
+import type { SerfMember, SerfStatus } from './events.ts'
+
+/** An entry in Serf's member table. It outlives SWIM's entry, so that failed members can be reconnected. */
+export interface SerfMemberEntry {
+  view: MemberView
+  status: SerfStatus
+  statusLtime: number
+  /** When the member left or failed, in milliseconds on the node's clock. */
+  goneAt: number
+}
+
+/** An intent for a member that is not known yet. */
+interface RecentIntent {
+  readonly leaving: boolean
+  readonly ltime: number
+  readonly receivedAt: number
+}
+
+/** Serf's member table, with a buffer for intents that arrive before their member. */
+export class SerfMemberTable {
+  readonly #entries = new Map<string, SerfMemberEntry>()
+  readonly #intents = new Map<string, RecentIntent>()
+
+  get(node: string): SerfMemberEntry | undefined {
+    return this.#entries.get(node)
+  }
+
+  /** Returns all members, in the order they were first seen. */
+  entries(): Iterable<SerfMemberEntry> {
+    return this.#entries.values()
+  }
+
+  /** Adds a live member and applies any buffered intent. */
+  add(view: MemberView): SerfMemberEntry {
+    const entry: SerfMemberEntry = { view, status: 'alive', statusLtime: 0, goneAt: 0 }
+    const intent = this.#intents.get(view.node)
+    if (intent !== undefined) {
+      entry.statusLtime = intent.ltime
+      if (intent.leaving) entry.status = 'leaving'
+      this.#intents.delete(view.node)
+    }
+    this.#entries.set(view.node, entry)
+    return entry
+  }
+
+  delete(node: string): void {
+    this.#entries.delete(node)
+  }
+
+  /** Returns the names of the members with a status. */
+  namesWithStatus(status: SerfStatus): string[] {
+    const names: string[] = []
+    for (const entry of this.#entries.values()) if (entry.status === status) names.push(entry.view.node)
+    return names
+  }
+
+  /** Buffers an intent for an unknown member. Returns whether it was stored. */
+  rememberIntent(node: string, leaving: boolean, ltime: number, now: number): boolean {
+    const known = this.#intents.get(node)
+    if (known !== undefined && known.ltime >= ltime) return false
+    if (known === undefined && this.#intents.size >= MAX_INTENTS) return false
+    this.#intents.set(node, { leaving, ltime, receivedAt: now })
+    return true
+  }
+
+  /** Drops buffered intents that are too old. */
+  expireIntents(olderThan: number): void {
+    for (const [node, intent] of this.#intents) if (intent.receivedAt < olderThan) this.#intents.delete(node)
+  }
+}
+
+/** Returns an immutable copy of an entry. */
+export function snapshot(entry: SerfMemberEntry): SerfMember {
+  const { node, peer, meta, versions, incarnation } = entry.view
+  return { node, peer, meta, versions, incarnation, status: entry.status, statusLtime: entry.statusLtime }
+}
+
+/** Bounds memory against a flood of invented names. */
+const MAX_INTENTS = 4096

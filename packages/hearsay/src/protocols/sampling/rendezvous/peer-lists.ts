@@ -1,0 +1,37 @@
+import { toHex } from '../../../base/hex.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { PeerId } from '../../../core/env.ts'
+
+/** The lists that a tracker stores: the peers registered for each interest, with their expiry times. */
+export class PeerLists {
+  readonly #lists: BoundedMap<string, BoundedMap<PeerId, number>>
+  readonly #maxListed: number
+
+  constructor(maxInterests: number, maxListed: number) {
+    this.#lists = new BoundedMap(maxInterests)
+    this.#maxListed = maxListed
+  }
+
+  /** Adds or renews a registration, making it the last to be evicted. */
+  add(interest: Uint8Array, peer: PeerId, expiresAt: number): void {
+    const key = toHex(interest)
+    const list = this.#lists.get(key) ?? new BoundedMap(this.#maxListed)
+    list.delete(peer)
+    list.set(peer, expiresAt)
+    this.#lists.delete(key)
+    this.#lists.set(key, list)
+  }
+
+  remove(interest: Uint8Array, peer: PeerId): void {
+    const key = toHex(interest)
+    const list = this.#lists.get(key)
+    list?.delete(peer)
+    if (list?.size === 0) this.#lists.delete(key)
+  }
+
+  /** Returns the peers whose registration has not expired. */
+  peersFor(interest: Uint8Array, now: number): PeerId[] {
+    const list = this.#lists.get(toHex(interest))
+    return [...(list?.entries() ?? [])].filter(([, expiresAt]) => expiresAt > now).map(([peer]) => peer)
+  }
+}

@@ -1,0 +1,39 @@
+import { SipHash } from '../../../base/siphash.ts'
+import { encodeUtf8 } from '../../../base/utf8.ts'
+import type { PeerId } from '../../../core/env.ts'
+
+/**
+ * Selects the trackers of an interest: the members whose names hash lowest when keyed by the interest. Nodes with the
+ * same member list select the same trackers without coordination, and when a member leaves only its lists move.
+ *
+ * This is rendezvous hashing (Thaler and Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", IEEE/ACM
+ * Transactions on Networking 6(1), 1998).
+ */
+export class TrackerSet {
+  readonly #hash: SipHash
+  readonly #count: number
+  /** Lowest score first. */
+  readonly #selected: { readonly peer: PeerId; readonly score: number }[] = []
+
+  /** @param interest - At least 16 uniformly distributed bytes, such as a hash. */
+  constructor(interest: Uint8Array, count: number) {
+    this.#hash = new SipHash(interest.subarray(0, 16))
+    this.#count = count
+  }
+
+  get peers(): PeerId[] {
+    return this.#selected.map(({ peer }) => peer)
+  }
+
+  /** Considers a member as a tracker. Returns whether it was newly selected. */
+  offer(name: string, peer: PeerId): boolean {
+    if (this.#selected.some((tracker) => tracker.peer === peer)) return false
+    const score = this.#hash.hash48(encodeUtf8(name))
+    const index = this.#selected.findIndex((tracker) => score < tracker.score)
+    const at = index === -1 ? this.#selected.length : index
+    if (at >= this.#count) return false
+    this.#selected.splice(at, 0, { peer, score })
+    this.#selected.length = Math.min(this.#selected.length, this.#count)
+    return true
+  }
+}

@@ -1,0 +1,108 @@
+import type { ByteReader } from '../encoding/byte-reader.ts'
+import type { ByteWriter } from '../encoding/byte-writer.ts'
+import type { CrdtState } from './crdt.ts'
+
+/**
+ * The state of the counter types: a table of counts that only increase, with one row per replica. Merging takes the
+ * maximum of each count.
+ */
+export class CounterTable implements CrdtState<CounterTable> {
+  readonly #rows = new Map<string, Map<string, number>>()
+  #version = 0
+
+  /** Increases with every change. Used to invalidate values derived from the counts. */
+  get version(): number {
+    return this.#version
+  }
+
+  /** Returns a replica's count under `name`, or 0. */
+  get(replica: string, name: string): number {
+    return this.#rows.get(replica)?.get(name) ?? 0
+  }
+
+  replicas(): Iterable<string> {
+    return this.#rows.keys()
+  }
+
+  /** Returns all counts of one replica. */
+  row(replica: string): Iterable<readonly [name: string, count: number]> {
+    return this.#rows.get(replica) ?? []
+  }
+
+  /** Raises a count to at least `count`. Returns whether it changed. */
+  raise(replica: string, name: string, count: number): boolean {
+    if (count <= this.get(replica, name)) return false
+    this.#version++
+    const row = this.#rows.get(replica)
+    if (row === undefined) this.#rows.set(replica, new Map([[name, count]]))
+    else row.set(name, count)
+    return true
+  }
+
+  /** Returns the delta that increments a count. @throws {RangeError} If the result is not a safe integer. */
+  incrementDelta(replica: string, name: string, amount: number): CounterTable {
+    const count = this.get(replica, name) + amount
+    if (!Number.isSafeInteger(count))
+      throw new RangeError(`count ${count} of replica ${replica} exceeds the largest safe integer`)
+    const delta = new CounterTable()
+    delta.raise(replica, name, count)
+    return delta
+  }
+
+  *entries(): Generator<readonly [replica: string, name: string, count: number]> {
+    for (const [replica, row] of this.#rows) for (const [name, count] of row) yield [replica, name, count]
+  }
+
+  merge(other: CounterTable): boolean {
+    let isNew = false
+    for (const [replica, name, count] of other.entries()) isNew = this.raise(replica, name, count) || isNew
+    return isNew
+  }
+
+  writeSummary(into: ByteWriter): void {
+    this.write(into)
+  }
+
+  since(summary: ByteReader): CounterTable {
+    const known = CounterTable.read(summary)
+    const delta = new CounterTable()
+    for (const [replica, name, count] of this.entries()) {
+      if (count > known.get(replica, name)) delta.raise(replica, name, count)
+    }
+    return delta
+  }
+
+  write(into: ByteWriter): void {
+    into.integer(this.#rows.size)
+    for (const replica of [...this.#rows.keys()].sort()) {
+      const row = this.#rows.get(replica) as Map<string, number>
+      into.text(replica)
+      into.integer(row.size)
+      for (const name of [...row.keys()].sort()) {
+        into.text(name)
+        into.integer(row.get(name) as number)
+      }
+    }
+  }
+
+  /** @throws DecodeError */
+  static read(from: ByteReader): CounterTable {
+    const table = new CounterTable()
+    let replica: string | undefined
+    for (let left = from.count('replicas'); left > 0; left--) {
+      replica = from.nextText('a replica', replica)
+      table.#rows.set(replica, readRow(from))
+    }
+    return table
+  }
+}
+
+function readRow(from: ByteReader): Map<string, number> {
+  const row = new Map<string, number>()
+  let name: string | undefined
+  for (let left = from.count('counts', 1); left > 0; left--) {
+    name = from.nextText('the name of a count', name)
+    row.set(name, from.integer('a count', 1))
+  }
+  return row
+}

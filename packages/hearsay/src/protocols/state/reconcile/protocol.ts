@@ -1,0 +1,25 @@
+/** The difference between two sets, as lists of 32-byte ids. */
+export interface Difference {
+  /** Ids that only the initiator has. */
+  readonly have: readonly Uint8Array[]
+  /** Ids that only the responder has. */
+  readonly need: readonly Uint8Array[]
+}
+
+/** The side of a reconciliation that sends requests and learns the difference. */
+export interface Initiator {
+  /** Returns the first request. */
+  first(): Uint8Array
+  /**
+   * Processes a reply and returns the next request, or undefined when the difference is complete.
+   * @throws {DecodeError | ReconcileError} If the reply is invalid.
+   */
+  next(reply: Uint8Array): Uint8Array | undefined
+  readonly difference: Difference
+}
+
+/** The side of a reconciliation that sends one reply per request. */
+export interface Responder {
+  /** Returns the reply to a request. @throws {DecodeError} If the request is malformed. */
+  respond(message: Uint8Array): Uint8Array
+}

@@ -1,0 +1,20 @@
+import { deriveSeed, namedSeed, Rng } from '../../base/rng.ts'
+import { ticksOf } from '../engine/event-kind.ts'
+import type { Simulation } from '../engine/simulation.ts'
+import type { Fault } from './fault.ts'
+
+/**
+ * Returns a uint32 source for one fault. It is seeded from the fault's kind, start time, first node and `keys`, so
+ * removing other faults does not change it.
+ */
+export function faultRandom(sim: Simulation, fault: Fault, ...keys: readonly number[]): () => number {
+  const seed = namedSeed(sim.seed, `${fault.kind} of ${firstNode(fault)}`)
+  const rng = new Rng(deriveSeed(seed, ticksOf(fault.at), ...keys))
+  return () => rng.next()
+}
+
+function firstNode(fault: Fault): number | undefined {
+  if ('groups' in fault) return fault.groups[0][0]
+  if ('nodes' in fault) return fault.nodes?.[0]
+  return 'from' in fault || 'to' in fault ? (fault.from ?? fault.to)?.[0] : undefined
+}

@@ -1,0 +1,47 @@
+import { randomInt, namedSeed, Rng, randomFloat } from '../../base/rng.ts'
+import type { Json } from '../replay-file.ts'
+import { object, formatValue } from '../check.ts'
+
+/** For each tunable setting, the unusual but valid values that a run may use instead of the default. */
+export type TunableChoices = Readonly<Record<string, readonly Json[]>>
+
+/** The overridden settings and their values. Other settings keep their defaults. */
+export type Tunables = Readonly<Record<string, Json>>
+
+/** FoundationDB activates a quarter of its BUGGIFY points in each run. */
+const SHARE = 0.25
+
+/**
+ * Overrides settings at random, like FoundationDB's BUGGIFY. Each setting is overridden with probability `share`
+ * (default: 0.25). The outcome for a setting depends only on the seed and its name.
+ *
+ * @example
+ * const tunables = sampleTunables(1, { receiveBuffer: [1, 8], jitterMs: [20] })
+ */
+export function sampleTunables(seed: number, choices: TunableChoices, share: number = SHARE): Tunables {
+  const override = Object.entries(choices).flatMap(([name, values]): [string, Json][] => {
+    const rng = new Rng(namedSeed(seed, name))
+    const random = (): number => rng.next()
+    const [roll, value] = [randomFloat(random), values[randomInt(random, values.length)]]
+    return roll < share && value !== undefined ? [[name, value]] : []
+  })
+  return Object.fromEntries(override)
+}
+
+/**
+ * Validates untrusted overrides against the allowed choices.
+ *
+ * @throws {RangeError} With the name of the invalid setting.
+ * @example
+ * const tunables = checkTunables(JSON.parse(text), { receiveBuffer: [1, 8] })
+ */
+export function checkTunables(value: unknown, choices: TunableChoices, field = 'tunables'): Tunables {
+  const tunables = object(value, field) as Tunables
+  for (const [name, override] of Object.entries(tunables)) {
+    const values = Object.hasOwn(choices, name) ? choices[name] : undefined
+    if (values === undefined) throw new RangeError(`${field}.${name}: unknown tunable`)
+    if (values.some((known) => JSON.stringify(known) === JSON.stringify(override))) continue
+    throw new RangeError(`${field}.${name}: ${formatValue(override)} is not one of ${formatValue(values)}`)
+  }
+  return tunables
+}

@@ -1,0 +1,45 @@
+/**
+ * Counter-based random numbers for one message and purpose: a hash of the seed, sender, receiver, tick, ordinal within
+ * the tick, purpose and counter. Adding a fault, node or message never changes the numbers of another message, which
+ * makes shrinking possible.
+ */
+export class KeyedRandom {
+  readonly #seedLow: number
+  readonly #seedHigh: number
+  #message = 0
+  #check = 0
+  #state = 0
+
+  /** @param seed - A 53-bit integer. */
+  constructor(seed: number) {
+    this.#seedLow = (seed % 0x100000000) | 0
+    this.#seedHigh = (seed / 0x100000000) | 0
+  }
+
+  /** Selects a message. */
+  select(from: number, to: number, tick: number, ordinal: number): void {
+    const ends = mix((this.#seedLow ^ from) + Math.imul(to, 0x9e3779b1))
+    const time = mix((this.#seedHigh ^ ends) + (tick | 0))
+    this.#message = mix(time ^ Math.imul(ordinal + 1, 0x85ebca77) ^ (tick / 0x100000000))
+    this.#check = ends + time
+  }
+
+  /** Returns a uint32 source for one purpose of the selected message. */
+  purpose(number: number): () => number {
+    this.#state = mix(this.#message + Math.imul(number + 1, 0xc2b2ae3d)) ^ this.#check
+    return this.#next
+  }
+
+  readonly #next = (): number => {
+    this.#state = (this.#state + 0x9e3779b9) | 0
+    return mix(this.#state) >>> 0
+  }
+}
+
+/** The `lowbias32` finalizer from Chris Wellons' hash prospector (2018). */
+function mix(word: number): number {
+  let mixed = word ^ (word >>> 16)
+  mixed = Math.imul(mixed, 0x7feb352d)
+  mixed = Math.imul(mixed ^ (mixed >>> 15), 0x846ca68b)
+  return mixed ^ (mixed >>> 16)
+}

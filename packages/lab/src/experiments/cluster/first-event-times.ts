@@ -1,0 +1,20 @@
+import type { MembershipEvent } from 'hearsay/protocols'
+import { indexOf, type SwimCluster } from './swim-cluster.ts'
+
+/**
+ * Records when any node first emits an event of this type for each member. Call it before running the cluster.
+ *
+ * @returns Virtual time in milliseconds by member index. The map fills as the cluster runs.
+ */
+export function firstEventTimes(
+  cluster: SwimCluster,
+  type: Extract<MembershipEvent['type'], 'member-suspected' | 'member-gone'>,
+): ReadonlyMap<number, number> {
+  const firstAt = new Map<number, number>()
+  cluster.onEvent((_node, event) => {
+    if (event.type !== type) return
+    const member = indexOf(event.member)
+    if (!firstAt.has(member)) firstAt.set(member, cluster.sim.now)
+  })
+  return firstAt
+}

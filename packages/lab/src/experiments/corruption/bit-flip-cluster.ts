@@ -1,0 +1,85 @@
+import { simWire } from 'hearsay/internal'
+import { decodeUtf8, encodeUtf8 } from 'hearsay/internal/base'
+import { type Env, type Layer, nodeName, Stack, Swim, SWIM_TAGS, swimOptions, type Versions } from 'hearsay/protocols'
+import { Simulation } from 'hearsay/sim'
+import { introduce } from '../cluster/introduce.ts'
+import { type FlipTarget, BitFlipWire } from './bit-flip-wire.ts'
+
+/** The index of the member that updates its metadata. */
+const PUBLISHER = 0
+const NEW_META = 'role=store'
+/** All members start out knowing each other at incarnation 1. */
+const UPDATE_INCARNATION = 2
+
+/** Options for {@link BitFlipCluster}. */
+export interface BitFlipOptions extends Pick<FlipTarget, 'carrier' | 'bit'> {
+  readonly seed: number
+  readonly nodes: number
+  /** The protocol versions that all members advertise. Gossip has checksums from memberlist version 5 on. */
+  readonly versions: Versions
+}
+
+/** A SWIM cluster with real message encoding, in which one bit of one member's update is flipped in transit. */
+export class BitFlipCluster {
+  readonly #sim: Simulation
+  readonly #swims: Swim[] = []
+  readonly #versions: Versions
+  readonly #flip: BitFlipWire
+  readonly #corrupted = new Set<Swim>()
+
+  constructor({ seed, nodes, versions, carrier, bit }: BitFlipOptions) {
+    const { wire, sizeOf, packetBudget } = simWire(nodes)
+    this.#versions = versions
+    this.#flip = new BitFlipWire(wire, { node: nodeName(PUBLISHER), incarnation: UPDATE_INCARNATION, carrier, bit })
+    this.#sim = new Simulation({
+      ...{ seed, sizeOf, packetBudget, trace: 'off' },
+      network: { corruption: 1 },
+      wire: this.#flip,
+    })
+    for (let i = 0; i < nodes; i++) this.#sim.addNode((env) => this.#createLayer(env))
+    for (const swim of this.#swims) introduce(swim, nodes, versions)
+  }
+
+  /** Publishes the update, flips the bit, and returns the share of the other members whose state became corrupt. */
+  publishUpdate(): number {
+    this.#swims[PUBLISHER]?.setMeta(encodeUtf8(NEW_META))
+    this.#sim.runUntil(() => this.#flip.hasFlipped, MAX_MS, POLL_MS)
+    this.#sim.runUntil(() => this.#poll() === this.#swims.length - 1, SPREAD_MS, POLL_MS)
+    return this.#flip.hasFlipped ? this.#corrupted.size / (this.#swims.length - 1) : Number.NaN
+  }
+
+  /** Runs for up to three minutes, and returns whether every member's state is correct again. */
+  recovers(): boolean {
+    return this.#sim.runUntil(() => !this.#swims.some((swim) => this.#isCorrupted(swim)), MAX_MS, 1000)
+  }
+
+  #createLayer(env: Env): Layer {
+    const stack = new Stack(env)
+    const identity = { node: nodeName(env.self), versions: this.#versions }
+    this.#swims[env.self] = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), identity))
+    return stack
+  }
+
+  /** Returns the number of members whose state has been corrupt at any poll so far. */
+  #poll(): number {
+    this.#swims.forEach((swim, i) => {
+      if (i !== PUBLISHER && this.#isCorrupted(swim)) this.#corrupted.add(swim)
+    })
+    return this.#corrupted.size
+  }
+
+  /** Returns whether a node lists a nonexistent member, or has state for the publisher that it never announced. */
+  #isCorrupted(swim: Swim): boolean {
+    const record = swim.find(nodeName(PUBLISHER))
+    if (swim.memberCount !== this.#swims.length || record?.peer !== PUBLISHER || record.state !== 'alive') return true
+    const isKnownMeta = record.meta.length === 0 || decodeUtf8(record.meta) === NEW_META
+    const isKnownIncarnation = record.incarnation <= (this.#swims[PUBLISHER] as Swim).incarnation
+    return !isKnownMeta || !isKnownIncarnation || record.versions.join() !== this.#versions.join()
+  }
+}
+
+/** Shorter than the 20 ms between rounds of eager gossip. */
+const POLL_MS = 10
+/** Five times the time an update takes to reach every member. */
+const SPREAD_MS = 1500
+const MAX_MS = 180_000

@@ -1,0 +1,16 @@
+import { type Env, type TimerId, WrappedEnv } from 'hearsay/protocols'
+
+/** An environment that suppresses shuffles. Both overlays schedule them with timer kind 0. */
+export class NoShuffleEnv extends WrappedEnv {
+  override setTimer(delayMs: number, kind: number, key: number): TimerId {
+    return kind === 0 ? NO_TIMER : super.setTimer(delayMs, kind, key)
+  }
+}
+
+/** Returns the environment, wrapped to suppress shuffles unless `hasCycles` is true. */
+export function withCycles(env: Env, hasCycles: boolean): Env {
+  return hasCycles ? env : new NoShuffleEnv(env)
+}
+
+/** A timer id that refers to no timer. */
+const NO_TIMER = 0

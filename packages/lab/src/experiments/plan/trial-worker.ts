@@ -1,0 +1,7 @@
+import type { WorkerTask } from '../../sweep/run/worker-pool.ts'
+import { type TrialResult, type TrialSpec, runTrial } from './trial.ts'
+
+/** Worker thread entry point: runs one trial. */
+export default async function runTrialTask({ input, progressPort }: WorkerTask<TrialSpec>): Promise<TrialResult> {
+  return await runTrial(input, (fraction) => progressPort?.postMessage(fraction))
+}

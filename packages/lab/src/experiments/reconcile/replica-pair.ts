@@ -1,0 +1,44 @@
+import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
+import { type Item, ItemSet } from 'hearsay/reconcile'
+import { RandomItems } from './random-items.ts'
+
+/** Two replicas of the same keys, one of which can be made to miss some writes. */
+export class ReplicaPair {
+  readonly ours: ItemSet = new ItemSet()
+  readonly theirs: ItemSet = new ItemSet()
+  readonly #items: Item[] = []
+  readonly #source: RandomItems
+  readonly #random: Rng
+
+  constructor(seed: number, keys: number) {
+    this.#source = new RandomItems(deriveSeed(seed, 0))
+    this.#random = new Rng(deriveSeed(seed, 1))
+    this.grow(keys)
+  }
+
+  /** Adds keys to both replicas until each has `keys` of them. */
+  grow(keys: number): void {
+    for (const item of this.#source.take(keys - this.#items.length)) {
+      this.#items.push(item)
+      this.ours.add(item)
+      this.theirs.add(item)
+    }
+  }
+
+  /** Calls `measure` while `keys` random keys have a different value on the remote replica. */
+  whileDiffering<T>(keys: number, measure: () => T): T {
+    const before = this.#sample(keys)
+    const after = before.map((item) => this.#source.rewritten(item))
+    before.forEach((item, i) => this.theirs.replace(item, after[i] as Item))
+    const measured = measure()
+    after.forEach((item, i) => this.theirs.replace(item, before[i] as Item))
+    return measured
+  }
+
+  /** Samples items without copying the whole list, which would take longer than the measurement. */
+  #sample(count: number): Item[] {
+    const indexes = new Set<number>()
+    while (indexes.size < count) indexes.add(randomInt(() => this.#random.next(), this.#items.length))
+    return Array.from(indexes, (index) => this.#items[index] as Item)
+  }
+}

@@ -1,0 +1,15 @@
+import { nearest } from 'hearsay/internal/base'
+
+/**
+ * Rejects unknown fields.
+ *
+ * @param path - The path of the object. Omit it for the top level.
+ * @throws RangeError whose message starts with the field's path.
+ */
+export function rejectUnknownFields(input: object, known: readonly string[], path?: string): void {
+  const unknown = Object.keys(input).find((key) => !known.includes(key))
+  if (unknown === undefined) return
+  const field = path === undefined ? unknown : `${path}.${unknown}`
+  const suggestion = nearest(unknown, known)
+  throw new RangeError(`${field}: unknown field; did you mean ${suggestion}? Valid fields: ${known.join(', ')}`)
+}

@@ -1,0 +1,65 @@
+import { swimOptions } from 'hearsay/protocols'
+import { createReplayFile, NETWORK_DEFAULTS, parseReplayFile, type ReplayFile } from 'hearsay/sim'
+import { ExperimentOptionError } from '../option-error.ts'
+import { checkScenario, isValidationError, SCENARIO_KEYS } from './check-scenario.ts'
+import type { Scenario } from './scenario.ts'
+
+/** The outcome of a run, as recorded in a replay file. */
+export interface ScenarioEnd {
+  /** The fingerprint of the violated property, or `null` if the run passed. */
+  readonly fingerprint: string | null
+  readonly traceHash: string
+}
+
+/**
+ * Creates the replay file for a run. It spells out every setting, so that changed defaults do not affect the replay.
+ */
+export function createScenarioReplay(scenario: Scenario, end: ScenarioEnd, commit: string): ReplayFile {
+  const { seed, faults, ...rest } = scenario
+  const network = { ...NETWORK_DEFAULTS, ...rest.network }
+  const options = { ...rest, swim: swimOptions('lan', rest.swim), network } as unknown as ReplayFile['options']
+  return createReplayFile({ commit, seed, options, schedule: faults, ...end })
+}
+
+/**
+ * Parses a replay file and reconstructs its scenario.
+ *
+ * @param path - The file name, for error messages.
+ * @throws ExperimentOptionError with the file, field path and allowed values.
+ */
+export function readScenarioReplay(text: string, path: string): { replayFile: ReplayFile; scenario: Scenario } {
+  try {
+    const replayFile = parseReplayFile(text)
+    return { replayFile, scenario: scenarioOf(replayFile) }
+  } catch (error) {
+    if (error instanceof SyntaxError)
+      throw new ExperimentOptionError(`${path}: it is not valid JSON (${error.message})`)
+    if (!(error instanceof RangeError)) throw error
+    throw new ExperimentOptionError(`${path}: ${error.message}`)
+  }
+}
+
+/** Scenario fields that are optional in a replay file, or stored outside its `options`. */
+const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set(['seed', 'faults', 'accrual', 'stack'])
+
+/** @throws RangeError whose message starts with the field's path in the replay file */
+function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
+  const missing = SCENARIO_KEYS.find((key) => !NOT_REQUIRED_IN_OPTIONS.has(key) && !(key in options))
+  if (missing !== undefined)
+    throw new RangeError(`options.${missing}: it is missing; was this replay file written for a scenario?`)
+  try {
+    return checkScenario({ ...options, seed, faults: schedule })
+  } catch (error) {
+    if (!isValidationError(error)) throw error
+    throw new RangeError(toReplayFilePath(error.message))
+  }
+}
+
+/**
+ * Rewrites the field path in an error message: a replay file stores the faults in `schedule`, and all else but the seed
+ * in `options`.
+ */
+function toReplayFilePath(message: string): string {
+  if (message.startsWith('faults')) return `schedule${message.slice('faults'.length)}`
+  return message.startsWith('seed:') ? message : `options.${message}`
+}

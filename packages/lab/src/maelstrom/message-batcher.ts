@@ -1,0 +1,57 @@
+import { type Env, type Message, packet, type PeerId, WrappedEnv } from 'hearsay/protocols'
+import { MAX_PARTS } from './peer-wire.ts'
+
+/** The timer kind of the batcher. No stack has enough layers to use it. */
+export const BATCH_TIMER = 0xff00
+
+/**
+ * Combines the messages sent to one peer within a short window into one packet. Maelstrom counts messages, not bytes,
+ * and a hub that waits 100 ms has several messages for every peer.
+ */
+export class MessageBatcher extends WrappedEnv {
+  readonly #env: Env
+  readonly #waitMs: number
+  readonly #onSent: (to: PeerId) => void
+  readonly #waiting = new Map<PeerId, Message[]>()
+
+  /**
+   * @param waitMs - How long the first message to a peer waits for more. 0 disables batching.
+   * @param onSent - Called for every packet sent.
+   */
+  constructor(env: Env, waitMs: number, onSent: (to: PeerId) => void) {
+    super(env)
+    this.#env = env
+    this.#waitMs = waitMs
+    this.#onSent = onSent
+  }
+
+  /** Packets travel as lines, not datagrams, so there is no size limit. */
+  override get packetBudget(): number {
+    return Number.MAX_SAFE_INTEGER
+  }
+
+  override send(to: PeerId, message: Message): void {
+    if (this.#waitMs === 0) return this.#sendNow(to, message)
+    const waiting = this.#waiting.get(to)
+    if (waiting === undefined) {
+      this.#waiting.set(to, [message])
+      this.#env.setTimer(this.#waitMs, BATCH_TIMER, to)
+    } else if (waiting.push(message) >= MAX_PARTS) this.#flush(to)
+  }
+
+  /** Handles a timer of the kind {@link BATCH_TIMER}. */
+  onTimer(key: number): void {
+    this.#flush(key as PeerId)
+  }
+
+  #flush(to: PeerId): void {
+    const [first, ...others] = this.#waiting.get(to) ?? []
+    this.#waiting.delete(to)
+    if (first !== undefined) this.#sendNow(to, others.length === 0 ? first : packet([first, ...others]))
+  }
+
+  #sendNow(to: PeerId, message: Message): void {
+    this.#env.send(to, message, 'datagram')
+    this.#onSent(to)
+  }
+}

@@ -1,0 +1,79 @@
+import type { BroadcastRepair, Env, Layer, LayerEvent, PublicationEvent, RepairEvent } from 'hearsay/protocols'
+import type { Json } from './json.ts'
+
+/**
+ * The token bucket's burst size and refill rate, in messages. Repair gives up on messages more than 4096 behind, so ten
+ * per second bridge a six-minute partition. The extra delay of up to 100 ms only affects busier nodes.
+ */
+const BURST = 50
+const PER_SECOND = 10
+/** The maximum number of updates per message. A full batch is sent immediately. */
+const MAX_UPDATES = 1000
+
+/** Receives each update published by any node, including this one, exactly once and in any order. */
+export type UpdateListener = (update: Json) => void
+
+/** Publishes updates as messages, batching them when a token bucket runs empty, and unpacks received messages. */
+export class UpdateLayer implements Layer {
+  readonly #env: Env
+  readonly #repair: BroadcastRepair
+  readonly #topic: string
+  readonly #onUpdate: UpdateListener
+  #waiting: Json[] = []
+  #tokens = BURST
+  #filledAt: number
+
+  constructor(env: Env, repair: BroadcastRepair, topic: string, onUpdate: UpdateListener) {
+    this.#env = env
+    this.#repair = repair
+    this.#topic = topic
+    this.#onUpdate = onUpdate
+    this.#filledAt = env.now()
+  }
+
+  /** Broadcasts an update. The local node receives it synchronously. */
+  publish(update: Json): void {
+    this.#onUpdate(update)
+    this.#waiting.push(update)
+    if (this.#waiting.length === 1) this.#flushOrWait()
+    else if (this.#waiting.length >= MAX_UPDATES) this.#flush()
+  }
+
+  start(): void {}
+
+  onMessage(): void {}
+
+  onTimer(): void {
+    if (this.#waiting.length > 0) this.#flushOrWait()
+  }
+
+  onEvent(event: LayerEvent): void {
+    const repairEvent = event as RepairEvent
+    if (repairEvent.type !== 'publication' || repairEvent.from === this.#env.self) return
+    for (const update of decodeUpdates(repairEvent)) this.#onUpdate(update)
+  }
+
+  #flushOrWait(): void {
+    const now = this.#env.now()
+    this.#tokens = Math.min(BURST, this.#tokens + ((now - this.#filledAt) * PER_SECOND) / 1000)
+    this.#filledAt = now
+    if (this.#tokens >= 1) this.#flush()
+    else this.#env.setTimer(((1 - this.#tokens) * 1000) / PER_SECOND, 0, 0)
+  }
+
+  #flush(): void {
+    const updates = this.#waiting
+    this.#waiting = []
+    this.#tokens = Math.max(0, this.#tokens - 1)
+    this.#repair.publish(this.#topic, Buffer.from(JSON.stringify(updates)))
+  }
+}
+
+function decodeUpdates({ publication }: PublicationEvent): readonly Json[] {
+  try {
+    const read = JSON.parse(Buffer.from(publication.body).toString()) as Json
+    return Array.isArray(read) ? read.slice(0, MAX_UPDATES) : []
+  } catch {
+    return [] // not published by this program
+  }
+}

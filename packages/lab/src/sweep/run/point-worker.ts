@@ -1,0 +1,18 @@
+import type { SweepPoint } from '../plan/sweep-plan.ts'
+import { findTask } from '../tasks/index.ts'
+import type { BatchResult } from './backend.ts'
+import { measurePoints } from './measure-points.ts'
+import type { WorkerTask } from './worker-pool.ts'
+
+/** A batch of sweep points. The task is identified by name because functions cannot be sent to a thread. */
+export interface PointBatch {
+  readonly task: string
+  readonly points: readonly SweepPoint[]
+}
+
+/** Worker thread entry point: measures one batch of points. */
+export default function measureBatch({ input }: WorkerTask<PointBatch>): BatchResult {
+  const task = findTask(input.task)
+  if (task === undefined) throw new Error(`unknown task "${input.task}"`)
+  return measurePoints(task, input.points)
+}

@@ -1,0 +1,32 @@
+// Run by Jest with its default configuration.
+const hearsay = require('hearsay')
+const testing = require('hearsay/testing')
+const { exercise } = require('./app.cjs')
+
+afterEach(() => jest.useRealTimers())
+
+test('nodes work on real sockets and in virtual time', () => exercise(hearsay, testing), 30_000)
+
+test('virtual time advances under fake timers', async () => {
+  jest.useFakeTimers()
+  const net = testing.virtualNetwork()
+  const a = await net.createNode({ name: 'a' })
+  const b = await net.createNode({ name: 'b', join: 'a' })
+  await net.advance(2000)
+  expect(a.members()).toHaveLength(2)
+
+  a.crdt('flags', hearsay.LwwMap).value.set('beta', structuredClone({ on: [true] }))
+  const flags = b.crdt('flags', hearsay.LwwMap).value
+  await net.until(() => flags.get('beta') !== undefined)
+  expect(flags.get('beta')).toEqual({ on: [true] })
+}, 30_000)
+
+test('virtual time advances if the timers were faked before the package was loaded', async () => {
+  jest.useFakeTimers()
+  jest.resetModules()
+  const net = require('hearsay/testing').virtualNetwork()
+  const a = await net.createNode({ name: 'a' })
+  await net.createNode({ name: 'b', join: 'a' })
+  await net.advance(2000)
+  expect(a.members()).toHaveLength(2)
+}, 30_000)

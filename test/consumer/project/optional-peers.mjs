@@ -1,0 +1,16 @@
+// Uses each feature that needs an optional peer, through `import` and `require`, and prints the errors.
+import { mkdtempSync } from 'node:fs'
+import { createRequire } from 'node:module'
+
+const require = createRequire(import.meta.url)
+const print = ({ code, message }) => console.log(code, message)
+
+for (const load of [(name) => import(name), async (name) => require(name)]) {
+  const { createNode } = await load('hearsay')
+  const node = await createNode({ name: 'a', bind: '127.0.0.1:0' })
+  await node.store('settings', { durable: mkdtempSync('data-') }).catch(print)
+  await node.close()
+  await load('hearsay/yjs').then(({ YjsDocument }) => YjsDocument.kind, print)
+  await createNode({ name: 'b', bind: '127.0.0.1:0', join: 'mdns:consumer' }).then((other) => other.close(), print)
+}
+console.log('done')

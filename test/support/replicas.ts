@@ -1,0 +1,24 @@
+import {
+  type Crdt,
+  HybridClock,
+  CrdtReplica,
+  type CrdtState,
+} from '../../packages/hearsay/src/protocols/state/index.ts'
+
+/** Creates one CRDT replica per character of `names`. Their clocks are constant unless `wallMs` is given. */
+export function createReplicas<S extends CrdtState<S>, Api>(
+  type: Crdt<S, Api>,
+  names: string,
+  wallMs: () => number = () => 0,
+): CrdtReplica<S, Api>[] {
+  return Array.from(
+    names,
+    (replica, node) => new CrdtReplica(type, { replica, clock: new HybridClock(wallMs, { node }) }),
+  )
+}
+
+/** Merges the state of every replica into all the others. */
+export function exchange<S extends CrdtState<S>, Api>(all: readonly CrdtReplica<S, Api>[]): void {
+  const states = all.map((replica) => replica.encode())
+  for (const replica of all) for (const bytes of states) replica.receive(bytes)
+}

@@ -1,0 +1,189 @@
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, dirname, join } from 'node:path'
+import { installNode } from '../../support/peers.ts'
+import { inProject } from '../../support/project.ts'
+import { runProgram } from '../../support/run-program.ts'
+import type { Check, Report } from '../check.ts'
+
+const NODE_MAJORS = [20, 22, 24]
+const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
+const OPTIONAL_PEERS = ['lmdb', 'multicast-dns', 'yjs']
+const MAX_PACKAGES = 5
+const MAX_MEGABYTES = 12
+const STEP_TIMEOUT_MS = 180_000
+const ESBUILD = inProject('node_modules/.bin/esbuild')
+
+/** Imports every documented entry point that needs no optional peer. */
+const TYPED_PROGRAM = `
+import { createNode, type Member } from 'hearsay'
+import { virtualNetwork } from 'hearsay/testing'
+export * as protocols from 'hearsay/protocols'
+export * as reconcile from 'hearsay/reconcile'
+export * as sim from 'hearsay/sim'
+
+export async function members(): Promise<readonly Member[]> {
+  const nodes = [await createNode({ name: 'a' }), await virtualNetwork().createNode()]
+  return nodes.flatMap((node) => node.members())
+}
+`
+
+/** Installs the packed packages into empty projects outside the repository, and uses them as an application would. */
+export const check: Check = {
+  name: 'consumer',
+  title:
+    'the packed packages install on Node 20, 22 and 24, and work with import, require, TypeScript 5, Jest and esbuild',
+  smallTimeoutMs: 600_000,
+  async run(_size, report, signal) {
+    const root = mkdtempSync(join(tmpdir(), 'hearsay-consumer-'))
+    try {
+      const packing = new Project(join(root, 'tarballs'), process.execPath, report, signal)
+      const folders = ['hearsay', 'agent', 'lab'].map((name) => inProject(`packages/${name}`))
+      // The npm script has built the packages. Building again would replace files that other tests are running.
+      const output = await packing.run('npm', 'pack', '--ignore-scripts', '--silent', ...folders)
+      const tarballs = output
+        .trim()
+        .split('\n')
+        .map((name) => join(packing.folder, name))
+      for (const major of NODE_MAJORS) {
+        const node = await installNode(major, signal)
+        const project = (name: string): Project =>
+          new Project(join(root, `node-${major}-${name}`), node, report, signal)
+        await checkLibrary(project('library'), tarballs[0] as string, major, report)
+        await checkPrograms(project('programs'), tarballs)
+      }
+    } finally {
+      rmSync(root, { recursive: true, force: true })
+    }
+  },
+}
+
+/** An initially empty npm project whose commands run on one version of Node. */
+class Project {
+  readonly folder: string
+  readonly #node: string
+  readonly #report: Report
+  readonly #signal: AbortSignal
+
+  constructor(folder: string, node: string, report: Report, signal: AbortSignal) {
+    this.folder = folder
+    this.#node = node
+    this.#report = report
+    this.#signal = signal
+    mkdirSync(folder)
+    this.write('package.json', '{ "name": "consumer", "private": true }')
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(join(this.folder, name), text)
+  }
+
+  /** Returns the command's standard output. Throws if the command fails. */
+  async run(program: string, ...args: string[]): Promise<string> {
+    const step = `${this.folder}$ ${program} ${args.join(' ')}`
+    this.#report.progress(step)
+    const PATH = [dirname(this.#node), join(this.folder, 'node_modules/.bin'), process.env['PATH']].join(delimiter)
+    const options = { cwd: this.folder, env: { PATH }, timeoutMs: STEP_TIMEOUT_MS, signal: this.#signal }
+    const { code, stdout, stderr } = await runProgram(program, args, options)
+    if (code !== 0) throw new Error(`${step} exited with ${code}:\n${stdout.slice(-2000)}${stderr.slice(-4000)}`)
+    return stdout
+  }
+
+  async expectOutput(pattern: RegExp, program: string, ...args: string[]): Promise<void> {
+    const output = await this.run(program, ...args)
+    this.#report.expect(pattern.test(output), `${program} ${args.join(' ')} did not print ${pattern}:\n${output}`)
+  }
+
+  async install(...packages: string[]): Promise<void> {
+    await this.run('npm', 'install', '--engine-strict', '--prefer-offline', ...packages)
+  }
+}
+
+async function checkLibrary(project: Project, tarball: string, major: number, report: Report): Promise<void> {
+  await project.expectOutput(new RegExp(`^v${major}\\.`), 'node', '--version')
+  await project.install(tarball)
+  if (major === NODE_MAJORS[0]) checkInstallation(join(project.folder, 'node_modules'), report)
+  cpSync(inProject('test/consumer/project'), project.folder, { recursive: true })
+
+  await project.expectOutput(/^ok$/m, 'node', 'import.mjs')
+  await project.expectOutput(/^ok$/m, 'node', '--no-experimental-require-module', 'require.cjs')
+  await project.expectOutput(/hearsay\/src\/\S+\.ts:\d+/, 'node', '--enable-source-maps', 'stack-trace.mjs')
+  await checkBundles(project)
+
+  const errors = await project.run('node', 'optional-peers.mjs')
+  for (const peer of OPTIONAL_PEERS) {
+    const count = errors.match(new RegExp(`^ERR_MISSING_DEPENDENCY .*npm install ${peer}$`, 'gm'))?.length
+    report.expect(count === 2, `without ${peer}, import and require must each name the install command:\n${errors}`)
+  }
+
+  await project.install(...TOOLS, ...OPTIONAL_PEERS)
+  await project.expectOutput(/^done\n$/, 'node', 'optional-peers.mjs')
+  await checkTypes(project, { 'types.mts': TYPED_PROGRAM, 'types.cts': TYPED_PROGRAM })
+  await project.run('jest')
+}
+
+function checkInstallation(modules: string, report: Report): void {
+  const { packages } = JSON.parse(readFileSync(join(modules, '.package-lock.json'), 'utf8')) as { packages: object }
+  const count = Object.keys(packages).length
+  const files = readdirSync(modules, { recursive: true, encoding: 'utf8' }).map((name) => join(modules, name))
+  const megabytes =
+    files.map((file) => statSync(file)).reduce((sum, stat) => sum + (stat.isFile() ? stat.size : 0), 0) / 1e6
+  report.figure('packages installed with the library', count, `(at most ${MAX_PACKAGES})`)
+  report.figure('installed size', megabytes, `MB (at most ${MAX_MEGABYTES})`)
+  report.expect(count <= MAX_PACKAGES, `the library installs ${count} packages`)
+  report.expect(megabytes <= MAX_MEGABYTES, `the library installs ${megabytes.toFixed(1)} MB`)
+
+  const maps = files.filter((file) => file.startsWith(join(modules, 'hearsay')) && file.endsWith('.js.map'))
+  const sources = maps.flatMap((map) =>
+    (JSON.parse(readFileSync(map, 'utf8')) as { sources: string[] }).sources.map((source) =>
+      join(dirname(map), source),
+    ),
+  )
+  const missing = sources.filter((source) => !existsSync(source))
+  report.expect(sources.length > 0 && missing.length === 0, `source maps refer to missing files: ${missing.join(', ')}`)
+}
+
+/** Each bundle runs in a folder from which no node_modules can be reached. */
+async function checkBundles(project: Project): Promise<void> {
+  for (const [entry, format, extension] of [
+    ['import.mjs', 'cjs', 'cjs'],
+    ['require.cjs', 'cjs', 'cjs'],
+    ['bundled.mjs', 'esm', 'mjs'],
+  ]) {
+    const bundle = `${project.folder}-${entry}.${extension}`
+    await project.run(ESBUILD, `${entry}`, '--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`)
+    await project.expectOutput(/^ok$/m, 'node', bundle)
+  }
+}
+
+async function checkTypes(project: Project, programs: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, text] of Object.entries(programs)) project.write(name, text)
+  const flags = ['--noEmit', '--strict', '--skipLibCheck', 'false', '--target', 'es2022', '--types', 'node']
+  await project.run('tsc', ...flags, '--module', 'nodenext', ...Object.keys(programs))
+  await project.run('tsc', ...flags, '--module', 'esnext', '--moduleResolution', 'bundler', 'types.mts')
+}
+
+async function checkPrograms(project: Project, tarballs: readonly string[]): Promise<void> {
+  await project.install(...tarballs)
+  await project.expectOutput(/"type":"all-alive"/, 'hearsay', 'up', '--nodes', '2', '--seconds', '6', '--json')
+  project.write('scenario.yaml', 'nodes: 4\ndurationMs: 3000\n')
+  await project.expectOutput(/"traceHash"/, 'hearsay-lab', 'sim', 'run', 'scenario.yaml', '--json')
+  // A sweep runs in worker threads, which are separate entry points of the package.
+  project.write(
+    'sweep.yaml',
+    'task: swim-detection\ngrid:\n  loss: [0]\nfixed: { nodes: 4, restMs: 1000, watchMs: 8000 }\nseeds: 2\n',
+  )
+  await project.run('hearsay-lab', 'sweep', 'run', 'sweep.yaml', '--out', 'results.jsonl', '--workers', '2')
+  const imports = "await import('hearsay-agent'); await import('hearsay-lab/population')"
+  await project.run('node', '--input-type=module', '--eval', imports)
+}

@@ -1,0 +1,65 @@
+import {
+  type MinorityNodeResult,
+  type MinorityPartitionPlan,
+  runMinorityPartition,
+} from '../../minority-partition/minority-partition.ts'
+import { builtScript } from '../../support/project.ts'
+import { TwoSwitches } from '../../support/two-switches.ts'
+import type { Check, CheckSize, Report } from '../check.ts'
+
+const PLANS: Readonly<Record<CheckSize, MinorityPartitionPlan>> = {
+  small: { majority: 3, minority: 2, partitionMs: 0, limitMs: 120_000 },
+  full: { majority: 3, minority: 2, partitionMs: 20_000, limitMs: 300_000 },
+}
+/** Writes must be rejected within this multiple of the failure detection time. */
+const MAX_DETECTIONS = 2
+
+/** Nodes on the minority side of a real network partition reject writes until it heals. */
+export const check: Check = {
+  name: 'minority-partition',
+  title:
+    'two of five nodes, partitioned by the kernel, reject writes within two detection times and accept them after healing',
+  smallTimeoutMs: 240_000,
+  async run(size, report, signal) {
+    const plan = PLANS[size]
+    const network = createNetwork(plan, report)
+    if (network === undefined) return
+    const progress = (text: string): void => report.progress(text)
+    try {
+      const nodes = await runMinorityPartition(
+        plan,
+        network,
+        builtScript('test/minority-partition/writer-process.js'),
+        progress,
+        signal,
+      )
+      for (const node of nodes) reportNode(report, node)
+    } finally {
+      network.close()
+    }
+  },
+}
+
+function createNetwork({ majority, minority }: MinorityPartitionPlan, report: Report): TwoSwitches | undefined {
+  try {
+    return new TwoSwitches(majority, minority)
+  } catch (error) {
+    report.skip(`cannot create network namespaces (requires Linux, root and iproute2): ${String(error)}`)
+    return undefined
+  }
+}
+
+function reportNode(report: Report, node: MinorityNodeResult): void {
+  const { name, code, rejectedAfterMs, detectedAfterMs, acceptedAfterMs, fetched } = node
+  const { phases, isComplete } = node.report
+  report.figure(`${name}: declared the majority dead after`, detectedAfterMs / 1000, 's')
+  report.figure(`${name}: rejected writes after`, rejectedAfterMs / 1000, 's')
+  report.figure(`${name}: accepted writes again after`, acceptedAfterMs / 1000, 's')
+  report.figure(`${name}: records fetched`, fetched)
+  report.note(`${name}: ${JSON.stringify(node.report)}`)
+  report.expect(code === 'ERR_READ_ONLY_PARTITION', `${name} rejected writes with ${code}`)
+  const isSoon = rejectedAfterMs <= MAX_DETECTIONS * detectedAfterMs
+  report.expect(isSoon, `${name} accepted writes for ${rejectedAfterMs} ms; detection took ${detectedAfterMs} ms`)
+  report.expect(isComplete && phases.length > 0, `${name}: healing did not complete`)
+  report.expect(fetched > 0, `${name} fetched none of the writes made during the partition`)
+}

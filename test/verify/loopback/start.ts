@@ -1,0 +1,96 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { UpLine } from '../../../packages/agent/src/cli/up/up-line.ts'
+import { HEARSAY, PROJECT } from '../../support/project.ts'
+import { type ProgramResult, runProgram } from '../../support/run-program.ts'
+import type { Check, Report } from '../check.ts'
+
+const ARGUMENTS = ['--seconds', '20', '--json']
+const AGENTS = 5
+/** Allows for installing and building on a slow machine. */
+const LIMIT_MS = 600_000
+
+/** The first command that a new user runs. */
+export const check: Check = {
+  name: 'start',
+  title:
+    'npm start: five agents find each other; one is killed, seen failed, restarted, seen alive; no process is left',
+  smallTimeoutMs: 60_000,
+  async run(size, report, signal) {
+    if (size === 'full') return onFreshClone(report, signal)
+    await checkRun(report, await runProgram(process.execPath, [HEARSAY, 'up', ...ARGUMENTS], { signal }), HEARSAY)
+  },
+}
+
+/** Runs `npm start` in a fresh clone of the last commit. */
+async function onFreshClone(report: Report, signal: AbortSignal): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'hearsay-clone-'))
+  try {
+    report.progress('cloning')
+    const cloned = await runProgram('git', ['clone', '--quiet', PROJECT, folder], { signal })
+    report.expect(cloned.code === 0, `git clone: ${cloned.stderr}`)
+    report.progress('npm start, including install and build')
+    const started = performance.now()
+    const end = await runProgram('npm', ['start', '--', ...ARGUMENTS], { cwd: folder, timeoutMs: LIMIT_MS, signal })
+    report.figure('npm start, including set-up', (performance.now() - started) / 1000, 's')
+    await checkRun(report, end, folder)
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+async function checkRun(report: Report, end: ProgramResult, marker: string): Promise<void> {
+  report.expect(end.code === 0, `exit code ${end.code}: ${end.stderr.slice(-2000)}`)
+  const lines = end.stdout
+    .split('\n')
+    .filter((line) => line.startsWith('{'))
+    .map((line) => JSON.parse(line) as UpLine)
+  checkStages(report, lines)
+  const left = agentsLeft(lines, marker)
+  report.figure('processes left', left.length)
+  report.expect(left.length === 0, `still running: ${left.join('; ')}`)
+}
+
+/** Checks that the five stages of the demo appear in order. */
+function checkStages(report: Report, lines: readonly UpLine[]): void {
+  const started = new Set(lines.flatMap((line) => (line.type === 'agent-started' ? [line.name] : [])))
+  report.expect(started.size === AGENTS, `${started.size} agents started`)
+  const converged = lines.findIndex((line) => line.type === 'all-alive' && line.members === AGENTS)
+  const killed = lines.findIndex((line, i) => i > converged && line.type === 'agent-killed')
+  const failed = lines.findIndex((line, i) => i > killed && line.type === 'failed-everywhere')
+  const restarted = lines.findIndex((line, i) => i > failed && line.type === 'agent-started')
+  const again = lines.findIndex((line, i) => i > restarted && line.type === 'all-alive' && line.members === AGENTS)
+  const stages = { converged, killed, failed, restarted, again }
+  for (const [stage, index] of Object.entries(stages)) report.expect(index >= 0, `the stage "${stage}" is missing`)
+  const victims = new Set([killed, failed, restarted].map((index) => nameIn(lines[index])))
+  report.expect(victims.size === 1, `different agents were killed, detected and restarted: ${[...victims].join(', ')}`)
+  const [first, seen, last] = [lines[converged], lines[failed], lines[again]]
+  if (first?.type === 'all-alive') report.figure('converged', first.afterMs, 'ms after the start')
+  if (seen?.type === 'failed-everywhere') {
+    report.figure('all survivors report it failed', seen.afterMs, 'ms after the kill')
+    report.expect(seen.by.length === AGENTS - 1, `only ${seen.by.join(', ')} saw it failed`)
+  }
+  if (last?.type === 'all-alive') report.figure('converged again', last.afterMs, 'ms after the kill')
+  report.expect(lines.at(-1)?.type === 'ended', 'the last line is not "ended"')
+}
+
+function nameIn(line: UpLine | undefined): string {
+  return line !== undefined && 'name' in line ? line.name : 'none'
+}
+
+/**
+ * Returns the command lines of the agents that still run. `marker` filters out unrelated processes that reuse a pid.
+ */
+function agentsLeft(lines: readonly UpLine[], marker: string): string[] {
+  const pids = lines.flatMap((line) => (line.type === 'agent-started' ? [line.pid] : []))
+  return pids.map(commandOf).filter((command) => command.includes(marker))
+}
+
+function commandOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').trim()
+  } catch {
+    return '' // the process has exited
+  }
+}

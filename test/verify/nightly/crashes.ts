@@ -1,0 +1,32 @@
+import { CRASHES, crashCase } from '../../../bench/sim/cases.ts'
+import type { Check, Report } from '../check.ts'
+
+const MAX_BYTES = 8 * 2 ** 30
+/** Gossip reaches every node only with high probability, and the last crashes are ten seconds old when the run ends. */
+const MIN_DETECTED_SHARE = 0.999
+
+/** The largest cluster that the simulator can run while members crash. Takes about an hour. */
+export const check: Check = {
+  name: 'crashes',
+  title: '75,000 SWIM nodes with full membership, 750 of which crash, fit in 8 GiB',
+  run: (_size, report, signal) => checkCrashes(report, signal),
+}
+
+async function checkCrashes(report: Report, signal: AbortSignal): Promise<void> {
+  const plan = CRASHES
+  const progress = (text: string): void => report.progress(text)
+  const figures = await crashCase(plan, { progress, signal })
+  const what = `${plan.nodes} nodes of which ${plan.crashes} crash`
+  report.figure(`${what}: peak memory`, figures.peakBytes / 2 ** 30, 'GiB')
+  report.figure(`${what}: CPU`, figures.cpuSeconds, `s for ${plan.virtualMs / 1000} virtual s`)
+  report.figure(`${what}: suspicions and deaths sent`, figures.updatesSent)
+  report.figure('crashes detected by every survivor', figures.detectedByAll)
+  report.figure('survivors that detected a crash, min', 100 * figures.minDetectedShare, '%')
+  report.figure('detection time, median', figures.medianMs, 'ms')
+  report.figure('detection time, max', figures.maxMs, 'ms')
+  report.figure('false deaths', figures.falseDeaths)
+  report.expect(figures.peakBytes < MAX_BYTES, `the run used ${(figures.peakBytes / 2 ** 30).toFixed(2)} GiB`)
+  const share = `${(100 * figures.minDetectedShare).toFixed(3)} % of the survivors`
+  report.expect(figures.minDetectedShare >= MIN_DETECTED_SHARE, `only ${share} detected one of the crashes`)
+  report.expect(figures.falseDeaths === 0, `${figures.falseDeaths} live members were declared dead`)
+}

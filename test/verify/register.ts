@@ -1,0 +1,20 @@
+// A vitest setup file. It turns the check file that vitest is about to run into a test of the check's small size.
+import { expect, it } from 'vitest'
+import { CollectingReport } from './report.ts'
+import { listChecks, loadCheck } from './suites.ts'
+
+const DEFAULT_TIMEOUT_MS = 120_000
+
+const path = expect.getState().testPath?.replaceAll('\\', '/')
+const file = listChecks().find(({ suite, name }) => path?.endsWith(`/test/verify/${suite}/${name}.ts`))
+
+if (file !== undefined) {
+  const check = await loadCheck(file)
+  const timeoutMs = check.smallTimeoutMs ?? DEFAULT_TIMEOUT_MS
+  it(check.title, { timeout: timeoutMs + 5000 }, async (context) => {
+    const report = new CollectingReport()
+    await check.run('small', report, AbortSignal.any([context.signal, AbortSignal.timeout(timeoutMs)]))
+    expect(report.failures).toEqual([])
+    if (report.skipped !== undefined) context.skip(report.skipped)
+  })
+}

@@ -1,0 +1,34 @@
+import { describe, expect, it } from 'vitest'
+import { CollectingReport, figureLines } from './report.ts'
+import { listChecks, loadCheck } from './suites.ts'
+
+describe('the checks', () => {
+  it('have unique kebab-case names', () => {
+    const names = listChecks().map((check) => check.name)
+    expect(new Set(names).size).toBe(names.length)
+    expect(names.filter((name) => !/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/.test(name))).toEqual([])
+  })
+
+  it('can be loaded even if they only run nightly', async () => {
+    const nightly = listChecks().filter(({ suite }) => suite === 'nightly')
+    expect((await Promise.all(nightly.map(loadCheck))).map(({ name }) => name)).toContain('scale')
+  })
+})
+
+describe('a report', () => {
+  it('aligns its figures', () => {
+    const report = new CollectingReport()
+    report.figure('members', 5)
+    report.figure('median detection', 1234.56, 'ms')
+    expect(figureLines(report.figures)).toEqual(['members                5', 'median detection  1234.6 ms'])
+  })
+
+  it('does not pass with a failed expectation', () => {
+    const report = new CollectingReport()
+    report.expect(true, 'passes')
+    expect(report.passed).toBe(true)
+    report.expect(false, 'fails')
+    expect(report.passed).toBe(false)
+    expect(report.failures).toEqual(['fails'])
+  })
+})

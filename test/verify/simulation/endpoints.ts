@@ -1,0 +1,15 @@
+import { runEndpointSeed } from '../../endpoints/run-endpoint-seed.ts'
+import type { Check } from '../check.ts'
+import { seedCheck, reportTotals } from '../seed-check.ts'
+
+/** Cassandra-style endpoint state under random faults, in virtual time. */
+export const check: Check = seedCheck({
+  name: 'endpoints',
+  title: 'after random faults and removals, all nodes agree on the live endpoints and on the latest state of each',
+  seeds: { small: 15, full: 1000 },
+  runSeed: runEndpointSeed,
+  summarize(report, outcomes) {
+    reportTotals(report, outcomes, { values: 'values', removals: 'removals by an operator' })
+    report.figure('longest time to agree', Math.max(...outcomes.map(({ agreedAfterS }) => agreedAfterS)), 's')
+  },
+})

@@ -1,0 +1,18 @@
+import { runPartitionSeed } from '../../partition/run-partition-seed.ts'
+import type { Check } from '../check.ts'
+import { seedCheck, reportTotals } from '../seed-check.ts'
+
+/** Repeated partitions, crashes and restarts, in virtual time. */
+export const check: Check = seedCheck({
+  name: 'partition',
+  title: 'two sides of a partition never both have a majority, and the cluster heals once the faults stop',
+  seeds: { small: 15, full: 1000 },
+  runSeed: runPartitionSeed,
+  summarize(report, outcomes) {
+    reportTotals(report, outcomes, {
+      splitS: 'seconds in which one side had a majority',
+      leaderlessS: 'seconds in which none had',
+    })
+    report.figure('longest time to heal', Math.max(...outcomes.map(({ healedAfterS }) => healedAfterS)), 's')
+  },
+})

@@ -1,0 +1,58 @@
+import { commitId } from '../../support/commit.ts'
+import { planOf } from '../../swarm/plan.ts'
+import { runSeed, type SeedOutcome } from '../../swarm/run-seed.ts'
+import { replaySwarmRun, shrinkSeed } from '../../swarm/shrink-seed.ts'
+import type { Check, Report } from '../check.ts'
+
+const SIZES = { small: { failing: 1, maxNodes: 12 }, full: { failing: 8, maxNodes: 40 } }
+const MAX_RUNS = 400
+const MAX_FAULTS = 3
+/** With refutation disabled the cluster never heals. A healthy cluster converges well within this time. */
+const HEAL_LIMIT_MS = 100_000
+const MAX_SEEDS = 200
+
+/** The shrinker reduces the failures of a deliberate bug to minimal fault schedules. */
+export const check: Check = {
+  name: 'shrink',
+  title: `runs that fail with refutation disabled shrink to at most ${MAX_FAULTS} faults and replay from a replay file`,
+  smallTimeoutMs: 60_000,
+  async run(size, report, signal) {
+    const { failing, maxNodes } = SIZES[size]
+    let found = 0
+    for (let seed = 1; seed <= MAX_SEEDS && found < failing; seed++) {
+      signal.throwIfAborted()
+      if (planOf(seed).nodes > maxNodes || planOf(seed).schedule.length <= MAX_FAULTS) continue
+      const outcome = runSeed(seed, BUG)
+      if (outcome.fingerprint === undefined) continue
+      found++
+      report.progress(`seed ${seed}: ${outcome.nodes} nodes, ${outcome.faults} faults`)
+      reduce(outcome, outcome.fingerprint, report)
+      await new Promise((resolve) => setImmediate(resolve)) // lets an interrupt through
+    }
+    report.expect(found === failing, `only ${found} of ${failing} failing seeds among ${MAX_SEEDS}`)
+  },
+}
+
+const BUG = { plantBug: true, healLimitMs: HEAL_LIMIT_MS }
+
+function reduce({ seed, faults, nodes }: SeedOutcome, fingerprint: string, report: Report): void {
+  const { shrunk, replayFile, command } = shrinkSeed(seed, {
+    ...BUG,
+    fingerprint,
+    commit: commitId(),
+    maxRuns: MAX_RUNS,
+  })
+  const left = shrunk.schedule.length
+  report.figure(
+    `seed ${seed}`,
+    `${faults} to ${left} faults, ${nodes} to ${shrunk.nodes} nodes`,
+    `(${shrunk.runs} runs)`,
+  )
+  report.note(command)
+  report.expect(left <= MAX_FAULTS, `seed ${seed} still has ${left} faults`)
+  report.expect(left < faults, `none of the ${faults} faults of seed ${seed} was removed`)
+  report.expect(shrunk.isMinimal, `seed ${seed} needed more than ${MAX_RUNS} runs`)
+  const { outcome } = replaySwarmRun(JSON.stringify(replayFile))
+  const isSame = outcome.fingerprint === fingerprint && outcome.traceHash === replayFile.traceHash
+  report.expect(isSame, `the replay file of seed ${seed} did not reproduce the failure`)
+}

@@ -1,0 +1,119 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { toChromeTrace } from '../../../packages/hearsay/src/sim/index.ts'
+import { commitId } from '../../support/commit.ts'
+import { replayedSeed } from '../../support/seed.ts'
+import { TUNABLES, formatTunables } from '../../swarm/tunables.ts'
+import { runSeed, type SeedOptions, type SeedOutcome } from '../../swarm/run-seed.ts'
+import { replaySwarmRun, shrinkSeed } from '../../swarm/shrink-seed.ts'
+import { nodeName } from '../../../packages/lab/src/experiments/cluster/full-node.ts'
+import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
+import type { Check, Report } from '../check.ts'
+import { seedCheck, sum } from '../seed-check.ts'
+
+/** The number of failing seeds to shrink, and the run budget for each. */
+const MAX_SHRUNK = 2
+const SHRINK_RUNS = 200
+/** With refutation disabled the cluster never heals. */
+const BUG: SeedOptions = { plantBug: true, healLimitMs: 100_000 }
+const BUG_SEEDS = { small: 4, full: 20 }
+
+const healing = seedCheck({
+  name: 'swarm',
+  title: 'after random faults, every live node sees exactly the live nodes; a deliberate bug is caught and replays',
+  smallTimeoutMs: 180_000,
+  seeds: { small: 40, full: 1000 },
+  runSeed: (seed) => runSeed(seed),
+  summarize,
+})
+
+/** Random clusters under random faults, in virtual time. */
+export const check: Check = {
+  ...healing,
+  async run(size, report, signal) {
+    const { HEARSAY_CAPSULE: replayFile } = process.env
+    if (replayFile !== undefined) return runReplayFile(replayFile, report)
+    const only = replayedSeed()
+    if (only !== undefined) return replay(only, report)
+    await healing.run(size, report, signal)
+    plantedBug(report, BUG_SEEDS[size])
+  },
+}
+
+function replay(seed: number, report: Report): void {
+  const options = process.env['HEARSAY_PLANT_BUG'] === '1' ? BUG : {}
+  const outcome = runSeed(seed, { ...options, ...tracing(report) })
+  report.figure('nodes', outcome.nodes)
+  report.figure('faults', outcome.faults)
+  report.note(`tunables: ${formatTunables(outcome.tunables) || 'none'}`)
+  report.figure('trace hash', outcome.traceHash)
+  report.expect(outcome.failure === undefined, outcome.failure ?? '')
+  if (outcome.fingerprint !== undefined) reportShrunk(outcome, report, options)
+}
+
+/** Runs a replay file, given as JSON or as a path, and reports whether it still produces the recorded trace. */
+function runReplayFile(source: string, report: Report): void {
+  const { replayFile, outcome } = replaySwarmRun(
+    existsSync(source) ? readFileSync(source, 'utf8') : source,
+    tracing(report).inspect,
+  )
+  report.figure('recorded at commit', replayFile.commit)
+  report.figure('nodes', outcome.nodes)
+  report.figure('faults', outcome.faults)
+  report.note(`tunables: ${formatTunables(outcome.tunables) || 'none'}`)
+  report.figure('trace hash', outcome.traceHash)
+  const isSame = outcome.traceHash === replayFile.traceHash
+  report.note(isSame ? 'the trace matches the replay file' : `the replay file has the trace ${replayFile.traceHash}`)
+  report.expect(outcome.failure === undefined, outcome.failure ?? '')
+}
+
+/** Writes the trace of a replayed run to the file `HEARSAY_TRACE`, if set, for ui.perfetto.dev. */
+function tracing(report: Report): Pick<SeedOptions, 'inspect'> {
+  const { HEARSAY_TRACE: path } = process.env
+  if (path === undefined) return {}
+  return {
+    inspect: (sim, { schedule }) => {
+      writeFileSync(path, toChromeTrace(sim.trace, { schedule, nodeName }))
+      report.note(`the trace is in ${path}`)
+    },
+  }
+}
+
+/** Shrinks a failing seed and reports the faults that are needed to reproduce it. */
+function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions = {}): void {
+  const { seed, fingerprint, faults, nodes } = outcome
+  if (fingerprint === undefined) return
+  report.progress(`shrinking seed ${seed}`)
+  const { shrunk, command } = shrinkSeed(seed, { ...options, fingerprint, commit: commitId(), maxRuns: SHRINK_RUNS })
+  const left = `${shrunk.schedule.length} of ${faults} faults and ${shrunk.nodes} of ${nodes} nodes`
+  report.note(`seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the runs ran out'})`)
+  for (const fault of shrunk.schedule) report.note(JSON.stringify(fault))
+  report.note(`tunables: ${formatTunables(shrunk.tunables ?? {}) || 'none is needed'}`)
+  report.note(command)
+}
+
+function summarize(report: Report, outcomes: readonly SeedOutcome[]): void {
+  const healed = outcomes.map((outcome) => outcome.healedAfterMs)
+  const varied = outcomes.map(({ tunables }) => Object.keys(tunables))
+  report.figure('seeds with non-default settings', varied.filter((names) => names.length > 0).length)
+  report.figure('settings varied', new Set(varied.flat()).size, `of ${Object.keys(TUNABLES).length}`)
+  report.figure('events', sum(outcomes, 'events'))
+  report.figure('agreement after the faults, median', (quantile(healed, 0.5, 'upper') || 0) / 1000, 'virtual s')
+  report.figure('agreement after the faults, worst', (quantile(healed, 1) || 0) / 1000, 'virtual s')
+  const failed = outcomes.filter(({ failure }) => failure !== undefined)
+  for (const outcome of failed.slice(0, MAX_SHRUNK)) reportShrunk(outcome, report)
+}
+
+function plantedBug(report: Report, seeds: number): void {
+  const outcomes = Array.from({ length: seeds }, (_, i) => runSeed(i + 1, BUG))
+  const caught = outcomes.find((outcome) => outcome.failure !== undefined)
+  report.expect(caught !== undefined, `none of ${seeds} seeds detected that refutation was disabled`)
+  if (caught === undefined) return
+  report.figure('planted bug caught in', outcomes.filter((o) => o.failure !== undefined).length, `of ${seeds} seeds`)
+  const replayed = `HEARSAY_SEED=${caught.seed} HEARSAY_PLANT_BUG=1 npm run verify -- swarm`
+  report.note(`planted bug: seed ${caught.seed}: ${caught.failure}\n${replayed}`)
+  const again = runSeed(caught.seed, BUG)
+  report.expect(
+    again.failure === caught.failure && again.traceHash === caught.traceHash,
+    'the planted bug did not replay',
+  )
+}

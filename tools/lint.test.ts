@@ -1,0 +1,267 @@
+import { describe, expect, it } from 'vitest'
+import { cyclesRule, packagesRule, ranksRule } from './lint/import-rules.ts'
+import { namesRule, portabilityRule, tagsRule, testsRule } from './lint/layout-rules.ts'
+import {
+  anyRule,
+  arithmeticRule,
+  docstringRule,
+  purityRule,
+  suppressionRule,
+  skippedTestsRule,
+} from './lint/lexical-rules.ts'
+import { mask } from './lint/mask.ts'
+import { parseFindings } from './lint/program-rules.ts'
+import { type Finding, loadProject, createProject } from './lint/project.ts'
+import type { Rule } from './lint/rule.ts'
+import { allRules, sourceRules } from './lint/rules.ts'
+
+describe('lint:', () => {
+  const project = loadProject()
+  for (const rule of allRules) {
+    it(rule.description, async () => {
+      const findings = (await rule.find(project)).filter((finding) => finding.warning !== true)
+      expect(findings.map(({ file, line, problem, advice }) => `${file}:${line} ${problem}; ${advice}`)).toEqual([])
+    })
+  }
+})
+
+/** For each rule, files that it must flag and similar files that it must allow. */
+const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Record<string, string> }[] = [
+  {
+    rule: ranksRule,
+    caught: {
+      'packages/hearsay/src/base/a.ts': "import { b } from '../core/b.ts'",
+      'packages/hearsay/src/protocols/membership/a.ts': "import type { B } from '../sampling/b.ts'",
+      'packages/hearsay/src/sim/a.ts': "export * from '../protocols/membership/swim/swim.ts'",
+      'packages/hearsay/src/core/a.ts': "type A = import('../node/api.ts').Member",
+      'packages/hearsay/src/node/a.ts': "import '../../tools/lint.ts'",
+      'packages/agent/src/a.ts': "import '../../hearsay/src/base/b.ts'",
+      'packages/hearsay/src/novelty/a.ts': '',
+    },
+    allowed: {
+      'packages/hearsay/src/core/a.ts': "import { b } from '../base/b.ts'",
+      'packages/hearsay/src/protocols/membership/swim/a.ts': "import { b } from '../b.ts'",
+      'packages/hearsay/src/testing/a.ts':
+        "import { sim } from '../sim/sim.ts'\nimport { node } from '../node/node.ts'",
+      'packages/hearsay/src/base/a.ts': "// import { b } from '../core/b.ts'",
+      'packages/hearsay/src/base/a.test.ts': "import { b } from '../core/b.ts'",
+      'packages/hearsay/src/index.ts': "export * from './node/api.ts'",
+    },
+  },
+  {
+    rule: cyclesRule,
+    caught: {
+      'packages/hearsay/src/core/a.ts': "import { b } from './b.ts'",
+      'packages/hearsay/src/core/b.ts': "import type { c } from './deeper/c.ts'",
+      'packages/hearsay/src/core/deeper/c.ts': "export { a } from '../a.ts'",
+    },
+    allowed: {
+      'packages/hearsay/src/core/a.ts': "import { b } from './b.ts'\nimport { c } from './c.ts'",
+      'packages/hearsay/src/core/b.ts': "import { c } from './c.ts'",
+      'packages/hearsay/src/core/c.ts': "const text = `import { a } from './a.ts'`",
+    },
+  },
+  {
+    rule: packagesRule,
+    caught: { 'packages/hearsay/src/core/a.ts': "import { createHash } from 'node:crypto'" },
+    allowed: {
+      'packages/hearsay/src/node/a.ts': "import { createHash } from 'node:crypto'",
+      'packages/hearsay/src/base/a.ts': "import '@noble/hashes/sha2.js'",
+    },
+  },
+  {
+    rule: purityRule,
+    caught: {
+      'packages/hearsay/src/sim/a.ts': 'const at = Date.now()',
+      'packages/hearsay/src/sim/b.ts': 'export async function f() {}',
+      'packages/hearsay/src/sim/c.ts': 'await f()',
+      'packages/hearsay/src/sim/d.ts': 'return new Promise(f)',
+      'packages/hearsay/src/sim/e.ts': 'setTimeout(f, 1)',
+      'packages/hearsay/src/sim/f.ts': 'console.log(`${console}`)',
+    },
+    allowed: {
+      'packages/hearsay/src/sim/a.ts': "// Date.now()\nconst text = 'await'\nconst rest = env.console",
+      'packages/hearsay/src/sim/a.test.ts': 'await f()',
+      'packages/hearsay/src/node/a.ts': 'await f()',
+    },
+  },
+  {
+    rule: arithmeticRule,
+    caught: {
+      'packages/lab/src/population/a.ts': 'Math.log(2) + Math.pow(2, 3)',
+      'packages/hearsay/src/sim/a.ts': 'Math.random()',
+      'packages/hearsay/src/sim/b.ts': 'a ** b',
+    },
+    allowed: {
+      'packages/hearsay/src/base/a.ts': 'Math.floor(2) + Math.sqrt(2) + Math.clz32(3)',
+      'packages/lab/src/cli/a.ts': 'Math.log10(2)',
+    },
+  },
+  {
+    rule: anyRule,
+    caught: {
+      'packages/hearsay/src/base/a.ts': 'let a: any',
+      'test/b.ts': 'a as any',
+      'tools/c.ts': 'Map<string, any>',
+      'bench/d.ts': 'f(a: any[])',
+    },
+    allowed: { 'packages/hearsay/src/base/a.ts': 'AbortSignal.any([])\nlet many: Company // : any' },
+  },
+  {
+    rule: suppressionRule,
+    caught: {
+      'packages/hearsay/src/a.ts': '// @ts-ignore',
+      'test/b.ts': '/* oxlint-disable */',
+      'tools/c.ts': '// @ts-expect-error',
+    },
+    allowed: { 'packages/hearsay/src/a.ts': "const text = '@ts-ignore'" },
+  },
+  {
+    rule: skippedTestsRule,
+    caught: {
+      'packages/hearsay/src/a.test.ts': "it.skip('a', f)",
+      'packages/hearsay/src/b.test.ts': 'describe.only(a)',
+      'packages/hearsay/src/c.test.ts': 'it.todo(a)\nxit(a)',
+      'packages/hearsay/src/d.test.ts': "describe.skipIf(a)('b', f)",
+      'packages/hearsay/src/e.test.ts': "it.runIf(a)('b', f)",
+    },
+    allowed: {
+      'packages/hearsay/src/a.test.ts': "it('a', (context) => context.skip('b'))\nsplit(b)\n// it.only",
+      'packages/hearsay/src/a.ts': 'it.only(a)',
+    },
+  },
+  {
+    rule: docstringRule,
+    caught: {
+      'packages/hearsay/src/a.ts': 'export const a = 1',
+      'packages/hearsay/src/b.ts': '// A remark.\nexport interface B {}',
+      'packages/hearsay/src/c.ts': '/** Of something else. */\nlet x\nexport default class C {}',
+      'packages/hearsay/src/d.ts': '/** D. */\nexport type D = 1; \nexport async function d() {}',
+    },
+    allowed: {
+      'packages/hearsay/src/a.ts':
+        "/** A. */\nexport const a = 1\nexport { b } from './b.ts'\nexport type * from './c.ts'",
+      'packages/hearsay/src/b.ts': '/** Two ways. */\nexport function f(a: 1): void\nexport function f(a: 2): void',
+      'test/c.ts': 'export const c = 1',
+    },
+  },
+  {
+    rule: tagsRule,
+    caught: {
+      'packages/hearsay/src/core/tags.ts':
+        'const A = { a: 1, b: 2 }\nconst B = { c: 2, d: 0, e: 40 }\nconst TAG_COUNT = 40',
+    },
+    allowed: {
+      'packages/hearsay/src/core/tags.ts': 'const A = { a: 1 } // a: 1\nconst B = { b: 2 }\nconst TAG_COUNT = 3',
+    },
+  },
+  {
+    rule: namesRule,
+    caught: { 'packages/hearsay/src/base/TimingWheel.ts': '', 'test/a_b.ts': '' },
+    allowed: {
+      'packages/hearsay/src/base/timing-wheel.ts': '',
+      'packages/hearsay/src/base/ip.test.ts': '',
+      'packages/hearsay/src/base/v4.ts': '',
+    },
+  },
+  {
+    rule: testsRule,
+    caught: { 'packages/hearsay/src/base/a.ts': '' },
+    allowed: { 'packages/hearsay/src/base/a.ts': '', 'packages/hearsay/src/base/a.test.ts': '' },
+  },
+  {
+    rule: portabilityRule,
+    caught: {
+      'README.md': `see ${['', 'work', 'main'].join('/')}`,
+      'docs/a.md': `in ${['', 'home', 'jane', 'code'].join('/')}`,
+      'package-lock.json': ['"resolved": "https', '//example.org/a.tgz"'].join(':'),
+      'tools/a.mjs': ['registry', 'example', 'com'].join('.'),
+    },
+    allowed: { 'README.md': 'https://example.org/home and ./work/main', 'package-lock.json': '"version": "1.0.0"' },
+  },
+]
+
+describe('a deliberate violation is caught', () => {
+  for (const { rule, caught, allowed } of cases) {
+    it(rule.name, async () => {
+      const together = rule === cyclesRule
+      const found = await rule.find(createProject(caught))
+      const flagged = new Set(found.map((finding) => finding.file.replace(/\/base$/, '/base/a.ts')))
+      if (together) expect(found).toHaveLength(1)
+      else expect([...flagged].sort()).toEqual(Object.keys(caught).sort())
+      expect(await rule.find(createProject(allowed))).toEqual([])
+    })
+  }
+
+  it('for every rule that reads source files', () => {
+    expect(cases.map((entry) => entry.rule.name).sort()).toEqual(sourceRules.map((rule) => rule.name).sort())
+  })
+
+  it('with its location, the problem and advice', () => {
+    const [finding] = ranksRule.find(
+      createProject({ 'packages/hearsay/src/base/a.ts': "\n\nimport '../core/b.ts'" }),
+    ) as Finding[]
+    expect(finding).toMatchObject({
+      file: 'packages/hearsay/src/base/a.ts',
+      line: 3,
+      problem: 'hearsay/base (rank 0) imports hearsay/core (rank 1)',
+    })
+    expect(finding?.advice).not.toBe('')
+  })
+
+  it('once for each bad message tag', () => {
+    const tags = 'const A = { a: 1, b: 2 }\nconst B = { c: 2, d: 0, e: 40 }\nconst TAG_COUNT = 40'
+    expect(tagsRule.find(createProject({ 'packages/hearsay/src/core/tags.ts': tags }))).toHaveLength(3)
+  })
+})
+
+describe('mask', () => {
+  const code = (text: string): string => mask(text).code
+
+  it('blanks strings and comments and keeps every position', () => {
+    const text = 'a("b\\"c") // d\n/* e\n f */ g'
+    expect(code(text)).toBe('a("    ")     \n    \n      g')
+  })
+
+  it('keeps the code inside templates', () => {
+    expect(code('`a ${b + `c ${d}`} e` + f')).toBe('`  ${b + `  ${d}`}  ` + f')
+    expect(code('`${{ a: 1 }}b`')).toBe('`${{ a: 1 }} `')
+  })
+
+  it('distinguishes a regular expression from a division', () => {
+    expect(code('a = /[/"]b/.test(c)')).toBe('a = /     /.test(c)')
+    expect(code('a / b / c')).toBe('a / b / c')
+    expect(code('return /b"/')).toBe('return /  /')
+    expect(code('(a) / 2 // "')).toBe('(a) / 2     ')
+  })
+
+  it('ends an unterminated string at the end of the line', () => {
+    expect(code("it's\nawait f()")).toBe("it' \nawait f()")
+  })
+
+  it('returns the comments with their positions', () => {
+    expect(mask('a /** b */\n// c').comments).toEqual([
+      { start: 2, text: '/** b */' },
+      { start: 11, text: '// c' },
+    ])
+  })
+})
+
+describe('the output of a tool', () => {
+  it('is parsed into findings with locations', () => {
+    const output =
+      'src/a.ts(3,5): error TS1: bad\nsrc/b.ts:4:1: worse\n::error title=format,file=src/c.ts,line=1,col=2::worst'
+    const findings = parseFindings(output, 'program', 'fix it')
+    expect(findings.map(({ file, line, problem }) => `${file} ${line} ${problem}`)).toEqual([
+      'src/a.ts 3 error TS1: bad',
+      'src/b.ts 4 worse',
+      'src/c.ts 1 worst',
+    ])
+  })
+
+  it('becomes a single finding if it has no location', () => {
+    expect(parseFindings('all is lost', 'program', 'fix it')).toEqual([
+      { file: 'program', line: 1, problem: 'all is lost', advice: 'fix it' },
+    ])
+  })
+})

@@ -1,0 +1,119 @@
+import type { Finding, Import, Project, Source } from './project.ts'
+import { FIRST_IMPURE_RANK, rankedPart, rankOf } from './ranks.ts'
+import type { Rule } from './rule.ts'
+
+/** Packages that only compute: no I/O, clock or randomness. */
+const PURE_PACKAGES = /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/internal\/base$)/
+
+/** Enforces the layering of the source folders. */
+export const ranksRule: Rule = {
+  name: 'ranks',
+  description: 'a file imports only from its own folder or a lower rank of its package',
+  find: (project) => ranked(project).flatMap((source) => [...unranked(source), ...upward(source)]),
+}
+
+/** Forbids import cycles, including those of type-only imports. */
+export const cyclesRule: Rule = {
+  name: 'cycles',
+  description: 'there are no import cycles',
+  find: (project) => findCycles(project).map(describeCycle),
+}
+
+/** Keeps pure code free of Node's modules and of packages that do I/O. */
+export const packagesRule: Rule = {
+  name: 'pure packages',
+  description: 'pure code imports only pure packages',
+  find: (project) =>
+    ranked(project)
+      .filter((source) => (rankOf(source.path) ?? FIRST_IMPURE_RANK) < FIRST_IMPURE_RANK)
+      .flatMap((source) =>
+        source.imports
+          .filter((entry) => entry.file === undefined && !PURE_PACKAGES.test(entry.specifier))
+          .map((entry) => outside(source, entry)),
+      ),
+}
+
+export const importRules: readonly Rule[] = [ranksRule, cyclesRule, packagesRule]
+
+/** Tests are exempt from the import rules. */
+function ranked(project: Project): Source[] {
+  return project.sources.filter((source) => source.path.startsWith('packages/') && !source.isTest)
+}
+
+function unranked(source: Source): Finding[] {
+  if (rankOf(source.path) !== undefined) return []
+  const problem = 'the folder has no rank'
+  return [
+    {
+      file: source.path,
+      line: 1,
+      problem,
+      advice: 'add it to tools/lint/ranks.ts and docs/internals/architecture.md',
+    },
+  ]
+}
+
+function upward(source: Source): Finding[] {
+  const own = rankedPart(source.path) as string
+  const rank = rankOf(source.path)
+  const findings: Finding[] = []
+  for (const { file, line } of source.imports) {
+    if (file === undefined) continue
+    const part = rankedPart(file)
+    const importedRank = rankOf(file)
+    const isSamePackage = file.split('/')[1] === source.path.split('/')[1]
+    if (part === own || rank === undefined || (isSamePackage && importedRank !== undefined && importedRank < rank))
+      continue
+    const problem = `${own} (rank ${rank}) imports ${part === undefined ? file : `${part} (rank ${importedRank})`}`
+    findings.push({
+      file: source.path,
+      line,
+      problem,
+      advice: 'move the shared code to a lower rank, inject it, or import the other package by its name',
+    })
+  }
+  return findings
+}
+
+function outside(source: Source, entry: Import): Finding {
+  const advice = 'inject it from rank 4 or above'
+  return { file: source.path, line: entry.line, problem: `pure code imports "${entry.specifier}"`, advice }
+}
+
+/** Finds strongly connected components of more than one file (Tarjan's algorithm), and files that import themselves. */
+function findCycles(project: Project): Source[][] {
+  const byPath = new Map(project.sources.map((source) => [source.path, source]))
+  const index = new Map<Source, number>()
+  const low = new Map<Source, number>()
+  const stack: Source[] = []
+  const cycles: Source[][] = []
+  const visit = (source: Source): number => {
+    index.set(source, index.size)
+    let lowLink = index.size - 1
+    stack.push(source)
+    for (const next of importedSources(source, byPath)) {
+      if (!index.has(next)) lowLink = Math.min(lowLink, visit(next))
+      else if (stack.includes(next)) lowLink = Math.min(lowLink, index.get(next) as number)
+    }
+    low.set(source, lowLink)
+    if (lowLink === index.get(source)) {
+      const component = stack.splice(stack.indexOf(source))
+      if (component.length > 1 || importedSources(source, byPath).includes(source)) cycles.push(component)
+    }
+    return lowLink
+  }
+  for (const source of project.sources) if (!index.has(source)) visit(source)
+  return cycles
+}
+
+function importedSources(source: Source, byPath: ReadonlyMap<string, Source>): Source[] {
+  return source.imports.flatMap((entry) => byPath.get(entry.file ?? '') ?? [])
+}
+
+function describeCycle(files: readonly Source[]): Finding {
+  const paths = files.map((source) => source.path).sort()
+  const first = files.find((source) => source.path === paths[0]) as Source
+  const line = first.imports.find((entry) => paths.includes(entry.file ?? ''))?.line ?? 1
+  const advice = 'move the shared code to a file that imports neither'
+  return { file: first.path, line, problem: `these files import one another: ${paths.join(', ')}`, advice }
+}

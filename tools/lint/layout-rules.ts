@@ -1,0 +1,95 @@
+import { basename, dirname } from 'node:path'
+import { type Finding, lineOf, type Source } from './project.ts'
+import type { Rule } from './rule.ts'
+
+const KEBAB = /^\.?[a-z0-9]+(?:-[a-z0-9]+)*(?:\.[a-z0-9]+(?:-[a-z0-9]+)*)*$/
+const TAG = /(?<![\w$.])([A-Za-z_$][\w$]*)\s*(?::\s*|=\s*)(\d+)(?![\w$.])/g
+const MACHINE_PATH = /(?<![\w.:/-])\/(?:work|root|home\/[a-z][\w-]*|Users\/\w+)\/[\w.-]+/g
+const REGISTRY = /\b(?:registry|npm|artifactory|nexus)\.[a-z0-9-]+\.[a-z]{2,}\b|"resolved":\s*"https?:/g
+
+/** A message tag must identify one message type in the whole process. */
+export const tagsRule: Rule = {
+  name: 'message tags',
+  description: 'message tags in core/tags.ts are unique and below TAG_COUNT',
+  find: (project) =>
+    project.sources.filter((source) => source.path === 'packages/hearsay/src/core/tags.ts').flatMap(findTagClashes),
+}
+
+/** Requires kebab-case file names. */
+export const namesRule: Rule = {
+  name: 'file names',
+  description: 'source files are named in kebab-case',
+  find: (project) =>
+    project.sources
+      .filter((source) => !KEBAB.test(basename(source.path)))
+      .map((source) => ({
+        file: source.path,
+        line: 1,
+        problem: 'the name is not kebab-case',
+        advice: 'rename it: one-concept.ts',
+      })),
+}
+
+/** Warns of source folders without a test. */
+export const testsRule: Rule = {
+  name: 'colocated tests',
+  description: 'every source folder has a test (a warning)',
+  find: (project) => {
+    const sources = project.sources.filter((source) => source.path.startsWith('packages/'))
+    const tested = new Set(sources.filter((source) => source.isTest).map((source) => dirname(source.path)))
+    const code = sources.filter((source) => !source.isTest && basename(source.path) !== 'index.ts') // an index only re-exports
+    const folders = new Set(code.map((source) => dirname(source.path)))
+    const bare = [...folders].filter((folder) => basename(folder) !== 'src' && !tested.has(folder)).sort()
+    return bare.map((file) => ({ file, line: 1, problem: 'the folder has no test', advice: 'add one', warning: true }))
+  },
+}
+
+/** Keeps the repository portable. */
+export const portabilityRule: Rule = {
+  name: 'portability',
+  description: 'no file names a machine-specific path or a package registry',
+  find: (project) =>
+    project.texts.flatMap((file) => [
+      ...findMatches(file, MACHINE_PATH, 'a machine-specific path', 'make it relative to the project'),
+      ...findMatches(file, REGISTRY, 'a package registry', 'leave it to the reader’s npm settings'),
+    ]),
+}
+
+export const layoutRules: readonly Rule[] = [tagsRule, namesRule, testsRule, portabilityRule]
+
+function findTagClashes(source: Source): Finding[] {
+  const count = Number(/\bTAG_COUNT\s*=\s*(\d+)/.exec(source.code)?.[1] ?? Number.POSITIVE_INFINITY)
+  const owner = new Map([[0, 'the packet itself']])
+  const findings: Finding[] = []
+  for (const match of source.code.matchAll(TAG)) {
+    const [name, tag] = [match[1] as string, Number(match[2])]
+    if (name === 'TAG_COUNT') continue
+    const line = lineOf(source.text, match.index)
+    const other = owner.get(tag)
+    if (other !== undefined)
+      findings.push({
+        file: source.path,
+        line,
+        problem: `${name} and ${other} are both ${tag}`,
+        advice: 'use a free number',
+      })
+    if (tag >= count)
+      findings.push({
+        file: source.path,
+        line,
+        problem: `${name} is ${tag}, but TAG_COUNT is ${count}`,
+        advice: 'raise TAG_COUNT',
+      })
+    owner.set(tag, name)
+  }
+  return findings
+}
+
+function findMatches(file: { path: string; text: string }, pattern: RegExp, what: string, advice: string): Finding[] {
+  return [...file.text.matchAll(pattern)].map((match) => ({
+    file: file.path,
+    line: lineOf(file.text, match.index),
+    problem: `${what}: ${match[0]}`,
+    advice: advice,
+  }))
+}

@@ -1,0 +1,140 @@
+import { type Finding, lineOf, type Project, type Source } from './project.ts'
+import { FIRST_IMPURE_RANK, rankOf } from './ranks.ts'
+import type { Rule } from './rule.ts'
+
+const IMPURE =
+  /(?<![.\w$])(?:Date|async|await|Promise|setTimeout|setInterval|setImmediate|queueMicrotask|console|performance)(?![\w$])(?!\??\s*:)/g
+/** ECMAScript leaves the precision of these functions to the engine, so a replay on another engine could diverge. */
+const APPROXIMATE =
+  /(?<![\w$])Math\s*\.\s*(?:random|log|log2|log10|log1p|exp|expm1|pow|sin|cos|tan|asin|acos|atan|atan2|sinh|cosh|tanh|cbrt|hypot)(?![\w$])/g
+const POWER = /\*\*/g
+const ANY = /(?:(?::|<|,|\||&|=>)\s*|\bas\s+)any(?=\s*(?:[;,)>\]}=|&[]|$))/gm
+const SUPPRESSION = /@ts-(?:ignore|expect-error|nocheck)|\b(?:oxlint|eslint)-disable|\bbiome-ignore/g
+const SKIPPED_TEST =
+  /(?<![.\w$])(?:(?:it|test|describe|suite|bench)\s*\.\s*(?:skip|skipIf|runIf|only|todo)|(?:x|f)(?:it|describe))\s*(?=[(.])/g
+const EXPORT =
+  /^export\s+(?:declare\s+)?(?:default\s+)?(?:abstract\s+)?(?:async\s+)?(?:const|let|function\*?|class|interface|type|enum)\s+([\w$]+)/gm
+
+/** Pure code does not read the clock, wait or log. */
+export const purityRule: Rule = {
+  name: 'purity',
+  description: 'pure code uses no clock, timer, promise or console',
+  find: (project) =>
+    pure(project).flatMap((source) =>
+      hits(source, IMPURE, (what) => `pure code uses ${what}`, 'use Env, or move it to rank 4'),
+    ),
+}
+
+/** Keeps simulations deterministic across JavaScript engines. */
+export const arithmeticRule: Rule = {
+  name: 'arithmetic',
+  description: 'pure code uses no Math function whose result depends on the engine',
+  find: (project) =>
+    pure(project).flatMap((source) => [
+      ...hits(
+        source,
+        APPROXIMATE,
+        (what) => `${what} differs between engines`,
+        'use Env.random, or the portable functions in base/',
+      ),
+      ...hits(
+        source,
+        POWER,
+        () => 'a power differs between engines',
+        'multiply, or use the portable functions in base/',
+      ),
+    ]),
+}
+
+/** Forbids the `any` type. */
+export const anyRule: Rule = {
+  name: 'any',
+  description: 'the type any is not used',
+  find: (project) =>
+    project.sources.flatMap((source) => hits(source, ANY, () => 'the type any', 'use a specific type, or unknown')),
+}
+
+/** Forbids comments that silence a tool. */
+export const suppressionRule: Rule = {
+  name: 'suppression',
+  description: 'no comment disables the compiler, the linter or the formatter',
+  find: (project) => project.sources.flatMap(suppressions),
+}
+
+/** Forbids skipped and focused tests. */
+export const skippedTestsRule: Rule = {
+  name: 'skipped tests',
+  description: 'no test is skipped, focused or marked as to-do',
+  find: (project) => {
+    const tests = project.sources.filter((source) => source.isTest)
+    return tests.flatMap((source) =>
+      hits(source, SKIPPED_TEST, (what) => `${what.trim()} in a test`, 'let it run, or remove it'),
+    )
+  },
+}
+
+/** Requires a docstring on every export. */
+export const docstringRule: Rule = {
+  name: 'docstrings',
+  description: 'every export of a package’s source file has a docstring',
+  find: (project) =>
+    project.sources.filter((source) => source.path.startsWith('packages/') && !source.isTest).flatMap(undocumented),
+}
+
+export const lexicalRules: readonly Rule[] = [
+  purityRule,
+  arithmeticRule,
+  anyRule,
+  suppressionRule,
+  skippedTestsRule,
+  docstringRule,
+]
+
+function pure(project: Project): Source[] {
+  return project.sources.filter(
+    (source) => !source.isTest && (rankOf(source.path) ?? FIRST_IMPURE_RANK) < FIRST_IMPURE_RANK,
+  )
+}
+
+function hits(source: Source, pattern: RegExp, problem: (match: string) => string, advice: string): Finding[] {
+  return [...source.code.matchAll(pattern)].map((match) => ({
+    file: source.path,
+    line: lineOf(source.text, match.index),
+    problem: problem(match[0]),
+    advice: advice,
+  }))
+}
+
+function suppressions(source: Source): Finding[] {
+  return source.comments.flatMap((comment) =>
+    [...comment.text.matchAll(SUPPRESSION)].map((match) => ({
+      file: source.path,
+      line: lineOf(source.text, comment.start + match.index),
+      problem: `a comment contains ${match[0]}`,
+      advice: 'fix what the tool reports',
+    })),
+  )
+}
+
+function undocumented(source: Source): Finding[] {
+  const docEnds = new Set(
+    source.comments.filter(({ text }) => text.startsWith('/**')).map(({ start, text }) => start + text.length),
+  )
+  const seen = new Set<string>()
+  const findings: Finding[] = []
+  for (const match of source.code.matchAll(EXPORT)) {
+    const name = match[1] as string
+    const documented = docEnds.has(source.text.slice(0, match.index).trimEnd().length)
+    if (!documented && !seen.has(name)) {
+      const advice = 'add a /** … */ comment above it'
+      findings.push({
+        file: source.path,
+        line: lineOf(source.text, match.index),
+        problem: `${name} is exported without a docstring`,
+        advice,
+      })
+    }
+    seen.add(name)
+  }
+  return findings
+}

@@ -1,0 +1,47 @@
+/**
+ * The rank of each source folder, by its path below `packages/` without `src/`. A file may import from its own folder
+ * or from a lower rank of its package. Protocols have equal ranks, so they interact only through core/ports.ts. See
+ * docs/internals/architecture.md.
+ */
+export const RANKS: Readonly<Record<string, number>> = {
+  'hearsay/base': 0,
+  'hearsay/core': 1,
+  'hearsay/protocols/membership': 2,
+  'hearsay/protocols/detection': 2,
+  'hearsay/protocols/sampling': 2,
+  'hearsay/protocols/dissemination': 2,
+  'hearsay/protocols/state': 2,
+  'hearsay/protocols/guard': 2,
+  'hearsay/sim': 2,
+  'hearsay/codec': 3,
+  'hearsay/protocols/index.ts': 3,
+  'hearsay/node': 4,
+  'hearsay/testing': 5,
+  'hearsay/adapters': 5,
+  'hearsay/index.ts': 6,
+  'hearsay/internal.ts': 6,
+
+  agent: 4,
+  'agent/cli': 5,
+  'agent/internal.ts': 6,
+
+  'lab/population': 2,
+  'lab/maelstrom': 4,
+  'lab/sweep': 4,
+  'lab/experiments': 5,
+  'lab/cli': 6,
+}
+
+/** Code below this rank is pure: it uses no clock, global randomness, promise or Node module. */
+export const FIRST_IMPURE_RANK = 4
+
+/** Returns the key in {@link RANKS} that covers a file, such as `hearsay/base`, or undefined if there is none. */
+export function rankedPart(path: string): string | undefined {
+  const parts = /^packages\/([^/]+)\/src\/(.+)/.exec(path)?.slice(1).join('/').split('/') ?? []
+  return [3, 2, 1].map((length) => parts.slice(0, length).join('/')).find((key) => Object.hasOwn(RANKS, key))
+}
+
+/** Returns the rank of a file, or undefined if it has none. */
+export function rankOf(path: string): number | undefined {
+  return RANKS[rankedPart(path) ?? '']
+}

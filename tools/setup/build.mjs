@@ -1,0 +1,166 @@
+import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, relative } from 'node:path'
+import { lock } from 'proper-lockfile'
+import { rolldown } from 'rolldown'
+import { runChild } from './child.mjs'
+import { EXPORTS, entriesOf } from './entries.mjs'
+import { log } from './log.mjs'
+import { at, hashFiles, listFiles, ROOT, readIfExists, replaceFile } from './root.mjs'
+
+const PACKAGE_SOURCES = ['packages/hearsay/src', 'packages/agent/src', 'packages/lab/src']
+const BUILD_INPUTS = ['package-lock.json', 'tsconfig.json', 'tsconfig.dist.json', 'tools/setup/build.mjs']
+/** Where tsconfig.dist.json writes the declarations of all packages. */
+const DECLARATIONS = at('node_modules/.cache/hearsay/types')
+
+const TARGETS = {
+  /** The three packages, as they are published. */
+  packages: {
+    folders: PACKAGE_SOURCES,
+    outputs: ['packages/hearsay/dist', 'packages/agent/dist', 'packages/lab/dist'],
+    build: buildPackages,
+  },
+  /** One JavaScript file per source file, for the checks, benchmarks and child processes that Node runs directly. */
+  scripts: {
+    folders: [...PACKAGE_SOURCES, 'test', 'tools', 'bench', 'examples'],
+    outputs: ['.build'],
+    build: buildScripts,
+  },
+}
+
+/**
+ * Builds a target unless it is up to date. Types are not checked here; `npm run lint` does that.
+ * @param {keyof typeof TARGETS} name
+ */
+export async function ensureBuilt(name) {
+  const { folders, outputs, build } = TARGETS[name]
+  const release = await lock(at('node_modules'), {
+    lockfilePath: at('node_modules/.hearsay-build.lock'),
+    stale: 30_000,
+    retries: { retries: 600, minTimeout: 200, maxTimeout: 200 },
+  })
+  try {
+    const sources = folders.flatMap(listFiles).filter((file) => /(?<!\.test|\.d)\.ts$/.test(file))
+    const stamp = at('node_modules', `.hearsay-${name}-stamp`)
+    const hash = hashFiles([...sources, ...BUILD_INPUTS])
+    if (readIfExists(stamp) === hash && outputs.every((folder) => existsSync(at(folder)))) return
+    log(`building the ${name}…`)
+    rmSync(stamp, { force: true })
+    await build(sources)
+    replaceFile(stamp, hash)
+  } finally {
+    await release()
+  }
+}
+
+async function buildPackages(sources) {
+  rmSync(DECLARATIONS, { recursive: true, force: true })
+  const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
+  if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
+  await buildLibrary()
+  await buildProgram('agent', 'hearsay-agent', sources)
+  await buildProgram('lab', 'hearsay-lab', sources)
+}
+
+/** ESM and CommonJS builds share one set of declarations, so that a type is the same type under both. */
+async function buildLibrary() {
+  const entries = entriesOf('hearsay')
+  const [esm, cjs] = [at('packages/hearsay/dist/esm'), at('packages/hearsay/dist/cjs')]
+  await bundle(entries, { dir: esm, format: 'esm' })
+  // Jest cannot run import() without an experimental flag, so the CommonJS build loads optional peers with require().
+  await bundle(entries, { dir: cjs, format: 'cjs', dynamicImportInCjs: false })
+  writeFileSync(join(cjs, 'package.json'), '{ "type": "commonjs" }\n')
+  copyDeclarations(entries, cjs)
+  for (const name of Object.keys(entries))
+    writeFileSync(join(esm, `${name}.d.ts`), `export * from '../cjs/${name}.js'\n`)
+  guardYjs(esm, cjs)
+}
+
+/** A static import of a missing package fails before any of our code runs, so a small loader looks for yjs first. */
+function guardYjs(esm, cjs) {
+  const fail = `throw new HearsayError('ERR_MISSING_DEPENDENCY', 'hearsay/yjs needs the optional package "yjs"; run: npm install yjs', { cause })`
+  const loaders = {
+    [esm]: `import { HearsayError } from './index.js'
+try { await import('yjs') } catch (cause) { ${fail} }
+export const { YjsDocument } = await import('./yjs-adapter.js')\n`,
+    [cjs]: `const { HearsayError } = require('./index.js')
+try { require('yjs') } catch (cause) { ${fail} }
+exports.YjsDocument = require('./yjs-adapter.js').YjsDocument\n`,
+  }
+  for (const [folder, loader] of Object.entries(loaders)) {
+    renameSync(join(folder, 'yjs.js'), join(folder, 'yjs-adapter.js'))
+    writeFileSync(join(folder, 'yjs.js'), loader)
+  }
+}
+
+/** Builds a package that has a binary. Each `*-worker.ts` becomes a file of its own, for `new Worker()`. */
+async function buildProgram(folder, packageName, sources) {
+  const dir = at('packages', folder, 'dist')
+  const entries = entriesOf(packageName)
+  const workers = sources
+    .filter((file) => file.startsWith(`packages/${folder}/`) && file.endsWith('-worker.ts'))
+    .map((file) => [basename(file, '.ts'), at(file)])
+  const main = at('packages', folder, 'src/cli/main.ts')
+  await bundle({ ...entries, ...Object.fromEntries(workers), main }, { dir, format: 'esm' })
+  chmodSync(join(dir, 'main.js'), 0o755)
+  copyDeclarations(entries, dir)
+}
+
+/** Bundles our own code; dependencies stay imports. Source maps refer to `src/`, which is published too. */
+async function bundle(input, output) {
+  await emit(
+    { input, external: isPackage },
+    { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
+  )
+}
+
+/** Imports of our own packages resolve to their sources here, so that a script never holds two copies of a class. */
+async function buildScripts(sources) {
+  const resolveId = (id, importer) => {
+    if (!isPackage(id)) return null
+    const isExample = importer?.startsWith(at('examples')) === true
+    return id in EXPORTS && !isExample ? EXPORTS[id] : { id, external: true }
+  }
+  await emit(
+    { input: sources.map((file) => at(file)), treeshake: false, plugins: [{ name: 'workspace-sources', resolveId }] },
+    { dir: at('.build'), format: 'esm', preserveModules: true, preserveModulesRoot: ROOT },
+  )
+}
+
+async function emit(input, output) {
+  const build = await rolldown({
+    platform: 'node',
+    tsconfig: false,
+    transform: { target: 'node20' },
+    checks: { pluginTimings: false },
+    ...input,
+  })
+  try {
+    await build.write({ sourcemap: true, cleanDir: true, ...output })
+  } finally {
+    await build.close()
+  }
+}
+
+/** Whether an import names a dependency. The bundler's own helpers, such as the one for `using`, are inlined. */
+function isPackage(id) {
+  return !['.', '\0', '@oxc-project/runtime'].some((prefix) => id.startsWith(prefix)) && !isAbsolute(id)
+}
+
+/** Copies the declarations that the entry points reach to `dir/types`, and writes one `NAME.d.ts` per entry point. */
+function copyDeclarations(entries, dir) {
+  const target = (source) => join(dir, 'types', relative(at('packages'), source).replace(/^\w+[\\/]src/, ''))
+  const reached = new Set(Object.values(entries))
+  for (const source of reached) {
+    const text = readFileSync(join(DECLARATIONS, relative(at('packages'), source)).replace(/\.ts$/, '.d.ts'), 'utf8')
+    const rewritten = text.replace(/(from |import\()(['"])(\.[^'"]+)\.ts\2/g, (_, keyword, quote, path) => {
+      reached.add(join(dirname(source), `${path}.ts`))
+      return `${keyword}${quote}${path}.js${quote}`
+    })
+    mkdirSync(dirname(target(source)), { recursive: true })
+    writeFileSync(target(source).replace(/\.ts$/, '.d.ts'), rewritten)
+  }
+  for (const [name, source] of Object.entries(entries)) {
+    const path = relative(dir, target(source)).replaceAll('\\', '/').replace(/\.ts$/, '.js')
+    writeFileSync(join(dir, `${name}.d.ts`), `export * from './${path}'\n`)
+  }
+}

@@ -1,0 +1,4 @@
+/** Logs a set-up step to stderr, because stdout belongs to the command. */
+export function log(text) {
+  process.stderr.write(`hearsay: ${text}\n`)
+}

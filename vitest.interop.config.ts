@@ -1,0 +1,13 @@
+import { defineConfig, type ViteUserConfig } from 'vitest/config'
+import { INTEROP, project } from './vitest.config.ts'
+
+/** The tests against real peers, network namespaces and the packed packages. */
+const config: ViteUserConfig = defineConfig({
+  test: {
+    projects: [
+      project({ name: 'interop', include: INTEROP, testTimeout: 120_000, hookTimeout: 60_000, maxWorkers: 2 }),
+    ],
+  },
+})
+
+export default config
