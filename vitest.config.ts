@@ -1,26 +1,65 @@
+import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { defineConfig, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
+import { dirname, relative, resolve } from 'node:path'
+import { defineConfig, type Plugin, type TestProjectInlineConfiguration, type ViteUserConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { ensureBuilt } from './tools/setup/build.mjs'
 import { EXPORTS } from './tools/setup/entries.mjs'
+import { at, ROOT } from './tools/setup/root.mjs'
 
 /** Tests that need a peer program. `npm run test:interop` runs them; see vitest.interop.config.ts. */
 export const INTEROP: string[] = ['test/verify/interop/*.ts', '{packages/*/src,test}/**/*.interop.test.ts']
 
-/** Tests that use real sockets or processes. They mostly wait, and would time out next to CPU-bound tests. */
+/**
+ * Tests that use real sockets, child processes, signals or mocks. Each file gets its own process. They mostly wait, so
+ * more of them run at once, and they run after the CPU-bound tests, which would make them time out.
+ */
 const LOOPBACK = [
   'test/verify/loopback/*.ts',
-  'test/{e2e,docs}/**/*.test.ts',
-  'packages/hearsay/src/node/**/*.test.ts',
+  'test/{e2e,docs,support,sweep}/**/*.test.ts',
+  'packages/hearsay/src/{node,testing}/**/*.test.ts',
   'packages/agent/src/**/*.test.ts',
+  'packages/lab/src/{cli,sweep}/**/*.test.ts',
 ]
 
-type TestOptions = NonNullable<TestProjectInlineConfiguration['test']>
+/** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */
+const PREBUILT = /^packages\/(?:hearsay\/src|lab\/src(?!\/cli))\/.*(?<!\.test)\.ts$/
 
-/** Returns a vitest project in which imports of our own packages resolve to their sources. */
-export function project(test: TestOptions): TestProjectInlineConfiguration {
-  const alias = Object.entries(EXPORTS).map(([name, file]) => ({ find: new RegExp(`^${name}$`), replacement: file }))
+const isCoverageRun = process.argv.includes('--coverage')
+
+await ensureBuilt('packages')
+await ensureBuilt('scripts')
+
+/**
+ * Resolves our package names to their sources, and the protocol code to its compiled form. Node runs that form directly,
+ * without vitest's wrapper around every imported function, which slows simulations down.
+ */
+const sources: Plugin = {
+  name: 'hearsay-sources',
+  enforce: 'pre',
+  resolveId(id, importer) {
+    const file = id.startsWith('.') && importer !== undefined ? resolve(dirname(importer), id) : EXPORTS[id]
+    if (file === undefined || !existsSync(file)) return null
+    const path = relative(ROOT, file).replaceAll('\\', '/')
+    return PREBUILT.test(path) && !isCoverageRun ? at('.build', path.replace(/\.ts$/, '.js')) : file
+  },
+}
+
+/** Starts the acceptance checks and the documentation examples first, because they take longest. */
+class SlowestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number => (/\/test\/(?:verify|docs|e2e)\//.test(moduleId) ? 0 : 1)
+    const group = ({ project: { config } }: TestSpecification): number => config.sequence.groupOrder
+    return (await super.sort(files)).toSorted((a, b) => group(a) - group(b) || rank(a) - rank(b))
+  }
+}
+
+/** Returns a vitest project with the settings that all suites share. */
+export function project(test: NonNullable<TestProjectInlineConfiguration['test']>): TestProjectInlineConfiguration {
+  const server = { deps: { external: [/\/\.build\//] } }
   return {
-    resolve: { alias },
-    test: { setupFiles: ['test/verify/register.ts'], server: { deps: { external: [/\/\.build\//] } }, ...test },
+    plugins: [sources],
+    test: { setupFiles: ['test/verify/register.ts'], server, testTimeout: 120_000, hookTimeout: 60_000, ...test },
   }
 }
 
@@ -31,8 +70,7 @@ const config: ViteUserConfig = defineConfig({
         name: 'unit',
         include: ['{packages/*/src,test,tools}/**/*.test.ts', 'test/verify/simulation/*.ts'],
         exclude: [...LOOPBACK, ...INTEROP],
-        testTimeout: 60_000,
-        isolate: false, // loading the modules again for each file would double the time
+        isolate: false, // these tests share no state, so each worker loads the modules only once
         maxWorkers: availableParallelism(),
         sequence: { groupOrder: 0 },
       }),
@@ -40,13 +78,11 @@ const config: ViteUserConfig = defineConfig({
         name: 'loopback',
         include: LOOPBACK,
         exclude: INTEROP,
-        testTimeout: 120_000,
-        hookTimeout: 60_000,
-        isolate: false,
-        maxWorkers: 2 * availableParallelism(),
+        maxWorkers: 2 * availableParallelism() + 1,
         sequence: { groupOrder: 1 },
       }),
     ],
+    sequence: { sequencer: SlowestFirst },
     coverage: { include: ['packages/*/src/**'], exclude: ['**/*.test.ts'] },
   },
 })

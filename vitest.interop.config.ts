@@ -4,9 +4,7 @@ import { INTEROP, project } from './vitest.config.ts'
 /** The tests against real peers, network namespaces and the packed packages. */
 const config: ViteUserConfig = defineConfig({
   test: {
-    projects: [
-      project({ name: 'interop', include: INTEROP, testTimeout: 120_000, hookTimeout: 60_000, maxWorkers: 2 }),
-    ],
+    projects: [project({ name: 'interop', include: INTEROP, maxWorkers: 2 })],
   },
 })
 

@@ -54,7 +54,7 @@ export function chiSquare(observed: readonly number[], expected: readonly number
   })
   const last = cells.at(-1)
   if (last !== undefined)
-    Object.assign(last, { seen: last.seen + cell.seen, due: last.expectedCount + cell.expectedCount })
+    Object.assign(last, { seen: last.seen + cell.seen, expectedCount: last.expectedCount + cell.expectedCount })
   const statistic = cells.reduce((sum, { seen, expectedCount }) => sum + (seen - expectedCount) ** 2 / expectedCount, 0)
   return { statistic, degrees: cells.length - 1 }
 }

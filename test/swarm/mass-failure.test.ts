@@ -25,7 +25,7 @@ describe('when three quarters of a cluster crash at 20% packet loss', () => {
   })
 
   it('some survivors are declared dead with gossip alone', () => {
-    const deaths = SEEDS.map((seed) => falseDeaths(seed, { fairHearing: false }))
+    const deaths = SEEDS.map((seed) => falseDeaths(seed, { notifySuspects: false }))
     expect(deaths.reduce((sum, one) => sum + one)).toBeGreaterThan(0)
   })
 })

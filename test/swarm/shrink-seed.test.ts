@@ -26,7 +26,7 @@ describe('a failing swarm run', () => {
   it('is minimized, and its replay file reproduces the minimized run', () => {
     const { shrunk, replayFile, command } = shrunkIn(300)
     expect(shrunk.schedule.length).toBeLessThan(outcome.faults)
-    const json = /^HEARSAY_CAPSULE='(.*)' npm run verify -- swarm$/.exec(command)?.[1] ?? ''
+    const json = /^HEARSAY_REPLAY='(.*)' npm run verify -- swarm$/.exec(command)?.[1] ?? ''
     expect(parseReplayFile(json)).toEqual(replayFile)
     const replayed = replaySwarmRun(json).outcome
     const { nodes, traceHash } = shrunk

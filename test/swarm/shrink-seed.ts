@@ -52,7 +52,7 @@ export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed
     fingerprint,
     traceHash,
   })
-  return { shrunk, replayFile, command: `HEARSAY_CAPSULE='${stringifyReplayFile(replayFile)}' npm run verify -- swarm` }
+  return { shrunk, replayFile, command: `HEARSAY_REPLAY='${stringifyReplayFile(replayFile)}' npm run verify -- swarm` }
 }
 
 function replayOptions(plan: Plan, own: SeedOptions): { readonly [key: string]: Json } {

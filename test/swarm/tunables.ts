@@ -39,10 +39,10 @@ export const TUNABLES: TunableChoices = {
   'swim.nacks': [false],
   'swim.streamPing': [false],
   'swim.eagerGossip': [false],
-  'swim.confirmFirst': [false],
+  'swim.probeSuspectsFirst': [false],
   'swim.refusalEvidence': [false],
-  'swim.earlyHelp': [false],
-  'swim.fairHearing': [false],
+  'swim.earlyIndirectProbes': [false],
+  'swim.notifySuspects': [false],
 }
 
 /** Formats overridden settings as text. Empty if there are none. */

@@ -29,7 +29,7 @@ export const packagesRule: Rule = {
       .flatMap((source) =>
         source.imports
           .filter((entry) => entry.file === undefined && !PURE_PACKAGES.test(entry.specifier))
-          .map((entry) => outside(source, entry)),
+          .map((entry) => impureImport(source, entry)),
       ),
 }
 
@@ -75,7 +75,7 @@ function upward(source: Source): Finding[] {
   return findings
 }
 
-function outside(source: Source, entry: Import): Finding {
+function impureImport(source: Source, entry: Import): Finding {
   const advice = 'inject it from rank 4 or above'
   return { file: source.path, line: entry.line, problem: `pure code imports "${entry.specifier}"`, advice }
 }

@@ -87,7 +87,7 @@ async function checkCase({ name, rule, kindsHere, kindsThere, expected }: Case, 
   const whole = textOfAll(expected(...(await tables.all())))
   const side = new TableSide(here, SECRET)
   const [first, second] = [new RemoteSide(url), new RemoteSide(url)]
-  const { writtenLocal: writtenLocal, writtenRemote: writtenRemote } = await keepEqual(side, first, rule)
+  const { writtenLocal, writtenRemote } = await keepEqual(side, first, rule)
   const isRight = writtenLocal === kindsHere * changes && writtenRemote === kindsThere * changes
   report.expect(isRight, `${name}: ${writtenLocal} rows were written here, ${writtenRemote} there`)
   for (const rows of await tables.all())

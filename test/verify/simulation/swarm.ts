@@ -30,7 +30,7 @@ const healing = seedCheck({
 export const check: Check = {
   ...healing,
   async run(size, report, signal) {
-    const { HEARSAY_CAPSULE: replayFile } = process.env
+    const { HEARSAY_REPLAY: replayFile } = process.env
     if (replayFile !== undefined) return runReplayFile(replayFile, report)
     const only = replayedSeed()
     if (only !== undefined) return replay(only, report)

@@ -34,8 +34,8 @@ export const check: Check = {
   title: 'recorded packets decode and re-encode to the same bytes; cases and state machines give the recorded outcomes',
   run(_size, report) {
     codec(report)
-    for (const [file, check] of Object.entries(MACHINES)) {
-      const { checked, failures } = check()
+    for (const [file, run] of Object.entries(MACHINES)) {
+      const { checked, failures } = run()
       report.figure(`${CASE_FILES[file]}: compared`, checked)
       report.expect(checked > 5, `${file}: only ${checked} comparisons`)
       for (const failure of failures) report.expect(false, `${file}: ${failure}`)

@@ -17,7 +17,7 @@ export interface SurveyResponse {
   /** Key fingerprints, primary key first. Empty without encryption. */
   readonly keys: readonly string[]
   /** The quorum status, or null if partition detection is disabled. */
-  readonly standing: string | null
+  readonly quorumStatus: string | null
 }
 
 /** A member's entry in another member's view. */
@@ -56,7 +56,7 @@ const survey: v.GenericSchema<unknown, SurveyResponse> = v.object({
   health: number,
   lagMs: number,
   keys: v.pipe(v.array(word), v.maxLength(16)),
-  standing: v.nullable(word),
+  quorumStatus: v.nullable(word),
 })
 
 const view: v.GenericSchema<unknown, ViewPage> = v.object({
@@ -81,7 +81,7 @@ const historyEntry: v.GenericSchema<unknown, HistoryEntry> = v.variant('type', [
   v.object({ at, type: v.literal('silence'), phi: number, threshold: number }),
   v.object({ at, type: v.picklist(['suspect', 'second']), by: name, refused }),
   v.object({ at, type: v.literal('fail'), by: v.nullable(name), incarnation }),
-  v.object({ at, type: v.literal('plane'), plane: v.picklist(['datagram', 'stream']), isUp: v.boolean() }),
+  v.object({ at, type: v.literal('transport'), transport: v.picklist(['datagram', 'stream']), isUp: v.boolean() }),
   v.object({ at, type: v.literal('conflict'), claimant: name }),
   v.object({ at, type: v.literal('accused'), by: name }),
 ])

@@ -89,7 +89,7 @@ export class EventHandlerRunner {
       runs: runs + 1,
       failures: failures + (failure === undefined ? 0 : 1),
       timeouts: timeouts + (failure === 'timeout' ? 1 : 0),
-      floods: floods + (failure === 'flood' ? 1 : 0),
+      floods: floods + (failure === 'output-limit' ? 1 : 0),
       lastExitCode: exitCode ?? null,
       lastMs: Math.round(durationMs),
       totalMs: Math.round(totalMs + durationMs),
@@ -121,13 +121,13 @@ export class EventHandlerRunner {
  * As in Serf, a run that fails or prints nothing gives no response. Leftover processes do not invalidate the output.
  */
 function isResponse({ failure, exitCode, output }: ProgramResult): boolean {
-  return exitCode === 0 && output.length > 0 && (failure === undefined || failure === 'left-behind')
+  return exitCode === 0 && output.length > 0 && (failure === undefined || failure === 'orphaned-children')
 }
 
 const FAILURE_MESSAGES: Readonly<Record<Exclude<ProgramFailure, 'aborted'>, string>> = {
-  'no-start': 'cannot be started: check that the file exists and is executable',
+  'spawn-failed': 'cannot be started: check that the file exists and is executable',
   exit: 'failed',
   timeout: 'timed out and was killed',
-  flood: 'wrote more than 1 MiB and was killed',
-  'left-behind': 'left a process running, which was killed: start services through a service manager',
+  'output-limit': 'wrote more than 1 MiB and was killed',
+  'orphaned-children': 'left a process running, which was killed: start services through a service manager',
 }

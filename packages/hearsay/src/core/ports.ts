@@ -219,7 +219,7 @@ export type TransportStates = Readonly<Record<TransportKind, TransportState>>
 
 /** One transport to a member failed while the other still works, or it recovered. */
 export interface TransportEvent extends LayerEvent {
-  readonly type: 'plane'
+  readonly type: 'transport'
   readonly member: MemberView
   readonly transport: TransportKind
   readonly isUp: boolean

@@ -11,12 +11,12 @@ export function safely(callback: () => void): void {
 }
 
 /** Fake timers can disable `queueMicrotask`. The error then surfaces as an unhandled rejection instead of being lost. */
-function rethrowLater(error: unknown): void {
+function rethrowLater(thrown: unknown): void {
   let isThrown = false
   const rethrow = (): void => {
     if (isThrown) return
     isThrown = true
-    throw error
+    throw thrown
   }
   queueMicrotask(rethrow)
   void Promise.resolve().then(rethrow)

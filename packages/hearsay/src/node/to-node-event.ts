@@ -22,7 +22,7 @@ export function toNodeEvent(
         ? { type: 'refute', at, member }
         : { type: 'suspect', at, member, from: event.from }
     }
-    case 'plane': {
+    case 'transport': {
       const member = views.find(event.member.node)
       return member && { type: 'transport', at, member, transport: event.transport, isUp: event.isUp }
     }

@@ -35,7 +35,7 @@ describe('replay files', () => {
 
   it('reject an invalid field by name', () => {
     const invalid: [string, Record<string, unknown>][] = [
-      ['schema', { schema: 'hearsay-capsule/2' }],
+      ['schema', { schema: 'hearsay-replay/2' }],
       ['commit', { commit: '' }],
       ['seed', { seed: 1.5 }],
       ['seed', { seed: '1' }],

@@ -21,7 +21,7 @@ export interface ReplayFile {
 }
 
 /** The version identifier of the replay file format. */
-export const REPLAY_FILE_SCHEMA = 'hearsay-capsule/1'
+export const REPLAY_FILE_SCHEMA = 'hearsay-replay/1'
 
 /**
  * Creates a validated replay file.

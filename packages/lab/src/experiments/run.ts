@@ -136,7 +136,7 @@ async function repeat(
   const all = done.map(async (_, run) => {
     const progress = (fraction: number): void => {
       done[run] = fraction
-      report(done.reduce((sum, fraction) => sum + fraction, 0) / runs)
+      report(done.reduce((sum, part) => sum + part, 0) / runs)
     }
     const measured = await measure(experiment, { seed: seedOf(seed, run), scale, signal, progress })
     done[run] = 1

@@ -22,8 +22,8 @@ export function describeHistoryEntry(entry: HistoryEntry): string {
       return `suspicion confirmed by ${escapeForTerminal(entry.by)}${refusalNote(entry.refused)}`
     case 'fail':
       return entry.by === null ? 'declared failed' : `declared failed by ${escapeForTerminal(entry.by)}`
-    case 'plane':
-      return `${entry.plane}s from here ${entry.isUp ? 'get through again' : 'do not get through, but the other transport works'}`
+    case 'transport':
+      return `${entry.transport}s from here ${entry.isUp ? 'get through again' : 'do not get through, but the other transport works'}`
     case 'conflict':
       return `its name is also claimed by ${escapeForTerminal(entry.claimant)}`
     case 'accused':

@@ -18,7 +18,7 @@ export type HistoryEntryData =
   | { readonly type: 'suspect' | 'second'; readonly by: string; readonly refused: boolean }
   /** The member was declared failed. `by` is the member that declared it, if known. */
   | { readonly type: 'fail'; readonly by: string | null; readonly incarnation: number }
-  | { readonly type: 'plane'; readonly plane: TransportKind; readonly isUp: boolean }
+  | { readonly type: 'transport'; readonly transport: TransportKind; readonly isUp: boolean }
   | { readonly type: 'conflict'; readonly claimant: string }
   /** This node was suspected by the member named `by`, and refuted the suspicion. */
   | { readonly type: 'accused'; readonly by: string }

@@ -56,7 +56,7 @@ export class MemberHistoryLog {
       case 'fail':
         return this.#onFailed(event.member)
       case 'transport':
-        return this.#add(event.member.name, { type: 'plane', plane: event.transport, isUp: event.isUp })
+        return this.#add(event.member.name, { type: 'transport', transport: event.transport, isUp: event.isUp })
       case 'conflict':
         return this.#add(event.member.name, { type: 'conflict', claimant: event.claimant })
       default:

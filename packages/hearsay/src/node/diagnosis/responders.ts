@@ -64,7 +64,7 @@ function buildSurvey({ node, runtime, options, startedAt }: DiagnosticContext): 
     health: node.health,
     lagMs: Math.round(runtime.traffic().eventLoopLagMs),
     keys: (options.keyring?.fingerprints ?? []).slice(0, MAX_KEYS),
-    standing: node.partition?.view.quorumStatus ?? null,
+    quorumStatus: node.partition?.view.quorumStatus ?? null,
   }
 }
 

@@ -60,7 +60,7 @@ describe('seed discovery', () => {
     expect(found).toEqual([{ host: '10.0.0.9', port: 7946 }])
     expect(warnings.toSorted()).toEqual([
       expect.stringMatching(
-        /^discovery from exec:\/no\/such failed: no-start.*ENOENT.*; the program must print one HOST:PORT/,
+        /^discovery from exec:\/no\/such failed: spawn-failed.*ENOENT.*; the program must print one HOST:PORT/,
       ),
       'discovery from exec:sh failed: exit, exit code 3: why; the program must print one HOST:PORT per line and exit with code 0',
       expect.stringMatching(/^discovery from file: failed: not a regular file; write one HOST:PORT per line$/),

@@ -15,14 +15,14 @@ export interface ProgramOptions {
 /**
  * The reason a program failed:
  *
- * - `no-start`: it could not be spawned.
+ * - `spawn-failed`: it could not be spawned.
  * - `exit`: it exited with a non-zero code or was killed by a signal.
  * - `timeout`: it ran for longer than `timeoutMs`.
- * - `flood`: it wrote more than 1 MiB of output.
- * - `left-behind`: it exited while its child processes were still running.
+ * - `output-limit`: it wrote more than 1 MiB of output.
+ * - `orphaned-children`: it exited while its child processes were still running.
  * - `aborted`: the abort signal fired.
  */
-export type ProgramFailure = 'no-start' | 'exit' | 'timeout' | 'flood' | 'left-behind' | 'aborted'
+export type ProgramFailure = 'spawn-failed' | 'exit' | 'timeout' | 'output-limit' | 'orphaned-children' | 'aborted'
 
 /** The outcome of running a program. */
 export interface ProgramResult {

@@ -33,9 +33,9 @@ describe('runProgram', () => {
 
   it('reports a program that cannot be spawned', async () => {
     const missing = await runProgram({ command: ['/no/such/program'], timeoutMs: 1000 })
-    expect(missing).toMatchObject({ failure: 'no-start', stderr: expect.stringContaining('ENOENT') as string })
-    expect(await runProgram({ command: ['a\0b'], timeoutMs: 1000 })).toMatchObject({ failure: 'no-start' })
-    expect(await runProgram({ command: [], timeoutMs: 1000 })).toMatchObject({ failure: 'no-start' })
+    expect(missing).toMatchObject({ failure: 'spawn-failed', stderr: expect.stringContaining('ENOENT') as string })
+    expect(await runProgram({ command: ['a\0b'], timeoutMs: 1000 })).toMatchObject({ failure: 'spawn-failed' })
+    expect(await runProgram({ command: [], timeoutMs: 1000 })).toMatchObject({ failure: 'spawn-failed' })
   })
 
   it('kills the program and its children on timeout, even if they ignore SIGTERM', async () => {
@@ -48,7 +48,7 @@ describe('runProgram', () => {
 
   it('terminates children that outlive the program', async () => {
     const parent = await run('sleep 60 & echo $!')
-    expect(parent).toMatchObject({ failure: 'left-behind', exitCode: 0 })
+    expect(parent).toMatchObject({ failure: 'orphaned-children', exitCode: 0 })
     await waitUntil('the child has exited', () => !isRunning(text(parent).trim()))
   })
 
@@ -60,10 +60,10 @@ describe('runProgram', () => {
 
   it('terminates a program that exceeds the output limit and truncates its output', async () => {
     const flood = await run('yes')
-    expect(flood.failure).toBe('flood')
+    expect(flood.failure).toBe('output-limit')
     expect(flood.output).toHaveLength(65_536)
     const loud = await run('yes >&2')
-    expect([loud.failure, loud.output.length, loud.stderr.length]).toEqual(['flood', 0, 999])
+    expect([loud.failure, loud.output.length, loud.stderr.length]).toEqual(['output-limit', 0, 999])
   })
 
   it('terminates the program when the signal is aborted', async () => {

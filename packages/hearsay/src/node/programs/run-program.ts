@@ -11,7 +11,7 @@ export async function runProgram(options: ProgramOptions): Promise<ProgramResult
   const outcome = await start(options).then(
     (child) => new RunningProgram(child).finish(options),
     (error: unknown) => ({
-      failure: 'no-start' as const,
+      failure: 'spawn-failed' as const,
       exitCode: undefined,
       output: new Uint8Array(0),
       stderr: error instanceof Error ? error.message : String(error),

@@ -51,7 +51,7 @@ export class RunningProgram {
   }
 
   async #terminateGroup(): Promise<void> {
-    if (await this.#group.isRunningAfter(SETTLE_MS)) this.#stop('left-behind')
+    if (await this.#group.isRunningAfter(SETTLE_MS)) this.#stop('orphaned-children')
     await this.#group.terminate()
     await Promise.race([this.#closed, sleep(SETTLE_MS, undefined, { ref: false })]) // a process that left the group may keep the pipes open forever
     for (const stream of this.#child.stdio) stream?.destroy()
@@ -78,7 +78,7 @@ export class RunningProgram {
   #count({ length }: Buffer): void {
     this.#written += length
     if (this.#written <= MAX_WRITTEN_BYTES) return
-    this.#stop('flood')
+    this.#stop('output-limit')
     this.#child.stdout.destroy()
     this.#child.stderr.destroy()
   }

@@ -26,7 +26,7 @@ class Fixture {
       this.retry = action
       return () => (this.retry = undefined)
     },
-    outside: (work) => {
+    trackExternal: (work) => {
       this.work = work
       return work
     },

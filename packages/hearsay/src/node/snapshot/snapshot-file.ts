@@ -6,7 +6,7 @@ export interface SnapshotContext {
   compactedText(): string
   later(delayMs: number, action: () => void): () => void
   /** Pauses virtual time while real I/O is pending. */
-  outside<T>(work: Promise<T>): Promise<T>
+  trackExternal<T>(work: Promise<T>): Promise<T>
   readonly onFailure: (reason: unknown) => void
 }
 
@@ -54,7 +54,7 @@ export class SnapshotFile {
   }
 
   #startWriting(): void {
-    this.#writing ??= this.#context.outside(this.#writeAll())
+    this.#writing ??= this.#context.trackExternal(this.#writeAll())
   }
 
   async #writeAll(): Promise<void> {

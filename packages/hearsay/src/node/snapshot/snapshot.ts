@@ -48,7 +48,7 @@ export class Snapshot {
       this.#file = new SnapshotFile(path, {
         compactedText: () => this.#state.toText(),
         later: (delayMs, action) => runtime.later(delayMs, action),
-        outside: (work) => runtime.trackExternal(work),
+        trackExternal: (work) => runtime.trackExternal(work),
         onFailure,
       })
     } catch (error) {

@@ -20,9 +20,7 @@ export function printClaims({ section, check = false, seed, json = false }: Clai
   if (output.mode === 'json') output.json({ schema: 1, sections: ledgerSections, entries: all.map(entryJson) })
   else if (output.mode === 'tsv') output.rows([], all.map(plainRow))
   else for (const checked of all) printHuman(output, checked)
-  const contradicted = all.filter(
-    ({ entry, result: result }) => result !== undefined && result.verdict !== entry.verdict,
-  )
+  const contradicted = all.filter(({ entry, result }) => result !== undefined && result.verdict !== entry.verdict)
   if (contradicted.length === 0) return
   const ids = contradicted.map(({ entry }) => entry.id).join(', ')
   throw new CliError(EXIT.failed, `the checks contradict the recorded verdicts of ${ids}`)

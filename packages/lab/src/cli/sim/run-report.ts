@@ -35,7 +35,7 @@ function runJson(scenario: Scenario, outcome: ScenarioOutcome, { memberEvents, f
     up,
     disagreements,
     counts: outcome.eventCounts,
-    faultsBegun: outcome.faultsStarted,
+    faultsStarted: outcome.faultsStarted,
     violation:
       violation === undefined
         ? null

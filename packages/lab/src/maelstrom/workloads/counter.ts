@@ -7,8 +7,7 @@ import { parseFields, notSupported, type Reply, type Workload, type WorkloadCont
 const MAX_INSTANCES = 10_000
 
 const total = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
-/** On the wire, `life` is the publisher's instance id. */
-const updateSchema = v.object({ life: v.pipe(v.string(), v.maxLength(1024)), plus: total, minus: total })
+const updateSchema = v.object({ instanceId: v.pipe(v.string(), v.maxLength(1024)), plus: total, minus: total })
 const increment = v.object({ delta: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) })
 const anyDelta = v.object({ delta: v.pipe(v.number(), v.safeInteger()) })
 
@@ -44,16 +43,16 @@ export class CounterWorkload implements Workload {
   onUpdate(update: unknown): void {
     const read = v.safeParse(updateSchema, update)
     if (!read.success) return
-    const { life, plus, minus } = read.output
-    const known = this.#totals.get(life)
+    const { instanceId, plus, minus } = read.output
+    const known = this.#totals.get(instanceId)
     if (known === undefined && this.#totals.size >= MAX_INSTANCES) return
-    this.#totals.set(life, { plus: Math.max(plus, known?.plus ?? 0), minus: Math.max(minus, known?.minus ?? 0) })
+    this.#totals.set(instanceId, { plus: Math.max(plus, known?.plus ?? 0), minus: Math.max(minus, known?.minus ?? 0) })
   }
 
   #add(delta: number): void {
     const { instanceId } = this.#context
     const { plus, minus } = this.#totals.get(instanceId) ?? { plus: 0, minus: 0 }
-    const next = { life: instanceId, plus: plus + Math.max(0, delta), minus: minus + Math.max(0, -delta) }
+    const next = { instanceId, plus: plus + Math.max(0, delta), minus: minus + Math.max(0, -delta) }
     if (!Number.isSafeInteger(Math.max(next.plus, next.minus))) {
       throw new RpcError('precondition-failed', 'a total would be greater than 2^53 - 1')
     }

@@ -11,17 +11,16 @@ const MAX_OPERATIONS = 10_000
 const operation = v.tuple([v.picklist(['r', 'w']), anyValue, v.nullish(anyValue)])
 const transaction = v.object({ txn: v.pipe(v.array(operation), v.maxLength(MAX_OPERATIONS)) })
 const write = v.tuple([anyValue, anyValue])
-/** On the wire, `life` is the publisher's instance id. */
 const updateSchema = v.object({
   time: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
-  life: v.pipe(v.string(), v.maxLength(1024)),
+  instanceId: v.pipe(v.string(), v.maxLength(1024)),
   writes: v.pipe(v.array(write), v.maxLength(MAX_OPERATIONS)),
 })
 
 /** A write's Lamport timestamp, with the writer's instance id as the tiebreaker. */
 interface Timestamp {
   readonly time: number
-  readonly life: string
+  readonly instanceId: string
 }
 
 /** A register's latest value. */
@@ -64,9 +63,9 @@ export class TxnRwRegister implements Workload {
   onUpdate(update: unknown): void {
     const read = v.safeParse(updateSchema, update)
     if (!read.success) return
-    const { time, life, writes } = read.output
+    const { time, instanceId, writes } = read.output
     this.#time = Math.max(this.#time, time)
-    for (const [key, value] of writes) this.#write(JSON.stringify(key), { time, life, value })
+    for (const [key, value] of writes) this.#write(JSON.stringify(key), { time, instanceId, value })
   }
 
   #read(name: string, writes: ReadonlyMap<string, readonly [Json, Json]>): Json {
@@ -79,7 +78,7 @@ export class TxnRwRegister implements Workload {
     if (this.#registers.size + writes.length > MAX_KEYS) {
       throw new RpcError('temporarily-unavailable', `the limit of ${MAX_KEYS} registers has been reached`)
     }
-    this.#context.publish({ time: this.#time + 1, life: this.#context.instanceId, writes })
+    this.#context.publish({ time: this.#time + 1, instanceId: this.#context.instanceId, writes })
   }
 
   #write(name: string, next: Register): void {
@@ -89,5 +88,5 @@ export class TxnRwRegister implements Workload {
 }
 
 function isLater(a: Timestamp, b: Timestamp): boolean {
-  return a.time === b.time ? a.life > b.life : a.time > b.time
+  return a.time === b.time ? a.instanceId > b.instanceId : a.time > b.time
 }

@@ -117,7 +117,7 @@ describe('transactions', () => {
       ['r', 1, 5],
       ['w', 1, 6],
     ])
-    expect(nodes.updates).toEqual([{ time: 1, life: 'n0', writes: [[1, 6]] }])
+    expect(nodes.updates).toEqual([{ time: 1, instanceId: 'n0', writes: [[1, 6]] }])
   })
 
   it('that only read publish nothing', () => {
@@ -132,7 +132,7 @@ describe('a malformed update', () => {
     const context: WorkloadContext = { instanceId: 'n0', publish: () => {} }
     for (const workload of [new CounterWorkload(context, true), new GSet(context)]) {
       const before = workload.request({ type: 'read' })
-      for (const update of [null, 5, { life: 'x', plus: -1, minus: 0 }, { time: 'x' }]) workload.onUpdate(update)
+      for (const update of [null, 5, { instanceId: 'x', plus: -1, minus: 0 }, { time: 'x' }]) workload.onUpdate(update)
       expect(workload.request({ type: 'read' })).toEqual(before)
     }
   })

@@ -96,7 +96,7 @@ export class QueueBackend implements Backend {
   measure(task: SweepTask, points: readonly SweepPoint[]): Promise<BatchResult> {
     if (this.#lost !== undefined) return Promise.reject(this.#lost)
     const id = `${this.#run}-${++this.#count}`
-    const job = { software: this.#version, task: task.name, points }
+    const job = { version: this.#version, task: task.name, points }
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { job, since: performance.now(), resolve, reject })
       this.#send(id)

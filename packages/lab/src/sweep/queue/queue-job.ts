@@ -9,13 +9,13 @@ import { validateValue, type SweepTask } from '../tasks/task.ts'
 /** A job in the queue: a batch of points for one task. */
 export interface QueueJob {
   /** The hearsay version, because another version may produce different results. */
-  readonly software: string
+  readonly version: string
   readonly task: string
   readonly points: readonly SweepPoint[]
 }
 
 const JOB = v.object({
-  software: v.string(),
+  version: v.string(),
   task: v.string(),
   points: v.pipe(
     v.array(
@@ -41,8 +41,8 @@ const MEASURED = v.object({
  */
 export function readJob(data: unknown, version: string): { task: SweepTask; points: readonly SweepPoint[] } {
   const job = v.parse(JOB, data)
-  if (job.software !== version) {
-    throw new Error(`the sweep is run by hearsay ${job.software}, but this worker is ${version}`)
+  if (job.version !== version) {
+    throw new Error(`the sweep is run by hearsay ${job.version}, but this worker is ${version}`)
   }
   const task = findTask(job.task)
   if (task === undefined) throw new Error(`unknown task "${job.task}"`)

@@ -9,7 +9,7 @@ import { serveQueue } from './serve-queue.ts'
 
 const plan = parseSweep('task: spread\nfixed: { nodes: 4 }', 's.yaml')
 const point = pointAt(plan, 0)
-const job = { software: '1.0.0', task: 'spread', points: [point] }
+const job = { version: '1.0.0', task: 'spread', points: [point] }
 
 /** Returns a loopback port with no listener. */
 async function deadPort(): Promise<number> {

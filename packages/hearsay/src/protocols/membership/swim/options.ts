@@ -63,7 +63,7 @@ export interface SwimOptions {
   /** Extension: new updates are gossiped immediately, at most once per tenth of the gossip interval. */
   readonly eagerGossip: boolean
   /** Extension: some members probe a suspect next, in proportion to the confirmations that are still missing. */
-  readonly confirmFirst: boolean
+  readonly probeSuspectsFirst: boolean
   /**
    * Extension: a suspect whose host repeatedly refuses connections from several members has only one probe timeout to
    * refute.
@@ -73,12 +73,12 @@ export interface SwimOptions {
    * Extension: indirect probes start after 40% of the probe timeout, and a probe ends as soon as every helper has sent
    * a nack.
    */
-  readonly earlyHelp: boolean
+  readonly earlyIndirectProbes: boolean
   /**
    * Extension: a suspect is notified directly, by its accuser and again before it is declared dead, and replies
    * directly.
    */
-  readonly fairHearing: boolean
+  readonly notifySuspects: boolean
   /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
   readonly refute: boolean
 }
@@ -106,10 +106,10 @@ const LAN: SwimOptions = {
   nacks: true,
   streamPing: true,
   eagerGossip: true,
-  confirmFirst: true,
+  probeSuspectsFirst: true,
   refusalEvidence: true,
-  earlyHelp: true,
-  fairHearing: true,
+  earlyIndirectProbes: true,
+  notifySuspects: true,
   refute: true,
 }
 
@@ -154,10 +154,10 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
   nacks: false,
   streamPing: false,
   eagerGossip: false,
-  confirmFirst: false,
+  probeSuspectsFirst: false,
   refusalEvidence: false,
-  earlyHelp: false,
-  fairHearing: false,
+  earlyIndirectProbes: false,
+  notifySuspects: false,
 }
 
 /**

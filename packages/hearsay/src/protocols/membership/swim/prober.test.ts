@@ -94,7 +94,7 @@ describe('the failure detector', () => {
   })
 
   it('does not improve health through duplicate nacks', () => {
-    const { swim, env } = cluster(2, { streamPing: false, earlyHelp: false, refusalEvidence: false })
+    const { swim, env } = cluster(2, { streamPing: false, earlyIndirectProbes: false, refusalEvidence: false })
     swim.onEvent({ type: 'lag', ms: 500 } as { type: string })
     const { message: ping } = nextPing(swim, env)
     env.advance(swim, 510)

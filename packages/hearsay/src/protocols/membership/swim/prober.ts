@@ -65,7 +65,7 @@ export class Prober {
   onSuspicion(row: Row): void {
     const { table, options, random } = this.#context
     const missing = table.suspicion(row)?.missing ?? 0
-    if (!options.confirmFirst || missing <= 0 || this.#probe?.node === table.node(row)) return
+    if (!options.probeSuspectsFirst || missing <= 0 || this.#probe?.node === table.node(row)) return
     const others = Math.max(1, table.live - 2) // excluding this node and the suspect
     if (randomFloat(random) >= (2 * missing) / others) return
     this.#preferred ??= new Set()
@@ -121,7 +121,7 @@ export class Prober {
     const { options } = this.#context
     if (probe?.sequence !== nack.sequence || probe.nacks >= probe.expectedNacks) return // unsolicited
     probe.nacks++
-    if (options.earlyHelp && probe.nacks >= probe.expectedNacks) this.#end(probe.sequence) // no ack can arrive from a helper
+    if (options.earlyIndirectProbes && probe.nacks >= probe.expectedNacks) this.#end(probe.sequence) // no ack can arrive from a helper
   }
 
   onStreamAck(ack: StreamAck): void {
@@ -209,7 +209,7 @@ export class Prober {
     const probe = this.#probe
     const { env, options } = this.#context
     if (probe?.sequence !== sequence) return
-    if (options.earlyHelp) return this.#probeIndirectly(sequence)
+    if (options.earlyIndirectProbes) return this.#probeIndirectly(sequence)
     const elapsedMs = env.now() - probe.startedAt
     probe.timer = env.setTimer(options.probeTimeoutMs - elapsedMs, TIMER.probeTimeout, sequence)
     if (options.refusalEvidence) this.#tryStream(sequence)

@@ -118,7 +118,7 @@ describe('an accused node', () => {
 
 describe('with direct notifications disabled', () => {
   it('no state messages are sent directly', () => {
-    const { swim, env } = quiet({ probeIntervalMs: 1_000_000, fairHearing: false })
+    const { swim, env } = quiet({ probeIntervalMs: 1_000_000, notifySuspects: false })
     swim.onMessage(2 as PeerId, { ...SUSPECT, node: 'self', from: 'c' })
     swim.onMessage(2 as PeerId, { ...SUSPECT, node: 'a', from: 'c' })
     env.advance(swim, 30_000_000)

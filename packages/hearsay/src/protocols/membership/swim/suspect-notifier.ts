@@ -29,7 +29,7 @@ export class SuspectNotifier {
   /** Notifies a member that this node suspects it. */
   notify(row: Row, suspect: Suspect): void {
     const { table, selfRow, options } = this.#context
-    if (options.fairHearing && row !== selfRow) this.#sendTo(table.peer(row), suspect)
+    if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), suspect)
   }
 
   /**
@@ -39,7 +39,7 @@ export class SuspectNotifier {
   nextStepMs(suspicion: Suspicion): number {
     const { env, options } = this.#context
     const remainingMs = Math.max(0, suspicion.remainingMs(env.now()))
-    const isNotified = suspicion.isNotified || !options.fairHearing || remainingMs <= options.probeTimeoutMs
+    const isNotified = suspicion.isNotified || !options.notifySuspects || remainingMs <= options.probeTimeoutMs
     return isNotified ? remainingMs : remainingMs - options.probeTimeoutMs
   }
 
@@ -47,7 +47,7 @@ export class SuspectNotifier {
   sendFinalNotice(row: Row, suspicion: Suspicion): boolean {
     const { env, options } = this.#context
     const hasTime = suspicion.remainingMs(env.now()) > options.probeTimeoutMs / 2
-    if (!options.fairHearing || suspicion.isNotified || !hasTime) return false
+    if (!options.notifySuspects || suspicion.isNotified || !hasTime) return false
     suspicion.isNotified = true
     this.#sendState(row)
     return true
@@ -56,7 +56,7 @@ export class SuspectNotifier {
   /** Replies with an alive message to a member that reported this node as suspect or dead. */
   reply(to: PeerId): void {
     const { env, options, leaving, table, selfRow } = this.#context
-    if (!options.fairHearing || !options.refute || leaving || !table.isAlive(selfRow)) return
+    if (!options.notifySuspects || !options.refute || leaving || !table.isAlive(selfRow)) return
     if (to === this.#repliedTo && env.now() - this.#repliedAt < options.gossipIntervalMs / 10) return
     if (table.findPeer(to) === NO_ROW) return // replies are larger than requests, so avoid amplification
     this.#repliedTo = to
@@ -74,7 +74,7 @@ export class SuspectNotifier {
 
   /** Handles traffic from a member that may be marked suspect or dead, by giving it the chance to refute. */
   onActive(row: Row): void {
-    if (this.#context.options.fairHearing) this.#sendState(row)
+    if (this.#context.options.notifySuspects) this.#sendState(row)
   }
 
   /** Sends a member its own suspect or dead message, if it has one of those states. */

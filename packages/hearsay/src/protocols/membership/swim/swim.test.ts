@@ -12,7 +12,7 @@ describe('a suspicion', () => {
   }
 
   it('lasts six times its minimum unless other members confirm it', () => {
-    const { swim, env } = cluster(8, { confirmFirst: false, probeIntervalMs: 1000, probeTimeoutMs: 1000 })
+    const { swim, env } = cluster(8, { probeSuspectsFirst: false, probeIntervalMs: 1000, probeTimeoutMs: 1000 })
     suspect(swim, 'b')
     env.advance(swim, 3900)
     expect(swim.find('a')?.state).toBe('suspect')
@@ -109,7 +109,7 @@ describe('a returning member', () => {
     alive(swim, 1, 2)
     const { to, message } = nextPing(swim, env)
     swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })
-    expect(env.takeEvents().filter(({ type }) => type === 'plane')).toEqual([])
+    expect(env.takeEvents().filter(({ type }) => type === 'transport')).toEqual([])
     expect(swim.transportsTo(to)).toEqual({ datagram: 'up', stream: 'unknown' })
   })
 })

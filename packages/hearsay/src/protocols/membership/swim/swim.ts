@@ -307,7 +307,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   #onTransportChange(peer: PeerId, transport: TransportKind, isUp: boolean): void {
     const { table } = this.#context
     const row = table.findPeer(peer)
-    if (row !== NO_ROW) emit(this.#context, { type: 'plane', member: table.view(row), transport, isUp })
+    if (row !== NO_ROW) emit(this.#context, { type: 'transport', member: table.view(row), transport, isUp })
   }
 
   #emitLeft(): void {

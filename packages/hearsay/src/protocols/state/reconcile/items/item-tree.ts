@@ -84,13 +84,13 @@ export class ItemTree {
   at(index: number): Item {
     let [node, rest] = [this.#root, index]
     for (;;) {
-      const index = rest - (this.#items[this.#left[node] as number] as number)
-      if (index >= 0 && index < this.#blocks.length(node)) {
-        const { time, id } = this.#blocks.at(node, index)
+      const offset = rest - (this.#items[this.#left[node] as number] as number)
+      if (offset >= 0 && offset < this.#blocks.length(node)) {
+        const { time, id } = this.#blocks.at(node, offset)
         return { time, id: id.slice() }
       }
-      if (index >= 0) rest = index - this.#blocks.length(node)
-      node = (index < 0 ? this.#left : this.#right)[node] as number
+      if (offset >= 0) rest = offset - this.#blocks.length(node)
+      node = (offset < 0 ? this.#left : this.#right)[node] as number
     }
   }
 
