@@ -50,3 +50,27 @@ export function onPorts(code: string, ports: readonly number[]): string {
   const named = portsOf(code)
   return code.replace(PORT, (port) => String(ports[named.indexOf(port)]))
 }
+
+/** Returns the targets of a page's relative links and images, including links to its own headings. */
+export function localLinks(text: string): string[] {
+  const prose = withoutCodeBlocks(text).replaceAll(/`[^`\n]*`/g, '')
+  return [...prose.matchAll(/\]\((?![a-z]+:)([^)\s]+)/g)].map((match) => match[1] as string)
+}
+
+/** Returns the anchors that GitHub generates for a page's headings. A repeated heading gets a numeric suffix. */
+export function headingAnchors(text: string): string[] {
+  const slugs = [...withoutCodeBlocks(text).matchAll(/^#{1,6} (.+)$/gm)].map((match) =>
+    (match[1] as string)
+      .toLowerCase()
+      .replaceAll(/\]\([^)]*\)|[^\p{L}\p{N}_ -]/gu, '')
+      .replaceAll(' ', '-'),
+  )
+  return slugs.map((slug, i) => {
+    const repeats = slugs.slice(0, i).filter((earlier) => earlier === slug).length
+    return repeats === 0 ? slug : `${slug}-${repeats}`
+  })
+}
+
+function withoutCodeBlocks(text: string): string {
+  return text.replaceAll(/^```[\s\S]*?^```$/gm, '')
+}

@@ -16,20 +16,21 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { freePorts } from '../support/free-ports.ts'
 import { HEARSAY, HEARSAY_LAB } from '../support/project.ts'
-import { extractExamples, firstMissing, onPorts, portsOf } from './extract.ts'
+import { extractExamples, firstMissing, headingAnchors, localLinks, onPorts, portsOf } from './extract.ts'
 
 const run = promisify(execFile)
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
 /** Inside the repository, so that `hearsay` resolves to the workspace package. */
 const WORK = join(ROOT, '.build', 'docs')
-const PAGES = ['README.md', ...markdownBelow('docs')]
+const GENERATED_FOLDER = /^(?:node_modules|dist|coverage|\.(?!github$).*)$/
+const PAGES = ['README.md', 'packages/hearsay/README.md', ...markdownBelow('docs')]
 const examples = PAGES.flatMap((page) => extractExamples(page, readFileSync(join(ROOT, page), 'utf8')))
 
 let compiled: Promise<void> | undefined
 
-describe('documentation examples', () => {
+describe.concurrent('documentation examples', () => {
   for (const [i, example] of examples.entries()) {
-    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 30_000 }, async () => {
+    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 90_000 }, async () => {
       const { stdout, stderr } = await (example.language === 'sh'
         ? runShell(await onFreePorts(example.code))
         : runProgram(i))
@@ -44,13 +45,27 @@ describe('documentation examples', () => {
 })
 
 describe('documentation links', () => {
-  for (const page of PAGES.concat('CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md')) {
+  for (const page of markdownBelow('.')) {
     it(`resolve in ${page}`, () => {
-      const text = readFileSync(join(ROOT, page), 'utf8')
-      const targets = [...text.matchAll(/\]\((?!https?:|#)([^)#\s]+)/g)].map((match) => match[1] as string)
-      expect(targets.filter((target) => !existsSync(join(ROOT, dirname(page), target)))).toEqual([])
+      const links = localLinks(readFileSync(join(ROOT, page), 'utf8'))
+      expect(links.filter((link) => !resolves(page, link))).toEqual([])
     })
   }
+
+  it('are broken if the file or the heading is missing', () => {
+    const links = ['../CONTRIBUTING.md#style', '#reference', '../CONTRIBUTING.md#nowhere', '#nowhere', 'nowhere.md']
+    expect(links.map((link) => resolves('docs/README.md', link))).toEqual([true, true, false, false, false])
+  })
+
+  it('exclude URLs and code', () => {
+    const text = '[a](a.md#b) [`c`](#c) [d](https://d.example) `e[0](f)`\n```ts\ng[0](h)\n```\n'
+    expect(localLinks(text)).toEqual(['a.md#b', '#c'])
+  })
+
+  it('use the anchors that GitHub generates', () => {
+    const text = "# `swim`: Serf's tags\n## Cost\n```sh\n# a comment\n```\n### Cost\n"
+    expect(headingAnchors(text)).toEqual(['swim-serfs-tags', 'cost', 'cost-1'])
+  })
 })
 
 describe('extracting examples', () => {
@@ -82,7 +97,7 @@ async function onFreePorts(code: string): Promise<string> {
 
 async function runProgram(i: number): Promise<{ stdout: string; stderr: string }> {
   await (compiled ??= compileExamples())
-  return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: 25_000 })
+  return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: 60_000 })
 }
 
 /** Runs shell commands with `hearsay` and `hearsay-lab` on the PATH. Ignores stderr, which is meant for people. */
@@ -95,7 +110,7 @@ async function runShell(code: string): Promise<{ stdout: string; stderr: string 
     const { stdout } = await run('bash', ['-euc', `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${code}`], {
       cwd: bin, // so that files the example writes are removed
       env,
-      timeout: 25_000,
+      timeout: 60_000,
     })
     return { stdout, stderr: '' }
   } finally {
@@ -126,9 +141,21 @@ async function compileExamples(): Promise<void> {
   })
 }
 
+/** Returns whether the file that a link on `page` points to exists, and has the link's `#anchor`, if any. */
+function resolves(page: string, link: string): boolean {
+  const [path = '', anchor] = link.split('#')
+  const file = path === '' ? join(ROOT, page) : join(ROOT, dirname(page), path)
+  if (!existsSync(file)) return false
+  return anchor === undefined || !file.endsWith('.md') || headingAnchors(readFileSync(file, 'utf8')).includes(anchor)
+}
+
+/** Lists Markdown files without calling git, so that the tests also run in a source archive. */
 function markdownBelow(folder: string): string[] {
-  return readdirSync(join(ROOT, folder), { withFileTypes: true, recursive: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.md'))
-    .map((entry) => join(entry.parentPath, entry.name).slice(ROOT.length + 1))
+  return readdirSync(join(ROOT, folder), { withFileTypes: true })
+    .flatMap((entry) => {
+      const path = join(folder, entry.name)
+      if (entry.isDirectory()) return GENERATED_FOLDER.test(entry.name) ? [] : markdownBelow(path)
+      return entry.name.endsWith('.md') ? [path] : []
+    })
     .toSorted()
 }

@@ -67,12 +67,12 @@ describe('the agent process', () => {
       $| = 1; print "listens\\n"; while (defined recv($s, my $m, 4096, 0)) { print "$m\\n"; }`
     const lines: string[] = []
     const manager = new TestProcess('perl', ['-e', script], {}, (line) => lines.push(line))
-    await waitUntil('the socket is there', () => lines.includes('listens'), { seen: () => manager.output })
+    await waitUntil('the socket exists', () => lines.includes('listens'), { seen: () => manager.output })
     const [port] = (await freePorts(1)) as [number]
     const args = [HEARSAY, 'agent', '--name', 'd', '--bind', `127.0.0.1:${port}`, '--http', 'off']
     const agent = new TestProcess(process.execPath, args, { NOTIFY_SOCKET: socket })
     try {
-      await waitUntil('it is ready', () => lines.includes('READY=1'), { seen: () => agent.output })
+      await waitUntil('the agent is ready', () => lines.includes('READY=1'), { seen: () => agent.output })
       expect(lines).toContain(`STATUS=d on 127.0.0.1:${port}`)
       agent.signal('SIGTERM')
       await waitUntil('it is stopping', () => lines.includes('STOPPING=1'), { seen: () => agent.output })

@@ -29,7 +29,7 @@ beforeAll(async () => {
   deadPort = p5
   a = await new HearsayAgent({ name: 'a', port: p1, httpPort: p2, args: ['--tag', 'role=web'] }).start()
   b = await new HearsayAgent({ name: 'b', port: p3, httpPort: p4, args: ['--tag', 'role=db'] }).start(a.address)
-  await waitUntil('both see both', async () => Object.keys(await a.statuses()).length === 2)
+  await waitUntil('both agents see each other', async () => Object.keys(await a.statuses()).length === 2)
 })
 
 afterAll(async () => {
@@ -147,20 +147,20 @@ describe('hearsay agent and leave', () => {
     ] as const) {
       const [port, httpPort] = (await freePorts(2)) as [number, number]
       const agent = await new HearsayAgent({ name, port, httpPort }).start(a.address)
-      await waitUntil('a sees it', async () => (await a.statuses())[name] === 'alive')
+      await waitUntil('a sees the change', async () => (await a.statuses())[name] === 'alive')
       await end(agent)
       await agent.process.exited
       expect(agent.process.child.exitCode).toBe(0)
-      await waitUntil('a sees it left', async () => (await a.statuses())[name] === 'left')
+      await waitUntil('a marks it as left', async () => (await a.statuses())[name] === 'left')
     }
   })
 
   it('exit immediately on a second signal of any kind', async () => {
     const [port, httpPort] = (await freePorts(2)) as [number, number]
     const agent = await new HearsayAgent({ name: 'impatient', port, httpPort }).start(a.address)
-    await waitUntil('a sees it', async () => (await a.statuses())['impatient'] === 'alive')
+    await waitUntil('a sees the change', async () => (await a.statuses())['impatient'] === 'alive')
     agent.process.signal('SIGTERM')
-    await waitUntil('it begins to leave', () => agent.process.output.includes('leaving the cluster'), { everyMs: 5 })
+    await waitUntil('the agent starts leaving', () => agent.process.output.includes('leaving the cluster'), { everyMs: 5 })
     agent.process.signal('SIGINT')
     await agent.process.exited
     expect(agent.process.child.exitCode).toBe(130)

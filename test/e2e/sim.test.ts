@@ -96,8 +96,8 @@ describe('hearsay-lab sim replay', () => {
       changed('other.json', { traceHash: '0123456789abcdef', fingerprint: 'never/death' }),
     )
     expect(end.code).toBe(1)
-    expect(cell(end, 'same violation')).toBe('no: it was never/death')
-    expect(cell(end, 'same trace hash')).toBe('no: it was 0123456789abcdef')
+    expect(cell(end, 'same violation')).toBe('no, expected never/death')
+    expect(cell(end, 'same trace hash')).toBe('no, expected 0123456789abcdef')
   })
 
   it('stops at the given point, and picks the trace format by file extension', async () => {
@@ -135,9 +135,9 @@ describe('hearsay-lab sim replay', () => {
       [['5'], /replaying seed 5 requires --scenario/],
       [['five', '--scenario', 'outage.yaml'], /five is not a seed/],
       [['gone.json'], /cannot read gone\.json/],
-      [['outage.yaml'], /outage\.yaml: it is not valid JSON/],
+      [['outage.yaml'], /outage\.yaml: invalid JSON/],
       [[changed('seedless.json', { seed: null })], /seedless\.json: seed: /],
-      [[changed('bare.json', { options: {} })], /bare\.json: options\.nodes: it is missing/],
+      [[changed('bare.json', { options: {} })], /bare\.json: options\.nodes: missing/],
       [[REPLAY_FILE, '--fork', '3'], /--fork needs a stopping point/],
       [[REPLAY_FILE, '--fork', '3', '--until', '30000'], /fails before the fork point/],
       [[REPLAY_FILE, '--until', '1', '--events', '1'], /cannot be combined/],

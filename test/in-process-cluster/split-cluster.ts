@@ -113,7 +113,7 @@ async function eventReaches(cluster: InProcessCluster): Promise<number> {
   const again = setInterval(fire, EVENT_EVERY_MS)
   try {
     await cluster
-      .until('the event reaches all', () => received.size === cluster.open.length, 15_000)
+      .until('the event reaches all nodes', () => received.size === cluster.open.length, 15_000)
       .catch(() => undefined)
     return received.size
   } finally {

@@ -113,7 +113,7 @@ export class AlertmanagerCluster {
     const sees = async (): Promise<string[]> =>
       (await this.hearsay.agent.members()).filter(({ status }) => status === 'alive').map(({ address }) => address)
     const isConverged = async (): Promise<boolean> => (await sees()).sort().join() === all.sort().join()
-    await waitUntil(`${what}: it sees all`, isConverged, { timeoutMs: LIMIT_MS, seen: sees })
+    await waitUntil(`${what}: all members are listed`, isConverged, { timeoutMs: LIMIT_MS, seen: sees })
   }
 
   async #untilPeers(what: string, expected: readonly string[]): Promise<void> {
@@ -121,7 +121,7 @@ export class AlertmanagerCluster {
     const see = (): Promise<string[][]> => Promise.all([this.first.peers(), this.second.peers()])
     const matches = async (): Promise<boolean> => (await see()).every((peers) => peers.join() === sorted)
     const ms = await waitUntil(what, matches, { timeoutMs: LIMIT_MS, seen: see })
-    this.#report.figure(`${what}, both Alertmanagers know`, ms, 'ms')
+    this.#report.figure(`${what}, seen by both Alertmanagers`, ms, 'ms')
   }
 
   #pings(): Promise<number[]> {

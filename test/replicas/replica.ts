@@ -97,7 +97,7 @@ async function write(
 async function writeBatch(store: ReplicatedStore, writer: string, { from, to }: WriteRange): Promise<void> {
   const numbers = Array.from({ length: to - from }, (_, i) => from + i)
   const writes = numbers.map((number) => ({ key: keyOf(writer, number), value: valueOf(number) }))
-  await store.batch(writes, { replicas: 2 }) // one disk may be lost
+  await store.batch(writes, { replicas: 2 }) // survives the loss of one disk
   report({ type: 'acknowledged', from, to })
 }
 

@@ -112,7 +112,8 @@ function writeWrappers(): void {
   mkdirSync(WRAPPERS, { recursive: true })
   const programs = ['bin', 'usr/bin', 'usr/sbin'].flatMap((folder) => listFolder(join(PEER_ROOT, folder)))
   for (const program of programs.filter(isExecutable)) {
-    const script = `#!/bin/sh\nLD_LIBRARY_PATH='${libraryPath(PEER_ROOT)}' exec '${program}' "$@"\n`
+    const command = `LD_LIBRARY_PATH="${libraryPath(PEER_ROOT)}" exec "${program}" "$@"`
+    const script = `#!/bin/sh\n${command.replaceAll(HOME, '${0%/*}/..')}\n` // relative, so that the checkout can move
     writeFileSync(join(WRAPPERS, basename(program)), script, { mode: 0o755 })
   }
 }

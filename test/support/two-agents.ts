@@ -26,7 +26,7 @@ beforeAll(async () => {
   a = await start('a', { tags: { zone: 'x', role: 'web' }, partition: { expected: 3 } })
   b = await start('tab\tname', { tags: { role: 'db' } })
   await b.node.join(a.node.address)
-  await waitUntil('a sees both', () => a.node.members().length === 2)
+  await waitUntil('a lists both agents', () => a.node.members().length === 2)
 })
 
 afterAll(async () => {

@@ -17,7 +17,7 @@ export function disagreement(sim: Simulation): string | undefined {
     const missing = [...living].filter((name) => !seen.includes(name))
     const surplus = seen.filter((name) => !living.has(name))
     if (missing.length > 0) return `${swim.node} does not see ${missing.join(', ')} alive (${living.size} live)`
-    if (surplus.length > 0) return `${swim.node} sees ${surplus.join(', ')} alive, which are not`
+    if (surplus.length > 0) return `${swim.node} sees ${surplus.join(', ')} as alive, but they are down`
   }
   return undefined
 }
@@ -63,7 +63,7 @@ export function incarnationsNeverFall(sim: Simulation): Invariant<Simulation> {
     const key = `${node.index}/${node.processes}/${name}`
     const before = known.get(key) ?? 0
     if (incarnation < before) {
-      fall ??= `${nodeName(node.index)} held ${name} at incarnation ${before}, now at ${incarnation}`
+      fall ??= `${nodeName(node.index)} lowered the incarnation of ${name} from ${before} to ${incarnation}`
     }
     if (state === 'alive' || state === 'suspect') known.set(key, incarnation)
     else known.delete(key)
@@ -78,5 +78,5 @@ export function incarnationsNeverFall(sim: Simulation): Invariant<Simulation> {
     }
     return fall
   }
-  return { name: 'incarnations never fall', check, everyMs: 500 }
+  return { name: 'incarnations never decrease', check, everyMs: 500 }
 }

@@ -36,10 +36,6 @@ function settings(root: string, folder: string): object {
       noUnusedParameters: false,
       types: ['node'],
       typeRoots: [`${base}/node_modules/@types`],
-      paths: {
-        hearsay: [`${base}/packages/hearsay/src/index.ts`],
-        'hearsay/testing': [`${base}/packages/hearsay/src/testing/index.ts`],
-      },
     },
     include: ['*.ts'],
   }

@@ -19,7 +19,7 @@ export interface Report {
 export interface Check {
   /** The name of the check's file, without the extension, as in `npm run verify -- NAME`. */
   readonly name: string
-  /** What the check verifies, in one line. */
+  /** A one-line summary of the guarantee. */
   readonly title: string
   /** The timeout of the small size, in milliseconds. Default: 120,000. */
   readonly smallTimeoutMs?: number

@@ -45,7 +45,7 @@ async function runAll<Outcome extends RunOutcome>(
     outcomes.push(outcome)
     const { failure } = outcome
     report.expect(failure === undefined, `seed ${seed}: ${failure}\nHEARSAY_SEED=${seed} npm run verify -- ${name}`)
-    await new Promise((resolve) => setImmediate(resolve)) // lets an interrupt through
+    await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
   }
   return outcomes
 }

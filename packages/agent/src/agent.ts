@@ -30,6 +30,10 @@ export type { AgentOptions, ReloadResult }
 
 /**
  * A node together with its HTTP API, Serf RPC server, metrics and event handlers. Create one with {@link createAgent}.
+ *
+ * @example
+ * await using agent = await createAgent({ bind: '127.0.0.1:7946', http: '127.0.0.1:8500' })
+ * agent.node.on('fail', (member) => console.log(`${member.name} failed`))
  */
 export class Agent implements AsyncDisposable {
   /** The underlying node, for using the library API in the same process. */
@@ -189,7 +193,8 @@ export class Agent implements AsyncDisposable {
    * @param meter - A meter from `@opentelemetry/api`.
    * @returns A function that stops the export.
    * @example
-   * const stop = agent.observe(metrics.getMeter('hearsay'))
+   * // For example, pass `metrics.getMeter('hearsay')`.
+   * const exportTo = (meter: OpenTelemetryMeter) => agent.observe(meter)
    */
   observe(meter: OpenTelemetryMeter): () => void {
     return this.#metrics.observe(meter)

@@ -7,12 +7,14 @@ export { ConfigError } from './config/config-error.ts'
 export { LiveConfig } from './config/live-config.ts'
 export { type ConfigSources, loadConfig, type LoadedConfig } from './config/load-config.ts'
 export { flagName, type Setting, type SettingKind, SETTINGS, variableName } from './config/settings.ts'
+export type { SettingsMap, SourcedValue } from './config/values.ts'
 export type { AlertsResponse, SilencesResponse } from './http/alertmanager-routes.ts'
 export type { HandlerOptions } from './handlers/handler-options.ts'
 export type { HandlerStats } from './handlers/handler-stats.ts'
 export type {
   AggregateInfo,
   ArrivalLine,
+  BroadcastLine,
   CoordinatesResponse,
   ErrorResponse,
   EventResponse,
@@ -22,30 +24,38 @@ export type {
   JoinResponse,
   LeaveResponse,
   MembersResponse,
+  PartitionInfo,
+  PayloadLine,
   PublishResponse,
+  QueryLine,
   QueryResponseLine,
   RemoveResponse,
   RpcInfo,
   RttResponse,
   StatsResponse,
   TagsResponse,
+  TopicGapLine,
   TopicLine,
+  TopicMessageLine,
   TraceResponse,
 } from './http/responses.ts'
-export type { KeysResponse, RotationLine } from './http/key-responses.ts'
+export type { KeysResponse, OwnKeys, RotationLine } from './http/key-responses.ts'
 export type { LogLevelResponse, ReloadResponse } from './http/control-routes.ts'
 export type { StatusResponse } from './http/status-response.ts'
 export type {
   DebugResponse,
   DoctorResponse,
+  ProbedMember,
   ProbesResponse,
   ViewResponse,
   ViewsResponse,
   WhyResponse,
 } from './http/diagnosis-responses.ts'
-export type { Disagreement, ViewVariant } from './diagnosis/compare-views.ts'
+export type { Disagreement, ViewComparison, ViewVariant } from './diagnosis/compare-views.ts'
 export type { CheckResult, Verdict } from './diagnosis/doctor.ts'
-export type { Opinion } from './diagnosis/why.ts'
+export type { Conclusion } from './diagnosis/explain.ts'
+export type { Survey } from './diagnosis/survey.ts'
+export type { MemberExplanation, Opinion } from './diagnosis/why.ts'
 export type {
   ChangeLine,
   DifferenceResponse,
@@ -56,6 +66,9 @@ export type {
   StoresResponse,
   WriteResponse,
 } from './http/store-responses.ts'
+export type { CompatibleMetrics } from './metrics/agent-metrics.ts'
+export type { OpenTelemetryMeter } from './metrics/open-telemetry.ts'
+export type { RecentWarning } from './recent-warnings.ts'
 export { VERSION } from './version.ts'
 export { type LogOptions, openLog } from './log/agent-log.ts'
 export { type AdjustableLogger, LOG_LEVELS, type LogLevel } from './log/log-level.ts'

@@ -31,7 +31,7 @@ export function listenError(setting: ListenSetting, address: string, cause: unkn
   }
   if (code === 'EACCES') {
     const advice = `ports below 1024 need privileges; choose another --${setting}`
-    return new HearsayError('ERR_BAD_ADDRESS', `${setting} ${address} is not allowed: ${advice}`, { cause })
+    return new HearsayError('ERR_BAD_ADDRESS', `${setting} ${address}: permission denied; ${advice}`, { cause })
   }
   return cause as Error
 }

@@ -23,8 +23,25 @@ export type {
   UserEventDelivery,
 } from './node/api.ts'
 export { coalesce } from './node/coalesce.ts'
-export { COALESCE_DEFAULTS, type CoalescedEvent, type CoalescePeriods, type MembersEvent } from './node/coalescer.ts'
+export {
+  COALESCE_DEFAULTS,
+  type CoalescedEvent,
+  type CoalescePeriods,
+  type MemberChange,
+  type MembersEvent,
+  type Schedule,
+} from './node/coalescer.ts'
 export { createNode } from './node/create-node.ts'
+export type { Diagnosis, SeedState } from './node/diagnosis/diagnosis.ts'
+export type {
+  HistoryEntry,
+  HistoryEntryData,
+  LastAck,
+  MemberHistory,
+  PhiCurve,
+  ProbeFailure,
+} from './node/diagnosis/history-api.ts'
+export type { DurationStats, ExchangeStats } from './node/duration-histogram.ts'
 export { HearsayError, type HearsayErrorCode } from './node/errors.ts'
 export type { BoundedStreamOptions } from './node/bounded-stream.ts'
 export type { EventStream, EventStreamOptions } from './node/event-stream.ts'
@@ -41,6 +58,8 @@ export type {
   RotateOptions,
   RotationStep,
 } from './node/keys/key-api.ts'
+export type { KeyInput } from './node/keyring.ts'
+export type { MessageTotals } from './node/message-counts.ts'
 export type { NodeKeys } from './node/keys/node-keys.ts'
 export type { RemoveOptions } from './node/remove-member.ts'
 export type { SendOptions } from './node/send-options.ts'
@@ -51,10 +70,12 @@ export type {
   BrokenLink,
   HealingProgress,
   HealingReport,
+  PartitionNodeEvent,
   PartitionSettings,
   PartitionView,
 } from './node/partition-api.ts'
 export type { Partition } from './node/partition.ts'
+export type { PartitionPolicy } from './protocols/guard/index.ts'
 export type { TlsFiles } from './node/tls/credentials.ts'
 export type { Topic } from './node/topic.ts'
 export type {
@@ -82,6 +103,7 @@ export type {
   StoredWrite,
   StoredWriteOptions,
   StoreInfo,
+  WriteAckOptions,
 } from './node/stores/store-api.ts'
 export type { StoreSession } from './node/stores/store-session.ts'
 export type { CrdtOptions, ReplicatedValue, ReplicatedValueEvents } from './node/values/replicated-value.ts'
@@ -113,8 +135,15 @@ export {
 export { type OrderName, REPAIR_DEFAULTS, type RepairOptions } from './protocols/dissemination/index.ts'
 export type {
   Aggregate,
+  ByteReader,
+  ByteWriter,
+  CausalContext,
+  CausalType,
   ConflictPolicy,
+  Dot,
   Estimate,
+  FetchStats,
+  HybridClock,
   KeyDifference,
   LastWrite,
   MergeValues,
@@ -122,5 +151,6 @@ export type {
   HybridTimestamp,
   StorageWrite,
   StoreOptions,
+  WriteOptions,
 } from './protocols/state/index.ts'
 export * from './protocols/detection/index.ts'

@@ -34,7 +34,7 @@ async function crash(stage: Stage, victims: readonly Party[]): Promise<void> {
       victims,
       (view) => view?.status === 'failed',
     )
-    stage.figure(`${victims.map((victim) => victim.kind).join(' and ')} killed, ${kind} agents know`, ms, 'ms')
+    stage.figure(`${victims.map((victim) => victim.kind).join(' and ')} killed, ${kind} agents detect the failure`, ms, 'ms')
   })
   await Promise.all(kinds)
   for (const survivor of survivors) {
@@ -69,7 +69,7 @@ async function forceLeave(stage: Stage, victim: Party): Promise<void> {
     [victim],
     (view) => view?.status === 'left',
   )
-  stage.figure('force-leave known to all', ms, 'ms')
+  stage.figure('force-leave seen by all agents', ms, 'ms')
   await restart(stage, [victim])
 }
 
@@ -81,7 +81,7 @@ async function restart(stage: Stage, dead: readonly Party[]): Promise<void> {
     await party.start(seed.address)
   }
   stage.figure(
-    `${dead.map((party) => party.kind).join(' and ')} back, all see all`,
+    `${dead.map((party) => party.kind).join(' and ')} restarted, views converge`,
     await cluster.untilConverged(),
     'ms',
   )

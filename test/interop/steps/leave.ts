@@ -24,7 +24,7 @@ async function leave(stage: Stage, how: string, leaver: Party, go: () => Promise
   const since = performance.now()
   const going = go()
   const ms = await cluster.untilSeen(`${how}: has left`, observers, [leaver], (view) => view?.status === 'left')
-  stage.figure(`${how}, all know`, ms, 'ms')
+  stage.figure(`${how}, seen by all agents`, ms, 'ms')
   await going
   await untilExited(leaver)
   await leaver.start((observers[0] as Party).address)

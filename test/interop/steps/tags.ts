@@ -22,5 +22,5 @@ async function change(stage: Stage, party: Party, tags: Readonly<Record<string, 
     const seen = view?.tags ?? {}
     return Object.keys(seen).length === wanted.length && wanted.every(([key, value]) => seen[key] === value)
   })
-  stage.figure(`${party.kind} has ${wanted.length} tags (role=${tags['role']}), all know`, ms, 'ms')
+  stage.figure(`${party.kind} has ${wanted.length} tags (role=${tags['role']}), seen by all agents`, ms, 'ms')
 }

@@ -37,11 +37,11 @@ async function compareWithSerf(size: CheckSize, serf: string, report: Report): P
   report.figure('detection of a killed process, median, hearsay/serf', killed, `(at most ${KILLED_LIMIT})`)
   report.expect(ours.detection.max > 0, 'nothing was detected')
   if (size === 'small') return
-  report.note(`frozen: serf ${describeSummary(theirs.paused)}, hearsay ${describeSummary(ours.paused)}`)
+  report.note(`paused: serf ${describeSummary(theirs.paused)}, hearsay ${describeSummary(ours.paused)}`)
   const frozen = ours.paused.median / theirs.paused.median
   report.figure('detection of a paused process, median, hearsay/serf', frozen, `(at most ${FROZEN_LIMIT})`)
   report.expect(killed <= KILLED_LIMIT, `killed: ratio ${killed.toFixed(2)} > ${KILLED_LIMIT}`)
-  report.expect(frozen <= FROZEN_LIMIT, `frozen: ratio ${frozen.toFixed(2)} > ${FROZEN_LIMIT}`)
+  report.expect(frozen <= FROZEN_LIMIT, `paused: ratio ${frozen.toFixed(2)} > ${FROZEN_LIMIT}`)
 }
 
 async function shortRestarts(size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {

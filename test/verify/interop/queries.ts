@@ -48,7 +48,7 @@ async function askEverywhere(
     ? askers
     : [askers[0], askers[3]].filter((asker) => asker !== undefined)) {
     signal.throwIfAborted()
-    report.progress(`${name} asks, relay factor ${relay}`)
+    report.progress(`query from ${name}, relay factor ${relay}`)
     await expectAll(cluster.names, name, relay, ask, report)
   }
 }

@@ -64,7 +64,7 @@ async function restartFromSnapshots(
     )
     report.expect(
       misdelivered.length === 0,
-      `not heard once: ${misdelivered.join(', ')}; heard: ${instances.received.join(', ')}`,
+      `not delivered exactly once: ${misdelivered.join(', ')}; received: ${instances.received.join(', ')}`,
     )
   } finally {
     await instances.stop()

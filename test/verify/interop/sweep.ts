@@ -65,7 +65,7 @@ async function interrupted(folder: SweepFolder, report: Report): Promise<void> {
 }
 
 async function overQueue(folder: SweepFolder, size: CheckSize, report: Report): Promise<void> {
-  report.progress(`three workers, one of which is killed${size === 'full' ? ', another one frozen' : ''}`)
+  report.progress(`three workers, one of which is killed${size === 'full' ? ', another one paused' : ''}`)
   await using redis = await PeerServer.start('redis-server')
   const url = `redis://${redis.address}`
   const workers = Array.from({ length: WORKERS }, () => new SweepWorker(url))
@@ -81,7 +81,7 @@ async function overQueue(folder: SweepFolder, size: CheckSize, report: Report): 
     const { redone } = summaryOf(end)
     report.figure('jobs redone after a worker was lost', redone)
     // A small job may finish before the signal arrives.
-    if (size === 'full') report.expect(redone > 1, 'the killed worker and the frozen one had no jobs')
+    if (size === 'full') report.expect(redone > 1, 'the killed worker and the paused one had no jobs')
     for (const [i, { done }] of workers.entries()) report.figure(`points measured by worker ${i + 1}`, done)
     expectEqual(report, folder, 'queue')
   } finally {

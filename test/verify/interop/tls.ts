@@ -44,7 +44,7 @@ async function renew(authority: CertificateAuthority, foreign: CertificateAuthor
   const before = a.stats().certificateExpiresAt ?? 0
   replaceFiles(tls, await authority.issue('a-later', 20))
   const ms = await waitUntil('the new certificate is used', () => a.stats().certificateExpiresAt !== before, LIMIT)
-  report.figure('a new certificate is used after', ms, 'ms')
+  report.figure('time until a new certificate is used', ms, 'ms')
   await using b = await createNode({ name: 'b', bind, tls: await authority.issue('b') })
   await using outsider = await createNode({ name: 'x', bind, tls: await foreign.issue('x') })
   report.expect((await b.join(a.address)).joined.length === 1, 'a node with a certificate could not join')
@@ -55,7 +55,7 @@ async function expectConvergence({ alertmanagers, hearsay, addresses }: TlsClust
   const views = (): Promise<string[]> => Promise.all(alertmanagers.map(async (one) => (await one.peers()).join()))
   const hasConverged = async (): Promise<boolean> => (await views()).every((view) => view === addresses)
   const ms = await waitUntil('both Alertmanagers list every member', hasConverged, { ...LIMIT, seen: views })
-  report.figure('both Alertmanagers know hearsay after', ms, 'ms')
+  report.figure('time until both Alertmanagers list hearsay', ms, 'ms')
   for (const [i, alertmanager] of alertmanagers.entries()) {
     const id = await alertmanager.silence('job')
     const hasSilence = async (): Promise<boolean> =>

@@ -70,7 +70,7 @@ function reportTarget(report: Report, target: LiveTargetResult): void {
   figure('packets received', target.received, `of ${target.sent}`)
   figure('streams', target.streams)
   figure('inputs that crash peers', target.crashInputs)
-  figure('dropped and counted', dropped, `of ${target.rejected} bad ones`)
+  figure('dropped and counted', dropped, `of ${target.rejected} invalid inputs`)
   figure('coordinates also rejected', coordinates)
   figure('reasons', Object.keys(target.dropped).length)
   figure('warnings', target.warnings)

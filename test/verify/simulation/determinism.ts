@@ -49,7 +49,7 @@ async function repeat(expected: readonly string[], runs: number, report: Report,
     signal.throwIfAborted()
     if (done % 10 === 9) report.progress(`run ${done + 1} of ${runs}`)
     compare(expected, runScenarios(1), `run ${done + 1}`, report)
-    await new Promise((resolve) => setImmediate(resolve)) // lets an interrupt through
+    await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
   }
   report.figure('runs per scenario', done)
 }

@@ -11,7 +11,7 @@ export const check: Check = seedCheck({
   summarize(report, outcomes) {
     reportTotals(report, outcomes, {
       splitS: 'seconds in which one side had a majority',
-      leaderlessS: 'seconds in which none had',
+      leaderlessS: 'seconds in which no side had a majority',
     })
     report.figure('longest time to heal', Math.max(...outcomes.map(({ healedAfterS }) => healedAfterS)), 's')
   },

@@ -27,7 +27,7 @@ export const check: Check = {
       found++
       report.progress(`seed ${seed}: ${outcome.nodes} nodes, ${outcome.faults} faults`)
       reduce(outcome, outcome.fingerprint, report)
-      await new Promise((resolve) => setImmediate(resolve)) // lets an interrupt through
+      await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
     }
     report.expect(found === failing, `only ${found} of ${failing} failing seeds among ${MAX_SEEDS}`)
   },

@@ -22,7 +22,7 @@ const seeds = seedCheck({
   summarize(report, outcomes) {
     reportTotals(report, outcomes, { wanted: 'wanted', sold: 'sold', lost: 'lost with dead nodes without inheritance' })
     const [lost, unsold] = [sum(outcomes, 'lost'), sum(outcomes, 'unsold')]
-    report.figure('lost with a Stock', unsold)
+    report.figure('sales lost with a Stock', unsold)
     report.expect(
       unsold < lost || outcomes.length === 1,
       `${unsold} units were lost with inheritance, and ${lost} without`,
@@ -48,8 +48,8 @@ export const check: Check = {
 function sellMillion(report: Report): void {
   report.progress('a million customers')
   const { wanted, sold, unsold, failure } = runSaleSeed(1, Stock, { nodes: 20, customers: 1_000_000 })
-  report.figure('large sale, wanted', wanted)
+  report.figure('large sale, requested', wanted)
   report.figure('large sale, sold', sold)
   report.figure('large sale, lost', unsold)
-  report.expect(failure === undefined && wanted >= 1_000_000, `large sale: ${failure ?? `only ${wanted} were wanted`}`)
+  report.expect(failure === undefined && wanted >= 1_000_000, `large sale: ${failure ?? `only ${wanted} items were requested`}`)
 }

@@ -73,7 +73,7 @@ function tracing(report: Report): Pick<SeedOptions, 'inspect'> {
   return {
     inspect: (sim, { schedule }) => {
       writeFileSync(path, toChromeTrace(sim.trace, { schedule, nodeName }))
-      report.note(`the trace is in ${path}`)
+      report.note(`trace written to ${path}`)
     },
   }
 }
@@ -85,9 +85,9 @@ function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions
   report.progress(`shrinking seed ${seed}`)
   const { shrunk, command } = shrinkSeed(seed, { ...options, fingerprint, commit: commitId(), maxRuns: SHRINK_RUNS })
   const left = `${shrunk.schedule.length} of ${faults} faults and ${shrunk.nodes} of ${nodes} nodes`
-  report.note(`seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the runs ran out'})`)
+  report.note(`seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the run limit was reached'})`)
   for (const fault of shrunk.schedule) report.note(JSON.stringify(fault))
-  report.note(`tunables: ${formatTunables(shrunk.tunables ?? {}) || 'none is needed'}`)
+  report.note(`tunables: ${formatTunables(shrunk.tunables ?? {}) || 'none needed'}`)
   report.note(command)
 }
 

@@ -65,7 +65,7 @@ function codec(report: Report): void {
   report.expect(matching === outcomes.cases, `${outcomes.cases - matching} cases have a different outcome`)
   const explained = result.skipped.reduce((sum, { count }) => sum + count, 0)
   const missing = result.decoded + result.structsDecoded - result.reencoded - result.structsReencoded
-  report.expect(missing === explained, `${missing} were not encoded to the same bytes, and ${explained} have a reason`)
+  report.expect(missing === explained, `${missing} were not encoded to the same bytes, but ${explained} are explained`)
   for (const failure of result.failures) report.expect(false, failure)
 }
 

@@ -78,6 +78,7 @@ function parseOff(text: string | undefined): string | false | undefined {
  *
  * @throws {ConfigError} If `logLevel` or `logFormat` is invalid.
  * @example
+ * const { settings } = await loadConfig({ flags: {}, environment: process.env })
  * const logger = openLog(logOptions(settings))
  */
 export function logOptions(settings: SettingsMap): LogOptions {

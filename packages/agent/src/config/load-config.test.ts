@@ -214,11 +214,11 @@ describe('a configuration', () => {
       '--transport: transport is "tpc", but must be one of udp+tcp, tcp, alertmanager-tls; did you mean "tcp"?',
     )
     expect(await loadError({ flags: { swim: ['eagerGossip=perhaps'] } })).toBe(
-      '--swim: eagerGossip: "perhaps" is neither true nor false',
+      '--swim: eagerGossip: "perhaps" must be true or false',
     )
     expect(await loadError({ flags: { tags: ['role'] } })).toBe('--tag: "role" is not KEY=VALUE')
     expect(await loadError({ environment: { HEARSAY_INSECURE: 'maybe' } })).toMatch(
-      /^HEARSAY_INSECURE: "maybe" is neither/,
+      /^HEARSAY_INSECURE: "maybe" must be true or false/,
     )
     expect(await loadError({ flags: { swim: ['probeTimeoutMs=soon'] } })).toBe(
       '--swim: probeTimeoutMs is "soon", but must be a number',

@@ -32,7 +32,7 @@ export interface Setting {
 export const SETTINGS: readonly Setting[] = [
   { key: 'name', kind: 'text', placeholder: 'NAME', help: 'node name, unique in the cluster (default: the hostname)' },
   { key: 'bind', kind: 'text', placeholder: 'HOST:PORT', help: 'gossip address, UDP and TCP (default 127.0.0.1:7946)' },
-  { key: 'advertise', kind: 'text', placeholder: 'HOST:PORT', help: 'address announced to other members, if not bind' },
+  { key: 'advertise', kind: 'text', placeholder: 'HOST:PORT', help: 'address announced to other members (default: the bind address)' },
   {
     key: 'http',
     kind: 'text',
@@ -55,7 +55,7 @@ export const SETTINGS: readonly Setting[] = [
     key: 'monitor',
     kind: 'text',
     placeholder: 'HOST:PORT',
-    help: 'separate, unauthenticated address for health checks and metrics (default: only at http)',
+    help: 'separate, unauthenticated address for health checks and metrics (default: served on --http)',
   },
   {
     key: 'metricsCompat',

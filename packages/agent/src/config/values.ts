@@ -62,5 +62,5 @@ function parsePair(text: string, origin: string): [string, string] {
 export function parseSwitch(text: string, origin: string): boolean {
   if (['true', 'yes', 'on', '1'].includes(text)) return true
   if (['false', 'no', 'off', '0'].includes(text)) return false
-  throw new ConfigError(origin, `"${text}" is neither true nor false`)
+  throw new ConfigError(origin, `"${text}" must be true or false`)
 }

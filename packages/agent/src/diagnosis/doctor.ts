@@ -137,7 +137,7 @@ function checkClocks({ comparison, self }: Findings): CheckOutcome {
       'Synchronize the clocks with NTP: stores resolve conflicting writes by timestamp',
     )
   const maxSkewMs = Math.max(...others.map(({ skewMs }) => Math.abs(skewMs)))
-  return ok(`at most ${maxSkewMs.toFixed(0)} ms apart`)
+  return ok(`skew is at most ${maxSkewMs.toFixed(0)} ms`)
 }
 
 function checkKeys({ comparison }: Findings): CheckOutcome {
@@ -153,7 +153,7 @@ function checkKeys({ comparison }: Findings): CheckOutcome {
     return warning(`keyrings differ: ${groups.join('; ')}`, 'Complete the key rotation on every member')
   }
   const [ring] = [...rings.keys()] as [string]
-  return ok(ring === 'none' ? 'none: traffic is not encrypted' : `all encrypt with ${ring.split(' ')[0]}`)
+  return ok(ring === 'none' ? 'none: traffic is not encrypted' : `all members use key ${ring.split(' ')[0]}`)
 }
 
 function checkVersions({ comparison }: Findings): CheckOutcome {
@@ -182,7 +182,7 @@ function checkSeeds({ seeds }: Findings): CheckOutcome {
   if (unresolved.length > 0)
     return warning(`cannot resolve ${list(unresolved)}`, 'Fix the name in DNS or in the "join" setting')
   const absent = seeds.filter(({ isMember }) => !isMember).map(({ seed }) => seed)
-  if (absent.length === 0) return ok(`all ${seeds.length} are members`)
+  if (absent.length === 0) return ok(`all ${seeds.length} seeds are members`)
   return warning(`no member at ${list(absent)}`, 'Start that seed, or remove it from the "join" setting')
 }
 

@@ -54,7 +54,7 @@ describe('event handlers', () => {
   it('receive JSON with format: json', async () => {
     const a = await start('a', { handlers: [writing('cat', { on: 'user', format: 'json' })] })
     a.node.sendEvent('deploy', 'v42')
-    await waitUntil('it is written', () => output().endsWith('\n'))
+    await waitUntil('the output is written', () => output().endsWith('\n'))
     const user = { name: 'deploy', ltime: 1, coalesce: false, payload: 'djQy', text: 'v42' }
     expect(JSON.parse(output())).toEqual({ schema: 1, event: 'user', user })
   })

@@ -30,7 +30,7 @@ type Optional<T> = v.OptionalSchema<v.GenericSchema<T>, undefined>
 export function payloadFields(maxLength: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
   return {
     payload: v.optional(v.pipe(v.string(), v.maxLength(maxLength))),
-    payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(maxLength), v.check(isBase64, 'it is not base64'))),
+    payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(maxLength), v.check(isBase64, 'must be valid base64'))),
   }
 }
 

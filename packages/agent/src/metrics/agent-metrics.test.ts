@@ -54,8 +54,8 @@ describe('agent metrics', () => {
     const [a, b] = [await start('a'), await start('b')]
     await b.node.join(a.node.address)
     await Promise.all([a, b].map(({ node }) => node.topic('any').ready()))
-    await scrape(a.httpAddress) // listens from now on
-    await scrape(b.httpAddress) // publishes
+    await scrape(a.httpAddress) // subscribes a to beacons
+    await scrape(b.httpAddress) // makes b publish a beacon
     await waitUntil('a beacon has arrived', async () => {
       return (await scrape(a.httpAddress)).get('hearsay_propagation_duration_seconds_count') === 1
     })

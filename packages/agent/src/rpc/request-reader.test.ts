@@ -40,7 +40,7 @@ describe('RequestReader', () => {
   it('rejects an oversized or malformed request as early as possible', () => {
     const endless = Uint8Array.of(0xdb, 0xff, 0xff, 0xff, 0xff)
     expect(reader(endless).next()).toBeUndefined()
-    expect(() => reader(endless, new Uint8Array(131_072)).next()).toThrow(/more than 131072 bytes/)
+    expect(() => reader(endless, new Uint8Array(131_072)).next()).toThrow(/exceeds the limit of 131072 bytes/)
     expect(() => reader(Buffer.from('GET / HTTP/1.1\r\n')).next()).toThrow(/not a map/)
   })
 })

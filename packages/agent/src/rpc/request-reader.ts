@@ -63,7 +63,7 @@ export class RequestReader {
     const isComplete = this.#scanner.scan(this.#bytes, this.#length)
     const end = this.#scanner.at
     if (end - this.#offset > MAX_BYTES)
-      throw new WireError('ERR_TOO_LARGE', `a request of more than ${MAX_BYTES} bytes`)
+      throw new WireError('ERR_TOO_LARGE', `request exceeds the limit of ${MAX_BYTES} bytes`)
     if (!isComplete) return undefined
     const start = this.#offset
     this.#offset = end

@@ -60,7 +60,7 @@ describe('an RPC client', () => {
     const unknown = Buffer.concat([HANDSHAKE, request('reboot', 2)])
     expect((await exchange(agent, unknown))[1]).toEqual({ Seq: 2, Error: 'Unsupported command' })
     expect(await exchange(agent, Buffer.from('POST / HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n'))).toEqual([])
-    await waitUntil('all are gone', () => agent.info().rpc?.clients === 0)
+    await waitUntil('all clients are disconnected', () => agent.info().rpc?.clients === 0)
   })
 
   it('must authenticate before running commands if a key is set', async () => {

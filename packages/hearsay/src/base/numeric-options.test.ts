@@ -25,8 +25,8 @@ describe('numeric options', () => {
     [{ size: 2.5 }, 'Box.size is 2.5, but must be an integer from 1 to 9'],
     [{ size: '4' }, 'Box.size is 4, but must be an integer from 1 to 9'],
     [{ pauseMs: Number.NaN }, 'Box.pauseMs is NaN, but must be a number from 0 to Infinity'],
-    [{ sise: 4 }, 'Box.sise is 4, but must be a known setting (did you mean "size"?): size, pauseMs'],
-    [{ constructor: 1 }, 'Box.constructor is 1, but must be a known setting'],
+    [{ sise: 4 }, 'unknown Box option "sise"; did you mean "size"? Valid names: size, pauseMs'],
+    [{ constructor: 1 }, 'unknown Box option "constructor"'],
   ])('are named in the error when invalid: %o', (overrides, message) => {
     expect(() => check(overrides)).toThrow(message)
     expect(() => check(overrides)).toThrow(OptionError)

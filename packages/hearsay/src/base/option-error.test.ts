@@ -10,7 +10,7 @@ describe('OptionError', () => {
 
   it('suggests the closest name for an unknown option', () => {
     expect(unknownOption('swim', 'gosipNodes', 3, ['refute', 'gossipNodes']).message).toBe(
-      'swim.gosipNodes is 3, but must be a known setting (did you mean "gossipNodes"?): refute, gossipNodes',
+      'unknown swim option "gosipNodes"; did you mean "gossipNodes"? Valid names: refute, gossipNodes',
     )
   })
 })

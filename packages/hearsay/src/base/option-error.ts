@@ -14,8 +14,8 @@ export class OptionError extends Error {
   /** The name of the option. */
   readonly option: string
 
-  constructor(owner: string, option: string, value: unknown, expected: string) {
-    super(`${owner}.${option} is ${String(value)}, but must be ${expected}`)
+  constructor(owner: string, option: string, value: unknown, expected: string, message?: string) {
+    super(message ?? `${owner}.${option} is ${String(value)}, but must be ${expected}`)
     this.name = 'OptionError'
     this.owner = owner
     this.option = option
@@ -24,6 +24,6 @@ export class OptionError extends Error {
 
 /** Creates the error for an unknown option, suggesting the closest known name. */
 export function unknownOption(owner: string, option: string, value: unknown, known: readonly string[]): OptionError {
-  const expected = `a known setting (did you mean "${nearest(option, known)}"?): ${known.join(', ')}`
-  return new OptionError(owner, option, value, expected)
+  const advice = `did you mean "${nearest(option, known)}"? Valid names: ${known.join(', ')}`
+  return new OptionError(owner, option, value, 'omitted', `unknown ${owner} option "${option}"; ${advice}`)
 }

@@ -4,6 +4,9 @@
  * Implements xoshiro128** 1.1 (Blackman and Vigna, "Scrambled Linear Pseudorandom Number Generators", 2018), with 128
  * bits of state, 32-bit output and only 32-bit multiplications. It is not cryptographically secure: nonces and keys
  * come from the runtime's secure source.
+ *
+ * @example
+ * const isHeads = sim.faults.next() < 2 ** 31
  */
 export class Rng {
   #a: number

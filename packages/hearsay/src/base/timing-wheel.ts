@@ -308,7 +308,7 @@ export class TimingWheel {
       this.#free = this.#words[free * ENTRY_WORDS + NEXT] as number
       return free
     }
-    if (this.#used === HANDLE_BASE) throw new RangeError(`a wheel holds at most ${HANDLE_BASE} entries`)
+    if (this.#used === HANDLE_BASE) throw new RangeError(`a timing wheel holds at most ${HANDLE_BASE} entries`)
     if (this.#used * ENTRY_WORDS === this.#words.length) this.#grow()
     this.#words[this.#used * ENTRY_WORDS + GENERATION] = 1
     return this.#used++

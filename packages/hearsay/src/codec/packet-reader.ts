@@ -60,7 +60,7 @@ export class PacketReader {
     const plain = cipher.decrypt(encrypted, this.#aad)
     if (plain !== undefined) return plain
     if (!this.#verifies) return encrypted
-    if (looksPlain(encrypted)) throw new WireError('ERR_NOT_ENCRYPTED', 'plain text, but encryption is configured')
+    if (looksPlain(encrypted)) throw new WireError('ERR_NOT_ENCRYPTED', 'not encrypted, but this node requires encryption')
     throw new WireError('ERR_WRONG_KEY', 'no installed key could decrypt the message')
   }
 
@@ -69,7 +69,7 @@ export class PacketReader {
     const reader = this.#reader.reset(bytes, start, end)
     const id = reader.peek()
     if (id !== COMPOUND && id !== COMPRESS) return this.#messages.readDatagram(reader)
-    if (depth === MAX_DEPTH) throw new WireError('ERR_TOO_LARGE', `nested more than ${MAX_DEPTH} deep`)
+    if (depth === MAX_DEPTH) throw new WireError('ERR_TOO_LARGE', `packet nesting exceeds ${MAX_DEPTH} levels`)
     reader.at++
     if (id === COMPRESS) {
       const inner = inflate(reader, this.#inflateBudget)
@@ -90,7 +90,7 @@ export class PacketReader {
     for (let i = 0; i < starts.length; i++) {
       try {
         if (this.#parts.length >= MAX_MESSAGES)
-          throw new WireError('ERR_TOO_LARGE', `more than ${MAX_MESSAGES} messages`)
+          throw new WireError('ERR_TOO_LARGE', `packet has more than ${MAX_MESSAGES} messages`)
         const message = this.#readOne(bytes, starts[i] as number, ends[i] as number, depth + 1)
         if (message !== undefined) this.#parts.push(message)
       } catch (error) {
@@ -116,7 +116,7 @@ export class PacketReader {
 function rejectEncrypted(bytes: Uint8Array): Uint8Array {
   const looksEncrypted =
     bytes.length >= MIN_ENCRYPTED_BYTES && (bytes[0] as number) <= 1 && !beginsStruct(bytes[1] as number)
-  if (looksEncrypted) throw new WireError('ERR_ENCRYPTED', 'encrypted, and encryption is not configured')
+  if (looksEncrypted) throw new WireError('ERR_ENCRYPTED', 'encrypted, but this node has no key')
   return bytes
 }
 

@@ -10,6 +10,11 @@ import { WrappedEnv } from './wrapped-env.ts'
  *
  * Calls go down through the ports passed to each layer's constructor, and events go up through `emit`. Messages are
  * routed by tag and timers by kind.
+ *
+ * @example
+ * const stack = new Stack(env)
+ * const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), { node: 'web-1' }))
+ * stack.add(RUMOR_TAGS, (own) => new Rumor(own, new UniformSampler(swim)))
  */
 export class Stack implements Layer {
   readonly #env: Env

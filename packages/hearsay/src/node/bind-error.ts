@@ -19,7 +19,7 @@ export function bindError(error: unknown, bind: HostPort): Error {
   }
   if (code === 'EACCES') {
     const advice = 'ports below 1024 need privileges; bind to another port'
-    return new HearsayError('ERR_BAD_ADDRESS', `${address} is not allowed: ${advice}`, { cause: error })
+    return new HearsayError('ERR_BAD_ADDRESS', `cannot bind to ${address}: ${advice}`, { cause: error })
   }
   return isError(error) ? error : new Error(String(error))
 }

@@ -248,6 +248,11 @@ describe('the node API', () => {
     expect(() => a.setTags({ big: 'x'.repeat(600) })).toThrow(expect.objectContaining({ code: 'ERR_TAGS_TOO_LARGE' }))
   })
 
+  it('suggests the intended name for an unknown option', async () => {
+    await expect(createNode({ seeds: [] } as NodeOptions)).rejects.toThrow('option "seeds"; did you mean "join"?')
+    await expect(createNode({ tag: {} } as NodeOptions)).rejects.toThrow('option "tag"; did you mean "tags"?')
+  })
+
   it('survives a listener that throws', async () => {
     const a = await startNode('a')
     const errors: unknown[] = []

@@ -10,6 +10,11 @@ export interface EventStreamOptions extends BoundedStreamOptions {
 /**
  * An async iterator of node events with a bounded buffer. After an overflow it yields a `gap` event with the number of
  * dropped events.
+ *
+ * @example
+ * for await (const event of node.events({ limit: 100 })) {
+ *   if (event.type === 'gap') console.warn(`dropped ${event.missed} events`)
+ * }
  */
 export class EventStream extends BoundedStream<NodeEvent> {
   readonly #types: ReadonlySet<string> | undefined

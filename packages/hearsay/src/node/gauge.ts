@@ -77,7 +77,7 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
    * Closes the gauge. Closing the last gauge with this name withdraws this node's value.
    *
    * @example
-   * load.close()
+   * gauge.close()
    */
   close(): void {
     if (this.#isClosed) return
@@ -87,6 +87,7 @@ export class Gauge implements AsyncIterable<Aggregate>, Disposable {
     this.#host.closeGauge(this)
   }
 
+  /** Calls {@link close} at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close()
   }

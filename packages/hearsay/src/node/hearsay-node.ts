@@ -49,6 +49,11 @@ import { Snapshot } from './snapshot/snapshot.ts'
  * {@link NodeEvents}.
  *
  * Create one with `createNode()`, or with `virtualNetwork().createNode()` in tests.
+ *
+ * @example
+ * await using node = await createNode({ name: 'web-1', join: '127.0.0.1:7946', bind: '127.0.0.1:0' })
+ * node.on('join', (member) => console.log(`${member.name} joined`))
+ * await node.ready
  */
 export class HearsayNode extends SharingNode implements AsyncDisposable {
   /**
@@ -207,7 +212,7 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
    * The result is a snapshot. Members are frozen objects that keep their identity until they change.
    *
    * @example
-   * const workers = node.members().filter((member) => member.status === 'alive' && member.tags.role === 'worker')
+   * const workers = node.members().filter(({ status, tags }) => status === 'alive' && tags['role'] === 'worker')
    */
   members(): readonly Member[] {
     return this.#views.all()

@@ -68,12 +68,12 @@ export class Joiner {
     } catch (error) {
       return failed(address, `cannot be resolved: ${isError(error) ? error.message : String(error)}`)
     }
-    return peers.length === 0 ? failed(address, 'has no address') : this.joinPeers(peers, options)
+    return peers.length === 0 ? failed(address, 'resolves to no address') : this.joinPeers(peers, options)
   }
 
   async #joinPeer(peer: PeerId, options: JoinOptions): Promise<JoinResult> {
     const address = this.#runtime.book.describe(peer)
-    if (peer === this.#runtime.env.self) return failed(address, 'is this node itself')
+    if (peer === this.#runtime.env.self) return failed(address, 'is the address of this node')
     const failure = await this.#exchange(peer, options)
     return failure === undefined ? { joined: [address], failed: [] } : failed(address, failure)
   }

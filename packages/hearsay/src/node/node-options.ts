@@ -82,6 +82,13 @@ const OPTION_NAMES: readonly (keyof NodeOptions)[] = [
   'logger',
 ]
 
+/** Names that other libraries use for an option. Edit distance alone would suggest an unrelated one. */
+const SYNONYMS: ReadonlyMap<string, keyof NodeOptions> = new Map([
+  ['seed', 'join'],
+  ['seeds', 'join'],
+  ['peers', 'join'],
+])
+
 /**
  * Validates a node's options and applies the defaults.
  *
@@ -160,7 +167,7 @@ function checkDialect(dialect: Dialect = 'serf'): Dialect {
 
 function checkTransport({ transport = 'udp+tcp', tls }: NodeOptions): Transport {
   if (!TRANSPORTS.includes(transport))
-    throw badOption(`transport is "${transport}", but must be one of ${TRANSPORTS.join()}`)
+    throw badOption(`transport is "${transport}", but must be one of ${TRANSPORTS.join(', ')}`)
   if (transport !== 'alertmanager-tls' || tls !== undefined) return transport
   throw badOption(
     'transport "alertmanager-tls" requires the tls option, with the paths of a certificate, its key and the CA',
@@ -190,7 +197,7 @@ function checkSnapshot({ snapshot: path = false, rejoin = false }: NodeOptions):
 function checkSerf(options: Partial<SerfOptions>): Partial<SerfOptions> {
   for (const [key, value] of Object.entries(options)) {
     if (!Object.hasOwn(SERF_DEFAULTS, key))
-      throw badOption(unknownNameMessage('serf setting', key, Object.keys(SERF_DEFAULTS)))
+      throw badOption(unknownNameMessage('serf option', key, Object.keys(SERF_DEFAULTS)))
     const known = SERF_DEFAULTS[key as keyof SerfOptions]
     if (typeof value !== typeof known) throw badOption(`serf.${key} is ${String(value)}, but must be a ${typeof known}`)
     if (typeof value === 'number' && !(value >= 1)) throw badOption(`serf.${key} is ${value}, but must be at least 1`)
@@ -243,7 +250,8 @@ function seedList(join: NodeOptions['join']): readonly string[] {
 }
 
 function unknownNameMessage(kind: string, name: string, known: readonly string[]): string {
-  return `unknown ${kind} "${name}"; did you mean "${nearest(name, known)}"? Valid names: ${known.join(', ')}`
+  const suggestion = known.find((option) => option === SYNONYMS.get(name)) ?? nearest(name, known)
+  return `unknown ${kind} "${name}"; did you mean "${suggestion}"? Valid names: ${known.join(', ')}`
 }
 
 function badOption(message: string): HearsayError {

@@ -34,7 +34,7 @@ export async function removeMember(
   { prune = false, force = false }: RemoveOptions,
 ): Promise<void> {
   const member = node.member(name)
-  if (member === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `there is no member "${name}"`)
+  if (member === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)
   if (member.self)
     throw new HearsayError('ERR_BAD_OPTION', `cannot remove "${name}", which is this node: leave the cluster instead`)
   if (!force && !GONE.includes(member.status)) {

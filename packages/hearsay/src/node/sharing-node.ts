@@ -149,7 +149,9 @@ export abstract class SharingNode extends EventEmitter<NodeEvents> {
    *   `ERR_FILE` if the file cannot be written; `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_BUSY`; `ERR_UNSUPPORTED` if
    *   broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * await node.fetch(id, 'model.bin')
+   * for await (const { payload } of node.topic('models')) {
+   *   await node.fetch(Buffer.from(payload).toString(), 'model.bin')
+   * }
    */
   async fetch(id: string, path: string, options: FetchOptions = {}): Promise<SharedPayload> {
     return this.#requireBroadcasts().payloads.fetch(id, path, options)

@@ -52,7 +52,7 @@ async function exchange(
   const peer = book.internText('127.0.0.1', port) as PeerId
   exchanges.send(peer, request)
   for (let i = 0; i < 5; i++) book.internText(`10.0.0.${i}`, 1) // puts eviction pressure on the address book
-  await waitUntil('there is an outcome', () => outcomes.length > 0)
+  await waitUntil('the exchange finishes', () => outcomes.length > 0)
   expect(outcomes).toHaveLength(1)
   const [address, ...rest] = (outcomes[0] as string).split(' ')
   expect(address).toBe(`127.0.0.1:${port}`)

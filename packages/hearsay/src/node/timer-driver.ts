@@ -7,7 +7,7 @@ export interface TimerTarget {
   onTimer(kind: number, key: number): void
   /** The process was unable to run for `ms` milliseconds. */
   onLag(ms: number): void
-  /** Called after a batch of timers. */
+  /** Called after a batch of timers has fired. */
   afterTimers(): void
 }
 

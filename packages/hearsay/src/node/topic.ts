@@ -109,12 +109,13 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    *
    * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
-   * await orders.ready({ signal: AbortSignal.timeout(5000) })
+   * await topic.ready({ signal: AbortSignal.timeout(5000) })
    */
   ready(options: ReadyOptions = {}): Promise<void> {
     return this.#host.ready(options)
   }
 
+  /** Returns {@link messages} with its default options. */
   [Symbol.asyncIterator](): AsyncIterableIterator<TopicMessage> {
     return this.messages()
   }
@@ -124,7 +125,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    * aborted.
    *
    * @example
-   * for await (const message of orders.messages({ limit: 100 })) console.log(message.id)
+   * for await (const message of topic.messages({ limit: 100 })) console.log(message.id)
    */
   messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage> {
     const subscriber = this.#subscribe({ ...this.#options, ...options })
@@ -137,7 +138,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    * Unsubscribes. Iterators end after yielding their buffered messages.
    *
    * @example
-   * orders.close()
+   * topic.close()
    */
   close(): void {
     if (this.#isClosed) return
@@ -147,6 +148,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     this.#host.closeTopic(this)
   }
 
+  /** Calls {@link close} at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close()
   }

@@ -14,7 +14,7 @@ export type FieldChecks = Readonly<Record<string, FieldCheck | Optional>>
 /**
  * Validates every field of an untrusted object and rejects unknown fields.
  *
- * @param what - Describes the object in error messages, such as "a crash".
+ * @param description - Describes the object in error messages, such as "a crash".
  * @throws {RangeError} With a message that starts with the field's path.
  */
 export function checkFields(
@@ -26,7 +26,7 @@ export function checkFields(
   const fields = object(value, field)
   for (const [name, check] of Object.entries(checks)) checkField(fields[name], check, `${field}.${name}`)
   for (const name of Object.keys(fields)) {
-    if (!Object.hasOwn(checks, name)) throw new RangeError(`${field}.${name}: ${description} has no such field`)
+    if (!Object.hasOwn(checks, name)) throw new RangeError(`${field}.${name}: unknown field for ${description}`)
   }
   return fields
 }

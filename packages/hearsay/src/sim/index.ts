@@ -6,13 +6,14 @@ export {
   parseReplayFile,
   stringifyReplayFile,
 } from './replay-file.ts'
+export type { Rng } from '../base/rng.ts'
 export type { Counters } from './engine/counters.ts'
 export type { SimOptions, Wire } from './engine/options.ts'
 export type { LayerFactory, NodeState, SimNode } from './engine/sim-node.ts'
 export { type EventListener, Simulation } from './engine/simulation.ts'
 export { applySchedule, type ApplyOptions } from './faults/apply-schedule.ts'
 export { checkSchedule } from './faults/check-schedule.ts'
-export type { Fault, FaultSchedule, Repetition, Trigger } from './faults/fault.ts'
+export type * from './faults/fault.ts'
 export { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun, type ShrinkResult } from './faults/shrink.ts'
 export { churnFromTrace, type ChurnOptions, poissonChurn, type Session } from './faults/churn.ts'
 export { checkTunables, sampleTunables, type TunableChoices, type Tunables } from './faults/tunables.ts'

@@ -28,7 +28,8 @@ export const REPLAY_FILE_SCHEMA = 'hearsay-replay/1'
  *
  * @throws {RangeError} If a field is invalid or would not survive JSON serialization. The message names the field.
  * @example
- * const replay = createReplayFile({ commit, seed: 1, options: {}, schedule, fingerprint: null, traceHash: sim.traceHash })
+ * const { seed, traceHash } = sim
+ * const replay = createReplayFile({ commit: '1a2b3c4', seed, options: {}, schedule: [], fingerprint: null, traceHash })
  */
 export function createReplayFile(parts: Omit<ReplayFile, 'schema'>): ReplayFile {
   return checkReplayFile({ schema: REPLAY_FILE_SCHEMA, ...parts })
@@ -38,7 +39,8 @@ export function createReplayFile(parts: Omit<ReplayFile, 'schema'>): ReplayFile 
  * Serializes a replay file as one line of JSON.
  *
  * @example
- * await writeFile('run.json', stringifyReplayFile(replay))
+ * const replay = parseReplayFile(await readFile('run.json', 'utf8'))
+ * await writeFile('no-faults.json', stringifyReplayFile({ ...replay, schedule: [] }))
  */
 export function stringifyReplayFile(replay: ReplayFile): string {
   return JSON.stringify(replay)

@@ -45,6 +45,14 @@ export function virtualNetwork(options: VirtualNetworkOptions = {}): VirtualNetw
 /**
  * A simulated network whose clock moves only during {@link advance}, {@link settle} and {@link until}. Every message is
  * encoded and decoded as on a real network. Create one with {@link virtualNetwork}.
+ *
+ * @example
+ * const net = virtualNetwork()
+ * const a = await net.createNode({ name: 'a' })
+ * const b = await net.createNode({ name: 'b', join: 'a' })
+ * await net.settle(b.ready)
+ * net.partition([a], [b])
+ * await net.until(() => a.member('b')?.status === 'failed')
  */
 export class VirtualNetwork {
   readonly #sim: Simulation

@@ -20,7 +20,7 @@ export function combine(runs: readonly Measurements[]): Measurements {
 
 function requireMeasurement(run: Measurements, name: string): Measurement {
   const measured = run[name]
-  if (measured === undefined) throw new Error(`one run measured "${name}", another did not`)
+  if (measured === undefined) throw new Error(`measurement "${name}" is missing from some runs`)
   return measured
 }
 

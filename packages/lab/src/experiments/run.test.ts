@@ -113,6 +113,6 @@ describe('combine', () => {
   })
 
   it('rejects runs with different measurements', () => {
-    expect(() => combine([{ x: { value: 1 } }, {}])).toThrow('another did not')
+    expect(() => combine([{ x: { value: 1 } }, {}])).toThrow('is missing from some runs')
   })
 })

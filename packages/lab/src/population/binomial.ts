@@ -13,7 +13,7 @@ import { exp, ln, ln1p, randomFloat53 } from 'hearsay/internal/base'
  * @param trials - The number of trials, up to 10^15.
  * @param p - The success probability of each trial.
  * @returns The number of successes.
- * @throws RangeError if `p` is NaN, or `trials` is positive but not an integer.
+ * @throws {RangeError} If `p` is NaN, or `trials` is positive but not an integer.
  * @example
  * const random = () => Math.floor(Math.random() * 2 ** 32)
  * binomial(random, 1e12, 0.25) // about 2.5e11

@@ -31,7 +31,7 @@ const BLOCK_NODES = BLOCK_WORDS * 32
  * individually.
  */
 const DENSE = 1 / 8
-/** A double in [1/32, 1) has no more binary digits. */
+/** The maximum number of fractional bits of a double in [1/32, 1). */
 const DIGITS = 58
 const STREAM = 0x626c6f63
 

@@ -34,7 +34,7 @@ class ContactRun {
   readonly #pulls: boolean
   readonly #runsUntilAllInformed: boolean
   readonly #sampler: PeerBatchSampler
-  /** The calls of one round. */
+  /** The nodes that contact a peer in the current round. */
   readonly #callers: Int32Array
   readonly #peers: Int32Array
   #calls = 0

@@ -63,7 +63,7 @@ export function resolveSpreadOptions(options: SpreadOptions): ResolvedSpreadOpti
   requireInteger('fanout', resolved.fanout, 1, 100)
   requireInteger('informed', resolved.informed, 1, resolved.nodes)
   requireInteger('maxRounds', resolved.maxRounds, 1, Number.MAX_SAFE_INTEGER)
-  if (!(resolved.loss >= 0 && resolved.loss < 1)) throw new RangeError(`loss must lie in [0, 1): ${resolved.loss}`)
+  if (!(resolved.loss >= 0 && resolved.loss < 1)) throw new RangeError(`loss must be in [0, 1): ${resolved.loss}`)
   if (options.maxIncomingCalls !== undefined) requireInteger('maxIncomingCalls', options.maxIncomingCalls, 1, 1)
   requireStop(resolved.stop)
   return resolved

@@ -24,7 +24,7 @@ const ENGINES: Readonly<Record<SpreadEngine, (options: SpreadOptions) => SpreadR
  * Simulates the spread of one rumor through a population.
  *
  * @param engine - Defaults to `counts` if it supports the options, and otherwise to `contacts`.
- * @throws RangeError if an option is invalid, or the engine is unknown or does not support the options.
+ * @throws {RangeError} If an option is invalid, or the engine is unknown or does not support the options.
  * @example
  * const { rounds, coverage } = spread({ nodes: 1e9, mode: 'push-pull', seed: 1 })
  */

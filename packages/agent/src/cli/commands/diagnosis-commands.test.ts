@@ -22,7 +22,7 @@ beforeAll(async () => {
   const a = await start('a')
   const b = await start('b')
   await b.node.join(a.node.address)
-  await waitUntil('both know each other', () => agents.every(({ node }) => node.members().length === 2))
+  await waitUntil('both agents see each other', () => agents.every(({ node }) => node.members().length === 2))
 })
 
 afterAll(async () => {
@@ -69,7 +69,7 @@ describe('diagnostic commands', () => {
     const load = JSON.parse(stdout) as Load
     expect(load).toMatchObject({ type: 'load', liveMembers: 2, members: [{ name: 'b', status: 'alive' }] })
     expect(load.packetsSent).toBeGreaterThan(0)
-    expect((await run('top')).stderr).toBe('hearsay: top needs a terminal, or --json\n')
+    expect((await run('top')).stderr).toBe('hearsay: top requires a terminal; use --json in scripts\n')
   })
 
   it('debug: writes an archive without keys, environment variables or the command line', async () => {

@@ -50,7 +50,7 @@ describe('hearsay members', () => {
     expect((await ask('members', '--status', 'dead')).code).toBe(2)
     expect(await ask('members', '--watch')).toMatchObject({
       code: 2,
-      stderr: 'hearsay: --watch needs a terminal, or --json\n',
+      stderr: 'hearsay: --watch requires a terminal; use --json in scripts\n',
     })
   })
 })
@@ -91,7 +91,7 @@ describe('hearsay status', () => {
     await waitUntil('a warns', () => a.status().warnings.length > 0)
     await a.store('inventory')
     await b.store('inventory')
-    await waitUntil('they were compared', () => a.status().stores[0]?.comparison !== null)
+    await waitUntil('the replicas were compared', () => a.status().stores[0]?.comparison !== null)
     const { code, stdout, stderr } = await ask('status')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(/^node\ta on 127\.0\.0\.1:\d+, up (?:\d+ min )?\d+ s\nhealth\t\d/)
@@ -146,22 +146,22 @@ describe('hearsay remove', () => {
     expect(await ask('remove', 'unknown')).toEqual({
       code: 3,
       stdout: '',
-      stderr: 'hearsay: there is no member "unknown"\n',
+      stderr: 'hearsay: unknown member "unknown"\n',
     })
     expect(await ask('remove', 'tab\tname')).toMatchObject({
       code: 6,
       stderr: expect.stringMatching(/is alive: make it leave/),
     })
     const gone = await start('gone', { join: a.node.address })
-    await waitUntil('a sees it', () => a.node.member('gone')?.status === 'alive')
+    await waitUntil('a sees the change', () => a.node.member('gone')?.status === 'alive')
     await gone.leave()
     // A member that has not seen the leave would give the removal an earlier Lamport time.
-    await waitUntil('all know that it has left, and when', () => {
+    await waitUntil('all members record the leave and its time', () => {
       const [here, there] = [a, b].map(({ node }) => node.member('gone'))
       return here?.status === 'left' && there?.status === 'left' && here.statusLtime === there.statusLtime
     })
     expect(await ask('remove', 'gone', '--prune')).toEqual({ code: 0, stdout: '', stderr: '' })
-    await waitUntil('all forget it', () => b.node.member('gone') === undefined)
+    await waitUntil('all members prune it', () => b.node.member('gone') === undefined)
   })
 })
 
@@ -176,7 +176,7 @@ describe('hearsay leave', () => {
       const end = await runCli(['leave', ...flags, '--http', agent.httpAddress ?? ''])
       expect([end.code, end.stdout]).toEqual([0, stdout])
       await agent.closed
-      await waitUntil('a sees it left', () => a.node.member(name)?.status === 'left')
+      await waitUntil('a marks it as left', () => a.node.member(name)?.status === 'left')
     }
   })
 })

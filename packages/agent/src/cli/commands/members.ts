@@ -39,7 +39,7 @@ async function run(options: MembersOptions): Promise<void> {
   const { client, output } = createContext(options)
   const matches = createFilter(options)
   if (options.watch !== true) return print(output, await client.members(), options, matches)
-  if (output.mode === 'tsv') throw new CliError(EXIT.usage, '--watch needs a terminal, or --json')
+  if (output.mode === 'tsv') throw new CliError(EXIT.usage, '--watch requires a terminal; use --json in scripts')
   const { default: logUpdate } = await import('log-update')
   for (;;) {
     const response = await client.members()

@@ -175,7 +175,7 @@ describe('hearsay trace', () => {
     expect(await ask('trace', 'x')).toMatchObject({ code: 2, stderr: expect.stringMatching(/invalid message id "x"/) })
     const mute = await start('mute')
     await mute.node.join(a.node.address)
-    await waitUntil('a sees it', () => a.node.member('mute') !== undefined)
+    await waitUntil('a sees the change', () => a.node.member('mute') !== undefined)
     const id = await published()
     await mute.close()
     expect(await ask('trace', id, '--seconds', '0.3')).toMatchObject({

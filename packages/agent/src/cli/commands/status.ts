@@ -48,7 +48,7 @@ function describePartition({ partition }: StatusResponse): string {
 /** Older agents omit `keys`. */
 function keyRows({ ring, retiring }: StatusResponse['keys'] = { ring: [], retiring: null }): string[][] {
   const [primary, ...others] = ring
-  if (primary === undefined) return [['keys', 'none: not encrypted']]
+  if (primary === undefined) return [['keys', 'none (encryption is disabled)']]
   const also = others.length === 0 ? '' : `, also accepted: ${others.join(' ')}`
   if (retiring === null) return [['keys', `${primary}${also}`]]
   const names = Object.keys(retiring.awaited)

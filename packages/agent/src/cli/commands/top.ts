@@ -36,7 +36,7 @@ async function run({ sort, count = Infinity, ...options }: TopOptions): Promise<
       () => sort,
       (load) => output.json(load),
     )
-  if (output.mode === 'tsv') throw new CliError(EXIT.usage, 'top needs a terminal, or --json')
+  if (output.mode === 'tsv') throw new CliError(EXIT.usage, 'top requires a terminal; use --json in scripts')
   const { createScreen } = await import('../output/screen.ts')
   const screen = createScreen(process.stdout)
   const quit = new AbortController()

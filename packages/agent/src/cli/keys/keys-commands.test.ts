@@ -15,7 +15,7 @@ beforeAll(async () => {
   const options = { bind: '127.0.0.1:0', http: '127.0.0.1:0', key: OLD }
   a = await createAgent({ ...options, name: 'a' })
   b = await createAgent({ ...options, name: 'b', join: a.node.address })
-  await waitUntil('they know each other', () => [a, b].every(({ node }) => node.members().length === 2))
+  await waitUntil('the agents see each other', () => [a, b].every(({ node }) => node.members().length === 2))
 }, 60_000)
 
 afterAll(() => Promise.all([a, b].map((agent) => agent.close())))

@@ -23,7 +23,7 @@ export function describeHistoryEntry(entry: HistoryEntry): string {
     case 'fail':
       return entry.by === null ? 'declared failed' : `declared failed by ${escapeForTerminal(entry.by)}`
     case 'transport':
-      return `${entry.transport}s from here ${entry.isUp ? 'get through again' : 'do not get through, but the other transport works'}`
+      return `${entry.transport}s from this node ${entry.isUp ? 'arrive again' : 'are blocked, but the other transport works'}`
     case 'conflict':
       return `its name is also claimed by ${escapeForTerminal(entry.claimant)}`
     case 'accused':

@@ -52,7 +52,7 @@ async function findStore(
   const { defaultStore, stores } = await client.stores()
   const { store: name = defaultStore } = storeParameter(options)
   const store = stores.find((candidate) => candidate.name === name)
-  if (store === undefined) throw new CliError(EXIT.notFound, `the agent has no store "${name}" open`)
+  if (store === undefined) throw new CliError(EXIT.notFound, `store "${name}" is not open on the agent`)
   return store
 }
 

@@ -18,7 +18,7 @@ beforeAll(async () => {
   const options = { bind: '127.0.0.1:0', http: '127.0.0.1:0', stores }
   a = await createAgent({ ...options, name: 'a' })
   b = await createAgent({ ...options, name: 'b', join: a.node.address })
-  await waitUntil('they know of each other’s stores', () =>
+  await waitUntil('the agents discover each other’s stores', () =>
     [a, b].every(({ node }) => node.stores().every(({ peers }) => peers.length === 1)),
   )
   await Promise.all([a, b].flatMap((agent) => Object.keys(stores).map((name) => agent.store(name))))
@@ -39,7 +39,7 @@ const DONE = { code: 0, stdout: '', stderr: '' }
 describe('hearsay store get, set and del', () => {
   it('write a value on one agent and read it unchanged on another', async () => {
     expect(await runStore(a, 'set', 'stock/apples', '12')).toEqual(DONE)
-    await waitUntil('b has it', async () => (await runStore(b, 'get', 'stock/apples')).stdout === '12')
+    await waitUntil('b has the key', async () => (await runStore(b, 'get', 'stock/apples')).stdout === '12')
     expect(await runStore(b, 'del', 'stock/apples')).toEqual(DONE)
     await waitUntil('a has the deletion', async () => (await runStore(a, 'get', 'stock/apples')).code === 3)
     expect((await runStore(a, 'get', 'stock/apples')).stderr).toBe(
@@ -62,13 +62,13 @@ describe('hearsay store get, set and del', () => {
 
   it('expire a value after --ttl', async () => {
     await runStore(a, 'set', 'short', '1', '--ttl', '50ms')
-    await waitUntil('it is gone', async () => (await runStore(a, 'get', 'short')).code === 3)
+    await waitUntil('the key is deleted', async () => (await runStore(a, 'get', 'short')).code === 3)
   })
 
   it('report concurrent values', async () => {
     const [one, two] = await Promise.all([a.store('carts'), b.store('carts')])
     await Promise.all([one.set('7', 'tea'), two.set('7', 'milk')])
-    await waitUntil('both are there', () => one.get('7')?.values.length === 2)
+    await waitUntil('both values have arrived', () => one.get('7')?.values.length === 2)
     expect(await runStore(a, 'get', '7', '--store', 'carts')).toMatchObject({
       stdout: expect.stringMatching(/^(?:tea|milk)$/) as string,
       stderr: 'this key has 1 other concurrent values: --json shows them\n',
@@ -134,7 +134,7 @@ describe('hearsay store diff and repair', () => {
     expect((await runStore(a, 'repair', '--store', 'lonely')).code).toBe(3)
     expect(await runStore(a, 'repair', '--store', 'closed')).toMatchObject({
       code: 3,
-      stderr: 'hearsay: the agent has no store "closed" open\n',
+      stderr: 'hearsay: store "closed" is not open on the agent\n',
     })
   })
 })

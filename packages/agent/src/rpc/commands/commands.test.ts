@@ -32,7 +32,7 @@ async function pair(options: AgentOptions = {}): Promise<{ readonly a: AgentWith
   const [a, b] = [await start('a', options), await start('b', options)]
   const joined = await b.ipc.call('join', { Existing: [a.agent.node.address], Replay: false }, true)
   expect(joined).toEqual({ Num: 1 })
-  await waitUntil('both know both', () => a.agent.node.members().length === 2)
+  await waitUntil('both agents see each other', () => a.agent.node.members().length === 2)
   return { a, b }
 }
 
@@ -122,7 +122,7 @@ describe('Serf RPC commands', () => {
     const { a, b } = await pair()
     expect(await b.ipc.call('leave', undefined, false)).toBeUndefined()
     await b.agent.closed
-    await waitUntil('the other knows', () => a.agent.node.member('b')?.status === 'left')
+    await waitUntil('the other agent sees the change', () => a.agent.node.member('b')?.status === 'left')
     await a.ipc.call('force-leave', { Node: 'b', Prune: true }, false)
     expect(a.agent.node.members()).toHaveLength(1)
     await a.ipc.call('force-leave', { Node: 'unknown', Prune: false }, false)

@@ -58,7 +58,7 @@ export function decodeCompactBlock(bytes: Uint8Array, itemBytes: (rest: Uint8Arr
     prefilled.push({ index: last, item })
   }
   if (reader.remaining > 0)
-    throw new WireError('ERR_BAD_PACKET', `${reader.remaining} bytes follow the last transaction`)
+    throw new WireError('ERR_BAD_PACKET', `${reader.remaining} unexpected bytes after the last transaction`)
   return { header, nonce, shortIds, prefilled }
 }
 
@@ -89,7 +89,7 @@ export function decodeIndexes(bytes: Uint8Array): number[] {
     throw new WireError('ERR_TRUNCATED', `${count} indexes do not fit into ${reader.remaining} bytes`)
   const indexes: number[] = []
   for (let last = -1; indexes.length < count; indexes.push(last)) last = nextIndex(reader, last)
-  if (reader.remaining > 0) throw new WireError('ERR_BAD_PACKET', `${reader.remaining} bytes follow the last index`)
+  if (reader.remaining > 0) throw new WireError('ERR_BAD_PACKET', `${reader.remaining} unexpected bytes after the last index`)
   return indexes
 }
 

@@ -63,7 +63,7 @@ export class BytesReader {
   compactSize(max: number): number {
     const first = this.#view.getUint8(this.#advance(1))
     const value = first < 0xfd ? first : this.#readWide(first)
-    if (value > max) throw new WireError('ERR_TOO_LARGE', `${value} is more than ${max}`)
+    if (value > max) throw new WireError('ERR_TOO_LARGE', `${value} exceeds the limit of ${max}`)
     if (compactSizeBytes(value) !== LENGTHS[Math.max(0, first - 0xfc)]) {
       throw new WireError('ERR_BAD_VALUE', `${value} is not in its shortest form`)
     }

@@ -36,7 +36,7 @@ export class LzwDecoder {
     let previous = 0 // the length of the previous string
     for (;;) {
       for (; bitCount < width; bitCount += 8) {
-        if (at === data.length) throw new WireError('ERR_BAD_PACKET', 'compressed data without an end code')
+        if (at === data.length) throw new WireError('ERR_BAD_PACKET', 'compressed data has no end code')
         bits |= (data[at++] as number) << bitCount
       }
       const code = bits & ((1 << width) - 1)
@@ -64,7 +64,7 @@ export class LzwDecoder {
   #append(code: number, limit: number): number {
     const length = code < CLEAR ? 1 : (this.#lengths[code] as number)
     if (this.#length + length > limit)
-      throw new WireError('ERR_TOO_LARGE', `more than ${limit} bytes when decompressed`)
+      throw new WireError('ERR_TOO_LARGE', `decompressed data exceeds the limit of ${limit} bytes`)
     this.#reserve(length)
     if (code < CLEAR) this.#out[this.#length] = code
     else this.#copy(this.#offsets[code] as number, length)

@@ -94,11 +94,11 @@ export class FramedReader implements StreamReader {
     const id = source.bytes[source.at] as number
     const { cipher, verifies } = this.#policy
     if (id === ENCRYPTED) {
-      if (cipher === undefined) throw new WireError('ERR_ENCRYPTED', 'encrypted, and encryption is not configured')
+      if (cipher === undefined) throw new WireError('ERR_ENCRYPTED', 'encrypted, but this node has no key')
       return new EncryptedParser(source, cipher, this.#policy)
     }
     if (cipher !== undefined && verifies) {
-      throw new WireError('ERR_NOT_ENCRYPTED', 'plain text, but encryption is configured')
+      throw new WireError('ERR_NOT_ENCRYPTED', 'not encrypted, but this node requires encryption')
     }
     source.at++
     return parserFor(id, source, this.#policy, true)

@@ -32,7 +32,12 @@ export interface DiagnosisParts extends DiagnosticContext {
   readonly heartbeats: Heartbeats | undefined
 }
 
-/** Diagnostics behind the `hearsay why` and `hearsay doctor` commands. Available as `node.diagnosis`. */
+/**
+ * Diagnostics behind the `hearsay why` and `hearsay doctor` commands. Available as `node.diagnosis`.
+ *
+ * @example
+ * const { entries } = node.diagnosis.history('web-3')
+ */
 export class Diagnosis {
   readonly #parts: DiagnosisParts
 

@@ -78,7 +78,7 @@ export class NodeKeys {
    *
    * @throws {HearsayError} `ERR_BAD_KEY` if the key is invalid.
    * @example
-   * const { errors } = await node.keys.install(newKey)
+   * const { errors } = await node.keys.install(key)
    */
   async install(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
     this.#assertEncrypted()
@@ -91,7 +91,7 @@ export class NodeKeys {
    * @param key - The key or its fingerprint.
    * @throws {HearsayError} `ERR_BAD_KEY` if a member does not have the key.
    * @example
-   * await node.keys.use(newKey)
+   * await node.keys.use(key)
    */
   async use(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
     const { bytes, text, responses } = await this.#find(key, signal)
@@ -113,14 +113,14 @@ export class NodeKeys {
    * @param key - The key or its fingerprint.
    * @throws {HearsayError} `ERR_KEY_IN_USE` if it is a member's primary key; `ERR_BAD_KEY` if no member has it.
    * @example
-   * await node.keys.remove(oldKey)
+   * await node.keys.remove(key)
    */
   async remove(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
     const { bytes, text, responses } = await this.#find(key, signal)
     const users = memberNames(responses, ({ primaryKey }) => primaryKey === text)
     if (users.length === 0) return toReport(await this.#client.send('remove', bytes, signalOption(signal)))
     const advice = 'switch to another key first, or those members would be disconnected'
-    throw new HearsayError('ERR_KEY_IN_USE', `${users.join(', ')} encrypt with key ${fingerprint(bytes)}: ${advice}`)
+    throw new HearsayError('ERR_KEY_IN_USE', `key ${fingerprint(bytes)} is in use on ${users.join(', ')}: ${advice}`)
   }
 
   /**

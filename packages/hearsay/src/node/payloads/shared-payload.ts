@@ -40,6 +40,7 @@ export class SharedPayload implements AsyncDisposable {
     return this.#closing
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

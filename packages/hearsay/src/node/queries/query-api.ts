@@ -23,7 +23,7 @@ export interface QueryOptions {
 /** A member's acknowledgment of a query, or its response. */
 export interface QueryAnswer {
   readonly type: 'ack' | 'response'
-  /** The member's name. */
+  /** The name of the responding member. */
   readonly from: string
   readonly payload: Uint8Array
   /** The time since the query was sent, in milliseconds. */

@@ -15,7 +15,7 @@ export interface Responder {
  *
  * @example
  * node.on('query', (query) => {
- *  if (query.name === 'uptime') query.respond(String(process.uptime()))
+ *   if (query.name === 'uptime') query.respond(String(process.uptime()))
  * })
  */
 export class ReceivedQuery {
@@ -54,7 +54,9 @@ export class ReceivedQuery {
    * @throws {HearsayError} `ERR_DEADLINE_EXCEEDED` after the deadline; `ERR_ALREADY_RESPONDED` on a second response; `ERR_TOO_LARGE` if
    *   the payload exceeds the limit; `ERR_CLOSED` after `close()`.
    * @example
-   * if (query.remainingMs > 0) query.respond('ok')
+   * node.on('query', (query) => {
+   *   if (query.remainingMs > 0) query.respond('ok')
+   * })
    */
   respond(payload: string | Uint8Array = ''): void {
     if (this.#isAnswered)

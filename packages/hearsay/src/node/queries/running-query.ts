@@ -38,6 +38,13 @@ export class RunningQuery extends BoundedStream<QueryAnswer> {
     this.#finalType = finalType
   }
 
+  /**
+   * Stops waiting for replies and resolves {@link summary}. Replies that have already arrived can still be read.
+   *
+   * @example
+   * const query = node.query('uptime')
+   * setTimeout(() => query.end(), 500)
+   */
   override end(): void {
     super.end()
     this.#resolveSummary(this.#summarize())

@@ -115,7 +115,7 @@ export class ReplicatedStore implements AsyncDisposable {
    * Reads a key from the local replica.
    *
    * @returns The entry, or undefined if the key is absent, deleted or expired.
-   * @throws {HearsayError} `ERR_DAMAGED` while a corrupt record is being fetched again; `ERR_CLOSED` after `close()`.
+   * @throws {HearsayError} `ERR_CORRUPT` while a corrupt record is being fetched again; `ERR_CLOSED` after `close()`.
    * @example
    * const count = Number(store.get('apples')?.text ?? 0)
    */
@@ -174,8 +174,8 @@ export class ReplicatedStore implements AsyncDisposable {
    *   committed. `ERR_ABORTED`: the write was committed locally and may have reached peers.
    * @example
    * await store.batch([
-   *  { key: 'apples', value: '11' },
-   *  { key: 'pears', value: undefined }, // deletes the key
+   *   { key: 'apples', value: '11' },
+   *   { key: 'pears', value: undefined }, // deletes the key
    * ])
    */
   async batch(writes: readonly StoredWrite[], { replicas = 1, signal }: WriteAckOptions = {}): Promise<void> {
@@ -280,6 +280,7 @@ export class ReplicatedStore implements AsyncDisposable {
     return this.#closing
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -107,7 +107,7 @@ export class StoreRegistry {
   async #begin(name: string, checked: ValidatedStoreOptions, storage: ClosableStorage): Promise<ReplicatedStore> {
     try {
       if (this.#isClosed) throw new HearsayError('ERR_CLOSED', 'the node is closed')
-      if (checked.signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `store "${name}" was aborted`)
+      if (checked.signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `opening store "${name}" was aborted`)
       return this.#register(name, checked, storage)
     } catch (error) {
       await storage.close?.()

@@ -41,7 +41,7 @@ export class StoreSession {
    *
    * @throws {HearsayError} `ERR_TOO_MANY_DEPENDENCIES` or `ERR_CLOSED`.
    * @example
-   * response.setHeader('x-session', session.token)
+   * const response = new Response('saved', { headers: { 'x-session': session.token } })
    */
   get token(): string {
     return Buffer.from(this.#host.read(() => this.#session.token)).toString('base64url')
@@ -64,7 +64,7 @@ export class StoreSession {
   /**
    * Reads a key. The value becomes a dependency of the session's next write.
    *
-   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` before {@link ready}; `ERR_DAMAGED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` before {@link ready}; `ERR_CORRUPT`; `ERR_CLOSED`.
    * @example
    * const cart = session.get('carts/7')?.text
    */
@@ -115,8 +115,8 @@ export class StoreSession {
    *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
    * @example
    * await session.batch([
-   *  { key: 'orders/9', value: 'tea' },
-   *  { key: 'carts/7', value: undefined },
+   *   { key: 'orders/9', value: 'tea' },
+   *   { key: 'carts/7', value: undefined },
    * ])
    */
   batch(writes: readonly StoredWrite[]): Promise<void> {

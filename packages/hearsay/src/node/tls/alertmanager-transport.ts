@@ -125,7 +125,7 @@ function nextFrame(input: PacketInput): TransportFrame | undefined {
   const header = input.peek(FRAME_HEADER_BYTES)
   if (header === undefined) return undefined
   const length = new DataView(header.buffer, header.byteOffset).getUint32(0, true)
-  if (length > MAX_FRAME_BYTES) throw new WireError('ERR_TOO_LARGE', `a frame of ${length} bytes`)
+  if (length > MAX_FRAME_BYTES) throw new WireError('ERR_TOO_LARGE', `frame of ${length} bytes is too large`)
   const frame = input.take(FRAME_HEADER_BYTES + length)
   return frame && decodeTransportFrame(frame.subarray(FRAME_HEADER_BYTES))
 }

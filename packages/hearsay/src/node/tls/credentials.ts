@@ -34,7 +34,7 @@ export function readCredentials(files: TlsFiles, now: number = Date.now()): Cred
   if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
   if (now >= until) throw badCertificate(files.cert, `expired at ${leaf.validTo}: issue a new certificate`)
   if (!leaf.checkPrivateKey(parseKey(key, files.key)))
-    throw badCertificate(files.key, `is not the key of ${files.cert}`)
+    throw badCertificate(files.key, `does not match the certificate ${files.cert}`)
   if (!chainsToCa(leaf, intermediates, authorities))
     throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
   return { cert, key, ca, expiresAt: until }

@@ -43,7 +43,7 @@ describe('readCredentials', () => {
     expect(readCredentials(good).expiresAt - Date.now()).toBeGreaterThan(9 * DAY_MS)
     expect(() => readCredentials(good, Date.now() - DAY_MS)).toThrow(/a\.pem is not valid until/)
     expect(() => readCredentials(expired)).toThrow(/old\.pem expired at/)
-    expect(() => readCredentials({ ...good, key: other.key })).toThrow(/b\.key is not the key of .*a\.pem/)
+    expect(() => readCredentials({ ...good, key: other.key })).toThrow(/b\.key does not match the certificate .*a\.pem/)
     expect(() => readCredentials({ ...good, ca: outsider.ca })).toThrow(/a\.pem was not issued by a CA in/)
     expect(() => readCredentials({ ...good, cert: ours.path('text') })).toThrow(/text contains no PEM certificate/)
     expect(() => readCredentials({ ...good, key: ours.path('text') })).toThrow(

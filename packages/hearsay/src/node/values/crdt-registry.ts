@@ -70,7 +70,7 @@ export class CrdtRegistry {
       for (const resolve of this.#shared.get(valueEvent.name)?.waiting.splice(0) ?? []) resolve()
     else if (valueEvent.type === 'value-rejected') {
       const peer = this.#runtime.book.describe(valueEvent.peer)
-      const message = `value "${valueEvent.name}" is not merged with that of ${peer}: ${valueEvent.reason}`
+      const message = `cannot merge value "${valueEvent.name}" from ${peer}: ${valueEvent.reason}`
       this.#listener.onWarning({ code: 'ERR_VALUE_REJECTED', message, peer })
     }
   }

@@ -112,6 +112,7 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
     this.#host.onClose(this)
   }
 
+  /** Calls {@link close} at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close()
   }

@@ -14,5 +14,5 @@ export type GossipChannel = Channel
  */
 export function checkedChannel(owner: string, channel: GossipChannel = 'datagram'): GossipChannel {
   if (channel === 'datagram' || channel === 'stream' || channel === 'connection') return channel
-  throw new OptionError(owner, 'channel', channel, '"datagram", "stream" or "link"')
+  throw new OptionError(owner, 'channel', channel, '"datagram", "stream" or "connection"')
 }

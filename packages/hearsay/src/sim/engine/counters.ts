@@ -1,7 +1,12 @@
 import { type Message, PACKET, type Packet } from '../../core/message.ts'
 import { TAG_COUNT } from '../../core/tags.ts'
 
-/** A simulation's counters. Byte counts cover the encoded messages, without IP and UDP headers. */
+/**
+ * A simulation's counters. Byte counts cover the encoded messages, without IP and UDP headers.
+ *
+ * @example
+ * const lossRate = sim.counters.datagramsLost / sim.counters.datagramsSent
+ */
 export class Counters {
   /** Executed simulation events: arrivals, timers and actions. */
   events = 0

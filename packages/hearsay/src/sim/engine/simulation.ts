@@ -160,7 +160,7 @@ export class Simulation {
       this.#onEmitInvariants.push(invariant)
       return
     }
-    if (!(ticksOf(invariant.everyMs) >= 1)) throw new RangeError(`cannot check every ${invariant.everyMs} ms`)
+    if (!(ticksOf(invariant.everyMs) >= 1)) throw new RangeError(`everyMs: ${invariant.everyMs} is below one tick`)
     this.#periodicInvariants.push(invariant)
     this.#scheduleCheck(this.#periodicInvariants.length - 1)
   }

@@ -61,7 +61,7 @@ const MAX_MAGNITUDE = Number.MAX_SAFE_INTEGER
  *
  * @throws {RangeError} With the path of the invalid field.
  * @example
- * const schedule = checkSchedule(JSON.parse(text))
+ * const schedule = checkSchedule(JSON.parse(await readFile('faults.json', 'utf8')))
  */
 export function checkSchedule(value: unknown, field = 'schedule'): FaultSchedule {
   return list(value, field).map((fault, i) => checkFault(fault, `${field}[${i}]`))

@@ -37,7 +37,7 @@ export function checkEnds(fault: Fault, field: string): void {
     const untilMs = fault[name]?.untilMs ?? Number.POSITIVE_INFINITY
     if (untilMs >= fault.at) continue
     throw new RangeError(
-      `${field}.${name}.untilMs: ${formatValue(untilMs)} is before the fault's at, ${formatValue(fault.at)}`,
+      `${field}.${name}.untilMs: ${formatValue(untilMs)} is before the fault's start time, ${formatValue(fault.at)}`,
     )
   }
 }

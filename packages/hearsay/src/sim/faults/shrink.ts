@@ -54,7 +54,9 @@ export interface ShrinkResult extends ShrinkCase {
  * @throws {RangeError} If an option is invalid.
  * @throws {Error} If the original case does not reproduce the violation.
  * @example
- * const smallest = shrink({ schedule, nodes: 10 }, { run, fingerprint: error.fingerprint })
+ * function minimize(schedule: FaultSchedule, error: InvariantError, run: ShrinkOptions['run']) {
+ *   return shrink({ schedule, nodes: 10 }, { run, fingerprint: error.fingerprint }).schedule
+ * }
  */
 export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResult {
   return new Shrinker(failing, options).shrink()

@@ -33,7 +33,7 @@ export function sampleTunables(seed: number, choices: TunableChoices, share: num
  *
  * @throws {RangeError} With the name of the invalid setting.
  * @example
- * const tunables = checkTunables(JSON.parse(text), { receiveBuffer: [1, 8] })
+ * const tunables = checkTunables(JSON.parse('{ "receiveBuffer": 8 }'), { receiveBuffer: [1, 8] })
  */
 export function checkTunables(value: unknown, choices: TunableChoices, field = 'tunables'): Tunables {
   const tunables = object(value, field) as Tunables

@@ -28,7 +28,17 @@ export function fingerprintOf(invariant: { readonly name: string; readonly kind?
   return `${invariant.kind ?? 'always'}/${invariant.name}`
 }
 
-/** Thrown when an invariant is violated. The seed and time identify the violation for a replay. */
+/**
+ * Thrown when an invariant is violated. The seed and time identify the violation for a replay.
+ *
+ * @example
+ * try {
+ *   sim.run(60_000)
+ * } catch (error) {
+ *   if (!(error instanceof InvariantError)) throw error
+ *   console.error(`${error.invariant} failed at ${error.at} ms with seed ${error.seed}`)
+ * }
+ */
 export class InvariantError extends Error {
   override readonly name: string = 'InvariantError'
   /** The invariant's name. */

@@ -29,7 +29,7 @@ export function partitionRule(a: readonly number[], b: readonly number[]): Netwo
  * Creates a rule that blocks traffic from `from` to `to`, but not in the opposite direction.
  *
  * @example
- * sim.network.addRule(cutRule([0], [1]))
+ * sim.network.addRule(oneWayPartitionRule([0], [1]))
  */
 export function oneWayPartitionRule(from: readonly number[], to: readonly number[]): NetworkRule {
   return between(from, to, 'drop')

@@ -62,6 +62,7 @@ export interface Share {
  * Estimates the probability that a run fails after a given point, by forking it with different seeds.
  *
  * @example
+ * const fails = (sim: Simulation) => !sim.runUntil(() => sim.counters.datagramsDelivered >= 100, 10_000)
  * const { share } = failureShare({ make: createSimulation, moment: { atMs: 700 }, forks: 100, fails })
  */
 export function failureShare({ make, moment, forks, seed = 1, fails }: ForkOptions): Share {

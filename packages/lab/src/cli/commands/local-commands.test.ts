@@ -94,7 +94,7 @@ describe('hearsay-lab sweep run', () => {
       `${folder}/../${folder.split('/').at(-1)}/grid.yaml`,
     ]) {
       const { code, stderr } = await runLab(['sweep', 'run', file, '--out', out, '--fresh'])
-      expect([code, stderr]).toEqual([2, expect.stringContaining('would overwrite the sweep itself')])
+      expect([code, stderr]).toEqual([2, expect.stringContaining('would overwrite the sweep file')])
       expect(readFileSync(file, 'utf8')).toBe(text)
     }
   })

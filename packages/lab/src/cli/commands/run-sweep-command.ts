@@ -64,7 +64,7 @@ async function measureAll(
   }
   const plan = readSweepFile(file)
   const { shard = 1, shards = 1 } = options.shard ?? {}
-  if (resolve(out) === resolve(file)) throw new SweepError('--out', 'would overwrite the sweep itself')
+  if (resolve(out) === resolve(file)) throw new SweepError('--out', 'would overwrite the sweep file')
   using bar = new ProgressBar()
   const startedAt = performance.now()
   const queue = { url: options.queue ?? '', name: options.name, version: VERSION }

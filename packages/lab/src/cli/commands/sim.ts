@@ -28,7 +28,7 @@ function runCommand(): Command {
     )
     .option('--check-determinism', 'run twice and report the first difference')
     .option('--trace <FILE>', 'write a full trace: .json for Perfetto, .jsonl for JSON Lines', traceFile)
-    .option('--member-events', '--member-events')
+    .option('--member-events', 'print the membership events that each node emitted')
     .option('--json', 'print JSON')
     .action(async (file: string, options: SimRunOptions) => {
       const { runSim } = await import('../sim/run-sim.ts')
@@ -44,7 +44,7 @@ function runCommand(): Command {
 function replayCommand(): Command {
   const command = new Command('replay')
     .description('replay a run from a replay file, or from a scenario and a seed')
-    .argument('<FILE|SEED>', '<FILE|SEED>')
+    .argument('<FILE|SEED>', 'a replay file written by "hearsay-lab sim run", or a seed if --scenario is set')
     .option('--scenario <FILE>', 'the scenario to run with SEED, in YAML or JSON')
     .option('--until <DURATION>', durationHelp('stop at this virtual time', 'ms'), durationIn('ms'))
     .option('--events <N>', 'stop after N simulation events', countUpTo(Number.MAX_SAFE_INTEGER))
@@ -55,7 +55,7 @@ function replayCommand(): Command {
     )
     .option('--seed <N>', 'random seed for --fork', seedNumber, 1)
     .option('--trace <FILE>', 'write a full trace: .json for Perfetto, .jsonl for JSON Lines', traceFile)
-    .option('--member-events', '--member-events')
+    .option('--member-events', 'print the membership events that each node emitted')
     .option('--json', 'print JSON')
     .action(async (target: string, options: SimReplayOptions) => {
       const { replaySim } = await import('../sim/replay-sim.ts')

@@ -65,7 +65,7 @@ function sourceOf(target: string, { scenario }: SimReplayOptions): Source {
   if (scenario !== undefined) {
     const seed = Number(target)
     if (/^\d+$/.test(target) && Number.isSafeInteger(seed)) return { scenario: readScenarioFile(scenario, seed) }
-    throw new CliError(EXIT.usage, `${target} is not a seed (a whole number), which --scenario needs`)
+    throw new CliError(EXIT.usage, `${target} is not a seed: --scenario requires a whole number`)
   }
   if (/^\d+$/.test(target)) throw new CliError(EXIT.usage, `replaying seed ${target} requires --scenario FILE`)
   const text = readInput(target)
@@ -124,8 +124,8 @@ function isSame({ sameProperty, sameTrace }: Verdict): boolean {
 
 function verdictRows({ sameProperty, sameTrace }: Verdict, replayFile: ReplayFile): [string, string][] {
   return [
-    ['same violation', sameProperty ? 'yes' : `no: it was ${replayFile.fingerprint ?? 'nothing'}`],
-    ['same trace hash', sameTrace ? 'yes' : `no: it was ${replayFile.traceHash}`],
+    ['same violation', sameProperty ? 'yes' : `no, expected ${replayFile.fingerprint ?? 'nothing'}`],
+    ['same trace hash', sameTrace ? 'yes' : `no, expected ${replayFile.traceHash}`],
   ]
 }
 

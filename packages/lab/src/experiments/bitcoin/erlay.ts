@@ -26,7 +26,7 @@ const ERLAY: Partial<AnnounceOptions> = { ...FLOOD, reconcileMs: 500 }
 export const erlay: Experiment = {
   id: 'bitcoin-erlay',
   title: 'Erlay: announcements by reconciliation',
-  source: 'Naumenko and others, "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019; BIP330; txrelaysim',
+  source: 'Naumenko et al., "Erlay: Efficient Transaction Relay for Bitcoin", CCS 2019; BIP330; txrelaysim',
   parameters: {
     nodes: `${NODES}, with ${OUTBOUND[0]} outbound connections each, then ${OUTBOUND[1]}`,
     messages: `${MESSAGES_PER_SECOND} per second for ${SECONDS} s`,

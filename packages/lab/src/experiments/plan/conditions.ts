@@ -44,7 +44,7 @@ export function checkConditions(conditions: Conditions): Conditions {
   inRange('loss', conditions.loss, 0, 0.5)
   inRange('latency', conditions.latencyMs, 0, MAX_LATENCY_MS)
   inRange('churn', conditions.churnPerHour, 0, MAX_CHURN * conditions.nodes)
-  if (conditions.churnPerHour > 0) inRange('nodes, with churn,', conditions.nodes, MIN_NODES_WITH_CHURN, MAX_NODES)
+  if (conditions.churnPerHour > 0) inRange('nodes (with churn)', conditions.nodes, MIN_NODES_WITH_CHURN, MAX_NODES)
   return conditions
 }
 

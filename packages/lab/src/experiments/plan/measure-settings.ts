@@ -31,7 +31,7 @@ export interface Samples {
   readonly bytesPerSecond: readonly number[]
 }
 
-/** How much to simulate. */
+/** The size of a measurement: the workload of one trial and the number of trials. */
 export interface Effort extends TrialWorkload {
   /** The number of trials, each with its own seed. */
   readonly runs: number

@@ -108,7 +108,7 @@ describe('searchPlan', () => {
     )
     await expect(
       searchPlan({ ...CONDITIONS, nodes: 2, churnPerHour: 60 }, { detectP99Ms: 1 }, options()),
-    ).rejects.toThrow('nodes, with churn, is 2, but must be from 3 to 2000')
+    ).rejects.toThrow('nodes (with churn) is 2, but must be from 3 to 2000')
     expect((await searchPlan({ ...CONDITIONS, latencyMs: 1250 }, { detectP99Ms: 1e6 }, options())).isFeasible).toBe(
       true,
     )
@@ -201,7 +201,7 @@ describe('measureSettings', () => {
 describe('confidence intervals', () => {
   it('of quantiles come from order statistics', () => {
     const values = Array.from({ length: 1000 }, (_, i) => i + 1)
-    // P(B < 469) and P(B ≥ 532) are both 2.3 % for a binomial of 1000 and a half
+    // P(B < 469) and P(B ≥ 532) are both 2.3 % for B ~ Binomial(1000, 0.5)
     expect(quantileOf(values, 0.5)).toEqual({ value: 500, low: 469, high: 532, n: 1000 })
     expect(quantileOf(values, 0.99).value).toBe(990)
     expect(quantileOf([], 0.5).value).toBeNaN()

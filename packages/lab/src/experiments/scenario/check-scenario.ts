@@ -83,7 +83,7 @@ function checkNodes(value: unknown, stack: Scenario['stack']): number {
 
 function assertSwimOnly({ events, accrual }: Scenario): void {
   const field = events.length > 0 ? 'events' : accrual && 'accrual'
-  if (field !== undefined) throw new RangeError(`${field}: it needs "stack: serf"; these nodes run only SWIM`)
+  if (field !== undefined) throw new RangeError(`${field}: requires "stack: serf"; these nodes run only SWIM`)
 }
 
 /** The `Simulation` constructor validates the network options. */

@@ -97,7 +97,7 @@ describe('scenario faults', () => {
     expect(errorFor('kind: heal\n    at: 1\n    every:\n      periodMs: 5\n      times: 0')).toMatch(
       /^s\.yaml:8: faults\[1\]\.every\.times: 0 is not an integer of at least 1/,
     )
-    expect(errorFor('{ kind: heal, at: 1, when: { dead: 1 } }')).toMatch(/when\.dead: a trigger has no such field/)
+    expect(errorFor('{ kind: heal, at: 1, when: { dead: 1 } }')).toMatch(/when\.dead: unknown field for a trigger/)
     expect(errorFor('{ kind: heal, at: 1, when: { untilMs: 9 } }')).toMatch(/when: .* use joins, suspicions,/)
     expect(errorFor('{ kind: swizzle, at: 1 }')).toMatch(/^s\.yaml:4: faults\[1\]\.durationMs: undefined is not/)
     expect(errorFor('{ kind: swizzle, at: 1, durationMs: 9, nodes: [4] }')).toMatch(/there is no node 4/)

@@ -81,11 +81,11 @@ describe('a scenario property', () => {
   it('is rejected with the line, field and allowed values if it is invalid', () => {
     expect(errorFor('never: wrong-deaths')).toMatch(/^s\.yaml:3: properties\[0\]\.never: .*did you mean wrong-death\?/)
     expect(errorFor('always: agreement')).toMatch(
-      /properties\[0\]: it needs exactly one of never, sometimes, eventually/,
+      /properties\[0\]: must have exactly one of never, sometimes, eventually/,
     )
     expect(errorFor('{ never: death, byMs: 5 }')).toMatch(/properties\[0\]\.byMs: unknown field/)
     expect(errorFor('{ eventually: agreement, byMs: 60001 }')).toMatch(/byMs: 60001 is not an integer from 0 to 60000/)
-    expect(errorFor('{ eventually: agreement, afterMs: 5 }')).toMatch(/afterMs: it needs byMs/)
+    expect(errorFor('{ eventually: agreement, afterMs: 5 }')).toMatch(/afterMs: requires byMs/)
   })
 })
 
@@ -112,11 +112,11 @@ describe('a replay file', () => {
       return 'none'
     }
     expect(message({ seed: 'x' })).toMatch(/^c\.json: seed: /)
-    expect(message({ options: { loss: 0 } })).toMatch(/^c\.json: options\.nodes: it is missing/)
+    expect(message({ options: { loss: 0 } })).toMatch(/^c\.json: options\.nodes: missing/)
     expect(message({}, { nodes: 1 })).toMatch(/^c\.json: options\.nodes: 1 is not an integer from 2/)
     expect(message({}, { swim: { probeIntervalMs: -1 } })).toMatch(/^c\.json: options\.swim\.probeIntervalMs/)
     expect(message({ schedule: [{ kind: 'crash', at: 1, nodes: [99] }] })).toMatch(/^c\.json: schedule\[0\]\.nodes: /)
-    expect(() => readScenarioReplay('{', 'c.json')).toThrow('c.json: it is not valid JSON')
+    expect(() => readScenarioReplay('{', 'c.json')).toThrow('c.json: invalid JSON')
   })
 })
 

@@ -38,7 +38,7 @@ const KINDS = ['never', 'sometimes', 'eventually'] as const
 function checkProperty(value: unknown, field: string, durationMs: number): ScenarioProperty {
   const input = object(value, field)
   const kinds = KINDS.filter((kind) => kind in input)
-  if (kinds.length !== 1) throw new RangeError(`${field}: it needs exactly one of ${KINDS.join(', ')}`)
+  if (kinds.length !== 1) throw new RangeError(`${field}: must have exactly one of ${KINDS.join(', ')}`)
   const kind = kinds[0] as (typeof KINDS)[number]
   rejectUnknownFields(input, kind === 'eventually' ? [kind, 'afterMs', 'byMs'] : [kind], field)
   if (kind === 'eventually') return checkAgreement(input, field, durationMs)
@@ -53,7 +53,7 @@ function checkAgreement(
 ): EventualAgreement {
   oneOf(eventually, ['agreement'], `${field}.eventually`)
   if (byMs === undefined) {
-    if (afterMs !== undefined) throw new RangeError(`${field}.afterMs: it needs byMs as well`)
+    if (afterMs !== undefined) throw new RangeError(`${field}.afterMs: requires byMs`)
     return { eventually: 'agreement' }
   }
   const by = integerInRange(byMs, 0, durationMs, `${field}.byMs`) // an integer, because the property is checked at whole milliseconds

@@ -33,7 +33,7 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
     return { replayFile, scenario: scenarioOf(replayFile) }
   } catch (error) {
     if (error instanceof SyntaxError)
-      throw new ExperimentOptionError(`${path}: it is not valid JSON (${error.message})`)
+      throw new ExperimentOptionError(`${path}: invalid JSON (${error.message})`)
     if (!(error instanceof RangeError)) throw error
     throw new ExperimentOptionError(`${path}: ${error.message}`)
   }
@@ -46,7 +46,7 @@ const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set(['seed', 'f
 function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
   const missing = SCENARIO_KEYS.find((key) => !NOT_REQUIRED_IN_OPTIONS.has(key) && !(key in options))
   if (missing !== undefined)
-    throw new RangeError(`options.${missing}: it is missing; was this replay file written for a scenario?`)
+    throw new RangeError(`options.${missing}: missing; was this replay file written for a scenario?`)
   try {
     return checkScenario({ ...options, seed, faults: schedule })
   } catch (error) {
@@ -61,5 +61,6 @@ function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
  */
 function toReplayFilePath(message: string): string {
   if (message.startsWith('faults')) return `schedule${message.slice('faults'.length)}`
+  if (message.startsWith('unknown ')) return `options: ${message}`
   return message.startsWith('seed:') ? message : `options.${message}`
 }

@@ -61,8 +61,8 @@ describe('a scenario with the swim stack', () => {
     ['stack: gossip', /^s\.yaml:1: stack: "gossip" is not a valid stack; use serf or swim/],
     ['nodes: 6000', /^s\.yaml:1: nodes: 6000 is not .* to 5000; "stack: swim" supports up to 100000/],
     ['stack: swim\nnodes: 100001', /^s\.yaml:2: nodes: 100001 is not an integer from 2 to 100000$/],
-    ['stack: swim\nevents: [{ at: 1, node: 1 }]', /^s\.yaml:2: events: it needs "stack: serf"/],
-    ['stack: swim\naccrual: {}', /^s\.yaml:2: accrual: it needs "stack: serf"/],
+    ['stack: swim\nevents: [{ at: 1, node: 1 }]', /^s\.yaml:2: events: requires "stack: serf"/],
+    ['stack: swim\naccrual: {}', /^s\.yaml:2: accrual: requires "stack: serf"/],
   ])('is rejected with the line and reason: %j', (text, message) => {
     expect(() => readScenario(text, 's.yaml')).toThrow(message)
   })

@@ -54,7 +54,7 @@ export class CounterWorkload implements Workload {
     const { plus, minus } = this.#totals.get(instanceId) ?? { plus: 0, minus: 0 }
     const next = { instanceId, plus: plus + Math.max(0, delta), minus: minus + Math.max(0, -delta) }
     if (!Number.isSafeInteger(Math.max(next.plus, next.minus))) {
-      throw new RpcError('precondition-failed', 'a total would be greater than 2^53 - 1')
+      throw new RpcError('precondition-failed', 'the total would exceed 2^53 - 1')
     }
     if (delta !== 0) this.#context.publish(next)
   }

@@ -29,11 +29,11 @@ export interface OdePoint {
  *
  * @param start - The state at `options.from`.
  * @returns The initial state, followed by the state after every step.
- * @throws RangeError if the time range is reversed or not finite, or if the step size underflows.
+ * @throws {RangeError} If the time range is reversed or not finite, or if the step size underflows.
  * @example
  * // dy/dt = -y
- * const points = integrate((t, y, out) => out.set([-y[0]]), [1], { from: 0, to: 1 })
- * points.at(-1).y[0] // 0.3679
+ * const points = integrate((t, y, out) => out.set(y.map((value) => -value)), [1], { from: 0, to: 1 })
+ * points.at(-1)?.y[0] // 0.3679
  */
 export function integrate(derivative: Derivative, start: readonly number[], options: IntegrateOptions): OdePoint[] {
   const { from, to } = options

@@ -27,7 +27,7 @@ export interface EpidemicOptions {
  * @param gamma - The rate at which infective nodes stop.
  * @returns The state after every integration step.
  * @example
- * sir(2, 1, { infective: 1e-6 }).at(-1).susceptible // 0.2032
+ * sir(2, 1, { infective: 1e-6 }).at(-1)?.susceptible // 0.2032
  */
 export function sir(beta: number, gamma: number, options: EpidemicOptions): EpidemicPoint[] {
   return epidemic((s, i) => [-beta * s * i, beta * s * i - gamma * i], options)
@@ -40,7 +40,7 @@ export function sir(beta: number, gamma: number, options: EpidemicOptions): Epid
  * @param k - A node stops with probability 1/k after each unnecessary contact.
  * @returns The state after every integration step.
  * @example
- * rumor(2, { infective: 1e-6 }).at(-1).susceptible // 0.0595
+ * rumor(2, { infective: 1e-6 }).at(-1)?.susceptible // 0.0595
  */
 export function rumor(k: number, options: EpidemicOptions): EpidemicPoint[] {
   return epidemic((s, i) => [-s * i, s * i - ((1 - s) * i) / k], options)

@@ -39,7 +39,7 @@ export function readNumber(node: unknown): number {
 }
 
 function listed(items: readonly unknown[], read: (item: unknown) => number): ValueSource {
-  if (items.length === 0) throw new InvalidValueError('has no value')
+  if (items.length === 0) throw new InvalidValueError('must not be empty')
   return { size: items.length, values: () => distinct(items.map(read)) }
 }
 
@@ -48,10 +48,10 @@ const STEP_KEYS = ['from', 'to', 'steps']
 function spaced(node: YAMLMap): ValueSource {
   const keys = node.items.map(({ key }) => String(isScalar(key) ? key.value : key))
   if (keys.length !== STEP_KEYS.length || STEP_KEYS.some((key) => !keys.includes(key))) {
-    throw new InvalidValueError('must have from, to and steps, and nothing else')
+    throw new InvalidValueError('must have exactly the keys from, to and steps')
   }
   const [from, to] = [readNumber(node.get('from', true)), readNumber(node.get('to', true))]
-  const size = readCount(node.get('steps', true), 2, 'needs at least 2 steps, a whole number')
+  const size = readCount(node.get('steps', true), 2, 'needs a whole number of at least 2 steps')
   const at = (i: number): number => trimFloatNoise(from + ((to - from) * i) / (size - 1))
   return { size, values: () => distinct(Array.from({ length: size }, (_, i) => at(i))) }
 }
@@ -65,7 +65,7 @@ function readCount(node: unknown, min: number, label: string): number {
 function distinct(values: number[]): number[] {
   const seen = new Set<number>()
   for (const value of values) {
-    if (seen.has(value)) throw new InvalidValueError(`has ${value} twice`)
+    if (seen.has(value)) throw new InvalidValueError(`contains ${value} twice`)
     seen.add(value)
   }
   return values

@@ -110,7 +110,7 @@ interface Grid {
 function readTask(entries: Entries, path: string): SweepTask {
   const node = entries.get('task')
   const names = tasks.map((task) => task.name)
-  if (node === undefined) throw new SweepError(path, `lacks "task": one of ${names.join(', ')}`)
+  if (node === undefined) throw new SweepError(path, `"task" is required and must be one of ${names.join(', ')}`)
   const name = String(isScalar(node) ? node.value : node)
   const task = findTask(name)
   if (task === undefined) throw new SweepError(entries.locationOf('task'), unknownName('task', name, names))

@@ -42,7 +42,7 @@ const MEASURED = v.object({
 export function readJob(data: unknown, version: string): { task: SweepTask; points: readonly SweepPoint[] } {
   const job = v.parse(JOB, data)
   if (job.version !== version) {
-    throw new Error(`the sweep is run by hearsay ${job.version}, but this worker is ${version}`)
+    throw new Error(`the sweep requires hearsay ${job.version}, but this worker runs ${version}`)
   }
   const task = findTask(job.task)
   if (task === undefined) throw new Error(`unknown task "${job.task}"`)

@@ -39,7 +39,7 @@ describe('a queue job', () => {
   })
 
   it('is rejected if it comes from another version', () => {
-    expect(() => readJob(job, '1.0.1')).toThrow('the sweep is run by hearsay 1.0.0, but this worker is 1.0.1')
+    expect(() => readJob(job, '1.0.1')).toThrow('the sweep requires hearsay 1.0.0, but this worker runs 1.0.1')
   })
 
   it('is rejected if it is malformed, because queue contents are untrusted', () => {

@@ -97,7 +97,7 @@ export async function importOptional<T>(from: () => Promise<T>): Promise<T> {
     return await from()
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw error
-    throw new SweepError('--queue', 'needs two more packages: npm install bullmq ioredis', { cause: error })
+    throw new SweepError('--queue', 'requires optional packages; run: npm install bullmq ioredis', { cause: error })
   }
 }
 

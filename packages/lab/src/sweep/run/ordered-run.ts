@@ -92,7 +92,7 @@ export class OrderedRun {
   }
 
   #keep(points: readonly SweepPoint[], { results }: BatchResult): void {
-    if (results.length !== points.length) throw new Error(`${points.length} points gave ${results.length} results`)
+    if (results.length !== points.length) throw new Error(`expected ${points.length} results, got ${results.length}`)
     const lines = points.map((point, i) => resultLine(this.#plan.task, point, results[i] ?? {}))
     this.#waiting.set((points[0] as SweepPoint).index, { lines: lines.join(''), points: points.length })
   }

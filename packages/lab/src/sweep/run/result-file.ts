@@ -107,7 +107,7 @@ function verifyExistingLines(
   return { points, bytes }
 }
 
-const FOREIGN_LINE_MESSAGE = 'is not a line of this sweep; choose another --out, or pass --fresh to start over'
+const FOREIGN_LINE_MESSAGE = 'does not belong to this sweep; choose another --out, or pass --fresh to start over'
 
 function isLineOf(line: string, prefix: string): boolean {
   if (!line.startsWith(prefix)) return false

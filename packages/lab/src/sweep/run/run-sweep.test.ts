@@ -179,7 +179,7 @@ describe('a result file', () => {
   it('of another sweep is left unchanged, unless fresh is set', async () => {
     const resultFile = newFile()
     const other = await run(planOf(5), { resultFile, fresh: true })
-    await expect(run(planOf(5, 3), { resultFile })).rejects.toThrow(`${resultFile}:3: is not a line of this sweep`)
+    await expect(run(planOf(5, 3), { resultFile })).rejects.toThrow(`${resultFile}:3: does not belong to this sweep`)
     expect(readFileSync(resultFile, 'utf8')).toBe(other)
     expect(await run(planOf(5, 3), { resultFile, fresh: true })).toBe(await run(planOf(5, 3)))
   })
@@ -188,23 +188,23 @@ describe('a result file', () => {
     const resultFile = newFile()
     await run(planOf(2), { resultFile })
     appendFileSync(resultFile, '{"point":4}\n')
-    await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:5: is not a line of this sweep`)
+    await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:5: does not belong to this sweep`)
     truncateSync(resultFile, readFileSync(resultFile, 'utf8').indexOf('\n') - 1)
     appendFileSync(resultFile, '\n')
-    await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:1: is not a line of this sweep`)
+    await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:1: does not belong to this sweep`)
   })
 
   it('with unrelated contents is left unchanged, even without a newline', async () => {
     for (const foreign of ['{"all":"my data"}', 'x', '{"point":0,"task":"other"']) {
       const resultFile = newFile()
       writeFileSync(resultFile, foreign)
-      await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:1: is not a line of this sweep`)
+      await expect(run(planOf(2), { resultFile })).rejects.toThrow(`${resultFile}:1: does not belong to this sweep`)
       expect(readFileSync(resultFile, 'utf8')).toBe(foreign)
     }
     const whole = newFile()
     const lines = await run(planOf(2), { resultFile: whole })
     appendFileSync(whole, 'and more')
-    await expect(run(planOf(2), { resultFile: whole })).rejects.toThrow(`${whole}:5: is not a line of this sweep`)
+    await expect(run(planOf(2), { resultFile: whole })).rejects.toThrow(`${whole}:5: does not belong to this sweep`)
     expect(readFileSync(whole, 'utf8')).toBe(`${lines}and more`)
   })
 

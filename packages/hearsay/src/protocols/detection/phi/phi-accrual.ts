@@ -46,7 +46,7 @@ const LIMITS = {
  *
  * @example
  * const detector = new PhiAccrual({ threshold: 8 })
- * socket.on('message', () => detector.heartbeat(performance.now()))
+ * topic.on('message', () => detector.heartbeat(performance.now()))
  * setInterval(() => console.log(detector.phi(performance.now())), 1000)
  */
 export class PhiAccrual extends NormalAccrual {

@@ -140,7 +140,7 @@ export class Bulk implements Layer<BulkMessage> {
   #begin(manifest: Manifest, source: PartSource, store?: PartStore, hashes?: Uint8Array): Transfer {
     const id = this.#sha256(encodeManifest(manifest))
     if (this.#transfers.size >= this.#options.maxTransfers) {
-      throw new RangeError(`more than ${this.#options.maxTransfers} large payloads at a time`)
+      throw new RangeError(`cannot transfer more than ${this.#options.maxTransfers} large payloads at a time`)
     }
     const transfer = new Transfer(id, manifest, new ChunkHashes(manifest, this.#sha256, hashes), source, store)
     this.#transfers.set(transfer.key, transfer)

@@ -12,6 +12,9 @@ import { type EagerPushOptions, eagerPushOptions } from './options.ts'
  *
  * This is the baseline that gossip protocols are compared with (Leitão, Pereira, Rodrigues, "HyParView", DSN 2007,
  * section 5; Kermarrec, Massoulié, Ganesh, IEEE TPDS 14(3), 2003).
+ *
+ * @example
+ * const push = new EagerPush(env, sampler)
  */
 export class EagerPush implements Layer<EagerGossip>, Dissemination {
   readonly #env: Env<EagerGossip>

@@ -270,7 +270,7 @@ describe('gossip', () => {
   it('responds to at most three requests per message and peer', () => {
     const node = new PubSubNode(1)
     const { id } = node.layer.publish('t', Uint8Array.of(1))
-    for (let i = 0; i < 5; i++) node.control(1, { iwant: [{ ids: [id, 'what is not here'] }] })
+    for (let i = 0; i < 5; i++) node.control(1, { iwant: [{ ids: [id, 'unknown id'] }] })
     expect(node.publishedTo()).toEqual([1, 1, 1])
     expect(node.layer.counters.unknownWants).toBe(5)
     node.advance(6000)

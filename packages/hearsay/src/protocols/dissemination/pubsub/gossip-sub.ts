@@ -36,6 +36,9 @@ export interface GossipSubConfig {
  * Each topic has a low-degree mesh over which messages are sent in full. Peers outside the mesh get announcements and
  * request the messages they missed. Peers are scored by their behavior. See `README.md` for deviations from the
  * specification.
+ *
+ * @example
+ * const pubsub = new GossipSub(env, sampler)
  */
 export class GossipSub implements Layer<Rpc>, PubSub {
   readonly #router: GossipSubRouter

@@ -49,6 +49,11 @@ export interface RepairCounters {
  * Each publisher numbers its messages, so a missing one (a hole) is detected as soon as a later one arrives, and is
  * requested from the peer that sent the later one. Missing messages at the end of a sequence are detected by exchanging
  * digests with random peers. Messages that cannot be recovered are reported as a gap.
+ *
+ * @example
+ * const stack = new Stack(env)
+ * const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, sampler))
+ * const repair = stack.add(REPAIR_TAGS, (own) => new BroadcastRepair(own, 'web-1', tree, sampler))
  */
 export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #env: Env<RepairMessage>

@@ -166,8 +166,8 @@ function checkCombination(options: RumorOptions): void {
     new OptionError('rumor', name, options[name], expected)
   if (fanoutDistribution === 'fixed' && !Number.isInteger(fanout))
     throw invalid('fanout', 'an integer, unless fanoutDistribution is poisson')
-  if (stop === 'infect-and-die' && mode !== 'push') throw invalid('mode', 'push where stop is infect-and-die')
-  if (stop === 'median-counter' && mode !== 'push-pull') throw invalid('mode', 'push-pull where stop is median-counter')
+  if (stop === 'infect-and-die' && mode !== 'push') throw invalid('mode', 'push when stop is infect-and-die')
+  if (stop === 'median-counter' && mode !== 'push-pull') throw invalid('mode', 'push-pull when stop is median-counter')
   if (maxRetainedBytes < maxPayloadBytes)
     throw invalid('maxRetainedBytes', `at least maxPayloadBytes (${maxPayloadBytes})`)
   if (seenTtlMs >= 2 * cutOff * cycleMs) return

@@ -38,6 +38,9 @@ export interface RumorCounters {
  * Rumor mongering (Demers et al., "Epidemic algorithms for replicated database maintenance", PODC 1987, section 1.4). A
  * node spreads rumors to random peers until a stopping rule makes it lose interest. See `../README.md` for deviations
  * from the papers.
+ *
+ * @example
+ * const rumor = new Rumor(env, sampler)
  */
 export class Rumor implements Layer<RumorMessage>, Dissemination {
   readonly #env: Env<RumorMessage>

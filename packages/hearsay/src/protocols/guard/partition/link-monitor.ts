@@ -74,7 +74,7 @@ export function findBrokenLinks(present: readonly InstanceRecord[]): BrokenLink[
     for (const { instanceId, isHeard } of record.links) {
       const other = records.get(instanceId)
       const back = other?.links.find((end) => end.instanceId === record.instanceId)
-      if (other === undefined || back === undefined || record.instanceId > instanceId) continue // each pair once
+      if (other === undefined || back === undefined || record.instanceId > instanceId) continue // visit each pair once
       if (isHeard && !back.isHeard) brokenLinks.push({ from: record.peer, to: other.peer, isOneWay: true })
       else if (!isHeard) brokenLinks.push({ from: other.peer, to: record.peer, isOneWay: back.isHeard })
     }

@@ -52,7 +52,7 @@ export interface Sighting {
   readonly ageMs: number
 }
 
-/** The records that the sender knows. `ask` requests a response, and `more` continues an `ask` or an `answer`. */
+/** The records that the sender knows. A `request` expects a `response`, and `more` continues either one. */
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId

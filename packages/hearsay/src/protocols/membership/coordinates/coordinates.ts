@@ -20,6 +20,12 @@ export interface CoordinateCodec {
 /**
  * Tracks the network coordinates of this node and the members it has probed, to estimate round-trip times. It sends no
  * messages of its own: coordinates are piggybacked on probe acks.
+ *
+ * @example
+ * const coordinates = new Coordinates(env, swim, {
+ *   encode: (coordinate) => Buffer.from(JSON.stringify(coordinate)),
+ *   decode: (payload) => (payload.length === 0 ? undefined : JSON.parse(Buffer.from(payload).toString())),
+ * })
  */
 export class Coordinates implements Layer {
   readonly #node: string

@@ -45,6 +45,9 @@ const LEAVE_FANOUT = 8
  * Cassandra-style membership (Lakshman and Malik, "Cassandra: A Decentralized Structured Storage System", LADIS 2009;
  * Gossiper.java). Each endpoint publishes a heartbeat counter and key-value state, and reconciles its table with a few
  * peers every second. Liveness is derived from heartbeats, direct or relayed. See README.md for deviations.
+ *
+ * @example
+ * const gossip = new EndpointGossip(env, peers.slice(0, 2), () => new CassandraPhiAccrual())
  */
 export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #env: Env<EndpointMessage>
@@ -123,7 +126,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     const { maxValues, maxValueBytes } = this.#options
     const isFull = own.get(key) === undefined && own.values.length >= maxValues
     if (key.length > MAX_KEY_LENGTH || value.length > maxValueBytes || isFull)
-      throw new RangeError(`endpoint gossip has no room for "${key.slice(0, 40)}" with ${value.length} bytes`)
+      throw new RangeError(`cannot set "${key.slice(0, 40)}" to ${value.length} bytes: endpoint state limit exceeded`)
     if (own.isGone) return
     own.set(key, value)
     this.#emit({ type: 'endpoint-value', peer: this.#env.self, key, value })

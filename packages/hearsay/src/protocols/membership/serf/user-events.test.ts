@@ -25,7 +25,7 @@ describe('user events', () => {
     expect(delivered(n)).toEqual(['other', 'one', 'two'])
   })
 
-  it('older than the ring are not delivered', () => {
+  it('are not delivered if they are older than the event buffer', () => {
     const n = node()
     userEvent(n, 2000, 'new')
     userEvent(n, 1400, 'old')

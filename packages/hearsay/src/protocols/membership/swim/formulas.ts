@@ -20,7 +20,7 @@ export function suspicionTimeoutMs(mult: number, n: number, probeIntervalMs: num
 
 /**
  * Returns the suspicion timeout after c of k expected confirmations: max − (max − min) × ln(c + 1) / ln(k + 1), in
- * whole milliseconds and at least `min` (Lifeguard, section IV-B).
+ * whole milliseconds and at least `minMs` (Lifeguard, section IV-B).
  */
 export function dynamicSuspicionMs(confirmations: number, k: number, minMs: number, maxMs: number): number {
   if (k < 1) return minMs

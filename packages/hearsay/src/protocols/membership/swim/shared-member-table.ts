@@ -281,7 +281,7 @@ export class SharedMemberTable implements Members {
     return this.#identities?.get(row) ?? (this.#base.views[row] as MemberView)
   }
 
-  /** The identity, ready to be changed. */
+  /** Returns a mutable identity for the row. */
   #changeIdentity(row: Row): Identity {
     const { peer, meta, versions } = this.#identityOf(row)
     const own = { peer, meta, versions }

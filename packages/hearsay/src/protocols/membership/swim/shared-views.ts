@@ -66,7 +66,7 @@ function candidateIndexes(
   return [...new Set([...a.changed, ...b.changed])].sort((x, y) => x - y)
 }
 
-/** A list without a known origin is its own base. */
+/** Returns the origin of a list. If none is recorded, the list itself is the base. */
 function originOf(list: readonly MemberRecord[]): {
   readonly base: readonly MemberRecord[]
   readonly changed: readonly Row[]

@@ -44,6 +44,9 @@ export interface SwimIdentity {
  * The SWIM membership protocol (Das, Gupta and Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process
  * Group Membership Protocol", DSN 2002) with Lifeguard, wire-compatible with HashiCorp's memberlist. See README.md for
  * deviations.
+ *
+ * @example
+ * const swim = new Swim(env, swimOptions('lan'), { node: 'web-1' })
  */
 export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckPayloads {
   readonly #context: SwimContext

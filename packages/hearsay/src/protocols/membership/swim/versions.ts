@@ -77,7 +77,7 @@ function firstOutside(
     for (const { kind, currentIndex, min, max } of ranges) {
       const version = member.versions[currentIndex] ?? 0
       if (version >= min && version <= max) continue
-      return `${member.node} speaks ${kind} version ${version}, the others understand ${min} to ${max}`
+      return `${member.node} uses ${kind} version ${version}, but the other members support ${min} to ${max}`
     }
   }
   return undefined

@@ -21,6 +21,9 @@ interface PendingShuffle {
  *
  * Each node periodically swaps part of its view with a peer, which keeps the view a random sample of the live nodes. It
  * always shuffles with the oldest peer in its view, so dead peers are eventually removed.
+ *
+ * @example
+ * const overlay = new Cyclon(env, {}, swim) // SWIM supplies the contacts
  */
 export class Cyclon implements Layer<CyclonMessage>, PeerSampler {
   readonly #env: Env<CyclonMessage>

@@ -33,6 +33,9 @@ export interface HyParViewViews {
  * Each node has a small symmetric active view of neighbors, which carries broadcasts and detects failures through its
  * connections. A larger passive view of backup peers is refreshed by random walks. See README.md in `sampling` for
  * deviations from the paper.
+ *
+ * @example
+ * const overlay = new HyParView(env, {}, swim) // SWIM supplies the contacts
  */
 export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   readonly #env: Env<HyParViewMessage>

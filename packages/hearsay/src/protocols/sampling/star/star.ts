@@ -23,6 +23,9 @@ const MAX_CANDIDATES = 64
  * (Garcia-Molina, "Elections in a Distributed Computing System", IEEE Trans. Computers C-31(1), 1982). No agreement is
  * required: with two hubs the overlay is a deeper tree, or two trees. A hub always outranks its leaves, so there are no
  * cycles. See README.md in `sampling` for deviations.
+ *
+ * @example
+ * const overlay = new Star(env, peers)
  */
 export class Star implements Layer<StarMessage>, PeerSampler {
   readonly #env: Env<StarMessage>

@@ -4,7 +4,12 @@ import type { Membership, PeerSampler } from '../../../core/ports.ts'
 /** The number of random picks per requested peer before falling back to a scan of all members. */
 const TRIES = 4
 
-/** Samples peers uniformly from the full member list. */
+/**
+ * Samples peers uniformly from the full member list.
+ *
+ * @example
+ * const targets = new UniformSampler(swim).sample(3)
+ */
 export class UniformSampler implements PeerSampler {
   readonly #membership: Pick<Membership, 'node' | 'liveCount' | 'members' | 'randomLive'>
 

@@ -15,6 +15,10 @@ export interface WeightedOptions {
 /**
  * Samples another sampler's peers by weight, for example to prefer nearby peers, the same zone or a compatible version.
  * Weights alone would split the cluster into disconnected groups, so a fraction of the picks is uniform.
+ *
+ * @example
+ * const sameZone = new Set(peers)
+ * const nearby = new WeightedSampler(sampler, (peer) => (sameZone.has(peer) ? 1 : 0.1), () => env.random())
  */
 export class WeightedSampler implements PeerSampler {
   readonly #source: PeerSampler

@@ -12,7 +12,12 @@ export interface Estimate {
   readonly error: number
 }
 
-/** Cluster-wide statistics of one gauge over one epoch. */
+/**
+ * Cluster-wide statistics of one gauge over one epoch.
+ *
+ * @example
+ * for await (const { mean, nodes } of node.aggregate('load')) console.log(mean.value, nodes.value)
+ */
 export class Aggregate {
   /** The number of nodes in the epoch, including those without a value. */
   readonly nodes: Estimate
@@ -52,7 +57,7 @@ export class Aggregate {
    * @param fraction - A number from 0 to 1, such as 0.5 for the median.
    * @throws {RangeError} If `fraction` is out of range.
    * @example
-   * const p99 = aggregate.quantile(0.99)
+   * const p99 = node.aggregates().get('latency')?.quantile(0.99)
    */
   quantile(fraction: number): number {
     if (!(fraction >= 0 && fraction <= 1))

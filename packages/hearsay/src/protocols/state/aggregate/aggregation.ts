@@ -42,6 +42,9 @@ interface PendingPush {
  *
  * Sources: Jelasity, Montresor, Babaoglu, "Gossip-based Aggregation in Large Dynamic Networks", ACM TOCS 23(3), 2005
  * (push-pull); Kempe, Dobra, Gehrke, "Gossip-Based Computation of Aggregate Information", FOCS 2003 (push-sum).
+ *
+ * @example
+ * const aggregation = new Aggregation(env, sampler)
  */
 export class Aggregation implements Layer<AggregationMessage> {
   readonly eventTypes: readonly string[] = []

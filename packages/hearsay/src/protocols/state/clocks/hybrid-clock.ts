@@ -36,6 +36,9 @@ const LIMITS = {
 /**
  * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014). Its
  * timestamps stay close to wall-clock time, respect causality, and never repeat, even if the wall clock moves backward.
+ *
+ * @example
+ * const timestampWrite = ({ clock }: ReplicaContext<never>): HybridTimestamp => clock.next()
  */
 export class HybridClock {
   readonly #options: HybridClockOptions

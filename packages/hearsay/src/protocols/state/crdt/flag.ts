@@ -26,11 +26,13 @@ export class Flag {
     return this.#context.state.at(this.#path).length > 0
   }
 
+  /** Sets the flag to true. */
   enable(): void {
     const { state, replica } = this.#context
     this.#context.apply(state.putDelta(replica, this.#path, null, state.dotsUnder(this.#path)))
   }
 
+  /** Sets the flag to false, unless another replica enables it concurrently. */
   disable(): void {
     const { state } = this.#context
     this.#context.apply(state.removeDelta(state.dotsUnder(this.#path)))

@@ -21,6 +21,7 @@ export class LwwMap {
     this.#context = context
   }
 
+  /** Returns the value of a key, or undefined if the key is absent. */
   get(key: string): PlainValue | undefined {
     return this.#context.state.get(normalizeText(key))?.value
   }

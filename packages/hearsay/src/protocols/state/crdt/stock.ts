@@ -37,7 +37,7 @@ const MAX_WITNESSES = 5
  * @example
  * const tickets = node.crdt('tickets', Stock).value
  * tickets.add(1000)
- * const { granted } = tickets.take(1) // false until the witnesses have granted a limit
+ * const { granted } = tickets.take(1) // with other replicas, false until the witnesses have granted a limit
  */
 export class Stock extends Escrow {
   static readonly kind = 'stock'
@@ -50,11 +50,17 @@ export class Stock extends Escrow {
     super(context, 'Stock')
   }
 
+  /** Adds units to this replica's account. @throws {OptionError} Unless `amount` is a positive integer. */
   override add(amount = 1): void {
     super.add(amount)
     this.#maintainAccounts()
   }
 
+  /**
+   * Spends `amount` units, or none if this replica has too few rights or its witnesses have not granted them yet. In
+   * that case, retry after the next change.
+   * @throws {OptionError} Unless `amount` is a positive integer.
+   */
   override take(amount = 1): EscrowResult {
     const result = super.take(amount)
     this.#requestGrant(this.account, amount)

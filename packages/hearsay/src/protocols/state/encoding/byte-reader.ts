@@ -2,7 +2,12 @@ import { decodeUtf8 } from '../../../base/utf8.ts'
 import { VarintReader } from '../../../base/varint.ts'
 import { DecodeError } from './decode-error.ts'
 
-/** Decodes the output of a ByteWriter. The `label` argument of each method names the field in error messages. */
+/**
+ * Decodes the output of a ByteWriter. The `label` argument of each method names the field in error messages.
+ *
+ * @example
+ * const read = (from: ByteReader) => ({ name: from.text('name'), count: from.integer('count') })
+ */
 export class ByteReader {
   /** Timestamps later than this are rejected as clock skew. In milliseconds since the Unix epoch. */
   readonly maxTimestampMs: number

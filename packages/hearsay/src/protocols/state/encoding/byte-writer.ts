@@ -1,7 +1,15 @@
 import { utf8Length, writeUtf8 } from '../../../base/utf8.ts'
 import { varintLength, writeVarint } from '../../../base/varint.ts'
 
-/** A growable output buffer. */
+/**
+ * A growable output buffer. A custom CRDT state encodes itself into one.
+ *
+ * @example
+ * function write(into: ByteWriter) {
+ *   into.text('apples')
+ *   into.integer(12)
+ * }
+ */
 export class ByteWriter {
   #bytes = new Uint8Array(64)
   #length = 0

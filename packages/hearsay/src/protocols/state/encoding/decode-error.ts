@@ -1,4 +1,9 @@
-/** Thrown for malformed input. The message gives the problem and its byte offset. */
+/**
+ * Thrown for malformed input. The message gives the problem and its byte offset.
+ *
+ * @example
+ * if (error instanceof DecodeError) console.error(`malformed message: ${error.message}`)
+ */
 export class DecodeError extends Error {
   readonly code = 'ERR_BAD_ENCODING'
 

@@ -16,6 +16,13 @@ export type PlainValue =
 /**
  * Thrown for a value that cannot be replicated, such as a function, undefined, NaN, a class instance or excessive
  * nesting.
+ *
+ * @example
+ * try {
+ *   node.crdt('limit', LwwRegister).value.set(Number.NaN)
+ * } catch (error) {
+ *   if (error instanceof PlainValueError) console.error(error.code) // 'ERR_NOT_PLAIN'
+ * }
  */
 export class PlainValueError extends Error {
   readonly code = 'ERR_NOT_PLAIN'

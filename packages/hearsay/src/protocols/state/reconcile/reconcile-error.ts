@@ -6,7 +6,12 @@
  */
 export type ReconcileErrorCode = 'ERR_CONTRADICTION' | 'ERR_TOO_LARGE'
 
-/** Thrown when a reconciliation fails. Neither set is modified. */
+/**
+ * Thrown when a reconciliation fails. Neither set is modified.
+ *
+ * @example
+ * if (error instanceof ReconcileError && error.code === 'ERR_TOO_LARGE') console.error('a limit was exceeded')
+ */
 export class ReconcileError extends Error {
   readonly code: ReconcileErrorCode
 

@@ -80,7 +80,7 @@ describe('Reconciler limits', () => {
 
   it('stops at maxRoundTrips', () => {
     const reconciler = new Reconciler(new MerkleInitiator(ours.set, ours.key), { maxRoundTrips: 1 })
-    expect(() => reconciler.receive(other.respond(reconciler.begin()))).toThrow('1 round trips were not enough')
+    expect(() => reconciler.receive(other.respond(reconciler.begin()))).toThrow('within 1 round trips')
   })
 
   it('stops at maxBytes', () => {

@@ -21,7 +21,7 @@ const LIMITS = {
  * limits on both. Only the initiator learns the difference.
  *
  * @example
- * const reconciler = new Reconciler(new AutoInitiator(coded))
+ * const reconciler = new Reconciler(new AutoInitiator(new CodedSet(items, key)))
  * let request: Uint8Array | undefined = reconciler.begin()
  * while (request !== undefined) request = reconciler.receive(await send(request))
  * const { have, need } = reconciler.difference
@@ -76,14 +76,14 @@ export class Reconciler {
     this.#isDone = message === undefined
     if (message === undefined) return undefined
     if (this.#roundTrips >= this.#limits.maxRoundTrips)
-      throw new ReconcileError('ERR_TOO_LARGE', `${this.#roundTrips} round trips were not enough`)
+      throw new ReconcileError('ERR_TOO_LARGE', `reconciliation did not finish within ${this.#roundTrips} round trips`)
     return this.#count(message)
   }
 
   #count(message: Uint8Array): Uint8Array {
     this.#bytes += message.length
     if (this.#bytes > this.#limits.maxBytes)
-      throw new ReconcileError('ERR_TOO_LARGE', `more than ${this.#limits.maxBytes} bytes would be needed`)
+      throw new ReconcileError('ERR_TOO_LARGE', `reconciliation needs more than ${this.#limits.maxBytes} bytes`)
     return message
   }
 }

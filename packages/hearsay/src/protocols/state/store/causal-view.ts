@@ -39,7 +39,7 @@ export class CausalView {
   /** The latest write known to be visible, per key and clock. A dependency that was satisfied once stays satisfied. */
   readonly #satisfied = new BoundedMap<string, HybridTimestamp>(MAX_SATISFIED)
 
-  /** @param linked - The keys of the records that may have dependencies. */
+  /** @param dependentKeys - The keys of the records that may have dependencies. */
   constructor(records: RecordTable, options: CausalViewOptions, dependentKeys: readonly string[]) {
     this.#records = records
     this.#options = options

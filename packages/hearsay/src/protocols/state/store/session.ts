@@ -25,7 +25,7 @@ export interface CausalSessionHost {
   /** Returns the latest acceptable timestamp, in milliseconds since the Unix epoch. */
   readonly maxTimestampMs: () => number
   readonly keys: (prefix: string) => Iterable<string>
-  /** @throws {StoreError} `ERR_DAMAGED`. */
+  /** @throws {StoreError} `ERR_CORRUPT`. */
   readonly read: (key: string) => EncodedRecord | undefined
   readonly entryOf: (record: EncodedRecord) => StoreEntry | undefined
   /** Returns the versions that a read observes, including deleted and expired ones. */
@@ -90,7 +90,7 @@ export class CausalSession {
     return out.toBytes()
   }
 
-  /** @throws {StoreError} `ERR_NOT_CAUGHT_UP` or `ERR_DAMAGED`. */
+  /** @throws {StoreError} `ERR_NOT_CAUGHT_UP` or `ERR_CORRUPT`. */
   get(key: string): StoreEntry | undefined {
     this.#checkCaughtUp()
     const record = this.#host.read(key)

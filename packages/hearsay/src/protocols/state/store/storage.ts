@@ -16,9 +16,11 @@ export type StorageWrite = readonly [key: string, record: Uint8Array | undefined
  *   large packet.
  */
 export interface RecordStorage {
+  /** Returns the encoded record, or undefined if the key is absent. */
   get(key: string): Uint8Array | undefined
   /** Returns the keys that start with `prefix`, ordered by the `<` operator. No write occurs during iteration. */
   keys(prefix: string): Iterable<string>
+  /** Applies the batch atomically, and calls `onDurable` once it would survive a crash. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }
 

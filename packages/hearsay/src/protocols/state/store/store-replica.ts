@@ -53,6 +53,10 @@ export interface StoreReplicaSetup {
  * are repaired by anti-entropy with random peers (Demers et al., "Epidemic algorithms for replicated database
  * maintenance", PODC 1987). Each start uses a new clock id and so counts as a new writer. See README.md for guarantees
  * and limits.
+ *
+ * @example
+ * // key: 16 secret bytes shared by all replicas
+ * const replica = new StoreReplica(env, sampler, { storage: new MemoryStorage(), secret: key, wallMs: Date.now })
  */
 export class StoreReplica implements Layer<StoreMessage> {
   readonly #env: Env<StoreMessage>
@@ -180,7 +184,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     return toHex(wordsToBytes(set.sum(0, set.size)))
   }
 
-  /** Reads a key from this replica. @throws {StoreError} `ERR_DAMAGED`. */
+  /** Reads a key from this replica. @throws {StoreError} `ERR_CORRUPT`. */
   get(key: string): StoreEntry | undefined {
     const record = this.#assertIntact(key, this.#records.read(key))
     return record && this.#entryOf(record)
@@ -303,7 +307,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     return { values: this.#policies.shown(key, values), stamp: first.stamp, seen }
   }
 
-  /** Returns the record, or throws `ERR_DAMAGED` if it is missing because it is corrupt. */
+  /** Returns the record, or throws `ERR_CORRUPT` if it is missing because it is corrupt. */
   #assertIntact(key: string, record: EncodedRecord | undefined): EncodedRecord | undefined {
     if (record === undefined && this.#records.isDamaged(key))
       throw new StoreError('ERR_CORRUPT', `the stored record of ${key} is corrupt and is being fetched from peers`)

@@ -16,7 +16,7 @@ export const minMessagesRun: LedgerCheck = {
       return spread.messages
     })
     const [tree, fewest] = [treeMessages(), Math.min(...counts)]
-    const figures = { 'by a tree': exactly(tree), 'by push, fewest': exactly(fewest), 'n − 1': exactly(N - 1) }
+    const figures = { 'spanning tree': exactly(tree), 'push, minimum': exactly(fewest), 'n − 1': exactly(N - 1) }
     return { figures, verdict: tree === N - 1 && fewest >= N - 1 ? 'right' : 'wrong' }
   },
 }

@@ -17,7 +17,7 @@ export const pullFormulaRun: LedgerCheck = {
     const left = meanOf(Array.from({ length: 300 }, (_, run) => shareLeft(deriveSeed(seed, run), rounds)))
     let formula = 1
     for (let k = 0; k < rounds; k++) formula *= 1 - 1 / N
-    const figures = { 'share left, measured': left, 'share left, by the notes': exactly(formula) }
+    const figures = { 'share left, measured': left, 'share left, per the design notes': exactly(formula) }
     return { figures, verdict: Math.abs(formula - left.value) < 0.02 ? 'right' : 'wrong' }
   },
 }

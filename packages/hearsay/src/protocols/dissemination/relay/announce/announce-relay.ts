@@ -49,6 +49,10 @@ export interface AnnounceCounters {
  * Announce-request relay, like Bitcoin's inv, getdata and tx: messages are announced to neighbors, which request the
  * ones they lack. A node receives each payload over one link and its announcement over almost all. See `../README.md`
  * for deviations.
+ *
+ * @example
+ * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
+ * const relay = new AnnounceRelay(env, sampler, { hash })
  */
 export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   readonly #env: Env<AnnounceMessage>

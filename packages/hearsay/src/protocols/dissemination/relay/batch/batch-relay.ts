@@ -63,6 +63,10 @@ interface RetainedBatch {
  * Relays batches of items that most nodes already have, as Bitcoin relays blocks (Corallo, BIP152, "Compact Block
  * Relay", 2016). Items are sent as short ids. The receiver reconstructs the batch from its pool and requests the rest.
  * The pool is filled by the {@link DeliveredEvent}s of a lower layer. See `../README.md` for deviations.
+ *
+ * @example
+ * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
+ * const relay = new BatchRelay(env, sampler, { hash })
  */
 export class BatchRelay implements Layer<BatchMessage> {
   readonly #env: Env<BatchMessage>

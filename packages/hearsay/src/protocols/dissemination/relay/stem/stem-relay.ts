@@ -42,6 +42,10 @@ export interface StemCounters {
  * broadcast normally, the fluff. Every node on the stem fluffs the message itself if it does not see it broadcast in
  * time, so a node that drops messages only delays them. Wraps the broadcast layer and delivers each message once,
  * however often it is fluffed. See `../README.md` for deviations.
+ *
+ * @example
+ * const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
+ * const relay = new StemRelay(env, sampler, hash, (inner) => new AnnounceRelay(inner, sampler, { hash }))
  */
 export class StemRelay implements Layer, Dissemination {
   readonly #env: Env

@@ -74,7 +74,7 @@ export class MerkleInitiator implements Initiator {
     reader.end()
     this.#open = [...this.#open.slice(this.#requested), ...below]
     if (this.#open.length > MAX_OPEN)
-      throw new ReconcileError('ERR_TOO_LARGE', `${this.#open.length} nodes of the tree differ`)
+      throw new ReconcileError('ERR_TOO_LARGE', `too many Merkle tree nodes differ: ${this.#open.length}`)
     return this.#open.length === 0 ? undefined : this.#request()
   }
 

@@ -3,6 +3,11 @@
  *
  * The difference of the two counts at index i has variance d·ρ(1 − ρ), where ρ = 2 / (i + 2) is the fraction of source
  * symbols that map to it. With m counts, the relative standard error is √(2/m).
+ *
+ * @example
+ * const initiator = new RatelessInitiator(new CodedSet(items, key))
+ * initiator.next(await send(initiator.first()))
+ * console.log(initiator.estimate.value)
  */
 export class DifferenceEstimate {
   #surplus = 0

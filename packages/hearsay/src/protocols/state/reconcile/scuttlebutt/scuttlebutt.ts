@@ -37,6 +37,9 @@ export interface ScuttlebuttCounters {
  *
  * Source: van Renesse, Dumitriu, Gough, Thomas, "Efficient Reconciliation and Flow Control for Anti-Entropy Protocols",
  * LADIS 2008.
+ *
+ * @example
+ * const scuttlebutt = new Scuttlebutt(env, sampler)
  */
 export class Scuttlebutt implements Layer<ScuttlebuttMessage> {
   readonly #env: Env<ScuttlebuttMessage>
