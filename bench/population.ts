@@ -1,5 +1,5 @@
 import type { SpreadEngine } from '../packages/lab/src/population/index.ts'
-import { type EngineFigures, measureEngine, measureReference } from './population/measure-population.ts'
+import { type EngineStats, measureEngine, measureReference } from './population/measure-population.ts'
 
 /** `npm run bench -- population [--json]`: times push-pull gossip to completion on each engine and in C++. */
 const SIZES: readonly (readonly [SpreadEngine, number])[] = [
@@ -12,7 +12,7 @@ const SIZES: readonly (readonly [SpreadEngine, number])[] = [
   ['counts', 1e12],
 ]
 
-const figures: Record<string, EngineFigures> = {}
+const figures: Record<string, EngineStats> = {}
 for (const [engine, nodes] of SIZES) {
   process.stderr.write(`  … ${engine}, ${nodes} nodes\n`)
   figures[`${engine} ${nodes}`] = measureEngine({ nodes, mode: 'push-pull', seed: 1 }, engine, 7)

@@ -29,8 +29,8 @@ function readArguments(): Pick<PubSubPlan, 'contestants' | 'rounds'> & { isJson:
   const unknown = names.filter((name) => !CONTESTANTS.includes(name as ContestantName))
   if (unknown.length > 0)
     throw new Error(`unknown contestant ${unknown.join(', ')}: choose from ${CONTESTANTS.join(', ')}`)
-  const wanted = names.length === 0 ? CONTESTANTS : CONTESTANTS.filter((name) => names.includes(name))
-  return { isJson: values.json, rounds, contestants: wanted.filter(isInstalled) }
+  const selected = names.length === 0 ? CONTESTANTS : CONTESTANTS.filter((name) => names.includes(name))
+  return { isJson: values.json, rounds, contestants: selected.filter(isInstalled) }
 }
 
 function isInstalled(name: ContestantName): boolean {

@@ -1,4 +1,4 @@
-import { type DifferenceFigures, measureReconcile, type MaintenanceFigures } from './reconcile/measure-reconcile.ts'
+import { type DifferenceStats, measureReconcile, type MaintenanceStats } from './reconcile/measure-reconcile.ts'
 
 /**
  * `npm run bench -- reconcile [--json]`: reconciles two sets of 10^6 32-byte keys that differ in 1 to 10^5 keys.
@@ -13,7 +13,7 @@ else {
   process.stdout.write(`${[...figures.cases.flatMap(caseLines), ...maintenance].join('\n')}\n`)
 }
 
-function caseLines({ difference, methods, choice, symbolOverhead, wholeLeaves }: DifferenceFigures): string[] {
+function caseLines({ difference, methods, choice, symbolOverhead, wholeLeaves }: DifferenceStats): string[] {
   const { treeBytes, streamedBytes } = wholeLeaves
   return [
     `difference of ${difference}`,
@@ -26,6 +26,6 @@ function caseLines({ difference, methods, choice, symbolOverhead, wholeLeaves }:
   ]
 }
 
-function maintenanceLine(label: string, { updateNs, rebuildMs }: MaintenanceFigures): string {
+function maintenanceLine(label: string, { updateNs, rebuildMs }: MaintenanceStats): string {
   return `${label}: write ${(updateNs / 1000).toFixed(1)} µs, full rebuild ${rebuildMs.toFixed(0)} ms`
 }

@@ -1,6 +1,6 @@
-import type { CrashFigures } from './sim/measure-crashes.ts'
-import type { SimFigures } from './sim/measure-sim.ts'
-import { measureWheel, type WheelFigures } from './sim/measure-wheel.ts'
+import type { CrashStats } from './sim/measure-crashes.ts'
+import type { SimStats } from './sim/measure-sim.ts'
+import { measureWheel, type WheelStats } from './sim/measure-wheel.ts'
 import { CRASHES, crashCase, simCase, simPlan } from './sim/cases.ts'
 
 /**
@@ -22,7 +22,7 @@ const WHEELS = [
   { pending: 1_000_000, operations: 2_000_000, rounds: 5 },
 ]
 
-const cases: SimFigures[] = []
+const cases: SimStats[] = []
 for (const plan of CASES) cases.push(await simCase(plan, { progress }))
 const wheel = WHEELS.map(({ pending, operations, rounds }) => measureWheel(pending, operations, rounds))
 const crashes = process.argv.includes('--no-crashes') ? undefined : await crashCase(CRASHES, { progress })
@@ -40,7 +40,7 @@ function progress(text: string): void {
   process.stderr.write(`${text}\n`)
 }
 
-function simLine(figures: SimFigures): string {
+function simLine(figures: SimStats): string {
   const { layer, nodes, groupSize, eventsPerSecond, virtualSecondsPerSecond, bytesPerNode } = figures
   return (
     `${nodes} ${layer === 'swim' ? `SWIM nodes in groups of ${groupSize}` : 'ping-only nodes'}: ${Math.round(eventsPerSecond / 1000)} k events/s, ` +
@@ -48,7 +48,7 @@ function simLine(figures: SimFigures): string {
   )
 }
 
-function wheelLine({ pending, wheelNs, priorityQueueNs, isSameOrder }: WheelFigures): string {
+function wheelLine({ pending, wheelNs, priorityQueueNs, isSameOrder }: WheelStats): string {
   const comparison =
     priorityQueueNs === undefined
       ? 'no comparison (g++ is not installed)'
@@ -56,7 +56,7 @@ function wheelLine({ pending, wheelNs, priorityQueueNs, isSameOrder }: WheelFigu
   return `${pending} pending: wheel ${wheelNs.toFixed(0)} ns, ${comparison}${isSameOrder ? '' : ' – ORDER DIFFERS'}`
 }
 
-function crashLine(figures: CrashFigures): string {
+function crashLine(figures: CrashStats): string {
   const { nodes, crashes: victims, virtualMs, cpuSeconds, peakBytes, detectedByAll, falseDeaths, medianMs } = figures
   return (
     `${nodes} SWIM nodes of which ${victims} crash: ${virtualMs / 1000} virtual s in ${cpuSeconds.toFixed(0)} s, ` +

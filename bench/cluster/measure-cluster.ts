@@ -21,7 +21,7 @@ export interface ClusterPlan {
 export const CLUSTER_PLAN = { nodes: 5, kills: 20, pauses: 10, events: 100, joins: 5, idleSeconds: 20 } as const
 
 /** The results for one implementation. */
-export interface ClusterFigures {
+export interface ClusterBenchResult {
   /** Time from SIGKILL until every survivor reports the member as failed. */
   readonly detection: Summary
   /** Time from SIGSTOP until every survivor reports the member as failed. */
@@ -38,12 +38,12 @@ export interface ClusterFigures {
 
 /** The results for Serf and hearsay from the same run. */
 export interface BothClusters {
-  readonly serf: ClusterFigures
-  readonly hearsay: ClusterFigures
+  readonly serf: ClusterBenchResult
+  readonly hearsay: ClusterBenchResult
 }
 
-const LIMIT_MS = 90_000
-const EVENT_LIMIT_MS = 5000
+const TIMEOUT_MS = 90_000
+const EVENT_TIMEOUT_MS = 5000
 
 /**
  * Measures a Serf cluster and a hearsay cluster of the same size. Both run throughout, so they share the machine's
@@ -94,7 +94,7 @@ async function measureBoth(
   }
   const detections = await repeat('kill', plan.kills, measureDetection)
   const pauses = await repeat('pause', plan.pauses, measurePause)
-  const figures = (kind: 'serf' | 'hearsay'): ClusterFigures => ({
+  const figures = (kind: 'serf' | 'hearsay'): ClusterBenchResult => ({
     detection: summarize(detections[kind]),
     paused: summarize(pauses[kind]),
     event: summarize(events[kind].times),
@@ -117,7 +117,7 @@ async function measurePause(members: readonly BenchMember[], round: number): Pro
   const survivors = members.filter((member) => member !== victim)
   const paused = performance.now()
   process.kill(victim.pid, 'SIGSTOP')
-  const seen = await Promise.all(survivors.map((member) => member.waitForFailure(victim.name, LIMIT_MS)))
+  const seen = await Promise.all(survivors.map((member) => member.waitForFailure(victim.name, TIMEOUT_MS)))
   process.kill(victim.pid, 'SIGCONT')
   await waitForFullMembership(members)
   await sleep(2500)
@@ -143,7 +143,7 @@ async function measureDetection(members: readonly BenchMember[], round: number):
   const survivors = members.filter((member) => member !== victim)
   const killed = performance.now()
   await victim.kill()
-  const seen = await Promise.all(survivors.map((member) => member.waitForFailure(victim.name, LIMIT_MS)))
+  const seen = await Promise.all(survivors.map((member) => member.waitForFailure(victim.name, TIMEOUT_MS)))
   await sleep(500)
   await victim.start((members[0] as BenchMember).address)
   await waitForFullMembership(members)
@@ -151,7 +151,7 @@ async function measureDetection(members: readonly BenchMember[], round: number):
   return Math.max(...seen) - killed
 }
 
-interface IdleFigures {
+interface IdleStats {
   readonly packetsPerSecond: number
   readonly residentMiB: number
   readonly cpuPercent: number
@@ -161,7 +161,7 @@ async function measureIdle(
   plan: ClusterPlan,
   serf: readonly SerfMember[],
   hearsay: readonly HearsayMember[],
-): Promise<{ serf: IdleFigures; hearsay: IdleFigures }> {
+): Promise<{ serf: IdleStats; hearsay: IdleStats }> {
   const all = [...serf, ...hearsay]
   await sleep(3000)
   const ours = async (): Promise<number> => sum(await Promise.all(hearsay.map((member) => member.packetsSent())))
@@ -178,7 +178,7 @@ async function measureIdle(
   )
   const oursSent = (await ours()) - before.ours
   const serfSent = datagramsSent() - before.packets - oursSent
-  const figures = (members: readonly BenchMember[], sent: number): IdleFigures => ({
+  const figures = (members: readonly BenchMember[], sent: number): IdleStats => ({
     packetsPerSecond: sent / seconds / members.length,
     residentMiB: sum(members.map((member) => residentMiB(member.pid))) / members.length,
     cpuPercent: (100 * sum(members.map((member) => cpu.get(member) ?? 0))) / seconds / members.length,
@@ -214,16 +214,16 @@ class EventProbe {
     this.#receivedAt = new Map()
     const started = performance.now()
     await sender.fire(this.#waitingFor)
-    const limit = started + EVENT_LIMIT_MS
+    const limit = started + EVENT_TIMEOUT_MS
     while (this.#receivedAt.size < this.#members.length && performance.now() < limit) await sleep(1)
     if (this.#receivedAt.size < this.#members.length) this.lost++
     const others = [...this.#receivedAt].filter(([name]) => name !== sender.name).map(([, at]) => at)
-    this.times.push(this.#receivedAt.size < this.#members.length ? EVENT_LIMIT_MS : Math.max(...others) - started)
+    this.times.push(this.#receivedAt.size < this.#members.length ? EVENT_TIMEOUT_MS : Math.max(...others) - started)
   }
 }
 
 async function waitForFullMembership(members: readonly BenchMember[]): Promise<void> {
-  const options = { timeoutMs: LIMIT_MS, everyMs: POLL_MS }
+  const options = { timeoutMs: TIMEOUT_MS, everyMs: POLL_MS }
   const waits = members.map((member) =>
     waitUntil(`${member.name} sees all`, () => seesAllAlive(member, members.length), options),
   )

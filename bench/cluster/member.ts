@@ -15,7 +15,7 @@ export interface BenchMember {
   /** Calls `listener` with the name of each user event and its arrival time (`performance.now()`). */
   onUserEvent(listener: (name: string, at: number) => void): Promise<void>
   /** Resolves with the time (`performance.now()`) at which this agent reports member `name` as failed. */
-  waitForFailure(name: string, limitMs: number): Promise<number>
+  waitForFailure(name: string, timeoutMs: number): Promise<number>
 }
 
 /** The interval between polls of an agent's member list, in milliseconds. */

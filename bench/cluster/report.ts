@@ -1,4 +1,4 @@
-import type { ClusterFigures } from './measure-cluster.ts'
+import type { ClusterBenchResult } from './measure-cluster.ts'
 import { describeSummary } from '../support/statistics.ts'
 
 /** A comparison of hearsay with Serf on one metric. */
@@ -11,7 +11,7 @@ export interface Comparison {
 }
 
 /** Returns the comparison table for a run. Times are given as min / median / p95 / max. */
-export function compareClusters(serf: ClusterFigures, hearsay: ClusterFigures): Comparison[] {
+export function compareClusters(serf: ClusterBenchResult, hearsay: ClusterBenchResult): Comparison[] {
   const ratio = (name: string, ours: number, theirs: number, limit: number): Comparison['ratios'] => [
     { name, value: ours / theirs, limit },
   ]

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInChild } from '../../test/support/run-in-child.ts'
-import { buildMap, type ContestantName, CONTESTANTS, runTrial, type TrialFigures, type TrialPlan } from './trial.ts'
+import { buildMap, type ContestantName, CONTESTANTS, runTrial, type DocumentTrialResult, type TrialPlan } from './trial.ts'
 import { summarize } from '../support/statistics.ts'
 
 /** The size of a documents benchmark. */
@@ -24,7 +24,7 @@ export const DOCUMENTS_PLAN: Omit<DocumentsPlan, 'progress' | 'signal'> = {
 }
 
 /** The results for one contestant. Each figure is the median over all rounds. */
-export interface DocumentsRow extends TrialFigures {
+export interface DocumentsRow extends DocumentTrialResult {
   readonly contestant: ContestantName
 }
 
@@ -38,19 +38,19 @@ export async function measureDocuments(plan: DocumentsPlan): Promise<DocumentsRo
       writeFileSync(file, buildMap(contestant, plan.keys))
       return { contestant, file, keys: plan.keys, changes: plan.changes }
     })
-    const rounds: TrialFigures[][] = []
+    const rounds: DocumentTrialResult[][] = []
     for (let round = 1; round <= plan.rounds; round++) rounds.push(await runRound(trials, round, plan))
     return CONTESTANTS.map((contestant, i) => ({
       contestant,
-      ...medianOf(rounds.map((round) => round[i] as TrialFigures)),
+      ...medianOf(rounds.map((round) => round[i] as DocumentTrialResult)),
     }))
   } finally {
     rmSync(folder, { recursive: true })
   }
 }
 
-async function runRound(trials: readonly TrialPlan[], round: number, plan: DocumentsPlan): Promise<TrialFigures[]> {
-  const figures: TrialFigures[] = []
+async function runRound(trials: readonly TrialPlan[], round: number, plan: DocumentsPlan): Promise<DocumentTrialResult[]> {
+  const figures: DocumentTrialResult[] = []
   for (const trial of trials) {
     plan.signal?.throwIfAborted()
     plan.progress(`round ${round}: ${trial.contestant}`)
@@ -59,8 +59,8 @@ async function runRound(trials: readonly TrialPlan[], round: number, plan: Docum
   return figures
 }
 
-function medianOf(rounds: readonly TrialFigures[]): TrialFigures {
-  const median = (name: keyof TrialFigures): number => summarize(rounds.map((figures) => figures[name])).median
+function medianOf(rounds: readonly DocumentTrialResult[]): DocumentTrialResult {
+  const median = (name: keyof DocumentTrialResult): number => summarize(rounds.map((figures) => figures[name])).median
   return {
     storedBytes: median('storedBytes'),
     loadMs: median('loadMs'),

@@ -45,10 +45,10 @@ function findDifference(
   traffic: TrafficCounter,
 ): Reconciler['difference'] {
   const reconciler = new Reconciler(new AutoInitiator(local.coded))
-  const answerer = new AnyResponder(remote.coded)
+  const responder = new AnyResponder(remote.coded)
   for (let message: Uint8Array | undefined = reconciler.begin(); message !== undefined; ) {
     traffic.toRemote(message)
-    const answer = answerer.respond(message)
+    const answer = responder.respond(message)
     traffic.toLocal(answer)
     message = reconciler.receive(answer)
   }

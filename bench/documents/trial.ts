@@ -24,7 +24,7 @@ export interface TrialPlan {
 }
 
 /** The cost of a trial. CPU times include all threads. */
-export interface TrialFigures {
+export interface DocumentTrialResult {
   /** The size of the encoded full state. */
   readonly storedBytes: number
   readonly loadMs: number
@@ -52,7 +52,7 @@ export function buildMap(contestant: ContestantName, keys: number): Uint8Array {
  *
  * @throws {Error} If a replica ends up with a wrong value.
  */
-export function runTrial(plan: TrialPlan): TrialFigures {
+export function runTrial(plan: TrialPlan): DocumentTrialResult {
   return withImplementation(plan.contestant, (implementation) => measure(implementation, plan))
 }
 
@@ -78,7 +78,7 @@ function withImplementation<T>(
 function measure<Copy extends MapReplica>(
   implementation: MapImplementation<Copy>,
   { file, keys, changes }: TrialPlan,
-): TrialFigures {
+): DocumentTrialResult {
   const stored = new Uint8Array(readFileSync(file))
   const before = heapInUse()
   const [loadMs, local] = cpuMs(() => implementation.load(stored))

@@ -13,7 +13,7 @@ export interface FloodPlan {
 }
 
 /** The results of a flood. */
-export interface FloodFigures {
+export interface FloodBenchResult {
   readonly receivedPerSecond: number
   readonly answeredShare: number
   /** Suspicions raised or received by any agent since the flood began. */
@@ -24,7 +24,7 @@ export interface FloodFigures {
 }
 
 /** Floods one agent of a running cluster with pings. */
-export async function measureFlood({ nodes, seconds, rate }: FloodPlan): Promise<FloodFigures> {
+export async function measureFlood({ nodes, seconds, rate }: FloodPlan): Promise<FloodBenchResult> {
   const ports = await freePorts(2 * nodes)
   const agents = Array.from({ length: nodes }, (_, i) => {
     const [port, httpPort] = [ports[2 * i] as number, ports[2 * i + 1] as number]
@@ -46,7 +46,7 @@ async function flood(
   agents: readonly HearsayAgent[],
   seconds: number,
   rate: number,
-): Promise<FloodFigures> {
+): Promise<FloodBenchResult> {
   const source = await PingSource.open(target.options.port)
   const [before, suspicions] = [(await target.stats()).packetsReceived, await countSuspicions(agents)]
   const started = performance.now()

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { ForkedProcess } from '../support/forked-process.ts'
-import { type HostEvent, type HostCommand, NodeHost } from './node-host.ts'
+import type { HostEvent, HostCommand } from './node-host.ts'
 
 /** A process that runs nodes. */
 export interface Host {
@@ -11,12 +11,6 @@ export interface Host {
 
 /** Creates a host that reports the events of its nodes to `onEvent`. */
 export type HostFactory = (onEvent: (event: HostEvent) => void) => Host
-
-/** Runs nodes in this process. */
-export const localHost: HostFactory = (onEvent) => {
-  const host = new NodeHost(onEvent)
-  return { request: (command) => host.execute(command), kill: () => host.close() }
-}
 
 /** Runs nodes in a child process. Requires compiled code. */
 export const forkedHost: HostFactory = (onEvent) =>

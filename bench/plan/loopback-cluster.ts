@@ -17,7 +17,7 @@ export interface LoopbackOptions {
   readonly signal: AbortSignal
 }
 
-const OPEN_LIMIT_MS = 60_000
+const OPEN_TIMEOUT_MS = 60_000
 
 /** A wait for one event from each of a set of nodes. */
 interface EventWaiter {
@@ -79,9 +79,9 @@ export class LoopbackCluster implements AsyncDisposable {
     return { packets: total((one) => one.packets), bytes: total((one) => one.bytes) }
   }
 
-  /** Sends a user event and returns the milliseconds until the last node received it, or `limitMs` on timeout. */
-  async fire(node: string, event: string, bytes: number, limitMs: number): Promise<number> {
-    const received = this.#await('event', event, node, limitMs)
+  /** Sends a user event and returns the milliseconds until the last node received it, or `timeoutMs` on timeout. */
+  async fire(node: string, event: string, bytes: number, timeoutMs: number): Promise<number> {
+    const received = this.#await('event', event, node, timeoutMs)
     const firedAt = await this.#processOf(node).host.request({ type: 'fire', node, event, bytes })
     return (await received) - (firedAt as number)
   }
@@ -95,8 +95,8 @@ export class LoopbackCluster implements AsyncDisposable {
    * Kills the process of a killable node. Returns the time at which the last survivor reported the failure, or the
    * deadline.
    */
-  async kill(node: string, limitMs: number): Promise<number> {
-    const known = this.#await('fail', node, node, limitMs)
+  async kill(node: string, timeoutMs: number): Promise<number> {
+    const known = this.#await('fail', node, node, timeoutMs)
     this.#dead.add(node)
     await this.#processOf(node).host.kill()
     return known
@@ -105,17 +105,17 @@ export class LoopbackCluster implements AsyncDisposable {
   /**
    * Restarts a killed node in a new process, and resolves when all nodes have reported its join.
    *
-   * @throws {Error} If that takes longer than `limitMs`.
+   * @throws {Error} If that takes longer than `timeoutMs`.
    */
-  async restart(node: string, limitMs: number): Promise<void> {
+  async restart(node: string, timeoutMs: number): Promise<void> {
     const hostProcess = this.#processOf(node)
-    const deadline = monotonicMs() + limitMs
-    const back = this.#await('join', node, node, limitMs)
+    const deadline = monotonicMs() + timeoutMs
+    const back = this.#await('join', node, node, timeoutMs)
     this.#dead.delete(node)
     hostProcess.host = this.#newHost()
     await this.#startNodes(hostProcess)
     if ((await back) >= deadline)
-      throw new Error(`timed out after ${limitMs} ms waiting for all nodes to see ${node} rejoin`)
+      throw new Error(`timed out after ${timeoutMs} ms waiting for all nodes to see ${node} rejoin`)
   }
 
   async #open(): Promise<void> {
@@ -123,12 +123,12 @@ export class LoopbackCluster implements AsyncDisposable {
     const endpoints = (await freePorts(nodes)).map((port, i) => ({ name: `n${i}`, port }))
     const groups = endpoints.slice(0, killableNodes).map((endpoint) => [endpoint])
     for (let i = killableNodes; i < nodes; i += perProcess) groups.push(endpoints.slice(i, i + perProcess))
-    const deadline = monotonicMs() + OPEN_LIMIT_MS
-    const seen = endpoints.map(({ name }) => this.#await('join', name, name, OPEN_LIMIT_MS, endpoints))
+    const deadline = monotonicMs() + OPEN_TIMEOUT_MS
+    const seen = endpoints.map(({ name }) => this.#await('join', name, name, OPEN_TIMEOUT_MS, endpoints))
     for (const group of groups) this.#processes.push({ host: this.#newHost(), endpoints: group })
     for (const hostProcess of this.#processes) await this.#startNodes(hostProcess)
     const last = Math.max(...(await Promise.all(seen)))
-    if (last >= deadline) throw new Error(`timed out after ${OPEN_LIMIT_MS} ms waiting for the cluster to form`)
+    if (last >= deadline) throw new Error(`timed out after ${OPEN_TIMEOUT_MS} ms waiting for the cluster to form`)
   }
 
   #newHost(): Host {
@@ -147,14 +147,14 @@ export class LoopbackCluster implements AsyncDisposable {
     type: HostEvent['type'],
     subject: string,
     except: string,
-    limitMs: number,
+    timeoutMs: number,
     endpoints: readonly NodeEndpoint[] = this.#processes.flatMap((hostProcess) => hostProcess.endpoints),
   ): Promise<number> {
     const { signal } = this.#options
     const pending = new Set(endpoints.map(({ name }) => name).filter((name) => name !== except))
     const reported = new Promise<number>((resolve) => this.#waiters.add({ pending, type, subject, resolve }))
     const limit = new AbortController()
-    const timeout = sleep(limitMs, monotonicMs() + limitMs, { signal: AbortSignal.any([limit.signal, signal]) })
+    const timeout = sleep(timeoutMs, monotonicMs() + timeoutMs, { signal: AbortSignal.any([limit.signal, signal]) })
     try {
       return await Promise.race([reported, timeout])
     } finally {

@@ -7,7 +7,7 @@ import type { HostEvent } from './node-host.ts'
 
 /** Time for one event to finish spreading before the next: three gossip rounds plus the pause after a round. */
 const GAP_MS = 700
-const LIMIT_MS = 5000
+const TIMEOUT_MS = 5000
 /**
  * A hop longer than this multiple of the median waited for a probe or a later round, which the simulator models itself.
  */
@@ -36,7 +36,7 @@ export async function measureLatency(layout: Omit<LoopbackOptions, 'swim' | 'los
   for (const source of cluster.names) {
     await sleep(GAP_MS, undefined, { signal: layout.signal })
     const event = `from-${source}`
-    await cluster.fire(source, event, EVENT_BYTES, LIMIT_MS)
+    await cluster.fire(source, event, EVENT_BYTES, TIMEOUT_MS)
     const arrivals = events.filter(({ subject }) => subject === event)
     hops.push(...hopLatencies(arrivals, source, cluster))
   }

@@ -7,14 +7,14 @@ import type { SwimOptions } from '../../packages/hearsay/src/protocols/membershi
 import { HEARSAY_LAB } from '../../test/support/project.ts'
 import { runProgram } from '../../test/support/run-program.ts'
 import { comparePlan, type PlanComparison } from './compare.ts'
-import { runOnLoopback, type RealFigures, type LoopbackWorkload } from './run-on-loopback.ts'
+import { runOnLoopback, type LoopbackStats, type LoopbackWorkload } from './run-on-loopback.ts'
 import { measureLatency } from './loopback-latency.ts'
 
 /** The inputs to the planner, and how to test its recommendation on a real cluster. */
 export interface PlanTrial
   extends Pick<
     LoopbackWorkload,
-    'counts' | 'idleLimitMs' | 'killableNodes' | 'perProcess' | 'createHost' | 'progress' | 'signal'
+    'counts' | 'maxIdleMs' | 'killableNodes' | 'perProcess' | 'createHost' | 'progress' | 'signal'
   > {
   /** The cluster size to plan for. */
   readonly plannedNodes: number
@@ -28,13 +28,13 @@ export interface PlanTrial
 }
 
 /** The planner's predictions and the measurements from a real cluster. */
-export interface PlanFigures {
+export interface PlanBenchResult {
   readonly command: string
   readonly settings: Partial<SwimOptions>
   /** The measured one-hop latency that was passed to the prediction. */
   readonly latencyMs: number
   readonly comparisons: readonly PlanComparison[]
-  readonly real: RealFigures
+  readonly real: LoopbackStats
 }
 
 /** The settings of a full trial, except for the host factory. */
@@ -45,12 +45,12 @@ export const PLAN_TRIAL: Omit<PlanTrial, 'createHost' | 'progress' | 'signal'> =
   targets: ['--detect-p99', '5s', '--bytes', '20k'],
   runs: 20,
   counts: { events: 40, kills: 24, deaths: 24 },
-  idleLimitMs: Number.POSITIVE_INFINITY,
+  maxIdleMs: Number.POSITIVE_INFINITY,
   killableNodes: 6,
   perProcess: 13,
 }
 
-const PLAN_LIMIT_MS = 1_800_000
+const PLAN_TIMEOUT_MS = 1_800_000
 
 /** The fields that this benchmark uses from the output of `hearsay-lab plan --check FILE --json`. */
 interface Prediction {
@@ -66,7 +66,7 @@ interface Prediction {
  *
  * @throws {Error} If the planner finds no configuration or the cluster does not form.
  */
-export async function measurePlan(trial: PlanTrial): Promise<PlanFigures> {
+export async function measurePlan(trial: PlanTrial): Promise<PlanBenchResult> {
   const { plannedNodes, loss, targets, progress, signal } = trial
   const args = ['plan', '--nodes', String(plannedNodes), '--loss', String(loss), ...targets]
   const command = `hearsay-lab ${args.join(' ')}`
@@ -103,7 +103,7 @@ async function predict(configuration: string, trial: PlanTrial, latencyMs: numbe
 }
 
 async function hearsay(args: readonly string[], signal: AbortSignal): Promise<string> {
-  const limits = { timeoutMs: PLAN_LIMIT_MS, signal }
+  const limits = { timeoutMs: PLAN_TIMEOUT_MS, signal }
   const { code, stdout, stderr } = await runProgram(process.execPath, [HEARSAY_LAB, ...args], limits)
   if (code !== 0) throw new Error(`hearsay-lab ${args.join(' ')} exited with code ${code}: ${stderr.slice(-1000)}`)
   return stdout

@@ -21,7 +21,7 @@ export interface LoopbackWorkload {
   readonly conditions: Conditions
   readonly counts: TrialWorkload
   /** The maximum duration of the idle phase, in milliseconds. Use Infinity if idle traffic is to be compared. */
-  readonly idleLimitMs: number
+  readonly maxIdleMs: number
   /** The number of nodes that run in their own process. The others are grouped `perProcess` to a process. */
   readonly killableNodes: number
   readonly perProcess: number
@@ -31,17 +31,17 @@ export interface LoopbackWorkload {
 }
 
 /** The measurements from a real cluster. */
-export interface RealFigures extends Samples {
+export interface LoopbackStats extends Samples {
   readonly falseDeaths: number
 }
 
 /** Time for the gossip from startup to die down. */
 const SETTLE_MS = 5000
-const EVENT_LIMIT_MS = 20_000
-const DETECTION_LIMIT_MS = 120_000
+const EVENT_TIMEOUT_MS = 20_000
+const DETECTION_TIMEOUT_MS = 120_000
 
 /** Measures a real cluster on loopback: idle traffic, user events, process crashes and host failures. */
-export async function runOnLoopback(workload: LoopbackWorkload): Promise<RealFigures> {
+export async function runOnLoopback(workload: LoopbackWorkload): Promise<LoopbackStats> {
   const { settings, conditions, killableNodes, perProcess, createHost, counts, signal, progress } = workload
   const { nodes, loss } = conditions
   progress(`starting ${nodes} nodes`)
@@ -72,9 +72,9 @@ export async function runOnLoopback(workload: LoopbackWorkload): Promise<RealFig
 
 async function measureIdle(
   cluster: LoopbackCluster,
-  { settings, conditions, idleLimitMs, progress, signal }: LoopbackWorkload,
+  { settings, conditions, maxIdleMs, progress, signal }: LoopbackWorkload,
 ): Promise<number> {
-  const durationMs = Math.min(idleLimitMs, idlePhaseMs(swimOptions('lan', settings), conditions))
+  const durationMs = Math.min(maxIdleMs, idlePhaseMs(swimOptions('lan', settings), conditions))
   progress(`idle for ${durationMs / 1000} s`)
   await sleep(SETTLE_MS, undefined, { signal })
   const [before, from] = [await cluster.sent(), monotonicMs()]
@@ -86,7 +86,7 @@ async function measureIdle(
 
 async function fire(cluster: LoopbackCluster, number: number, signal: AbortSignal): Promise<number> {
   const source = cluster.names[(number * 7) % cluster.names.length] as string
-  const ms = await cluster.fire(source, `plan-${number}`, EVENT_BYTES, EVENT_LIMIT_MS)
+  const ms = await cluster.fire(source, `plan-${number}`, EVENT_BYTES, EVENT_TIMEOUT_MS)
   await sleep(EVENT_GAP_MS, undefined, { signal })
   return ms
 }
@@ -102,8 +102,8 @@ async function detectDeath(
   const victim = cluster.names[round % workload.killableNodes] as string
   const diedAt = monotonicMs()
   if (kind === 'host') await cluster.silence(victim, true)
-  const knownAt = await cluster.kill(victim, DETECTION_LIMIT_MS)
+  const knownAt = await cluster.kill(victim, DETECTION_TIMEOUT_MS)
   if (kind === 'host') await cluster.silence(victim, false)
-  await cluster.restart(victim, DETECTION_LIMIT_MS)
+  await cluster.restart(victim, DETECTION_TIMEOUT_MS)
   return knownAt - diedAt
 }

@@ -7,7 +7,7 @@ import { inProject } from '../../test/support/project.ts'
 import { runProgram } from '../../test/support/run-program.ts'
 
 /** The CPU cost of one run of an engine. */
-export interface EngineFigures {
+export interface EngineStats {
   readonly rounds: number
   readonly cpuMs: number
   /** CPU time per node per round, in nanoseconds. */
@@ -15,22 +15,22 @@ export interface EngineFigures {
 }
 
 /** The CPU cost of reference.cpp, compiled in two ways. */
-export interface ReferenceFigures {
-  readonly portable: EngineFigures
+export interface ReferenceStats {
+  readonly portable: EngineStats
   /** Compiled with `-march=native`. */
-  readonly native: EngineFigures
+  readonly native: EngineStats
 }
 
 /** Runs a plan with several seeds and returns the run with the median CPU time per node per round. */
-export function measureEngine(plan: SpreadOptions, engine: SpreadEngine, runs: number): EngineFigures {
+export function measureEngine(plan: SpreadOptions, engine: SpreadEngine, runs: number): EngineStats {
   return medianRun(Array.from({ length: runs }, (_, run) => measureOnce({ ...plan, seed: plan.seed + run }, engine)))
 }
 
-function measureOnce(plan: SpreadOptions, engine: SpreadEngine): EngineFigures {
+function measureOnce(plan: SpreadOptions, engine: SpreadEngine): EngineStats {
   const before = process.cpuUsage()
   const { rounds } = spread(plan, engine)
   const { user, system } = process.cpuUsage(before)
-  return toFigures(plan.nodes, rounds, (user + system) / 1000)
+  return toStats(plan.nodes, rounds, (user + system) / 1000)
 }
 
 /** Runs push-pull to completion in the C++ reference. Returns undefined if g++ is not installed. */
@@ -38,12 +38,12 @@ export async function measureReference(
   nodes: number,
   runs: number,
   signal?: AbortSignal,
-): Promise<ReferenceFigures | undefined> {
+): Promise<ReferenceStats | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-reference-'))
   try {
     if (!(await compile(folder, 'portable', [], signal))) return undefined
     if (!(await compile(folder, 'native', ['-march=native'], signal))) return undefined
-    const run = (name: string): Promise<EngineFigures> => runReference(join(folder, name), nodes, runs, signal)
+    const run = (name: string): Promise<EngineStats> => runReference(join(folder, name), nodes, runs, signal)
     return { portable: await run('portable'), native: await run('native') }
   } finally {
     rmSync(folder, { recursive: true, force: true })
@@ -68,7 +68,7 @@ async function runReference(
   nodes: number,
   runs: number,
   signal?: AbortSignal,
-): Promise<EngineFigures> {
+): Promise<EngineStats> {
   const options = { timeoutMs: 600_000, ...(signal === undefined ? {} : { signal }) }
   const { code, stdout } = await runProgram(program, [String(nodes), String(runs), '1'], options)
   if (code !== 0) throw new Error(`the C++ reference exited with code ${code}`)
@@ -76,19 +76,19 @@ async function runReference(
   return medianRun(
     lines.map((line) => {
       const [rounds, , , seconds] = line.split(' ').map(Number)
-      return toFigures(nodes, rounds as number, 1000 * (seconds as number))
+      return toStats(nodes, rounds as number, 1000 * (seconds as number))
     }),
   )
 }
 
-function toFigures(nodes: number, rounds: number, cpuMs: number): EngineFigures {
+function toStats(nodes: number, rounds: number, cpuMs: number): EngineStats {
   return { rounds, cpuMs, nsPerNodeRound: (1e6 * cpuMs) / (nodes * rounds) }
 }
 
-function medianRun(figures: readonly EngineFigures[]): EngineFigures {
+function medianRun(figures: readonly EngineStats[]): EngineStats {
   const median = quantile(
     figures.map(({ nsPerNodeRound }) => nsPerNodeRound),
     0.5,
   )
-  return figures.find(({ nsPerNodeRound }) => Object.is(nsPerNodeRound, median)) as EngineFigures
+  return figures.find(({ nsPerNodeRound }) => Object.is(nsPerNodeRound, median)) as EngineStats
 }

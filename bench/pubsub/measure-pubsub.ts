@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url'
 import { ForkedProcess } from '../support/forked-process.ts'
 import { type ContestantName, SERVERS } from './contestant.ts'
 import type { Load } from './load.ts'
-import { type LoadFigures, Trial } from './trial.ts'
+import { type LoadStats, Trial } from './trial.ts'
 
 /** The contestants and the size of a pub/sub benchmark. */
 export interface PubSubPlan {
@@ -45,14 +45,14 @@ export interface PubSubRow {
   readonly contestant: ContestantName
   readonly kind: LoadKind
   readonly bytes: number
-  readonly rounds: readonly LoadFigures[]
+  readonly rounds: readonly LoadStats[]
 }
 
 /** The node that crashes. Any node would do; this one is the seed that the others joined. */
 const VICTIM = 0
 
 interface RunningTrial {
-  run(load: Load): Promise<LoadFigures>
+  run(load: Load): Promise<LoadStats>
   close(): Promise<void>
 }
 
@@ -78,7 +78,7 @@ export async function measurePubSub(plan: PubSubPlan): Promise<PubSubRow[]> {
 async function startTrial(name: ContestantName, { nodes, isolated }: PubSubPlan): Promise<RunningTrial> {
   if (isolated) {
     const script = fileURLToPath(new URL('./trial-process.js', import.meta.url))
-    const forked = new ForkedProcess<Load, LoadFigures>(script, [name, String(nodes)])
+    const forked = new ForkedProcess<Load, LoadStats>(script, [name, String(nodes)])
     return { run: (load) => forked.request(load), close: () => forked.close() }
   }
   const trial = await Trial.start(name, nodes)
@@ -94,7 +94,7 @@ async function measureRounds(
   const { sizes, rounds, seconds, perSecond, inFlight } = plan
   const pace = kind === 'steady' ? { perSecond } : { inFlight }
   const rows = sizes.flatMap((bytes) =>
-    [...trials.keys()].map((contestant) => ({ contestant, kind, bytes, rounds: [] as LoadFigures[] })),
+    [...trials.keys()].map((contestant) => ({ contestant, kind, bytes, rounds: [] as LoadStats[] })),
   )
   for (let round = 0; round <= rounds; round++) {
     plan.progress(

@@ -1,13 +1,13 @@
 import type { LoadKind, PubSubRow } from './measure-pubsub.ts'
 import type { ContestantName } from './contestant.ts'
-import type { LoadFigures } from './trial.ts'
+import type { LoadStats } from './trial.ts'
 import { summarize } from '../support/statistics.ts'
 
 /** A metric to compare. `limits` holds the maximum ratio of hearsay to each contestant, where one is required. */
 interface Metric {
   readonly label: string
   readonly kind: LoadKind
-  readonly key: keyof LoadFigures
+  readonly key: keyof LoadStats
   readonly limits: Partial<Record<ContestantName, number>>
 }
 

@@ -9,7 +9,7 @@ import { DeliveryTracker } from './delivery-tracker.ts'
 import { type Load, createPayload, publishAll, readId } from './load.ts'
 
 /** The results of one load. Costs include the broker, if there is one. */
-export interface LoadFigures {
+export interface LoadStats {
   readonly published: number
   readonly lost: number
   readonly duplicates: number
@@ -80,7 +80,7 @@ export class Trial implements AsyncDisposable {
   }
 
   /** Runs a load. A node that the load crashes does not publish in later loads either. */
-  async run(load: Load): Promise<LoadFigures> {
+  async run(load: Load): Promise<LoadStats> {
     const { crashNode } = load
     if (crashNode !== undefined) this.#retire(crashNode)
     const crash =
@@ -121,7 +121,7 @@ export class Trial implements AsyncDisposable {
     }
   }
 
-  #figures(before: Counts): LoadFigures {
+  #figures(before: Counts): LoadStats {
     const after = this.#counts()
     const [published, deliveries] = [after.published - before.published, after.deliveries - before.deliveries]
     const latencies = this.#tracker.takeLatencies()
@@ -139,7 +139,7 @@ export class Trial implements AsyncDisposable {
     }
   }
 
-  #memoryPerNode(): Pick<LoadFigures, 'residentMiB' | 'heldMiB'> {
+  #memoryPerNode(): Pick<LoadStats, 'residentMiB' | 'heldMiB'> {
     const server = this.#serverPid === undefined ? 0 : residentMiB(this.#serverPid)
     const { resident, held } = memoryNow()
     const share = (now: number, baseline: number): number => (now - baseline + server) / this.#nodes.length

@@ -24,7 +24,7 @@ export interface ReconcilePlan {
 }
 
 /** The cost of one reconciliation method. */
-export interface MethodFigures {
+export interface MethodStats {
   /** Bytes sent in both directions. */
   readonly bytes: number
   readonly roundTrips: number
@@ -33,35 +33,35 @@ export interface MethodFigures {
 }
 
 /** The cost of every method on the same two sets. */
-export interface DifferenceFigures {
+export interface DifferenceStats {
   readonly difference: number
-  readonly methods: Readonly<Record<MethodName, MethodFigures>>
+  readonly methods: Readonly<Record<MethodName, MethodStats>>
   readonly choice: MethodChoice
   /** Coded symbols sent per differing item. */
   readonly symbolOverhead: number
   /** The cost of a Cassandra-style repair. */
-  readonly wholeLeaves: LeafRepairFigures
+  readonly wholeLeaves: LeafRepairStats
 }
 
 /** The cost of a repair that compares Merkle leaves and streams every key of a differing leaf in both directions. */
-export interface LeafRepairFigures {
+export interface LeafRepairStats {
   /** The size of the leaf hashes, which one side sends. */
   readonly treeBytes: number
   readonly streamedBytes: number
 }
 
 /** The cost of maintaining the data structure that a method needs. */
-export interface MaintenanceFigures {
+export interface MaintenanceStats {
   readonly updateNs: number
   readonly rebuildMs: number
 }
 
 /** The results of the reconciliation benchmark. */
-export interface ReconcileFigures {
+export interface ReconcileBenchResult {
   readonly keys: number
-  readonly tree: MaintenanceFigures
-  readonly codedSymbols: MaintenanceFigures
-  readonly cases: readonly DifferenceFigures[]
+  readonly tree: MaintenanceStats
+  readonly codedSymbols: MaintenanceStats
+  readonly cases: readonly DifferenceStats[]
 }
 
 export type MethodName = 'merkle' | 'ranges' | 'rateless' | 'auto'
@@ -80,7 +80,7 @@ const UPDATES = 10_000
 export function measureReconcile(
   { keys, differences }: ReconcilePlan,
   progress: (text: string) => void,
-): ReconcileFigures {
+): ReconcileBenchResult {
   const items = new ItemSource(1)
   const common = items.take(keys)
   progress(`two sets of ${keys} keys`)
@@ -93,7 +93,7 @@ export function measureReconcile(
   const codedMs = cpuMs(() => coded.at(coded.version, 0, symbolCount))
   other.at(other.version, 0, symbolCount)
   const codedSymbols = { rebuildMs: codedMs, updateNs: Math.max(0, updateNs(ours, common, items) - tree.updateNs) }
-  const sides = { coded, answerer: new AnyResponder(other), theirs, missing: [] as Item[], surplus: [] as Item[] }
+  const sides = { coded, responder: new AnyResponder(other), theirs, missing: [] as Item[], surplus: [] as Item[] }
   const cases = differences.map((difference) => {
     progress(`difference ${difference}`)
     for (let i = sides.missing.length + sides.surplus.length; i < difference; i++) {
@@ -109,7 +109,7 @@ export function measureReconcile(
 
 interface Sides {
   readonly coded: CodedSet
-  readonly answerer: Responder
+  readonly responder: Responder
   readonly theirs: ItemSet
   /** Items that only the remote side has. */
   readonly missing: readonly Item[]
@@ -117,13 +117,13 @@ interface Sides {
   readonly surplus: readonly Item[]
 }
 
-function measureDifference(sides: Sides, keys: number): DifferenceFigures {
+function measureDifference(sides: Sides, keys: number): DifferenceStats {
   const { coded, missing, surplus } = sides
   const auto = new AutoInitiator(coded)
   const rateless = new RatelessInitiator(coded)
   const methods = {
     merkle: measureMethod(new MerkleInitiator(coded.set, KEY), sides),
-    ranges: measureMethod(new RangeInitiator(coded.set), { ...sides, answerer: new RangeResponder(sides.theirs) }),
+    ranges: measureMethod(new RangeInitiator(coded.set), { ...sides, responder: new RangeResponder(sides.theirs) }),
     rateless: measureMethod(rateless, sides),
     auto: measureMethod(auto, sides),
   }
@@ -133,11 +133,11 @@ function measureDifference(sides: Sides, keys: number): DifferenceFigures {
 }
 
 /** @throws {Error} If the method does not find the exact difference. */
-function measureMethod(asker: Initiator, { answerer, missing, surplus }: Sides): MethodFigures {
+function measureMethod(asker: Initiator, { responder, missing, surplus }: Sides): MethodStats {
   const reconciler = new Reconciler(asker)
   const cpu = cpuMs(() => {
     for (let message: Uint8Array | undefined = reconciler.begin(); message !== undefined; ) {
-      message = reconciler.receive(answerer.respond(message))
+      message = reconciler.receive(responder.respond(message))
     }
   })
   const { have, need } = reconciler.difference
@@ -152,7 +152,7 @@ function areSame(ids: readonly Uint8Array[], items: readonly Item[]): boolean {
 }
 
 /** Computes the cost of sending every key of each differing leaf in both directions. */
-function repairLeaves({ coded, missing, surplus }: Sides, keys: number): LeafRepairFigures {
+function repairLeaves({ coded, missing, surplus }: Sides, keys: number): LeafRepairStats {
   const leaves = Math.min(MAX_LEAVES, 2 ** Math.floor(Math.log2(keys / KEYS_PER_LEAF)))
   const differing = new Set([...missing, ...surplus].map(({ id }) => leafOf(id, leaves)))
   let streamed = missing.length - surplus.length // the remote set is the local set minus `surplus` plus `missing`

@@ -1,6 +1,6 @@
 import { type ChildOptions, runInChild } from '../../test/support/run-in-child.ts'
-import type { CrashFigures, CrashPlan } from './measure-crashes.ts'
-import type { SimFigures, SimPlan } from './measure-sim.ts'
+import type { CrashStats, CrashPlan } from './measure-crashes.ts'
+import type { SimStats, SimPlan } from './measure-sim.ts'
 
 /** Options for running a case. Each case runs in its own process so that memory is measured separately. */
 export type CaseOptions = Omit<ChildOptions, 'nodeFlags'>
@@ -22,10 +22,10 @@ export function simPlan(layer: SimPlan['layer'], nodes: number, groupSize: numbe
   return { layer, nodes, groupSize, virtualMs, loss: 0.01, trace: 'hash' }
 }
 
-export function simCase(plan: SimPlan, options: CaseOptions): Promise<SimFigures> {
+export function simCase(plan: SimPlan, options: CaseOptions): Promise<SimStats> {
   return runInChild('bench/sim/sim-process.js', plan, { ...options, nodeFlags: SIM_FLAGS })
 }
 
-export function crashCase(plan: CrashPlan, options: CaseOptions): Promise<CrashFigures> {
+export function crashCase(plan: CrashPlan, options: CaseOptions): Promise<CrashStats> {
   return runInChild('bench/sim/crash-process.js', plan, { ...options, nodeFlags: CRASH_FLAGS })
 }

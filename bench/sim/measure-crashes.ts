@@ -17,7 +17,7 @@ export interface CrashPlan {
 }
 
 /** The results and the cost of a crash simulation. */
-export interface CrashFigures extends CrashPlan {
+export interface CrashStats extends CrashPlan {
   readonly events: number
   readonly cpuSeconds: number
   /** Peak resident memory of the process. */
@@ -49,7 +49,7 @@ const SETTINGS: Partial<SwimOptions> = { gossipIntervalMs: 500, retransmitMult: 
  *
  * @param progress - Called after each virtual second.
  */
-export function measureCrashes(plan: CrashPlan, progress: (text: string) => void = () => {}): CrashFigures {
+export function measureCrashes(plan: CrashPlan, progress: (text: string) => void = () => {}): CrashStats {
   const started = process.cpuUsage()
   const { nodes } = plan
   const sim = convergedCluster({ nodes, groupSize: nodes, loss: 0, trace: 'hash', settings: SETTINGS })
@@ -92,7 +92,7 @@ class CrashTracker {
     })
   }
 
-  figures(): Pick<CrashFigures, 'detectedByAll' | 'minDetectedShare' | 'falseDeaths' | 'medianMs' | 'maxMs'> {
+  figures(): Pick<CrashStats, 'detectedByAll' | 'minDetectedShare' | 'falseDeaths' | 'medianMs' | 'maxMs'> {
     const fewest = Math.min(...[...this.#victims].map((victim) => this.#knownBy.get(victim) ?? 0))
     return {
       detectedByAll: this.#detectionMs.length,

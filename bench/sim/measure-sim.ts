@@ -12,7 +12,7 @@ export interface SimPlan extends ConvergedClusterPlan {
 }
 
 /** The cost of a simulation. */
-export interface SimFigures extends SimPlan {
+export interface SimStats extends SimPlan {
   readonly events: number
   readonly cpuSeconds: number
   readonly eventsPerSecond: number
@@ -26,7 +26,7 @@ export interface SimFigures extends SimPlan {
 const WARM_UP_MS = 3000
 
 /** Measures the speed and memory use of the simulator on a cluster in steady state. */
-export function measureSim(plan: SimPlan): SimFigures {
+export function measureSim(plan: SimPlan): SimStats {
   const before = heapInUse()
   const sim = plan.layer === 'swim' ? convergedCluster(plan) : pingerCluster(plan)
   sim.run(WARM_UP_MS)

@@ -7,7 +7,7 @@ import { inProject } from '../../test/support/project.ts'
 import { summarize } from '../support/statistics.ts'
 
 /** The result of one run of an event queue. */
-export interface QueueFigure {
+export interface QueueStats {
   /** A checksum of the order in which entries were dequeued. */
   readonly checksum: number
   /** CPU time per dequeue and enqueue, in nanoseconds. */
@@ -15,7 +15,7 @@ export interface QueueFigure {
 }
 
 /** Median costs of the timing wheel and of `std::priority_queue` with the same number of pending entries. */
-export interface WheelFigures {
+export interface WheelStats {
   readonly pending: number
   readonly operations: number
   readonly wheelNs: number
@@ -26,7 +26,7 @@ export interface WheelFigures {
 }
 
 /** Runs the hold model of reference.cpp on the timing wheel. */
-export function holdOnWheel(pending: number, operations: number): QueueFigure {
+function holdOnWheel(pending: number, operations: number): QueueStats {
   const delays = new Delays()
   const wheel = new TimingWheel(1024)
   for (let i = 0; i < pending; i++) wheel.schedule(delays.next(), i, 0, i)
@@ -76,10 +76,10 @@ class Delays {
 }
 
 /** Measures both queues in interleaved rounds, so that background load affects them equally. */
-export function measureWheel(pending: number, operations: number, rounds: number): WheelFigures {
+export function measureWheel(pending: number, operations: number, rounds: number): WheelStats {
   const reference = compileReference()
-  const ours: QueueFigure[] = []
-  const theirs: QueueFigure[] = []
+  const ours: QueueStats[] = []
+  const theirs: QueueStats[] = []
   holdOnWheel(Math.min(pending, 10_000), 200_000) // warms up the JIT compiler
   for (let round = 0; round < rounds; round++) {
     ours.push(holdOnWheel(pending, operations))
@@ -96,7 +96,7 @@ export function measureWheel(pending: number, operations: number, rounds: number
 }
 
 interface Reference {
-  run(pending: number, operations: number): QueueFigure
+  run(pending: number, operations: number): QueueStats
   remove(): void
 }
 
@@ -113,7 +113,7 @@ function compileReference(): Reference | undefined {
   return { run: (pending, operations) => runReference(program, pending, operations), remove }
 }
 
-function runReference(program: string, pending: number, operations: number): QueueFigure {
+function runReference(program: string, pending: number, operations: number): QueueStats {
   const { stdout } = spawnSync(program, [String(pending), String(operations)], { encoding: 'utf8' })
   const [checksum = Number.NaN, ns = Number.NaN] = stdout.split(' ').map(Number)
   return { checksum, ns }

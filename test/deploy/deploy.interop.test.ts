@@ -13,7 +13,7 @@ import {
 } from '../../packages/agent/src/index.ts'
 import { requirePeer } from '../support/skips.ts'
 import { inProject } from '../support/project.ts'
-import { promtoolOf } from '../support/prometheus.ts'
+import { promtoolPath } from '../support/prometheus.ts'
 import { runCli } from '../support/run-cli.ts'
 import { runProgram } from '../support/run-program.ts'
 
@@ -73,7 +73,7 @@ function unknownMetrics(expressions: readonly string[]): string[] {
 
 describe('the Prometheus rules', () => {
   it('are valid, and each alert fires only for its own fault', async (context) => {
-    const promtool = promtoolOf(requirePeer('prometheus', context))
+    const promtool = promtoolPath(requirePeer('prometheus', context))
     for (const args of [
       ['check', 'rules', 'hearsay.rules.yaml'],
       ['test', 'rules', 'hearsay.rules.test.yaml'],
@@ -108,7 +108,7 @@ describe('the Grafana dashboard', () => {
   })
 
   it('contains valid PromQL', async (context) => {
-    const promtool = promtoolOf(requirePeer('prometheus', context))
+    const promtool = promtoolPath(requirePeer('prometheus', context))
     const { panels } = JSON.parse(read('grafana/hearsay.json')) as { panels: { targets: { expr: string }[] }[] }
     const expressions = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))
     const rules = expressions.map((expr, i) => ({

@@ -16,7 +16,7 @@ export interface PowerLossPlan {
   readonly signal: AbortSignal
 }
 
-const LIMIT_MS = 600_000
+const TIMEOUT_MS = 600_000
 /** The string limit for strace, larger than any single write. */
 const MAX_BYTES = 10_000_000
 
@@ -33,7 +33,7 @@ export async function runPowerLoss(plan: PowerLossPlan): Promise<ImagesResult> {
 }
 
 async function run(program: string, args: readonly string[], signal: AbortSignal): Promise<string> {
-  const { code, stdout, stderr } = await runProgram(program, args, { signal, timeoutMs: LIMIT_MS })
+  const { code, stdout, stderr } = await runProgram(program, args, { signal, timeoutMs: TIMEOUT_MS })
   if (code !== 0) throw new Error(`${program} exited with code ${code}: ${stderr.slice(-1000)}`)
   return stdout
 }

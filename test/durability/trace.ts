@@ -22,7 +22,7 @@ export interface DiskWrite {
 export const TRACED = 'openat,close,lseek,?link,?linkat,write,writev,pwrite64,pwritev,fsync,fdatasync,ftruncate,msync'
 
 /** An open file descriptor of the storage file. */
-interface Opened {
+interface OpenFile {
   /** Whether each write is flushed before it returns. */
   readonly isSynced: boolean
   position: number
@@ -43,7 +43,7 @@ export async function* eventsIn(log: string): AsyncGenerator<DiskEvent> {
 }
 
 class TraceReader {
-  readonly #files = new Map<number, Opened>()
+  readonly #files = new Map<number, OpenFile>()
   readonly #begun = new Map<string, Call>()
   /** Completed writes that have not been flushed. */
   #unflushed: DiskWrite[] = [];
@@ -53,9 +53,9 @@ class TraceReader {
     const [, thread = '', resumed, name = '', rest = ''] =
       /^(\d+) +(<\.\.\. )?(\w+)(?: resumed>|\()(.*)$/.exec(line) ?? []
     if (name === '') return // a thread or the process has exited
-    const isWhole = !rest.endsWith('<unfinished ...>')
+    const isComplete = !rest.endsWith('<unfinished ...>')
     const call = resumed === undefined ? yield* this.#begin(name, rest) : (this.#begun.get(thread) as Call)
-    if (isWhole) yield* this.#end({ ...call, text: resumed === undefined ? call.text : call.text + rest })
+    if (isComplete) yield* this.#end({ ...call, text: resumed === undefined ? call.text : call.text + rest })
     else this.#begun.set(thread, call)
   }
 

@@ -55,7 +55,7 @@ describe('hearsay members', () => {
 describe('hearsay event and monitor', () => {
   it('send and print a user event', async () => {
     const monitor = new TestProcess(process.execPath, [
-      ...[HEARSAY, 'monitor', '--json', '--seconds', '15', '--type', 'event'],
+      ...[HEARSAY, 'monitor', '--json', '--timeout', '15', '--type', 'event'],
       ...['--http', `127.0.0.1:${b.options.httpPort}`],
     ])
     try {
@@ -111,9 +111,9 @@ describe('hearsay publish, subscribe and trace', () => {
       await waitUntil('all are neighbors', async () => (await a.stats()).broadcasts?.neighbors === 2)
       const [id = ''] = (await ask('publish orders x')).stdout.split('\t')
       paused.process.signal('SIGSTOP')
-      const { code, stdout } = await ask(`trace ${id} --seconds 1`)
+      const { code, stdout } = await ask(`trace ${id} --timeout 1`)
       expect([code, stdout]).toEqual([4, expect.stringMatching(/^paused\tsilent/m)])
-      expect((await ask('trace 0123456789ab-1 --seconds 1000ms')).code).toBe(3)
+      expect((await ask('trace 0123456789ab-1 --timeout 1000ms')).code).toBe(3)
     } finally {
       paused.process.signal('SIGCONT')
       await paused.kill()
@@ -191,7 +191,7 @@ function leave(agent: HearsayAgent): Promise<ProgramResult> {
 }
 
 describe('an invalid command line', () => {
-  const cases: [args: () => string, code: number, says: RegExp][] = [
+  const cases: [args: () => string, code: number, pattern: RegExp][] = [
     [() => 'membres', 2, /unknown command 'membres'[^]*Did you mean members\?/],
     [() => 'members --stats', 2, /unknown option '--stats'[^]*Did you mean --status\?/],
     [() => 'members --status dead', 2, /Allowed choices are alive, suspect, leaving, left, failed/],

@@ -89,7 +89,7 @@ describe('hearsay-lab experiment', () => {
     }
   })
 
-  const usageErrors: [args: string, says: RegExp][] = [
+  const usageErrors: [args: string, pattern: RegExp][] = [
     ['experiment run pull-survial', /unknown experiment "pull-survial"; did you mean "pull-survival"\?/],
     ['experiment run', /specify experiment ids or --all/],
     ['experiment run --all --scale 2', /above 0 and at most 1/],

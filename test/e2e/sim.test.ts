@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { HEARSAY_LAB } from '../support/project.ts'
 import { type ProgramResult, runProgram } from '../support/run-program.ts'
 
-/** A partition long enough to cause a wrong death, and an unrelated fault. */
+/** A partition long enough to cause a false death, and an unrelated fault. */
 const OUTAGE = `
 seed: 5
 nodes: 6
@@ -14,7 +14,7 @@ faults:
   - { kind: pause, at: 3000, nodes: [4], durationMs: 200 }
   - { kind: partition, at: 8000, groups: [[0, 1, 2, 3, 4], [5]], durationMs: 20000 }
 properties:
-  - never: wrong-death
+  - never: false-death
 `
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-sim-'))
@@ -47,7 +47,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 describe('hearsay-lab sim run', () => {
   it('writes a replay file for a failed run, and prints the command to replay it', async () => {
     expect([failed.code, failed.stderr]).toEqual([1, ''])
-    expect(cell(failed, 'violated')).toMatch(/^never\/wrong-death at \d+/)
+    expect(cell(failed, 'violated')).toMatch(/^never\/false-death at \d+/)
     expect(cell(failed, 'replay with')).toBe(`hearsay-lab sim replay ${REPLAY_FILE}`)
     const again = await sim('replay', REPLAY_FILE)
     expect([again.code, again.stderr]).toEqual([0, ''])
@@ -64,7 +64,7 @@ describe('hearsay-lab sim run', () => {
   })
 
   it('writes a replay file for a passing run only with --replay-file', async () => {
-    const scenario = OUTAGE.replace('never: wrong-death', 'sometimes: suspicion')
+    const scenario = OUTAGE.replace('never: false-death', 'sometimes: suspicion')
     writeFileSync(join(folder, 'good.yaml'), scenario)
     const end = await sim('run', 'good.yaml')
     expect([end.code, cell(end, 'violated'), cell(end, 'replay file')]).toEqual([0, 'nothing', undefined])
@@ -115,7 +115,7 @@ describe('hearsay-lab sim replay', () => {
 
   it('forks a run with other seeds and counts the failures', async () => {
     const early = await sim('replay', REPLAY_FILE, '--until', '8000', '--fork', '4')
-    expect([early.code, early.stdout.split('\n')[0]]).toEqual([0, 'never/wrong-death\t4\t4\t100.0 %\t51.0 %\t100.0 %'])
+    expect([early.code, early.stdout.split('\n')[0]]).toEqual([0, 'never/false-death\t4\t4\t100.0 %\t51.0 %\t100.0 %'])
     const { all } = JSON.parse(
       (await sim('replay', REPLAY_FILE, '--events', '10', '--fork', '3', '--json')).stdout,
     ) as {

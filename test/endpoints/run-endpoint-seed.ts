@@ -16,7 +16,7 @@ export interface EndpointOutcome extends RunOutcome {
   readonly agreedAfterS: number
 }
 
-const HEAL_LIMIT_MS = 180_000
+const HEAL_TIMEOUT_MS = 180_000
 const POLL_INTERVAL_MS = 1000
 const KEYS = 4
 const MAX_PUBLISH_GAP_MS = 5000
@@ -36,7 +36,7 @@ export function runEndpointSeed(seed: number): EndpointOutcome {
   endFaults(cluster.sim)
   const healedAt = cluster.sim.now
   const mismatch = (): string | undefined => cluster.disagreement() ?? workload.mismatch()
-  const hasAgreed = cluster.sim.runUntil(() => mismatch() === undefined, HEAL_LIMIT_MS, POLL_INTERVAL_MS)
+  const hasAgreed = cluster.sim.runUntil(() => mismatch() === undefined, HEAL_TIMEOUT_MS, POLL_INTERVAL_MS)
   return {
     ...{ nodes, faults: schedule.length, values: workload.values, removals: workload.removals },
     ...{ agreedAfterS: (cluster.sim.now - healedAt) / 1000, traceHash: cluster.sim.traceHash },

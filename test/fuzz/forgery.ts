@@ -16,7 +16,7 @@ export type Verdict = 'accepted' | 'rejected' | 'unsafe'
  * Decodes an input as the target will. An input is unsafe if it would make the target contact an address outside the
  * unused range 127.9.x.x, or if it would forge too many members.
  */
-export class ForgeryJudge {
+export class ForgeryClassifier {
   readonly #book = new AddressBook()
   readonly #packets: PacketCodec
   readonly #streams: StreamCodec
@@ -32,17 +32,17 @@ export class ForgeryJudge {
     return this.#names.size
   }
 
-  judgePacket(bytes: Uint8Array): Verdict {
-    return this.#judge(() => {
+  classifyPacket(bytes: Uint8Array): Verdict {
+    return this.#classify(() => {
       const message = this.#packets.decode(bytes)
-      const isFine = this.#isSafe(message)
-      if (!isFine) return 'unsafe'
+      const isSafe = this.#isSafe(message)
+      if (!isSafe) return 'unsafe'
       return this.#packets.partError === undefined ? 'accepted' : 'rejected'
     })
   }
 
-  judgeStream(bytes: Uint8Array): Verdict {
-    return this.#judge(() => {
+  classifyStream(bytes: Uint8Array): Verdict {
+    return this.#classify(() => {
       const reader = this.#streams.reader('acceptor')
       const message = reader.push(bytes)
       if (message === undefined) reader.end()
@@ -50,7 +50,7 @@ export class ForgeryJudge {
     })
   }
 
-  #judge(read: () => Verdict): Verdict {
+  #classify(read: () => Verdict): Verdict {
     try {
       return read()
     } catch (error) {

@@ -3,7 +3,7 @@ import type { WireCipher } from '../../packages/hearsay/src/codec/index.ts'
 import { Keyring } from '../../packages/hearsay/src/node/keyring.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { corpus } from './corpus.ts'
-import { ForgeryJudge } from './forgery.ts'
+import { ForgeryClassifier } from './forgery.ts'
 import { heapInUse } from '../support/heap.ts'
 import { CRASH_INPUTS, encryptedCrashInputs } from './crash-inputs.ts'
 import { LiveCluster } from './live-cluster.ts'
@@ -103,7 +103,7 @@ class LiveTarget {
   readonly #cluster: LiveCluster
   readonly #flood: LiveFlood
   readonly #rng: Rng
-  readonly #judge: ForgeryJudge
+  readonly #classify: ForgeryClassifier
   readonly #started = performance.now()
   readonly #packets = harmless('udp')
   readonly #streams = harmless('tcp')
@@ -126,7 +126,7 @@ class LiveTarget {
     this.#flood = flood
     this.#count = count
     this.#rng = new Rng(seed)
-    this.#judge = new ForgeryJudge({ label: kind.label, cipher: kind.cipher })
+    this.#classify = new ForgeryClassifier({ label: kind.label, cipher: kind.cipher })
   }
 
   static async open(kind: TargetKind, { seed }: LiveFuzzPlan): Promise<LiveTarget> {
@@ -145,12 +145,12 @@ class LiveTarget {
   async flood({ packets, streams }: { packets: number; streams: number }): Promise<void> {
     const maxSent = this.#sent + 2 * packets + BATCH
     while (this.#count.received < packets && this.#sent < maxSent) {
-      const batch = this.#batch(BATCH, this.#packets, (bytes) => this.#judge.judgePacket(bytes))
+      const batch = this.#batch(BATCH, this.#packets, (bytes) => this.#classify.classifyPacket(bytes))
       this.#sent += batch.length
       await this.#flood.send(batch, () => this.#count.received)
     }
     while (this.#dialed < streams) {
-      const batch = this.#batch(BATCH, this.#streams, (bytes) => this.#judge.judgeStream(bytes))
+      const batch = this.#batch(BATCH, this.#streams, (bytes) => this.#classify.classifyStream(bytes))
       this.#dialed += batch.length
       await this.#flood.dial(batch)
     }
@@ -162,8 +162,8 @@ class LiveTarget {
     const datagrams = CRASH_INPUTS.filter(({ channel }) => channel === 'udp').map(({ plain }) => this.#wrap(plain))
     const streams = CRASH_INPUTS.filter(({ channel }) => channel === 'tcp').map(({ plain }) => this.#wrap(plain))
     const packets = [...datagrams, ...encrypted]
-    this.#rejected += packets.filter((bytes) => this.#judge.judgePacket(bytes) === 'rejected').length
-    this.#rejected += streams.filter((bytes) => this.#judge.judgeStream(bytes) === 'rejected').length
+    this.#rejected += packets.filter((bytes) => this.#classify.classifyPacket(bytes) === 'rejected').length
+    this.#rejected += streams.filter((bytes) => this.#classify.classifyStream(bytes) === 'rejected').length
     await this.#flood.send(packets, () => this.#count.received)
     await this.#flood.dial(streams)
     this.#sent += packets.length
@@ -186,7 +186,7 @@ class LiveTarget {
       rejected: this.#rejected,
       dropped,
       crashInputs: this.#crashInputs,
-      forgedMembers: this.#judge.forgedMembers,
+      forgedMembers: this.#classify.forgedMembers,
       falseDeaths,
       convergedAfterMs,
       isEventDelivered: await this.#isEventDelivered(),
@@ -200,11 +200,11 @@ class LiveTarget {
     await this.#cluster.close()
   }
 
-  #batch(size: number, inputs: readonly Uint8Array[], judge: (bytes: Uint8Array) => string): Uint8Array[] {
+  #batch(size: number, inputs: readonly Uint8Array[], classify: (bytes: Uint8Array) => string): Uint8Array[] {
     const batch: Uint8Array[] = []
     while (batch.length < size) {
       const bytes = this.#mutant(inputs)
-      const verdict = judge(bytes)
+      const verdict = classify(bytes)
       if (verdict === 'unsafe') this.#withheld++
       else batch.push(bytes)
       if (verdict === 'rejected') this.#rejected++

@@ -4,7 +4,7 @@ import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises'
 
 /** The maximum payload of a UDP datagram. */
 const MAX_DATAGRAM_BYTES = 65_507
-const STREAMS_AT_ONCE = 16
+const CONCURRENT_STREAMS = 16
 /** How long to wait for a datagram that the operating system may have dropped, in milliseconds. */
 const RECEIVE_TIMEOUT_MS = 250
 
@@ -35,16 +35,16 @@ export class LiveFlood {
    * @param received - Returns the number of datagrams that the target has received.
    */
   async send(packets: readonly Uint8Array[], received: () => number): Promise<void> {
-    const wanted = received() + packets.length
+    const expected = received() + packets.length
     await Promise.all(packets.map((bytes) => this.#sendOne(bytes)))
     const until = performance.now() + RECEIVE_TIMEOUT_MS
-    while (received() < wanted && performance.now() < until) await turn()
+    while (received() < expected && performance.now() < until) await turn()
   }
 
   /** Writes each input on its own connection and reads until the connection closes. */
   async dial(streams: readonly Uint8Array[]): Promise<void> {
-    for (let at = 0; at < streams.length; at += STREAMS_AT_ONCE) {
-      await Promise.all(streams.slice(at, at + STREAMS_AT_ONCE).map((bytes) => this.#dialOne(bytes)))
+    for (let at = 0; at < streams.length; at += CONCURRENT_STREAMS) {
+      await Promise.all(streams.slice(at, at + CONCURRENT_STREAMS).map((bytes) => this.#dialOne(bytes)))
     }
   }
 

@@ -9,7 +9,7 @@ export interface BlockedLoopPlan {
   readonly blocks: number
   readonly blockMs: number
   /** The time allowed for every node to detect a real failure, in milliseconds. */
-  readonly deathLimitMs: number
+  readonly deathTimeoutMs: number
 }
 
 /** The measurements of a blocked-event-loop run. */
@@ -53,7 +53,7 @@ export async function runBlockedLoop(
     const falseDeaths = cluster.fails.slice(failsBefore).map(({ by, of }) => `${by} → ${of}`)
     const notAlive = statesAtEnd(cluster)
     progress('closing one node')
-    const deathSeenAfterMs = await realDeath(cluster, plan.deathLimitMs)
+    const deathSeenAfterMs = await realDeath(cluster, plan.deathTimeoutMs)
     const perNode = plan.nodes * seconds
     return {
       seconds,
@@ -104,12 +104,12 @@ function statesAtEnd(cluster: InProcessCluster): string[] {
 }
 
 /** Closes a node to verify that real failures are still detected. */
-async function realDeath(cluster: InProcessCluster, limitMs: number): Promise<number | undefined> {
+async function realDeath(cluster: InProcessCluster, timeoutMs: number): Promise<number | undefined> {
   const victim = cluster.nodes.at(-1)
   if (victim === undefined) return undefined
   await victim.close()
   const isSeen = (): boolean => cluster.all(cluster.open, [victim], (member) => member.status === 'failed')
-  return cluster.until('the failure is detected', isSeen, limitMs).catch(() => undefined)
+  return cluster.until('the failure is detected', isSeen, timeoutMs).catch(() => undefined)
 }
 
 function sum(

@@ -31,7 +31,7 @@ export interface StormResult {
 
 const TICK_MS = 10
 const POLL_INTERVAL_MS = 250
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000
 
 /** Runs agents as separate processes while one member sends far more events than gossip can carry. */
 export async function runEventStorm(plan: StormPlan, signal: AbortSignal): Promise<StormResult> {
@@ -61,7 +61,7 @@ async function storm(
 ): Promise<StormResult> {
   const isConverged = (): boolean =>
     sender.members().filter(({ status }) => status === 'alive').length === agents.length + 1
-  await waitUntil('all agents have joined', isConverged, { timeoutMs: LIMIT_MS })
+  await waitUntil('all agents have joined', isConverged, { timeoutMs: TIMEOUT_MS })
   const watched = await Promise.all(agents.map(watch))
   const falseDeaths: string[] = []
   sender.on('fail', ({ name }) => falseDeaths.push(`${name}, by sender`))
@@ -84,7 +84,7 @@ async function storm(
   }
   const isDrained = async (): Promise<boolean> =>
     (await Promise.all(agents.map((agent) => agent.stats()))).every(({ queuedBroadcasts }) => queuedBroadcasts === 0)
-  const drainedAfterMs = await waitUntil('the broadcast queues are empty', isDrained, { timeoutMs: LIMIT_MS })
+  const drainedAfterMs = await waitUntil('the broadcast queues are empty', isDrained, { timeoutMs: TIMEOUT_MS })
   return {
     offered,
     delivered: Math.min(...watched.map(({ delivered }) => delivered)),

@@ -19,7 +19,7 @@ export interface IdleCost {
   readonly cpuPercent: number
 }
 
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000
 /** Time for join broadcasts to drain and garbage collection to run. */
 const SETTLE_MS = 10_000
 const SEEDS = 2
@@ -44,7 +44,7 @@ export async function measureIdleCost(
       const views = await Promise.all(Object.values(agents).map((agent) => agent.statuses()))
       return views.every((view) => Object.values(view).filter((status) => status === 'alive').length === members)
     }
-    await waitUntil('the agents see every member alive', isConverged, { timeoutMs: LIMIT_MS })
+    await waitUntil('the agents see every member alive', isConverged, { timeoutMs: TIMEOUT_MS })
     await sleep(SETTLE_MS)
     const before = [cpuSeconds(serf.process.pid), cpuSeconds(hearsay.process.pid)]
     await sleep(seconds * 1000)

@@ -70,8 +70,8 @@ export class InProcessCluster {
   }
 
   /** Waits for a condition and returns the elapsed milliseconds. */
-  until(what: string, condition: () => boolean, timeoutMs: number): Promise<number> {
-    return waitUntil(what, condition, { timeoutMs, everyMs: 100 })
+  until(label: string, condition: () => boolean, timeoutMs: number): Promise<number> {
+    return waitUntil(label, condition, { timeoutMs, everyMs: 100 })
   }
 
   /** Drops all traffic between the groups. */

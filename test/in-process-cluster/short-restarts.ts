@@ -42,7 +42,7 @@ export async function runShortRestarts(plan: RestartPlan): Promise<RestartTotals
 
 /** Longer than the minimum suspicion timeout. */
 const LINGER_MS = 2000
-const JOIN_LIMIT_MS = 30_000
+const JOIN_TIMEOUT_MS = 30_000
 
 class RestartingCluster {
   readonly #nodes: HearsayNode[] = []
@@ -101,6 +101,6 @@ class RestartingCluster {
 
   #allAlive(): Promise<number> {
     const sees = (node: HearsayNode): boolean => this.#nodes.every(({ name }) => node.member(name)?.status === 'alive')
-    return waitUntil('all nodes see each other alive', () => this.#nodes.every(sees), { timeoutMs: JOIN_LIMIT_MS })
+    return waitUntil('all nodes see each other alive', () => this.#nodes.every(sees), { timeoutMs: JOIN_TIMEOUT_MS })
   }
 }

@@ -7,7 +7,7 @@ export interface SplitPlan {
   readonly nodes: number
   readonly settings: NodeOptions
   readonly partitionMs: number
-  readonly healLimitMs: number
+  readonly healTimeoutMs: number
 }
 
 /** The measurements of a partition run. */
@@ -53,7 +53,7 @@ export async function runSplitCluster(plan: SplitPlan, progress: (text: string) 
     cluster.heal()
     progress('the network is healed')
     const mergedAfterMs = await cluster
-      .until('the halves have merged', () => cluster.agrees(), plan.healLimitMs)
+      .until('the halves have merged', () => cluster.agrees(), plan.healTimeoutMs)
       .catch(() => undefined)
     const received = mergedAfterMs === undefined ? 0 : await eventReaches(cluster)
     const views = 2 * halves[0].length * halves[1].length
@@ -84,8 +84,8 @@ async function holdPartition(
   [a, b]: Halves,
 ): Promise<number | undefined> {
   const started = performance.now()
-  const isApart = (): boolean => failed(cluster, a, b) && failed(cluster, b, a)
-  const after = await cluster.until('the halves see each other failed', isApart, partitionMs).catch(() => undefined)
+  const isSplit = (): boolean => failed(cluster, a, b) && failed(cluster, b, a)
+  const after = await cluster.until('the halves see each other failed', isSplit, partitionMs).catch(() => undefined)
   await sleep(Math.max(0, partitionMs - (performance.now() - started)))
   return after
 }

@@ -3,18 +3,18 @@ import { freePorts } from '../support/free-ports.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import type { Report } from '../verify/check.ts'
 import { Alertmanager } from './alertmanager.ts'
-import { HearsayParty } from './hearsay-party.ts'
+import { HearsayInteropAgent } from './hearsay-interop-agent.ts'
 
-const LIMIT_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 /** Two real Alertmanagers and a hearsay agent that speaks plain memberlist. */
 export class AlertmanagerCluster {
   readonly first: Alertmanager
   readonly second: Alertmanager
-  readonly hearsay: HearsayParty
+  readonly hearsay: HearsayInteropAgent
   readonly #report: Report
 
-  private constructor(first: Alertmanager, second: Alertmanager, hearsay: HearsayParty, report: Report) {
+  private constructor(first: Alertmanager, second: Alertmanager, hearsay: HearsayInteropAgent, report: Report) {
     this.first = first
     this.second = second
     this.hearsay = hearsay
@@ -27,7 +27,7 @@ export class AlertmanagerCluster {
     const first = new Alertmanager({ program, port: a, webPort: b })
     const second = new Alertmanager({ program, port: c, webPort: d, peer: first.address })
     const args = ['--dialect', 'memberlist', '--accrual', 'threshold=8'] // Alertmanager tolerates a higher version
-    return new AlertmanagerCluster(first, second, new HearsayParty({ name: 'hearsay', port, httpPort, args }), report)
+    return new AlertmanagerCluster(first, second, new HearsayInteropAgent({ name: 'hearsay', port, httpPort, args }), report)
   }
 
   /** Starts the Alertmanagers first, so that hearsay joins a working cluster. */
@@ -68,7 +68,7 @@ export class AlertmanagerCluster {
     ] as const) {
       const id = await from.silence('job')
       const ms = await waitUntil('the silence is known to both', async () => (await to.silences()).includes(id), {
-        timeoutMs: LIMIT_MS,
+        timeoutMs: TIMEOUT_MS,
       })
       this.#report.figure('a silence reaches the other Alertmanager', ms, 'ms')
     }
@@ -95,33 +95,33 @@ export class AlertmanagerCluster {
     const members = await Promise.all([this.first, this.second].map((am) => am.metric('alertmanager_cluster_members')))
     this.#report.expect(members.join() === '3,3', `${during}: the metrics count ${members.join(' and ')} members`)
     for (const [i, alertmanager] of [this.first, this.second].entries()) {
-      const complaints = alertmanager.complaints.splice(0).filter((line) => tolerated?.test(line) !== true)
-      for (const line of complaints) this.#report.expect(false, `${during}: Alertmanager ${i + 1}: ${line}`)
+      const logWarnings = alertmanager.logWarnings.splice(0).filter((line) => tolerated?.test(line) !== true)
+      for (const line of logWarnings) this.#report.expect(false, `${during}: Alertmanager ${i + 1}: ${line}`)
     }
-    for (const text of this.hearsay.journal.complaints(0)) this.#report.expect(false, `${during}: hearsay: ${text}`)
+    for (const text of this.hearsay.journal.logWarnings(0)) this.#report.expect(false, `${during}: hearsay: ${text}`)
     const dropped = JSON.stringify(await this.hearsay.dropped())
     this.#report.expect(dropped === '{}', `${during}: hearsay dropped input: ${dropped}`)
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.first, this.second, this.hearsay].map((party) => party.kill().catch(() => {})))
+    await Promise.all([this.first, this.second, this.hearsay].map((agent) => agent.kill().catch(() => {})))
   }
 
-  async #untilConverged(what: string): Promise<void> {
+  async #untilConverged(label: string): Promise<void> {
     const all = [this.first.address, this.second.address, this.hearsay.address]
-    await this.#untilPeers(what, all)
+    await this.#untilPeers(label, all)
     const sees = async (): Promise<string[]> =>
       (await this.hearsay.agent.members()).filter(({ status }) => status === 'alive').map(({ address }) => address)
     const isConverged = async (): Promise<boolean> => (await sees()).sort().join() === all.sort().join()
-    await waitUntil(`${what}: all members are listed`, isConverged, { timeoutMs: LIMIT_MS, seen: sees })
+    await waitUntil(`${label}: all members are listed`, isConverged, { timeoutMs: TIMEOUT_MS, seen: sees })
   }
 
-  async #untilPeers(what: string, expected: readonly string[]): Promise<void> {
+  async #untilPeers(label: string, expected: readonly string[]): Promise<void> {
     const sorted = expected.toSorted().join()
     const see = (): Promise<string[][]> => Promise.all([this.first.peers(), this.second.peers()])
     const matches = async (): Promise<boolean> => (await see()).every((peers) => peers.join() === sorted)
-    const ms = await waitUntil(what, matches, { timeoutMs: LIMIT_MS, seen: see })
-    this.#report.figure(`${what}, seen by both Alertmanagers`, ms, 'ms')
+    const ms = await waitUntil(label, matches, { timeoutMs: TIMEOUT_MS, seen: see })
+    this.#report.figure(`${label}, seen by both Alertmanagers`, ms, 'ms')
   }
 
   #pings(): Promise<number[]> {

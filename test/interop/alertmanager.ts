@@ -5,7 +5,7 @@ import { TestProcess } from '../support/child-process.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { suspectedIn } from './memberlist-log.ts'
 
-const COMPLAINT = /\[(?:WARN|ERR)\]|level=(?:warn|error)/
+const LOG_WARNING = /\[(?:WARN|ERR)\]|level=(?:warn|error)/
 
 /** Options for running an Alertmanager. */
 export interface AlertmanagerOptions {
@@ -23,7 +23,7 @@ export interface AlertmanagerOptions {
 /** A real Alertmanager on loopback, controlled over HTTP. */
 export class Alertmanager {
   /** The warnings and errors in its log. */
-  readonly complaints: string[] = []
+  readonly logWarnings: string[] = []
   /** The members that it suspected or marked failed after a suspicion. */
   readonly suspected: string[] = []
   readonly #options: AlertmanagerOptions
@@ -127,7 +127,7 @@ export class Alertmanager {
   #onLine(line: string): void {
     const suspected = suspectedIn(line)
     if (suspected !== undefined) this.suspected.push(suspected)
-    if (COMPLAINT.test(line)) this.complaints.push(line)
+    if (LOG_WARNING.test(line)) this.logWarnings.push(line)
   }
 
   async #get(path: string): Promise<unknown> {

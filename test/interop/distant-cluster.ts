@@ -16,7 +16,7 @@ export interface DistantPair {
 
 /** Three Serf agents and three hearsay nodes with known round-trip times. */
 export class DistantCluster {
-  readonly serfs: SerfAgent[] = []
+  readonly serfAgents: SerfAgent[] = []
   readonly nodes: HearsayNode[] = []
   readonly #program: string
   readonly #hosts: DistantHosts
@@ -51,14 +51,14 @@ export class DistantCluster {
 
   /** Returns the result of `serf rtt` in milliseconds, or `undefined` if the first agent does not know both members. */
   async serfRtt(a: string, b: string): Promise<number | undefined> {
-    const rpc = `-rpc-addr=127.0.0.1:${this.serfs[0]?.options.rpcPort}`
+    const rpc = `-rpc-addr=127.0.0.1:${this.serfAgents[0]?.options.rpcPort}`
     const { stdout } = await runProgram(this.#program, ['rtt', rpc, a, b])
     const [, ms] = /rtt: ([\d.]+) ms/.exec(stdout) ?? []
     return ms === undefined ? undefined : Number(ms)
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfs.map((serf) => serf.kill())])
+    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfAgents.map((serf) => serf.kill())])
     this.#hosts.close()
   }
 
@@ -68,7 +68,7 @@ export class DistantCluster {
     if (isSerf(host)) {
       const [rpcPort = 0] = await freePorts(1)
       const serf = new SerfAgent({ program: this.#program, name, port, rpcPort, args: [`-advertise=${advertise}`] })
-      this.serfs.push(serf)
+      this.serfAgents.push(serf)
       await serf.start(join)
     } else this.nodes.push(await createNode({ name, bind: `127.0.0.1:${port}`, advertise, join: join ?? [] }))
   }

@@ -19,7 +19,7 @@ const WATCHED_MS = 3000
 const open: { close(): Promise<void> }[] = []
 
 afterEach(async () => {
-  await Promise.all(open.splice(0).map((party) => party.close()))
+  await Promise.all(open.splice(0).map((agent) => agent.close()))
 })
 
 async function opened(node: Promise<HearsayNode>): Promise<HearsayNode> {

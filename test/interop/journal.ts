@@ -1,8 +1,8 @@
 /** A timestamped observation from an agent. */
 export type Entry =
-  | { readonly at: number; readonly what: 'event'; readonly name: string; readonly payload: string }
-  | { readonly at: number; readonly what: 'failed' | 'left' | 'suspected'; readonly member: string }
-  | { readonly at: number; readonly what: 'complaint'; readonly text: string }
+  | { readonly at: number; readonly kind: 'event'; readonly name: string; readonly payload: string }
+  | { readonly at: number; readonly kind: 'failed' | 'left' | 'suspected'; readonly member: string }
+  | { readonly at: number; readonly kind: 'warning'; readonly text: string }
 
 /** An entry without its timestamp. */
 export type NewEntry = Entry extends infer E ? (E extends Entry ? Omit<E, 'at'> : never) : never
@@ -21,20 +21,20 @@ export class Journal {
 
   /** Returns when the agent first delivered an event, if it did. */
   deliveredAt(name: string): number | undefined {
-    return this.#entries.find((entry) => entry.what === 'event' && entry.name === name)?.at
+    return this.#entries.find((entry) => entry.kind === 'event' && entry.name === name)?.at
   }
 
   /** Returns the base64 payload of every delivery of an event. */
   payloads(name: string): string[] {
-    return this.#entries.flatMap((entry) => (entry.what === 'event' && entry.name === name ? [entry.payload] : []))
+    return this.#entries.flatMap((entry) => (entry.kind === 'event' && entry.name === name ? [entry.payload] : []))
   }
 
   /** Returns the members that the agent has reported as failed or suspected since the given time. */
-  accused(what: 'failed' | 'suspected', since: number): string[] {
-    return this.#entries.flatMap((entry) => (entry.what === what && entry.at >= since ? [entry.member] : []))
+  accused(label: 'failed' | 'suspected', since: number): string[] {
+    return this.#entries.flatMap((entry) => (entry.kind === label && entry.at >= since ? [entry.member] : []))
   }
 
-  complaints(since: number): string[] {
-    return this.#entries.flatMap((entry) => (entry.what === 'complaint' && entry.at >= since ? [entry.text] : []))
+  logWarnings(since: number): string[] {
+    return this.#entries.flatMap((entry) => (entry.kind === 'warning' && entry.at >= since ? [entry.text] : []))
   }
 }

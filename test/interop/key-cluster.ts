@@ -16,7 +16,7 @@ export function newKey(): string {
 /** Serf agents and hearsay nodes that share an encryption key, each with its own keyring file. */
 export class KeyCluster {
   readonly key: string = newKey()
-  readonly serfs: SerfAgent[] = []
+  readonly serfAgents: SerfAgent[] = []
   readonly nodes: HearsayNode[] = []
   readonly #program: string
   readonly #folder = mkdtempSync(join(tmpdir(), 'hearsay-key-cluster-'))
@@ -26,10 +26,10 @@ export class KeyCluster {
   }
 
   /** Starts the given numbers of agents and nodes, and waits until membership has converged. */
-  static async start(program: string, serfs: number, nodes: number): Promise<KeyCluster> {
+  static async start(program: string, serfAgents: number, nodes: number): Promise<KeyCluster> {
     const cluster = new KeyCluster(program)
     try {
-      await cluster.#startSerfs(serfs)
+      await cluster.#startSerfs(serfAgents)
       for (let i = 1; i <= nodes; i++) await cluster.startNode(`hearsay-${i}`)
       await waitUntil('all members see each other alive', () => cluster.isConverged(), { timeoutMs: 90_000 })
     } catch (error) {
@@ -40,13 +40,13 @@ export class KeyCluster {
   }
 
   get size(): number {
-    return this.serfs.length + this.nodes.length
+    return this.serfAgents.length + this.nodes.length
   }
 
   /** Starts or restarts a node. A restarted node uses the keyring file of its previous instance. */
   async startNode(name: string): Promise<HearsayNode> {
     const before = this.nodes.findIndex((node) => node.name === name)
-    const seeds = [...this.nodes, ...this.serfs].filter((member) => member.name !== name)
+    const seeds = [...this.nodes, ...this.serfAgents].filter((member) => member.name !== name)
     const key = before === -1 ? { key: this.key } : {}
     const keyring = join(this.#folder, name)
     const node = await createNode({
@@ -63,12 +63,12 @@ export class KeyCluster {
 
   /** Runs `serf keys` against one of the Serf agents. */
   serfKeys(agent: number, flag: string): Promise<ProgramResult> {
-    return runProgram(this.#program, ['keys', flag, `-rpc-addr=127.0.0.1:${this.serfs[agent]?.options.rpcPort}`])
+    return runProgram(this.#program, ['keys', flag, `-rpc-addr=127.0.0.1:${this.serfAgents[agent]?.options.rpcPort}`])
   }
 
   /** Returns whether every member sees all members alive. */
   async isConverged(): Promise<boolean> {
-    const ofSerfs = await Promise.all(this.serfs.map(async (serf) => Object.values(await serf.statuses())))
+    const ofSerfs = await Promise.all(this.serfAgents.map(async (serf) => Object.values(await serf.statuses())))
     const ofNodes = this.nodes.map((node) => node.members().map(({ status }) => status as string))
     const isAll = (statuses: readonly string[]): boolean =>
       statuses.length === this.size && statuses.every((status) => status === 'alive')
@@ -76,7 +76,7 @@ export class KeyCluster {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfs.map((serf) => serf.kill())])
+    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfAgents.map((serf) => serf.kill())])
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
@@ -89,8 +89,8 @@ export class KeyCluster {
       const [port, rpcPort] = [ports[2 * i] as number, ports[2 * i + 1] as number]
       const args = [`-keyring-file=${file}`]
       const serf = new SerfAgent({ program: this.#program, name, port, rpcPort, args })
-      this.serfs.push(serf)
-      await serf.start(i === 0 ? undefined : this.serfs[0]?.address)
+      this.serfAgents.push(serf)
+      await serf.start(i === 0 ? undefined : this.serfAgents[0]?.address)
     }
   }
 }

@@ -1,8 +1,8 @@
 import { freePorts } from '../support/free-ports.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { HearsayParty } from './hearsay-party.ts'
-import type { Party, View } from './party.ts'
-import { SerfParty } from './serf-party.ts'
+import { HearsayInteropAgent } from './hearsay-interop-agent.ts'
+import type { InteropAgent, View } from './interop-agent.ts'
+import { SerfInteropAgent } from './serf-interop-agent.ts'
 
 /** A wire configuration, with the flags that select it for each kind of agent. */
 export interface Mode {
@@ -25,62 +25,62 @@ export const MODES: readonly Mode[] = [
  * Gossip sends each update a few times to random members. With six members, each misses about one update in 300 and
  * gets it through push/pull, which every member starts every 30 s. A Serf agent waits 30 to 60 s before its first.
  */
-export const GOSSIP_LIMIT_MS = 90_000
+export const GOSSIP_TIMEOUT_MS = 90_000
 
 const SIDE = 3
-const PORTS_EACH = 2
+const PORTS_PER_AGENT = 2
 
 /** Three Serf agents and three hearsay agents in one cluster. */
 export class MixedCluster {
-  readonly serfs: readonly SerfParty[]
-  readonly hearsays: readonly HearsayParty[]
+  readonly serfAgents: readonly SerfInteropAgent[]
+  readonly hearsayAgents: readonly HearsayInteropAgent[]
 
-  private constructor(serfs: readonly SerfParty[], hearsays: readonly HearsayParty[]) {
-    this.serfs = serfs
-    this.hearsays = hearsays
+  private constructor(serfAgents: readonly SerfInteropAgent[], hearsayAgents: readonly HearsayInteropAgent[]) {
+    this.serfAgents = serfAgents
+    this.hearsayAgents = hearsayAgents
   }
 
   /** Reserves the ports without starting any process. */
   static async create(program: string, mode: Mode): Promise<MixedCluster> {
-    const ports = await freePorts(2 * SIDE * PORTS_EACH)
+    const ports = await freePorts(2 * SIDE * PORTS_PER_AGENT)
     const pair = (): [number, number] => [ports.pop() as number, ports.pop() as number]
-    const serfs = Array.from({ length: SIDE }, (_, i) => {
+    const serfAgents = Array.from({ length: SIDE }, (_, i) => {
       const [port, rpcPort] = pair()
-      return new SerfParty({ program, name: `serf-${i + 1}`, port, rpcPort, args: mode.serfArgs })
+      return new SerfInteropAgent({ program, name: `serf-${i + 1}`, port, rpcPort, args: mode.serfArgs })
     })
-    const hearsays = Array.from({ length: SIDE }, (_, i) => {
+    const hearsayAgents = Array.from({ length: SIDE }, (_, i) => {
       const [port, httpPort] = pair()
-      return new HearsayParty({ name: `hearsay-${i + 1}`, port, httpPort, args: mode.hearsayArgs })
+      return new HearsayInteropAgent({ name: `hearsay-${i + 1}`, port, httpPort, args: mode.hearsayArgs })
     })
-    return new MixedCluster(serfs, hearsays)
+    return new MixedCluster(serfAgents, hearsayAgents)
   }
 
-  get parties(): readonly Party[] {
-    return [...this.serfs, ...this.hearsays]
+  get agents(): readonly InteropAgent[] {
+    return [...this.serfAgents, ...this.hearsayAgents]
   }
 
   /** Returns all agents except the given ones. */
-  others(...gone: readonly Party[]): Party[] {
-    return this.parties.filter((party) => !gone.includes(party))
+  others(...gone: readonly InteropAgent[]): InteropAgent[] {
+    return this.agents.filter((agent) => !gone.includes(agent))
   }
 
   /** Starts all six agents. Each kind joins through both its own kind and the other. */
   async start(): Promise<void> {
-    const [serfs, hearsays] = [this.serfs, this.hearsays]
-    const order = [serfs[0], hearsays[0], serfs[1], hearsays[1], serfs[2], hearsays[2]] as Party[]
+    const [serfAgents, hearsayAgents] = [this.serfAgents, this.hearsayAgents]
+    const order = [serfAgents[0], hearsayAgents[0], serfAgents[1], hearsayAgents[1], serfAgents[2], hearsayAgents[2]] as InteropAgent[]
     const through = [undefined, 0, 1, 2, 1, 0]
-    for (const [i, party] of order.entries()) {
+    for (const [i, agent] of order.entries()) {
       const seed = through[i]
-      await party.start(seed === undefined ? undefined : (order[seed] as Party).address)
+      await agent.start(seed === undefined ? undefined : (order[seed] as InteropAgent).address)
     }
   }
 
   /** Waits until every observer's view of every subject matches. Returns the elapsed milliseconds. */
   untilSeen(
-    what: string,
-    observers: readonly Party[],
-    subjects: readonly Party[],
-    matches: (view: View | undefined, subject: Party) => boolean,
+    label: string,
+    observers: readonly InteropAgent[],
+    subjects: readonly InteropAgent[],
+    matches: (view: View | undefined, subject: InteropAgent) => boolean,
   ): Promise<number> {
     let mismatches: string[] = []
     const check = async (): Promise<boolean> => {
@@ -93,20 +93,20 @@ export class MixedCluster {
       )
       return mismatches.length === 0
     }
-    return waitUntil(what, check, { timeoutMs: GOSSIP_LIMIT_MS, everyMs: 50, seen: () => mismatches })
+    return waitUntil(label, check, { timeoutMs: GOSSIP_TIMEOUT_MS, everyMs: 50, seen: () => mismatches })
   }
 
   /** Waits until all members see each other alive. Returns the elapsed milliseconds. */
   untilConverged(): Promise<number> {
     return this.untilSeen(
       'all members see each other alive',
-      this.parties,
-      this.parties,
+      this.agents,
+      this.agents,
       (view) => view?.status === 'alive',
     )
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.parties.map((party) => party.kill().catch(() => {})))
+    await Promise.all(this.agents.map((agent) => agent.kill().catch(() => {})))
   }
 }

@@ -9,24 +9,24 @@ const SIDE = 3
 
 /** Three Serf agents and three hearsay nodes that all respond to the query `who` with their name. */
 export class QueryCluster {
-  readonly serfs: readonly SerfAgent[]
+  readonly serfAgents: readonly SerfAgent[]
   readonly nodes: HearsayNode[] = []
   readonly #program: string
 
-  private constructor(program: string, serfs: readonly SerfAgent[]) {
+  private constructor(program: string, serfAgents: readonly SerfAgent[]) {
     this.#program = program
-    this.serfs = serfs
+    this.serfAgents = serfAgents
   }
 
   /** Starts all six members and waits until membership has converged. */
   static async start(program: string): Promise<QueryCluster> {
     const ports = await freePorts(2 * SIDE)
-    const serfs = Array.from({ length: SIDE }, (_, i) => {
+    const serfAgents = Array.from({ length: SIDE }, (_, i) => {
       const name = `serf-${i + 1}`
       const args = ['-tag=kind=serf', `-event-handler=query:who=printf ${name}`]
       return new SerfAgent({ program, name, port: ports[2 * i] as number, rpcPort: ports[2 * i + 1] as number, args })
     })
-    const cluster = new QueryCluster(program, serfs)
+    const cluster = new QueryCluster(program, serfAgents)
     try {
       await cluster.#start()
     } catch (error) {
@@ -37,23 +37,23 @@ export class QueryCluster {
   }
 
   get names(): readonly string[] {
-    return [...this.serfs, ...this.nodes].map(({ name }) => name).toSorted()
+    return [...this.serfAgents, ...this.nodes].map(({ name }) => name).toSorted()
   }
 
   /** Starts a Serf agent with the name of an existing one. */
-  async startTwin(): Promise<SerfAgent> {
+  async startDuplicateName(): Promise<SerfAgent> {
     const [port = 0, rpcPort = 0] = await freePorts(2)
     const twin = new SerfAgent({ program: this.#program, name: 'serf-1', port, rpcPort })
     return twin.start(this.nodes[0]?.address)
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfs.map((serf) => serf.kill())])
+    await Promise.all([...this.nodes.map((node) => node.close()), ...this.serfAgents.map((serf) => serf.kill())])
   }
 
   async #start(): Promise<void> {
-    const join = this.serfs[0]?.address ?? ''
-    for (const [i, serf] of this.serfs.entries()) await serf.start(i === 0 ? undefined : join)
+    const join = this.serfAgents[0]?.address ?? ''
+    for (const [i, serf] of this.serfAgents.entries()) await serf.start(i === 0 ? undefined : join)
     for (let i = 1; i <= SIDE; i++) {
       const name = `hearsay-${i}`
       const node = await createNode({ name, bind: '127.0.0.1:0', join, tags: { kind: 'hearsay' } })
@@ -64,7 +64,7 @@ export class QueryCluster {
   }
 
   async #isConverged(): Promise<boolean> {
-    const ofSerfs = await Promise.all(this.serfs.map(async (serf) => Object.values(await serf.statuses())))
+    const ofSerfs = await Promise.all(this.serfAgents.map(async (serf) => Object.values(await serf.statuses())))
     const ofNodes = this.nodes.map((node) => node.members().map(({ status }) => status as string))
     return [...ofSerfs, ...ofNodes].every(
       (statuses) =>

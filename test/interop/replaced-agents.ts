@@ -1,9 +1,9 @@
 import { freePorts } from '../support/free-ports.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { HearsayParty } from './hearsay-party.ts'
-import { GOSSIP_LIMIT_MS } from './mixed-cluster.ts'
-import type { Party } from './party.ts'
-import { SerfParty } from './serf-party.ts'
+import { HearsayInteropAgent } from './hearsay-interop-agent.ts'
+import { GOSSIP_TIMEOUT_MS } from './mixed-cluster.ts'
+import type { InteropAgent } from './interop-agent.ts'
+import { SerfInteropAgent } from './serf-interop-agent.ts'
 
 /** The interval between events, in milliseconds. Keeps the events in flight within Serf's buffer of 512. */
 const EVENT_MS = 250
@@ -14,18 +14,18 @@ interface Slot {
   readonly name: string
   readonly port: number
   readonly controlPort: number
-  party: Party
+  agent: InteropAgent
 }
 
 /** An event and the agents that should receive it. */
 interface Sent {
   readonly name: string
-  readonly to: readonly Party[]
+  readonly to: readonly InteropAgent[]
 }
 
 /** An agent's report that a member has failed. */
 interface Accusation {
-  readonly by: Party
+  readonly by: InteropAgent
   readonly member: string
 }
 
@@ -34,14 +34,14 @@ export class ReplacedAgents {
   readonly #program: string
   readonly #slots: Slot[] = []
   /** All agents that have ever run. */
-  readonly #parties: Party[] = []
+  readonly #agents: InteropAgent[] = []
   readonly #sent: Sent[] = []
   readonly #accused: Accusation[] = []
   #missedLeaves = 0
   /** The time up to which the journals have been searched for failure reports. */
   #checkedAt = performance.now()
   /** The agent that is about to leave. It is not expected to receive further events. */
-  #isLeaving: Party | undefined
+  #isLeaving: InteropAgent | undefined
   #stream: NodeJS.Timeout | undefined
   #fault: unknown
 
@@ -57,9 +57,9 @@ export class ReplacedAgents {
       for (let i = 0; i < count; i++) {
         const [port, controlPort] = [ports[2 * i] as number, ports[2 * i + 1] as number]
         const slot = { name: `agent-${i + 1}`, port, controlPort }
-        const party = cluster.#createParty('serf', slot)
-        cluster.#slots.push({ ...slot, party })
-        await party.start(cluster.#slots[0]?.party === party ? undefined : cluster.#slots[0]?.party.address)
+        const agent = cluster.#createParty('serf', slot)
+        cluster.#slots.push({ ...slot, agent })
+        await agent.start(cluster.#slots[0]?.agent === agent ? undefined : cluster.#slots[0]?.agent.address)
       }
       await cluster.#untilConverged()
     } catch (error) {
@@ -93,16 +93,16 @@ export class ReplacedAgents {
   get misdelivered(): string[] {
     return this.#sent.flatMap(({ name, to }) =>
       to
-        .map((party) => ({ party, times: party.journal.payloads(name).length }))
+        .map((agent) => ({ agent, times: agent.journal.payloads(name).length }))
         .filter(({ times }) => times !== 1)
-        .map(({ party, times }) => `${name} ${times} times by ${party.name} (${party.kind})`),
+        .map(({ agent, times }) => `${name} ${times} times by ${agent.name} (${agent.kind})`),
     )
   }
 
   /** Replaces the agent in a slot after a graceful leave. Returns the milliseconds until membership has converged. */
-  async replace(index: number, kind: Party['kind']): Promise<number> {
+  async replace(index: number, kind: InteropAgent['kind']): Promise<number> {
     const slot = this.#slots[index] as Slot
-    const before = slot.party
+    const before = slot.agent
     this.#isLeaving = before
     await this.#untilDelivered(before)
     const began = performance.now()
@@ -110,10 +110,10 @@ export class ReplacedAgents {
     await before.leave()
     await before.ended()
     this.#classifyReports(before)
-    const seed = this.#slots[(index + 1) % this.#slots.length]?.party.address
-    const party = this.#createParty(kind, slot)
-    await party.start(seed)
-    slot.party = party
+    const seed = this.#slots[(index + 1) % this.#slots.length]?.agent.address
+    const agent = this.#createParty(kind, slot)
+    await agent.start(seed)
+    slot.agent = agent
     this.#isLeaving = undefined
     await this.#untilConverged()
     return performance.now() - began
@@ -123,31 +123,31 @@ export class ReplacedAgents {
   async end(): Promise<void> {
     clearInterval(this.#stream)
     if (this.#fault !== undefined) throw this.#fault
-    for (const { party } of this.#slots) await this.#untilDelivered(party)
+    for (const { agent } of this.#slots) await this.#untilDelivered(agent)
   }
 
   async stop(): Promise<void> {
     clearInterval(this.#stream)
-    await Promise.all(this.#parties.map((party) => party.kill().catch(() => {})))
+    await Promise.all(this.#agents.map((agent) => agent.kill().catch(() => {})))
   }
 
-  #createParty(kind: Party['kind'], { name, port, controlPort }: Omit<Slot, 'party'>): Party {
-    const party =
+  #createParty(kind: InteropAgent['kind'], { name, port, controlPort }: Omit<Slot, 'agent'>): InteropAgent {
+    const agent =
       kind === 'serf'
-        ? new SerfParty({ program: this.#program, name, port, rpcPort: controlPort })
-        : new HearsayParty({ name, port, httpPort: controlPort })
-    this.#parties.push(party)
-    return party
+        ? new SerfInteropAgent({ program: this.#program, name, port, rpcPort: controlPort })
+        : new HearsayInteropAgent({ name, port, httpPort: controlPort })
+    this.#agents.push(agent)
+    return agent
   }
 
   #newAccusations(): Accusation[] {
-    return this.#parties.flatMap((by) =>
+    return this.#agents.flatMap((by) =>
       by.journal.accused('failed', this.#checkedAt).map((member) => ({ by, member })),
     )
   }
 
   /** Classifies the failure reports since the last call. `leaver` is the agent that has left meanwhile. */
-  #classifyReports(leaver?: Party): void {
+  #classifyReports(leaver?: InteropAgent): void {
     for (const { by, member } of this.#newAccusations()) {
       if (leaver?.kind === 'serf' && by.kind === 'serf' && member === leaver.name) this.#missedLeaves++
       else this.#accused.push({ by, member })
@@ -156,27 +156,27 @@ export class ReplacedAgents {
   }
 
   async #sendNext(): Promise<void> {
-    const to = this.#slots.map(({ party }) => party).filter((party) => party !== this.#isLeaving)
+    const to = this.#slots.map(({ agent }) => agent).filter((agent) => agent !== this.#isLeaving)
     const name = `event-${this.#sent.length}`
-    const from = to[this.#sent.length % to.length] as Party
+    const from = to[this.#sent.length % to.length] as InteropAgent
     this.#sent.push({ name, to })
     await from.fire(name, NOTHING).catch((error: unknown) => (this.#fault ??= error))
   }
 
-  #untilDelivered(party: Party): Promise<number> {
+  #untilDelivered(agent: InteropAgent): Promise<number> {
     const missing = (): string[] =>
       this.#sent
-        .filter(({ name, to }) => to.includes(party) && party.journal.deliveredAt(name) === undefined)
+        .filter(({ name, to }) => to.includes(agent) && agent.journal.deliveredAt(name) === undefined)
         .map(({ name }) => name)
-    const what = `${party.name} has received all events sent to it`
-    return waitUntil(what, () => missing().length === 0, { timeoutMs: GOSSIP_LIMIT_MS, seen: missing })
+    const label = `${agent.name} has received all events sent to it`
+    return waitUntil(label, () => missing().length === 0, { timeoutMs: GOSSIP_TIMEOUT_MS, seen: missing })
   }
 
   async #untilConverged(): Promise<void> {
     const isConverged = async (): Promise<boolean> => {
-      const views = await Promise.all(this.#slots.map(({ party }) => party.views()))
+      const views = await Promise.all(this.#slots.map(({ agent }) => agent.views()))
       return views.every((view) => this.#slots.every(({ name }) => view.get(name)?.status === 'alive'))
     }
-    await waitUntil('all members see each other alive', isConverged, { timeoutMs: GOSSIP_LIMIT_MS, everyMs: 100 })
+    await waitUntil('all members see each other alive', isConverged, { timeoutMs: GOSSIP_TIMEOUT_MS, everyMs: 100 })
   }
 }

@@ -15,12 +15,12 @@ export interface InstanceResult {
   /** The implementation that wrote the snapshot it started from. */
   readonly after: Kind | undefined
   /** The time from its start until it and both other members saw each other alive, in milliseconds. */
-  readonly backAfterMs: number
+  readonly rejoinedAfterMs: number
 }
 
 const NAME = 'restarted'
 /** The member has to reconnect itself: the others retry only occasionally, and only after marking it failed. */
-const LIMIT_MS = 60_000
+const TIMEOUT_MS = 60_000
 const FLUSH_MS = 700
 const EVENT_LOG_LINE: Readonly<Record<Kind, RegExp>> = {
   serf: /Received event: user-event: (\S+)/,
@@ -68,14 +68,14 @@ export class RestartedMember {
     const started = performance.now()
     await agent.start(after === undefined ? this.#node.address : undefined)
     await waitUntil(`${kind}, after ${after}, is back`, () => this.#isConverged(agent), {
-      timeoutMs: LIMIT_MS,
+      timeoutMs: TIMEOUT_MS,
       seen: () => [this.#node.members(), agent.process.output.slice(-2000)],
     })
-    const backAfterMs = performance.now() - started
+    const rejoinedAfterMs = performance.now() - started
     while (!(await this.#isPersisted(this.#send(`heard-by-${this.sent.length}`)))) continue
     await this.#until('all events are received', () => this.sent.every((event) => this.received.includes(event)))
     await agent.kill()
-    return { kind, after, backAfterMs }
+    return { kind, after, rejoinedAfterMs }
   }
 
   async stop(): Promise<void> {
@@ -117,13 +117,13 @@ export class RestartedMember {
     return views.every((view) => Object.values(view).join() === 'alive,alive,alive')
   }
 
-  #until(what: string, condition: () => boolean): Promise<number> {
+  #until(label: string, condition: () => boolean): Promise<number> {
     const seen = (): unknown => ({
       sent: this.sent,
       received: this.received,
       snapshot: readFileSync(this.#snapshot, 'utf8'),
     })
-    return waitUntil(what, condition, { timeoutMs: LIMIT_MS, seen })
+    return waitUntil(label, condition, { timeoutMs: TIMEOUT_MS, seen })
   }
 }
 

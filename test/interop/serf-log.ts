@@ -3,16 +3,16 @@ import { suspectedIn } from './memberlist-log.ts'
 
 const FAILED = /serf: EventMemberFailed: (\S+)/
 const LEFT = /serf: EventMemberLeave(?: \(forced\))?: (\S+)/
-const COMPLAINT = /\[(?:WARN|ERR)\] (.*)/
+const LOG_WARNING = /\[(?:WARN|ERR)\] (.*)/
 
 /** Parses a line of Serf's debug log for a membership change, a warning or an error. */
 export function readSerfLine(line: string): NewEntry | undefined {
   const failed = FAILED.exec(line)
-  if (failed !== null) return { what: 'failed', member: failed[1] as string }
+  if (failed !== null) return { kind: 'failed', member: failed[1] as string }
   const left = LEFT.exec(line)
-  if (left !== null) return { what: 'left', member: left[1] as string }
+  if (left !== null) return { kind: 'left', member: left[1] as string }
   const suspected = suspectedIn(line)
-  if (suspected !== undefined) return { what: 'suspected', member: suspected }
-  const text = COMPLAINT.exec(line)?.[1]
-  return text === undefined ? undefined : { what: 'complaint', text }
+  if (suspected !== undefined) return { kind: 'suspected', member: suspected }
+  const text = LOG_WARNING.exec(line)?.[1]
+  return text === undefined ? undefined : { kind: 'warning', text }
 }

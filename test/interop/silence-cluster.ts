@@ -58,14 +58,14 @@ export class SilenceCluster {
 
   async stop(): Promise<void> {
     this.#webhook.close()
-    await Promise.all([this.hearsay, ...this.#all].map((party) => party.kill().catch(() => {})))
+    await Promise.all([this.hearsay, ...this.#all].map((agent) => agent.kill().catch(() => {})))
   }
 
-  async #ask(what: string): Promise<unknown> {
+  async #ask(label: string): Promise<unknown> {
     const http = `127.0.0.1:${this.hearsay.options.httpPort}`
-    const args = [HEARSAY, 'alertmanager', what, '--json', '--http', http]
+    const args = [HEARSAY, 'alertmanager', label, '--json', '--http', http]
     const { code, stdout, stderr } = await runProgram(process.execPath, args)
-    if (code !== 0) throw new Error(`hearsay alertmanager ${what} exited with ${code}: ${stderr}`)
+    if (code !== 0) throw new Error(`hearsay alertmanager ${label} exited with ${code}: ${stderr}`)
     return JSON.parse(stdout)
   }
 }

@@ -43,7 +43,7 @@ export class TlsCluster {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.alertmanagers, this.hearsay].map((party) => party.kill().catch(() => {})))
+    await Promise.all([...this.alertmanagers, this.hearsay].map((agent) => agent.kill().catch(() => {})))
   }
 }
 

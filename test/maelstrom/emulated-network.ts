@@ -31,9 +31,9 @@ interface Pending {
 }
 
 /** Maelstrom's default for client requests is 5 s. */
-const CALL_LIMIT_MS = 5000
+const CALL_TIMEOUT_MS = 5000
 /** Starting many processes at once can be slow. */
-export const START_LIMIT_MS = 60_000
+export const START_TIMEOUT_MS = 60_000
 const CLIENT = 'c1'
 
 /**
@@ -63,7 +63,7 @@ export class EmulatedNetwork {
     const network = new EmulatedNetwork(options)
     const node_ids = network.nodes.map(({ name }) => name)
     const init = (node_id: string, i: number): Promise<Body> =>
-      network.call(i, { type: 'init', node_id, node_ids }, START_LIMIT_MS)
+      network.call(i, { type: 'init', node_id, node_ids }, START_TIMEOUT_MS)
     try {
       await Promise.all(node_ids.map(init))
     } catch (error) {
@@ -79,11 +79,11 @@ export class EmulatedNetwork {
   }
 
   /** Sends a client request to a node, without latency. @throws CallError */
-  call(node: number, request: Body, limitMs: number = CALL_LIMIT_MS): Promise<Body> {
+  call(node: number, request: Body, timeoutMs: number = CALL_TIMEOUT_MS): Promise<Body> {
     const msg_id = ++this.#lastId
     const startedAt = performance.now()
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => this.#fail(msg_id, new CallError(0, `no response within ${limitMs} ms`)), limitMs)
+      const timer = setTimeout(() => this.#fail(msg_id, new CallError(0, `no response within ${timeoutMs} ms`)), timeoutMs)
       this.#pending.set(msg_id, { startedAt, resolve, reject, timer })
       this.nodes[node]?.send({ src: CLIENT, dest: undefined, body: { ...request, msg_id } })
     })

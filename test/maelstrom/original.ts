@@ -40,7 +40,7 @@ export async function runOriginal(
     const script = join(folder, 'node.sh')
     writeFileSync(script, `#!/bin/sh\nexec "${process.execPath}" "${HEARSAY_LAB}" maelstrom ${workload} "$@"\n`)
     chmodSync(script, 0o755)
-    const options = { cwd: folder, timeoutMs: ORIGINAL_LIMIT_MS, signal }
+    const options = { cwd: folder, timeoutMs: ORIGINAL_TIMEOUT_MS, signal }
     const { code, stdout, stderr } = await runProgram(
       program,
       ['test', '-w', workload, '--bin', script, ...args],
@@ -52,4 +52,4 @@ export async function runOriginal(
   }
 }
 
-const ORIGINAL_LIMIT_MS = 300_000
+const ORIGINAL_TIMEOUT_MS = 300_000

@@ -31,7 +31,7 @@ export interface WorkloadOutcome {
 }
 
 /** Maelstrom waits a fixed time for recovery. This test polls instead, and allows slow machines longer. */
-const RECOVERY_LIMIT_MS = 60_000
+const RECOVERY_TIMEOUT_MS = 60_000
 const POLL_MS = 250
 
 /** Runs a workload test and checks the result. */
@@ -72,7 +72,7 @@ async function agreement(network: EmulatedNetwork, test: WorkloadTest, signal: A
   const { readState } = test
   if (readState === undefined) return 0
   const startedAt = performance.now()
-  while (performance.now() - startedAt < RECOVERY_LIMIT_MS) {
+  while (performance.now() - startedAt < RECOVERY_TIMEOUT_MS) {
     const states = await Promise.all(network.nodes.map((_, node) => readState(network, node).catch(ignoreCallError)))
     if (states[0] !== undefined && new Set(states).size === 1) return performance.now() - startedAt
     await sleep(POLL_MS, undefined, { signal })

@@ -2,7 +2,7 @@ import { randomInt } from '../../packages/hearsay/src/base/rng.ts'
 import { StableLatency } from '../../packages/lab/src/experiments/maelstrom/stable-latency.ts'
 import type { WorkloadName } from '../../packages/lab/src/maelstrom/index.ts'
 import { findAnomalies, type Operation, type Transaction } from './check-transactions.ts'
-import { START_LIMIT_MS } from './emulated-network.ts'
+import { START_TIMEOUT_MS } from './emulated-network.ts'
 import { ask, fieldOf, type WorkloadTest } from './workload-test.ts'
 
 /** Factories for the test of each workload but `broadcast`. */
@@ -54,7 +54,7 @@ export function broadcastTest(): { readonly test: WorkloadTest; readonly stable:
     async setUp(network) {
       const names = network.nodes.map(({ name }) => name)
       const topology = Object.fromEntries(names.map((name) => [name, names]))
-      await Promise.all(names.map((_, node) => network.call(node, { type: 'topology', topology }, START_LIMIT_MS)))
+      await Promise.all(names.map((_, node) => network.call(node, { type: 'topology', topology }, START_TIMEOUT_MS)))
     },
     async operate(network, node, random) {
       if (randomInt(() => random.next(), 2) === 0) {

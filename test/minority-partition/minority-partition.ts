@@ -22,7 +22,7 @@ export interface MinorityPartitionPlan {
   readonly majority: number
   readonly minority: number
   readonly partitionMs: number
-  readonly limitMs: number
+  readonly timeoutMs: number
 }
 
 interface Writer {
@@ -33,21 +33,21 @@ interface Writer {
 
 /** Runs writing nodes in separate network namespaces and partitions off a minority at the kernel level. */
 export async function runMinorityPartition(
-  { majority, minority, partitionMs, limitMs: timeoutMs }: MinorityPartitionPlan,
+  { majority, minority, partitionMs, timeoutMs }: MinorityPartitionPlan,
   network: TwoSwitches,
   script: string,
   progress: (text: string) => void,
   signal: AbortSignal,
 ): Promise<readonly MinorityNodeResult[]> {
   const writers: Writer[] = []
-  const until = async (what: string, condition: (writer: Writer) => boolean, some = writers): Promise<void> => {
-    progress(`until ${what}`)
+  const until = async (label: string, condition: (writer: Writer) => boolean, some = writers): Promise<void> => {
+    progress(`until ${label}`)
     const seen = (): unknown => writers.map(({ name, latest, process }) => [name, latest, process.output.slice(-300)])
     const check = (): boolean => {
       signal.throwIfAborted()
       return some.every(condition)
     }
-    await waitUntil(what, check, { timeoutMs, seen })
+    await waitUntil(label, check, { timeoutMs, seen })
   }
   const acceptsWrites = ({ latest }: Writer): boolean => latest.writes?.code === ACCEPTED
   try {

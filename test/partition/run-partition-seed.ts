@@ -13,8 +13,8 @@ export interface PartitionOutcome extends RunOutcome {
   readonly healedAfterS: number
 }
 
-const FORM_LIMIT_MS = 120_000
-const HEAL_LIMIT_MS = 180_000
+const FORMATION_TIMEOUT_MS = 120_000
+const HEAL_TIMEOUT_MS = 180_000
 /** The time to detect a partition: 12 seconds of silence plus up to two periods. */
 const DETECTED_AFTER_MS = 14_500
 const STEP_MS = 1000
@@ -25,14 +25,14 @@ export function runPartitionSeed(seed: number): PartitionOutcome {
   const random = (): number => rng.next()
   const nodes = 3 + randomInt(random, 8)
   const cluster = new GuardedCluster({ seed, nodes, network: { loss: randomInt(random, 3) / 20 } })
-  const hasFormed = cluster.sim.runUntil(() => cluster.writers().length === nodes, FORM_LIMIT_MS, STEP_MS)
+  const hasFormed = cluster.sim.runUntil(() => cluster.writers().length === nodes, FORMATION_TIMEOUT_MS, STEP_MS)
   const parts = new PartitionSchedule(cluster, random)
   const partitions = 3 + randomInt(random, 6)
   // Every second partition ends at about the time a new configuration is being voted on.
   for (let i = 0; i < partitions; i++) parts.partitionFor(STEP_MS * (16 + randomInt(random, i % 2 === 0 ? 10 : 40)))
   parts.end()
   const healedAt = cluster.sim.now
-  const isHealed = cluster.sim.runUntil(() => isAgreed(cluster), HEAL_LIMIT_MS, STEP_MS)
+  const isHealed = cluster.sim.runUntil(() => isAgreed(cluster), HEAL_TIMEOUT_MS, STEP_MS)
   const notHealed = isHealed ? undefined : `only nodes ${cluster.writers().join()} accept writes after healing`
   return {
     ...{ nodes, faults: partitions + parts.restarts, splitS: parts.splitS, leaderlessS: parts.leaderlessS },

@@ -14,7 +14,7 @@ export interface PayloadPlan {
   readonly bytes: number
   /** The number of processes that fetch the payload. One more shares it. */
   readonly receivers: number
-  readonly limitMs: number
+  readonly timeoutMs: number
 }
 
 /** The result of one fetching process. */
@@ -152,15 +152,15 @@ class PayloadCluster {
     }
   }
 
-  async #until(what: string, condition: () => boolean): Promise<void> {
-    this.#progress(`until ${what}`)
+  async #until(label: string, condition: () => boolean): Promise<void> {
+    this.#progress(`until ${label}`)
     const check = (): boolean => {
       this.#signal.throwIfAborted()
       return condition()
     }
     const seen = (): unknown =>
       this.#members.map(({ plan, reports, process }) => [plan.name, reports, process.output.slice(-300)])
-    await waitUntil(what, check, { timeoutMs: this.#plan.limitMs, seen })
+    await waitUntil(label, check, { timeoutMs: this.#plan.timeoutMs, seen })
   }
 
   async #result(member: Member, hash: string): Promise<MemberResult> {

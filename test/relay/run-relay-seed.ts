@@ -26,7 +26,7 @@ import type { RunOutcome } from '../support/seed.ts'
 import { sha256 } from '../support/sha256.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
-import { LiarEnv, type RelayBehavior } from './liar-env.ts'
+import { FaultyRelayEnv, type RelayBehavior } from './faulty-relay-env.ts'
 
 /** Totals over all nodes of a run. */
 interface RelayCounts {
@@ -219,7 +219,7 @@ class RelayCluster {
 
   #wrapEnv(env: Env): Env {
     const behavior = this.#behaviors[env.self] as RelayBehavior
-    return behavior === 'honest' ? env : new LiarEnv(env, behavior)
+    return behavior === 'honest' ? env : new FaultyRelayEnv(env, behavior)
   }
 
   #below(bound: number): number {

@@ -18,7 +18,7 @@ export interface ReplicasPlan {
   readonly killed: number
   /** How long the killed processes stay down. */
   readonly awayMs: number
-  readonly limitMs: number
+  readonly timeoutMs: number
 }
 
 /** The catch-up statistics of a restarted process. */
@@ -221,6 +221,6 @@ class ReplicaCluster {
     }
     const seen = (): unknown =>
       this.#replicas.map(({ plan, lastLines, process }) => [plan.name, lastLines, process.output.slice(-300)])
-    await waitUntil(label, check, { timeoutMs: this.#plan.limitMs, seen })
+    await waitUntil(label, check, { timeoutMs: this.#plan.timeoutMs, seen })
   }
 }

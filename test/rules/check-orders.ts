@@ -45,8 +45,8 @@ export function checkEveryPair(): RuleOutcome {
  * Checks that up to `maxMessages` alive and suspect messages, delivered once in any order, yield the strongest state.
  */
 export function checkOrdersWithoutDeaths(maxMessages: number): RuleOutcome {
-  const living = CLAIMS.filter((claim) => !isGone(claim))
-  return tryOrders(subsets(living, maxMessages), afterOnce)
+  const liveClaims = CLAIMS.filter((claim) => !isGone(claim))
+  return tryOrders(subsets(liveClaims, maxMessages), afterOnce)
 }
 
 /** Checks that up to `maxMessages` possible messages, repeated in any order, yield the strongest state. */

@@ -22,7 +22,7 @@ const EVERY_MS = 2000
 /** A rumor spread for this many fault-free cycles reaches every node. */
 const LASTING_CYCLES = 80
 const LASTING_MS = 80 * 200
-const AFTERWARDS = 3
+const RUMORS_AFTER_FAULTS = 3
 const SPREAD_MS = 15_000
 /** Packets may be delayed for two minutes, and must still be recognized as duplicates. */
 const LONG_TTL = { seenTtlMs: 300_000 }
@@ -50,7 +50,7 @@ export function runRumorSeed(seed: number): RumorOutcome {
       ? `${lost} of ${carried.length} active rumors did not reach all nodes`
       : undefined) ??
     (variant.isComplete && incomplete > 0
-      ? `${incomplete} of ${AFTERWARDS} rumors after the faults did not reach all nodes`
+      ? `${incomplete} of ${RUMORS_AFTER_FAULTS} rumors after the faults did not reach all nodes`
       : undefined)
   return {
     ...{ variant: variant.name, nodes, faults: schedule.length, traceHash: swarm.sim.traceHash },
@@ -72,7 +72,7 @@ function broadcastDuringFaults(swarm: RumorSwarm, forMs: number): number[] {
 }
 
 function broadcastAfterFaults(swarm: RumorSwarm): number[] {
-  return Array.from({ length: AFTERWARDS }, () => {
+  return Array.from({ length: RUMORS_AFTER_FAULTS }, () => {
     const id = swarm.broadcast()
     advance(swarm, SPREAD_MS)
     return id

@@ -23,7 +23,7 @@ export interface ScuttlebuttOutcome extends RunOutcome {
 }
 
 /** The time limit for convergence after the faults, including membership recovery. */
-const HEAL_LIMIT_MS = 900_000
+const HEAL_TIMEOUT_MS = 900_000
 const POLL_MS = 1000
 
 /** Runs a write workload on a random cluster under random faults, then checks that all live nodes converge. */
@@ -35,7 +35,7 @@ export function runScuttlebuttSeed(seed: number): ScuttlebuttOutcome {
   cluster.isWriting = false
   endFaults(cluster.sim)
   const healedAt = cluster.sim.now
-  const hasAgreed = cluster.sim.runUntil(() => cluster.problem() === undefined, HEAL_LIMIT_MS, POLL_MS)
+  const hasAgreed = cluster.sim.runUntil(() => cluster.problem() === undefined, HEAL_TIMEOUT_MS, POLL_MS)
   const agreedAfterS = hasAgreed ? (cluster.sim.now - healedAt) / 1000 : Number.POSITIVE_INFINITY
   const problem = hasAgreed ? undefined : cluster.problem()
   return {
@@ -105,7 +105,7 @@ class WritingCluster {
 
   #writeLater(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + randomFloat(random) * MAX_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + randomFloat(random) * MAX_OPERATION_GAP_MS, () => {
       if (!this.isWriting) return
       const key = `key-${randomInt(random, KEYS)}`
       const value = new Uint8Array(randomInt(random, MAX_VALUE_BYTES)).fill(random() & 255)
@@ -121,5 +121,5 @@ class WritingCluster {
 }
 
 const KEYS = 20
-const MAX_BETWEEN_MS = 2000
+const MAX_OPERATION_GAP_MS = 2000
 const MAX_VALUE_BYTES = 40

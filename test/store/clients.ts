@@ -13,9 +13,9 @@ export type ClientBehavior =
 
 /** The number of keys. Every third key keeps all concurrent values. */
 const KEYS = 12
-const MAX_BETWEEN_MS = 80
+const MAX_OPERATION_GAP_MS = 80
 /** A client moves to another node in one of this many steps. */
-const ONE_MOVE_IN = 40
+const STEPS_PER_MOVE = 40
 /** After waiting this long to catch up, a client assumes that its dependencies are lost and starts a new session. */
 const CATCH_UP_TIMEOUT_MS = 15_000
 
@@ -65,7 +65,7 @@ export class Clients {
 
   #scheduleNext(): void {
     const { sim } = this.#cluster
-    sim.at(sim.now + randomFloat(this.#random) * MAX_BETWEEN_MS, () => {
+    sim.at(sim.now + randomFloat(this.#random) * MAX_OPERATION_GAP_MS, () => {
       if (this.isStopped) return
       this.#step(this.#clients[randomInt(this.#random, this.#clients.length)] as Client)
       this.#scheduleNext()
@@ -75,8 +75,8 @@ export class Clients {
   #step(client: Client): void {
     const { live } = this.#cluster
     if (live.length === 0) return
-    const isThere = client.store !== undefined && live.includes(client.store)
-    if (!isThere || randomInt(this.#random, ONE_MOVE_IN) === 0)
+    const isStoreLive = client.store !== undefined && live.includes(client.store)
+    if (!isStoreLive || randomInt(this.#random, STEPS_PER_MOVE) === 0)
       this.#move(client, live[randomInt(this.#random, live.length)])
     const { store, session } = client
     if (store === undefined || session === undefined || client.isWriting || !this.#isReady(client, session)) return

@@ -19,13 +19,13 @@ function historyOf(...clients: readonly string[]): Operation[] {
 }
 
 /** Returns the violations in a history. Upper-case keys keep all concurrent values. */
-function judged(...clients: readonly string[]): Violation[] {
+function evaluated(...clients: readonly string[]): Violation[] {
   return violationsIn(historyOf(...clients), (key) => key === key.toUpperCase())
 }
 
 /** Returns the pattern and broken guarantee of each violation. */
 function found(...clients: readonly string[]): string[] {
-  return judged(...clients).map(({ pattern, breaks }) => `${pattern}, ${breaks}`)
+  return evaluated(...clients).map(({ pattern, breaks }) => `${pattern}, ${breaks}`)
 }
 
 describe('the causal consistency checker', () => {
@@ -74,9 +74,9 @@ describe('the causal consistency checker', () => {
   })
 
   it('reports the shortest cycle', () => {
-    const [violation] = judged('y=1 a=3 a?3 X=1 X?2', 'X=2 b=4 b?4 y=2 y?1', 'y?1 c=5')
+    const [violation] = evaluated('y=1 a=3 a?3 X=1 X?2', 'X=2 b=4 b?4 y=2 y?1', 'y?1 c=5')
     expect(violation?.text).toBe('y=1 before X=1 before X=2 before y=2 before y=1')
-    const [other] = judged('x?1 z=3 y=1', 'y?1 x=1')
+    const [other] = evaluated('x?1 z=3 y=1', 'y?1 x=1')
     expect(other?.text).toBe('x?1 before z=3 before y=1 before y?1 before x=1 before x?1')
   })
 

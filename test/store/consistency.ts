@@ -48,8 +48,8 @@ export function violationsIn(history: readonly Operation[], keepsAll: (key: stri
   const bad = history.flatMap((operation, i) => (operation.kind === 'read' ? (badRead(order, operation, i) ?? []) : []))
   if (bad.length > 0) return bad
   const conflicts = conflictsIn(order, keepsAll)
-  const isFine = sortedBy(conflicts.map((lost, i) => [...lost, ...order.causesOf(i)])).length === history.length
-  return isFine ? [] : [cyclic('CyclicCF', history, betweenWrites(order, conflicts))]
+  const isAcyclic = sortedBy(conflicts.map((lost, i) => [...lost, ...order.causesOf(i)])).length === history.length
+  return isAcyclic ? [] : [cyclic('CyclicCF', history, betweenWrites(order, conflicts))]
 }
 
 function badRead(order: CausalOrder, read: ReadOperation, i: number): Violation | undefined {
@@ -101,11 +101,11 @@ function stale(pattern: BadPattern, order: CausalOrder, i: number, later: number
 
 /** Returns the weakest guarantee that would have prevented the violation. */
 function brokenBy(order: CausalOrder, i: number, later: number): Guarantee {
-  const own = [...clientsPast(order, i)]
+  const own = [...earlierOperations(order, i)]
   if (own.includes(later)) return 'read your writes'
   const read = own.flatMap((one) => seenBy(order, one))
   if (read.includes(later)) return 'monotonic reads'
-  const theirs = read.flatMap((write) => [...clientsPast(order, write)])
+  const theirs = read.flatMap((write) => [...earlierOperations(order, write)])
   if (theirs.includes(later)) return 'monotonic writes'
   return theirs.some((one) => seenBy(order, one).includes(later)) ? 'writes follow reads' : 'causal consistency'
 }
@@ -116,7 +116,7 @@ function seenBy(order: CausalOrder, i: number): number[] {
 }
 
 /** Yields the client's earlier operations. */
-function* clientsPast({ history }: CausalOrder, i: number): Generator<number> {
+function* earlierOperations({ history }: CausalOrder, i: number): Generator<number> {
   for (let at = history[i]?.previous; at !== undefined; at = history[at]?.previous) yield at
 }
 

@@ -23,8 +23,8 @@ export interface ConsistencyOutcome extends RunOutcome {
 const CAUSAL_MS = 120_000
 const SETTINGS = { causalMs: CAUSAL_MS, tombstoneMs: CAUSAL_MS }
 /** The prefix of the keys that keep all concurrent values. */
-const KEEPING_ALL = 'all/'
-const HEAL_LIMIT_MS = 60_000
+const KEEP_ALL_PREFIX = 'all/'
+const HEAL_TIMEOUT_MS = 60_000
 const POLL_MS = 500
 /** Maximum clock skew. A larger skew would make dependencies expire early. */
 const MAX_SKEW_MS = 10_000
@@ -57,11 +57,11 @@ class ConsistencyRun {
     this.#durationMs = 10_000 + randomInt(this.#random, 15_000)
     this.#losesDisks = randomInt(this.#random, 2) === 0
     const [intensity, restarts] = [5 + randomInt(this.#random, 15), randomInt(this.#random, 2) === 0]
-    const wanted = { nodes, durationMs: this.#durationMs, intensity, restarts, repeated: 0.2 }
-    const schedule = randomSchedule(rng, { ...wanted, kinds: RANDOM_FAULTS })
+    const scheduleOptions = { nodes, durationMs: this.#durationMs, intensity, restarts, repeated: 0.2 }
+    const schedule = randomSchedule(rng, { ...scheduleOptions, kinds: RANDOM_FAULTS })
     this.faults = schedule.length
     const network = { loss: randomInt(this.#random, 10) / 100, duplication: 0.02 }
-    this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts: { [KEEPING_ALL]: 'all' } })
+    this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts: { [KEEP_ALL_PREFIX]: 'all' } })
     for (const { index } of this.cluster.sim.nodes)
       this.cluster.skewMs[index] = randomInt(this.#random, 2 * MAX_SKEW_MS) - MAX_SKEW_MS
     this.clients = new Clients(this.cluster, 2 * nodes, behavior)
@@ -76,11 +76,11 @@ class ConsistencyRun {
     for (const node of sim.nodes) if (node.state === 'crashed') node.restart(this.#restart)
     sim.run(this.#durationMs / 4) // the clients keep running
     this.clients.isStopped = true
-    const [violation] = violationsIn(this.clients.history, (key) => key.startsWith(KEEPING_ALL))
+    const [violation] = violationsIn(this.clients.history, (key) => key.startsWith(KEEP_ALL_PREFIX))
     if (violation !== undefined) return `${violation.pattern}, breaks ${violation.breaks}: ${violation.text}`
-    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_LIMIT_MS, POLL_MS)) return 'the replicas did not converge'
-    const limitMs = this.wiped > 0 ? CAUSAL_MS + HEAL_LIMIT_MS : POLL_MS // a lost dependency hides its dependents until it expires
-    const isShown = sim.runUntil(() => this.clients.hidden === 0, limitMs, POLL_MS)
+    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_TIMEOUT_MS, POLL_MS)) return 'the replicas did not converge'
+    const timeoutMs = this.wiped > 0 ? CAUSAL_MS + HEAL_TIMEOUT_MS : POLL_MS // a lost dependency hides its dependents until it expires
+    const isShown = sim.runUntil(() => this.clients.hidden === 0, timeoutMs, POLL_MS)
     return isShown ? undefined : 'the replicas converged, but sessions still hide records'
   }
 

@@ -28,10 +28,10 @@ export interface StoreOutcome extends RunOutcome {
   readonly equalAfterS: number
 }
 
-const HEAL_LIMIT_MS = 120_000
+const HEAL_TIMEOUT_MS = 120_000
 const POLL_MS = 250
 /** Time for the last value to expire and the resulting traffic to stop. */
-const CALM_MS = 20_000
+const QUIET_PERIOD_MS = 20_000
 const QUIET_MS = 10_000
 /** Time for all nodes to process an expiry. */
 const EXPIRY_MS = 2000
@@ -87,9 +87,9 @@ class StoreRun {
     sim.run(this.#durationMs)
     this.#stopFaults()
     const healedAt = sim.now
-    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_LIMIT_MS, POLL_MS)) return 'the replicas did not converge'
+    if (!sim.runUntil(() => this.cluster.isEqual, HEAL_TIMEOUT_MS, POLL_MS)) return 'the replicas did not converge'
     this.equalAfterS = (sim.now - healedAt) / 1000
-    sim.run(CALM_MS)
+    sim.run(QUIET_PERIOD_MS)
     const before = this.#recordsSent()
     sim.run(QUIET_MS)
     const more = this.#recordsSent() - before
@@ -117,8 +117,8 @@ class StoreRun {
 
   #schedule(rng: Rng, nodes: number): FaultSchedule {
     const [intensity, restarts] = [5 + randomInt(this.#random, 15), randomInt(this.#random, 2) === 0]
-    const wanted = { nodes, durationMs: this.#durationMs, intensity, restarts, repeated: 0.2 }
-    return randomSchedule(rng, { ...wanted, kinds: RANDOM_FAULTS })
+    const scheduleOptions = { nodes, durationMs: this.#durationMs, intensity, restarts, repeated: 0.2 }
+    return randomSchedule(rng, { ...scheduleOptions, kinds: RANDOM_FAULTS })
   }
 
   /** Stops the faults, restarts crashed nodes and resets the clocks. */

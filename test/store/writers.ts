@@ -6,7 +6,7 @@ import type { StoreCluster } from './store-cluster.ts'
 
 /** The number of keys. Every third key keeps all concurrent values. */
 const KEYS = 12
-const MAX_BETWEEN_MS = 400
+const MAX_OPERATION_GAP_MS = 400
 const MAX_TTL_MS = 15_000
 
 /** A workload that sets and deletes keys on random nodes and occasionally steps their clocks. */
@@ -25,7 +25,7 @@ export class Writers {
 
   #scheduleNext(): void {
     const { sim } = this.#cluster
-    sim.at(sim.now + randomFloat(this.#random) * MAX_BETWEEN_MS, () => {
+    sim.at(sim.now + randomFloat(this.#random) * MAX_OPERATION_GAP_MS, () => {
       if (this.isStopped) return
       const node = randomInt(this.#random, sim.nodes.length)
       if (randomInt(this.#random, 50) === 0) this.#setClock(node)

@@ -60,7 +60,7 @@ export function nativeMessages(peer: fc.Arbitrary<PeerId>): fc.Arbitrary<Message
     fc.record({ ...fields, tag: fc.constant(tag) }) as fc.Arbitrary<Message>
   const row = {
     ...{ instanceId: uint, peer, beat: uint, ended: few(uint), agreed: uint, highest: uint, votes: few(uint) },
-    links: few(fc.record({ instanceId: uint, isHeard: flag })),
+    links: few(fc.record({ instanceId: uint, isReachable: flag })),
   }
   const data = fc.record({ unrepaired: uint, digest: uint })
   const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
@@ -86,17 +86,17 @@ export function nativeMessages(peer: fc.Arbitrary<PeerId>): fc.Arbitrary<Message
     of(PLUMTREE_TAGS.graft, {}),
     of(PLUMTREE_TAGS.prune, {}),
     of(REPAIR_TAGS.digest, { isAnswer: flag, hasMore: flag, logs: fc.array(logState, { maxLength: 5 }) }),
-    of(REPAIR_TAGS.request, { wanted: fc.array(wanted, { maxLength: 5 }) }),
+    of(REPAIR_TAGS.request, { ranges: fc.array(range, { maxLength: 5 }) }),
     of(REPAIR_TAGS.publications, { publications: fc.array(bytes, { maxLength: 5 }) }),
     of(RENDEZVOUS_TAGS.lookup, { interest: hash, isInterested: flag }),
     of(RENDEZVOUS_TAGS.peers, { interest: hash, peers }),
     of(BULK_TAGS.request, { id: hash }),
     of(BULK_TAGS.manifest, { bytes }),
-    of(BULK_TAGS.have, { id: hash, first: uint, bits: bytes, isQuestion: flag }),
-    of(BULK_TAGS.got, { id: hash, parts }),
+    of(BULK_TAGS.have, { id: hash, first: uint, bits: bytes, wantsReply: flag }),
+    of(BULK_TAGS.received, { id: hash, parts }),
     of(BULK_TAGS.want, { id: hash, parts }),
     of(BULK_TAGS.part, { id: hash, part: uint, bytes }),
-    of(BULK_TAGS.bye, { id: hash }),
+    of(BULK_TAGS.end, { id: hash }),
     of(TRACE_TAGS.request, { number: uint, origin: uint, sequence: uint }),
     of(TRACE_TAGS.response, {
       number: uint,
@@ -130,5 +130,5 @@ const share = fc.record({
   tokens: few(fc.record({ rank: uint, weight: float })),
   quantities: few(fc.record({ name: topic, sum: float, min: float, max: float, buckets: few(bucket) })),
 })
-const logState = fc.record({ topic, origin: uint, through: uint, greatest: uint, floor: uint })
-const wanted = fc.record({ origin: uint, first: uint, last: uint })
+const logState = fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint })
+const range = fc.record({ origin: uint, first: uint, last: uint })

@@ -6,13 +6,13 @@ export const DRIFTS = 7
 
 /** Two tables of random rows that are modified independently. */
 export class DriftingTables {
-  readonly #tables: readonly [here: Table, there: Table]
+  readonly #tables: readonly [local: Table, remote: Table]
   readonly #rng = new Rng(1)
   readonly #random = (): number => this.#rng.next()
   #made = 0
 
-  constructor(here: Table, there: Table) {
-    this.#tables = [here, there]
+  constructor(local: Table, remote: Table) {
+    this.#tables = [local, remote]
   }
 
   /** Inserts the same rows into both tables. */
@@ -32,15 +32,15 @@ export class DriftingTables {
     const deleted = (row: Row): Change => ({ before: row, after: undefined })
     const added = (): Change => ({ before: undefined, after: this.#newRow() })
     const both = part(2)
-    const [here, there] = this.#tables
-    await here.write([...part(0).map(changed), ...both.map(changed), ...part(3).map(deleted), ...part(0).map(added)])
-    await there.write([...part(1).map(changed), ...both.map(changed), ...part(4).map(deleted), ...part(1).map(added)])
+    const [local, remote] = this.#tables
+    await local.write([...part(0).map(changed), ...both.map(changed), ...part(3).map(deleted), ...part(0).map(added)])
+    await remote.write([...part(1).map(changed), ...both.map(changed), ...part(4).map(deleted), ...part(1).map(added)])
   }
 
   /** Returns the rows of both tables, sorted by id. */
   async all(): Promise<[here: Row[], there: Row[]]> {
-    const [here, there] = await Promise.all(this.#tables.map((table) => table.all()))
-    return [sorted(here ?? []), sorted(there ?? [])]
+    const [local, remote] = await Promise.all(this.#tables.map((table) => table.all()))
+    return [sorted(local ?? []), sorted(remote ?? [])]
   }
 
   #newRow(): Row {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { inProject } from './project.ts'
 import { runProgram } from './run-program.ts'
@@ -20,13 +20,15 @@ const PEERS = [
 export type PeerProgram = (typeof PEERS)[number]
 
 /** The git-ignored folder that programs are fetched into. */
-const HOME = inProject('.peers')
+const PEERS_DIRECTORY = inProject('.peers')
 
 /** The unpacked Debian packages. */
-export const PEER_ROOT: string = join(HOME, 'root')
+export const PEER_ROOT: string = join(PEERS_DIRECTORY, 'root')
 
 /** Wrapper scripts that run the unpacked programs with their unpacked libraries. */
-const WRAPPERS = join(HOME, 'bin')
+const WRAPPERS = join(PEERS_DIRECTORY, 'bin')
+
+const ALERTMANAGER = join(PEER_ROOT, 'usr/bin/prometheus-alertmanager')
 
 const DOWNLOAD_TIMEOUT_MS = 300_000
 
@@ -56,11 +58,12 @@ export function installPeers(log: (text: string) => void): void {
   log(`fetching ${missing.join(', ')} into .peers…`)
   try {
     for (const file of downloadPackages(missing)) execFileSync('dpkg-deb', ['--extract', file, PEER_ROOT])
+    relocateAlertmanager()
     writeWrappers()
   } catch (error) {
     log(`could not fetch them (${String(error)}); put them on the PATH to run their tests`)
   } finally {
-    rmSync(join(HOME, 'apt'), { recursive: true, force: true })
+    rmSync(join(PEERS_DIRECTORY, 'apt'), { recursive: true, force: true })
   }
 }
 
@@ -77,7 +80,7 @@ export function libraryPath(root: string): string {
  */
 export async function installNode(major: number, signal: AbortSignal): Promise<string> {
   const name = `node-${process.platform}-${process.arch}`
-  const folder = join(HOME, `node-${major}`)
+  const folder = join(PEERS_DIRECTORY, `node-${major}`)
   const binary = join(folder, 'node_modules', name, 'bin/node')
   if (isExecutable(binary)) return binary
   mkdirSync(folder, { recursive: true })
@@ -89,7 +92,7 @@ export async function installNode(major: number, signal: AbortSignal): Promise<s
 
 /** Downloads the packages and those of their dependencies that the system lacks, using a private package index. */
 function downloadPackages(names: readonly string[]): string[] {
-  const [lists, archives] = [join(HOME, 'apt/lists'), join(HOME, 'apt/archives')]
+  const [lists, archives] = [join(PEERS_DIRECTORY, 'apt/lists'), join(PEERS_DIRECTORY, 'apt/archives')]
   for (const folder of [join(lists, 'partial'), join(archives, 'partial'), PEER_ROOT])
     mkdirSync(folder, { recursive: true })
   // The system's apt.conf.d stays in effect, for its proxy settings.
@@ -108,12 +111,24 @@ function downloadPackages(names: readonly string[]): string[] {
   return listFolder(archives).filter((file) => file.endsWith('.deb'))
 }
 
+/**
+ * Debian's Alertmanager reads its templates from a fixed path under /usr/share, and has no flag to change it. This
+ * overwrites the path in the unpacked binary with a relative one of the same length. The wrapper sets the directory.
+ */
+function relocateAlertmanager(): void {
+  if (!existsSync(ALERTMANAGER)) return
+  const binary = readFileSync(ALERTMANAGER, 'latin1')
+  const patched = binary.replaceAll('/usr/share/prometheus/alertmanager', './././././/prometheus/alertmanager')
+  writeFileSync(ALERTMANAGER, patched, 'latin1')
+}
+
 function writeWrappers(): void {
   mkdirSync(WRAPPERS, { recursive: true })
   const programs = ['bin', 'usr/bin', 'usr/sbin'].flatMap((folder) => listFolder(join(PEER_ROOT, folder)))
   for (const program of programs.filter(isExecutable)) {
-    const command = `LD_LIBRARY_PATH="${libraryPath(PEER_ROOT)}" exec "${program}" "$@"`
-    const script = `#!/bin/sh\n${command.replaceAll(HOME, '${0%/*}/..')}\n` // relative, so that the checkout can move
+    const chdir = program === ALERTMANAGER ? `cd "${join(PEER_ROOT, 'usr/share')}" && ` : ''
+    const command = `${chdir}LD_LIBRARY_PATH="${libraryPath(PEER_ROOT)}" exec "${program}" "$@"`
+    const script = `#!/bin/sh\n${command.replaceAll(PEERS_DIRECTORY, '${0%/*}/..')}\n` // relative, so that the checkout can move
     writeFileSync(join(WRAPPERS, basename(program)), script, { mode: 0o755 })
   }
 }

@@ -12,7 +12,7 @@ export interface Alert {
 }
 
 /** Returns the path of promtool, which Debian installs next to the server. */
-export function promtoolOf(prometheus: string): string {
+export function promtoolPath(prometheus: string): string {
   return join(dirname(prometheus), 'promtool')
 }
 

@@ -2,11 +2,11 @@ import { afterEach, expect, it, type TestContext, vi } from 'vitest'
 import type { PeerProgram } from './peers.ts'
 import { requirePeer } from './skips.ts'
 
-const NOBODY = 'no-such-program' as PeerProgram
+const MISSING_PROGRAM = 'no-such-program' as PeerProgram
 
 function skips(): string[] {
   const reasons: string[] = []
-  requirePeer(NOBODY, { skip: (reason: string) => reasons.push(reason) } as unknown as TestContext)
+  requirePeer(MISSING_PROGRAM, { skip: (reason: string) => reasons.push(reason) } as unknown as TestContext)
   return reasons
 }
 

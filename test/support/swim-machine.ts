@@ -35,8 +35,8 @@ export class SwimMachine {
       table: new MemberTable(),
       transports: new TransportHealth(() => {}),
     })
-    const hearing = new SuspectNotifier(this.context, () => {})
-    this.rules = new StateRules(this.context, { broadcast: (message) => this.updates.push(message) }, hearing, () => {})
+    const notifier = new SuspectNotifier(this.context, () => {})
+    this.rules = new StateRules(this.context, { broadcast: (message) => this.updates.push(message) }, notifier, () => {})
     this.#exchange = new PushPullExchange(this.context, this.rules)
     this.rules.announceSelf(new Uint8Array(0))
     this.updates.length = 0

@@ -2,7 +2,7 @@ import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.t
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
 /** Creates a cluster of nodes n0, n1, … and waits until its overlay is connected. */
-export async function clusterOf(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {
+export async function createConnectedCluster(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {
   const nodes: HearsayNode[] = []
   for (let i = 0; i < size; i++) {
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) }))

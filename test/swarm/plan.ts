@@ -36,8 +36,8 @@ export function planOf(seed: number): Plan {
   const intensity = 2 + randomInt(random, 10)
   const restarts = randomInt(random, 2) === 0
   const kinds = RANDOM_FAULTS
-  const wanted = { nodes, durationMs, intensity, restarts, kinds, triggered: 0.2, repeated: 0.2 }
-  const schedule = randomSchedule(rng, wanted)
+  const scheduleOptions = { nodes, durationMs, intensity, restarts, kinds, triggered: 0.2, repeated: 0.2 }
+  const schedule = randomSchedule(rng, scheduleOptions)
   const loss = randomInt(random, 4) / 100
   const tunables = seed % 2 === 0 ? sampleTunables(seed, TUNABLES) : {} // odd seeds test the default settings
   const [wire, heartbeats] = [seed % 5 === 0, seed % 3 === 0]

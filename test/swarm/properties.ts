@@ -10,13 +10,13 @@ export const QUEUES_DRAIN = { name: 'queues drain', kind: 'eventually' } as cons
 /** Describes a difference between a node's member list and the actual live nodes, if there is one. */
 export function disagreement(sim: Simulation): string | undefined {
   const up = sim.nodes.filter((node) => node.state === 'up')
-  const living = new Set(up.map((node) => nodeName(node.index)))
+  const liveNames = new Set(up.map((node) => nodeName(node.index)))
   for (const node of up) {
     const { swim } = node.layer as SimStack
     const seen = [...swim.members()].filter((member) => member.state === 'alive').map((member) => member.node)
-    const missing = [...living].filter((name) => !seen.includes(name))
-    const surplus = seen.filter((name) => !living.has(name))
-    if (missing.length > 0) return `${swim.node} does not see ${missing.join(', ')} alive (${living.size} live)`
+    const missing = [...liveNames].filter((name) => !seen.includes(name))
+    const surplus = seen.filter((name) => !liveNames.has(name))
+    if (missing.length > 0) return `${swim.node} does not see ${missing.join(', ')} alive (${liveNames.size} live)`
     if (surplus.length > 0) return `${swim.node} sees ${surplus.join(', ')} as alive, but they are down`
   }
   return undefined

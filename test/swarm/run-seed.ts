@@ -6,7 +6,7 @@ import {
   Simulation,
 } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { heal, HEAL_LIMIT_MS } from './heal.ts'
+import { heal, HEAL_TIMEOUT_MS } from './heal.ts'
 import { formatTunables, networkTunables, simTunables, swimTunables, withTunables } from './tunables.ts'
 import { type Plan, planOf, SETTLE_MS } from './plan.ts'
 import { AGREEMENT, disagreement, incarnationsNeverFall, QUEUES_DRAIN, UndrainedQueues } from './properties.ts'
@@ -27,16 +27,16 @@ export interface SeedOutcome extends RunOutcome {
 /** Overrides for a run. */
 export interface SeedOptions {
   /** Disables refutation, a deliberate bug that the properties must catch. */
-  readonly plantBug?: boolean
+  readonly injectBug?: boolean
   /** Replaces the plan derived from the seed. */
   readonly plan?: Plan
   /** The time allowed for convergence after the faults, in virtual milliseconds. */
-  readonly healLimitMs?: number
+  readonly healTimeoutMs?: number
   /** Called with the simulation at the end of the run. Enables full tracing. */
   readonly inspect?: (sim: Simulation, plan: Plan) => void
 }
 
-const DRAIN_LIMIT_MS = 15_000
+const DRAIN_TIMEOUT_MS = 15_000
 
 /** Runs a random cluster under random faults. Afterwards all nodes must agree on the live members. */
 export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
@@ -45,7 +45,7 @@ export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
   const progress = { healedAfterMs: 0 }
   let violation: Violation | undefined
   try {
-    violation = simulate(sim, plan, options.healLimitMs ?? HEAL_LIMIT_MS, progress)
+    violation = simulate(sim, plan, options.healTimeoutMs ?? HEAL_TIMEOUT_MS, progress)
   } catch (error) {
     if (!(error instanceof InvariantError)) throw error
     violation = { fingerprint: error.fingerprint, detail: error.message }
@@ -74,7 +74,7 @@ interface Violation {
   readonly detail: string
 }
 
-function simOf(seed: number, plan: Plan, { plantBug, inspect }: SeedOptions): Simulation {
+function simOf(seed: number, plan: Plan, { injectBug, inspect }: SeedOptions): Simulation {
   const { wire, sizeOf, packetBudget } = simWire(plan.nodes)
   const { tunables, loss } = plan
   const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
@@ -82,7 +82,7 @@ function simOf(seed: number, plan: Plan, { plantBug, inspect }: SeedOptions): Si
   const trace = inspect === undefined ? 'hash' : 'full'
   const wireOption = plan.wire ? { wire } : {}
   const sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...wireOption, ...simTunables(tunables) })
-  const swim = { ...swimTunables(tunables), refute: plantBug !== true }
+  const swim = { ...swimTunables(tunables), refute: injectBug !== true }
   const createLayer = withTunables(fullNodeFactory(swim, plan.heartbeats ? {} : undefined), tunables, seed)
   for (let i = 0; i < plan.nodes; i++) sim.addNode(createLayer)
   sim.addInvariant(incarnationsNeverFall(sim))
@@ -97,12 +97,12 @@ function simOf(seed: number, plan: Plan, { plantBug, inspect }: SeedOptions): Si
 function simulate(
   sim: Simulation,
   plan: Plan,
-  healLimitMs: number,
+  healTimeoutMs: number,
   progress: { healedAfterMs: number },
 ): Violation | undefined {
   sim.run(SETTLE_MS + plan.durationMs)
   const faultsEndedAt = sim.now
-  heal(sim, healLimitMs)
+  heal(sim, healTimeoutMs)
   progress.healedAfterMs = sim.now - faultsEndedAt
   const agreed = violationOf(AGREEMENT, disagreement(sim))
   if (agreed !== undefined) return agreed
@@ -119,7 +119,7 @@ function checkSettles(sim: Simulation): Violation | undefined {
     undrained = queues.poll()
     return differs === undefined && undrained === undefined
   }
-  sim.runUntil(isSettled, DRAIN_LIMIT_MS, 100)
+  sim.runUntil(isSettled, DRAIN_TIMEOUT_MS, 100)
   return violationOf(AGREEMENT, differs) ?? violationOf(QUEUES_DRAIN, undrained)
 }
 

@@ -102,8 +102,8 @@ function zones(): NonNullable<NetworkOptions['latency']> {
 }
 
 function faults(seed: number, ...kinds: readonly RandomFault[]): { readonly schedule: FaultSchedule } {
-  const wanted = { nodes: NODES, durationMs: FAULTS_MS, intensity: 40, kinds }
-  return { schedule: randomSchedule(new Rng(seed), wanted) }
+  const scheduleOptions = { nodes: NODES, durationMs: FAULTS_MS, intensity: 40, kinds }
+  return { schedule: randomSchedule(new Rng(seed), scheduleOptions) }
 }
 
 function churn(): FaultSchedule {

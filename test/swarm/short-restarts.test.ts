@@ -46,9 +46,9 @@ describe('a briefly stopped process', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const { sim } = cluster(seed, 0)
       sim.nodes[4]?.crash()
-      const seesIt = (node: { readonly layer: unknown }): boolean =>
+      const seesMember = (node: { readonly layer: unknown }): boolean =>
         (node.layer as SimStack).swim.find(nodeName(4))?.state === 'dead'
-      expect(sim.runUntil(() => sim.nodes.slice(0, 4).every(seesIt), 5000, 10)).toBe(true)
+      expect(sim.runUntil(() => sim.nodes.slice(0, 4).every(seesMember), 5000, 10)).toBe(true)
     }
   })
 })

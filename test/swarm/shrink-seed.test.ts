@@ -5,7 +5,7 @@ import { runSeed, type SeedOptions, type SeedOutcome } from './run-seed.ts'
 import { replaySwarmRun, shrinkSeed, type ShrunkSeed } from './shrink-seed.ts'
 
 const COMMIT = '0123456789abcdef0123456789abcdef01234567'
-const BUG: SeedOptions = { plantBug: true, healLimitMs: 100_000 }
+const BUG: SeedOptions = { injectBug: true, healTimeoutMs: 100_000 }
 
 /** Returns the first small run that fails with refutation disabled. */
 function firstFailing(): SeedOutcome {

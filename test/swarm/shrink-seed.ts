@@ -8,7 +8,7 @@ import {
   type ShrinkResult,
   stringifyReplayFile,
 } from '../../packages/hearsay/src/sim/index.ts'
-import { HEAL_LIMIT_MS } from './heal.ts'
+import { HEAL_TIMEOUT_MS } from './heal.ts'
 import { TUNABLES } from './tunables.ts'
 import { type Plan, planOf } from './plan.ts'
 import { runSeed, type SeedOptions, type SeedOutcome } from './run-seed.ts'
@@ -57,8 +57,8 @@ export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed
 
 function replayOptions(plan: Plan, own: SeedOptions): { readonly [key: string]: Json } {
   const { nodes, durationMs, loss, wire, heartbeats, tunables } = plan
-  const { plantBug = false, healLimitMs = HEAL_LIMIT_MS } = own
-  return { nodes, durationMs, loss, wire, heartbeats, tunables, plantBug, healLimitMs }
+  const { injectBug = false, healTimeoutMs = HEAL_TIMEOUT_MS } = own
+  return { nodes, durationMs, loss, wire, heartbeats, tunables, injectBug, healTimeoutMs }
 }
 
 /**
@@ -81,7 +81,7 @@ export function replaySwarmRun(
     tunables: checkTunables(replayFile.options['tunables'], TUNABLES, 'options.tunables'),
     schedule: replayFile.schedule,
   }
-  const options = { plan, plantBug: flag('plantBug'), healLimitMs: number('healLimitMs') }
+  const options = { plan, injectBug: flag('injectBug'), healTimeoutMs: number('healTimeoutMs') }
   const watched = inspect === undefined ? options : { ...options, inspect }
   return { replayFile, outcome: runSeed(replayFile.seed, watched) }
 }

@@ -39,7 +39,7 @@ describe('swarm tunables', () => {
     const crash = { kind: 'crash', at: SETTLE_MS, nodes: [3] } as const
     const tunables = { 'swim.nacks': false, 'network.duplication': 1 }
     const plan = { ...planOf(1), nodes: 4, durationMs: 100, schedule: [crash], tunables }
-    const { failure } = runSeed(1, { plan, healLimitMs: 0 })
+    const { failure } = runSeed(1, { plan, healTimeoutMs: 0 })
     expect(failure).toMatch(/^.*\ntunables: swim\.nacks=false network\.duplication=1$/)
   })
 })

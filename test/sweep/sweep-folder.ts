@@ -5,7 +5,7 @@ import { TestProcess } from '../support/child-process.ts'
 import { HEARSAY_LAB } from '../support/project.ts'
 import { type ProgramResult, runProgram } from '../support/run-program.ts'
 
-const LIMIT_MS = 600_000
+const TIMEOUT_MS = 600_000
 
 /** A sweep in a temporary directory, run through the built CLI. */
 export class SweepFolder implements Disposable {
@@ -22,7 +22,7 @@ export class SweepFolder implements Disposable {
 
   /** Runs the sweep to completion. */
   run(out: string, ...args: string[]): Promise<ProgramResult> {
-    return runProgram(process.execPath, this.#command(out, args), { timeoutMs: LIMIT_MS, signal: this.#signal })
+    return runProgram(process.execPath, this.#command(out, args), { timeoutMs: TIMEOUT_MS, signal: this.#signal })
   }
 
   /** Starts the sweep as a process that the caller can interrupt. */

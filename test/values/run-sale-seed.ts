@@ -18,7 +18,7 @@ import { valuesNetwork, valuesNodeFactory } from './values-node.ts'
 
 /** The outcome of one sale. */
 export interface SaleOutcome extends RunOutcome {
-  readonly wanted: number
+  readonly requested: number
   readonly sold: number
   /** Units that no node could sell despite continued demand. */
   readonly unsold: number
@@ -39,8 +39,8 @@ const SUPPLIERS = 4
 /** The mean interval between bursts of customers at one node. */
 const BURST_INTERVAL_MS = 500
 /** After the faults, the sale finishes once nothing has been sold for this long. */
-const LULL_MS = 10_000
-const LIMIT_MS = 600_000
+const IDLE_TIMEOUT_MS = 10_000
+const TIMEOUT_MS = 600_000
 
 /** Sells a stock under random faults and a three-way partition, and checks that it cannot be oversold. */
 export function runSaleSeed(seed: number, type: SaleType, { nodes, customers }: SaleSize = sizeOf(seed)): SaleOutcome {
@@ -51,10 +51,10 @@ export function runSaleSeed(seed: number, type: SaleType, { nodes, customers }: 
   applySchedule(sim, schedule, { restart: sale.make })
   sim.run(SETTLE_MS + SALE_MS)
   endFaults(sim)
-  sim.runUntil(() => sim.now - sale.soldAt > LULL_MS, LIMIT_MS, 1000)
-  const { wanted, sold, added } = sale
+  sim.runUntil(() => sim.now - sale.soldAt > IDLE_TIMEOUT_MS, TIMEOUT_MS, 1000)
+  const { requested, sold, added } = sale
   const failure = sold + sale.sellable > added ? `${sold} + ${sale.sellable} of ${added} could be sold` : undefined
-  const outcome = { nodes, faults: schedule.length, wanted, sold, unsold: added - sold }
+  const outcome = { nodes, faults: schedule.length, requested, sold, unsold: added - sold }
   return { ...outcome, traceHash: sim.traceHash, failure }
 }
 
@@ -66,8 +66,8 @@ function sizeOf(seed: number): SaleSize {
 function faultsOf(rng: Rng, nodes: number): FaultSchedule {
   const random = (): number => rng.next()
   const restarts = randomInt(random, 2) === 0
-  const wanted = { nodes, durationMs: SALE_MS, intensity: 8, restarts, kinds: RANDOM_FAULTS }
-  const faults = randomSchedule(rng, { ...wanted, triggered: 0.2, repeated: 0.2 })
+  const requested = { nodes, durationMs: SALE_MS, intensity: 8, restarts, kinds: RANDOM_FAULTS }
+  const faults = randomSchedule(rng, { ...requested, triggered: 0.2, repeated: 0.2 })
   const all = Array.from({ length: nodes }, (_, node) => node)
   shuffle(all, random)
   const third = Math.round(nodes / 3)
@@ -86,7 +86,7 @@ class Sale {
   readonly sim: Simulation
   readonly make: LayerFactory
   readonly added: number
-  wanted = 0
+  requested = 0
   sold = 0
   soldAt = SETTLE_MS
   readonly #burstSize: number
@@ -108,7 +108,7 @@ class Sale {
     this.sim.at(SETTLE_MS - 5000, () => {
       for (const stock of this.#stocks.slice(0, SUPPLIERS)) stock.add(share)
     })
-    for (let i = 0; i < nodes; i++) this.#sellLater(i, SETTLE_MS)
+    for (let i = 0; i < nodes; i++) this.#scheduleSale(i, SETTLE_MS)
   }
 
   /** The units that could still be sold if every stopped replica were merely partitioned. */
@@ -116,17 +116,17 @@ class Sale {
     return this.#allStocks.reduce((sum, { available }) => sum + available, 0)
   }
 
-  #sellLater(node: number, from: number): void {
+  #scheduleSale(node: number, from: number): void {
     const random = (): number => this.sim.workload.next()
     this.sim.at(from + 2 * BURST_INTERVAL_MS * randomFloat(random), () => {
       if (this.sim.nodes[node]?.state === 'up')
         this.#sell(this.#stocks[node] as Escrow, randomInt(random, 2 * this.#burstSize))
-      this.#sellLater(node, this.sim.now)
+      this.#scheduleSale(node, this.sim.now)
     })
   }
 
   #sell(stock: Escrow, customers: number): void {
-    this.wanted += customers
+    this.requested += customers
     for (let left = customers; left > 0; left--) {
       if (!stock.take().granted) continue
       this.sold++

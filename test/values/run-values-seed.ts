@@ -19,7 +19,7 @@ export interface ValuesOutcome extends RunOutcome {
 }
 
 /** The time limit for convergence after the faults, including membership recovery. */
-const HEAL_LIMIT_MS = 900_000
+const HEAL_TIMEOUT_MS = 900_000
 const POLL_MS = 1000
 /** The idle period after convergence, in which only digests may be sent. */
 const IDLE_MS = 100_000
@@ -36,7 +36,7 @@ export function runValuesSeed(seed: number): ValuesOutcome {
   shop.isOpen = false
   endFaults(sim)
   const healedAt = sim.now
-  const hasAgreed = sim.runUntil(() => shop.hasAgreed(), HEAL_LIMIT_MS, POLL_MS)
+  const hasAgreed = sim.runUntil(() => shop.hasAgreed(), HEAL_TIMEOUT_MS, POLL_MS)
   const agreedAfterS = hasAgreed ? (sim.now - healedAt) / 1000 : Number.POSITIVE_INFINITY
   const { changes, sold, rejected } = shop
   const problem = shop.problem() ?? (hasAgreed ? shop.idleProblem() : 'the replicas are not equal')
@@ -81,7 +81,7 @@ class Shop {
       }
     })
     for (let i = 0; i < plan.nodes; i++) this.sim.addNode(this.make)
-    for (let i = 0; i < plan.nodes; i++) this.#actLater(i)
+    for (let i = 0; i < plan.nodes; i++) this.#scheduleAction(i)
   }
 
   /** Describes the safety violation if the stock was oversold. */
@@ -117,12 +117,12 @@ class Shop {
     return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => this.#replicas[index] as Replicas)
   }
 
-  #actLater(node: number): void {
+  #scheduleAction(node: number): void {
     const random = (): number => this.sim.workload.next()
-    this.sim.at(this.sim.now + randomFloat(random) * MAX_BETWEEN_MS, () => {
+    this.sim.at(this.sim.now + randomFloat(random) * MAX_OPERATION_GAP_MS, () => {
       if (!this.isOpen) return
       if (this.sim.nodes[node]?.state === 'up') this.#act(this.#replicas[node] as Replicas, random)
-      this.#actLater(node)
+      this.#scheduleAction(node)
     })
   }
 
@@ -145,4 +145,4 @@ class Shop {
   }
 }
 
-const MAX_BETWEEN_MS = 4000
+const MAX_OPERATION_GAP_MS = 4000

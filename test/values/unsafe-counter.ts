@@ -7,8 +7,8 @@ import { BoundedCounter } from '../../packages/hearsay/src/protocols/state/index
 export class UnsafeCounter extends BoundedCounter {
   onReplicaGone(prefix: string): void {
     const names = [...this.balances.keys()].sort()
-    const heir = names.find((name) => !name.startsWith(prefix))
-    if (heir === undefined) return
-    for (const name of names) if (name.startsWith(prefix) && !this.isOwn(name)) this.inherit(name, heir)
+    const successor = names.find((name) => !name.startsWith(prefix))
+    if (successor === undefined) return
+    for (const name of names) if (name.startsWith(prefix) && !this.isOwn(name)) this.inherit(name, successor)
   }
 }

@@ -55,10 +55,10 @@ export function checkCrdtVectors(): CrdtOutcome {
   const failures: string[] = []
   for (const vector of cases) {
     let compared = 0
-    KINDS[vector.kind]?.(vector as never, (what, ours, theirs) => {
+    KINDS[vector.kind]?.(vector as never, (label, ours, theirs) => {
       compared++
       const [left, right] = [JSON.stringify(ours), JSON.stringify(theirs)]
-      if (left !== right) failures.push(`${vector.name}, ${what}: ${left}, not ${right}`)
+      if (left !== right) failures.push(`${vector.name}, ${label}: ${left}, not ${right}`)
     })
     if (compared === 0) failures.push(`${vector.name}: nothing was compared`)
     else count(counts, vector.kind)

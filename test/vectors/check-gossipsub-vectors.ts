@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import { decodePublicKey, keyInPeerId, peerIdOf } from '../../packages/hearsay/src/codec/libp2p/peer-identity.ts'
+import { decodePublicKey, keyInPeerId, peerIdFromKey } from '../../packages/hearsay/src/codec/libp2p/peer-identity.ts'
 import { decodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-reader.ts'
 import { encodeMessage, encodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-writer.ts'
 import { signed, signedBytes, validateSigned } from '../../packages/hearsay/src/codec/libp2p/signed-messages.ts'
@@ -141,7 +141,7 @@ function difference(vector: GossipSubCase): string | undefined {
 
 function keyDifference(vector: KeyCase): string | undefined {
   const key = bytes(vector.publicKeyProtobufHex)
-  const ours = [hexOf(decodePublicKey(key).raw), hexOf(peerIdOf(key)), hexOf(keyInPeerId(peerIdOf(key)) ?? bytes(''))]
+  const ours = [hexOf(decodePublicKey(key).raw), hexOf(peerIdFromKey(key)), hexOf(keyInPeerId(peerIdFromKey(key)) ?? bytes(''))]
   const theirs = [vector.publicKeyRawHex, vector.peerIdMultihashHex, vector.publicKeyProtobufHex]
   if (vector.type === 'Ed25519') {
     ours.push(hexOf(ed25519Signer(bytes(vector.privateKeyRawHex).subarray(0, 32)).publicKey))

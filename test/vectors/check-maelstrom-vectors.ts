@@ -108,7 +108,7 @@ const SAMPLES: Readonly<Record<string, JsonObject>> = {
   'unique-ids generate': {},
 }
 /** The workload that each standalone message type belongs to. */
-const BODIES_OF: Readonly<Record<string, string>> = { poll: 'kafka', ts: 'lin-tso' }
+const WORKLOAD_BY_TYPE: Readonly<Record<string, string>> = { poll: 'kafka', ts: 'lin-tso' }
 const DATABASE = /database before: \{(\d+):(\d+)\}; after: \{(\d+):(\d+),(\d+):(\d+)\}/
 
 /** Checks the Maelstrom server against every case. */
@@ -237,7 +237,7 @@ function checkMissingField(workload: WorkloadName, request: JsonObject, field: s
 
 function checkBody({ line, request }: BodyCase): string[] {
   if (request !== undefined)
-    return workloadsOf(BODIES_OF[request.type] ?? '', () => ['expected an unsupported workload'])
+    return workloadsOf(WORKLOAD_BY_TYPE[request.type] ?? '', () => ['expected an unsupported workload'])
   const read = readEnvelope(line ?? '')
   if ('reason' in read) return [`cannot be parsed: ${read.reason}`]
   const { src, dest, body } = read

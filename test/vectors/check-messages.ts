@@ -105,8 +105,8 @@ export class MessageCheck {
 
   #countParts(message: Message, tree: Tree): void {
     const expected = leavesOf(tree)
-    const got = message.tag === PACKET ? (message as Packet).parts.length : 1
-    if (expected !== got) throw new Error(`${got} messages instead of ${expected}`)
+    const actual = message.tag === PACKET ? (message as Packet).parts.length : 1
+    if (expected !== actual) throw new Error(`${actual} messages instead of ${expected}`)
   }
 
   #explain(vector: Vector, layers: readonly Tree[]): void {
@@ -134,8 +134,8 @@ export function checkStreamStructs(vector: Vector, check: StructCheck): void {
   if (tree['firstByte'] !== tree['id']) return // encrypted, compressed or labeled streams are checked by MessageCheck
   const bytes = fromHex(vector.hex)
   const body = bytes.subarray(1)
-  const at = (kind: unknown, from: number, expected: unknown, what: string): number =>
-    from + check.struct(kind as GoCodec<unknown>, body.subarray(from), expected, what)
+  const at = (kind: unknown, from: number, expected: unknown, label: string): number =>
+    from + check.struct(kind as GoCodec<unknown>, body.subarray(from), expected, label)
   if (tree['id'] === 6) {
     let end = at(swim.PUSH_PULL_HEADER, 0, tree['header'], 'header')
     for (const node of tree['nodes'] as Tree[]) end = at(PUSH_PULL_NODE, end, node, 'node')

@@ -160,6 +160,6 @@ function idOf(text: string): string {
   return toHex(sha256(Buffer.from(text)))
 }
 
-function mismatches(what: string, ours: string, theirs: string | undefined): string[] {
-  return ours === theirs ? [] : [`${what} is ${ours.slice(0, 200)}, not ${theirs?.slice(0, 200)}`]
+function mismatches(label: string, ours: string, theirs: string | undefined): string[] {
+  return ours === theirs ? [] : [`${label} is ${ours.slice(0, 200)}, not ${theirs?.slice(0, 200)}`]
 }

@@ -22,12 +22,12 @@ export interface OutcomeResult {
   /** The number of cases that the codec accepts and a higher layer drops. */
   readonly decidedAbove: number
   /** The cases where the codec is stricter than memberlist, with the reason. */
-  readonly safer: readonly { readonly id: string; readonly reason: string }[]
+  readonly stricter: readonly { readonly id: string; readonly reason: string }[]
   readonly failures: readonly string[]
 }
 
 /** Inputs that memberlist accepts and the codec rejects. */
-const SAFER: Readonly<Record<string, string>> = {
+const STRICTER_CASES: Readonly<Record<string, string>> = {
   'userEvent/uint64-u64max': 'a Lamport time above 2^53 - 1 would corrupt every clock that witnessed it',
   'alive-badaddr': 'a 3-byte address is unreachable, but memberlist stores and forwards it',
 }
@@ -70,20 +70,20 @@ const TARGETS: Readonly<Record<string, unknown>> = {
 /** Feeds every case to the codec and compares the outcome with current memberlist. */
 export function checkOutcomes(): OutcomeResult {
   const failures: string[] = []
-  const safer: { id: string; reason: string }[] = []
+  const stricter: { id: string; reason: string }[] = []
   let matching = 0
   let decidedAbove = 0
   for (const testCase of loadOutcomeCases()) {
     const id = `${testCase.layer}/${testCase.id}`
     const mismatch = tryCase(testCase, id)
-    const reason = SAFER[testCase.id]
+    const reason = STRICTER_CASES[testCase.id]
     if (mismatch === undefined) matching++
     else if (DECIDED_ABOVE[id] !== undefined && mismatch === ACCEPTED) decidedAbove++
-    else if (reason !== undefined && mismatch.startsWith(REJECTED)) safer.push({ id: testCase.id, reason })
+    else if (reason !== undefined && mismatch.startsWith(REJECTED)) stricter.push({ id: testCase.id, reason })
     else failures.push(`accept-reject.json ${id}: ${mismatch}`)
   }
   const cases = loadOutcomeCases().length
-  return { cases, matching, decidedAbove, safer, failures }
+  return { cases, matching, decidedAbove, stricter, failures }
 }
 
 const ACCEPTED = 'accepted'

@@ -103,19 +103,19 @@ class Comparer {
   compared = 0
   readonly failures: string[] = []
 
-  isTrue(what: string, passes: boolean): void {
+  isTrue(label: string, passes: boolean): void {
     this.compared++
-    if (!passes) this.failures.push(what)
+    if (!passes) this.failures.push(label)
   }
 
-  within(what: string, ours: number, theirs: number, tolerance: number): void {
-    this.isTrue(`${what}: ${ours}, not ${theirs} ± ${tolerance}`, Math.abs(ours - theirs) <= tolerance)
+  within(label: string, ours: number, theirs: number, tolerance: number): void {
+    this.isTrue(`${label}: ${ours}, not ${theirs} ± ${tolerance}`, Math.abs(ours - theirs) <= tolerance)
   }
 
   /** Above φ = 323 the probability underflows a double, and 1 - 1/(1 + e) is only accurate to 1e-16. */
-  phi(what: string, ours: number, theirs: number | 'Infinity', relative: number): void {
-    if (theirs === 'Infinity') this.isTrue(`${what}: ${ours}, not beyond 323`, ours >= 323)
-    else this.within(what, ours, theirs, 1e-15 + relative * Math.abs(theirs))
+  phi(label: string, ours: number, theirs: number | 'Infinity', relative: number): void {
+    if (theirs === 'Infinity') this.isTrue(`${label}: ${ours}, not beyond 323`, ours >= 323)
+    else this.within(label, ours, theirs, 1e-15 + relative * Math.abs(theirs))
   }
 }
 
@@ -212,13 +212,13 @@ function compareScenario({ config, steps }: ScenarioCase, comparer: Comparer): v
 function compareStep(step: Step, detector: AkkaPhiAccrual, saved: Map<string, number>, comparer: Comparer): void {
   const phi = detector.phi(step.atMs)
   const { equals, approx, tolerance = 0, greaterThan, save, sameAs } = step.expect ?? {}
-  const what = `φ at ${step.atMs}`
-  if (step.computedPhi !== undefined) comparer.phi(what, phi, step.computedPhi, LOGISTIC_ERROR)
-  if (equals !== undefined) comparer.isTrue(`${what}: ${phi}`, detector.isAvailable(step.atMs) === equals)
-  if (approx !== undefined) comparer.within(what, phi, approx, tolerance)
-  if (greaterThan !== undefined) comparer.isTrue(`${what}: ${phi}, not above ${greaterThan}`, phi > greaterThan)
+  const label = `φ at ${step.atMs}`
+  if (step.computedPhi !== undefined) comparer.phi(label, phi, step.computedPhi, LOGISTIC_ERROR)
+  if (equals !== undefined) comparer.isTrue(`${label}: ${phi}`, detector.isAvailable(step.atMs) === equals)
+  if (approx !== undefined) comparer.within(label, phi, approx, tolerance)
+  if (greaterThan !== undefined) comparer.isTrue(`${label}: ${phi}, not above ${greaterThan}`, phi > greaterThan)
   if (save !== undefined) saved.set(save, phi)
-  if (sameAs !== undefined) comparer.within(what, phi, saved.get(sameAs) ?? Number.NaN, tolerance)
+  if (sameAs !== undefined) comparer.within(label, phi, saved.get(sameAs) ?? Number.NaN, tolerance)
 }
 
 function compareCassandra(vector: CassandraCase, comparer: Comparer): void {
@@ -233,10 +233,10 @@ function compareGrid(vector: GridCase, comparer: Comparer): void {
   const { mean, stdDeviation } = vector
   for (const [i, timeDiff] of vector.timeDiffs.entries()) {
     const silence = { timeDiff, mean, stdDeviation }
-    const what = `at ${timeDiff}`
-    comparer.phi(`logistic ${what}`, logistic(silence), vector.akkaLogisticPhi[i] as number, LOGISTIC_ERROR)
-    comparer.phi(`exact ${what}`, exact(silence), vector.exactNormalPhi[i] as number, EXACT_ERROR)
-    comparer.phi(`exponential ${what}`, exponential(silence), vector.exponentialPhi[i] as number, LOGISTIC_ERROR)
+    const label = `at ${timeDiff}`
+    comparer.phi(`logistic ${label}`, logistic(silence), vector.akkaLogisticPhi[i] as number, LOGISTIC_ERROR)
+    comparer.phi(`exact ${label}`, exact(silence), vector.exactNormalPhi[i] as number, EXACT_ERROR)
+    comparer.phi(`exponential ${label}`, exponential(silence), vector.exponentialPhi[i] as number, LOGISTIC_ERROR)
   }
 }
 

@@ -187,6 +187,6 @@ function hexWord(word: number): string {
   return word.toString(16).padStart(8, '0')
 }
 
-function mismatches(what: string, ours: string, theirs: string): string[] {
-  return ours === theirs ? [] : [`${what} is ${ours.slice(0, 200)}, not ${theirs.slice(0, 200)}`]
+function mismatches(label: string, ours: string, theirs: string): string[] {
+  return ours === theirs ? [] : [`${label} is ${ours.slice(0, 200)}, not ${theirs.slice(0, 200)}`]
 }

@@ -74,8 +74,8 @@ function differences(vector: SipHashCase): string[] {
   }
 }
 
-function mismatches(what: string, ours: string, theirs: string | undefined): string[] {
-  return ours === theirs ? [] : [`${what} is ${ours}, not ${theirs}`]
+function mismatches(label: string, ours: string, theirs: string | undefined): string[] {
+  return ours === theirs ? [] : [`${label} is ${ours}, not ${theirs}`]
 }
 
 function checkHash({ kind, keyHex, inputHex, outputBytesHex, outputUint64 }: HashCase): string[] {
@@ -98,11 +98,11 @@ function checkBlock(vector: BlockCase): string[] {
   const header = fromHex(vector.headerHex)
   const nonce = BigInt(vector.nonceUint64)
   const seeds: string[] = []
-  const spying = (bytes: Uint8Array): Uint8Array => {
+  const spy = (bytes: Uint8Array): Uint8Array => {
     seeds.push(toHex(bytes), toHex(sha256(bytes)))
     return sha256(bytes)
   }
-  const shortIds = new ShortIds(spying, header, nonce)
+  const shortIds = new ShortIds(spy, header, nonce)
   const ids = vector.txidsInternalOrderHex.map((hex) => shortIds.of(fromHex(hex)))
   const wire = shortIds.write(ids)
   const key = new DataView(Uint8Array.from(fromHex(seeds[1] as string)).buffer)

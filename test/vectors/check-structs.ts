@@ -63,16 +63,16 @@ export class StructCheck {
   }
 
   /** Checks the struct at the start of `bytes` and returns its end offset. */
-  struct(codec: GoCodec<unknown>, bytes: Uint8Array, expected: unknown, what: string): number {
+  struct(codec: GoCodec<unknown>, bytes: Uint8Array, expected: unknown, label: string): number {
     const reader = new MsgpackReader().reset(bytes)
     const value = codec.read(reader)
-    this.#expect(difference(value, expected), what)
+    this.#expect(difference(value, expected), label)
     this.decoded++
     const encoded = encodeValue(codec, value)
     const original = bytes.subarray(0, reader.at)
     if (toHex(encoded) === toHex(original)) this.reencoded++
     else if (this.#vector.name.includes('v2codec')) this.#skip('go-msgpack v2 writes wider integers than necessary')
-    else this.#fail(`${what}: ${toHex(encoded)} is not ${toHex(original)}`)
+    else this.#fail(`${label}: ${toHex(encoded)} is not ${toHex(original)}`)
     return reader.at
   }
 
@@ -171,8 +171,8 @@ export class StructCheck {
     else this.#fail('recompresses to different bytes')
   }
 
-  #expect(mismatch: string | undefined, what: string): void {
-    if (mismatch !== undefined) this.#fail(`${what}${mismatch}`)
+  #expect(mismatch: string | undefined, label: string): void {
+    if (mismatch !== undefined) this.#fail(`${label}${mismatch}`)
   }
 
   #skip(reason: string): void {

@@ -120,9 +120,9 @@ class Tally {
   readonly #failures: string[] = []
   #checked = 0
 
-  equal(what: string, actual: unknown, expected: unknown): void {
+  equal(label: string, actual: unknown, expected: unknown): void {
     this.#checked++
-    if (actual !== expected) this.#failures.push(`${what}: ${String(actual)} instead of ${String(expected)}`)
+    if (actual !== expected) this.#failures.push(`${label}: ${String(actual)} instead of ${String(expected)}`)
   }
 
   get outcome(): VectorOutcome {

@@ -13,7 +13,7 @@ import {
 import { DotStore } from '../../packages/hearsay/src/protocols/state/crdt/dot-store.ts'
 
 /** Records a failure if our value differs from the recorded one. */
-export type Compare = (what: string, ours: unknown, theirs: unknown) => void
+export type Compare = (label: string, ours: unknown, theirs: unknown) => void
 
 /** The number of events from each replica. */
 export type Counts = readonly (readonly [replica: string, count: number])[]

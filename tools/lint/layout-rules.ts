@@ -85,11 +85,11 @@ function findTagClashes(source: Source): Finding[] {
   return findings
 }
 
-function findMatches(file: { path: string; text: string }, pattern: RegExp, what: string, advice: string): Finding[] {
+function findMatches(file: { path: string; text: string }, pattern: RegExp, label: string, advice: string): Finding[] {
   return [...file.text.matchAll(pattern)].map((match) => ({
     file: file.path,
     line: lineOf(file.text, match.index),
-    problem: `${what}: ${match[0]}`,
-    advice: advice,
+    problem: `${label}: ${match[0]}`,
+    advice,
   }))
 }

@@ -21,7 +21,7 @@ export const purityRule: Rule = {
   description: 'pure code uses no clock, timer, promise or console',
   find: (project) =>
     pure(project).flatMap((source) =>
-      hits(source, IMPURE, (what) => `pure code uses ${what}`, 'use Env, or move it to rank 4'),
+      hits(source, IMPURE, (label) => `pure code uses ${label}`, 'use Env, or move it to rank 4'),
     ),
 }
 
@@ -34,7 +34,7 @@ export const arithmeticRule: Rule = {
       ...hits(
         source,
         APPROXIMATE,
-        (what) => `${what} differs between engines`,
+        (label) => `${label} differs between engines`,
         'use Env.random, or the portable functions in base/',
       ),
       ...hits(
@@ -68,7 +68,7 @@ export const skippedTestsRule: Rule = {
   find: (project) => {
     const tests = project.sources.filter((source) => source.isTest)
     return tests.flatMap((source) =>
-      hits(source, SKIPPED_TEST, (what) => `${what.trim()} in a test`, 'let it run, or remove it'),
+      hits(source, SKIPPED_TEST, (label) => `${label.trim()} in a test`, 'let it run, or remove it'),
     )
   },
 }
@@ -101,7 +101,7 @@ function hits(source: Source, pattern: RegExp, problem: (match: string) => strin
     file: source.path,
     line: lineOf(source.text, match.index),
     problem: problem(match[0]),
-    advice: advice,
+    advice,
   }))
 }
 

@@ -70,7 +70,7 @@ export function createProject(files: Readonly<Record<string, string>>): Project 
 }
 
 /** Masks a file and extracts its imports. */
-export function parseSource(path: string, text: string): Source {
+function parseSource(path: string, text: string): Source {
   const { code, comments } = mask(text)
   const imports: Import[] = []
   for (const match of code.matchAll(IMPORT)) {

@@ -3,7 +3,7 @@
  * or from a lower rank of its package. Protocols have equal ranks, so they interact only through core/ports.ts. See
  * docs/internals/architecture.md.
  */
-export const RANKS: Readonly<Record<string, number>> = {
+const RANKS: Readonly<Record<string, number>> = {
   'hearsay/base': 0,
   'hearsay/core': 1,
   'hearsay/protocols/membership': 2,

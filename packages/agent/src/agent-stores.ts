@@ -32,9 +32,9 @@ export class AgentStores {
     this.#settings = new Map(Object.entries(stores))
   }
 
-  /** The store used by requests that name none: the only open store if there is exactly one, otherwise "default". */
+  /** The store used by requests that name none: the only configured store if there is exactly one, otherwise "default". */
   get defaultName(): string {
-    const [only, ...others] = this.#opened.keys()
+    const [only, ...others] = this.#settings.keys()
     return only === undefined || others.length > 0 ? DEFAULT_STORE : only
   }
 

@@ -36,6 +36,12 @@ function recordingLogger(): { lines: string[]; logger: Logger } {
 }
 
 describe('Agent', () => {
+  it('keeps its default store when a request opens another one', async () => {
+    const agent = await start({ stores: { config: {} } })
+    await agent.store('confg')
+    expect((await agent.store()).name).toBe('config')
+  })
+
   it('reports its configuration, including defaults', async () => {
     const agent = await start({ tags: { role: 'web' } })
     const { uptimeMs, ...info } = agent.info()

@@ -157,7 +157,7 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Returns the store that the agent serves under `name`, opening it if necessary.
+   * Returns the store that the agent serves under `name`, or its default store, opening it if necessary.
    *
    * Use this instead of `node.store()` to share the store with HTTP clients. A store opened with `node.store()` is not
    * available to them.
@@ -167,7 +167,7 @@ export class Agent implements AsyncDisposable {
    * const inventory = await agent.store('inventory')
    * await inventory.set('apples', '12')
    */
-  store(name: string): Promise<ReplicatedStore> {
+  store(name?: string): Promise<ReplicatedStore> {
     return this.#stores.get(name)
   }
 

@@ -31,7 +31,7 @@ export async function runGossipSubInterop(
   signal: AbortSignal,
   onProgress: (text: string) => void,
 ): Promise<GossipSubInterop> {
-  const trio = await Trio.start()
+  const trio = await InteropCluster.start()
   try {
     await trio.form(signal)
     const began = performance.now()
@@ -48,7 +48,7 @@ export async function runGossipSubInterop(
   }
 }
 
-class Trio {
+class InteropCluster {
   readonly #hearsay: HearsayHost
   readonly #others: readonly GossipHost[]
   /** Delivery counts, by node and message text. */
@@ -67,11 +67,11 @@ class Trio {
     hearsay.layer.subscribe(TOPIC)
   }
 
-  static async start(): Promise<Trio> {
+  static async start(): Promise<InteropCluster> {
     const received = NAMES.map(() => new Map<string, number>())
     const hearsay = await HearsayHost.start(seedOf(1), ({ data }) => count(received[0], data))
     const others = [await startGossipHost(seedOf(2)), await startGossipHost(seedOf(3))]
-    return new Trio(hearsay, others, received)
+    return new InteropCluster(hearsay, others, received)
   }
 
   /** Connects all nodes and waits until their meshes have formed. */

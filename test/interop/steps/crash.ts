@@ -1,7 +1,7 @@
 import { waitUntil } from '../../support/wait-until.ts'
 import { PUSH_PULL_REFUSED } from '../memberlist-log.ts'
-import type { Party } from '../party.ts'
-import type { SerfParty } from '../serf-party.ts'
+import type { InteropAgent } from '../interop-agent.ts'
+import type { SerfInteropAgent } from '../serf-interop-agent.ts'
 import type { Stage, Step } from './step.ts'
 
 /** Kills one agent of each kind. All survivors must mark them failed, and see them alive after a restart. */
@@ -13,21 +13,21 @@ export const crashStep: Step = {
     { pattern: PUSH_PULL_REFUSED, why: 'a killed agent refuses connections' },
   ],
   async run(stage) {
-    const { serfs, hearsays } = stage.cluster
-    const victims = [hearsays[1], serfs[1]] as [Party, Party]
+    const { serfAgents, hearsayAgents } = stage.cluster
+    const victims = [hearsayAgents[1], serfAgents[1]] as [InteropAgent, InteropAgent]
     if (stage.size === 'small') return crash(stage, victims)
     for (const victim of victims) await crash(stage, [victim])
     await forceLeave(stage, victims[0])
   },
 }
 
-async function crash(stage: Stage, victims: readonly Party[]): Promise<void> {
+async function crash(stage: Stage, victims: readonly InteropAgent[]): Promise<void> {
   const { cluster } = stage
   const survivors = cluster.others(...victims)
   const since = performance.now()
   await Promise.all(victims.map((victim) => victim.kill()))
   const kinds = (['serf', 'hearsay'] as const).map(async (kind) => {
-    const observers = survivors.filter((party) => party.kind === kind)
+    const observers = survivors.filter((agent) => agent.kind === kind)
     const ms = await cluster.untilSeen(
       'the killed agents are marked failed',
       observers,
@@ -51,18 +51,18 @@ async function crash(stage: Stage, victims: readonly Party[]): Promise<void> {
   await restart(stage, victims)
 }
 
-function reportedFailed({ journal }: Party, victims: readonly Party[], since: number): boolean {
+function reportedFailed({ journal }: InteropAgent, victims: readonly InteropAgent[], since: number): boolean {
   const failed = journal.accused('failed', since)
   return victims.every((victim) => failed.includes(victim.name))
 }
 
 /** Force-leaves a killed hearsay agent, which must still be able to rejoin. */
-async function forceLeave(stage: Stage, victim: Party): Promise<void> {
+async function forceLeave(stage: Stage, victim: InteropAgent): Promise<void> {
   const { cluster } = stage
   const survivors = cluster.others(victim)
   await victim.kill()
   await cluster.untilSeen('the killed agent is marked failed', survivors, [victim], (view) => view?.status === 'failed')
-  await (cluster.serfs[0] as SerfParty).agent.ipc.forceLeave(victim.name)
+  await (cluster.serfAgents[0] as SerfInteropAgent).agent.ipc.forceLeave(victim.name)
   const ms = await cluster.untilSeen(
     'the killed agent is marked left',
     survivors,
@@ -74,14 +74,14 @@ async function forceLeave(stage: Stage, victim: Party): Promise<void> {
 }
 
 /** Restarts killed agents, each joining through a survivor of the other kind. */
-async function restart(stage: Stage, dead: readonly Party[]): Promise<void> {
+async function restart(stage: Stage, dead: readonly InteropAgent[]): Promise<void> {
   const { cluster } = stage
-  for (const party of dead) {
-    const seed = cluster.others(...dead).find((other) => other.kind !== party.kind) as Party
-    await party.start(seed.address)
+  for (const agent of dead) {
+    const seed = cluster.others(...dead).find((other) => other.kind !== agent.kind) as InteropAgent
+    await agent.start(seed.address)
   }
   stage.figure(
-    `${dead.map((party) => party.kind).join(' and ')} restarted, views converge`,
+    `${dead.map((agent) => agent.kind).join(' and ')} restarted, views converge`,
     await cluster.untilConverged(),
     'ms',
   )

@@ -1,5 +1,5 @@
 import { waitUntil } from '../../support/wait-until.ts'
-import type { Party } from '../party.ts'
+import type { InteropAgent } from '../interop-agent.ts'
 import type { Stage, Step } from './step.ts'
 
 /** Makes members leave in every supported way. All members must see them as left, and none as failed. */
@@ -10,24 +10,24 @@ export const leaveStep: Step = {
     { pattern: /^memberlist: Refuting a (?:suspect|dead) message/, why: 'a restarted agent is still considered gone' },
   ],
   async run(stage) {
-    const { serfs, hearsays } = stage.cluster
-    const [serf, asked, signaled] = [serfs[2], hearsays[2], hearsays[1]] as [Party, Party, Party]
+    const { serfAgents, hearsayAgents } = stage.cluster
+    const [serf, asked, signaled] = [serfAgents[2], hearsayAgents[2], hearsayAgents[1]] as [InteropAgent, InteropAgent, InteropAgent]
     await leave(stage, 'serf leaves', serf, () => serf.leave())
     await leave(stage, 'hearsay is asked to leave', asked, () => asked.leave())
     await leave(stage, 'hearsay gets SIGTERM', signaled, async () => signaled.signal('SIGTERM'))
   },
 }
 
-async function leave(stage: Stage, how: string, leaver: Party, go: () => Promise<void>): Promise<void> {
+async function leave(stage: Stage, how: string, leaver: InteropAgent, go: () => Promise<void>): Promise<void> {
   const { cluster } = stage
   const observers = cluster.others(leaver)
   const since = performance.now()
-  const going = go()
+  const leaving = go()
   const ms = await cluster.untilSeen(`${how}: has left`, observers, [leaver], (view) => view?.status === 'left')
   stage.figure(`${how}, seen by all agents`, ms, 'ms')
-  await going
+  await leaving
   await untilExited(leaver)
-  await leaver.start((observers[0] as Party).address)
+  await leaver.start((observers[0] as InteropAgent).address)
   await cluster.untilConverged()
   for (const { name, kind, journal } of observers) {
     const isAccused = journal.accused('failed', since).includes(leaver.name)
@@ -38,8 +38,8 @@ async function leave(stage: Stage, how: string, leaver: Party, go: () => Promise
   }
 }
 
-async function untilExited(party: Party): Promise<void> {
+async function untilExited(agent: InteropAgent): Promise<void> {
   let isGone = false
-  void party.ended().then(() => (isGone = true))
-  await waitUntil(`${party.name} has exited after leaving`, () => isGone)
+  void agent.ended().then(() => (isGone = true))
+  await waitUntil(`${agent.name} has exited after leaving`, () => isGone)
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '../../support/wait-until.ts'
-import type { Party } from '../party.ts'
+import type { InteropAgent } from '../interop-agent.ts'
 import type { Step } from './step.ts'
 
 const QUIET_MS = { small: 5000, full: 60_000 }
@@ -13,10 +13,10 @@ export const quietStep: Step = {
     await sleep(QUIET_MS[size], undefined, { signal })
     figure('quiet', (performance.now() - since) / 1000, 's')
     let amongSerf = 0
-    for (const { name, kind, journal } of cluster.parties) {
+    for (const { name, kind, journal } of cluster.agents) {
       const suspected = journal.accused('suspected', since)
       const unexpected = suspected.filter(
-        (member) => kind === 'hearsay' || cluster.hearsays.some((h) => h.name === member),
+        (member) => kind === 'hearsay' || cluster.hearsayAgents.some((h) => h.name === member),
       )
       amongSerf += suspected.length - unexpected.length
       expect(unexpected.length === 0, `${name} suspected ${unexpected.join(', ')} while idle`)
@@ -35,16 +35,16 @@ export const pausedStep: Step = {
     },
   ],
   async run({ cluster, figure, expect }) {
-    const paused = cluster.hearsays[0] as Party
+    const paused = cluster.hearsayAgents[0] as InteropAgent
     const since = performance.now()
     paused.signal('SIGSTOP')
     const isSuspected = (): boolean =>
-      cluster.serfs.some((serf) => serf.journal.accused('suspected', since).includes(paused.name))
+      cluster.serfAgents.some((serf) => serf.journal.accused('suspected', since).includes(paused.name))
     const ms = await waitUntil('a Serf agent suspects the paused hearsay agent', isSuspected)
     figure('hearsay stopped, a Serf agent suspects it', ms, 'ms')
     paused.signal('SIGCONT')
     figure('hearsay resumed, membership converged', await cluster.untilConverged(), 'ms')
-    const blamed = paused.journal.accused('failed', since)
-    expect(blamed.length === 0, `the paused agent marked others as failed: ${blamed.join(', ')}`)
+    const accusedMembers = paused.journal.accused('failed', since)
+    expect(accusedMembers.length === 0, `the paused agent marked others as failed: ${accusedMembers.join(', ')}`)
   },
 }

@@ -1,14 +1,14 @@
 import { waitUntil } from '../../support/wait-until.ts'
-import { GOSSIP_LIMIT_MS } from '../mixed-cluster.ts'
-import type { Party } from '../party.ts'
+import { GOSSIP_TIMEOUT_MS } from '../mixed-cluster.ts'
+import type { InteropAgent } from '../interop-agent.ts'
 import type { Stage, Step } from './step.ts'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
 
 /** An event that was fired. */
-interface Fired {
+interface SentUserEvent {
   readonly name: string
   readonly payload: Uint8Array
-  readonly by: Party
+  readonly by: InteropAgent
   readonly at: number
 }
 
@@ -28,17 +28,17 @@ const LATE_MS = 3000
 /** Fires various events from several members at once, and checks that all arrive everywhere unchanged. */
 export class UserEvents implements Step {
   readonly name = 'user events'
-  #fired: readonly Fired[] = []
+  #fired: readonly SentUserEvent[] = []
 
   async run(stage: Stage): Promise<void> {
-    const { parties, serfs, hearsays } = stage.cluster
-    const firing = stage.size === 'full' ? parties : ([serfs[0], hearsays[0]] as Party[])
+    const { agents, serfAgents, hearsayAgents } = stage.cluster
+    const firing = stage.size === 'full' ? agents : ([serfAgents[0], hearsayAgents[0]] as InteropAgent[])
     this.#fired = (await Promise.all(firing.map(fireAll))).flat()
     const names = this.#fired.map(({ name }) => name)
-    for (const { name, journal } of parties) {
+    for (const { name, journal } of agents) {
       const missing = (): string[] => names.filter((event) => journal.deliveredAt(event) === undefined)
       const hasAll = (): boolean => missing().length === 0
-      await waitUntil(`${name} has every event`, hasAll, { timeoutMs: GOSSIP_LIMIT_MS, seen: missing })
+      await waitUntil(`${name} has every event`, hasAll, { timeoutMs: GOSSIP_TIMEOUT_MS, seen: missing })
     }
     reportLatencies(stage, this.#fired)
   }
@@ -49,8 +49,8 @@ export class UserEvents implements Step {
   }
 }
 
-async function fireAll(by: Party): Promise<Fired[]> {
-  const fired: Fired[] = []
+async function fireAll(by: InteropAgent): Promise<SentUserEvent[]> {
+  const fired: SentUserEvent[] = []
   for (const { kind, payload } of PAYLOADS) {
     const name = `${kind}-${by.name}`
     fired.push({ name, payload, by, at: performance.now() })
@@ -59,11 +59,11 @@ async function fireAll(by: Party): Promise<Fired[]> {
   return fired
 }
 
-function reportLatencies({ cluster, figure }: Stage, fired: readonly Fired[]): void {
+function reportLatencies({ cluster, figure }: Stage, fired: readonly SentUserEvent[]): void {
   let late = 0
   for (const from of ['serf', 'hearsay'] as const) {
     for (const to of ['serf', 'hearsay'] as const) {
-      const observers = cluster.parties.filter((party) => party.kind === to)
+      const observers = cluster.agents.filter((agent) => agent.kind === to)
       const latencies = latenciesOf(
         fired.filter(({ by }) => by.kind === from),
         observers,
@@ -77,22 +77,22 @@ function reportLatencies({ cluster, figure }: Stage, fired: readonly Fired[]): v
 }
 
 /** Returns the latencies from firing to delivery at each observer except the sender, in ascending order. */
-function latenciesOf(fired: readonly Fired[], observers: readonly Party[]): number[] {
+function latenciesOf(fired: readonly SentUserEvent[], observers: readonly InteropAgent[]): number[] {
   const latencies = fired.flatMap(({ name, at, by }) =>
-    observers.filter((party) => party !== by).map(({ journal }) => (journal.deliveredAt(name) as number) - at),
+    observers.filter((agent) => agent !== by).map(({ journal }) => (journal.deliveredAt(name) as number) - at),
   )
   return latencies.sort((a, b) => a - b)
 }
 
-function expectOnce(stage: Stage, fired: readonly Fired[]): void {
+function expectOnce(stage: Stage, fired: readonly SentUserEvent[]): void {
   let deliveries = 0
   for (const { name, payload } of fired) {
-    const wanted = Buffer.from(payload).toString('base64')
-    for (const party of stage.cluster.parties) {
-      const had = party.journal.payloads(name)
+    const expected = Buffer.from(payload).toString('base64')
+    for (const agent of stage.cluster.agents) {
+      const had = agent.journal.payloads(name)
       deliveries += had.length
-      stage.expect(had.length === 1, `${party.name} had the event ${name} ${had.length} times`)
-      stage.expect(had[0] === wanted, `${party.name} had the event ${name} with another payload: ${had[0]}`)
+      stage.expect(had.length === 1, `${agent.name} had the event ${name} ${had.length} times`)
+      stage.expect(had[0] === expected, `${agent.name} had the event ${name} with another payload: ${had[0]}`)
     }
   }
   stage.figure('events fired', fired.length)

@@ -12,7 +12,7 @@ const TOLERANCE = 0.2
 /** The delay that a busy machine may add before the estimates become meaningless: half the shortest round trip. */
 const MAX_LAG_MS = 15
 /** A member sends one probe per second and needs 100 to 200 probes for its coordinate to converge. */
-const LIMITS_MS: Readonly<Record<CheckSize, number>> = { small: 90_000, full: 600_000 }
+const TIMEOUTS_MS: Readonly<Record<CheckSize, number>> = { small: 90_000, full: 600_000 }
 
 /** A pair of members with Serf's and hearsay's estimates of their round-trip time, in milliseconds. */
 interface Estimates extends DistantPair {
@@ -78,7 +78,7 @@ async function compareEstimates(
   }
   report.progress('waiting for estimates of all round trips')
   const tookMs = await waitUntil('Serf and hearsay estimate all round trips', poll, {
-    timeoutMs: LIMITS_MS[size],
+    timeoutMs: TIMEOUTS_MS[size],
     everyMs: 2000,
     seen: () => seen,
   })

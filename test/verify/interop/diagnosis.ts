@@ -122,7 +122,7 @@ async function runCommands(
     const text = end.stdout + end.stderr
     report.note(`web-${host + 1}$ ${command}\n${text}`)
     expectInGuide(text, report)
-    const unmatched = patterns.filter((what) => !what.test(text))
+    const unmatched = patterns.filter((label) => !label.test(text))
     report.figure(
       `${command} on web-${host + 1}`,
       `${patterns.length - unmatched.length} of ${patterns.length}`,

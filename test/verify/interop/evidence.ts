@@ -9,9 +9,9 @@ const PLANS = {
   full: { nodes: 5, kills: 20, pauses: 20, events: 0, joins: 1, idleSeconds: 1 },
 }
 const RESTARTS = { small: 10, full: 1000 }
-const AWAY_MS = 100
-const KILLED_LIMIT = 0.35
-const FROZEN_LIMIT = 1.0
+const DOWNTIME_MS = 100
+const MAX_KILL_RATIO = 0.35
+const MAX_PAUSE_RATIO = 1.0
 
 /**
  * Refused connections speed up failure detection without penalizing short restarts. The small size checks no timing.
@@ -34,19 +34,19 @@ async function compareWithSerf(size: CheckSize, serf: string, report: Report): P
   const { serf: theirs, hearsay: ours } = await measureClusters({ ...PLANS[size], serf, progress })
   report.note(`killed: serf ${describeSummary(theirs.detection)}, hearsay ${describeSummary(ours.detection)}`)
   const killed = ours.detection.median / theirs.detection.median
-  report.figure('detection of a killed process, median, hearsay/serf', killed, `(at most ${KILLED_LIMIT})`)
+  report.figure('detection of a killed process, median, hearsay/serf', killed, `(at most ${MAX_KILL_RATIO})`)
   report.expect(ours.detection.max > 0, 'nothing was detected')
   if (size === 'small') return
   report.note(`paused: serf ${describeSummary(theirs.paused)}, hearsay ${describeSummary(ours.paused)}`)
   const frozen = ours.paused.median / theirs.paused.median
-  report.figure('detection of a paused process, median, hearsay/serf', frozen, `(at most ${FROZEN_LIMIT})`)
-  report.expect(killed <= KILLED_LIMIT, `killed: ratio ${killed.toFixed(2)} > ${KILLED_LIMIT}`)
-  report.expect(frozen <= FROZEN_LIMIT, `paused: ratio ${frozen.toFixed(2)} > ${FROZEN_LIMIT}`)
+  report.figure('detection of a paused process, median, hearsay/serf', frozen, `(at most ${MAX_PAUSE_RATIO})`)
+  report.expect(killed <= MAX_KILL_RATIO, `killed: ratio ${killed.toFixed(2)} > ${MAX_KILL_RATIO}`)
+  report.expect(frozen <= MAX_PAUSE_RATIO, `paused: ratio ${frozen.toFixed(2)} > ${MAX_PAUSE_RATIO}`)
 }
 
 async function shortRestarts(size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {
   const progress = (text: string): void => report.progress(text)
-  const figures = await runShortRestarts({ nodes: 5, restarts: RESTARTS[size], downtimeMs: AWAY_MS, progress, signal })
+  const figures = await runShortRestarts({ nodes: 5, restarts: RESTARTS[size], downtimeMs: DOWNTIME_MS, progress, signal })
   report.figure('restarts with 100 ms of refused connections', figures.restarts)
   report.figure('failures declared', figures.fails)
   report.figure('suspicions', figures.suspicions)

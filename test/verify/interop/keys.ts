@@ -35,7 +35,7 @@ export const check: Check = {
 /** Runs each operation once from each side, so that two keys are installed and two removed. */
 async function changeFromBothSides(cluster: KeyCluster, report: Report, signal: AbortSignal): Promise<void> {
   const [second, third] = [newKey(), newKey()]
-  const steps: readonly [side: 'serf' | 'hearsay', deed: KeyOperation, key: string][] = [
+  const steps: readonly [side: 'serf' | 'hearsay', operation: KeyOperation, key: string][] = [
     ['serf', 'install', second],
     ['hearsay', 'use', second],
     ['serf', 'remove', cluster.key],
@@ -63,11 +63,11 @@ function runOnNode(cluster: KeyCluster, operation: KeyOperation, key: string): P
   return cluster.nodes[0]?.keys[operation](key)
 }
 
-function expectAll(what: string, answer: KeyReport | undefined, report: Report): void {
+function expectAll(label: string, answer: KeyReport | undefined, report: Report): void {
   const { answered = 0, expected = 0, errors = {} } = answer ?? {}
-  report.figure(what, `${answered} of ${expected}`)
+  report.figure(label, `${answered} of ${expected}`)
   const isAll = answered === 2 * NODES_PER_SIDE && expected === answered && Object.keys(errors).length === 0
-  report.expect(isAll, `${what}: ${answered} of ${expected} answered: ${JSON.stringify(errors)}`)
+  report.expect(isAll, `${label}: ${answered} of ${expected} answered: ${JSON.stringify(errors)}`)
 }
 
 /** `serf keys` exits with 0 only if every member has applied the operation. */
@@ -115,7 +115,7 @@ async function missRotationWithSerf(program: string, report: Report): Promise<vo
   report.progress('a Serf agent misses a rotation')
   const cluster = await KeyCluster.start(program, NODES_PER_SIDE, 0)
   try {
-    const [first, , last] = cluster.serfs
+    const [first, , last] = cluster.serfAgents
     if (first === undefined || last === undefined) throw new Error('there are too few agents')
     await last.kill()
     await waitUntil('the agent is declared failed', async () => (await first.statuses())[last.name] === 'failed', {

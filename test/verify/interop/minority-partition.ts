@@ -8,8 +8,8 @@ import { TwoSwitches } from '../../support/two-switches.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const PLANS: Readonly<Record<CheckSize, MinorityPartitionPlan>> = {
-  small: { majority: 3, minority: 2, partitionMs: 0, limitMs: 120_000 },
-  full: { majority: 3, minority: 2, partitionMs: 20_000, limitMs: 300_000 },
+  small: { majority: 3, minority: 2, partitionMs: 0, timeoutMs: 120_000 },
+  full: { majority: 3, minority: 2, partitionMs: 20_000, timeoutMs: 300_000 },
 }
 /** Writes must be rejected within this multiple of the failure detection time. */
 const MAX_DETECTIONS = 2

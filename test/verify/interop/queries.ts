@@ -9,7 +9,7 @@ const TRIES = 3
 const RELAYS: Readonly<Record<CheckSize, readonly number[]>> = { small: [2], full: [0, 2] }
 
 /** The responses to the `who` query, by member name. */
-type Answers = ReadonlyMap<string, string>
+type QueryResults = ReadonlyMap<string, string>
 
 /** Queries between Serf agents and hearsay nodes. */
 export const check: Check = {
@@ -22,8 +22,8 @@ export const check: Check = {
     report.progress('start')
     const cluster = await QueryCluster.start(program)
     try {
-      for (const relay of RELAYS[size]) await askEverywhere(cluster, relay, size, report, signal)
-      await askByTag(cluster, report)
+      for (const relay of RELAYS[size]) await queryAllMembers(cluster, relay, size, report, signal)
+      await queryByTag(cluster, report)
       if (size === 'small') return
       await checkReachability(program, cluster, report)
       await checkNameConflict(cluster, report)
@@ -33,7 +33,7 @@ export const check: Check = {
   },
 }
 
-async function askEverywhere(
+async function queryAllMembers(
   cluster: QueryCluster,
   relay: number,
   size: CheckSize,
@@ -41,8 +41,8 @@ async function askEverywhere(
   signal: AbortSignal,
 ): Promise<void> {
   const askers = [
-    ...cluster.serfs.map(({ name }, i) => ({ name, ask: () => askSerf(cluster, i, relay) })),
-    ...cluster.nodes.map(({ name }, i) => ({ name, ask: () => askNode(cluster, i, relay) })),
+    ...cluster.serfAgents.map(({ name }, i) => ({ name, ask: () => queryFromSerf(cluster, i, relay) })),
+    ...cluster.nodes.map(({ name }, i) => ({ name, ask: () => queryFromNode(cluster, i, relay) })),
   ]
   for (const { name, ask } of size === 'full'
     ? askers
@@ -57,10 +57,10 @@ async function expectAll(
   names: readonly string[],
   asker: string,
   relay: number,
-  ask: () => Promise<Answers>,
+  ask: () => Promise<QueryResults>,
   report: Report,
 ): Promise<void> {
-  let answers: Answers = new Map()
+  let answers: QueryResults = new Map()
   let tries = 0
   while (tries < TRIES && answers.size < names.length) {
     answers = await ask()
@@ -76,12 +76,12 @@ async function expectAll(
   report.expect(missing.length === 0, `${asker}, relay factor ${relay}: no correct response from ${missing.join(', ')}`)
 }
 
-async function askSerf(cluster: QueryCluster, i: number, relay: number, tags = {}): Promise<Answers> {
-  const { responses } = (await cluster.serfs[i]?.ipc.query('who', Uint8Array.of(1), ANSWER_MS, relay, tags)) ?? {}
+async function queryFromSerf(cluster: QueryCluster, i: number, relay: number, tags = {}): Promise<QueryResults> {
+  const { responses } = (await cluster.serfAgents[i]?.ipc.query('who', Uint8Array.of(1), ANSWER_MS, relay, tags)) ?? {}
   return responses ?? new Map()
 }
 
-async function askNode(cluster: QueryCluster, i: number, relay: number, tags = {}): Promise<Answers> {
+async function queryFromNode(cluster: QueryCluster, i: number, relay: number, tags = {}): Promise<QueryResults> {
   const answers = new Map<string, string>()
   for await (const { type, from, payload } of cluster.nodes[i]?.query('who', '', {
     relay,
@@ -94,10 +94,10 @@ async function askNode(cluster: QueryCluster, i: number, relay: number, tags = {
 }
 
 /** Each side queries only the other side, using a tag filter. */
-async function askByTag(cluster: QueryCluster, report: Report): Promise<void> {
+async function queryByTag(cluster: QueryCluster, report: Report): Promise<void> {
   report.progress('by tag')
-  const ofSerf = await askSerf(cluster, 0, 0, { kind: '^hear' })
-  const ofNode = await askNode(cluster, 0, 0, { kind: '(?i)SERF$' })
+  const ofSerf = await queryFromSerf(cluster, 0, 0, { kind: '^hear' })
+  const ofNode = await queryFromNode(cluster, 0, 0, { kind: '(?i)SERF$' })
   const unexpected = [
     ...[...ofSerf.keys()].filter((name) => !name.startsWith('hearsay')),
     ...[...ofNode.keys()].filter((name) => !name.startsWith('serf')),
@@ -109,7 +109,7 @@ async function askByTag(cluster: QueryCluster, report: Report): Promise<void> {
 /** Runs `serf reachability`. */
 async function checkReachability(program: string, cluster: QueryCluster, report: Report): Promise<void> {
   report.progress('serf reachability')
-  const rpc = `-rpc-addr=127.0.0.1:${cluster.serfs[0]?.options.rpcPort}`
+  const rpc = `-rpc-addr=127.0.0.1:${cluster.serfAgents[0]?.options.rpcPort}`
   const { code, stdout } = await runProgram(program, ['reachability', rpc])
   report.figure('serf reachability', /(\d+) acks?|contacted all/i.exec(stdout)?.[0] ?? 'says nothing')
   report.expect(code === 0, `serf reachability exited with ${code}: ${stdout.slice(-500)}`)
@@ -118,7 +118,7 @@ async function checkReachability(program: string, cluster: QueryCluster, report:
 /** Starts a Serf agent with a duplicate name. It must lose the name conflict vote, which includes hearsay's nodes. */
 async function checkNameConflict(cluster: QueryCluster, report: Report): Promise<void> {
   report.progress('a name conflict')
-  const duplicate = await cluster.startTwin()
+  const duplicate = await cluster.startDuplicateName()
   try {
     const verdict = /minority in name conflict resolution, quit\w+ \[(\d+) \/ (\d+)\]/
     await waitUntil('the duplicate shuts down', () => verdict.test(duplicate.process.output), {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { killAgain } from '../../interop/killed-again.ts'
+import { runRepeatedKills } from '../../interop/repeated-kills.ts'
 import { type Kind, RestartedMember } from '../../interop/restarted-member.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
@@ -11,7 +11,7 @@ const PROGRAMS: Readonly<Record<CheckSize, readonly Kind[]>> = {
   small: ['serf', 'hearsay', 'serf'],
   full: ['serf', 'serf', 'hearsay', 'hearsay', 'serf'],
 }
-const KILLING_MS: Readonly<Record<CheckSize, number>> = { small: 8000, full: 60_000 }
+const KILL_PHASE_MS: Readonly<Record<CheckSize, number>> = { small: 8000, full: 60_000 }
 
 /** Members rejoin from the snapshot file of their previous instance. */
 export const check: Check = {
@@ -34,7 +34,7 @@ export const check: Check = {
 
 async function killRepeatedly(snapshot: string, size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {
   const progress = (text: string): void => report.progress(text)
-  const { instances, convergedAfterMs, zombies } = await killAgain({ ms: KILLING_MS[size], snapshot, progress, signal })
+  const { instances, convergedAfterMs, zombies } = await runRepeatedKills({ ms: KILL_PHASE_MS[size], snapshot, progress, signal })
   report.figure('restarts of a repeatedly killed agent', instances)
   report.figure('from the last restart to convergence', convergedAfterMs, 'ms')
   report.expect(zombies.length === 0, `still listed after pruning: ${zombies.join(', ')}`)
@@ -52,11 +52,11 @@ async function restartFromSnapshots(
     for (const kind of PROGRAMS[size]) {
       signal.throwIfAborted()
       report.progress(`restarting as ${kind}`)
-      const { after, backAfterMs } = await instances.runInstance(kind)
-      if (after !== undefined) report.figure(`${kind} rejoined from the snapshot of ${after} after`, backAfterMs, 'ms')
+      const { after, rejoinedAfterMs } = await instances.runInstance(kind)
+      if (after !== undefined) report.figure(`${kind} rejoined from the snapshot of ${after} after`, rejoinedAfterMs, 'ms')
     }
     const misdelivered = instances.sent.filter(
-      (event) => instances.received.filter((heard) => heard === event).length !== 1,
+      (event) => instances.received.filter((received) => received === event).length !== 1,
     )
     report.figure(
       'events received exactly once',

@@ -11,7 +11,7 @@ import type { Check, Report } from '../check.ts'
  * Gossip takes time and datagrams can be lost, so a command is retried for this long before its outputs count as
  * different.
  */
-const LIMIT_MS = 45_000
+const TIMEOUT_MS = 45_000
 const PAUSE_MS = 500
 
 type Sides = readonly [serf: CliSide, hearsay: CliSide]
@@ -72,7 +72,7 @@ async function withSides(
 }
 
 async function compareAll(
-  what: string,
+  label: string,
   sides: Sides,
   steps: readonly CliStep[],
   report: Report,
@@ -88,11 +88,11 @@ async function compareAll(
     else report.expect(false, `${command}\nSerf: ${describe(serf)}\nhearsay: ${describe(hearsay)}`)
     if (step.differs !== undefined) report.note(`${command}: ${step.differs}`)
   }
-  report.figure(`${what}: the same output`, `${same} of ${steps.length}`)
+  report.figure(`${label}: the same output`, `${same} of ${steps.length}`)
 }
 
 async function runUntilSame(sides: Sides, step: CliStep): Promise<readonly [CliResult, CliResult]> {
-  const until = performance.now() + LIMIT_MS
+  const until = performance.now() + TIMEOUT_MS
   for (;;) {
     const ends = await Promise.all([sides[0].run(step.args, step.authKey), sides[1].run(step.args, step.authKey)])
     if (isSame(step, ...ends) || performance.now() > until) return ends
@@ -122,14 +122,14 @@ async function monitorOutput(side: CliSide): Promise<string> {
   const hasLines = (): boolean => /^\d{4}(\/\d\d){2} \d\d(:\d\d){2} \[(DEBUG|INFO)\] ./m.test(monitor.output())
   try {
     await waitUntil(`${side.kind}'s agent shows its log`, hasLines, { seen: monitor.output })
-    const wanted = ['watched-event', 'watched-query']
+    const expectedNames = ['watched-event', 'watched-query']
     const hasEvents = async (): Promise<boolean> => {
       await side.run(['event', '-coalesce=false', 'watched-event', 'x'])
       await side.run(['query', '-timeout=1s', 'watched-query', 'y'])
-      return wanted.every((name) => eventsOf(monitor.output()).some((event) => event.includes(`"${name}"`)))
+      return expectedNames.every((name) => parseEvents(monitor.output()).some((event) => event.includes(`"${name}"`)))
     }
     await waitUntil(`${side.kind}'s agent streams events`, hasEvents, { timeoutMs: 60_000, seen: monitor.output })
-    const events = eventsOf(monitor.output()).filter((event) => wanted.some((name) => event.includes(`"${name}"`)))
+    const events = parseEvents(monitor.output()).filter((event) => expectedNames.some((name) => event.includes(`"${name}"`)))
     return [...new Set(events)].toSorted().join('\n')
   } finally {
     await monitor.stop()
@@ -137,7 +137,7 @@ async function monitorOutput(side: CliSide): Promise<string> {
 }
 
 /** Formats each event as one line, without the Lamport time and id, which depend on earlier traffic. */
-function eventsOf(output: string): string[] {
+function parseEvents(output: string): string[] {
   return [...output.matchAll(/^Event Info:\n((?:\t.*\n)+)/gm)].map(([, fields = '']) => {
     const lines = fields.trimEnd().split('\n')
     return lines

@@ -63,12 +63,12 @@ async function runStep(stage: Stage, step: Step): Promise<void> {
   const { cluster, expect } = stage
   const since = performance.now()
   await step.run(stage)
-  for (const party of cluster.parties) {
-    const dropped = JSON.stringify(await party.dropped())
-    expect(dropped === '{}', `${step.name}: ${party.name} dropped input: ${dropped}`)
-    const complaints = party.journal
-      .complaints(since)
+  for (const agent of cluster.agents) {
+    const dropped = JSON.stringify(await agent.dropped())
+    expect(dropped === '{}', `${step.name}: ${agent.name} dropped input: ${dropped}`)
+    const logWarnings = agent.journal
+      .logWarnings(since)
       .filter((text) => step.tolerated?.some(({ pattern }) => pattern.test(text)) !== true)
-    for (const text of new Set(complaints)) expect(false, `${step.name}: ${party.name} logged: ${text}`)
+    for (const text of new Set(logWarnings)) expect(false, `${step.name}: ${agent.name} logged: ${text}`)
   }
 }

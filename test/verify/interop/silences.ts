@@ -17,13 +17,13 @@ export const check: Check = {
   async run(size, report, signal) {
     const program = findPeer('prometheus-alertmanager')
     if (program === undefined) return report.skip(missingPeer('prometheus-alertmanager'))
-    const keepers = await SilenceCluster.start(program)
+    const cluster = await SilenceCluster.start(program)
     try {
       report.progress('a silence and an alert')
-      const first = await keepers.fresh()
-      const second = await keepers.fresh()
-      await expectSilenceListed(keepers, await first.silence('job'), report)
-      await expectNotificationListed(keepers, second, report)
+      const first = await cluster.fresh()
+      const second = await cluster.fresh()
+      await expectSilenceListed(cluster, await first.silence('job'), report)
+      await expectNotificationListed(cluster, second, report)
       await waitUntil('both have the silence', async () => (await second.silences()).length === 1, LIMIT)
       const details = JSON.stringify(await first.silenceDetails())
       await first.stop()
@@ -31,7 +31,7 @@ export const check: Check = {
       for (let round = 1; round <= ROUNDS[size]; round++) {
         signal.throwIfAborted()
         report.progress(`with empty disks, ${round}`)
-        const fresh = await keepers.fresh()
+        const fresh = await cluster.fresh()
         const ms = await waitUntil(
           'the new Alertmanager has the silence',
           async () => (await fresh.silences()).length === 1,
@@ -49,30 +49,30 @@ export const check: Check = {
         }
       }
       report.figure('bytes restored', original.sil.length + original.nfl.length)
-      const { dropped } = await keepers.hearsay.stats()
+      const { dropped } = await cluster.hearsay.stats()
       report.expect(Object.keys(dropped).length === 0, `hearsay dropped input: ${JSON.stringify(dropped)}`)
     } finally {
-      await keepers.stop()
+      await cluster.stop()
     }
   },
 }
 
-async function expectSilenceListed(keepers: SilenceCluster, id: string, report: Report): Promise<void> {
-  await waitUntil('hearsay lists the silence', async () => (await keepers.silences()).length === 1, LIMIT)
-  const [silence] = await keepers.silences()
+async function expectSilenceListed(cluster: SilenceCluster, id: string, report: Report): Promise<void> {
+  await waitUntil('hearsay lists the silence', async () => (await cluster.silences()).length === 1, LIMIT)
+  const [silence] = await cluster.silences()
   const matchers = silence?.matchers.map(({ name, operator, value }) => name + operator + value).join()
   report.expect(silence?.id === id && silence.status === 'active', `hearsay lists ${JSON.stringify(silence)}`)
   report.expect(matchers === 'job=x', `hearsay lists the silence for ${matchers}`)
 }
 
 async function expectNotificationListed(
-  keepers: SilenceCluster,
+  cluster: SilenceCluster,
   alertmanager: Alertmanager,
   report: Report,
 ): Promise<void> {
   await alertmanager.alert('Down')
-  await waitUntil('hearsay lists the notification', async () => (await keepers.alerts()).length === 1, LIMIT)
-  const [{ receiver, group, firing } = {}] = await keepers.alerts()
+  await waitUntil('hearsay lists the notification', async () => (await cluster.alerts()).length === 1, LIMIT)
+  const [{ receiver, group, firing } = {}] = await cluster.alerts()
   const entry = `${receiver} ${group} ${firing}`
   report.expect(entry === 'r/webhook/0 {}:{alertname="Down"} 1', `hearsay lists ${entry}`)
 }

@@ -25,7 +25,7 @@ export const check: Check = {
   smallTimeoutMs: 120_000,
   async run(size, report, signal) {
     const seeds = SEEDS[size]
-    using folder = new SweepFolder(sweepOf(seeds), GRID_POINTS * seeds, signal)
+    using folder = new SweepFolder(createSweep(seeds), GRID_POINTS * seeds, signal)
     report.figure('points', folder.points)
     report.progress('one thread')
     expectSuccess(report, 'one thread', await folder.run('one', '--workers', '1'))
@@ -35,12 +35,12 @@ export const check: Check = {
     expectEqual(report, folder, 'four')
     await interrupted(folder, report)
     if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
-    await overQueue(folder, size, report)
+    await sweepOverQueue(folder, size, report)
     if (size === 'full') await withoutRedis(folder, report)
   },
 }
 
-function sweepOf(seeds: number): string {
+function createSweep(seeds: number): string {
   return `task: swim-detection
 grid:
   loss: [0, 0.05]
@@ -64,7 +64,7 @@ async function interrupted(folder: SweepFolder, report: Report): Promise<void> {
   expectEqual(report, folder, 'resumed')
 }
 
-async function overQueue(folder: SweepFolder, size: CheckSize, report: Report): Promise<void> {
+async function sweepOverQueue(folder: SweepFolder, size: CheckSize, report: Report): Promise<void> {
   report.progress(`three workers, one of which is killed${size === 'full' ? ', another one paused' : ''}`)
   await using redis = await PeerServer.start('redis-server')
   const url = `redis://${redis.address}`
@@ -78,7 +78,7 @@ async function overQueue(folder: SweepFolder, size: CheckSize, report: Report): 
     expectSuccess(report, 'three workers', end)
     report.expect((await killed) !== undefined, 'no worker could be killed during a job')
     report.expect((await frozen) !== undefined, 'no worker could be paused during a job')
-    const { redone } = summaryOf(end)
+    const { redone } = parseSummary(end)
     report.figure('jobs redone after a worker was lost', redone)
     // A small job may finish before the signal arrives.
     if (size === 'full') report.expect(redone > 1, 'the killed worker and the paused one had no jobs')
@@ -143,10 +143,10 @@ interface Summary {
 
 function expectSuccess(report: Report, name: string, end: ProgramResult, key: 'seconds' | 'resumed' = 'seconds'): void {
   report.expect(end.code === 0, `${name}: exit code ${end.code}: ${end.stderr.slice(-1000)}`)
-  if (end.code === 0) report.figure(name, summaryOf(end)[key], key === 'seconds' ? 's' : '')
+  if (end.code === 0) report.figure(name, parseSummary(end)[key], key === 'seconds' ? 's' : '')
 }
 
-function summaryOf(end: ProgramResult): Summary {
+function parseSummary(end: ProgramResult): Summary {
   if (end.code !== 0) return { seconds: 0, resumed: 0, redone: 0 }
   return JSON.parse(end.stdout) as Summary
 }

@@ -69,9 +69,9 @@ async function expectConvergence({ alertmanagers, hearsay, addresses }: TlsClust
 }
 
 async function expectQuiet({ alertmanagers, hearsay }: TlsCluster, report: Report): Promise<void> {
-  for (const { suspected, complaints } of alertmanagers) {
+  for (const { suspected, logWarnings } of alertmanagers) {
     report.expect(suspected.length === 0, `an Alertmanager suspected ${suspected.join(', ')}`)
-    report.expect(complaints.length === 0, `an Alertmanager logged: ${complaints.join('; ')}`)
+    report.expect(logWarnings.length === 0, `an Alertmanager logged: ${logWarnings.join('; ')}`)
   }
   const { dropped, suspicions } = await hearsay.stats()
   const stats = JSON.stringify({ dropped, suspicions })

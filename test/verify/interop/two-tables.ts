@@ -23,14 +23,14 @@ const SECRET = new Uint8Array(16).fill(3)
 interface Case {
   readonly name: string
   readonly rule: Rule
-  readonly kindsHere: number
-  readonly kindsThere: number
-  readonly expected: (here: readonly Row[], there: readonly Row[]) => Row[]
+  readonly localKinds: number
+  readonly remoteKinds: number
+  readonly expected: (local: readonly Row[], remote: readonly Row[]) => Row[]
 }
 
 const CASES: readonly Case[] = [
-  { name: 'the newer row wins', rule: newerWins, kindsHere: 4, kindsThere: 3, expected: newestOf },
-  { name: 'PostgreSQL leads', rule: localWins, kindsHere: 0, kindsThere: DRIFTS, expected: (here) => [...here] },
+  { name: 'the newer row wins', rule: newerWins, localKinds: 4, remoteKinds: 3, expected: newestRows },
+  { name: 'PostgreSQL leads', rule: localWins, localKinds: 0, remoteKinds: DRIFTS, expected: (local) => [...local] },
 ]
 
 /** Runs the example that synchronizes two tables, against real databases. */
@@ -46,9 +46,9 @@ export const check: Check = {
     const redis = new Redis(`redis://${redisServer.address}`)
     try {
       await client.connect()
-      const here = new PostgresTable(client)
-      await here.create()
-      await runCases(here, new RedisTable(redis), size, report)
+      const local = new PostgresTable(client)
+      await local.create()
+      await runCases(local, new RedisTable(redis), size, report)
     } finally {
       await client.end()
       redis.disconnect()
@@ -57,7 +57,7 @@ export const check: Check = {
 }
 
 interface Setup {
-  readonly here: Table
+  readonly local: Table
   /** The URL of the server for the remote table. */
   readonly url: string
   readonly tables: DriftingTables
@@ -65,33 +65,33 @@ interface Setup {
   readonly report: Report
 }
 
-async function runCases(here: Table, there: Table, size: keyof typeof PLANS, report: Report): Promise<void> {
-  const server = serveSide(new TableSide(there, SECRET)).listen(0, '127.0.0.1')
+async function runCases(local: Table, remote: Table, size: keyof typeof PLANS, report: Report): Promise<void> {
+  const server = serveSide(new TableSide(remote, SECRET)).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const tables = new DriftingTables(here, there)
+  const tables = new DriftingTables(local, remote)
   try {
     await tables.fill(PLANS[size].rows)
-    for (const one of CASES) await checkCase(one, { here, url, tables, size, report })
-    for (const table of [here, there]) await checkConcurrentWrites(table, report)
+    for (const one of CASES) await checkCase(one, { local, url, tables, size, report })
+    for (const table of [local, remote]) await checkConcurrentWrites(table, report)
   } finally {
     server.close()
     server.closeAllConnections()
   }
 }
 
-async function checkCase({ name, rule, kindsHere, kindsThere, expected }: Case, setup: Setup): Promise<void> {
-  const { here, url, tables, size, report } = setup
+async function checkCase({ name, rule, localKinds, remoteKinds, expected }: Case, setup: Setup): Promise<void> {
+  const { local, url, tables, size, report } = setup
   const { changes } = PLANS[size]
   await tables.drift(changes)
-  const whole = textOfAll(expected(...(await tables.all())))
-  const side = new TableSide(here, SECRET)
+  const whole = serializeTable(expected(...(await tables.all())))
+  const side = new TableSide(local, SECRET)
   const [first, second] = [new RemoteSide(url), new RemoteSide(url)]
   const { writtenLocal, writtenRemote } = await keepEqual(side, first, rule)
-  const isRight = writtenLocal === kindsHere * changes && writtenRemote === kindsThere * changes
-  report.expect(isRight, `${name}: ${writtenLocal} rows were written here, ${writtenRemote} there`)
+  const isCorrect = writtenLocal === localKinds * changes && writtenRemote === remoteKinds * changes
+  report.expect(isCorrect, `${name}: ${writtenLocal} rows were written here, ${writtenRemote} there`)
   for (const rows of await tables.all())
-    report.expect(textOfAll(rows) === whole, `${name}: a table does not have the expected rows`)
+    report.expect(serializeTable(rows) === whole, `${name}: a table does not have the expected rows`)
   const again = await keepEqual(side, second, rule)
   report.expect(again.writtenLocal + again.writtenRemote === 0, `${name}: a second run wrote rows`)
   report.figure(`${name}, ${DRIFTS * changes} rows differ`, first.bytes, `bytes in ${first.requests} requests`)
@@ -112,14 +112,14 @@ async function checkConcurrentWrites(table: Table, report: Report): Promise<void
   report.expect(done === 0, `${done} rows were written though they had changed`)
 }
 
-function textOfAll(rows: readonly Row[]): string {
+function serializeTable(rows: readonly Row[]): string {
   return rows.map(serializeRow).join('\n')
 }
 
 /** Computes the expected rows from both complete tables. */
-function newestOf(here: readonly Row[], there: readonly Row[]): Row[] {
+function newestRows(local: readonly Row[], remote: readonly Row[]): Row[] {
   const newest = new Map<string, Row>()
-  for (const row of [...here, ...there]) {
+  for (const row of [...local, ...remote]) {
     if (row.updated_at > (newest.get(row.id)?.updated_at ?? 0)) newest.set(row.id, row)
   }
   return [...newest.values()].sort((a, b) => (a.id < b.id ? -1 : 1))

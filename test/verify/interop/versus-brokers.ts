@@ -1,7 +1,7 @@
 import { measurePubSub, PUBSUB_PLAN, type PubSubRow } from '../../../bench/pubsub/measure-pubsub.ts'
 import { CONTESTANTS, SERVERS } from '../../../bench/pubsub/contestant.ts'
 import { comparePubSub, describePubSub } from '../../../bench/pubsub/report.ts'
-import type { LoadFigures } from '../../../bench/pubsub/trial.ts'
+import type { LoadStats } from '../../../bench/pubsub/trial.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -42,22 +42,22 @@ export const check: Check = {
 
 function checkDeliveries(report: Report, { contestant, kind, bytes, rounds }: PubSubRow): void {
   const sum = (key: 'published' | 'lost' | 'duplicates'): number => rounds.reduce((all, round) => all + round[key], 0)
-  const what = `${contestant}, ${kind === 'death' ? 'a node dies' : kind}, ${bytes} bytes`
-  report.figure(`published: ${what}`, sum('published'))
+  const label = `${contestant}, ${kind === 'death' ? 'a node dies' : kind}, ${bytes} bytes`
+  report.figure(`published: ${label}`, sum('published'))
   report.figure('… lost', sum('lost'))
-  report.expect(sum('published') > 0, `${what}: nothing was published`)
-  report.expect(sum('duplicates') === 0, `${what}: ${sum('duplicates')} duplicate deliveries`)
+  report.expect(sum('published') > 0, `${label}: nothing was published`)
+  report.expect(sum('duplicates') === 0, `${label}: ${sum('duplicates')} duplicate deliveries`)
   if (contestant !== 'hearsay' && kind === 'death') return // the rivals do not guarantee this
   report.expect(
     sum('lost') === 0,
-    `${what}: ${sum('lost')} of ${sum('published')} messages did not reach every subscriber`,
+    `${label}: ${sum('lost')} of ${sum('published')} messages did not reach every subscriber`,
   )
 }
 
 /** The first few messages build the broadcast tree and arrive in several copies, so the average is slightly above 1. */
 function checkCopies(report: Report, rows: readonly PubSubRow[]): void {
   const rounds = rows.filter(({ contestant }) => contestant === 'hearsay').flatMap((row) => row.rounds)
-  const sum = (of: (one: LoadFigures) => number): number => rounds.reduce((all, one) => all + of(one), 0)
+  const sum = (of: (one: LoadStats) => number): number => rounds.reduce((all, one) => all + of(one), 0)
   const copies = sum((one) => one.published * (one.copies ?? 0)) / sum((one) => one.published)
   report.figure('copies per delivery, hearsay', copies, `(at most ${MAX_COPIES})`)
   report.expect(copies >= 1 && copies <= MAX_COPIES, `${copies.toFixed(2)} copies per delivery`)

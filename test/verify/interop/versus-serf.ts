@@ -36,9 +36,9 @@ export const check: Check = {
 /** Runs the benchmark in a separate process, which enters its own network namespace if it is allowed to. */
 async function runBenchmark(signal: AbortSignal): Promise<BothClusters> {
   const script = inProject('.build/bench/cluster.js')
-  const end = await runProgram(process.execPath, [script, '--json'], { timeoutMs: BENCHMARK_LIMIT_MS, signal })
+  const end = await runProgram(process.execPath, [script, '--json'], { timeoutMs: BENCHMARK_TIMEOUT_MS, signal })
   if (end.code !== 0) throw new Error(`the benchmark exited with code ${end.code}: ${end.stderr.slice(-1000)}`)
   return JSON.parse(end.stdout) as BothClusters
 }
 
-const BENCHMARK_LIMIT_MS = 1_800_000
+const BENCHMARK_TIMEOUT_MS = 1_800_000

@@ -3,8 +3,8 @@ import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, Report } from '../check.ts'
 
 const PLANS: Readonly<Record<'small' | 'full', BlockedLoopPlan>> = {
-  small: { nodes: 24, seconds: 6, blocks: 1, blockMs: 1200, deathLimitMs: 40_000 },
-  full: { nodes: 200, seconds: 60, blocks: 2, blockMs: 2000, deathLimitMs: 90_000 },
+  small: { nodes: 24, seconds: 6, blocks: 1, blockMs: 1200, deathTimeoutMs: 40_000 },
+  full: { nodes: 200, seconds: 60, blocks: 2, blockMs: 2000, deathTimeoutMs: 90_000 },
 }
 
 /** A blocked event loop must not cause false failure detections. */
@@ -45,5 +45,5 @@ function reportResult(report: Report, plan: BlockedLoopPlan, result: BlockedLoop
   report.expect(result.longestPauseMs >= plan.blockMs * 0.9, 'the event loop was not blocked')
   report.expect(result.packetsPerSecond > 0.5, 'too few packets were sent')
   report.expect(result.dropped === 0, `${result.dropped} inputs from our own nodes were dropped`)
-  report.expect(result.deathSeenAfterMs !== undefined, `a real failure was not detected within ${plan.deathLimitMs} ms`)
+  report.expect(result.deathSeenAfterMs !== undefined, `a real failure was not detected within ${plan.deathTimeoutMs} ms`)
 }

@@ -65,8 +65,8 @@ function reportTarget(report: Report, target: LiveTargetResult): void {
   // An ack decodes with any coordinate, because the coordinate is validated only if the ack matches a pending probe.
   const { ERR_BAD_COORDINATE: coordinates = 0, ...unreadable } = target.dropped
   const dropped = Object.values(unreadable).reduce((sum, count) => sum + count, 0)
-  const figure = (what: string, value: number | string, unit = ''): void =>
-    report.figure(`${name} node: ${what}`, value, unit)
+  const figure = (label: string, value: number | string, unit = ''): void =>
+    report.figure(`${name} node: ${label}`, value, unit)
   figure('packets received', target.received, `of ${target.sent}`)
   figure('streams', target.streams)
   figure('inputs that crash peers', target.crashInputs)

@@ -4,8 +4,8 @@ import type { Check, Report } from '../check.ts'
 
 const MIB = 1 << 20
 const PLANS: Readonly<Record<'small' | 'full', PayloadPlan>> = {
-  small: { bytes: 8 * MIB + 12_345, receivers: 2, limitMs: 60_000 },
-  full: { bytes: 1024 * MIB, receivers: 10, limitMs: 1_200_000 },
+  small: { bytes: 8 * MIB + 12_345, receivers: 2, timeoutMs: 60_000 },
+  full: { bytes: 1024 * MIB, receivers: 10, timeoutMs: 1_200_000 },
 }
 const MAX_MEMORY = 64 * MIB
 

@@ -6,7 +6,7 @@ import { replayedSeed } from '../../support/seed.ts'
 import type { Check, Report } from '../check.ts'
 
 /** Nodes respond from memory. Slower responses mean that the machine is overloaded and timings are meaningless. */
-const MAX_ANSWER_MS = 25
+const MAX_RESPONSE_MS = 25
 
 /** Performance limits, checked at full size only. */
 interface Limits {
@@ -73,7 +73,7 @@ function fullRuns(seed: number): NamedRun[] {
   } as const
   const latency = (): number => 100
   const limits = { medianMs: 400, maxMs: 600 }
-  const cut = { nodes: 5, rate: 50, seconds: 20, partitionEveryMs: 5000, restMs: 10_000 }
+  const partitioned = { nodes: 5, rate: 50, seconds: 20, partitionEveryMs: 5000, restMs: 10_000 }
   const others = ['g-set', 'g-counter', 'pn-counter', 'txn-rw-register', 'unique-ids', 'echo'] as const
   return [
     { name: 'broadcast (3d)', run: { ...broadcast, latency }, limits: { ...limits, messages: 12.5 } },
@@ -85,7 +85,7 @@ function fullRuns(seed: number): NamedRun[] {
     { name: 'broadcast, 5 s partitions (3c)', run: { ...broadcast, latency, partitionEveryMs: 5000 } },
     ...others.map((workload, i) => {
       const own = deriveSeed(seed, i)
-      const run = { ...cut, workload, seed: own, latency: exponential(100, new Rng(own)) }
+      const run = { ...partitioned, workload, seed: own, latency: exponential(100, new Rng(own)) }
       return { name: `${workload}, 5 s partitions, exponential latency`, run }
     }),
   ]
@@ -103,7 +103,7 @@ function reportOutcome(report: Report, name: string, outcome: WorkloadOutcome): 
 }
 
 function checkLimits(report: Report, name: string, outcome: WorkloadOutcome, limits: Limits): void {
-  if (outcome.responseMs > MAX_ANSWER_MS) {
+  if (outcome.responseMs > MAX_RESPONSE_MS) {
     return report.note(`${name}: the machine was overloaded, so only correctness was checked`)
   }
   const { messages = Infinity, medianMs = Infinity, maxMs = Infinity } = limits

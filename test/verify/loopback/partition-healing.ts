@@ -8,7 +8,7 @@ interface Variant {
   readonly plan: SplitPlan
 }
 
-const FULL: SplitPlan = { nodes: 40, settings: { profile: 'lan' }, partitionMs: 30_000, healLimitMs: 180_000 }
+const FULL: SplitPlan = { nodes: 40, settings: { profile: 'lan' }, partitionMs: 30_000, healTimeoutMs: 180_000 }
 const BY_RECONNECTION = 'reconnection'
 
 /** Nodes keep gossiping to dead members for a while. After that, only periodic reconnection can heal a partition. */
@@ -30,7 +30,7 @@ const VARIANTS: Readonly<Record<'small' | 'full', readonly Variant[]>> = {
           serf: { reconnectIntervalMs: 500 },
         },
         partitionMs: 5000,
-        healLimitMs: 30_000,
+        healTimeoutMs: 30_000,
       },
     },
   ],
@@ -71,7 +71,7 @@ function reportResult(report: Report, by: string, plan: SplitPlan, result: Split
   figure('nodes that received an event afterwards', result.received, `of ${result.live}`)
   const wasPartitioned = result.failedViews >= result.views * MIN_FAILED
   report.expect(wasPartitioned, `${by}: the halves did not declare each other failed, so the partition had no effect`)
-  report.expect(result.mergedAfterMs !== undefined, `${by}: the cluster did not heal within ${plan.healLimitMs} ms`)
+  report.expect(result.mergedAfterMs !== undefined, `${by}: the cluster did not heal within ${plan.healTimeoutMs} ms`)
   report.expect(result.received === result.live, `${by}: an event reached ${result.received} of ${result.live} nodes`)
 }
 

@@ -3,8 +3,8 @@ import { builtScript } from '../../support/project.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const PLANS: Readonly<Record<CheckSize, ReplicasPlan>> = {
-  small: { nodes: 4, writesPerSecond: 200, writingMs: 4000, killed: 2, awayMs: 500, limitMs: 60_000 },
-  full: { nodes: 9, writesPerSecond: 2000, writingMs: 30_000, killed: 3, awayMs: 5000, limitMs: 600_000 },
+  small: { nodes: 4, writesPerSecond: 200, writingMs: 4000, killed: 2, awayMs: 500, timeoutMs: 60_000 },
+  full: { nodes: 9, writesPerSecond: 2000, writingMs: 30_000, killed: 3, awayMs: 5000, timeoutMs: 600_000 },
 }
 /**
  * The maximum ratio of bytes transferred to bytes missing. Concurrent writes and retries on slow machines add overhead.
@@ -40,7 +40,7 @@ function reportResult(report: Report, plan: ReplicasPlan, result: ReplicasResult
   report.figure('byte-identical replicas', result.same)
   report.figure('acknowledged writes lost', result.lost.length)
   report.expect(result.same === plan.nodes, `${result.same} of ${plan.nodes} replicas are identical`)
-  for (const what of result.lost.slice(0, 10)) report.expect(false, `${what} was acknowledged but lost`)
+  for (const label of result.lost.slice(0, 10)) report.expect(false, `${label} was acknowledged but lost`)
 }
 
 function reportRecovery(report: Report, { wasWiped, ms, fetched }: Recovery, maxOverhead: number): void {

@@ -5,11 +5,11 @@ import { waitUntil } from '../../support/wait-until.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 /** How many agents to terminate in total, and how many at once. */
-const PLANS: Readonly<Record<CheckSize, { readonly agents: number; readonly atOnce: number }>> = {
-  small: { agents: 3, atOnce: 3 },
-  full: { agents: 100, atOnce: 4 },
+const PLANS: Readonly<Record<CheckSize, { readonly agents: number; readonly concurrency: number }>> = {
+  small: { agents: 3, concurrency: 3 },
+  full: { agents: 100, concurrency: 4 },
 }
-const LIMIT_MS = 2000
+const MAX_EXIT_MS = 2000
 
 /** How an agent exited. */
 interface Exit {
@@ -26,7 +26,7 @@ export const check: Check = {
   title: 'on SIGTERM an agent is seen as left within 2 s, never as failed, and exits with 0',
   smallTimeoutMs: 120_000,
   async run(size, report, signal) {
-    const { agents, atOnce } = PLANS[size]
+    const { agents, concurrency } = PLANS[size]
     const peers = await startPeers()
     const failed: string[] = []
     for (const peer of peers) peer.on('fail', ({ name }) => failed.push(`${name} for ${peer.name}`))
@@ -35,7 +35,7 @@ export const check: Check = {
       while (exits.length < agents) {
         signal.throwIfAborted()
         report.progress(`${exits.length} of ${agents} agents have exited`)
-        const names = Array.from({ length: atOnce }, (_, i) => `agent-${exits.length + i + 1}`)
+        const names = Array.from({ length: concurrency }, (_, i) => `agent-${exits.length + i + 1}`)
         exits.push(...(await terminateAll(peers, names)))
       }
     } finally {
@@ -82,12 +82,12 @@ async function untilLeft(peers: readonly HearsayNode[], name: string): Promise<n
 function reportExits(report: Report, size: CheckSize, exits: readonly Exit[], failed: readonly string[]): void {
   const last = Math.max(...exits.map(({ seenAfterMs }) => seenAfterMs))
   const bad = exits.filter(({ code }) => code !== 0)
-  const late = exits.filter(({ seenAfterMs }) => seenAfterMs > LIMIT_MS)
+  const late = exits.filter(({ seenAfterMs }) => seenAfterMs > MAX_EXIT_MS)
   report.figure('agents terminated', exits.length)
   report.figure('slowest leave', last, 'ms')
   report.expect(failed.length === 0, `failed: ${failed.join(', ')}`)
   for (const { name, code, output } of bad) report.expect(false, `${name} exited with ${code}: ${output.slice(-500)}`)
   // The small size shares the CPU with other tests, so it checks no timing.
   if (size === 'full')
-    report.expect(late.length === 0, `${late.length} agents took more than ${LIMIT_MS} ms to be seen as left`)
+    report.expect(late.length === 0, `${late.length} agents took more than ${MAX_EXIT_MS} ms to be seen as left`)
 }

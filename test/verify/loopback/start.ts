@@ -9,7 +9,7 @@ import type { Check, Report } from '../check.ts'
 const ARGUMENTS = ['--seconds', '20', '--json']
 const AGENTS = 5
 /** Allows for installing and building on a slow machine. */
-const LIMIT_MS = 600_000
+const TIMEOUT_MS = 600_000
 
 /** The first command that a new user runs. */
 export const check: Check = {
@@ -32,7 +32,7 @@ async function onFreshClone(report: Report, signal: AbortSignal): Promise<void> 
     report.expect(cloned.code === 0, `git clone: ${cloned.stderr}`)
     report.progress('npm start, including install and build')
     const started = performance.now()
-    const end = await runProgram('npm', ['start', '--', ...ARGUMENTS], { cwd: folder, timeoutMs: LIMIT_MS, signal })
+    const end = await runProgram('npm', ['start', '--', ...ARGUMENTS], { cwd: folder, timeoutMs: TIMEOUT_MS, signal })
     report.figure('npm start, including set-up', (performance.now() - started) / 1000, 's')
     await checkRun(report, end, folder)
   } finally {
@@ -47,7 +47,7 @@ async function checkRun(report: Report, end: ProgramResult, marker: string): Pro
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as UpLine)
   checkStages(report, lines)
-  const left = agentsLeft(lines, marker)
+  const left = remainingAgents(lines, marker)
   report.figure('processes left', left.length)
   report.expect(left.length === 0, `still running: ${left.join('; ')}`)
 }
@@ -63,7 +63,7 @@ function checkStages(report: Report, lines: readonly UpLine[]): void {
   const again = lines.findIndex((line, i) => i > restarted && line.type === 'all-alive' && line.members === AGENTS)
   const stages = { converged, killed, failed, restarted, again }
   for (const [stage, index] of Object.entries(stages)) report.expect(index >= 0, `the stage "${stage}" is missing`)
-  const victims = new Set([killed, failed, restarted].map((index) => nameIn(lines[index])))
+  const victims = new Set([killed, failed, restarted].map((index) => agentName(lines[index])))
   report.expect(victims.size === 1, `different agents were killed, detected and restarted: ${[...victims].join(', ')}`)
   const [first, seen, last] = [lines[converged], lines[failed], lines[again]]
   if (first?.type === 'all-alive') report.figure('converged', first.afterMs, 'ms after the start')
@@ -75,19 +75,19 @@ function checkStages(report: Report, lines: readonly UpLine[]): void {
   report.expect(lines.at(-1)?.type === 'ended', 'the last line is not "ended"')
 }
 
-function nameIn(line: UpLine | undefined): string {
+function agentName(line: UpLine | undefined): string {
   return line !== undefined && 'name' in line ? line.name : 'none'
 }
 
 /**
  * Returns the command lines of the agents that still run. `marker` filters out unrelated processes that reuse a pid.
  */
-function agentsLeft(lines: readonly UpLine[], marker: string): string[] {
+function remainingAgents(lines: readonly UpLine[], marker: string): string[] {
   const pids = lines.flatMap((line) => (line.type === 'agent-started' ? [line.pid] : []))
-  return pids.map(commandOf).filter((command) => command.includes(marker))
+  return pids.map(readCommandLine).filter((command) => command.includes(marker))
 }
 
-function commandOf(pid: number): string {
+function readCommandLine(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').trim()
   } catch {

@@ -16,10 +16,10 @@ async function checkCrashes(report: Report, signal: AbortSignal): Promise<void> 
   const plan = CRASHES
   const progress = (text: string): void => report.progress(text)
   const figures = await crashCase(plan, { progress, signal })
-  const what = `${plan.nodes} nodes of which ${plan.crashes} crash`
-  report.figure(`${what}: peak memory`, figures.peakBytes / 2 ** 30, 'GiB')
-  report.figure(`${what}: CPU`, figures.cpuSeconds, `s for ${plan.virtualMs / 1000} virtual s`)
-  report.figure(`${what}: suspicions and deaths sent`, figures.updatesSent)
+  const label = `${plan.nodes} nodes of which ${plan.crashes} crash`
+  report.figure(`${label}: peak memory`, figures.peakBytes / 2 ** 30, 'GiB')
+  report.figure(`${label}: CPU`, figures.cpuSeconds, `s for ${plan.virtualMs / 1000} virtual s`)
+  report.figure(`${label}: suspicions and deaths sent`, figures.updatesSent)
   report.figure('crashes detected by every survivor', figures.detectedByAll)
   report.figure('survivors that detected a crash, min', 100 * figures.minDetectedShare, '%')
   report.figure('detection time, median', figures.medianMs, 'ms')

@@ -31,16 +31,16 @@ export const check: Check = {
 /** A plan that would take minutes. */
 const LONG = ['plan', '--nodes', '1000', '--detect-p99', '5s', '--workers', '2']
 /** Start-up takes a few tenths of a CPU second, so a process that has used this much is computing. */
-const UNDER_WAY_CPU_SECONDS = 1
+const STARTUP_CPU_SECONDS = 1
 const INTERRUPTED = 130
 
 async function checkCancellation(report: Report): Promise<void> {
   report.progress('a plan is interrupted')
   const long = new TestProcess(process.execPath, [HEARSAY_LAB, ...LONG])
   const hasExited = (): boolean => long.child.exitCode !== null || long.child.signalCode !== null
-  const isUnderWay = (): boolean => hasExited() || cpuSeconds(long.pid) > UNDER_WAY_CPU_SECONDS
+  const isComputing = (): boolean => hasExited() || cpuSeconds(long.pid) > STARTUP_CPU_SECONDS
   try {
-    await waitUntil('the long plan is computing', isUnderWay)
+    await waitUntil('the long plan is computing', isComputing)
     report.expect(!hasExited(), `the long plan exited by itself: ${long.output.slice(-500)}`)
     long.signal('SIGINT')
     await long.exited

@@ -4,11 +4,11 @@ import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 
 /** Deliberately faulty clients that the consistency checker must catch. */
-const PLANTED: Readonly<Record<Exclude<ClientBehavior, 'correct'>, string>> = {
+const FAULTY_CLIENTS: Readonly<Record<Exclude<ClientBehavior, 'correct'>, string>> = {
   'bypasses-session': 'clients that see effects without causes',
   'drops-token': 'clients that move without a token',
 }
-const MAX_PLANTED = 50
+const MAX_FAULTY_SEEDS = 50
 
 /** Checks the histories of store clients under random faults, in virtual time. */
 export const check: Check = seedCheck({
@@ -26,16 +26,16 @@ export const check: Check = seedCheck({
       wiped: 'disks lost',
     })
     report.figure('clients that waited for a lost write', sum(outcomes, 'abandoned'))
-    if (outcomes.length > 1) findPlanted(report, Math.min(outcomes.length, MAX_PLANTED))
+    if (outcomes.length > 1) detectFaultyClients(report, Math.min(outcomes.length, MAX_FAULTY_SEEDS))
   },
 })
 
 /** Shows that the checker can fail, by running it on the faulty clients. */
-function findPlanted(report: Report, seeds: number): void {
-  for (const [conduct, name] of Object.entries(PLANTED)) {
+function detectFaultyClients(report: Report, seeds: number): void {
+  for (const [behavior, name] of Object.entries(FAULTY_CLIENTS)) {
     let found = 0
     for (let seed = 1; seed <= seeds; seed++)
-      if (runConsistencySeed(seed, conduct as ClientBehavior).failure !== undefined) found++
+      if (runConsistencySeed(seed, behavior as ClientBehavior).failure !== undefined) found++
     report.figure(`violations found in ${seeds} runs with ${name}`, found)
     report.expect(found > 0, `no violation was found with ${name}`)
   }

@@ -4,9 +4,9 @@ import type { Check } from '../check.ts'
 
 const SIZES = { small: [8, 32], full: [8, 64, 256] }
 const SEEDS = ['n0', 'n1', 'n2']
-const SETTLE_LIMIT_MS = 120_000
+const SETTLE_TIMEOUT_MS = 120_000
 /** Time for membership updates to drain and the broadcast overlay to stabilize after the cluster has converged. */
-const CALM_MS = 300_000
+const QUIET_PERIOD_MS = 300_000
 const MEASURED_MS = 60_000
 /**
  * With the `lan` profile a node sends one ping and, on average, one ack per second. The remainder covers overlay
@@ -35,9 +35,9 @@ async function packetsPerNodeAndSecond(count: number): Promise<number> {
   const net = virtualNetwork({ seed: count, latency: { kind: 'uniform', minMs: 0.2, maxMs: 2 } })
   const nodes: HearsayNode[] = []
   for (let i = 0; i < count; i++) nodes.push(await net.createNode({ name: `n${i}`, join: SEEDS.slice(0, i) }))
-  const isWhole = (): boolean => nodes.every((node) => node.members().length === count)
-  await net.until(isWhole, SETTLE_LIMIT_MS)
-  await net.advance(CALM_MS)
+  const isComplete = (): boolean => nodes.every((node) => node.members().length === count)
+  await net.until(isComplete, SETTLE_TIMEOUT_MS)
+  await net.advance(QUIET_PERIOD_MS)
   const packets = (): number => nodes.reduce((sum, node) => sum + node.stats().packetsReceived, 0)
   const before = packets()
   await net.advance(MEASURED_MS)

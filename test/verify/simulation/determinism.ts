@@ -26,7 +26,7 @@ const RUNS = { small: 4, full: 100 }
 const WORKERS: Readonly<Record<CheckSize, readonly number[]>> = { small: [1], full: [1, 4] }
 const OTHER_NODES: Readonly<Record<CheckSize, readonly number[]>> = { small: [], full: [20, 22, 24] }
 const SCRIPT = 'test/swarm/scenarios-process.js'
-const RUN_LIMIT_MS = 120_000
+const RUN_TIMEOUT_MS = 120_000
 
 /** The same seed gives the same run: repeatedly, in other threads and on other versions of Node. */
 export const check: Check = {
@@ -97,7 +97,7 @@ async function onNode(
 ): Promise<void> {
   report.progress(`Node ${major}`)
   const node = await installNode(major, signal)
-  const { code, stdout, stderr } = await runProgram(node, [script], { timeoutMs: RUN_LIMIT_MS, signal })
+  const { code, stdout, stderr } = await runProgram(node, [script], { timeoutMs: RUN_TIMEOUT_MS, signal })
   if (code !== 0) return report.expect(false, `Node ${major} exited with ${code}: ${stderr.slice(-1000)}`)
   const [version = '', ...outcomes] = JSON.parse(stdout) as string[]
   report.expect(version.startsWith(`v${major}.`), `expected Node ${major}, but ${version} ran`)

@@ -7,8 +7,8 @@ import {
 import type { Check, Report } from '../check.ts'
 
 /** The maximum number of messages in one ordering. */
-const LIVING = { small: 4, full: 8 }
-const WITH_DEATHS = { small: 3, full: 5 }
+const MAX_MESSAGES = { small: 4, full: 8 }
+const MAX_MESSAGES_WITH_DEATHS = { small: 3, full: 5 }
 
 /** SWIM's published rules for which membership message overrides which. */
 export const check: Check = {
@@ -20,18 +20,18 @@ export const check: Check = {
     report.progress('orders without a death')
     reportOutcome(
       report,
-      `orders of up to ${LIVING[size]} messages without a death`,
-      checkOrdersWithoutDeaths(LIVING[size]),
+      `orders of up to ${MAX_MESSAGES[size]} messages without a death`,
+      checkOrdersWithoutDeaths(MAX_MESSAGES[size]),
     )
     report.progress('orders with deaths')
-    reportOutcome(report, `orders of up to ${WITH_DEATHS[size]} messages`, checkOrdersWithDeaths(WITH_DEATHS[size]))
+    reportOutcome(report, `orders of up to ${MAX_MESSAGES_WITH_DEATHS[size]} messages`, checkOrdersWithDeaths(MAX_MESSAGES_WITH_DEATHS[size]))
     report.note('within one incarnation, the first of "dead" and "left" wins, as in memberlist')
     return Promise.resolve()
   },
 }
 
-function reportOutcome(report: Report, what: string, { tried, failures }: RuleOutcome): void {
-  report.figure(what, tried)
-  report.expect(tried > 200, `only ${tried} ${what} were tried`)
-  for (const failure of failures) report.expect(false, `${what}: ${failure}`)
+function reportOutcome(report: Report, label: string, { tried, failures }: RuleOutcome): void {
+  report.figure(label, tried)
+  report.expect(tried > 200, `only ${tried} ${label} were tried`)
+  for (const failure of failures) report.expect(false, `${label}: ${failure}`)
 }

@@ -30,7 +30,7 @@ const ODE_LIMIT = 0.008
 const BLOCK_NODES = 1e8
 const COUNT_NODES = 1e12
 const REFERENCE_LIMIT = 1.2
-const COUNT_LIMIT_MS = 1000
+const MAX_COUNT_MS = 1000
 
 /** Compares the population engines with each other, with the differential equations and with C++. */
 export const check: Check = {
@@ -76,7 +76,7 @@ async function checkSpeed(report: Report, signal: AbortSignal): Promise<void> {
   report.progress('10^12 nodes by counts')
   const counts = measureEngine({ nodes: COUNT_NODES, mode: 'push-pull', seed: SEED }, 'counts', 5)
   report.figure('10^12 nodes push-pull by counts', counts.cpuMs, 'ms CPU')
-  report.expect(counts.cpuMs < COUNT_LIMIT_MS, `10^12 nodes took ${counts.cpuMs.toFixed(0)} ms CPU`)
+  report.expect(counts.cpuMs < MAX_COUNT_MS, `10^12 nodes took ${counts.cpuMs.toFixed(0)} ms CPU`)
   report.progress('10^8 nodes by blocks')
   const blocks = measureEngine({ nodes: BLOCK_NODES, mode: 'push-pull', seed: SEED }, 'blocks', 7)
   report.figure('10^8 nodes push-pull by blocks', blocks.cpuMs, 'ms CPU')

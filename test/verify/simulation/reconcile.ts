@@ -1,4 +1,4 @@
-import { type DifferenceFigures, measureReconcile } from '../../../bench/reconcile/measure-reconcile.ts'
+import { type DifferenceStats, measureReconcile } from '../../../bench/reconcile/measure-reconcile.ts'
 import type { Check, Report } from '../check.ts'
 
 const PLANS = {
@@ -32,7 +32,7 @@ export const check: Check = {
 }
 
 function checkDifference(
-  { difference, methods, symbolOverhead, wholeLeaves }: DifferenceFigures,
+  { difference, methods, symbolOverhead, wholeLeaves }: DifferenceStats,
   report: Report,
 ): void {
   for (const [name, { bytes, roundTrips }] of Object.entries(methods))

@@ -3,7 +3,7 @@ import type { Check } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 
 /** The fraction of seeds in which randomly placed unresponsive nodes may disconnect the graph. */
-const MAX_CUT_OFF = 0.05
+const MAX_DISCONNECTED_SHARE = 0.05
 
 /** Relay protocols under random faults and with Byzantine peers, in virtual time. */
 export const check: Check = seedCheck({
@@ -13,17 +13,17 @@ export const check: Check = seedCheck({
   seeds: { small: 15, full: 500 },
   runSeed: runRelaySeed,
   summarize(report, outcomes) {
-    const judged = outcomes.filter(({ isPartitioned }) => !isPartitioned)
-    reportTotals(report, judged, { carried: 'messages and batches held by a live node' })
-    report.figure('… not delivered exactly once to every live node', sum(judged, 'incomplete'))
-    reportTotals(report, judged, {
+    const evaluated = outcomes.filter(({ isPartitioned }) => !isPartitioned)
+    reportTotals(report, evaluated, { carried: 'messages and batches held by a live node' })
+    report.figure('… not delivered exactly once to every live node', sum(evaluated, 'incomplete'))
+    reportTotals(report, evaluated, {
       timeouts: 'requests that timed out',
       rejected: 'bodies and batches that were rejected',
       collisions: 'short id collisions',
       fallbacks: 'batches reconstructed incorrectly from short ids',
     })
-    const cutOff = outcomes.length - judged.length
+    const cutOff = outcomes.length - evaluated.length
     report.figure('seeds in which unresponsive nodes disconnected the graph', cutOff)
-    report.expect(cutOff <= Math.max(1, MAX_CUT_OFF * outcomes.length), `${cutOff} seeds had a disconnected graph`)
+    report.expect(cutOff <= Math.max(1, MAX_DISCONNECTED_SHARE * outcomes.length), `${cutOff} seeds had a disconnected graph`)
   },
 })

@@ -8,7 +8,7 @@ const SIZES = { small: { failing: 1, maxNodes: 12 }, full: { failing: 8, maxNode
 const MAX_RUNS = 400
 const MAX_FAULTS = 3
 /** With refutation disabled the cluster never heals. A healthy cluster converges well within this time. */
-const HEAL_LIMIT_MS = 100_000
+const HEAL_TIMEOUT_MS = 100_000
 const MAX_SEEDS = 200
 
 /** The shrinker reduces the failures of a deliberate bug to minimal fault schedules. */
@@ -33,7 +33,7 @@ export const check: Check = {
   },
 }
 
-const BUG = { plantBug: true, healLimitMs: HEAL_LIMIT_MS }
+const BUG = { injectBug: true, healTimeoutMs: HEAL_TIMEOUT_MS }
 
 function reduce({ seed, faults, nodes }: SeedOutcome, fingerprint: string, report: Report): void {
   const { shrunk, replayFile, command } = shrinkSeed(seed, {

@@ -6,7 +6,7 @@ import type { Check, Report } from '../check.ts'
 import { seedCheck, sum, reportTotals } from '../seed-check.ts'
 
 /** The outcome of a sale, with the units that the same sale loses when dead nodes' shares are not inherited. */
-interface Compared extends SaleOutcome {
+interface SaleComparison extends SaleOutcome {
   readonly lost: number
 }
 
@@ -14,13 +14,13 @@ const seeds = seedCheck({
   name: 'stock',
   title: 'a stock sold in three partitions is never oversold, and the shares of dead nodes are sold by the survivors',
   seeds: { small: 2, full: 20 },
-  runSeed(seed): Compared {
+  runSeed(seed): SaleComparison {
     const kept = runSaleSeed(seed, BoundedCounter)
     const outcome = runSaleSeed(seed, Stock)
     return { ...outcome, lost: kept.unsold, failure: outcome.failure ?? kept.failure }
   },
   summarize(report, outcomes) {
-    reportTotals(report, outcomes, { wanted: 'wanted', sold: 'sold', lost: 'lost with dead nodes without inheritance' })
+    reportTotals(report, outcomes, { requested: 'requested', sold: 'sold', lost: 'lost with dead nodes without inheritance' })
     const [lost, unsold] = [sum(outcomes, 'lost'), sum(outcomes, 'unsold')]
     report.figure('sales lost with a Stock', unsold)
     report.expect(
@@ -31,7 +31,7 @@ const seeds = seedCheck({
 })
 
 /** Units lost with dead nodes can mask units sold twice, so the faulty counter runs with several seeds. */
-const HASTY_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8]
+const UNSAFE_COUNTER_SEEDS = [1, 2, 3, 4, 5, 6, 7, 8]
 
 /** Flash sales, in virtual time. */
 export const check: Check = {
@@ -39,7 +39,7 @@ export const check: Check = {
   async run(size, report, signal) {
     await seeds.run(size, report, signal)
     if (replayedSeed() !== undefined) return
-    const isCaught = HASTY_SEEDS.some((seed) => runSaleSeed(seed, UnsafeCounter).failure !== undefined)
+    const isCaught = UNSAFE_COUNTER_SEEDS.some((seed) => runSaleSeed(seed, UnsafeCounter).failure !== undefined)
     report.expect(isCaught, 'the check did not catch a counter that inherits from live nodes')
     if (size === 'full') sellMillion(report)
   },
@@ -47,9 +47,9 @@ export const check: Check = {
 
 function sellMillion(report: Report): void {
   report.progress('a million customers')
-  const { wanted, sold, unsold, failure } = runSaleSeed(1, Stock, { nodes: 20, customers: 1_000_000 })
-  report.figure('large sale, requested', wanted)
+  const { requested, sold, unsold, failure } = runSaleSeed(1, Stock, { nodes: 20, customers: 1_000_000 })
+  report.figure('large sale, requested', requested)
   report.figure('large sale, sold', sold)
   report.figure('large sale, lost', unsold)
-  report.expect(failure === undefined && wanted >= 1_000_000, `large sale: ${failure ?? `only ${wanted} items were requested`}`)
+  report.expect(failure === undefined && requested >= 1_000_000, `large sale: ${failure ?? `only ${requested} items were requested`}`)
 }

@@ -14,7 +14,7 @@ import { seedCheck, sum } from '../seed-check.ts'
 const MAX_SHRUNK = 2
 const SHRINK_RUNS = 200
 /** With refutation disabled the cluster never heals. */
-const BUG: SeedOptions = { plantBug: true, healLimitMs: 100_000 }
+const BUG: SeedOptions = { injectBug: true, healTimeoutMs: 100_000 }
 const BUG_SEEDS = { small: 4, full: 20 }
 
 const healing = seedCheck({
@@ -35,7 +35,7 @@ export const check: Check = {
     const only = replayedSeed()
     if (only !== undefined) return replay(only, report)
     await healing.run(size, report, signal)
-    plantedBug(report, BUG_SEEDS[size])
+    detectInjectedBug(report, BUG_SEEDS[size])
   },
 }
 
@@ -103,17 +103,17 @@ function summarize(report: Report, outcomes: readonly SeedOutcome[]): void {
   for (const outcome of failed.slice(0, MAX_SHRUNK)) reportShrunk(outcome, report)
 }
 
-function plantedBug(report: Report, seeds: number): void {
+function detectInjectedBug(report: Report, seeds: number): void {
   const outcomes = Array.from({ length: seeds }, (_, i) => runSeed(i + 1, BUG))
-  const caught = outcomes.find((outcome) => outcome.failure !== undefined)
-  report.expect(caught !== undefined, `none of ${seeds} seeds detected that refutation was disabled`)
-  if (caught === undefined) return
+  const failing = outcomes.find((outcome) => outcome.failure !== undefined)
+  report.expect(failing !== undefined, `none of ${seeds} seeds detected that refutation was disabled`)
+  if (failing === undefined) return
   report.figure('planted bug caught in', outcomes.filter((o) => o.failure !== undefined).length, `of ${seeds} seeds`)
-  const replayed = `HEARSAY_SEED=${caught.seed} HEARSAY_PLANT_BUG=1 npm run verify -- swarm`
-  report.note(`planted bug: seed ${caught.seed}: ${caught.failure}\n${replayed}`)
-  const again = runSeed(caught.seed, BUG)
+  const replayed = `HEARSAY_SEED=${failing.seed} HEARSAY_PLANT_BUG=1 npm run verify -- swarm`
+  report.note(`planted bug: seed ${failing.seed}: ${failing.failure}\n${replayed}`)
+  const again = runSeed(failing.seed, BUG)
   report.expect(
-    again.failure === caught.failure && again.traceHash === caught.traceHash,
+    again.failure === failing.failure && again.traceHash === failing.traceHash,
     'the planted bug did not replay',
   )
 }

@@ -40,7 +40,7 @@ export const check: Check = {
       report.expect(checked > 5, `${file}: only ${checked} comparisons`)
       for (const failure of failures) report.expect(false, `${file}: ${failure}`)
     }
-    everyFileIsRead(report)
+    checkAllFilesAreUsed(report)
     return Promise.resolve()
   },
 }
@@ -57,11 +57,11 @@ function codec(report: Report): void {
   report.figure('accept/reject cases', outcomes.cases)
   report.figure('… with the outcome of memberlist', outcomes.matching)
   report.figure('… decided above the codec', outcomes.decidedAbove)
-  report.figure('… with a safer outcome', outcomes.safer.length)
+  report.figure('… with a safer outcome', outcomes.stricter.length)
   for (const { reason, count } of result.skipped) report.note(`not encoded to the same bytes, ${count}: ${reason}`)
   for (const { reason, count } of result.rejected) report.note(`refused, ${count}: ${reason}`)
-  for (const { id, reason } of outcomes.safer) report.note(`safer than memberlist, ${id}: ${reason}`)
-  const matching = outcomes.matching + outcomes.decidedAbove + outcomes.safer.length
+  for (const { id, reason } of outcomes.stricter) report.note(`safer than memberlist, ${id}: ${reason}`)
+  const matching = outcomes.matching + outcomes.decidedAbove + outcomes.stricter.length
   report.expect(matching === outcomes.cases, `${outcomes.cases - matching} cases have a different outcome`)
   const explained = result.skipped.reduce((sum, { count }) => sum + count, 0)
   const missing = result.decoded + result.structsDecoded - result.reencoded - result.structsReencoded
@@ -70,7 +70,7 @@ function codec(report: Report): void {
 }
 
 /** Fails if a vector file is not read by any check. */
-function everyFileIsRead(report: Report): void {
+function checkAllFilesAreUsed(report: Report): void {
   const files = vectorFileNames()
   const vectors = loadVectors()
   report.figure('files', files.length)

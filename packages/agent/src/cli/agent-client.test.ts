@@ -14,11 +14,11 @@ afterEach(() => {
 })
 
 /** Starts a server with this listener, and returns a client for it. */
-async function startClient(listener: RequestListener, limitMs?: number): Promise<AgentClient> {
+async function startClient(listener: RequestListener, timeoutMs?: number): Promise<AgentClient> {
   const listening = createServer(listener)
   server = listening
   await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve))
-  return new AgentClient(`127.0.0.1:${(listening.address() as AddressInfo).port}`, limitMs)
+  return new AgentClient(`127.0.0.1:${(listening.address() as AddressInfo).port}`, timeoutMs)
 }
 
 function respondingWith(status: number, body: string): Promise<AgentClient> {

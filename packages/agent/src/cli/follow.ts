@@ -5,7 +5,7 @@ import { timerMs } from './numbers.ts'
 /** Limits for following a stream. Default: unlimited. */
 export interface FollowOptions {
   readonly count?: number | undefined
-  readonly seconds?: number | undefined
+  readonly timeout?: number | undefined
 }
 
 /**
@@ -16,7 +16,7 @@ export interface FollowOptions {
 export async function follow<T>(
   client: AgentClient,
   openStream: (timeout: AbortSignal | undefined) => AsyncIterable<T>,
-  { count = Infinity, seconds }: FollowOptions,
+  { count = Infinity, timeout: seconds }: FollowOptions,
   print: (line: T) => boolean,
 ): Promise<void> {
   const timeout = seconds === undefined ? undefined : AbortSignal.timeout(timerMs(seconds))

@@ -69,15 +69,15 @@ describe('hearsay', () => {
 
   it.each([
     ['up', '--seconds'],
-    ['monitor', '--seconds'],
-    ['subscribe', '--seconds'],
-    ['trace', '--seconds'],
+    ['monitor', '--timeout'],
+    ['subscribe', '--timeout'],
+    ['trace', '--timeout'],
     ['query', '--timeout'],
     ['ping', '--timeout'],
     ['reach', '--timeout'],
     ['store set', '--ttl'],
-    ['store watch', '--seconds'],
-    ['store repair', '--seconds'],
+    ['store watch', '--timeout'],
+    ['store repair', '--timeout'],
   ])('parses "%s %s" as a duration, and documents the units', async (command, flag) => {
     expect(await unwrappedHelp(command)).toMatch(new RegExp(`${flag} <DURATION> [^<]*\\(500ms, 2s, 5m, 1h; `))
     const { code, stderr } = await runCli([...command.split(' '), flag, '2d'])

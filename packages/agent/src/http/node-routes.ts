@@ -124,8 +124,8 @@ function addTagRoutes(http: FastifyInstance, { node }: RouteTarget): void {
     return currentTags()
   })
   http.patch('/v1/hearsay/tags', (request) => {
-    const { set, delete: unwanted } = validate(tagChangesBody, request.body)
-    const kept = Object.entries(node.tags).filter(([key]) => !unwanted.includes(key))
+    const { set, delete: deletedTags } = validate(tagChangesBody, request.body)
+    const kept = Object.entries(node.tags).filter(([key]) => !deletedTags.includes(key))
     node.setTags({ ...Object.fromEntries(kept), ...set })
     return currentTags()
   })

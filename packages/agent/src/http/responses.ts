@@ -103,7 +103,7 @@ export interface EventResponse extends Versioned, SendResult {}
 export interface PublishResponse extends Versioned, PublishResult {}
 
 /** `GET trace`. `publisher` and `publishedAt` are null if no member knows the message. */
-export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'unaware' | 'silent'> {
+export interface TraceResponse extends Versioned, Pick<MessageTrace, 'id' | 'noRecord' | 'silent'> {
   readonly publisher: string | null
   /** Milliseconds since the Unix epoch. */
   readonly publishedAt: number | null

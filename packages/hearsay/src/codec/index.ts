@@ -8,14 +8,7 @@ export {
   type TransportFrame,
   FRAME_HEADER_BYTES,
 } from './alertmanager/transport-frame.ts'
-export {
-  compactBlockBytes,
-  decodeCompactBlock,
-  decodeIndexes,
-  encodeCompactBlock,
-  encodeIndexes,
-  indexesBytes,
-} from './bip152/compact-block.ts'
+export { decodeCompactBlock, decodeIndexes, encodeCompactBlock, encodeIndexes } from './bip152/compact-block.ts'
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { padPkcs7, unpadPkcs7 } from './frame/pkcs7.ts'
 export { nativeBytes } from './native/native-bytes.ts'
@@ -29,7 +22,7 @@ export {
   type KeyResponse,
 } from './serf/key-messages.ts'
 export { coordinateCodec } from './serf/coordinates.ts'
-export { decodeNameHolder, encodeNameHolder, type NameHolder } from './serf/name-holder.ts'
+export { decodeNameHolder, encodeNameHolder } from './serf/name-holder.ts'
 export { decodeTags, encodeTags } from './serf/tags.ts'
 export { simWire, VIRTUAL_PORT, virtualAddress, virtualWire } from './sim-wire.ts'
 export { StreamCodec } from './stream-codec.ts'

@@ -4,7 +4,7 @@ import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
 import { SWIM_TAGS } from '../core/tags.ts'
 import type { MemberRecord, PushPull } from '../protocols/membership/swim/messages.ts'
-import { changesOf } from '../protocols/membership/swim/shared-views.ts'
+import { changedRecords } from '../protocols/membership/swim/shared-views.ts'
 import type { SimOptions, Wire } from '../sim/index.ts'
 import { PacketCodec } from './packet-codec.ts'
 import { withProbeSizes } from './probe-sizes.ts'
@@ -75,7 +75,7 @@ export function virtualWire(
     if (members === undefined || state !== undefined) return streams.encode(message, role).length
     const sizeWith = (some: readonly MemberRecord[]): number =>
       streams.encode({ ...message, members: some } as PushPull, role).length
-    const changes = compressesStreams ? undefined : changesOf(members)
+    const changes = compressesStreams ? undefined : changedRecords(members)
     const { base, now, before } = changes ?? { base: members, now: [], before: [] }
     let size = bases.get(base) // simulated nodes may share one base table
     if (size === undefined) bases.set(base, (size = sizeWith(base)))

@@ -13,8 +13,8 @@ describe('the codec', () => {
   })
 
   it('accepts and rejects the same input as memberlist, except for two cases where it is stricter', () => {
-    expect(result.outcomes.safer.map(({ id }) => id)).toEqual(['userEvent/uint64-u64max', 'alive-badaddr'])
-    expect(result.outcomes.matching + result.outcomes.decidedAbove + result.outcomes.safer.length).toBe(
+    expect(result.outcomes.stricter.map(({ id }) => id)).toEqual(['userEvent/uint64-u64max', 'alive-badaddr'])
+    expect(result.outcomes.matching + result.outcomes.decidedAbove + result.outcomes.stricter.length).toBe(
       result.outcomes.cases,
     )
   })

@@ -75,12 +75,12 @@ export const REPAIR_TAGS = {
 /** Chunked transfer of large payloads. */
 export const BULK_TAGS = {
   have: 76,
-  got: 77,
+  received: 77,
   want: 78,
   part: 79,
   request: 80,
   manifest: 81,
-  bye: 82,
+  end: 82,
 } as const
 
 /** Rendezvous: discovery of members that share an interest. */

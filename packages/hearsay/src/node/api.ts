@@ -172,7 +172,7 @@ export interface NodeOptions {
    * The seeds to join in the background, retried until one responds.
    *
    * A seed is `host:port` or `name/host:port` (a DNS name expands to all its addresses), or a discovery source:
-   * `srv:_gossip._tcp.example.com`, `file:/path` or `exec:command`.
+   * `srv:_gossip._tcp.example.com`, `mdns:name`, `file:/path` or `exec:command`.
    */
   readonly join?: string | readonly string[]
   /** Key-value metadata that is visible to all members. At most 512 bytes when encoded. */

@@ -96,7 +96,7 @@ export class Backpressure {
     if (queue === undefined) return
     for (let sent = 0; sent < RESUME_BATCH_SIZE && !this.#flow.isPaused(topic); sent++) queue.shift()?.send()
     if (queue.length === 0) this.#queued.delete(topic)
-    else if (!this.#flow.isPaused(topic)) this.#runtime.later(RESUME_INTERVAL_MS, () => this.onResumed(topic))
+    else if (!this.#flow.isPaused(topic)) this.#runtime.schedule(RESUME_INTERVAL_MS, () => this.onResumed(topic))
   }
 
   close(): void {

@@ -61,7 +61,7 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
   next(): Promise<IteratorResult<T>> {
     const item = this.#queue.shift()
     if (item !== undefined) {
-      this.onTaken(item)
+      this.onConsumed(item)
       return Promise.resolve({ done: false, value: item })
     }
     if (this.#isEnded) return Promise.resolve({ done: true, value: undefined })
@@ -87,7 +87,7 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
   protected onQueued(_item: T): void {}
 
   /** Called after the consumer takes an item from the buffer. */
-  protected onTaken(_item: T): void {}
+  protected onConsumed(_item: T): void {}
 
   /** Called when the oldest item is dropped to make room for a new one. */
   protected onDropped(_oldest: T, _newest: T): void {}

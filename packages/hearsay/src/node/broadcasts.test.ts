@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
 import { PAYLOAD_LIMIT } from './broadcasts.ts'
@@ -12,7 +12,7 @@ function text({ payload }: TopicMessage): string {
 describe('node.broadcast', () => {
   it('reaches every node once, including the publisher', async () => {
     const net = virtualNetwork({ seed: 2, loss: 0.1 })
-    const nodes = await clusterOf(net, 12)
+    const nodes = await createConnectedCluster(net, 12)
     const received: string[] = []
     for (const node of nodes)
       node.on('broadcast', (message) => received.push(`${node.name} ${message.from} ${text(message)}`))
@@ -22,9 +22,24 @@ describe('node.broadcast', () => {
     expect(received.toSorted()).toEqual(nodes.map(({ name }) => `${name} n3 hello`).toSorted())
   })
 
+  it('rejects a payload that is neither text nor bytes, like every other way to send, and keeps working', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
+    const invalid = { id: 1 } as unknown as string
+    const error = { code: 'ERR_BAD_OPTION', message: expect.stringContaining('JSON.stringify') as string }
+    await expect(a.broadcast(invalid)).rejects.toMatchObject(error)
+    await expect(a.topic('orders').publish(invalid)).rejects.toMatchObject(error)
+    expect(() => a.sendEvent('deploy', invalid)).toThrow('JSON.stringify')
+    expect(() => a.query('load', invalid)).toThrow('JSON.stringify')
+    const received: string[] = []
+    b.on('broadcast', (message) => received.push(text(message)))
+    await net.settle(a.broadcast('next'))
+    await net.until(() => received.includes('next'), 1000)
+  })
+
   it('appears in the event stream with its id', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
     const events = b.events({ types: ['broadcast'] })
     const { id } = await net.settle(a.broadcast(Uint8Array.of(1, 2)))
     const { value } = await net.settle(events.next())
@@ -65,7 +80,7 @@ describe('node.broadcast', () => {
 describe('Topic', () => {
   it('delivers in per-publisher order despite packet loss and a partition', async () => {
     const net = virtualNetwork({ seed: 4, loss: 0.2 })
-    const nodes = await clusterOf(net, 8)
+    const nodes = await createConnectedCluster(net, 8)
     const received = nodes.map((node) => {
       const texts: string[] = []
       node.topic('orders').on('message', (message) => texts.push(`${message.from} ${text(message)}`))
@@ -91,7 +106,7 @@ describe('Topic', () => {
 
   it('ends its iterators when the topic closes, the signal aborts or the node closes', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
     const texts: string[] = []
     const topic = b.topic('t')
     const reading = (async () => {
@@ -142,7 +157,7 @@ describe('Topic', () => {
 
   it('does not retain, recover or wait for best-effort messages', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await clusterOf(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
     const received = [a, b, c].map((node) => {
       const lines: string[] = []
       const topic = node.topic('prices', { order: 'causal' })
@@ -173,7 +188,7 @@ describe('Topic', () => {
 
   it('reports gaps to a slow subscriber and omits own messages with includeOwn: false', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
     const gaps: TopicGap[] = []
     const slow = b.topic('t', { limit: 2, includeOwn: false })
     slow.on('gap', (gap) => gaps.push(gap))
@@ -188,7 +203,7 @@ describe('Topic', () => {
 
   it('delivers a reply after its cause on every node in causal order', async () => {
     const net = virtualNetwork({ seed: 9, latency: { kind: 'uniform', minMs: 1, maxMs: 200 } })
-    const nodes = await clusterOf(net, 6)
+    const nodes = await createConnectedCluster(net, 6)
     const received = nodes.map((node) => {
       const texts: string[] = []
       const topic = node.topic('chat', { order: 'causal' })

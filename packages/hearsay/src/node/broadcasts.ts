@@ -257,8 +257,8 @@ export class Broadcasts implements TopicHost {
     return this.#runtime.env.now()
   }
 
-  later(delayMs: number, action: () => void): () => void {
-    return this.#runtime.later(delayMs, action)
+  schedule(delayMs: number, action: () => void): () => void {
+    return this.#runtime.schedule(delayMs, action)
   }
 
   onMissed(): void {

@@ -18,7 +18,7 @@ import { COALESCE_DEFAULTS, type CoalescedEvent, type CoalescePeriods, Coalescer
 export async function* coalesce(
   events: AsyncIterable<NodeEvent>,
   periods: CoalescePeriods = COALESCE_DEFAULTS,
-  later: Schedule = scheduleTimeout,
+  schedule: Schedule = scheduleTimeout,
 ): AsyncGenerator<CoalescedEvent, void> {
   const ready: CoalescedEvent[] = []
   let wake = (): void => {}
@@ -26,7 +26,7 @@ export async function* coalesce(
     ready.push(event)
     wake()
   }
-  const coalescer = new Coalescer(deliver, later, periods)
+  const coalescer = new Coalescer(deliver, schedule, periods)
   const source = events[Symbol.asyncIterator]()
   try {
     let next = source.next()

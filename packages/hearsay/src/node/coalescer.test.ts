@@ -14,11 +14,11 @@ class Harness {
   constructor() {
     this.coalescer = new Coalescer(
       (event) => this.delivered.push(`${this.#now} ${describeEvent(event)}`),
-      (delayMs, action) => this.later(delayMs, action),
+      (delayMs, action) => this.schedule(delayMs, action),
     )
   }
 
-  later(delayMs: number, action: () => void): () => void {
+  schedule(delayMs: number, action: () => void): () => void {
     const timer = { dueAt: this.#now + delayMs, action }
     this.#timers.push(timer)
     return () => (this.#timers = this.#timers.filter((other) => other !== timer))
@@ -121,7 +121,7 @@ describe('coalesce', () => {
     const merged: string[] = []
     const reading = (async () => {
       const types: NodeEvent['type'][] = ['join', 'event']
-      const stream = coalesce(a.events({ types }), undefined, (delayMs, action) => harness.later(delayMs, action))
+      const stream = coalesce(a.events({ types }), undefined, (delayMs, action) => harness.schedule(delayMs, action))
       for await (const event of stream) merged.push(describeEvent(event))
     })()
     for (const [i, name] of ['b', 'c'].entries()) {

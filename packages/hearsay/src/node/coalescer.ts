@@ -33,22 +33,22 @@ export type Schedule = (delayMs: number, action: () => void) => () => void
 /** A debounce window with a maximum delay. */
 class Window {
   readonly #periods: CoalescePeriods
-  readonly #later: Schedule
+  readonly #schedule: Schedule
   readonly #flush: () => void
   #cancelMax: (() => void) | undefined
   #cancelQuiet: () => void = () => {}
 
-  constructor(periods: CoalescePeriods, later: Schedule, flush: () => void) {
+  constructor(periods: CoalescePeriods, schedule: Schedule, flush: () => void) {
     this.#periods = periods
-    this.#later = later
+    this.#schedule = schedule
     this.#flush = flush
   }
 
   /** Opens the window if necessary and restarts the quiet period. */
   touch(): void {
-    this.#cancelMax ??= this.#later(this.#periods.maxMs, () => this.end())
+    this.#cancelMax ??= this.#schedule(this.#periods.maxMs, () => this.end())
     this.#cancelQuiet()
-    this.#cancelQuiet = this.#later(this.#periods.quietMs, () => this.end())
+    this.#cancelQuiet = this.#schedule(this.#periods.quietMs, () => this.end())
   }
 
   end(): void {
@@ -74,10 +74,10 @@ export class Coalescer {
   readonly #members: Window
   readonly #events: Window
 
-  constructor(deliver: (event: CoalescedEvent) => void, later: Schedule, periods: CoalescePeriods = COALESCE_DEFAULTS) {
+  constructor(deliver: (event: CoalescedEvent) => void, schedule: Schedule, periods: CoalescePeriods = COALESCE_DEFAULTS) {
     this.#deliver = deliver
-    this.#members = new Window(periods, later, () => this.#flushMembers())
-    this.#events = new Window(periods, later, () => this.#flushEvents())
+    this.#members = new Window(periods, schedule, () => this.#flushMembers())
+    this.#events = new Window(periods, schedule, () => this.#flushEvents())
   }
 
   push(event: NodeEvent): void {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
 import { decodeUtf8 } from '../base/utf8.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
@@ -17,7 +17,7 @@ async function receivedPayloads(
   scenario: (a: HearsayNode, b: HearsayNode, onMessage: OnMessage) => unknown,
 ): Promise<string[]> {
   const net = virtualNetwork()
-  const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
+  const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
   const received: Uint8Array[] = []
   await net.settle(Promise.resolve(scenario(a, b, ({ payload }) => received.push(payload))))
   await net.advance(5000)

@@ -1,6 +1,19 @@
+import { isUint8Array } from 'node:util/types'
 import { encodeUtf8 } from '../base/utf8.ts'
+import { HearsayError } from './errors.ts'
 
-/** Returns a private copy of a payload as bytes. Avoids `slice()`, which does not copy a Buffer. */
+/**
+ * Returns a payload as bytes, without copying a Uint8Array.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if untyped code passed anything else.
+ */
+export function payloadBytes(payload: string | Uint8Array): Uint8Array {
+  if (typeof payload === 'string') return encodeUtf8(payload)
+  if (isUint8Array(payload)) return payload
+  const advice = 'pass a string or a Uint8Array, for example the result of JSON.stringify'
+  throw new HearsayError('ERR_BAD_OPTION', `the payload is of type ${typeof payload}: ${advice}`)
+}
+
+/** Like {@link payloadBytes}, but returns a private copy. Avoids `slice()`, which does not copy a Buffer. */
 export function copyPayload(payload: string | Uint8Array): Uint8Array {
-  return typeof payload === 'string' ? encodeUtf8(payload) : new Uint8Array(payload)
+  return typeof payload === 'string' ? encodeUtf8(payload) : new Uint8Array(payloadBytes(payload))
 }

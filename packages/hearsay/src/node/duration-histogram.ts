@@ -6,7 +6,7 @@ export interface DurationStats {
    * For each upper bound in milliseconds, the number of durations at or below it. Durations above the last bound appear
    * only in `count`.
    */
-  readonly buckets: readonly (readonly [limitMs: number, count: number])[]
+  readonly buckets: readonly (readonly [upperBoundMs: number, count: number])[]
 }
 
 /** Durations of the push-pull exchanges that a node started, by outcome. */

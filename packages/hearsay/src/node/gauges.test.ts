@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
 import type { Aggregate } from '../protocols/state/index.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
@@ -14,7 +14,7 @@ function received(nodes: readonly HearsayNode[]): number {
 describe('Gauge', () => {
   it('reports the aggregate and node count to every node, including nodes without a value', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.1 })
-    const nodes = await clusterOf(net, 8)
+    const nodes = await createConnectedCluster(net, 8)
     for (const [i, node] of nodes.slice(0, 6).entries()) node.aggregate('load').set(i)
     await net.advance(EPOCH_MS)
     for (const node of nodes) {
@@ -29,7 +29,7 @@ describe('Gauge', () => {
 
   it('calls its source every epoch, and ends its iterators on close', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as [HearsayNode, HearsayNode]
+    const [a, b] = (await createConnectedCluster(net, 2)) as [HearsayNode, HearsayNode]
     const abort = new AbortController()
     const load = a.aggregate('load', { signal: abort.signal })
     let value = 0
@@ -51,7 +51,7 @@ describe('Gauge', () => {
 
   it('sends no traffic before the first gauge opens or after the last one closes', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 3)
+    const nodes = await createConnectedCluster(net, 3)
     await net.advance(100_000)
     const perMinute = async (): Promise<number> => {
       const before = received(nodes)

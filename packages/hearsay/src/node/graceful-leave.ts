@@ -10,7 +10,7 @@ export class GracefulLeave {
   /** Starts the leave. Resolves when it completes or times out. */
   start(runtime: Runtime, leave: () => void): Promise<void> {
     return new Promise<void>((resolve) => {
-      const cancel = runtime.later(LEAVE_TIMEOUT_MS, resolve)
+      const cancel = runtime.schedule(LEAVE_TIMEOUT_MS, resolve)
       this.#finish = () => {
         cancel()
         resolve()

@@ -469,7 +469,7 @@ export class HearsayNode extends SharingNode implements AsyncDisposable {
 
   #onOwnNameClaimed(): void {
     if (!this.#seeds.isEmpty) this.#rejoiner.retrySoon()
-    if (this.#options.serf.enabled && this.#options.serf.yieldsName) this.#conflicts.onConflict()
+    if (this.#options.serf.enabled && this.#options.serf.closeOnNameConflict) this.#conflicts.onConflict()
   }
 
   /** Closes without a graceful leave, which the cluster would attribute to the member that keeps the name. */

@@ -98,7 +98,7 @@ export class Joiner {
         end()
         resolve(failure)
       }
-      const cancelTimeout = this.#runtime.later(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
+      const cancelTimeout = this.#runtime.schedule(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
       signal?.addEventListener('abort', onAbort, { once: true })
       this.#waiters.set(peer, [...(this.#waiters.get(peer) ?? []), waiter])
       this.#runtime.run(() => this.#startExchange(peer, replay))

@@ -1,7 +1,6 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { encodeTags } from '../codec/index.ts'
 import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
-import { nearest } from '../base/nearest.ts'
 import { utf8Length } from '../base/utf8.ts'
 import { accrualOptions, type AccrualOptions } from '../protocols/detection/phi/evidence/options.ts'
 import { repairOptions, type RepairOptions } from '../protocols/dissemination/index.ts'
@@ -13,6 +12,7 @@ import type { Dialect, NodeOptions, Transport } from './api.ts'
 import { parseSeed } from './discovery/parse-seed.ts'
 import type { Seed } from './discovery/seed-source.ts'
 import { HearsayError } from './errors.ts'
+import { checkOptionTypes, type OptionTypes, unknownNameMessage } from './option-types.ts'
 import type { TlsFiles } from './tls/credentials.ts'
 import type { Keyring } from './keyring.ts'
 import { loadKeys } from './keys/load-keys.ts'
@@ -20,7 +20,7 @@ import type { KeyringManager } from './keys/keyring-manager.ts'
 import type { SnapshotOptions } from './snapshot/snapshot.ts'
 
 /** memberlist's limit on a node's metadata, in bytes. */
-export const META_LIMIT = 512
+const META_LIMIT = 512
 /** Every push-pull exchange carries the whole event buffer, at one byte per empty slot. Serf uses 512 slots. */
 const MAX_EVENT_BUFFER = 65_536
 /** The default port of memberlist and Serf. */
@@ -56,38 +56,32 @@ export const TRANSPORTS: readonly Transport[] = ['udp+tcp', 'tcp', 'alertmanager
 /** All values of {@link Dialect}. */
 export const DIALECTS: readonly Dialect[] = ['serf', 'memberlist', 'alertmanager']
 
-const OPTION_NAMES: readonly (keyof NodeOptions)[] = [
-  'name',
-  'bind',
-  'advertise',
-  'join',
-  'tags',
-  'key',
-  'keyring',
-  'label',
-  'profile',
-  'swim',
-  'serf',
-  'accrual',
-  'broadcasts',
-  'partition',
-  'dialect',
-  'transport',
-  'tls',
-  'insecure',
-  'compress',
-  'snapshot',
-  'rejoin',
-  'signal',
-  'logger',
-]
+const OPTION_TYPES: OptionTypes<NodeOptions> = {
+  name: ['string'],
+  bind: ['string'],
+  advertise: ['string'],
+  join: ['string', 'array'],
+  tags: ['object'],
+  key: ['string', 'object', 'array'],
+  keyring: ['string'],
+  label: ['string'],
+  profile: ['string'],
+  swim: ['object'],
+  serf: ['object'],
+  accrual: ['object'],
+  broadcasts: ['boolean', 'object'],
+  partition: ['object'],
+  dialect: ['string'],
+  transport: ['string'],
+  tls: ['object'],
+  insecure: ['boolean'],
+  compress: ['boolean'],
+  snapshot: ['string', 'boolean'],
+  rejoin: ['boolean'],
+  signal: ['object'],
+  logger: ['object'],
+}
 
-/** Names that other libraries use for an option. Edit distance alone would suggest an unrelated one. */
-const SYNONYMS: ReadonlyMap<string, keyof NodeOptions> = new Map([
-  ['seed', 'join'],
-  ['seeds', 'join'],
-  ['peers', 'join'],
-])
 
 /**
  * Validates a node's options and applies the defaults.
@@ -96,8 +90,7 @@ const SYNONYMS: ReadonlyMap<string, keyof NodeOptions> = new Map([
  * @throws {OptionError} If a setting in `swim`, `accrual` or `partition` is invalid.
  */
 export function checkOptions(options: NodeOptions): CheckedOptions {
-  const unknown = Object.keys(options).find((key) => !OPTION_NAMES.includes(key as keyof NodeOptions))
-  if (unknown !== undefined) throw badOption(unknownNameMessage('option', unknown, OPTION_NAMES))
+  checkOptionTypes(options, OPTION_TYPES)
   const bind = parseAddress(options.bind ?? `127.0.0.1:${DEFAULT_PORT}`, DEFAULT_PORT)
   const keyringManager = loadKeys(options)
   const keyring = keyringManager?.keyring
@@ -246,13 +239,11 @@ function checkAdvertise(address: HostPort): HostPort {
 
 function seedList(join: NodeOptions['join']): readonly string[] {
   if (join === undefined) return []
-  return typeof join === 'string' ? [join] : join
+  if (typeof join === 'string') return [join]
+  if (join.every((seed: unknown) => typeof seed === 'string')) return join
+  throw badOption('every seed in "join" must be a string, such as "10.0.0.1:7946"')
 }
 
-function unknownNameMessage(kind: string, name: string, known: readonly string[]): string {
-  const suggestion = known.find((option) => option === SYNONYMS.get(name)) ?? nearest(name, known)
-  return `unknown ${kind} "${name}"; did you mean "${suggestion}"? Valid names: ${known.join(', ')}`
-}
 
 function badOption(message: string): HearsayError {
   return new HearsayError('ERR_BAD_OPTION', message)

@@ -18,7 +18,7 @@ class Harness {
         this.joinedAt.push(this.now)
         return Promise.resolve({ joined: this.joined, failed: [] })
       },
-      later: (delayMs: number, action: () => void) => {
+      schedule: (delayMs: number, action: () => void) => {
         const timer = { dueAt: this.now + delayMs, action }
         this.#timers.push(timer)
         return () => {

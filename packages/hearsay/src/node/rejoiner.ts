@@ -6,7 +6,7 @@ export interface RejoinTarget {
   isAlone(): boolean
   /** Joins the seeds that are not live members yet, or all seeds if `force` is set. */
   joinSeeds(force: boolean): Promise<JoinResult>
-  later(delayMs: number, action: () => void): () => void
+  schedule(delayMs: number, action: () => void): () => void
   /** Returns a random number in [0, 1). */
   jitter(): number
 }
@@ -73,7 +73,7 @@ export class Rejoiner {
     this.#cancel?.()
     this.#isRetryForced = force
     const spread = 0.75 + this.#target.jitter() / 2
-    this.#cancel = this.#target.later(delayMs * spread, () => {
+    this.#cancel = this.#target.schedule(delayMs * spread, () => {
       this.#isRetryForced = false
       void this.#attempt(force)
     })

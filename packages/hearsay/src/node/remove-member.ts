@@ -16,7 +16,7 @@ export interface RemoveOptions {
 }
 
 /** The node that performs the removal. */
-interface Remover {
+interface RemovalHost {
   readonly name: string
   readonly isClosed: boolean
   member(name: string): Member | undefined
@@ -27,7 +27,7 @@ const GONE: readonly string[] = ['left', 'failed']
 
 /** Implements `node.remove()`: marks a member as left and waits until the change has been gossiped. */
 export async function removeMember(
-  node: Remover,
+  node: RemovalHost,
   runtime: Runtime,
   serf: Serf,
   name: string,

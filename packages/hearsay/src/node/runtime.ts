@@ -47,7 +47,7 @@ export interface Runtime {
   /** Runs `action` as a single input to the stack, then delivers the events that it emitted. */
   run<T>(action: () => T): T
   /** Calls `action` once after `delayMs`, which is capped at 24 days. Returns a function that cancels it. */
-  later(delayMs: number, action: () => void): () => void
+  schedule(delayMs: number, action: () => void): () => void
   /** Resolves a host name or numeric address to peers. Rejects if the lookup fails. */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
   traffic(): Traffic

@@ -11,7 +11,7 @@ import type { Runtime } from './runtime.ts'
 import type { FormerMembers } from './snapshot/former-members.ts'
 
 /** The components needed to resolve and join seeds. */
-export interface SeedParts {
+export interface SeedJoinDeps {
   readonly runtime: Runtime
   readonly membership: Membership
   readonly joiner: Joiner
@@ -22,11 +22,11 @@ export interface SeedParts {
 export class Seeds implements RejoinTarget {
   readonly #seeds: readonly Seed[]
   readonly #former: FormerMembers | undefined
-  readonly #parts: SeedParts
+  readonly #parts: SeedJoinDeps
   /** Set for a node restored from a snapshot, which replays the user events that it missed. */
   #shouldReplay: boolean
 
-  constructor(seeds: readonly Seed[], former: FormerMembers | undefined, parts: SeedParts) {
+  constructor(seeds: readonly Seed[], former: FormerMembers | undefined, parts: SeedJoinDeps) {
     this.#seeds = seeds
     this.#former = former
     this.#parts = parts
@@ -66,8 +66,8 @@ export class Seeds implements RejoinTarget {
     return result
   }
 
-  later(delayMs: number, action: () => void): () => void {
-    return this.#parts.runtime.later(delayMs, action)
+  schedule(delayMs: number, action: () => void): () => void {
+    return this.#parts.runtime.schedule(delayMs, action)
   }
 
   jitter(): number {

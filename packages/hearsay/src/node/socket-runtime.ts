@@ -198,7 +198,7 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
     return Date.now()
   }
 
-  later(delayMs: number, action: () => void): () => void {
+  schedule(delayMs: number, action: () => void): () => void {
     const timer = setTimeout(action, Math.min(MAX_DELAY_MS, delayMs))
     return () => clearTimeout(timer)
   }
@@ -435,7 +435,7 @@ export class SocketRuntime implements Runtime, Env, StreamListener {
 
   /** Simulates dialing across a partition, which fails only after the timeout. */
   #loseStream(to: PeerId, message: Message): void {
-    this.later(this.#streamTimeoutMs, () => {
+    this.schedule(this.#streamTimeoutMs, () => {
       if (!this.#isClosed) this.onUndeliverable(to, message, 'the network is partitioned', false)
     })
   }

@@ -141,10 +141,10 @@ export class StreamExchanges {
   }
 
   /** Applies the timeout to each idle period, and twice the timeout to the whole exchange. */
-  #setTimeouts(socket: Socket, giveUp: (reason: string) => void): void {
+  #setTimeouts(socket: Socket, abort: (reason: string) => void): void {
     const { timeoutMs } = this.#options
-    socket.setTimeout(timeoutMs, () => giveUp(`no response within ${timeoutMs} ms`))
-    const end = setTimeout(() => giveUp(`no complete response within ${2 * timeoutMs} ms`), 2 * timeoutMs)
+    socket.setTimeout(timeoutMs, () => abort(`no response within ${timeoutMs} ms`))
+    const end = setTimeout(() => abort(`no complete response within ${2 * timeoutMs} ms`), 2 * timeoutMs)
     socket.once('close', () => clearTimeout(end))
   }
 
@@ -161,13 +161,13 @@ export class StreamExchanges {
     this.#track(socket)
     socket.setNoDelay(true)
     socket.on('error', ignoreError)
-    const giveUp = setTimeout(() => socket.destroy(), this.#options.timeoutMs)
+    const abort = setTimeout(() => socket.destroy(), this.#options.timeoutMs)
     const release = (): void => {
-      clearTimeout(giveUp)
+      clearTimeout(abort)
       this.#inbound--
     }
     const onFirst = (first: Buffer): void => {
-      clearTimeout(giveUp)
+      clearTimeout(abort)
       socket.off('end', onSilentEnd)
       if (first[0] !== CONNECTION_MARKER) return this.#serve(socket, ip, first)
       socket.off('close', release) // a long-lived connection must not retain this closure

@@ -18,7 +18,7 @@ export const MAX_DELAY_MS = 0x7fffffff
 /** The maximum number of event loop turns spent reading the backlog after a stall. */
 const MAX_DRAIN_TURNS = 64
 /** libuv reads at most this many datagrams per socket and turn. A turn with fewer has emptied the socket. */
-const DATAGRAMS_IN_TURN = 32
+const MAX_DATAGRAMS_PER_TURN = 32
 
 /**
  * Runs all of a node's protocol timers on one OS timer.
@@ -117,7 +117,7 @@ export class TimerDriver {
       this.#datagramsInTurn = 0 // the two immediates enclose one full turn
       this.#immediate = setImmediate(() => {
         if (this.#isClosed) return
-        if (this.#datagramsInTurn >= DATAGRAMS_IN_TURN && turns > 0) this.#drain(turns - 1)
+        if (this.#datagramsInTurn >= MAX_DATAGRAMS_PER_TURN && turns > 0) this.#drain(turns - 1)
         else {
           this.#clock.resume()
           this.#fire()

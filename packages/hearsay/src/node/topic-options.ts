@@ -1,11 +1,22 @@
 import { utf8Length } from '../base/utf8.ts'
 import { HearsayError } from './errors.ts'
+import { checkOptionTypes, type OptionTypes } from './option-types.ts'
 import { DELIVERIES, ORDERS, OVERFLOW_POLICIES, type TopicOptions } from './topic-api.ts'
 
 /** The maximum length of a name, in bytes of UTF-8. */
 const NAME_LIMIT = 128
 /** The longest delay that a timer supports. */
 const MAX_TIMEOUT_MS = 2_147_483_647
+
+const OPTION_TYPES: OptionTypes<TopicOptions> = {
+  order: ['string'],
+  delivery: ['string'],
+  overflow: ['string'],
+  includeOwn: ['boolean'],
+  limit: ['number'],
+  blockTimeoutMs: ['number'],
+  signal: ['object'],
+}
 
 /**
  * Validates a topic's name and options.
@@ -14,6 +25,7 @@ const MAX_TIMEOUT_MS = 2_147_483_647
  */
 export function checkTopic(name: string, options: TopicOptions): void {
   checkName('topic', name)
+  checkOptionTypes(options, OPTION_TYPES)
   const { order = 'sender', overflow = 'drop', delivery = 'repaired', limit = 1, blockTimeoutMs = 0 } = options
   checkChoice('order', order, ORDERS)
   checkChoice('overflow', overflow, OVERFLOW_POLICIES)

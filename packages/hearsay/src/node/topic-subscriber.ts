@@ -6,7 +6,7 @@ export interface SubscriberHost {
   /** Returns monotonic time in milliseconds. */
   now(): number
   /** Schedules `action`. Returns a function that cancels it. */
-  later(delayMs: number, action: () => void): () => void
+  schedule(delayMs: number, action: () => void): () => void
   /** Called when a message is dropped because the subscriber is too slow. */
   onMissed(): void
   /** Pauses a publisher until this subscriber is released. */
@@ -71,7 +71,7 @@ export class BlockingSubscriber extends TopicSubscriber {
     this.host.hold(this, from)
   }
 
-  protected override onTaken({ payload }: TopicMessage): void {
+  protected override onConsumed({ payload }: TopicMessage): void {
     this.#bytes -= OVERHEAD + payload.length
     this.#lastReadAt = this.host.now()
     if (this.length > this.limit / 2) return
@@ -91,7 +91,7 @@ export class BlockingSubscriber extends TopicSubscriber {
   }
 
   #watch(delayMs: number): void {
-    this.#cancel = this.host.later(delayMs, () => {
+    this.#cancel = this.host.schedule(delayMs, () => {
       const remainingMs = this.#blockTimeoutMs - (this.host.now() - this.#lastReadAt)
       if (remainingMs > 0) return this.#watch(remainingMs)
       this.#hasTimedOut = true

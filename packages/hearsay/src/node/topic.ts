@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events'
-import { encodeUtf8 } from '../base/utf8.ts'
+import { payloadBytes } from './copy-payload.ts'
 import type {
   DeliveryOrder,
   PublicationEvent,
@@ -21,7 +21,7 @@ import type {
 import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
 
 /** The node operations that a topic depends on. */
-export interface TopicHost extends Pick<SubscriberHost, 'now' | 'later' | 'onMissed'> {
+export interface TopicHost extends Pick<SubscriberHost, 'now' | 'schedule' | 'onMissed'> {
   wallClock(): number
   /**
    * @param after - Returns the message's causal dependencies at the time of sending. Undefined for best-effort
@@ -98,8 +98,8 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    * @example
    * await node.topic('orders').publish('order 42')
    */
-  publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<PublishResult> {
-    const bytes = typeof payload === 'string' ? encodeUtf8(payload) : payload
+  async publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<PublishResult> {
+    const bytes = payloadBytes(payload)
     const dependencies = this.#options.delivery === 'best-effort' ? undefined : () => this.#takeDependencies()
     return this.#host.publish(this.name, bytes, dependencies, options)
   }
@@ -171,7 +171,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     const [host, { name }] = [this.#host, this]
     const subscriberHost: SubscriberHost = {
       now: () => host.now(),
-      later: (delayMs, action) => host.later(delayMs, action),
+      schedule: (delayMs, action) => host.schedule(delayMs, action),
       onMissed: () => {
         host.onMissed()
         this.emitGap({ topic: name, from: undefined, missed: 1, reason: 'slow' })

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
 import type { HearsayNode } from './hearsay-node.ts'
 import type { MessageTrace } from './tracing.ts'
 
-type Three = [HearsayNode, HearsayNode, HearsayNode]
+type NodeTriple = [HearsayNode, HearsayNode, HearsayNode]
 
 /** Publishes a message, lets it spread, and returns its id. */
 async function published(net: VirtualNetwork, publisher: HearsayNode): Promise<string> {
@@ -20,7 +20,7 @@ function trace(net: VirtualNetwork, node: HearsayNode, id: string): Promise<Mess
 describe('node.trace', () => {
   it('reports the arrival time, hop count and forwarder for each member, within the stated error', async () => {
     const net = virtualNetwork({ seed: 5, latency: { kind: 'uniform', minMs: 1, maxMs: 30 } })
-    const nodes = await clusterOf(net, 25)
+    const nodes = await createConnectedCluster(net, 25)
     const receivedAt = new Map<string, number>()
     for (const node of nodes) node.topic('orders').on('message', ({ at }) => receivedAt.set(node.name, at))
     await net.advance(5000) // the tree may miss a member while its connections are new
@@ -29,7 +29,7 @@ describe('node.trace', () => {
     const { id } = await (nodes[7] as HearsayNode).topic('orders', { delivery: 'best-effort' }).publish('x')
     await net.advance(2000)
     const { arrivals, ...rest } = await trace(net, nodes[3] as HearsayNode, id)
-    expect(rest).toMatchObject({ id, publisher: 'n7', unaware: [], silent: [] })
+    expect(rest).toMatchObject({ id, publisher: 'n7', noRecord: [], silent: [] })
     expect(arrivals.map(({ member }) => member).toSorted()).toEqual(nodes.map(({ name }) => name).toSorted())
     const [first, ...others] = arrivals
     expect(first).toMatchObject({ member: 'n7', afterMs: 0, errorMs: 0, hops: 0, via: undefined })
@@ -43,7 +43,7 @@ describe('node.trace', () => {
 
   it('counts duplicates from connections that have not been pruned yet', async () => {
     const net = virtualNetwork()
-    const [a] = (await clusterOf(net, 3)) as Three
+    const [a] = (await createConnectedCluster(net, 3)) as NodeTriple
     await net.advance(10_000)
     const late = await net.createNode({ name: 'late', join: 'n0' })
     await net.until(() => late.stats().broadcasts?.neighbors === 3)
@@ -53,7 +53,7 @@ describe('node.trace', () => {
 
   it('accounts for the time during which a member was paused', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
     const id = await published(net, a)
     net.pause(b)
     await net.advance(2500)
@@ -66,7 +66,7 @@ describe('node.trace', () => {
 
   it('reports repaired arrivals, members without the message and unresponsive members', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
     const heal = net.partition([a, b], [c])
     const id = await published(net, a)
     const cut = await trace(net, a, id)
@@ -78,15 +78,15 @@ describe('node.trace', () => {
     expect(repaired?.afterMs).toBeGreaterThan(2000)
     const newcomer = await net.createNode({ name: 'late', join: 'n0' })
     await net.until(() => newcomer.members().length === 4 && a.members().length === 4)
-    expect(await trace(net, a, id)).toMatchObject({ unaware: ['late'], silent: [] })
+    expect(await trace(net, a, id)).toMatchObject({ noRecord: ['late'], silent: [] })
     const unknown = await trace(net, a, '0123456789ab-1')
     expect(unknown).toMatchObject({ publisher: undefined, publishedAt: undefined, arrivals: [] })
-    expect(unknown.unaware).toHaveLength(4)
+    expect(unknown.noRecord).toHaveLength(4)
   })
 
   it('measures from the earliest arrival if the publisher has left', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await clusterOf(net, 3)) as Three
+    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
     const id = await published(net, a)
     await net.settle(a.leave())
     await net.until(() => b.member('n0')?.status === 'left')
@@ -96,7 +96,7 @@ describe('node.trace', () => {
 
   it('rejects on abort, on close, and for an invalid id or timeout', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 3)) as Three
+    const [a, b] = (await createConnectedCluster(net, 3)) as NodeTriple
     const id = await published(net, a)
     const abort = new AbortController()
     const aborted = expect(b.trace(id, { signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })

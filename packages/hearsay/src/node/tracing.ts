@@ -46,7 +46,7 @@ export interface MessageTrace {
   /** The arrivals, earliest first. */
   readonly arrivals: readonly MessageArrival[]
   /** Members that have not received the message, or no longer remember it. Each remembers its last 10,000 messages. */
-  readonly unaware: readonly string[]
+  readonly noRecord: readonly string[]
   /** Members that did not respond in time. */
   readonly silent: readonly string[]
 }
@@ -108,7 +108,7 @@ export class Tracing {
 
 function toMessageTrace(
   id: string,
-  { arrivals, unaware, silent }: TracedEvent,
+  { arrivals, noRecord, silent }: TracedEvent,
   now: number,
   nameOf: (peer: PeerId) => string,
 ): MessageTrace {
@@ -127,7 +127,7 @@ function toMessageTrace(
       via: isPublisher(arrival) ? undefined : nameOf(arrival.from),
       duplicates: arrival.duplicates,
     })),
-    unaware: unaware.map(nameOf),
+    noRecord: noRecord.map(nameOf),
     silent: silent.map(nameOf),
   }
 }

@@ -3,58 +3,178 @@
 export * from '../core/index.ts'
 export { withFeatures } from '../core/features.ts'
 export {
+  AGGREGATION_TAGS,
   ANNOUNCE_TAGS,
   BATCH_TAGS,
+  BULK_TAGS,
   CYCLON_TAGS,
   EAGER_PUSH_TAGS,
+  ENDPOINT_TAGS,
+  FLOW_TAGS,
+  HEARTBEAT_TAGS,
   HYPARVIEW_TAGS,
+  PARTITION_TAGS,
   PLUMTREE_TAGS,
   PUBSUB_TAGS,
   RELAY_TAGS,
+  RENDEZVOUS_TAGS,
   REPAIR_TAGS,
   RUMOR_TAGS,
+  SCUTTLEBUTT_TAGS,
   STAR_TAGS,
+  STEM_TAGS,
+  STORES_TAGS,
+  STORE_TAGS,
+  TRACE_TAGS,
+  VALUES_TAGS,
 } from '../core/tags.ts'
 export { WrappedEnv } from '../core/wrapped-env.ts'
 export { ArrivalWindow } from './detection/phi/arrival-window.ts'
 export { addAccrual } from './detection/phi/evidence/add-accrual.ts'
-export { accrualOptions } from './detection/phi/evidence/options.ts'
+export { ACCRUAL_DEFAULTS, accrualOptions, type AccrualOptions } from './detection/phi/evidence/options.ts'
+export { SuspicionForwarder } from './detection/phi/evidence/suspicion-forwarder.ts'
+export type { AccrualEvent, AccrualSuspectEvent, AccrualTrustEvent } from './detection/phi/heartbeats/events.ts'
+export { Heartbeats, type MemberSource, type PeerSource } from './detection/phi/heartbeats/heartbeats.ts'
+export type { Heartbeat } from './detection/phi/heartbeats/messages.ts'
+export {
+  type AdaptiveLevel,
+  HEARTBEAT_DEFAULTS,
+  heartbeatOptions,
+  type HeartbeatOptions,
+  type Level,
+} from './detection/phi/heartbeats/options.ts'
+export { Bulk, type BulkCounters } from './dissemination/bulk/bulk.ts'
+export type { BulkDoneEvent, BulkEvent, BulkFoundEvent } from './dissemination/bulk/events.ts'
+export type { BulkMessage } from './dissemination/bulk/messages.ts'
+export { BULK_DEFAULTS, bulkOptions, type BulkOptions } from './dissemination/bulk/options.ts'
 export { EagerPush } from './dissemination/eager-push/eager-push.ts'
-export type { EagerPushOptions } from './dissemination/eager-push/options.ts'
+export type { EagerGossip } from './dissemination/eager-push/messages.ts'
+export { EAGER_PUSH_DEFAULTS, eagerPushOptions, type EagerPushOptions } from './dissemination/eager-push/options.ts'
+export type { ResumedEvent } from './dissemination/flow-control/events.ts'
+export { TopicFlowControl } from './dissemination/flow-control/flow-control.ts'
+export type { Pause } from './dissemination/flow-control/messages.ts'
 export type { PlumtreeMessage } from './dissemination/plumtree/messages.ts'
-export type { PlumtreeOptions } from './dissemination/plumtree/options.ts'
+export { PLUMTREE_DEFAULTS, plumtreeOptions, type PlumtreeOptions } from './dissemination/plumtree/options.ts'
 export { Plumtree, type PlumtreeCounters } from './dissemination/plumtree/plumtree.ts'
+export type { GossipSubCounters } from './dissemination/pubsub/counters.ts'
 export { GossipSub, type GossipSubConfig } from './dissemination/pubsub/gossip-sub.ts'
 export { unsignedPolicy } from './dissemination/pubsub/message-policies.ts'
 export type { Rpc } from './dissemination/pubsub/messages.ts'
-export { GOSSIPSUB_DEFAULTS, type GossipSubOptions, gossipSubOptions } from './dissemination/pubsub/options.ts'
-export { peerScoreOptions, topicScoreOptions } from './dissemination/pubsub/score-options.ts'
+export {
+  GOSSIPSUB_DEFAULTS,
+  GOSSIPSUB_MODES,
+  type GossipSubModes,
+  gossipSubOptions,
+  type GossipSubOptions,
+} from './dissemination/pubsub/options.ts'
+export {
+  PEER_SCORE_DEFAULTS,
+  peerScoreOptions,
+  type PeerScoreOptions,
+  TOPIC_SCORE_DEFAULTS,
+  topicScoreOptions,
+  type TopicScoreOptions,
+} from './dissemination/pubsub/score-options.ts'
 export { subnets } from './dissemination/pubsub/subnets.ts'
-export { AnnounceRelay } from './dissemination/relay/announce/announce-relay.ts'
-export type { AnnounceMessage } from './dissemination/relay/announce/messages.ts'
-export type { AnnounceOptions } from './dissemination/relay/announce/options.ts'
-export { type BatchCounters, BatchRelay } from './dissemination/relay/batch/batch-relay.ts'
-export type { BatchMessage } from './dissemination/relay/batch/messages.ts'
-export type { BatchOptions } from './dissemination/relay/batch/options.ts'
-export type { StemOptions } from './dissemination/relay/stem/options.ts'
-export { StemRelay } from './dissemination/relay/stem/stem-relay.ts'
-export type { PublicationEvent, RepairEvent } from './dissemination/repair/events.ts'
+export {
+  type AnnounceCounters,
+  AnnounceRelay,
+  type AnnounceSetup,
+} from './dissemination/relay/announce/announce-relay.ts'
+export type { AnnounceMessage, ReconciliationMessage } from './dissemination/relay/announce/messages.ts'
+export { ANNOUNCE_DEFAULTS, announceOptions, type AnnounceOptions } from './dissemination/relay/announce/options.ts'
+export { type BatchCounters, BatchRelay, type BatchSetup } from './dissemination/relay/batch/batch-relay.ts'
+export type { BatchEvent, BatchMessage } from './dissemination/relay/batch/messages.ts'
+export { BATCH_DEFAULTS, batchOptions, type BatchOptions } from './dissemination/relay/batch/options.ts'
+export { STEM_DEFAULTS, stemOptions, type StemOptions } from './dissemination/relay/stem/options.ts'
+export { type StemCounters, StemRelay } from './dissemination/relay/stem/stem-relay.ts'
+export type {
+  PublicationEvent,
+  PublicationGapEvent,
+  RepairEvent,
+  RepairReadyEvent,
+} from './dissemination/repair/events.ts'
 export type { RepairMessage } from './dissemination/repair/messages.ts'
-export { BroadcastRepair } from './dissemination/repair/repair.ts'
+export { REPAIR_DEFAULTS, repairOptions, type RepairOptions } from './dissemination/repair/options.ts'
+export { BroadcastRepair, type RepairCounters } from './dissemination/repair/repair.ts'
 export type { RumorFeedback, RumorMessage } from './dissemination/rumor/messages.ts'
-export type { RumorMode, RumorOptions } from './dissemination/rumor/options.ts'
-export { Rumor } from './dissemination/rumor/rumor.ts'
-export { PARTITION_DEFAULTS } from './guard/partition/options.ts'
+export {
+  RUMOR_DEFAULTS,
+  type RumorMode,
+  rumorOptions,
+  type RumorOptions,
+  type StopKind,
+} from './dissemination/rumor/options.ts'
+export { Rumor, type RumorCounters } from './dissemination/rumor/rumor.ts'
+export type { TracedArrival, TracedEvent } from './dissemination/tracing/events.ts'
+export type { TraceMessage } from './dissemination/tracing/messages.ts'
+export { Tracer } from './dissemination/tracing/tracer.ts'
+export type {
+  BrokenLink,
+  HealedEvent,
+  HealingEvent,
+  HealingPhase,
+  HealingReport,
+  LinkBrokenEvent,
+  PartitionEvent,
+  PartitionGuardEvent,
+  PartitionView,
+  PhaseProgress,
+  QuorumStatus,
+} from './guard/partition/events.ts'
+export type { PartitionMessage } from './guard/partition/messages.ts'
+export {
+  PARTITION_DEFAULTS,
+  partitionOptions,
+  type PartitionOptions,
+  type PartitionPolicy,
+  type PartitionSetup,
+} from './guard/partition/options.ts'
+export { PartitionGuard } from './guard/partition/partition-guard.ts'
+export { AlertmanagerState } from './membership/alertmanager/alertmanager-state.ts'
+export type { PartFormat } from './membership/alertmanager/state-entry.ts'
 export { DIMENSIONS, distance, origin } from './membership/coordinates/coordinate.ts'
 export { Coordinates } from './membership/coordinates/coordinates.ts'
 export { Vivaldi } from './membership/coordinates/vivaldi.ts'
 export { EndpointGossip } from './membership/endpoint-state/endpoint-gossip.ts'
-export type { EndpointEvent } from './membership/endpoint-state/events.ts'
-export type { EndpointGossipOptions } from './membership/endpoint-state/options.ts'
-export type { SerfEvent, SerfMember } from './membership/serf/events.ts'
-export { type NodeStack, type SecondDetector, nodeName, nodeStack } from './membership/serf/node-stack.ts'
-export type { SeedJoinOptions } from './membership/serf/seed-joiner.ts'
+export type {
+  EndpointDownEvent,
+  EndpointEvent,
+  EndpointRemovedEvent,
+  EndpointUpEvent,
+  EndpointValueEvent,
+  GossipStartedEvent,
+} from './membership/endpoint-state/events.ts'
+export type { EndpointMessage } from './membership/endpoint-state/messages.ts'
+export {
+  ENDPOINT_GOSSIP_DEFAULTS,
+  endpointGossipOptions,
+  type EndpointGossipOptions,
+} from './membership/endpoint-state/options.ts'
+export type {
+  LeaveDoneEvent,
+  QueryAnswerEvent,
+  QueryEndEvent,
+  QueryEvent,
+  SerfEvent,
+  SerfMember,
+  SerfMemberEvent,
+  SerfStatus,
+  SerfUserEvent,
+} from './membership/serf/events.ts'
+export type { QueryMessage, SerfMessage, UserEvent } from './membership/serf/messages.ts'
+export { nodeName, nodeStack, type NodeStack, type SecondDetector } from './membership/serf/node-stack.ts'
+export { SERF_DEFAULTS, type SerfOptions } from './membership/serf/options.ts'
+export { SeedJoiner, type SeedJoinOptions } from './membership/serf/seed-joiner.ts'
+export { Serf } from './membership/serf/serf.ts'
 export { TIMER } from './membership/swim/context.ts'
+export type {
+  AccusedEvent,
+  DetectionEvent,
+  ProbeFailedEvent,
+  SuspicionEvent,
+  VerdictEvent,
+} from './membership/swim/detection-events.ts'
 export {
   dynamicSuspicionMs,
   pushPullIntervalMs,
@@ -63,29 +183,58 @@ export {
 } from './membership/swim/formulas.ts'
 export { MemberBase } from './membership/swim/member-base.ts'
 export type { Alive, Dead, Suspect, SwimMessage, Versions } from './membership/swim/messages.ts'
-export { swimOptions } from './membership/swim/options.ts'
+export { PLAIN_SWIM, type ProfileName, PROFILES, swimOptions, type SwimOptions } from './membership/swim/options.ts'
 export { SharedMemberTable } from './membership/swim/shared-member-table.ts'
 export { Swim } from './membership/swim/swim.ts'
 export { BARE_VERSIONS, SERF_VERSIONS } from './membership/swim/versions.ts'
+export type { Contacts } from './sampling/contacts.ts'
 export { Cyclon } from './sampling/cyclon/cyclon.ts'
-export type { AgedPeer } from './sampling/cyclon/messages.ts'
-export type { CyclonOptions } from './sampling/cyclon/options.ts'
+export type { AgedPeer, CyclonMessage } from './sampling/cyclon/messages.ts'
+export { CYCLON_DEFAULTS, cyclonOptions, type CyclonOptions } from './sampling/cyclon/options.ts'
 export { HyParView, type HyParViewViews } from './sampling/hyparview/hyparview.ts'
-export type { HyParViewOptions } from './sampling/hyparview/options.ts'
+export type { HyParViewMessage } from './sampling/hyparview/messages.ts'
+export { HYPARVIEW_DEFAULTS, hyParViewOptions, type HyParViewOptions } from './sampling/hyparview/options.ts'
+export { Participants, type ParticipantsOptions } from './sampling/participants.ts'
+export type { RendezvousMessage } from './sampling/rendezvous/messages.ts'
+export { RENDEZVOUS_DEFAULTS, rendezvousOptions, type RendezvousOptions } from './sampling/rendezvous/options.ts'
+export { Rendezvous } from './sampling/rendezvous/rendezvous.ts'
 export type { StarMessage } from './sampling/star/messages.ts'
+export { STAR_DEFAULTS, starOptions, type StarOptions } from './sampling/star/options.ts'
 export { Star } from './sampling/star/star.ts'
 export { UniformSampler } from './sampling/uniform/uniform-sampler.ts'
-export { WeightedSampler } from './sampling/weighted/weighted-sampler.ts'
-export { Aggregation } from './state/aggregate/aggregation.ts'
-export type { AggregationOptions } from './state/aggregate/options.ts'
+export { type WeightedOptions, WeightedSampler } from './sampling/weighted/weighted-sampler.ts'
+export type { AggregatedEvent } from './state/aggregate/aggregates.ts'
+export { Aggregation, type QuantitySource } from './state/aggregate/aggregation.ts'
+export type { AggregationMessage } from './state/aggregate/messages.ts'
+export { AGGREGATION_DEFAULTS, aggregationOptions, type AggregationOptions } from './state/aggregate/options.ts'
+export { HybridClock } from './state/clocks/hybrid-clock.ts'
 export { ID_BYTES } from './state/reconcile/items/item.ts'
-export { CHILDREN, ROOT, type TreeNode, childBounds, childOf } from './state/reconcile/merkle/tree-node.ts'
+export { childBounds, childOf, CHILDREN, ROOT, type TreeNode } from './state/reconcile/merkle/tree-node.ts'
 export { CodedSymbols } from './state/reconcile/rateless/coded-symbols.ts'
 export { DifferenceDecoder } from './state/reconcile/rateless/difference-decoder.ts'
-export type { KeyChangedEvent } from './state/reconcile/scuttlebutt/events.ts'
+export type {
+  InstanceStartedEvent,
+  KeyChangedEvent,
+  ScuttlebuttEvent,
+  UpdateRateEvent,
+} from './state/reconcile/scuttlebutt/events.ts'
 export type { DeltaGroup, DigestEntry, ScuttlebuttMessage, Update } from './state/reconcile/scuttlebutt/messages.ts'
-export type { ScuttlebuttOptions } from './state/reconcile/scuttlebutt/options.ts'
-export { Scuttlebutt } from './state/reconcile/scuttlebutt/scuttlebutt.ts'
-export { storeOptions } from './state/store/options.ts'
+export {
+  type DeltaOrdering,
+  type FlowOptions,
+  SCUTTLEBUTT_DEFAULTS,
+  scuttlebuttOptions,
+  type ScuttlebuttOptions,
+} from './state/reconcile/scuttlebutt/options.ts'
+export { Scuttlebutt, type ScuttlebuttCounters } from './state/reconcile/scuttlebutt/scuttlebutt.ts'
+export type { StoreEvent, StoreRejectedEvent, StoreResyncedEvent } from './state/store/events.ts'
+export type { StoreMessage } from './state/store/messages.ts'
+export { STORE_DEFAULTS, storeOptions, type StoreOptions } from './state/store/options.ts'
 export { MemoryStorage } from './state/store/storage.ts'
-export { StoreReplica } from './state/store/store-replica.ts'
+export { StoreReplica, type StoreReplicaSetup } from './state/store/store-replica.ts'
+export type { StoreMultiplexerEvent, StoreReadyEvent } from './state/stores/events.ts'
+export type { StoreMultiplexerMessage } from './state/stores/messages.ts'
+export { StoreMultiplexer, type StoreMultiplexerPorts } from './state/stores/store-multiplexer.ts'
+export { CrdtReplicator, type CrdtReplicatorPorts } from './state/values/crdt-replicator.ts'
+export type { CrdtReplicatorEvent } from './state/values/events.ts'
+export type { CrdtReplicatorMessage } from './state/values/messages.ts'

@@ -39,7 +39,7 @@ export {
   type RuleVerdict,
 } from './network/rule.ts'
 export { compareRuns, type Comparison, type Difference, type SimulationFactory } from './replay/compare-runs.ts'
-export { failureShare, fork, type ForkOptions, type Moment, runTo, type Share, shareOf } from './replay/fork.ts'
+export { failureShare, fork, type ForkOptions, type Moment, runTo, type Share, failureRate } from './replay/fork.ts'
 export { type ChromeTraceOptions, toChromeTrace } from './trace/chrome-trace.ts'
 export { toJsonLines } from './trace/json-lines.ts'
 export type { TraceMode } from './trace/recorder.ts'

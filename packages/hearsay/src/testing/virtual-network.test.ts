@@ -15,12 +15,12 @@ describe('VirtualNetwork', () => {
   it('runs joins, events, tag changes and leaves in virtual time', async () => {
     const net = virtualNetwork({ seed: 7 })
     const [a, b, c] = (await cluster(net, 3)) as [HearsayNode, HearsayNode, HearsayNode]
-    const heard: string[] = []
-    for (const node of [a, b, c]) node.on('event', (event) => heard.push(`${node.name}:${event.name}`))
+    const received: string[] = []
+    for (const node of [a, b, c]) node.on('event', (event) => received.push(`${node.name}:${event.name}`))
     b.sendEvent('deploy', 'v1')
     a.setTags({ role: 'db' })
     await net.advance(1000)
-    expect(heard.sort()).toEqual(['n0:deploy', 'n1:deploy', 'n2:deploy'])
+    expect(received.sort()).toEqual(['n0:deploy', 'n1:deploy', 'n2:deploy'])
     expect(c.member('n0')?.tags).toEqual({ role: 'db' })
     await net.settle(c.leave())
     expect(statuses(a)).toEqual({ n0: 'alive', n1: 'alive', n2: 'left' })

@@ -85,7 +85,7 @@ export class VirtualRuntime implements Runtime, Layer {
     return result
   }
 
-  later(delayMs: number, action: () => void): () => void {
+  schedule(delayMs: number, action: () => void): () => void {
     let isCanceled = false
     this.#world.sim.at(this.#world.sim.now + delayMs, () => {
       if (isCanceled) return

@@ -31,7 +31,7 @@ import { spreadingRounds } from './spreading/spreading-rounds.ts'
 import { swim } from './swim/swim.ts'
 
 export type { Experiment } from './experiment.ts'
-export type { JudgedClaim, Verdict } from './judge.ts'
+export type { EvaluatedClaim, Verdict } from './evaluate-claims.ts'
 export {
   type ExperimentResult,
   type ExperimentRun,

@@ -1,7 +1,7 @@
 import { deriveSeed } from 'hearsay/internal/base'
 import { combine } from './combine.ts'
 import type { Experiment, Measurements, RunContext } from './experiment.ts'
-import { type JudgedClaim, judge } from './judge.ts'
+import { type EvaluatedClaim, evaluateClaims } from './evaluate-claims.ts'
 import { yieldToEventLoop } from './measure.ts'
 
 /**
@@ -50,7 +50,7 @@ interface ResultBase {
 export interface FinishedExperiment extends ResultBase {
   readonly outcome: 'finished'
   readonly measurements: Measurements
-  readonly claims: readonly JudgedClaim[]
+  readonly claims: readonly EvaluatedClaim[]
 }
 
 /** An experiment that threw an error. */
@@ -116,7 +116,7 @@ async function runOne(
   const report = (done: number): void => options.onProgress?.({ experiment, ...position, done, seconds: seconds() })
   try {
     const measurements = combine(await repeat(experiment, options, report))
-    const claims = judge(experiment, measurements)
+    const claims = evaluateClaims(experiment, measurements)
     return { outcome: 'finished', experiment, seconds: seconds(), measurements, claims }
   } catch (error) {
     if (options.signal.aborted) return undefined

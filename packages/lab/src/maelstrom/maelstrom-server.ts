@@ -31,7 +31,7 @@ export interface ServerIo {
 }
 
 /** The state of an initialized server. */
-interface Running {
+interface ServerState {
   readonly name: string
   readonly names: readonly string[]
   readonly node: MaelstromNode
@@ -46,7 +46,7 @@ export class MaelstromServer {
   readonly #workload: WorkloadName
   readonly #options: NodeOptions
   readonly #io: ServerIo
-  #running: Running | undefined
+  #running: ServerState | undefined
 
   /** @throws OptionError */
   constructor(workload: WorkloadName, io: ServerIo, options: Partial<NodeOptions> = {}) {
@@ -115,7 +115,7 @@ export class MaelstromServer {
   }
 
   #sendToPeer(to: PeerId, message: Message): void {
-    const { name, names } = this.#running as Running
+    const { name, names } = this.#running as ServerState
     const [src, dest] = [JSON.stringify(name), JSON.stringify(names[to])]
     const body = `{"type":"gossip","message":${writePeerMessage(message)}}`
     this.#io.write(`{"src":${src},"dest":${dest},"body":${body}}`)

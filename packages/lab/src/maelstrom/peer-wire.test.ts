@@ -15,7 +15,7 @@ const single: fc.Arbitrary<Message> = fc.oneof(
   fc.constant({ tag: PLUMTREE_TAGS.prune }),
   fc.record({
     tag: fc.constant(REPAIR_TAGS.digest),
-    logs: fc.array(fc.record({ topic, origin: uint, through: uint, greatest: uint, floor: uint }), {
+    logs: fc.array(fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint }), {
       maxLength: 9,
     }),
     isAnswer: fc.boolean(),
@@ -23,7 +23,7 @@ const single: fc.Arbitrary<Message> = fc.oneof(
   }),
   fc.record({
     tag: fc.constant(REPAIR_TAGS.request),
-    wanted: fc.array(fc.record({ origin: uint, first: uint, last: uint }), { maxLength: 9 }),
+    ranges: fc.array(fc.record({ origin: uint, first: uint, last: uint }), { maxLength: 9 }),
   }),
   fc.record({ tag: fc.constant(REPAIR_TAGS.publications), publications: fc.array(bytes, { maxLength: 9 }) }),
   fc.record({ tag: fc.constant(STAR_TAGS.request), isHub: fc.boolean() }),

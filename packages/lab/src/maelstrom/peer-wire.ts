@@ -43,13 +43,13 @@ const single: v.GenericSchema<unknown, PlumtreeMessage | RepairMessage | StarMes
   v.object({ tag: v.literal(PLUMTREE_TAGS.prune) }),
   v.object({
     tag: v.literal(REPAIR_TAGS.digest),
-    logs: boundedArray(v.object({ topic, origin: uint, through: uint, greatest: uint, floor: uint }), MAX_STATES),
+    logs: boundedArray(v.object({ topic, origin: uint, through: uint, highest: uint, floor: uint }), MAX_STATES),
     isAnswer: v.boolean(),
     hasMore: v.boolean(),
   }),
   v.object({
     tag: v.literal(REPAIR_TAGS.request),
-    wanted: boundedArray(v.object({ origin: uint, first: uint, last: uint }), MAX_RANGES),
+    ranges: boundedArray(v.object({ origin: uint, first: uint, last: uint }), MAX_RANGES),
   }),
   v.object({ tag: v.literal(REPAIR_TAGS.publications), publications: boundedArray(bytes, MAX_PUBLICATIONS) }),
   v.object({ tag: v.literal(STAR_TAGS.request), isHub: v.boolean() }),

@@ -107,13 +107,13 @@ class ContactRun {
 
   /** Each node accepts one of its incoming calls in a round, chosen at random. */
   #limitIncomingCalls(): void {
-    const came = new Int32Array(this.#options.nodes)
+    const incoming = new Int32Array(this.#options.nodes)
     const taken = new Int32Array(this.#options.nodes)
     for (let call = 0; call < this.#calls; call++) {
       const peer = this.#peers[call] as number
       if (peer === LOST) continue
-      const earlier = came[peer] as number
-      came[peer] = earlier + 1
+      const earlier = incoming[peer] as number
+      incoming[peer] = earlier + 1
       const isTaken = earlier === 0 || randomInt(this.#random, earlier + 1) === 0
       if (isTaken && earlier > 0) this.#peers[taken[peer] as number] = LOST
       if (isTaken) taken[peer] = call

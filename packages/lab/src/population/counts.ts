@@ -61,8 +61,8 @@ class CountChain {
   #round(): void {
     const { mode, nodes } = this.#options
     const pulled = mode === 'push' ? 0 : this.#pull()
-    const unaware = nodes - this.#informed - pulled
-    const pushed = mode === 'pull' ? 0 : this.#push(unaware)
+    const uninformed = nodes - this.#informed - pulled
+    const pushed = mode === 'pull' ? 0 : this.#push(uninformed)
     this.#informed += pulled + pushed
     this.#activeByCounter[0] = (this.#activeByCounter[0] ?? 0) + pulled + pushed
     this.#record.round(this.#informed)
@@ -87,10 +87,10 @@ class CountChain {
     return answered
   }
 
-  /** @param unaware - The number of nodes that are still uninformed. Pushes to other nodes have no effect. */
-  #push(unaware: number): number {
+  /** @param uninformed - The number of nodes that are still uninformed. Pushes to other nodes have no effect. */
+  #push(uninformed: number): number {
     const { nodes, fanout, loss } = this.#options
-    const useful = ((1 - loss) * unaware) / (nodes - 1)
+    const useful = ((1 - loss) * uninformed) / (nodes - 1)
     const next: number[] = []
     let landed = 0
     this.#activeByCounter.forEach((activeCount, counter) => {
@@ -100,7 +100,7 @@ class CountChain {
       this.#age(next, { activeCount, counter, hits, useless: 1 - loss - useful })
     })
     this.#activeByCounter = next
-    return distinctHits(this.#random, landed, unaware)
+    return distinctHits(this.#random, landed, uninformed)
   }
 
   #age(next: number[], { activeCount, counter, hits, useless }: Cohort): void {

@@ -68,8 +68,8 @@ class Coin implements StopPolicy {
   activate(): void {}
 
   staysActive(node: number): boolean {
-    const isTossed = this.#round.take(node) === UNNECESSARY || this.#isBlind
-    return !isTossed || randomFloat(this.#random) >= this.#probability
+    const shouldFlipCoin = this.#round.take(node) === UNNECESSARY || this.#isBlind
+    return !shouldFlipCoin || randomFloat(this.#random) >= this.#probability
   }
 }
 

@@ -45,10 +45,10 @@ function alertsCommand(): Command {
   ])
 }
 
-async function printSilences({ status: wanted, ...options }: SilencesOptions): Promise<void> {
+async function printSilences({ status: statusFilter, ...options }: SilencesOptions): Promise<void> {
   const { client, output } = createContext(options)
   const response = await client.silences()
-  const silences = response.silences.filter(({ status }) => wanted === undefined || status === wanted)
+  const silences = response.silences.filter(({ status }) => statusFilter === undefined || status === statusFilter)
   if (output.mode === 'json') return output.json({ ...response, silences })
   const cells = silences.map((silence) => {
     const { id, status, endsAt, createdBy, comment } = silence

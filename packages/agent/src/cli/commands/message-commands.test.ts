@@ -133,7 +133,7 @@ describe('hearsay publish and subscribe', () => {
   it('reject an invalid topic or order', async () => {
     expect(await ask('publish', '', 'x')).toMatchObject({ code: 2, stderr: expect.stringMatching(/is 0 bytes/) })
     expect((await ask('subscribe', 'orders', '--order', 'best')).code).toBe(2)
-    expect(await ask('subscribe', 'quiet', '--seconds', '0.1')).toEqual({ code: 0, stdout: '', stderr: '' })
+    expect(await ask('subscribe', 'quiet', '--timeout', '0.1')).toEqual({ code: 0, stdout: '', stderr: '' })
   })
 })
 
@@ -178,7 +178,7 @@ describe('hearsay trace', () => {
     await waitUntil('a sees the change', () => a.node.member('mute') !== undefined)
     const id = await published()
     await mute.close()
-    expect(await ask('trace', id, '--seconds', '0.3')).toMatchObject({
+    expect(await ask('trace', id, '--timeout', '0.3')).toMatchObject({
       code: 4,
       stdout: expect.stringMatching(/^mute\tsilent\t{5}$/m),
     })
@@ -213,9 +213,9 @@ describe('hearsay monitor', () => {
     for (const event of events) expect(JSON.parse(event) as EventLine).toMatchObject(expected)
   })
 
-  it('exits with 0 after --seconds', async () => {
+  it('exits with 0 after --timeout', async () => {
     for (const seconds of ['0.1', '0.0005', '100ms']) {
-      expect(await ask('monitor', '--seconds', seconds, '--type', 'reap')).toEqual({ code: 0, stdout: '', stderr: '' })
+      expect(await ask('monitor', '--timeout', seconds, '--type', 'reap')).toEqual({ code: 0, stdout: '', stderr: '' })
     }
   })
 

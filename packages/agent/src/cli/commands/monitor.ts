@@ -9,7 +9,7 @@ import { durationHelp, timerSeconds } from '../numbers.ts'
 
 interface MonitorOptions extends ClientOptions {
   readonly type: readonly string[]
-  readonly seconds?: number
+  readonly timeout?: number
 }
 
 /** `hearsay monitor`. */
@@ -21,7 +21,7 @@ export function monitorCommand(): Command {
       'show only these event types: join, leave, fail, update, suspect, refute, reap, event…',
       [],
     )
-    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
+    .option('--timeout <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay monitor',

@@ -14,7 +14,7 @@ interface SubscribeOptions extends ClientOptions {
   readonly order: OrderName
   readonly overflow: OverflowPolicy
   readonly count?: number
-  readonly seconds?: number
+  readonly timeout?: number
 }
 
 // Repeated here, because importing the library's lists would load the whole library.
@@ -33,7 +33,7 @@ export function subscribeCommand(): Command {
         .default('drop'),
     )
     .option('--count <N>', 'exit after this many messages', countUpTo(Number.MAX_SAFE_INTEGER))
-    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
+    .option('--timeout <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay subscribe orders',
@@ -42,11 +42,11 @@ export function subscribeCommand(): Command {
   ])
 }
 
-async function run(topic: string, { order, overflow, count, seconds, ...options }: SubscribeOptions): Promise<void> {
+async function run(topic: string, { order, overflow, count, timeout, ...options }: SubscribeOptions): Promise<void> {
   const { client, output } = createContext(options)
   const messages = (limit?: AbortSignal): AsyncIterable<TopicLine> =>
     client.subscribe({ topic, order, overflow }, limit)
-  await follow(client, messages, { count, seconds }, (line) => {
+  await follow(client, messages, { count, timeout }, (line) => {
     print(output, line)
     return line.type === 'message'
   })

@@ -18,10 +18,10 @@ export function tagsCommand(): Command {
   return examples(addClientOptions(command), ['hearsay tags', 'hearsay tags --set role=web --delete canary'])
 }
 
-async function run({ set, delete: unwanted, ...options }: TagsOptions): Promise<void> {
+async function run({ set, delete: deletedTags, ...options }: TagsOptions): Promise<void> {
   const { client, output } = createContext(options)
-  const changes = { set: Object.fromEntries(tagPairs(set, '--set')), delete: unwanted }
-  const response = await (set.length + unwanted.length === 0 ? client.tags() : client.changeTags(changes))
+  const changes = { set: Object.fromEntries(tagPairs(set, '--set')), delete: deletedTags }
+  const response = await (set.length + deletedTags.length === 0 ? client.tags() : client.changeTags(changes))
   if (output.mode === 'json') return output.json(response)
   const rows = Object.entries(response.tags).toSorted(([a], [b]) => (a < b ? -1 : 1))
   output.rows(['TAG', 'VALUE'], rows)

@@ -10,7 +10,7 @@ import { timeOfDay } from '../output/describe.ts'
 import type { Output } from '../output/output.ts'
 
 interface TraceCommandOptions extends ClientOptions {
-  readonly seconds: number
+  readonly timeout: number
 }
 
 /** `hearsay trace`. */
@@ -18,12 +18,12 @@ export function traceCommand(): Command {
   const command = new Command('trace')
     .description('show how a topic message spread: when each member received it, and from which peer')
     .argument('<ID>', 'message id, as printed by "hearsay publish" or "hearsay subscribe"')
-    .option('--seconds <DURATION>', durationHelp('response timeout'), timerSeconds, 3)
+    .option('--timeout <DURATION>', durationHelp('response timeout'), timerSeconds, 3)
     .action(run)
   return examples(addClientOptions(command), ['hearsay trace 0123456789ab-7', 'hearsay trace 0123456789ab-7 --json'])
 }
 
-async function run(id: string, { seconds, ...options }: TraceCommandOptions): Promise<void> {
+async function run(id: string, { timeout: seconds, ...options }: TraceCommandOptions): Promise<void> {
   const { client, output } = createContext(options)
   const trace = await client.trace(id, timerMs(seconds))
   if (output.mode === 'json') output.json(trace)
@@ -34,23 +34,23 @@ async function run(id: string, { seconds, ...options }: TraceCommandOptions): Pr
   if (trace.silent.length > 0) process.exitCode = EXIT.partial
 }
 
-function toRows({ arrivals, unaware, silent }: TraceResponse): string[][] {
+function toRows({ arrivals, noRecord, silent }: TraceResponse): string[][] {
   const arrived = arrivals.map(({ member, afterMs, errorMs, hops, via, duplicates }) => {
     const times = [afterMs, errorMs].map((ms) => ms.toFixed(3))
     return [member, 'arrived', ...times, String(hops ?? ''), via ?? '', String(duplicates)]
   })
   const others = (members: readonly string[], outcome: string): string[][] =>
     members.map((member) => [member, outcome, '', '', '', '', ''])
-  return [...arrived, ...others(unaware, 'unaware'), ...others(silent, 'silent')]
+  return [...arrived, ...others(noRecord, 'no-record'), ...others(silent, 'silent')]
 }
 
 function draw(output: Output, trace: TraceResponse): void {
   output.line(summarize(trace))
   output.line('')
   const tree = arrivalTree(trace.arrivals).map(({ label, arrival }) => [label, ...toCells(arrival)])
-  const unaware = trace.unaware.map((member) => [member, 'no record', '', ''])
+  const noRecord = trace.noRecord.map((member) => [member, 'no record', '', ''])
   const silent = trace.silent.map((member) => [member, 'no response', '', ''])
-  output.rows(['MEMBER', 'AFTER', 'HOPS', 'DUPLICATES'], [...tree, ...unaware, ...silent])
+  output.rows(['MEMBER', 'AFTER', 'HOPS', 'DUPLICATES'], [...tree, ...noRecord, ...silent])
 }
 
 function toCells({ afterMs, errorMs, hops, duplicates }: ArrivalLine): string[] {
@@ -58,8 +58,8 @@ function toCells({ afterMs, errorMs, hops, duplicates }: ArrivalLine): string[] 
   return [`${afterMs.toFixed(1)}${error} ms`, String(hops ?? 'repaired'), String(duplicates)]
 }
 
-function summarize({ id, publisher, publishedAt, arrivals, unaware, silent }: TraceResponse): string {
-  const all = arrivals.length + unaware.length + silent.length
+function summarize({ id, publisher, publishedAt, arrivals, noRecord, silent }: TraceResponse): string {
+  const all = arrivals.length + noRecord.length + silent.length
   const origin = publisher === null ? '' : ` from ${escapeForTerminal(publisher)}`
   const times = arrivals.slice(1).map(({ afterMs }) => afterMs.toFixed(1))
   const half = times.length === 0 ? '' : `, half of the others within ${times[(times.length - 1) >> 1]} ms`

@@ -8,7 +8,7 @@ import { durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import { addStoreOptions, storeParameter, type StoreCommandOptions } from './store-options.ts'
 
 interface RepairOptions extends StoreCommandOptions {
-  readonly seconds: number
+  readonly timeout: number
 }
 
 interface RepairProgress {
@@ -27,12 +27,12 @@ export function repairCommand(): Command {
   const command = new Command('repair')
     .description('sync with other members now, and repeat until all replicas are equal')
     .argument('[NODE]', 'sync only with this member (default: all members that have the store open)')
-    .option('--seconds <DURATION>', durationHelp('timeout'), timerSeconds, 30)
+    .option('--timeout <DURATION>', durationHelp('timeout'), timerSeconds, 30)
     .action(run)
-  return examples(addStoreOptions(command), ['hearsay store repair', 'hearsay store repair web-2 --seconds 5s'])
+  return examples(addStoreOptions(command), ['hearsay store repair', 'hearsay store repair web-2 --timeout 5s'])
 }
 
-async function run(member: string | undefined, { seconds, ...options }: RepairOptions): Promise<void> {
+async function run(member: string | undefined, { timeout: seconds, ...options }: RepairOptions): Promise<void> {
   const { client, output } = createContext(options)
   const timeout = AbortSignal.timeout(timerMs(seconds))
   const { name, peers } = await findStore(client, options)
@@ -73,8 +73,8 @@ async function repair(
       progress.equal = 0
       for (const member of members) {
         const missing = await countMissing(client, { store, with: member }, timeout)
-        progress.fetched += missing.here
-        progress.equal += Number(missing.here + missing.there === 0)
+        progress.fetched += missing.local
+        progress.equal += Number(missing.local + missing.remote === 0)
         bar.update(`${progress.fetched} records fetched, in sync with ${progress.equal} of ${members.length}`)
       }
       if (progress.equal === members.length) return true
@@ -93,12 +93,12 @@ async function countMissing(
   client: AgentClient,
   query: { readonly store: string; readonly with: string },
   timeout: AbortSignal,
-): Promise<{ readonly here: number; readonly there: number }> {
+): Promise<{ readonly local: number; readonly remote: number }> {
   try {
     const { missingLocally, missingRemotely } = await client.compareStore(query, timeout)
-    return { here: missingLocally, there: missingRemotely }
+    return { local: missingLocally, remote: missingRemotely }
   } catch (error) {
-    if (error instanceof CliError && error.exitCode === EXIT.partial) return { here: 0, there: Infinity }
+    if (error instanceof CliError && error.exitCode === EXIT.partial) return { local: 0, remote: Infinity }
     throw error
   }
 }

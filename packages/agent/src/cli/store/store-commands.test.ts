@@ -102,7 +102,7 @@ describe('hearsay store ls and watch', () => {
     expect((await runStore(a, ...watch)).stdout).toMatch(/^\d+\tb\/2\tset\tv\\u0009b\/2\n\d+\tb\/1\tdeleted\t\n$/)
     const [first = ''] = (await runStore(a, ...watch, '--json')).stdout.split('\n')
     expect(JSON.parse(first) as ChangeLine).toMatchObject({ type: 'change', key: 'b/2', entry: { text: 'v\tb/2' } })
-    expect(await runStore(a, 'watch', 'c', '--store', 'listed', '--seconds', '0.1')).toEqual(DONE)
+    expect(await runStore(a, 'watch', 'c', '--store', 'listed', '--timeout', '0.1')).toEqual(DONE)
   })
 })
 
@@ -118,7 +118,7 @@ describe('hearsay store diff and repair', () => {
     expect(keys).toEqual([
       { key: 'here', local: { writtenAt: expect.any(Number) as number, isDeletion: false }, remote: null },
     ])
-    const late = await runStore(a, 'repair', 'b', '--store', 'quiet', '--seconds', '0.7')
+    const late = await runStore(a, 'repair', 'b', '--store', 'quiet', '--timeout', '0.7')
     expect([late.code, late.stdout]).toEqual([124, 'quiet\t0\t0\t1\n']) // b does not sync on its own
     expect(await runStore(b, 'repair', '--store', 'quiet')).toEqual({ ...DONE, stdout: 'quiet\t1\t1\t1\n' })
     expect([await runStore(a, ...args), two.get('here')?.text]).toEqual([DONE, '1'])

@@ -10,7 +10,7 @@ export interface StoreCommandOptions extends ClientOptions {
 export function addStoreOptions(command: Command): Command {
   return addClientOptions(command).option(
     '--store <NAME>',
-    'store name (default: the agent’s only open store, otherwise "default")',
+    'store name (default: the agent’s only configured store, otherwise "default")',
   )
 }
 

@@ -25,7 +25,7 @@ export function watchCommand(): Command {
       version,
     )
     .option('--count <N>', 'exit after this many changes', countUpTo(Number.MAX_SAFE_INTEGER))
-    .option('--seconds <DURATION>', durationHelp('exit after this time'), timerSeconds)
+    .option('--timeout <DURATION>', durationHelp('exit after this time'), timerSeconds)
     .action(run)
   return examples(addStoreOptions(command), [
     'hearsay store watch stock/',
@@ -33,11 +33,11 @@ export function watchCommand(): Command {
   ])
 }
 
-async function run(prefix: string, { since, count, seconds, ...options }: WatchOptions): Promise<void> {
+async function run(prefix: string, { since, count, timeout, ...options }: WatchOptions): Promise<void> {
   const { client, output } = createContext(options)
   const query = { ...storeParameter(options), prefix, ...(since === undefined ? {} : { since }) }
   const changes = (limit?: AbortSignal): AsyncIterable<ChangeLine> => client.watchStore(query, limit)
-  await follow(client, changes, { count, seconds }, (change) => {
+  await follow(client, changes, { count, timeout }, (change) => {
     print(output, change)
     return true
   })

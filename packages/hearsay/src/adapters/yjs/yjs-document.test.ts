@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { DecodeError, HybridClock, CrdtReplica } from '../../protocols/state/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { YjsDocument } from './yjs-document.ts'
@@ -63,7 +63,7 @@ describe('YjsDocument', () => {
 
   it('merges concurrent edits from both sides of a partition', async () => {
     const net = virtualNetwork({ seed: 5, loss: 0.05 })
-    const nodes = await clusterOf(net, 4)
+    const nodes = await createConnectedCluster(net, 4)
     const notes = nodes.map((node) => node.crdt('notes', YjsDocument))
     const texts = notes.map(({ value }) => value.doc.getText('page'))
     texts[0]?.insert(0, 'hello world')

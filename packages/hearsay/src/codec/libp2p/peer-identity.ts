@@ -45,7 +45,7 @@ export function keyInPeerId(id: Uint8Array): Uint8Array | undefined {
 /**
  * Returns the peer id for a protobuf-encoded public key. A short key is embedded; a longer one is hashed with SHA-256.
  */
-export function peerIdOf(key: Uint8Array): Uint8Array {
+export function peerIdFromKey(key: Uint8Array): Uint8Array {
   const [code, digest] = key.length <= 42 ? [0x00, key] : [0x12, sha256(key)]
   return Uint8Array.of(code, digest.length, ...digest)
 }

@@ -4,7 +4,7 @@ import {
   type MessagePolicy,
 } from '../../protocols/dissemination/pubsub/message-policies.ts'
 import type { MessageId, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
-import { decodePublicKey, keyInPeerId, peerIdOf, type PublicKey } from './peer-identity.ts'
+import { decodePublicKey, keyInPeerId, peerIdFromKey, type PublicKey } from './peer-identity.ts'
 import { encodeMessage } from './rpc-writer.ts'
 
 /** Signing and verification, supplied by the runtime. */
@@ -21,7 +21,7 @@ export interface Signer {
  *   `'specification'` uses its peer id and sequence number, as in the specification and go-libp2p.
  */
 export function signed(signer: Signer, ids: 'js' | 'specification' = 'specification'): MessagePolicy {
-  const from = peerIdOf(signer.publicKey)
+  const from = peerIdFromKey(signer.publicKey)
   const isKeyKnown = keyInPeerId(from) !== undefined
   return {
     compose: (topic, data, seqno) => {
@@ -63,7 +63,7 @@ export function validateSigned(message: PubSubMessage, { verify }: Pick<Signer, 
 function publisherKey(from: Uint8Array, suppliedKey: Uint8Array | undefined): PublicKey | undefined {
   try {
     const key = suppliedKey ?? keyInPeerId(from)
-    if (key === undefined || !isEqual(peerIdOf(key), from)) return undefined
+    if (key === undefined || !isEqual(peerIdFromKey(key), from)) return undefined
     return decodePublicKey(key)
   } catch {
     return undefined // malformed key or peer id

@@ -58,9 +58,9 @@ type Native =
 const MAX_PEERS = 256
 const PEERS = list(PEER, MAX_PEERS)
 const ANNOUNCEMENTS = list(record({ id: UINT, hops: UINT }), 64)
-const LOGS = list(record({ topic: repeatedText(), origin: UINT, through: UINT, greatest: UINT, floor: UINT }), 256)
+const LOGS = list(record({ topic: repeatedText(), origin: UINT, through: UINT, highest: UINT, floor: UINT }), 256)
 const ARRIVAL = record({ agoUs: UINT, from: PEER, duplicates: UINT, hops: optional(UINT) })
-const WANTED = list(record({ origin: UINT, first: UINT, last: UINT }), 64)
+const REQUESTED_RANGES = list(record({ origin: UINT, first: UINT, last: UINT }), 64)
 
 /** The codec for each hearsay-only message, by tag. The tag is also the message's type number on the wire. */
 const BODIES: Bodies<Native> = {
@@ -92,17 +92,17 @@ const BODIES: Bodies<Native> = {
   [PLUMTREE_TAGS.graft]: record({ id: optional(UINT) }),
   [PLUMTREE_TAGS.prune]: record({}),
   [REPAIR_TAGS.digest]: record({ isAnswer: FLAG, hasMore: FLAG, logs: LOGS }),
-  [REPAIR_TAGS.request]: record({ wanted: WANTED }),
+  [REPAIR_TAGS.request]: record({ ranges: REQUESTED_RANGES }),
   [REPAIR_TAGS.publications]: record({ publications: list(BYTES, 256) }),
   [RENDEZVOUS_TAGS.lookup]: record({ interest: HASH, isInterested: FLAG }),
   [RENDEZVOUS_TAGS.peers]: record({ interest: HASH, peers: list(PEER, 64) }),
   [BULK_TAGS.request]: record({ id: HASH }),
   [BULK_TAGS.manifest]: record({ bytes: BYTES }),
-  [BULK_TAGS.have]: record({ id: HASH, first: UINT, bits: BYTES, isQuestion: FLAG }),
-  [BULK_TAGS.got]: record({ id: HASH, parts: list(UINT, 256) }),
+  [BULK_TAGS.have]: record({ id: HASH, first: UINT, bits: BYTES, wantsReply: FLAG }),
+  [BULK_TAGS.received]: record({ id: HASH, parts: list(UINT, 256) }),
   [BULK_TAGS.want]: record({ id: HASH, parts: list(UINT, 64) }),
   [BULK_TAGS.part]: record({ id: HASH, part: UINT, bytes: BYTES }),
-  [BULK_TAGS.bye]: record({ id: HASH }),
+  [BULK_TAGS.end]: record({ id: HASH }),
   [TRACE_TAGS.request]: record({ number: UINT, origin: UINT, sequence: UINT }),
   [TRACE_TAGS.response]: record({ number: UINT, arrival: optional(ARRIVAL) }),
   [FLOW_TAGS.pause]: record({ topic: TEXT, forMs: UINT }),

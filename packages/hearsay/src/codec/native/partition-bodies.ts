@@ -13,7 +13,7 @@ const ROW = record({
   agreed: UINT,
   highest: UINT,
   votes: NUMBERS,
-  links: list(record({ instanceId: UINT, isHeard: FLAG }), MAX_LIST_ITEMS),
+  links: list(record({ instanceId: UINT, isReachable: FLAG }), MAX_LIST_ITEMS),
   data: optional(record({ unrepaired: UINT, digest: UINT })),
 })
 const SIGHTINGS = record({ from: UINT, sightings: list(record({ record: ROW, ageMs: FLOAT }), 16) })

@@ -59,7 +59,7 @@ describe('recorded Serf queries', () => {
 
 describe('conflict responses', () => {
   it('match Serf’s bytes for a known and an unknown name', () => {
-    const hexOf = (wanted: string): string => vectors.find(({ name }) => name === wanted)?.hex ?? ''
+    const hexOf = (expected: string): string => vectors.find(({ name }) => name === expected)?.hex ?? ''
     const ip = Uint8Array.of(127, 0, 0, 1)
     const alpha = { name: 'alpha', ip, port: 7946, tags: { role: 'x' }, versions: [1, 5, 2, 2, 5, 5] }
     expect(toHex(encodeNameHolder({ ...alpha, status: 'alive' }))).toBe(hexOf('conflict-response'))
@@ -71,7 +71,7 @@ describe('conflict responses', () => {
 })
 
 describe('key requests and responses', () => {
-  const hexOf = (wanted: string): string => vectors.find(({ name }) => name === wanted)?.hex ?? ''
+  const hexOf = (expected: string): string => vectors.find(({ name }) => name === expected)?.hex ?? ''
 
   it('match Serf’s bytes', () => {
     for (const name of ['key-request', 'key-request-list']) {

@@ -120,8 +120,8 @@ export class PushPullParser implements BodyParser {
   }
 }
 
-function checkCount(count: number, limit: number, what: string): number {
-  if (count < 0) throw new WireError('ERR_BAD_VALUE', `invalid count: ${count} ${what}`)
-  if (count > limit) throw new WireError('ERR_TOO_LARGE', `${count} ${what} exceeds the limit of ${limit}`)
+function checkCount(count: number, limit: number, label: string): number {
+  if (count < 0) throw new WireError('ERR_BAD_VALUE', `invalid count: ${count} ${label}`)
+  if (count > limit) throw new WireError('ERR_TOO_LARGE', `${count} ${label} exceeds the limit of ${limit}`)
   return count
 }

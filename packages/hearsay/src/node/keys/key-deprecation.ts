@@ -108,7 +108,7 @@ export class KeyDeprecation {
 
   #schedule(): void {
     if (this.#state === undefined || this.#cancel !== undefined || this.#isClosed) return
-    this.#cancel = this.#deps.runtime.later(POLL_INTERVAL_MS, () => void this.#pollAndReschedule())
+    this.#cancel = this.#deps.runtime.schedule(POLL_INTERVAL_MS, () => void this.#pollAndReschedule())
   }
 
   async #pollAndReschedule(): Promise<void> {

@@ -31,7 +31,7 @@ describe('keyring file', () => {
   })
 
   it('is rejected if any entry is invalid, without revealing its contents', () => {
-    const cases: [text: string, says: RegExp][] = [
+    const cases: [text: string, pattern: RegExp][] = [
       [`["${a}"`, /torn is not a JSON array of base64 keys/],
       ['[]', /is not a JSON array/],
       [`{"key": "${a}"}`, /is not a JSON array/],

@@ -29,7 +29,7 @@ export class PayloadOperation {
   setIdleTimeout(timeoutMs: number, error: HearsayError): void {
     this.#progressAt = this.#runtime.env.now()
     const schedule = (ms: number): void => {
-      this.#clearTimer = this.#runtime.later(ms, () => {
+      this.#clearTimer = this.#runtime.schedule(ms, () => {
         const remainingMs = this.#busy > 0 ? timeoutMs : this.#progressAt + timeoutMs - this.#runtime.env.now()
         if (remainingMs > 0) schedule(remainingMs)
         else this.fail(error)

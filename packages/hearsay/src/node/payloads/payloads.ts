@@ -44,9 +44,9 @@ export class Payloads {
   readonly #targets = new Set<string>()
   #isClosed = false
 
-  constructor(stack: Stack, meetings: PeerDiscovery, runtime: Runtime, onWarning: (warning: NodeWarning) => void) {
+  constructor(stack: Stack, discovery: PeerDiscovery, runtime: Runtime, onWarning: (warning: NodeWarning) => void) {
     this.#runtime = runtime
-    this.#bulk = stack.add(BULK_TAGS, (env) => new Bulk(env, meetings, sha256, { maxTransfers: MAX_PAYLOADS }))
+    this.#bulk = stack.add(BULK_TAGS, (env) => new Bulk(env, discovery, sha256, { maxTransfers: MAX_PAYLOADS }))
     this.#local = new LocalPayloads(runtime, this.#bulk, onWarning)
   }
 

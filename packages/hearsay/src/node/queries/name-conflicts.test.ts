@@ -4,7 +4,7 @@ import type { NodeWarning } from '../api.ts'
 import type { HearsayNode } from '../hearsay-node.ts'
 
 /** Starts four members, one named "twin", and then joins a second node with that name. */
-async function withTwin(options: { serf?: { yieldsName: boolean } } = {}): Promise<{
+async function withTwin(options: { serf?: { closeOnNameConflict: boolean } } = {}): Promise<{
   net: ReturnType<typeof virtualNetwork>
   first: HearsayNode
   second: HearsayNode
@@ -39,8 +39,8 @@ describe('name conflicts', () => {
     )
   })
 
-  it('leave the later node running if yieldsName is false', async () => {
-    const { net, second } = await withTwin({ serf: { yieldsName: false } })
+  it('leave the later node running if closeOnNameConflict is false', async () => {
+    const { net, second } = await withTwin({ serf: { closeOnNameConflict: false } })
     await net.advance(300_000)
     expect(second.isClosed).toBe(false)
   })

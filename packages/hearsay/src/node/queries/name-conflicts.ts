@@ -50,7 +50,7 @@ export class NameConflicts {
   async #resolve(): Promise<void> {
     this.#isResolving = true
     const first = await this.#vote()
-    await new Promise<void>((resolve) => this.#runtime.later(REVOTE_DELAY_MS, resolve))
+    await new Promise<void>((resolve) => this.#runtime.schedule(REVOTE_DELAY_MS, resolve))
     if (isLost(first) && !this.#node.isClosed) {
       const last = await this.#vote()
       if (isLost(last) && !this.#node.isClosed) this.#yieldName(this.#lostWarning(last))

@@ -114,7 +114,7 @@ describe('node.query', () => {
   it('rejects invalid queries before sending', async () => {
     const net = virtualNetwork()
     const node = await net.createNode()
-    const cases: [name: string, payload: string, options: QueryOptions, code: string, says: RegExp][] = [
+    const cases: [name: string, payload: string, options: QueryOptions, code: string, pattern: RegExp][] = [
       [
         'up',
         '',

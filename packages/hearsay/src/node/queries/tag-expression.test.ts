@@ -4,7 +4,7 @@ import { assertWithinStepLimit, matchesExpression, matchesTags } from './tag-exp
 
 describe('tag expressions', () => {
   it('match anywhere in the value, with RE2 syntax', () => {
-    const cases: [expression: string, text: string, isSo: boolean][] = [
+    const cases: [expression: string, text: string, expected: boolean][] = [
       ['web', 'my-web-1', true],
       ['^web$', 'my-web-1', false],
       ['', '', true],

@@ -22,7 +22,7 @@ class Fixture {
   work: Promise<unknown> = Promise.resolve()
   readonly file = new SnapshotFile(path, {
     compactedText: () => `${this.last}\n`,
-    later: (_delayMs, action) => {
+    schedule: (_delayMs, action) => {
       this.retry = action
       return () => (this.retry = undefined)
     },

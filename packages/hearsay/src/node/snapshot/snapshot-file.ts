@@ -4,7 +4,7 @@ import { type FileHandle, open, rename } from 'node:fs/promises'
 export interface SnapshotContext {
   /** Returns the current state as a minimal set of lines. */
   compactedText(): string
-  later(delayMs: number, action: () => void): () => void
+  schedule(delayMs: number, action: () => void): () => void
   /** Pauses virtual time while real I/O is pending. */
   trackExternal<T>(work: Promise<T>): Promise<T>
   readonly onFailure: (reason: unknown) => void
@@ -103,7 +103,7 @@ export class SnapshotFile {
     this.#handle = undefined
     await handle?.close().catch(() => {}) // report the original error instead
     this.#context.onFailure(reason)
-    this.#stopRecovery = this.#context.later(RECOVERY_MS, () => {
+    this.#stopRecovery = this.#context.schedule(RECOVERY_MS, () => {
       this.#isFailing = false
       this.#startWriting()
     })

@@ -47,13 +47,13 @@ export class Snapshot {
       this.#state = readSnapshot(path, rejoins)
       this.#file = new SnapshotFile(path, {
         compactedText: () => this.#state.toText(),
-        later: (delayMs, action) => runtime.later(delayMs, action),
+        schedule: (delayMs, action) => runtime.schedule(delayMs, action),
         trackExternal: (work) => runtime.trackExternal(work),
         onFailure,
       })
     } catch (error) {
       this.#state = new SnapshotState(rejoins)
-      runtime.later(0, () => onFailure(error)) // deferred until listeners are attached
+      runtime.schedule(0, () => onFailure(error)) // deferred until listeners are attached
     }
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.resume({ member: clock, event, query })

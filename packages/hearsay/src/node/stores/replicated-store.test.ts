@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm'
 import { describe, expect, it } from 'vitest'
 import { SlowStorage } from '../../../../../test/support/slow-storage.ts'
-import { clusterOf } from '../../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import type { NodeWarning } from '../api.ts'
 import type { HearsayNode } from '../hearsay-node.ts'
@@ -21,7 +21,7 @@ function everywhere(stores: readonly ReplicatedStore[], key: string): (string | 
 describe('ReplicatedStore', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.05 })
-    const nodes = await clusterOf(net, 5)
+    const nodes = await createConnectedCluster(net, 5)
     const stores = await openAll(nodes)
     await Promise.all(stores.map((store, i) => store.set(`key-${i}`, `value ${i}`)))
     expect(await net.until(() => new Set(stores.map(({ digest }) => digest)).size === 1)).toBeLessThan(10_000)
@@ -36,7 +36,7 @@ describe('ReplicatedStore', () => {
 
   it('replicates only to nodes that have the same store open', async () => {
     const net = virtualNetwork()
-    const nodes = await clusterOf(net, 4)
+    const nodes = await createConnectedCluster(net, 4)
     const [a, b, c, d] = nodes as [HearsayNode, HearsayNode, HearsayNode, HearsayNode]
     const [one, two, other] = await Promise.all([a.store('x'), b.store('x'), c.store('y')])
     await one.set('key', 'of x')
@@ -63,7 +63,7 @@ describe('ReplicatedStore', () => {
 
   it('replicates values much larger than a packet, and large batches', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const one = await a.store('x')
     const large = new Uint8Array(1_000_000).fill(7)
     await one.set('large', large)
@@ -77,7 +77,7 @@ describe('ReplicatedStore', () => {
 
   it('syncs a large backlog over a slow link with little overhead', { timeout: 60_000 }, async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 200, maxMs: 210 } })
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const one = await a.store('x')
     await one.batch(Array.from({ length: 8000 }, (_, i) => ({ key: `key-${i}`, value: `${i}`.padEnd(200) })))
     const two = await b.store('x')
@@ -90,7 +90,7 @@ describe('ReplicatedStore', () => {
 
   it('reports changes from now or from a version, coalesced per key', async () => {
     const net = virtualNetwork()
-    const [one, two] = (await openAll(await clusterOf(net, 2))) as [ReplicatedStore, ReplicatedStore]
+    const [one, two] = (await openAll(await createConnectedCluster(net, 2))) as [ReplicatedStore, ReplicatedStore]
     await one.set('a/1', 'old')
     const watch = one.watch('a/')
     const next = watch.next()
@@ -115,7 +115,7 @@ describe('ReplicatedStore', () => {
 
   it('waits until the write is durable on the requested number of replicas', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one] = [await a.store('x'), await b.store('x', { durable: disk })]
     const done: string[] = []
@@ -139,7 +139,7 @@ describe('ReplicatedStore', () => {
 
   it('acknowledges and replicates a write only after it is durable', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const disk = new SlowStorage()
     const [one, two] = [await a.store('x', { durable: disk }), await b.store('x')]
     let isDurable = false
@@ -174,7 +174,7 @@ describe('ReplicatedStore', () => {
 
   it('keeps concurrent values under the policy "all" until a write replaces them', async () => {
     const net = virtualNetwork()
-    const nodes = (await clusterOf(net, 2)) as Pair
+    const nodes = (await createConnectedCluster(net, 2)) as Pair
     const [one, two] = (await openAll(nodes, { conflicts: { 'carts/': 'all' } })) as [ReplicatedStore, ReplicatedStore]
     const heal = net.partition([nodes[0]], [nodes[1]])
     await Promise.all([one.set('carts/7', 'tea'), two.set('carts/7', 'milk')])
@@ -191,7 +191,7 @@ describe('ReplicatedStore', () => {
 
 /** Returns two replicas that sync only on an explicit `compare`. */
 async function quietPair(net: VirtualNetwork): Promise<readonly [Pair, ReplicatedStore, ReplicatedStore]> {
-  const nodes = (await clusterOf(net, 2)) as Pair
+  const nodes = (await createConnectedCluster(net, 2)) as Pair
   const [one, two] = (await openAll(nodes, { periodMs: 86_400_000, fanout: 0 })) as [ReplicatedStore, ReplicatedStore]
   await net.settle(Promise.all([one.ready(), two.ready()]))
   await net.advance(5000)
@@ -227,7 +227,7 @@ describe('ReplicatedStore.compare', () => {
 
   it('rejects if the member is unknown or does not respond', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const store = await a.store('x')
     for (const member of ['unknown', 'n0'])
       await expect(store.compare(member)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
@@ -246,16 +246,16 @@ describe('StoreSession', () => {
     const session = one.session()
     await session.set('question', 'why?')
     await session.delete('doubt')
-    const later = two.session(session.token)
-    expect(() => later.get('question')).toThrow('this node is missing')
-    await expect(later.set('answer', 'because')).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
-    await expect(later.ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
-    const waiting = later.ready()
+    const schedule = two.session(session.token)
+    expect(() => schedule.get('question')).toThrow('this node is missing')
+    await expect(schedule.set('answer', 'because')).rejects.toMatchObject({ code: 'ERR_NOT_CAUGHT_UP' })
+    await expect(schedule.ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    const waiting = schedule.ready()
     await net.settle(two.compare('n0'))
     await waiting
-    expect([later.get('question')?.text, later.get('doubt')]).toEqual(['why?', undefined])
-    await later.batch([{ key: 'answer', value: 'because' }])
-    expect(later.entries().map(([key, { text }]) => [key, text])).toEqual([
+    expect([schedule.get('question')?.text, schedule.get('doubt')]).toEqual(['why?', undefined])
+    await schedule.batch([{ key: 'answer', value: 'because' }])
+    expect(schedule.entries().map(([key, { text }]) => [key, text])).toEqual([
       ['answer', 'because'],
       ['question', 'why?'],
     ])
@@ -324,7 +324,7 @@ describe('store errors', () => {
       [{ periodMs: 0 }, 'store.periodMs'],
       [{ conflicts: { 'a/': 'newest' } }, 'conflicts["a/"] is newest'],
       [{ policy: 'panic' }, 'policy is panic'],
-      [{ durable: '/some/folder' }, 'no such file or directory'],
+      [{ durable: '/some/folder' }, 'cannot create /some/folder: create its parent directory first'],
       [{ signal: AbortSignal.abort() }, 'already aborted'],
     ] as const) {
       await expect(node.store('y', options as OpenStoreOptions)).rejects.toThrow(message)
@@ -335,7 +335,7 @@ describe('store errors', () => {
 
   it('rejects operations after the signal aborts or the node leaves', async () => {
     const net = virtualNetwork()
-    const [node] = (await clusterOf(net, 2)) as Pair
+    const [node] = (await createConnectedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [one, two] = [await node.store('x', { signal: abort.signal }), await node.store('y')]
     const waiting = expect(one.ready()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
@@ -349,7 +349,7 @@ describe('store errors', () => {
 
   it('emits a warning with the store, key and peer of a rejected record', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const warnings: NodeWarning[] = []
     b.on('warning', (warning) => warnings.push(warning))
     const [one] = await Promise.all([a.store('x'), b.store('x', { maxValueBytes: 3 })])

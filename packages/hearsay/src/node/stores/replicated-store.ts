@@ -21,6 +21,7 @@ import type {
 import { storedEntry } from './stored-entry.ts'
 import { StoreSession } from './store-session.ts'
 import { StoreWatch } from './store-watch.ts'
+import { validateSet } from './validate-options.ts'
 
 /** The node services that a {@link ReplicatedStore} uses. */
 export interface StoreHost {
@@ -146,12 +147,10 @@ export class ReplicatedStore implements AsyncDisposable {
    * @example
    * await store.set('sessions/42', 'alice', { ttlMs: 60_000, replicas: 2 })
    */
-  set(
-    key: string,
-    value: string | Uint8Array,
-    { replicas, signal, ...options }: StoredWriteOptions = {},
-  ): Promise<void> {
-    return this.batch([{ ...options, key, value }], { replicas, signal })
+  async set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
+    validateSet(key, value, options)
+    const { replicas, signal, ...write } = options
+    await this.batch([{ ...write, key, value }], { replicas, signal })
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { CausalSession } from '../../protocols/state/index.ts'
 import type { StoredEntry, StoredWrite, StoredWriteOptions } from './store-api.ts'
 import { storedEntry } from './stored-entry.ts'
+import { validateSet } from './validate-options.ts'
 
 /** The store services that a {@link StoreSession} uses. */
 export interface SessionHost {
@@ -92,8 +93,9 @@ export class StoreSession {
    * @example
    * await session.set('carts/7', 'tea')
    */
-  set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
-    return this.batch([{ ...options, key, value }])
+  async set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
+    validateSet(key, value, options)
+    await this.batch([{ ...options, key, value }])
   }
 
   /**

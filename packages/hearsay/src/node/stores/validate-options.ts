@@ -1,8 +1,9 @@
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
 import { type ConflictPolicy, type StoreOptions, storeOptions } from '../../protocols/state/index.ts'
 import { HearsayError } from '../errors.ts'
+import { checkOptionTypes, type OptionTypes } from '../option-types.ts'
 import { checkName } from '../topic-options.ts'
-import type { OpenStoreOptions } from './store-api.ts'
+import type { OpenStoreOptions, StoredWriteOptions } from './store-api.ts'
 
 /** Validated store options, with defaults applied. */
 export interface ValidatedStoreOptions extends Pick<OpenStoreOptions, 'signal'> {
@@ -24,9 +25,11 @@ export function validateStoreOptions(
   partition: object | undefined,
 ): ValidatedStoreOptions {
   checkName('store', name)
-  const { durable: _durable, conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
+  const { durable, conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
   if (signal?.aborted === true)
     throw new HearsayError('ERR_ABORTED', `cannot open store "${name}": the signal is already aborted`)
+  if (durable !== undefined && typeof durable !== 'string' && (typeof durable !== 'object' || durable === null))
+    throw badOption(`durable is ${String(durable)}, but must be the path of a folder or a storage object`)
   validatePolicy(policy, partition)
   for (const [prefix, conflict] of Object.entries(conflicts)) {
     if (conflict !== 'last-writer' && conflict !== 'all' && typeof conflict !== 'function')
@@ -50,4 +53,20 @@ function validatePolicy(policy: PartitionPolicy<string>, partition: object | und
 
 function badOption(message: string): HearsayError {
   return new HearsayError('ERR_BAD_OPTION', message)
+}
+
+const WRITE_OPTION_TYPES: OptionTypes<StoredWriteOptions> = {
+  ttlMs: ['number'],
+  seen: ['array'],
+  replicas: ['number'],
+  signal: ['object'],
+}
+
+/**
+ * Validates the arguments of `set`. In a batch, an undefined value is a deletion; `set` must not delete by accident.
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ */
+export function validateSet(key: string, value: unknown, options: StoredWriteOptions): void {
+  if (value === undefined) throw badOption(`the value of ${key} is undefined: use delete() to remove a key`)
+  checkOptionTypes(options, WRITE_OPTION_TYPES)
 }

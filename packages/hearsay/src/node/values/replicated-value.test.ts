@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { clusterOf } from '../../../../../test/support/virtual-cluster.ts'
+import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { BoundedCounter, GCounter, LwwRegister, OrSet } from '../../protocols/state/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import type { NodeWarning } from '../api.ts'
@@ -10,7 +10,7 @@ type Pair = [HearsayNode, HearsayNode]
 describe('ReplicatedValue', () => {
   it('converges on all nodes and syncs to a late joiner', async () => {
     const net = virtualNetwork({ seed: 3, loss: 0.1 })
-    const nodes = await clusterOf(net, 5)
+    const nodes = await createConnectedCluster(net, 5)
     const counters = nodes.map((node) => node.crdt('likes', GCounter))
     for (const [i, { value }] of counters.entries()) value.add(i + 1)
     expect(await net.until(() => counters.every(({ value }) => value.value === 15))).toBeLessThan(5000)
@@ -21,7 +21,7 @@ describe('ReplicatedValue', () => {
 
   it('never oversells a bounded counter during a partition', async () => {
     const net = virtualNetwork({ seed: 4 })
-    const nodes = await clusterOf(net, 4)
+    const nodes = await createConnectedCluster(net, 4)
     const stocks = nodes.map((node) => node.crdt('stock', BoundedCounter))
     stocks[0]?.value.add(100)
     for (const { replica } of stocks.slice(1)) expect(stocks[0]?.value.transfer(replica, 25).granted).toBe(true)
@@ -39,7 +39,7 @@ describe('ReplicatedValue', () => {
 
   it('reports local and remote changes, coalesced for slow consumers', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const [own, other] = [a.crdt('names', OrSet), b.crdt('names', OrSet)]
     const seen: number[] = []
     own.on('change', (names) => seen.push(names.values().length))
@@ -59,7 +59,7 @@ describe('ReplicatedValue', () => {
 
   it('shares one replica between handles and releases it with the last', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const abort = new AbortController()
     const [first, second] = [a.crdt('x', GCounter), a.crdt('x', GCounter, { signal: abort.signal })]
     first.value.add(1)
@@ -85,7 +85,7 @@ describe('ReplicatedValue', () => {
 
   it('rejects invalid arguments, warns about a type mismatch, and closes with its node', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await clusterOf(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
     const value = a.crdt('x', GCounter)
     expect(() => a.crdt('x', OrSet)).toThrow('already open as g-counter, not or-set')
     expect(() => a.crdt('', OrSet)).toThrow('is 0 bytes')

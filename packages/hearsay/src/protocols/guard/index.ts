@@ -1,10 +1,6 @@
 export type {
   BrokenLink,
-  HealedEvent,
-  HealingEvent,
   HealingReport,
-  LinkBrokenEvent,
-  PartitionEvent,
   PartitionGuardEvent,
   PartitionView,
   PhaseProgress,

@@ -19,6 +19,9 @@ export interface ParticipantsOptions {
 /**
  * Tracks the live members that participate in a feature, so that the layers above know which peers they can contact. It
  * sits below those layers so that it sees membership events first. It sends no messages.
+ *
+ * @example
+ * const participants = new Participants(env)
  */
 export class Participants implements Layer, Contacts, PeerSampler {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-updated', 'member-gone']

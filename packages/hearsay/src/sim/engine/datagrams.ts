@@ -1,7 +1,7 @@
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { TRACE } from '../trace/recorder.ts'
-import { EVENT, ticksOf } from './event-kind.ts'
+import { EVENT, msToTicks } from './event-kind.ts'
 import { InFlightPool } from './in-flight-pool.ts'
 import type { SendOrdinals } from './send-ordinals.ts'
 import type { SimNode } from './sim-node.ts'
@@ -97,7 +97,7 @@ export class Datagrams {
     if (arriving === undefined) return this.#lose(from, to, sent, size)
     const { wheel } = this.#world
     wheel.schedule(
-      wheel.now + ticksOf(delayMs),
+      wheel.now + msToTicks(delayMs),
       to,
       EVENT.datagram,
       this.#inFlight.put(from, arriving, size, wheel.now),

@@ -31,6 +31,6 @@ export const TICKS_PER_MS = 1000
 export const PARKED = 0x4000000000000
 
 /** Converts milliseconds to whole ticks. */
-export function ticksOf(ms: number): number {
+export function msToTicks(ms: number): number {
   return Math.round(ms * TICKS_PER_MS)
 }

@@ -2,7 +2,7 @@ import { Rng } from '../../base/rng.ts'
 import type { Channel, Env, PeerId, TimerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
-import { EVENT, PARKED, ticksOf, TICKS_PER_MS } from './event-kind.ts'
+import { EVENT, PARKED, msToTicks, TICKS_PER_MS } from './event-kind.ts'
 import type { NodeClock } from './node-clock.ts'
 import type { World } from './world.ts'
 
@@ -50,7 +50,7 @@ export class NodeEnv implements Env {
 
   setTimer(delayMs: number, kind: number, key: number): TimerId {
     if (this.#isClosed) return NO_TIMER
-    const due = this.#clock.base(this.#world.tick) + Math.max(0, ticksOf(delayMs)) / this.#clock.rate
+    const due = this.#clock.base(this.#world.tick) + Math.max(0, msToTicks(delayMs)) / this.#clock.rate
     return this.#world.scheduleOwned(this.#clock.isPaused ? due + PARKED : due, this.self, EVENT.timer, kind, key)
   }
 

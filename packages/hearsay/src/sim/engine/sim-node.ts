@@ -7,7 +7,7 @@ import type { Undo } from '../network/network.ts'
 import { positive } from '../check.ts'
 import { TRACE } from '../trace/recorder.ts'
 import { Conditions } from './conditions.ts'
-import { EVENT, PARKED, ticksOf, TICKS_PER_MS } from './event-kind.ts'
+import { EVENT, PARKED, msToTicks, TICKS_PER_MS } from './event-kind.ts'
 import { NodeClock } from './node-clock.ts'
 import { NodeEnv } from './node-env.ts'
 import { STREAM, type World } from './world.ts'
@@ -264,8 +264,8 @@ export class SimNode {
     if (this.#state === 'crashed') return
     if (!Number.isFinite(ms)) throw new RangeError(`ms: a clock cannot jump by ${ms}`)
     const { tick } = this.#world
-    this.#clock.jump(tick, ticksOf(ms))
-    const earlier = Math.round(ticksOf(ms) / this.#clock.rate)
+    this.#clock.jump(tick, msToTicks(ms))
+    const earlier = Math.round(msToTicks(ms) / this.#clock.rate)
     const first = this.#clock.base(tick) + (this.#clock.isPaused ? PARKED : 0)
     this.#world.moveAllOwned(this.index, (at) => Math.max(first, at - earlier))
     this.#record(TRACE.clock)

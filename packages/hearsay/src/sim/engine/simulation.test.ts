@@ -87,7 +87,7 @@ describe('virtual time', () => {
   it('rejects NaN as a time limit', () => {
     const sim = simOf([timers(5)])
     expect(() => sim.run(Number.NaN)).toThrow('forMs: ')
-    expect(() => sim.runUntil(() => false, Number.NaN)).toThrow('limitMs: ')
+    expect(() => sim.runUntil(() => false, Number.NaN)).toThrow('timeoutMs: ')
     expect(() => sim.runUntil(() => false, 10, Number.NaN)).toThrow('everyMs: ')
     expect(() => sim.runEvents(1, Number.NaN)).toThrow('untilMs: ')
     expect([sim.now, layerOf(sim).lines]).toEqual([0, []])

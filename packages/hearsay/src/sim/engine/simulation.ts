@@ -8,7 +8,7 @@ import { TRACE } from '../trace/recorder.ts'
 import type { TraceEntry } from '../trace/trace-entry.ts'
 import type { Counters } from './counters.ts'
 import { Datagrams } from './datagrams.ts'
-import { EVENT, EVENT_BITS, EVENT_MASK, ticksOf } from './event-kind.ts'
+import { EVENT, EVENT_BITS, EVENT_MASK, msToTicks } from './event-kind.ts'
 import { Prefetcher } from './prefetcher.ts'
 import type { SimOptions } from './options.ts'
 import { SendOrdinals } from './send-ordinals.ts'
@@ -136,7 +136,7 @@ export class Simulation {
   at(ms: number, action: () => void): void {
     if (!Number.isFinite(ms)) throw new RangeError(`ms: cannot schedule an action at ${ms}`)
     this.#actions.set(++this.#lastAction, action)
-    this.#world.schedule(ticksOf(ms), -1, EVENT.action, this.#lastAction)
+    this.#world.schedule(msToTicks(ms), -1, EVENT.action, this.#lastAction)
   }
 
   /**
@@ -160,7 +160,7 @@ export class Simulation {
       this.#onEmitInvariants.push(invariant)
       return
     }
-    if (!(ticksOf(invariant.everyMs) >= 1)) throw new RangeError(`everyMs: ${invariant.everyMs} is below one tick`)
+    if (!(msToTicks(invariant.everyMs) >= 1)) throw new RangeError(`everyMs: ${invariant.everyMs} is below one tick`)
     this.#periodicInvariants.push(invariant)
     this.#scheduleCheck(this.#periodicInvariants.length - 1)
   }
@@ -174,14 +174,14 @@ export class Simulation {
    * sim.run(60_000)
    */
   run(forMs: number): void {
-    const until = this.#world.tick + ticksOf(checkTime(forMs, 'forMs'))
+    const until = this.#world.tick + msToTicks(checkTime(forMs, 'forMs'))
     this.#guarded(() => {
       while (this.#next(until));
     })
   }
 
   /**
-   * Runs until `predicate` returns true or `limitMs` milliseconds have passed. The predicate is checked at the start
+   * Runs until `predicate` returns true or `timeoutMs` milliseconds have passed. The predicate is checked at the start
    * and after every `everyMs` milliseconds of virtual time, not after every event.
    *
    * @returns Whether the predicate became true.
@@ -190,9 +190,9 @@ export class Simulation {
    * @example
    * const isDone = sim.runUntil(() => sim.counters.datagramsDelivered >= 100, 60_000)
    */
-  runUntil(predicate: () => boolean, limitMs: number, everyMs = 1): boolean {
-    const limit = this.#world.tick + ticksOf(checkTime(limitMs, 'limitMs'))
-    const stride = Math.max(1, ticksOf(checkTime(everyMs, 'everyMs')))
+  runUntil(predicate: () => boolean, timeoutMs: number, everyMs = 1): boolean {
+    const limit = this.#world.tick + msToTicks(checkTime(timeoutMs, 'timeoutMs'))
+    const stride = Math.max(1, msToTicks(checkTime(everyMs, 'everyMs')))
     return this.#guarded(() => {
       while (!predicate()) {
         if (this.#world.tick >= limit) return false
@@ -216,7 +216,7 @@ export class Simulation {
    * @throws {RangeError} If `untilMs` is NaN.
    */
   runEvents(count: number, untilMs: number): number {
-    const until = ticksOf(checkTime(untilMs, 'untilMs'))
+    const until = msToTicks(checkTime(untilMs, 'untilMs'))
     return this.#guarded(() => {
       let done = 0
       while (done < count && this.#next(until)) done++
@@ -347,7 +347,7 @@ export class Simulation {
 
   #scheduleCheck(index: number): void {
     const everyMs = this.#periodicInvariants[index]?.everyMs ?? 1
-    this.#world.schedule(this.#world.tick + ticksOf(everyMs), -1, EVENT.check, index)
+    this.#world.schedule(this.#world.tick + msToTicks(everyMs), -1, EVENT.check, index)
   }
 
   #check(invariant: Invariant<Simulation>): void {

@@ -3,7 +3,7 @@ import type { UndeliverableEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
 import { RETRANSMIT_MS } from '../network/network.ts'
 import { TRACE } from '../trace/recorder.ts'
-import { EVENT, PARKED, ticksOf } from './event-kind.ts'
+import { EVENT, PARKED, msToTicks } from './event-kind.ts'
 import type { Exchange, Leg } from './exchange.ts'
 import type { SendOrdinals } from './send-ordinals.ts'
 import type { SimNode } from './sim-node.ts'
@@ -98,7 +98,7 @@ export class Streams {
       replySize: 0,
       retryMs: RETRANSMIT_MS,
     }
-    const due = this.#world.tick + ticksOf(this.#world.network.streamTimeoutMs)
+    const due = this.#world.tick + msToTicks(this.#world.network.streamTimeoutMs)
     const parked = node.state === 'paused' ? PARKED : 0
     exchange.timeout = this.#world.scheduleOwned(due + parked, node.index, EVENT.streamTimeout, 0, exchange.id)
     this.#exchanges.set(exchange.id, exchange)
@@ -246,7 +246,7 @@ export class Streams {
 
   #retry(exchange: Exchange): void {
     const at = exchange.leg === 'connect' || exchange.leg === 'request' ? exchange.to : exchange.from
-    this.#world.schedule(this.#world.tick + ticksOf(exchange.retryMs), at, EVENT.stream, exchange.id)
+    this.#world.schedule(this.#world.tick + msToTicks(exchange.retryMs), at, EVENT.stream, exchange.id)
     exchange.retryMs *= 2
   }
 
@@ -277,13 +277,13 @@ export class Streams {
 
   #delayTicks(from: number, to: number): number {
     const ordinal = this.#ordinals.next(from, this.#world.tick)
-    return ticksOf(this.#world.network.streamDelay(from as PeerId, to as PeerId, this.#world.tick, ordinal))
+    return msToTicks(this.#world.network.streamDelay(from as PeerId, to as PeerId, this.#world.tick, ordinal))
   }
 
   /** Returns the transmission time at the sender's interface. A leg without a message counts only its header. */
   #sendingTicks(exchange: Exchange, from: number): number {
     const size = exchange.leg === 'request' ? exchange.requestSize : exchange.leg === 'reply' ? exchange.replySize : 0
-    return ticksOf(this.#world.network.sendingDelay(from as PeerId, this.#world.tick, size, 'stream'))
+    return msToTicks(this.#world.network.sendingDelay(from as PeerId, this.#world.tick, size, 'stream'))
   }
 
   /** Counts a message and round-trips it through the codec, if there is one. */

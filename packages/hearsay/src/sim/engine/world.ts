@@ -6,7 +6,7 @@ import { atLeast, integer } from '../check.ts'
 import { Network } from '../network/network.ts'
 import { Recorder } from '../trace/recorder.ts'
 import { Counters } from './counters.ts'
-import { EVENT, EVENT_BITS, EVENT_MASK, ticksOf, TICKS_PER_MS } from './event-kind.ts'
+import { EVENT, EVENT_BITS, EVENT_MASK, msToTicks, TICKS_PER_MS } from './event-kind.ts'
 import type { SimOptions, Wire } from './options.ts'
 import { TimerLists } from './timer-lists.ts'
 
@@ -63,7 +63,7 @@ export class World {
   /** Returns the CPU time per message, in ticks, for a node with the given CPU share. */
   serviceTicks(share: number): number {
     if (this.#serviceMs === undefined && share === 1) return 0
-    return ticksOf((this.#serviceMs ?? STARVED_SERVICE_MS) / share)
+    return msToTicks((this.#serviceMs ?? STARVED_SERVICE_MS) / share)
   }
 
   /** Returns a node's inherent clock drift, which depends only on the seed and the node. */

@@ -40,7 +40,7 @@ const FIELDS: Readonly<Record<Fault['kind'], FieldChecks>> = {
   loss: { probability: probabilityField, ...LINKS },
   latency: { latencyMs: time, ...LINKS },
   corruption: { probability: probabilityField, ...LINKS },
-  flapping: { groups, cutMs: interval, openMs: interval },
+  flapping: { groups, partitionMs: interval, connectedMs: interval },
   ring: { nodes, reach },
   hold: { nodes },
   swizzle: { nodes: { optional: nodes }, durationMs: duration },

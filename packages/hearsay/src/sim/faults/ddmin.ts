@@ -1,5 +1,5 @@
 /** A sublist that still fails. */
-export interface Reduced<T> {
+export interface MinimizedList<T> {
   readonly items: readonly T[]
   /** Whether every item is known to be necessary. False if the search was stopped early. */
   readonly isMinimal: boolean
@@ -11,7 +11,7 @@ export interface Reduced<T> {
  *
  * @param fails - Returns whether a sublist fails, or undefined to stop the search.
  */
-export function ddmin<T>(all: readonly T[], fails: (part: readonly T[]) => boolean | undefined): Reduced<T> {
+export function ddmin<T>(all: readonly T[], fails: (part: readonly T[]) => boolean | undefined): MinimizedList<T> {
   let items = all
   let parts = 2
   while (items.length > 0) {

@@ -1,5 +1,5 @@
 import { deriveSeed, namedSeed, Rng } from '../../base/rng.ts'
-import { ticksOf } from '../engine/event-kind.ts'
+import { msToTicks } from '../engine/event-kind.ts'
 import type { Simulation } from '../engine/simulation.ts'
 import type { Fault } from './fault.ts'
 
@@ -9,7 +9,7 @@ import type { Fault } from './fault.ts'
  */
 export function faultRandom(sim: Simulation, fault: Fault, ...keys: readonly number[]): () => number {
   const seed = namedSeed(sim.seed, `${fault.kind} of ${firstNode(fault)}`)
-  const rng = new Rng(deriveSeed(seed, ticksOf(fault.at), ...keys))
+  const rng = new Rng(deriveSeed(seed, msToTicks(fault.at), ...keys))
   return () => rng.next()
 }
 

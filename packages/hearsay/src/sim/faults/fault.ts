@@ -35,38 +35,38 @@ interface FaultStart {
 }
 
 /** The fields of a fault that has a duration. */
-interface Timed extends FaultStart {
+interface TimedFault extends FaultStart {
   /** How long the fault lasts. If omitted, it lasts until another fault, such as `heal` or `restart`, ends it. */
   readonly durationMs?: number
 }
 
 /** Crashes nodes. After `durationMs` they restart at the same addresses with empty state. */
-export interface CrashFault extends Timed {
+export interface CrashFault extends TimedFault {
   readonly kind: 'crash'
   readonly nodes: readonly number[]
 }
 
 /** Pauses nodes for `durationMs`, like SIGSTOP or a long garbage collection. */
-export interface PauseFault extends Timed {
+export interface PauseFault extends TimedFault {
   readonly kind: 'pause'
   readonly nodes: readonly number[]
 }
 
 /** Blocks all traffic between two groups, in both directions. */
-export interface PartitionFault extends Timed {
+export interface PartitionFault extends TimedFault {
   readonly kind: 'partition'
   readonly groups: readonly [readonly number[], readonly number[]]
 }
 
 /** A one-way partition: blocks traffic from `from` to `to`. */
-export interface CutFault extends Timed {
+export interface OneWayPartitionFault extends TimedFault {
   readonly kind: 'cut'
   readonly from: readonly number[]
   readonly to: readonly number[]
 }
 
 /** Adds packet loss on the links from `from` to `to`. An omitted list means all nodes. */
-export interface LossFault extends Timed {
+export interface LossFault extends TimedFault {
   readonly kind: 'loss'
   readonly probability: number
   readonly from?: readonly number[]
@@ -74,7 +74,7 @@ export interface LossFault extends Timed {
 }
 
 /** Adds latency on the links from `from` to `to`. An omitted list means all nodes. */
-export interface LatencyFault extends Timed {
+export interface LatencyFault extends TimedFault {
   readonly kind: 'latency'
   readonly latencyMs: number
   readonly from?: readonly number[]
@@ -85,7 +85,7 @@ export interface LatencyFault extends Timed {
  * Flips bits in datagrams on the links from `from` to `to`. An omitted list means all nodes. Nodes accept corruption
  * that no checksum detects, so use this to test that they survive, not that they converge.
  */
-export interface CorruptionFault extends Timed {
+export interface CorruptionFault extends TimedFault {
   readonly kind: 'corruption'
   readonly probability: number
   readonly from?: readonly number[]
@@ -93,26 +93,26 @@ export interface CorruptionFault extends Timed {
 }
 
 /** Repeatedly partitions and reconnects two groups. */
-export interface FlappingFault extends Timed {
+export interface FlappingFault extends TimedFault {
   readonly kind: 'flapping'
   readonly groups: readonly [readonly number[], readonly number[]]
   /**
-   * How long each partition lasts; `openMs` is the time between partitions. `checkSchedule()` requires at least 1 ms
+   * How long each partition lasts; `connectedMs` is the time between partitions. `checkSchedule()` requires at least 1 ms
    * for both.
    */
-  readonly cutMs: number
-  readonly openMs: number
+  readonly partitionMs: number
+  readonly connectedMs: number
 }
 
 /** A non-transitive partition: `nodes` form a ring, and each reaches only the nearest `reach` nodes on either side. */
-export interface RingFault extends Timed {
+export interface RingFault extends TimedFault {
   readonly kind: 'ring'
   readonly nodes: readonly number[]
   readonly reach: number
 }
 
 /** Holds the incoming and outgoing messages of nodes and releases them at the end (Lifeguard's anomaly). */
-export interface HoldFault extends Timed {
+export interface HoldFault extends TimedFault {
   readonly kind: 'hold'
   readonly nodes: readonly number[]
 }
@@ -121,7 +121,7 @@ export interface HoldFault extends Timed {
  * FoundationDB's swizzled clogging. Each node's messages are held from a random time in the first half of the duration
  * until a random time in the second half, so nodes are released in a different order.
  */
-export interface SwizzleFault extends Timed {
+export interface SwizzleFault extends TimedFault {
   readonly kind: 'swizzle'
   readonly durationMs: number
   /** Default: a random half of all nodes, sampled when the fault starts. */
@@ -129,14 +129,14 @@ export interface SwizzleFault extends Timed {
 }
 
 /** Limits nodes to a share of their CPU, so that incoming messages queue up. */
-export interface CpuFault extends Timed {
+export interface CpuFault extends TimedFault {
   readonly kind: 'cpu'
   readonly nodes: readonly number[]
   readonly share: number
 }
 
 /** Makes clocks jump, drift, or both. The end of the fault removes the drift but does not revert the jump. */
-export interface ClockFault extends Timed {
+export interface ClockFault extends TimedFault {
   readonly kind: 'clock'
   readonly nodes: readonly number[]
   /** The drift in parts per million. Negative values slow the clock down. */
@@ -160,7 +160,7 @@ export type Fault =
   | CrashFault
   | PauseFault
   | PartitionFault
-  | CutFault
+  | OneWayPartitionFault
   | LossFault
   | LatencyFault
   | CorruptionFault

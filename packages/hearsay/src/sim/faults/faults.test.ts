@@ -70,16 +70,16 @@ function nodesOf(fault: Fault): readonly number[] {
 describe('a random schedule', () => {
   it('keeps all faults within the duration and refers only to existing nodes', () => {
     fc.assert(
-      fc.property(fc.maxSafeInteger(), options, (seed, wanted) => {
-        for (const fault of randomSchedule(new Rng(seed), wanted)) {
+      fc.property(fc.maxSafeInteger(), options, (seed, scheduleOptions) => {
+        for (const fault of randomSchedule(new Rng(seed), scheduleOptions)) {
           const durationMs = 'durationMs' in fault ? (fault.durationMs ?? 0) : 0
           expect(fault.at).toBeGreaterThanOrEqual(0)
           expect(lastBegin(fault)).toBeGreaterThanOrEqual(fault.at)
-          expect(lastBegin(fault) + durationMs).toBeLessThanOrEqual(wanted.durationMs)
+          expect(lastBegin(fault) + durationMs).toBeLessThanOrEqual(scheduleOptions.durationMs)
           expect(() => checkSchedule([fault])).not.toThrow()
           if (durationMs > 0)
-            expect(durationMs).toBeGreaterThanOrEqual(Math.min(wanted.minFaultMs ?? 1000, wanted.durationMs))
-          for (const node of nodesOf(fault)) expect(node >= 0 && node < wanted.nodes).toBe(true)
+            expect(durationMs).toBeGreaterThanOrEqual(Math.min(scheduleOptions.minFaultMs ?? 1000, scheduleOptions.durationMs))
+          for (const node of nodesOf(fault)) expect(node >= 0 && node < scheduleOptions.nodes).toBe(true)
         }
       }),
     )
@@ -87,24 +87,24 @@ describe('a random schedule', () => {
 
   it('has the requested number of faults, sorted by time and determined by the seed', () => {
     fc.assert(
-      fc.property(fc.maxSafeInteger(), options, (seed, wanted) => {
-        const schedule = randomSchedule(new Rng(seed), wanted)
-        expect(schedule).toHaveLength(Math.round((wanted.intensity * wanted.durationMs) / 60_000))
+      fc.property(fc.maxSafeInteger(), options, (seed, scheduleOptions) => {
+        const schedule = randomSchedule(new Rng(seed), scheduleOptions)
+        expect(schedule).toHaveLength(Math.round((scheduleOptions.intensity * scheduleOptions.durationMs) / 60_000))
         expect(schedule.map(({ at }) => at)).toEqual(schedule.map(({ at }) => at).sort((a, b) => a - b))
-        expect(randomSchedule(new Rng(seed), wanted)).toEqual(schedule)
+        expect(randomSchedule(new Rng(seed), scheduleOptions)).toEqual(schedule)
       }),
     )
   })
 
   it('has the requested fractions of triggered and repeated faults', () => {
-    const wanted = { nodes: 20, durationMs: 600_000, intensity: 60 }
-    const schedule = randomSchedule(new Rng(3), { ...wanted, triggered: 0.3, repeated: 0.5 })
+    const scheduleOptions = { nodes: 20, durationMs: 600_000, intensity: 60 }
+    const schedule = randomSchedule(new Rng(3), { ...scheduleOptions, triggered: 0.3, repeated: 0.5 })
     const waiting = schedule.filter(({ when }) => when !== undefined)
     const repeated = schedule.filter(({ every }) => every !== undefined)
     expect(waiting.length / schedule.length).toBeCloseTo(0.3, 1)
     expect(repeated.length / schedule.length).toBeGreaterThan(0.15) // late faults have no time to repeat
     expect(repeated.length / schedule.length).toBeLessThan(0.4)
-    expect(randomSchedule(new Rng(3), wanted).some((fault) => 'when' in fault || 'every' in fault)).toBe(false)
+    expect(randomSchedule(new Rng(3), scheduleOptions).some((fault) => 'when' in fault || 'every' in fault)).toBe(false)
   })
 
   it('round-trips through JSON', () => {
@@ -144,10 +144,10 @@ describe('a random schedule', () => {
   })
 
   it('contains exactly the requested kinds', () => {
-    const wanted = { nodes: 20, durationMs: 600_000, intensity: 60 }
+    const scheduleOptions = { nodes: 20, durationMs: 600_000, intensity: 60 }
     const kinds = (schedule: FaultSchedule): Set<string> => new Set(schedule.map(({ kind }) => kind))
-    expect(kinds(randomSchedule(new Rng(3), { ...wanted, kinds: RANDOM_FAULTS }))).toEqual(new Set(RANDOM_FAULTS))
-    expect(kinds(randomSchedule(new Rng(3), { ...wanted, kinds: ['hold', 'cpu'] }))).toEqual(new Set(['hold', 'cpu']))
+    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: RANDOM_FAULTS }))).toEqual(new Set(RANDOM_FAULTS))
+    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: ['hold', 'cpu'] }))).toEqual(new Set(['hold', 'cpu']))
   })
 
   it('rejects invalid options by field name', () => {
@@ -162,8 +162,8 @@ describe('a random schedule', () => {
       repeated: -1,
     }
     for (const [field, value] of Object.entries(invalid)) {
-      const wanted = { nodes: 5, durationMs: 1000, intensity: 1, [field]: value }
-      expect(() => randomSchedule(new Rng(1), wanted)).toThrow(`${field}: `)
+      const scheduleOptions = { nodes: 5, durationMs: 1000, intensity: 1, [field]: value }
+      expect(() => randomSchedule(new Rng(1), scheduleOptions)).toThrow(`${field}: `)
     }
     const kinds = ['crash', 'heal'] as unknown as typeof RANDOM_FAULTS
     expect(() => randomSchedule(new Rng(1), { nodes: 5, durationMs: 1000, intensity: 1, kinds })).toThrow(
@@ -254,7 +254,7 @@ describe('applying a schedule', () => {
   })
 
   it('alternates a flapping partition and ends connected', () => {
-    const fault = { kind: 'flapping', at: 100, durationMs: 95, cutMs: 20, openMs: 10 } as const
+    const fault = { kind: 'flapping', at: 100, durationMs: 95, partitionMs: 20, connectedMs: 10 } as const
     const sim = simOf(2, [{ ...fault, groups: [[0], [1]] }])
     expect(links(sim, 100, 119, 120, 129, 130, 149, 150, 190, 194, 195, 300)).toEqual(
       ['-', '-', '+', '+', '-', '-', '+', '-', '-', '+', '+'].map((sign) => (sign === '+' ? '10 10' : '-1 -1')),
@@ -263,7 +263,7 @@ describe('applying a schedule', () => {
 
   it('stops flapping when the network is healed', () => {
     const sim = simOf(2, [
-      { kind: 'flapping', at: 100, groups: [[0], [1]], cutMs: 20, openMs: 10 },
+      { kind: 'flapping', at: 100, groups: [[0], [1]], partitionMs: 20, connectedMs: 10 },
       { kind: 'heal', at: 165 },
     ])
     expect(links(sim, 164, 165, 195, 1000)).toEqual(['-1 -1', '10 10', '10 10', '10 10'])

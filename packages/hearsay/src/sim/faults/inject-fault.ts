@@ -51,7 +51,7 @@ function impair(node: SimNode, fault: HoldFault | CpuFault | ClockFault): Undo {
 }
 
 /** Alternates between partitioned and connected until it is undone or the network is healed. */
-function flap(sim: Simulation, { groups, cutMs, openMs }: FlappingFault): Undo {
+function flap(sim: Simulation, { groups, partitionMs, connectedMs }: FlappingFault): Undo {
   const { heals } = sim.network
   let isUndone = false
   let open = noop
@@ -59,9 +59,9 @@ function flap(sim: Simulation, { groups, cutMs, openMs }: FlappingFault): Undo {
   const split = (): void => {
     if (isOver()) return
     open = sim.network.partition(groups[0], groups[1])
-    sim.at(sim.now + cutMs, () => {
+    sim.at(sim.now + partitionMs, () => {
       open()
-      if (!isOver()) sim.at(sim.now + openMs, split)
+      if (!isOver()) sim.at(sim.now + connectedMs, split)
     })
   }
   split()

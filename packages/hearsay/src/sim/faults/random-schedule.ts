@@ -102,21 +102,21 @@ class FaultSampler {
   /** Samples a trigger or repetition whose last occurrence still ends within the schedule. */
   #sampleStart(at: number, durationMs: number): Pick<Fault, 'when' | 'every'> {
     const spare = Math.floor(this.#options.durationMs - durationMs - at)
-    if (this.#happens(this.#options.triggered)) {
+    if (this.#occurs(this.#options.triggered)) {
       const awaited = TRIGGER_COUNTERS[
         randomInt(this.#random, TRIGGER_COUNTERS.length)
       ] as (typeof TRIGGER_COUNTERS)[number]
       const count = 1 + randomInt(this.#random, MAX_TRIGGER_COUNT)
       return { when: { [awaited]: count, untilMs: at + randomInt(this.#random, spare + 1) } }
     }
-    if (!this.#happens(this.#options.repeated)) return {}
+    if (!this.#occurs(this.#options.repeated)) return {}
     const periodMs = durationMs + 1 + randomInt(this.#random, Math.floor(durationMs))
     const times = Math.min(MAX_TIMES, 1 + Math.floor(spare / periodMs))
     return times === 1 ? {} : { every: { periodMs, times } }
   }
 
   /** Consumes no random number when the probability is 0. */
-  #happens(share = 0): boolean {
+  #occurs(share = 0): boolean {
     return share > 0 && randomFloat(this.#random) < share
   }
 
@@ -126,17 +126,17 @@ class FaultSampler {
         return this.#crash(at, durationMs)
       case 'pause':
       case 'hold':
-        return { kind, at, durationMs, nodes: this.#someNodes() }
+        return { kind, at, durationMs, nodes: this.#sampleNodes() }
       case 'swizzle':
         return { kind, at, durationMs, nodes: this.#half() }
       case 'partition':
         return { kind, at, durationMs, groups: this.#groups() }
       case 'cut':
-        return { kind, at, durationMs, from: this.#someNodes(), to: this.#someNodes() }
+        return { kind, at, durationMs, from: this.#sampleNodes(), to: this.#sampleNodes() }
       case 'loss':
-        return { kind, at, durationMs, probability: 0.05 + 0.45 * randomFloat(this.#random), to: this.#someNodes() }
+        return { kind, at, durationMs, probability: 0.05 + 0.45 * randomFloat(this.#random), to: this.#sampleNodes() }
       case 'latency':
-        return { kind, at, durationMs, latencyMs: 1 + randomInt(this.#random, 500), to: this.#someNodes() }
+        return { kind, at, durationMs, latencyMs: 1 + randomInt(this.#random, 500), to: this.#sampleNodes() }
       default:
         return this.#sampleExtended(kind, at, durationMs)
     }
@@ -145,24 +145,24 @@ class FaultSampler {
   #sampleExtended(kind: 'flapping' | 'ring' | 'cpu' | 'clock', at: number, durationMs: number): Fault {
     switch (kind) {
       case 'flapping': {
-        const [cutMs, openMs] = [500 + randomInt(this.#random, 5000), 500 + randomInt(this.#random, 5000)]
-        return { kind, at, durationMs, groups: this.#groups(), cutMs, openMs }
+        const [partitionMs, connectedMs] = [500 + randomInt(this.#random, 5000), 500 + randomInt(this.#random, 5000)]
+        return { kind, at, durationMs, groups: this.#groups(), partitionMs, connectedMs }
       }
       case 'ring': {
         const reach = 1 + randomInt(this.#random, Math.max(1, this.#options.nodes >> 2))
         return { kind, at, durationMs, nodes: this.#shuffled(), reach }
       }
       case 'cpu':
-        return { kind, at, durationMs, nodes: this.#someNodes(), share: 1 / (1 + randomInt(this.#random, 1000)) }
+        return { kind, at, durationMs, nodes: this.#sampleNodes(), share: 1 / (1 + randomInt(this.#random, 1000)) }
       default: {
         const driftPpm = randomInt(this.#random, 100_001) - 50_000
-        return { kind, at, durationMs, nodes: this.#someNodes(), driftPpm, jumpMs: randomInt(this.#random, 5000) }
+        return { kind, at, durationMs, nodes: this.#sampleNodes(), driftPpm, jumpMs: randomInt(this.#random, 5000) }
       }
     }
   }
 
   #crash(at: number, durationMs: number): Fault {
-    const nodes = this.#someNodes()
+    const nodes = this.#sampleNodes()
     return this.#options.restarts === false ? { kind: 'crash', at, nodes } : { kind: 'crash', at, durationMs, nodes }
   }
 
@@ -174,7 +174,7 @@ class FaultSampler {
     return { at: randomInt(this.#random, Math.floor(this.#options.durationMs - durationMs) + 1), durationMs }
   }
 
-  #someNodes(): number[] {
+  #sampleNodes(): number[] {
     const max = Math.max(1, Math.floor(this.#options.nodes * (this.#options.maxShare ?? 0.25)))
     return this.#shuffled()
       .slice(0, 1 + randomInt(this.#random, max))

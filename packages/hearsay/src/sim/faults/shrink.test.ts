@@ -6,7 +6,7 @@ import { ddmin } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 import { RANDOM_FAULTS, randomSchedule } from './random-schedule.ts'
 import { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun } from './shrink.ts'
-import { withoutNodesFrom } from './smaller-fault.ts'
+import { withoutNodesFrom } from './simplify-fault.ts'
 
 const BUG = 'always/calm'
 
@@ -201,8 +201,8 @@ describe('a fault in a smaller cluster', () => {
 
 describe('checkSchedule', () => {
   it('accepts valid schedules', () => {
-    const wanted = { nodes: 20, durationMs: 600_000, intensity: 60, kinds: RANDOM_FAULTS }
-    const schedule = randomSchedule(new Rng(5), wanted)
+    const scheduleOptions = { nodes: 20, durationMs: 600_000, intensity: 60, kinds: RANDOM_FAULTS }
+    const schedule = randomSchedule(new Rng(5), scheduleOptions)
     expect(checkSchedule(JSON.parse(JSON.stringify(schedule)))).toEqual(schedule)
     expect(
       checkSchedule([
@@ -230,8 +230,8 @@ describe('checkSchedule', () => {
       ['schedule[0].groups[1][0]', [{ kind: 'partition', at: 1, groups: [[1], ['a']] }]],
       ['schedule[0].probability', [{ kind: 'loss', at: 1, probability: 2 }]],
       ['schedule[0].latencyMs', [{ kind: 'latency', at: 1, latencyMs: '5' }]],
-      ['schedule[0].cutMs', [{ kind: 'flapping', at: 1, groups: [[0], [1]], cutMs: 0, openMs: 1 }]],
-      ['schedule[0].openMs', [{ kind: 'flapping', at: 1, groups: [[0], [1]], cutMs: 1, openMs: 1e-9 }]],
+      ['schedule[0].partitionMs', [{ kind: 'flapping', at: 1, groups: [[0], [1]], partitionMs: 0, connectedMs: 1 }]],
+      ['schedule[0].connectedMs', [{ kind: 'flapping', at: 1, groups: [[0], [1]], partitionMs: 1, connectedMs: 1e-9 }]],
       ['schedule[0].reach', [{ kind: 'ring', at: 1, nodes: [1], reach: 0.5 }]],
       ['schedule[0].share', [{ kind: 'cpu', at: 1, nodes: [1], share: 1.5 }]],
       ['schedule[0].durationMs', [{ kind: 'swizzle', at: 1, nodes: [1] }]],

@@ -2,7 +2,7 @@ import { positive, integer } from '../check.ts'
 import { ddmin } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 import type { Tunables } from './tunables.ts'
-import { simplerFaults, withDuration, withoutNodesFrom } from './smaller-fault.ts'
+import { simplerFaults, withDuration, withoutNodesFrom } from './simplify-fault.ts'
 
 /** The inputs of a run that can be shrunk. */
 export interface ShrinkCase {

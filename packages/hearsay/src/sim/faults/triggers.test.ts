@@ -101,11 +101,11 @@ describe('a triggered fault', () => {
       emitted(500, 'member-refuted'),
       emitted(600, 'elected'),
     ]
-    const whens = [{ leaves: 1 }, { deaths: 1 }, { joins: 1 }, { refutations: 1 }, { events: { elected: 1 } }]
+    const triggers = [{ leaves: 1 }, { deaths: 1 }, { joins: 1 }, { refutations: 1 }, { events: { elected: 1 } }]
     expect(
       times(
         started(
-          whens.map((when) => ({ ...PAUSE, when })),
+          triggers.map((when) => ({ ...PAUSE, when })),
           { emissions },
         ),
       ),

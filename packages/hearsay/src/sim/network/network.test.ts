@@ -149,11 +149,11 @@ describe('corruption', () => {
 
   it('is independent for each copy of a datagram', () => {
     const network = networkOf({ corruption: 0.5 })
-    const fates = Array.from({ length: DRAWS }, (_, tick) => {
+    const outcomes = Array.from({ length: DRAWS }, (_, tick) => {
       network.datagramDelay(A, B, tick, 0)
       return (['first', 'second'] as const).map((copy) => network.corruptionRandom(copy) === undefined)
     })
-    const differing = fates.filter(([first, second]) => first !== second)
+    const differing = outcomes.filter(([first, second]) => first !== second)
     expect(differing.length / DRAWS).toBeCloseTo(0.5, 1)
   })
 
@@ -195,10 +195,10 @@ describe('partitions', () => {
 
   it('can be one-way or two-way, and end when undone', () => {
     const network = networkOf()
-    const undoCut = network.partitionOneWay([A], [B, C])
+    const undoOneWay = network.partitionOneWay([A], [B, C])
     expect(passes(network)).toBe('-+-+++')
     expect(network.datagramDelay(A, B, 0, 0)).toBe(-1)
-    undoCut()
+    undoOneWay()
     const undoPartition = network.partition([A, B], [C])
     expect(passes(network)).toBe('++----')
     undoPartition()

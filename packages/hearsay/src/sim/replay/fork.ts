@@ -69,7 +69,7 @@ export function failureShare({ make, moment, forks, seed = 1, fails }: ForkOptio
   integer(forks, 1, 'forks')
   let failures = 0
   for (let i = 0; i < forks; i++) if (isFailing(fork(make, moment, deriveSeed(seed, i)), fails)) failures++
-  return shareOf(failures, forks)
+  return failureRate(failures, forks)
 }
 
 function isFailing(sim: Simulation, fails: (sim: Simulation) => boolean): boolean {
@@ -86,9 +86,9 @@ function isFailing(sim: Simulation, fails: (sim: Simulation) => boolean): boolea
  *
  * @throws {RangeError} If the counts are invalid.
  * @example
- * shareOf(5, 10) // { failures: 5, tries: 10, share: 0.5, low: 0.236…, high: 0.763… }
+ * failureRate(5, 10) // { failures: 5, tries: 10, share: 0.5, low: 0.236…, high: 0.763… }
  */
-export function shareOf(failures: number, tries: number): Share {
+export function failureRate(failures: number, tries: number): Share {
   integer(tries, 1, 'tries')
   if (integer(failures, 0, 'failures') > tries) throw new RangeError(`failures: ${failures} exceeds ${tries} tries`)
   return { failures, tries, share: failures / tries, ...wilsonInterval(failures, tries) }

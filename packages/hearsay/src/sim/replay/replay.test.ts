@@ -7,7 +7,7 @@ import { applySchedule } from '../faults/apply-schedule.ts'
 import { always, never } from '../invariants/always.ts'
 import type { TraceMode } from '../trace/recorder.ts'
 import { compareRuns } from './compare-runs.ts'
-import { failureShare, fork, runTo, shareOf } from './fork.ts'
+import { failureShare, fork, runTo, failureRate } from './fork.ts'
 
 const NODES = 4
 
@@ -153,7 +153,7 @@ describe('failureShare', () => {
   })
 
   it('has a Wilson interval and validates its counts', () => {
-    const { low, high, ...rest } = shareOf(5, 10)
+    const { low, high, ...rest } = failureRate(5, 10)
     expect([low, high].map((x) => Math.round(x * 1e4))).toEqual([2366, 7634])
     expect(rest).toEqual({ failures: 5, tries: 10, share: 0.5 })
     for (const [failures, tries, field] of [
@@ -161,6 +161,6 @@ describe('failureShare', () => {
       [-1, 5, 'failures'],
       [6, 5, 'failures'],
     ] as const)
-      expect(() => shareOf(failures, tries)).toThrow(`${field}: `)
+      expect(() => failureRate(failures, tries)).toThrow(`${field}: `)
   })
 })

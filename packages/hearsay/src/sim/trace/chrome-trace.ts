@@ -35,10 +35,10 @@ export function toChromeTrace(trace: readonly TraceEntry[], options: ChromeTrace
   const fromMs = atLeast(options.fromMs ?? 0, 0, 'fromMs')
   const lastMs = trace.at(-1)?.at ?? 0
   const toMs = Math.min(lastMs, atLeast(options.toMs ?? lastMs, 0, 'toMs'))
-  const seen = trace.filter((entry) => entry.at <= toMs && isOfNodes(entry, options.nodes))
-  const wanted = seen.filter(({ at }) => at >= fromMs)
-  const written = wanted.slice(0, maxEntries)
-  const leftOut = wanted.length - written.length
+  const seen = trace.filter((entry) => entry.at <= toMs && involvesNodes(entry, options.nodes))
+  const inWindow = seen.filter(({ at }) => at >= fromMs)
+  const written = inWindow.slice(0, maxEntries)
+  const leftOut = inWindow.length - written.length
   const writer = new ChromeWriter(options)
   for (const entry of seen) if (entry.at < fromMs) writer.state(entry)
   for (const entry of written) writer.entry(entry)
@@ -50,7 +50,7 @@ export function toChromeTrace(trace: readonly TraceEntry[], options: ChromeTrace
   })
 }
 
-function isOfNodes({ node, peer }: TraceEntry, nodes: readonly number[] | undefined): boolean {
+function involvesNodes({ node, peer }: TraceEntry, nodes: readonly number[] | undefined): boolean {
   return nodes === undefined || nodes.includes(node) || nodes.includes(peer)
 }
 
@@ -161,6 +161,6 @@ function ticks(ms: number): number {
   return Math.round(ms * 1000)
 }
 
-function metadata(what: string, pid: number, tid: number, name: string): ChromeEvent {
-  return { name: what, ph: 'M', pid, tid, args: { name } }
+function metadata(label: string, pid: number, tid: number, name: string): ChromeEvent {
+  return { name: label, ph: 'M', pid, tid, args: { name } }
 }

@@ -6,7 +6,7 @@ import type { ClaimsOptions } from '../experiments/command-options.ts'
 /** Creates the `claims` command. */
 export function claimsCommand(): Command {
   const command = new Command('claims')
-    .description('print the review of the design notes that the project started from')
+    .description('fact-check common claims about gossip protocols and the systems that use them')
     .addOption(new Option('--section <NAME>', 'print only this section').choices(Object.keys(ledgerSections)))
     .option('--check', 'recompute the claims that have a check, and print the results')
     .option('--seed <S>', 'random seed for --check', seedNumber, 1)

@@ -103,7 +103,7 @@ describe('hearsay-lab sweep run', () => {
 describe('hearsay up and monitor', () => {
   it('reject a duration that does not fit in a timer', async () => {
     for (const command of ['up', 'monitor']) {
-      const { code, stderr } = await runCli([command, '--seconds', '2592000'])
+      const { code, stderr } = await runCli([command, command === 'up' ? '--seconds' : '--timeout', '2592000'])
       expect([code, stderr]).toEqual([2, expect.stringContaining('at most 2147483')])
     }
   })
@@ -168,7 +168,7 @@ describe('hearsay config print and validate', () => {
 describe('hearsay agent', () => {
   it('rejects invalid settings and names their origin', async () => {
     const file = writeTempFile('agent.yaml', 'name: a\nbind: nowhere:1\n')
-    const cases: [args: string[], code: number, says: RegExp][] = [
+    const cases: [args: string[], code: number, pattern: RegExp][] = [
       [
         ['--config', writeTempFile('typo.yaml', 'nmae: a\n')],
         2,

@@ -1,4 +1,4 @@
-import type { ExperimentResult, ExperimentRun, JudgedClaim } from '../../experiments/index.ts'
+import type { ExperimentResult, ExperimentRun, EvaluatedClaim } from '../../experiments/index.ts'
 
 /** Returns the `--json` output of a run. */
 export function runJson(run: ExperimentRun, report: string | undefined): object {
@@ -18,6 +18,6 @@ function resultJson(result: ExperimentResult): object {
   return { ...common, claims: result.claims.map(claimJson), measurements: result.measurements }
 }
 
-function claimJson({ claim, measured, verdict, isInBand }: JudgedClaim): object {
+function claimJson({ claim, measured, verdict, isInBand }: EvaluatedClaim): object {
   return { ...claim, measured, isInBand, verdict }
 }

@@ -1,6 +1,6 @@
 import pc from 'picocolors'
 import type { Output } from 'hearsay-agent/internal'
-import type { ExperimentRun, FinishedExperiment, JudgedClaim, Verdict } from '../../experiments/index.ts'
+import type { ExperimentRun, FinishedExperiment, EvaluatedClaim, Verdict } from '../../experiments/index.ts'
 import { formatBand, formatInterval, formatQuantity } from '../../experiments/format-number.ts'
 
 const HEADER = ['CLAIM', 'PUBLISHED', 'ACCEPTED', 'MEASURED', '95 % INTERVAL', 'VERDICT']
@@ -45,7 +45,7 @@ function printHuman(output: Output, { experiment, claims, seconds }: FinishedExp
   output.line('')
 }
 
-function row({ claim, measured, verdict }: JudgedClaim): string[] {
+function row({ claim, measured, verdict }: EvaluatedClaim): string[] {
   return [
     claim.id,
     formatQuantity(claim.published, claim.unit),

@@ -86,7 +86,7 @@ describe('checking a configuration file', () => {
       targets: { detectP99Ms: 100_000 },
       settings: { probeIntervalMs: 500 },
       accrual: { watchers: 1 },
-      judged: [{ target: 'detectP99Ms', verdict: 'likely' }],
+      evaluated: [{ target: 'detectP99Ms', verdict: 'likely' }],
     })
   })
 })

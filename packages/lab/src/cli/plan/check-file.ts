@@ -4,7 +4,7 @@ import type { TrialRunner } from '../../experiments/plan/trial-pool.ts'
 import { measureSettings } from '../../experiments/plan/measure-settings.ts'
 import { performanceRows } from '../../experiments/plan/plan-text.ts'
 import { CONFIRMATION_WORKLOAD } from '../../experiments/plan/search.ts'
-import { isAcceptable, type JudgedTarget, judgeTargets } from '../../experiments/plan/verdict.ts'
+import { isAcceptable, type EvaluatedTarget, evaluateTargets } from '../../experiments/plan/verdict.ts'
 import { readFileSettings } from './file-settings.ts'
 
 /** The parameters of `hearsay-lab plan --check`. */
@@ -38,15 +38,15 @@ export async function checkFile(check: FileCheck, output: Output, runner: TrialR
     { ...CONFIRMATION_WORKLOAD, runs, seed, progress },
     runner,
   )
-  const judged = judgeTargets(performance, targets)
+  const evaluated = evaluateTargets(performance, targets)
   const { swim, accrual } = settings
   if (output.mode === 'json') {
-    output.json({ schema: 1, conditions, targets, settings: swim, accrual, performance, judged })
-  } else output.rows(HEADER, performanceRows(performance, judged))
-  if (!isAcceptable(judged)) throw new CliError(EXIT.failed, missed(file, judged))
+    output.json({ schema: 1, conditions, targets, settings: swim, accrual, performance, evaluated })
+  } else output.rows(HEADER, performanceRows(performance, evaluated))
+  if (!isAcceptable(evaluated)) throw new CliError(EXIT.failed, missed(file, evaluated))
 }
 
-function missed(file: string, judged: readonly JudgedTarget[]): string {
-  const verdicts = judged.filter((one) => !isAcceptable([one])).map(({ target, verdict }) => `${target} is ${verdict}`)
+function missed(file: string, evaluated: readonly EvaluatedTarget[]): string {
+  const verdicts = evaluated.filter((one) => !isAcceptable([one])).map(({ target, verdict }) => `${target} is ${verdict}`)
   return `${file} does not meet its targets: ${verdicts.join(', ')}`
 }

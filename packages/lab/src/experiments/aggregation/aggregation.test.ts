@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { aggregation } from './aggregation.ts'
 import { averagingCycle, type Pairing, PushSumRounds, varianceOf } from './rounds.ts'
 
@@ -33,9 +33,9 @@ describe('synchronous rounds', () => {
 describe('aggregation experiment', () => {
   it('runs at a small scale, where its main claims already pass', { timeout: 120_000 }, async () => {
     const context = { seed: 5, scale: 0.02, signal: new AbortController().signal, progress: () => {} }
-    const judged = judge(aggregation, await aggregation.run(context))
-    expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    const passing = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
-    expect(passing).toEqual(expect.arrayContaining(['mass-is-kept', 'count', 'layer-push-pull']))
+    const evaluated = evaluateClaims(aggregation, await aggregation.run(context))
+    expect(evaluated.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
+    const passing = evaluated.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
+    expect(passing).toEqual(expect.arrayContaining(['mass-conserved', 'count', 'layer-push-pull']))
   })
 })

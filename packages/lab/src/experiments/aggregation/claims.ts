@@ -13,7 +13,7 @@ const PUSH_SUM: readonly Claim[] = [
     band: { min: 6.5, max: 7 },
   },
   {
-    id: 'mass-is-kept',
+    id: 'mass-conserved',
     text: 'The sums over all nodes are conserved (maximum relative change)',
     measure: 'push-sum, change of the sums',
     published: 0,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { BlockPair } from './block-pair.ts'
 import { bitcoinExperiments } from './index.ts'
 import { precisionOf } from './precision.ts'
@@ -13,10 +13,10 @@ describe.each(bitcoinExperiments)('$id', (experiment) => {
     const progress: number[] = []
     const context = { scale: SMALL, seed: 5, signal: new AbortController().signal }
     const measured = await experiment.run({ ...context, progress: (done) => progress.push(done) })
-    const judged = judge(experiment, measured)
-    expect(judged.every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
+    const evaluated = evaluateClaims(experiment, measured)
+    expect(evaluated.every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
     expect(progress.every((done, i) => done >= (progress[i - 1] ?? 0) && done <= 1)).toBe(true)
-    expect(judged.filter(({ isInBand }) => isInBand).length).toBeGreaterThan(judged.length / 3) // the bands are calibrated for the full scale
+    expect(evaluated.filter(({ isInBand }) => isInBand).length).toBeGreaterThan(evaluated.length / 3) // the bands are calibrated for the full scale
     expect(new Set(experiment.claims.map(({ id }) => id)).size).toBe(experiment.claims.length)
   })
 

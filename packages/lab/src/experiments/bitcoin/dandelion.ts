@@ -40,9 +40,9 @@ export const dandelion: Experiment = {
       band: { min: 9, max: 10 },
     },
     {
-      id: 'holes-reach',
+      id: 'black-hole-reach',
       text: 'Minimum share of nodes that a message reaches when black holes drop stems',
-      measure: 'holes-reach',
+      measure: 'black-hole-reach',
       published: 1,
       provenance: 'source',
       band: { min: 1, max: 1 },
@@ -99,7 +99,7 @@ async function measureHoles(seed: number, context: RunContext): Promise<Record<s
     shares.push(...network.reached.map((reached) => reached / network.sim.nodes.length))
     context.progress(0.2 + (0.2 * (i + 1)) / BLACK_HOLE_NETWORKS)
   }
-  return { 'holes-reach': minOf(shares) }
+  return { 'black-hole-reach': minOf(shares) }
 }
 
 async function measureSpies(seed: number, context: RunContext): Promise<Record<string, Measurement>> {

@@ -33,7 +33,7 @@ function bodyBytes(message: AnnounceMessage | BatchMessage | StemMessage): numbe
     case RELAY_TAGS.extend:
       return 0
     case RELAY_TAGS.settle:
-      return 1 + compactSize(message.wanted.length) + 4 * message.wanted.length
+      return 1 + compactSize(message.missing.length) + 4 * message.missing.length
     case RELAY_TAGS.item:
     case RELAY_TAGS.stem:
       return message.body.length

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { coordinates } from './coordinates.ts'
 import { circle, grid, line, split } from './topologies.ts'
 
@@ -33,9 +33,9 @@ describe('topologies', () => {
 
 describe('coordinates experiment', () => {
   it('has mean errors below 2 % at a small scale', { timeout: 60_000 }, async () => {
-    const judged = judge(coordinates, await coordinates.run(CONTEXT))
-    expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    const means = judged.filter(({ claim }) => claim.id.endsWith('-mean') && claim.id !== 'random-mean')
+    const evaluated = evaluateClaims(coordinates, await coordinates.run(CONTEXT))
+    expect(evaluated.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
+    const means = evaluated.filter(({ claim }) => claim.id.endsWith('-mean') && claim.id !== 'random-mean')
     expect(means).toHaveLength(4)
     for (const { measured } of means) expect(measured.value).toBeLessThan(0.02)
   })

@@ -127,7 +127,7 @@ function passes({ name, bounds }: Trial, run: Outcome): boolean {
 
 function errorClaims({ name, text, serf }: Trial): readonly Claim[] {
   const claim = (metric: keyof Errors): Claim => ({
-    id: `${name}-${metric === 'max' ? 'greatest' : metric}`,
+    id: `${name}-${metric}`,
     text: `${text}: ${metric === 'mean' ? 'mean' : 'maximum'} relative error over all pairs, median over the seeds`,
     measure: `${name}, ${metric}`,
     published: serf[metric],
@@ -140,7 +140,7 @@ function errorClaims({ name, text, serf }: Trial): readonly Claim[] {
 function heightClaims(): readonly Claim[] {
   return [
     {
-      id: 'height-centre',
+      id: 'height-center',
       text: 'A node too far from all others to fit in the plane is placed above it (height / radius)',
       measure: 'circle, center',
       published: MIN_CENTER_HEIGHT,

@@ -63,7 +63,7 @@ function matches(message: Message, { node, incarnation, carrier }: FlipTarget): 
   return hasUpdate && isAlone === (carrier === 'gossip')
 }
 
-/** Returns the last index of `wanted` in `bytes`, because a piggybacked update follows its probe. */
-function lastIndexOf(wanted: Uint8Array, bytes: Uint8Array): number {
-  return bytes.findLastIndex((_, at) => wanted.every((byte, i) => bytes[at + i] === byte))
+/** Returns the last index of `needle` in `bytes`, because a piggybacked update follows its probe. */
+function lastIndexOf(needle: Uint8Array, bytes: Uint8Array): number {
+  return bytes.findLastIndex((_, at) => needle.every((byte, i) => bytes[at + i] === byte))
 }

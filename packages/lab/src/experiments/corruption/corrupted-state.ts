@@ -11,7 +11,7 @@ const NO_CHECKSUM_VERSIONS: Versions = [1, 4, 2, 0, 0, 0]
 
 const OWN_CLAIMS: readonly Claim[] = [
   {
-    id: 'believed-by-any',
+    id: 'corrupts-any',
     text: 'Without checksums, any bit: share of flips after which some member has corrupt state',
     measure: 'any bit, some members corrupted',
     provenance: 'pilot',
@@ -19,7 +19,7 @@ const OWN_CLAIMS: readonly Claim[] = [
     informative: 'depends on how much of a message is state rather than field names and padding',
   },
   {
-    id: 'believed-by-all',
+    id: 'corrupts-all',
     text: 'Without checksums, any bit: share of flips after which every member has corrupt state',
     measure: 'any bit, all members corrupted',
     provenance: 'pilot',
@@ -27,7 +27,7 @@ const OWN_CLAIMS: readonly Claim[] = [
     informative: 'a live member refutes most false state about itself before it reaches every member',
   },
   {
-    id: 'believed-for-ever',
+    id: 'corruption-persists',
     text: 'Without checksums, any bit: share of flips after which the corruption persists for three minutes',
     measure: 'any bit, corrupted permanently',
     published: 0,
@@ -35,7 +35,7 @@ const OWN_CLAIMS: readonly Claim[] = [
     band: { max: 0 },
   },
   {
-    id: 'beside-probes',
+    id: 'piggybacked-on-probes',
     text: 'With checksums, in an update piggybacked on a probe: share of flips in a name that corrupt every member',
     measure: 'piggybacked on a probe, all members corrupted',
     published: 0,

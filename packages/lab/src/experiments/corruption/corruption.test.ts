@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { BARE_VERSIONS } from '../../../../hearsay/src/protocols/membership/swim/versions.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { corruptedState } from './corrupted-state.ts'
 import { BitFlipCluster } from './bit-flip-cluster.ts'
 
@@ -22,9 +22,9 @@ describe('BitFlipCluster', () => {
 describe('corrupted-state experiment', () => {
   it('runs at a small scale, where every deciding claim already passes', { timeout: 120_000 }, async () => {
     const context = { seed: 5, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
-    const judged = judge(corruptedState, await corruptedState.run(context))
-    expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    expect(judged.filter(({ verdict }) => verdict === 'passes').length).toBe(4)
-    expect(judged.filter(({ verdict }) => verdict === 'fails')).toEqual([])
+    const evaluated = evaluateClaims(corruptedState, await corruptedState.run(context))
+    expect(evaluated.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
+    expect(evaluated.filter(({ verdict }) => verdict === 'passes').length).toBe(4)
+    expect(evaluated.filter(({ verdict }) => verdict === 'fails')).toEqual([])
   })
 })

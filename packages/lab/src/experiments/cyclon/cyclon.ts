@@ -66,7 +66,7 @@ function claims(): readonly Claim[] {
       informative: DEAD_LINKS_NOTE,
     },
     {
-      id: 'dead-twice',
+      id: 'dead-links-after-double-cycles',
       text: 'No dead links remain after twice as many cycles',
       measure: 'cycles until no link is dead',
       unit: 'cycles',

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { deathCertificates } from './death-certificates.ts'
 
 it('runs at a small scale, where every claim already passes', {
   timeout: 120_000,
 }, async () => {
   const context = { seed: 5, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
-  const judged = judge(deathCertificates, await deathCertificates.run(context))
-  expect(judged.filter(({ verdict }) => verdict !== 'passes')).toEqual([])
+  const evaluated = evaluateClaims(deathCertificates, await deathCertificates.run(context))
+  expect(evaluated.filter(({ verdict }) => verdict !== 'passes')).toEqual([])
 })

@@ -28,7 +28,7 @@ export const flapping: Experiment = {
       band: { min: 1 },
     },
     {
-      id: 'lifeguard-does-not',
+      id: 'lifeguard-no-flapping',
       text: 'With Lifeguard and alpha 5, healthy members declare no healthy member dead',
       measure: 'false deaths at healthy members, Lifeguard',
       unit: 'deaths',
@@ -36,7 +36,7 @@ export const flapping: Experiment = {
       band: { max: 0 },
     },
     {
-      id: 'hearsay-does-not',
+      id: 'hearsay-no-flapping',
       text: 'Beyond the paper: the same is true with hearsay’s extensions enabled',
       measure: 'false deaths at healthy members, hearsay',
       unit: 'deaths',
@@ -53,7 +53,7 @@ async function measure(context: RunContext): Promise<Record<string, Measurement>
   const cells = all.slice(0, Math.max(1, Math.round(all.length * scale)))
   const members = Math.max(16, Math.round(MEMBERS * Math.min(1, 2 * scale)))
   const onCell = (done: number): void => context.progress(done)
-  const grid = { seed, members, runMs: RUN_MS, blocking: 'mail' as const, signal, onCell }
+  const grid = { seed, members, runMs: RUN_MS, blocking: 'messages' as const, signal, onCell }
   const { swim, lifeguard, hearsay } = await runGrid(['swim', 'lifeguard', 'hearsay'], cells, grid)
   return {
     'false deaths at healthy members, SWIM': { value: swim.atHealthy, n: cells.length },

@@ -97,10 +97,10 @@ const TOPIC_SCORE = topicScoreOptions({
 export function runAttack(
   seed: number,
   attack: Attack,
-  isDefended: boolean,
+  hasScoring: boolean,
   endMs: number = ATTACK_SETUP.endMs,
 ): AttackRun {
-  const scenario = new AttackScenario(seed, attack, isDefended)
+  const scenario = new AttackScenario(seed, attack, hasScoring)
   scenario.run(endMs)
   return scenario.result()
 }
@@ -109,13 +109,13 @@ class AttackScenario {
   readonly #net: TopicNet
   readonly #attack: Attack
   readonly #rng: Rng
-  readonly #isDefended: boolean
+  readonly #hasScoring: boolean
   readonly #victimsBySybil: readonly (readonly number[])[]
   #expected = 0
 
-  constructor(seed: number, attack: Attack, isDefended: boolean) {
+  constructor(seed: number, attack: Attack, hasScoring: boolean) {
     this.#attack = attack
-    this.#isDefended = isDefended
+    this.#hasScoring = hasScoring
     this.#rng = new Rng(deriveSeed(seed, 0x21))
     const { honest } = attack
     const { dials, latencyMs } = ATTACK_SETUP
@@ -134,7 +134,7 @@ class AttackScenario {
       links: all,
       counted: honest,
       network: { latency: linkLatency(seed, latencyMs, latencyMs, 0.1) },
-      configOf: (node) => honestConfig(isDefended, outbound[node] as ReadonlySet<number>),
+      configOf: (node) => honestConfig(hasScoring, outbound[node] as ReadonlySet<number>),
       customLayer: (node, env) =>
         node < honest ? undefined : this.#sybil(node, env, all[node] as ReadonlySet<number>),
     })
@@ -195,7 +195,7 @@ class AttackScenario {
       {
         policy: unsignedPolicy(Uint8Array.of(node >> 8, node & 255)),
         modes: { floodPublish: false },
-        options: { ...GREEDY, ...(this.#isDefended ? {} : { pruneBackoffMs: 0 }) },
+        options: { ...GREEDY, ...(this.#hasScoring ? {} : { pruneBackoffMs: 0 }) },
       },
     )
     layer.subscribe(TOPIC)
@@ -215,9 +215,9 @@ class AttackScenario {
   }
 }
 
-function honestConfig(isDefended: boolean, outbound: ReadonlySet<number>): GossipSubConfig {
+function honestConfig(hasScoring: boolean, outbound: ReadonlySet<number>): GossipSubConfig {
   const options = { ...DEGREES, dontWantBytes: 0x40000000 }
-  if (!isDefended) {
+  if (!hasScoring) {
     return {
       modes: { floodPublish: false },
       options: { ...options, dOut: 0, dLazy: 6, gossipFactor: 0, pruneBackoffMs: 0 },

@@ -102,7 +102,7 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
     measured[`Sybils in the mesh, ${name}`] = { value: run.sybilShare }
     if (DEFEATS_V1_0.includes(name)) {
       const old = runAttack(attackSeed, attack, false, Math.min(endMs, ONE_MINUTE))
-      measured[`v1.0 beyond its limit, ${name}`] = { value: beyondLimit(old) }
+      measured[`v1.0 beyond its limit, ${name}`] = { value: failureRatio(old) }
     }
     progress((i + 1) / ATTACKS.length)
   }
@@ -113,6 +113,6 @@ async function measure({ seed, scale, signal, progress }: RunContext): Promise<R
 const ONE_MINUTE = 60_000
 
 /** Returns the worse of loss / 5% and maximum delay / 6 s. A value of 1 or more is a failure. */
-function beyondLimit({ deliveredShare, maxMs }: AttackRun): number {
+function failureRatio({ deliveredShare, maxMs }: AttackRun): number {
   return Math.max((1 - deliveredShare) / 0.05, maxMs / 6000)
 }

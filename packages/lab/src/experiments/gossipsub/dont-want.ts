@@ -37,14 +37,14 @@ export const gossipSubDontWant: Experiment = {
       band: { min: 0.2 },
     },
     {
-      id: 'no-later',
+      id: 'latency-unchanged',
       text: 'Delivery is no slower: 95th percentile latency relative to no IDONTWANT',
       measure: 'p95, large, times',
       provenance: 'pilot',
       band: { max: 1.02 },
     },
     {
-      id: 'small-alone',
+      id: 'small-messages-unaffected',
       text: 'No duplicates are avoided for messages below the size threshold (share)',
       measure: 'duplicates saved, small',
       published: 0,
@@ -75,7 +75,7 @@ interface DontWantRun {
  *
  * @param useDontWant - Whether IDONTWANT is enabled, with the default size threshold.
  */
-export function runDontWant(seed: number, bytes: number, useDontWant: boolean, nodes: number): DontWantRun {
+function runDontWant(seed: number, bytes: number, useDontWant: boolean, nodes: number): DontWantRun {
   const { dials, messages, everyMs, minLatencyMs, maxLatencyMs, bytesPerSecond } = SETUP
   const disabled = { options: { dontWantBytes: 0x40000000 } }
   const config: GossipSubConfig = { modes: { floodPublish: false }, ...(useDontWant ? {} : disabled) }

@@ -42,7 +42,7 @@ describe('runAttack', () => {
   const attack: Attack = { name: 'eclipse', honest: 20, sybils: 1, reach: 0.5, arriveMs: 0, dropMs: 0, drops: 'all' }
 
   it('fills v1.0 meshes with Sybils, while v1.1 prunes peers that deliver nothing', () => {
-    const [old, scored] = [false, true].map((isDefended) => runAttack(1, attack, isDefended, 75_000))
+    const [old, scored] = [false, true].map((hasScoring) => runAttack(1, attack, hasScoring, 75_000))
     expect(scored?.deliveredShare).toBe(1)
     expect(scored?.sybilShare).toBeLessThan(0.4)
     expect(old?.sybilShare).toBeGreaterThan(0.5)

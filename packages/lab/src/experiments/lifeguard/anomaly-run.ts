@@ -8,9 +8,9 @@ import { memberlistThreads } from './memberlist-threads.ts'
 
 /**
  * How a member is blocked. `threads`: its threads stall when they send or receive, as memberlist's did in the paper.
- * `mail`: only its messages are held back, and its timeouts keep firing.
+ * `messages`: only its messages are held back, and its timeouts keep firing.
  */
-export type Blocking = 'threads' | 'mail'
+export type Blocking = 'threads' | 'messages'
 
 /** One cell of the paper's parameter grid. */
 export interface Anomaly {
@@ -87,7 +87,7 @@ function block(cluster: SwimCluster, nodes: readonly number[], anomaly: Anomaly,
 }
 
 function gateFactory(blocking: Blocking, { eagerGossip }: Partial<SwimOptions>): GateFactory {
-  if (blocking === 'mail') return (env, make) => new GatedProcess(env, make)
+  if (blocking === 'messages') return (env, make) => new GatedProcess(env, make)
   const threads = memberlistThreads(eagerGossip !== false)
   return (env, make) => new BlockedProcess(env, make, threads)
 }

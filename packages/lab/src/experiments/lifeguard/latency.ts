@@ -14,7 +14,7 @@ export function detectionTimes(seed: number, members: number, swim: Partial<Swim
     sim.run(randomInt(() => sim.faults.next(), PHASE_MS)) // randomizes the phase relative to the probe periods
     const crashedAt = sim.now
     cluster.node(victim).crash()
-    sim.runUntil(() => firstAt.has(victim), LIMIT_MS, 50)
+    sim.runUntil(() => firstAt.has(victim), TIMEOUT_MS, 50)
     return (firstAt.get(victim) ?? sim.now) - crashedAt
   })
 }
@@ -36,10 +36,10 @@ export function fullDetectionTimes(plan: AnomalousCluster): number[] {
     if (detectors?.add(node).size === plan.members - anomalous.size) times.push(sim.now - blockedAt)
   })
   for (const node of anomalous) cluster.gate(node).close()
-  sim.runUntil(() => times.length === anomalous.size, LIMIT_MS, 50)
+  sim.runUntil(() => times.length === anomalous.size, TIMEOUT_MS, 50)
   return Array.from(anomalous, (_, i) => times[i] ?? Number.POSITIVE_INFINITY)
 }
 
 const SETTLE_MS = 3000
 const PHASE_MS = 4000
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000

@@ -60,7 +60,7 @@ export const lifeguardCpu: Experiment = {
       band: { max: 15 },
     },
     {
-      id: 'swim-suffers',
+      id: 'swim-healthy-fp',
       text: 'SWIM has false positives even at healthy members',
       measure: 'SWIM at healthy, 32 stressed',
       published: 610,

@@ -10,7 +10,7 @@ import { type VariantName, VARIANTS } from './variants.ts'
 
 const BLOCKED = { concurrent: 4, durationMs: 16_384, intervalMs: 64 }
 
-function run(name: VariantName, blocking: Blocking = 'mail', seed = 1): ReturnType<typeof runAnomaly> {
+function run(name: VariantName, blocking: Blocking = 'messages', seed = 1): ReturnType<typeof runAnomaly> {
   return runAnomaly({ ...BLOCKED, seed, members: 24, runMs: 40_000, swim: VARIANTS[name], blocking })
 }
 
@@ -42,7 +42,7 @@ describe('runAnomaly', () => {
 
   it('is deterministic for a seed', () => {
     expect(run('swim')).toEqual(run('swim'))
-    expect(run('swim', 'mail', 2)).not.toEqual(run('swim'))
+    expect(run('swim', 'messages', 2)).not.toEqual(run('swim'))
   })
 })
 

@@ -156,14 +156,14 @@ async function latencies(
   signal: AbortSignal,
 ): Promise<Record<string, Measurement>> {
   const medians: Partial<Record<VariantName, number>> = {}
-  for (const name of ['swim', 'hearsay', 'hearsayUnrefused'] as const) {
+  for (const name of ['swim', 'hearsay', 'hearsayNoRefusalEvidence'] as const) {
     await yieldToEventLoop(signal)
     medians[name] = medianLatency(seed, members, name, crashes)
   }
-  const { swim = 0, hearsay = 0, hearsayUnrefused = 0 } = medians
+  const { swim = 0, hearsay = 0, hearsayNoRefusalEvidence = 0 } = medians
   return {
     'swim latency': { value: swim / 1000, n: crashes },
-    'hearsay latency': ratio(hearsayUnrefused, swim),
+    'hearsay latency': ratio(hearsayNoRefusalEvidence, swim),
     'hearsay latency, refused': ratio(hearsay, swim),
   }
 }

@@ -8,7 +8,7 @@ export type VariantName =
   | 'buddy'
   | 'lifeguard'
   | 'hearsay'
-  | 'hearsayUnrefused'
+  | 'hearsayNoRefusalEvidence'
   | 'alpha2'
   | 'alpha3'
   | 'alpha4'
@@ -35,7 +35,7 @@ export const VARIANTS: Readonly<Record<VariantName, Partial<SwimOptions>>> = {
   lifeguard: LIFEGUARD,
   hearsay: { ...ALPHA },
   /** Models a dead host by ignoring refused connections as evidence of failure. */
-  hearsayUnrefused: { ...ALPHA, refusalEvidence: false },
+  hearsayNoRefusalEvidence: { ...ALPHA, refusalEvidence: false },
   alpha2: { ...LIFEGUARD, suspicionMult: 2 },
   alpha3: { ...LIFEGUARD, suspicionMult: 3 },
   alpha4: { ...LIFEGUARD, suspicionMult: 4 },

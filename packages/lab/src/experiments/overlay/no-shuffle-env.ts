@@ -1,7 +1,7 @@
 import { type Env, type TimerId, WrappedEnv } from 'hearsay/protocols'
 
 /** An environment that suppresses shuffles. Both overlays schedule them with timer kind 0. */
-export class NoShuffleEnv extends WrappedEnv {
+class NoShuffleEnv extends WrappedEnv {
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
     return kind === 0 ? NO_TIMER : super.setTimer(delayMs, kind, key)
   }

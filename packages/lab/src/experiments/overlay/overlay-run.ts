@@ -28,7 +28,7 @@ export interface Delivery {
 }
 
 /** The one-way latency in milliseconds. It is constant so that time corresponds to the hops that the papers count. */
-export const HOP_MS = 1
+const HOP_MS = 1
 /** The interval between joins, in milliseconds. Long enough for a random walk to finish. */
 const JOIN_MS = 25
 

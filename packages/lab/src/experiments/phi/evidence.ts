@@ -48,7 +48,7 @@ export const phiEvidence: Experiment = {
       band: { max: 1 },
     },
     {
-      id: 'no-late-ones',
+      id: 'p99-improves',
       text: 'The improvement is larger at the 99th percentile',
       measure: 'defaults: first suspicion, p99, relative to probes',
       provenance: 'pilot',
@@ -63,7 +63,7 @@ export const phiEvidence: Experiment = {
       band: { max: 0 },
     },
     {
-      id: 'loss-is-borne',
+      id: 'tolerates-loss',
       text: 'With 5 % loss, heartbeats cause almost no false suspicions',
       measure: 'defaults: false suspicions per member per hour, loss 5 %',
       unit: 'suspicions',
@@ -79,7 +79,7 @@ export const phiEvidence: Experiment = {
       band: { max: 0 },
     },
     {
-      id: 'keenness-costs',
+      id: 'short-pause-false-suspicions',
       text: 'With the shortest pause that tolerates one lost heartbeat, 10 % loss causes many false suspicions',
       measure: 'aggressive: false suspicions per member per hour, loss 10 %',
       unit: 'suspicions',
@@ -160,7 +160,7 @@ function measureCrashes(seed: number, accrual: Partial<AccrualOptions> | undefin
     const others = Array.from({ length: MEMBERS }, (__, node) => node).filter((node) => node !== victim)
     sim.network.partition([victim], others)
     cluster.node(victim).crash()
-    sim.runUntil(() => deadAt.has(victim), LIMIT_MS, 10)
+    sim.runUntil(() => deadAt.has(victim), TIMEOUT_MS, 10)
     const since = (at: ReadonlyMap<number, number>): number => (at.get(victim) ?? sim.now) - diedAt
     return { suspectedMs: since(suspectedAt), deadMs: since(deadAt) }
   })
@@ -168,7 +168,7 @@ function measureCrashes(seed: number, accrual: Partial<AccrualOptions> | undefin
 
 const SETTLE_MS = 15_000
 const PHASE_MS = 4000
-const LIMIT_MS = 120_000
+const TIMEOUT_MS = 120_000
 
 /**
  * Runs a cluster without crashes, so that every suspicion is false. Returns distinct suspicions per member per hour,

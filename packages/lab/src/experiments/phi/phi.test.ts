@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Measurements } from '../experiment.ts'
-import { judge, type Verdict } from '../judge.ts'
+import { evaluateClaims, type Verdict } from '../evaluate-claims.ts'
 import { meanOf } from '../measure.ts'
 import { phiExperiments } from './index.ts'
 import { silenceUntil } from './silence.ts'
@@ -18,13 +18,13 @@ describe.each(phiExperiments.map((experiment, i) => [experiment.id, experiment, 
     it('measures every claim and is deterministic for a seed', async () => {
       const first = await measure(i, 1)
       expect(first).toEqual(await measure(i, 1))
-      for (const { claim, measured } of judge(experiment, first)) expect(measured.value, claim.id).not.toBeNaN()
+      for (const { claim, measured } of evaluateClaims(experiment, first)) expect(measured.value, claim.id).not.toBeNaN()
     })
 
     it('has no deciding claim that cannot fail', () => {
       const verdictsOf = (value: number): Verdict[] => {
         const all = Object.fromEntries(experiment.claims.map((claim) => [claim.measure, { value }]))
-        return judge(experiment, all).map(({ verdict }) => verdict)
+        return evaluateClaims(experiment, all).map(({ verdict }) => verdict)
       }
       const [low, high] = [verdictsOf(-1e9), verdictsOf(1e9)]
       for (const [n, verdict] of low.entries()) {
@@ -41,7 +41,7 @@ describe('phi experiments', () => {
       const experiment = phiExperiments[i]
       if (experiment === undefined) throw new Error('expected six experiments')
       for (const seed of [1, 2]) {
-        const failed = judge(experiment, await measure(i, seed)).filter(({ verdict }) => verdict !== 'passes')
+        const failed = evaluateClaims(experiment, await measure(i, seed)).filter(({ verdict }) => verdict !== 'passes')
         expect(failed.map(({ claim }) => claim.id)).toEqual([])
       }
     }

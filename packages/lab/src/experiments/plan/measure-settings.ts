@@ -32,7 +32,7 @@ export interface Samples {
 }
 
 /** The size of a measurement: the workload of one trial and the number of trials. */
-export interface Effort extends TrialWorkload {
+export interface MeasurementSize extends TrialWorkload {
   /** The number of trials, each with its own seed. */
   readonly runs: number
   readonly seed: number
@@ -47,7 +47,7 @@ export interface Effort extends TrialWorkload {
 export async function measureSettings(
   settings: NodeSettings,
   conditions: Conditions,
-  effort: Effort,
+  effort: MeasurementSize,
   runner: TrialRunner,
 ): Promise<Performance> {
   const { deaths, kills, events, runs, seed, progress } = effort

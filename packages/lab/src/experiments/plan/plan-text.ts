@@ -3,7 +3,7 @@ import type { Settings } from './candidates.ts'
 import type { Conditions, Targets } from './conditions.ts'
 import type { Performance } from './measure-settings.ts'
 import type { PlanResult, Evaluation } from './search.ts'
-import type { JudgedTarget } from './verdict.ts'
+import type { EvaluatedTarget } from './verdict.ts'
 
 type Metric = Exclude<keyof Performance, 'samples'>
 
@@ -43,9 +43,9 @@ export function planAsConfig(result: PlanResult): string {
 /**
  * Returns one table row per metric: name, value with interval, unit, and the target and verdict if there is a target.
  */
-export function performanceRows(performance: Performance, judged: readonly JudgedTarget[]): string[][] {
+export function performanceRows(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[][] {
   return METRICS.map(([key, label, unit]) => {
-    const target = judged.find((item) => item.target === key)
+    const target = evaluated.find((item) => item.target === key)
     const verdict = target === undefined ? ['', ''] : [String(target.limit), target.verdict]
     return [label, describe(performance[key]), unit, ...verdict]
   })
@@ -70,8 +70,8 @@ function describeTargets(targets: Targets): string {
     .join('; ')
 }
 
-function describeEvaluation({ settings, performance, judged }: Evaluation): string {
-  const verdicts = judged.map(({ target, verdict }) => `${target} ${verdict}`).join(', ')
+function describeEvaluation({ settings, performance, evaluated }: Evaluation): string {
+  const verdicts = evaluated.map(({ target, verdict }) => `${target} ${verdict}`).join(', ')
   return `${describeSettings(settings)}: detect p99 ${round(performance.detectP99Ms.value)} ms, ${round(performance.bytesPerSecond.value)} bytes/s, event p99 ${round(performance.eventP99Ms.value)} ms (${verdicts})`
 }
 

@@ -4,11 +4,11 @@ import type { Settings } from './candidates.ts'
 import type { Conditions } from './conditions.ts'
 import { runTrial } from './trial.ts'
 import type { TrialRunner } from './trial-pool.ts'
-import { type Effort, measureSettings, type Performance } from './measure-settings.ts'
+import { type MeasurementSize, measureSettings, type Performance } from './measure-settings.ts'
 import { quantileOf, rateOf } from './order-statistics.ts'
 import { planAsConfig } from './plan-text.ts'
 import { CONFIRMATION_WORKLOAD, searchPlan, type SearchOptions } from './search.ts'
-import { judgeTargets } from './verdict.ts'
+import { evaluateTargets } from './verdict.ts'
 
 const CONDITIONS: Conditions = { nodes: 100, loss: 0.01, latencyMs: 1, churnPerHour: 0 }
 
@@ -117,7 +117,7 @@ describe('searchPlan', () => {
 
 /** Runs trials in this thread, because worker threads need compiled code. test/verify/plan.ts covers the threads. */
 const runInThread: TrialRunner = (spec, onProgress) => Promise.resolve(runTrial(spec, onProgress))
-const EFFORT: Effort = { runs: 1, deaths: 3, kills: 3, events: 3, seed: 5, progress: () => {} }
+const EFFORT: MeasurementSize = { runs: 1, deaths: 3, kills: 3, events: 3, seed: 5, progress: () => {} }
 const FEW: Conditions = { ...CONDITIONS, nodes: 20 }
 
 describe('measureSettings', () => {
@@ -212,7 +212,7 @@ describe('confidence intervals', () => {
     expect(quantileOf(dozen, 0.99)).toEqual({ value: 12, low: 11, high: Number.POSITIVE_INFINITY, n: 12 })
     expect(quantileOf(dozen, 0.01)).toEqual({ value: 1, low: Number.NEGATIVE_INFINITY, high: 2, n: 12 })
     const performance = { ...performanceOf({}), detectP99Ms: quantileOf(dozen, 0.99) }
-    expect(judgeTargets(performance, { detectP99Ms: 20 })[0]?.verdict).toBe('likely')
+    expect(evaluateTargets(performance, { detectP99Ms: 20 })[0]?.verdict).toBe('likely')
   })
 
   it('of rates have an upper bound even for a count of 0', () => {
@@ -227,7 +227,7 @@ describe('confidence intervals', () => {
       ...performanceOf({}),
       detectP99Ms: { value: 5, low: 4, high: 6 },
     }
-    const verdictAt = (detectP99Ms: number): unknown => judgeTargets(performance, { detectP99Ms })[0]?.verdict
+    const verdictAt = (detectP99Ms: number): unknown => evaluateTargets(performance, { detectP99Ms })[0]?.verdict
     expect([6, 5, 4, 3].map(verdictAt)).toEqual(['met', 'likely', 'unlikely', 'missed'])
   })
 })

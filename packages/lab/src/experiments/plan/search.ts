@@ -2,13 +2,13 @@ import { candidates, estimate, type Estimate, meetsTargets, isPlausible, type Se
 import { checkConditions, checkTargets, type Conditions, type Targets } from './conditions.ts'
 import type { TrialWorkload } from './trial.ts'
 import type { Performance } from './measure-settings.ts'
-import { isAcceptable, type JudgedTarget, judgeTargets } from './verdict.ts'
+import { isAcceptable, type EvaluatedTarget, evaluateTargets } from './verdict.ts'
 
 /** Settings with their simulated performance. */
 export interface Evaluation {
   readonly settings: Settings
   readonly performance: Performance
-  readonly judged: readonly JudgedTarget[]
+  readonly evaluated: readonly EvaluatedTarget[]
 }
 
 /** The result of {@link searchPlan}. */
@@ -99,7 +99,7 @@ class Search {
       if (next.length === 0) break
       for (const { settings } of await this.#screen(next)) {
         const confirmed = await this.#confirm(settings)
-        if (isAcceptable(confirmed.judged)) return this.#result(confirmed, true)
+        if (isAcceptable(confirmed.evaluated)) return this.#result(confirmed, true)
       }
     }
     return this.#result(this.#nearest(), false)
@@ -135,7 +135,7 @@ class Search {
     )
     const screened = await Promise.all(screenings)
     this.#tried.push(...screened)
-    return screened.filter(({ judged }) => isAcceptable(judged))
+    return screened.filter(({ evaluated }) => isAcceptable(evaluated))
   }
 
   async #confirm(settings: Settings): Promise<Evaluation> {
@@ -149,12 +149,12 @@ class Search {
 
   async #measure(settings: Settings, budget: SimulationBudget, progress: (done: number) => void): Promise<Evaluation> {
     const performance = await this.#options.measure(settings, this.#conditions, budget, progress)
-    return { settings, performance, judged: judgeTargets(performance, this.#targets) }
+    return { settings, performance, evaluated: evaluateTargets(performance, this.#targets) }
   }
 
   #nearest(): Evaluation {
-    const excess = ({ judged }: Evaluation): number =>
-      Math.max(...judged.map(({ measured, limit }) => overshoot(measured.value, limit)))
+    const excess = ({ evaluated }: Evaluation): number =>
+      Math.max(...evaluated.map(({ measured, limit }) => overshoot(measured.value, limit)))
     return latest(this.#tried).toSorted((a, b) => excess(a) - excess(b))[0] as Evaluation
   }
 
@@ -167,13 +167,13 @@ class Search {
 
 /** Explains why no settings met all targets. */
 function explainConflict(tried: readonly Evaluation[], targets: Targets): string {
-  if (tried.some(({ judged }) => isAcceptable(judged))) {
+  if (tried.some(({ evaluated }) => isAcceptable(evaluated))) {
     return 'settings that met every target in a short trial missed one when simulated for longer'
   }
   const names = Object.keys(targets).filter((name) => targets[name as keyof Targets] !== undefined)
   const isMet = (name: string): boolean =>
-    latest(tried).some(({ judged }) =>
-      judged.some(({ target, verdict }) => target === name && verdict !== 'missed' && verdict !== 'unlikely'),
+    latest(tried).some(({ evaluated }) =>
+      evaluated.some(({ target, verdict }) => target === name && verdict !== 'missed' && verdict !== 'unlikely'),
     )
   const never = names.filter((name) => !isMet(name))
   if (never.length > 0) return `no candidate meets ${never.join(' or ')}, regardless of the other targets`

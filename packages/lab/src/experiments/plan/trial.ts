@@ -52,9 +52,9 @@ export const RECOVERY_MS = 1000
 /** The warm-up time before measuring. */
 const WARM_UP_MS = 5000
 const IDLE_WITHOUT_PUSH_PULL_MS = 20_000
-const EVENT_LIMIT_MS = 20_000
-const DETECTION_LIMIT_MS = 400_000
-const RETURN_LIMIT_MS = 60_000
+const EVENT_TIMEOUT_MS = 20_000
+const DETECTION_TIMEOUT_MS = 400_000
+const REJOIN_TIMEOUT_MS = 60_000
 /** The idle phase lasts until churn has replaced about this many members. */
 const IDLE_CHURN_CHANGES = 4
 /** Caps the extension of the idle phase for churn. */
@@ -131,7 +131,7 @@ class Trial {
     const delivered = this.#cluster.expectEvent((event) => event.type === 'user-event' && event.name === name, source)
     const firedAt = sim.now
     this.#cluster.sendEvent(source, name, new Uint8Array(EVENT_BYTES))
-    const ms = this.#wait(delivered, firedAt, EVENT_LIMIT_MS)
+    const ms = this.#wait(delivered, firedAt, EVENT_TIMEOUT_MS)
     sim.run(EVENT_GAP_MS)
     return ms
   }
@@ -148,20 +148,20 @@ class Trial {
     const known = this.#cluster.expectEvent((event) => event.type === 'fail' && isOf(event), victim)
     const diedAt = sim.now
     this.#cluster.crash(victim, kind)
-    const ms = this.#wait(known, diedAt, DETECTION_LIMIT_MS)
+    const ms = this.#wait(known, diedAt, DETECTION_TIMEOUT_MS)
     const back = this.#cluster.expectEvent((event) => event.type === 'join' && isOf(event), victim)
     this.#cluster.rejoin(victim, this.#randomMember())
-    sim.runUntil(() => back.isComplete, RETURN_LIMIT_MS)
+    sim.runUntil(() => back.isComplete, REJOIN_TIMEOUT_MS)
     return ms
   }
 
   /**
-   * Returns the milliseconds until all remaining members emitted the event, capped at `limitMs`, or `undefined` if all
+   * Returns the milliseconds until all remaining members emitted the event, capped at `timeoutMs`, or `undefined` if all
    * departed first.
    */
-  #wait(pending: PendingEvent, since: number, limitMs: number): number | undefined {
+  #wait(pending: PendingEvent, since: number, timeoutMs: number): number | undefined {
     const { sim } = this.#cluster
-    sim.runUntil(() => pending.isComplete, limitMs)
+    sim.runUntil(() => pending.isComplete, timeoutMs)
     if (!pending.isComplete) return sim.now - since
     return pending.lastEmittedAt === undefined ? undefined : pending.lastEmittedAt - since
   }

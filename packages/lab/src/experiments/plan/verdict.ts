@@ -9,7 +9,7 @@ import type { Performance } from './measure-settings.ts'
 export type TargetVerdict = 'met' | 'likely' | 'unlikely' | 'missed'
 
 /** A target with its measurement and verdict. */
-export interface JudgedTarget {
+export interface EvaluatedTarget {
   readonly target: keyof Targets
   readonly limit: number
   readonly measured: Measurement
@@ -24,7 +24,7 @@ const MEASURED: Readonly<Record<keyof Targets, Exclude<keyof Performance, 'sampl
 }
 
 /** Compares the measured performance with each target that is set. */
-export function judgeTargets(performance: Performance, targets: Targets): JudgedTarget[] {
+export function evaluateTargets(performance: Performance, targets: Targets): EvaluatedTarget[] {
   return (Object.keys(MEASURED) as (keyof Targets)[]).flatMap((target) => {
     const limit = targets[target]
     if (limit === undefined) return []
@@ -34,8 +34,8 @@ export function judgeTargets(performance: Performance, targets: Targets): Judged
 }
 
 /** Returns whether every target is `met` or `likely`. */
-export function isAcceptable(judged: readonly JudgedTarget[]): boolean {
-  return judged.every(({ verdict }) => verdict === 'met' || verdict === 'likely')
+export function isAcceptable(evaluated: readonly EvaluatedTarget[]): boolean {
+  return evaluated.every(({ verdict }) => verdict === 'met' || verdict === 'likely')
 }
 
 function verdictOf({ value, low = value, high = value }: Measurement, limit: number): TargetVerdict {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { steadyFailures } from './failures.ts'
 import { plumtree } from './plumtree.ts'
 import { settleOverlay } from './setup.ts'
@@ -31,7 +31,7 @@ describe('plumtree experiment', () => {
   it('measures every claim at a small scale and reports progress', { timeout: 60_000 }, async () => {
     const done: number[] = []
     const measured = await plumtree.run({ ...CONTEXT, progress: (share) => done.push(share) })
-    expect(judge(plumtree, measured).every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
+    expect(evaluateClaims(plumtree, measured).every(({ measured: { value } }) => Number.isFinite(value))).toBe(true)
     expect(done.every((share, i) => share >= (done[i - 1] ?? 0))).toBe(true)
     expect(done.at(-1)).toBe(1)
   })

@@ -53,8 +53,8 @@ async function measure(context: RunContext): Promise<Measurements> {
   measured['payloads off n d - (n - 1)'] = {
     value: 100 * ((measured['eager: payloads']?.value ?? 0) / expected(views).eager - 1),
   }
-  measured['optimized m-s: more control than m-s'] = moreControl(measured, 'optimized m-s', 'm-s')
-  measured['m-s: more control than s-s'] = moreControl(measured, 'm-s', 's-s')
+  measured['optimized m-s: more control than m-s'] = extraControlPercent(measured, 'optimized m-s', 'm-s')
+  measured['m-s: more control than s-s'] = extraControlPercent(measured, 'm-s', 's-s')
   await measureFailures(views, context, measured)
   const plan = {
     cycles: Math.max(5, Math.round(CYCLES * scale)),
@@ -102,7 +102,7 @@ function expected(views: SettledViews): { readonly eager: number; readonly contr
 }
 
 /** Returns how many more control messages `name` sends than `baseline`, in percent. */
-function moreControl(measured: Measurements, name: string, baseline: string): Measurement {
+function extraControlPercent(measured: Measurements, name: string, baseline: string): Measurement {
   const plain = measured[`${baseline}: control`]?.value ?? Number.NaN
   const [mean, high] = [measured[`${name}: control`]?.value ?? Number.NaN, measured[`${name}: control`]?.high]
   const percent = (control: number): number => 100 * (control / plain - 1)

@@ -16,11 +16,11 @@ export function codedOverhead(difference: number, seed: number): number {
   for (const item of new RandomItems(deriveSeed(seed, 1)).take(difference)) set.add(item)
   const decoder = new DifferenceDecoder(coded.hasher, new CodedSymbols(coded.hasher.width))
   const step = Math.max(1, Math.floor(difference / STEPS))
-  while (!decoder.isDone) takeMore(decoder, coded, step)
+  while (!decoder.isDone) feedSymbols(decoder, coded, step)
   return decoder.symbols.length / difference
 }
 
-function takeMore(decoder: DifferenceDecoder, coded: CodedSet, count: number): void {
+function feedSymbols(decoder: DifferenceDecoder, coded: CodedSet, count: number): void {
   const { symbols } = decoder
   const from = symbols.length
   const more = coded.at(coded.version, from, from + count)

@@ -50,9 +50,9 @@ export const fixedSize: Experiment = {
       band: { min: 2, max: 10 },
     },
     {
-      id: 'few-without-end',
+      id: 'rateless-symbols',
       text: 'hearsay’s rateless coded symbols need no sizing: symbols needed for the same success rate, relative to those cells',
-      measure: 'few-without-end',
+      measure: 'rateless-symbols',
       provenance: 'pilot',
       band: { max: 0.8 },
     },
@@ -82,7 +82,7 @@ async function measure(context: RunContext): Promise<Measurements> {
     await runner.run(4000, 100, (_, seed) => codedOverhead(SMALL_DIFFERENCE, seed)),
     SUCCESS_RATE,
   )
-  return { ...measured, 'few-symbols': { value: cells }, 'few-without-end': { value: rateless / cells } }
+  return { ...measured, 'few-symbols': { value: cells }, 'rateless-symbols': { value: rateless / cells } }
 }
 
 /** Returns the cells per symbol of the smallest table that decodes a small difference with the target success rate. */

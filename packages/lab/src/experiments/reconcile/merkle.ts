@@ -11,7 +11,7 @@ const PARTITIONS = 1_000_000
 const DEPTH = 15
 const PARTITIONS_PER_LEAF = PARTITIONS / 2 ** DEPTH
 /** The number of damaged partitions, and the number of runs for each. */
-const DAMAGES: readonly (readonly [damaged: number, runs: number])[] = [
+const DAMAGE_CASES: readonly (readonly [damaged: number, runs: number])[] = [
   [100, 30],
   [1000, 10],
   [10_000, 2],
@@ -26,7 +26,7 @@ export const merkle: Experiment = {
   parameters: {
     partitions: PARTITIONS,
     tree: `depth ${DEPTH}, ${2 ** DEPTH} leaves`,
-    damaged: `1 (2000 runs), ${DAMAGES.map(([damaged]) => damaged).join(', ')}: partitions with a different value on one replica`,
+    damaged: `1 (2000 runs), ${DAMAGE_CASES.map(([damaged]) => damaged).join(', ')}: partitions with a different value on one replica`,
   },
   claims: [
     {
@@ -38,7 +38,7 @@ export const merkle: Experiment = {
       provenance: 'formula',
       band: { min: 29.5, max: 31.5 },
     },
-    ...DAMAGES.map(([damaged]) => streamedClaim(damaged)),
+    ...DAMAGE_CASES.map(([damaged]) => streamedClaim(damaged)),
     {
       id: 'exact',
       text: 'hearsay’s tree reports only keys that differ: extra keys reported with 1000 damaged',
@@ -77,12 +77,12 @@ function nameOf(damaged: number): string {
 async function measure(context: RunContext): Promise<Measurements> {
   const depth = Math.max(5, DEPTH + Math.round(Math.log2(context.scale)))
   const partitions = Math.round(PARTITIONS_PER_LEAF * 2 ** depth)
-  const runner = new SeriesRunner(context, 4 + DAMAGES.length)
+  const runner = new SeriesRunner(context, 4 + DAMAGE_CASES.length)
   const [replicas] = (await runner.run(1, 1, (_, seed) => new ReplicaPair(seed, partitions))) as [ReplicaPair]
   const streamedWith = (damaged: number): number =>
     replicas.whileDiffering(damaged, () => repairByLeaves(replicas.ours, replicas.theirs, depth).streamed)
   const measured = { 'over-streamed, 1 damaged': meanOf(await runner.run(2000, 20, () => streamedWith(1) - 1)) }
-  for (const [damaged, runs] of DAMAGES) {
+  for (const [damaged, runs] of DAMAGE_CASES) {
     const count = Math.max(1, Math.round((damaged * partitions) / PARTITIONS))
     const shares = await runner.run(runs, 1, () => streamedWith(count) / expectedStreamed(partitions, depth, count))
     Object.assign(measured, { [nameOf(damaged)]: meanOf(shares) })
@@ -97,9 +97,9 @@ function expectedStreamed(partitions: number, depth: number, damaged: number): n
 
 async function measureExactTree(runner: SeriesRunner, replicas: ReplicaPair): Promise<Measurements> {
   const { ours, theirs } = replicas
-  const answerer = new AnyResponder(new CodedSet(theirs, KEY))
+  const responder = new AnyResponder(new CodedSet(theirs, KEY))
   const find = (damaged: number): ReturnType<typeof runReconciliation> =>
-    replicas.whileDiffering(damaged, () => runReconciliation(new MerkleInitiator(ours, KEY), answerer))
+    replicas.whileDiffering(damaged, () => runReconciliation(new MerkleInitiator(ours, KEY), responder))
   const many = Math.min(1000, Math.floor(ours.size / 10))
   const reported = await runner.run(1, 1, () => find(many).difference)
   return {

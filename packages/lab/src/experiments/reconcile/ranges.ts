@@ -31,7 +31,7 @@ export const ranges: Experiment = {
       band: { max: 0 },
     },
     {
-      id: 'bytes-follow-difference',
+      id: 'bytes-scale-with-difference',
       text: 'Bytes are proportional to d log(n/d): ratio of the largest to the smallest constant factor over all differences',
       measure: 'largest factor / smallest factor',
       provenance: 'formula',

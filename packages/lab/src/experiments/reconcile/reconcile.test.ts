@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../../../hearsay/src/base/rng.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { codedOverhead } from './coded-overhead.ts'
 import { isDecodable } from './fixed-table.ts'
 import { reconcileExperiments } from './index.ts'
@@ -43,9 +43,9 @@ describe('reconcile experiments', () => {
     const context = { seed: 5, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
     const passing: string[] = []
     for (const experiment of reconcileExperiments) {
-      const judged = judge(experiment, await experiment.run(context))
-      expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-      passing.push(...judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id))
+      const evaluated = evaluateClaims(experiment, await experiment.run(context))
+      expect(evaluated.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
+      passing.push(...evaluated.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id))
     }
     const expected = ['overhead-1', 'bytes-to-trie', 'below-3', 'messages', 'found', 'exact', 'exact-bytes']
     expect(passing).toEqual(expect.arrayContaining(expected))

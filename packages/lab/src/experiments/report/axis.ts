@@ -18,14 +18,14 @@ const TINY = 1e-300
  * @param from - The coordinate of the low end.
  * @param to - The coordinate of the high end. Less than `from` for an axis that points up.
  */
-export function axisFor(values: readonly number[], from: number, to: number, wantedTicks = 5): Axis {
+export function axisFor(values: readonly number[], from: number, to: number, targetTicks = 5): Axis {
   const finite = finiteValues(values, 0)
   const [min, max] = [Math.min(...finite), Math.max(...finite)]
   const margin = max - min > TINY ? (max - min) * MARGIN : Math.abs(max) > TINY ? Math.abs(max) * 0.1 : 1
   // Do not extend the axis below 0 for non-negative data.
   const low = min >= 0 ? Math.max(0, min - margin) : min - margin
   const high = max + margin
-  return axisBetween(low, high, { from, to, wantedTicks })
+  return axisBetween(low, high, { from, to, targetTicks })
 }
 
 /** Returns a logarithmic axis. All values must be positive; non-finite values are ignored. */
@@ -52,11 +52,11 @@ function finiteValues(values: readonly number[], fallback: number): readonly num
 interface Span {
   readonly from: number
   readonly to: number
-  readonly wantedTicks: number
+  readonly targetTicks: number
 }
 
-function axisBetween(low: number, high: number, { from, to, wantedTicks }: Span): Axis {
-  const step = roundStep((high - low) / wantedTicks)
+function axisBetween(low: number, high: number, { from, to, targetTicks }: Span): Axis {
+  const step = roundStep((high - low) / targetTicks)
   const first = Math.ceil(low / step - 1e-9)
   const last = Math.floor(high / step + 1e-9)
   const ticks = Array.from({ length: Math.max(0, last - first + 1) }, (_, i) => trimFloatNoise((first + i) * step))

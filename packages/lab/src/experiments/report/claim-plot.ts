@@ -1,4 +1,4 @@
-import type { JudgedClaim } from '../judge.ts'
+import type { EvaluatedClaim } from '../evaluate-claims.ts'
 import { formatBand, formatQuantity } from '../format-number.ts'
 import { type Axis, axisFor } from './axis.ts'
 import { html, type Markup } from './markup.ts'
@@ -16,13 +16,13 @@ const MIDDLE = (TOP + BOTTOM) / 2
 const EDGE = 60
 
 /** Plots one claim on a number line: its band, the published value, and the measured value with its interval. */
-export function claimPlot(judged: JudgedClaim, id: string): Markup {
-  const { claim, measured, verdict } = judged
-  const axis = axisFor(valuesOf(judged), LEFT, RIGHT)
+export function claimPlot(evaluated: EvaluatedClaim, id: string): Markup {
+  const { claim, measured, verdict } = evaluated
+  const axis = axisFor(valuesOf(evaluated), LEFT, RIGHT)
   return html`<svg class="claim-plot ${verdictClass(verdict)}" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-labelledby="${id}-t ${id}-d">
 <title id="${id}-t">${claim.id}: ${verdict}</title>
-<desc id="${id}-d">${describe(judged)}</desc>
-${band(judged, axis)}
+<desc id="${id}-d">${describe(evaluated)}</desc>
+${band(evaluated, axis)}
 ${axisTicks(axis, BOTTOM + 14, { from: LEFT, to: RIGHT })}
 ${claim.published === undefined ? undefined : publishedMark(axis.at(claim.published))}
 ${measuredMark(axis, measured, MIDDLE)}
@@ -30,19 +30,19 @@ ${Number.isNaN(measured.value) ? undefined : label(axis.at(measured.value), BOTT
 </svg>`
 }
 
-function valuesOf({ claim, measured }: JudgedClaim): number[] {
+function valuesOf({ claim, measured }: EvaluatedClaim): number[] {
   const { min, max } = claim.band
   const values = [measured.value, measured.low, measured.high, claim.published, min, max]
   return values.filter((value) => value !== undefined)
 }
 
-function describe({ claim, measured }: JudgedClaim): string {
+function describe({ claim, measured }: EvaluatedClaim): string {
   const published = claim.published === undefined ? '' : `, published ${formatQuantity(claim.published, claim.unit)}`
   return `measured ${formatQuantity(measured.value, claim.unit)}${published}, band ${formatBand(claim.band)}`
 }
 
 /** Draws the band. An unbounded side extends to the edge and has no end line. */
-function band({ claim }: JudgedClaim, axis: Axis): Markup {
+function band({ claim }: EvaluatedClaim, axis: Axis): Markup {
   const { min, max } = claim.band
   const from = min === undefined ? LEFT : axis.at(min)
   const to = max === undefined ? RIGHT : axis.at(max)

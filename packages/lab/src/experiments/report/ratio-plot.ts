@@ -1,5 +1,5 @@
 import type { Measurement } from '../experiment.ts'
-import type { JudgedClaim } from '../judge.ts'
+import type { EvaluatedClaim } from '../evaluate-claims.ts'
 import { formatNumber } from '../format-number.ts'
 import { type Axis, axisFor } from './axis.ts'
 import { html, type Markup } from './markup.ts'
@@ -17,14 +17,14 @@ const MAX_RATIO = 5
 
 /** A claim's values, divided by the published value. */
 interface RatioRow {
-  readonly judged: JudgedClaim
+  readonly evaluated: EvaluatedClaim
   readonly measured: Measurement
   readonly min: number
   readonly max: number
 }
 
 /** Plots measured ÷ published for all claims of an experiment, each with its band. A ratio of 1 is an exact match. */
-export function ratioPlot(claims: readonly JudgedClaim[], id: string): Markup | undefined {
+export function ratioPlot(claims: readonly EvaluatedClaim[], id: string): Markup | undefined {
   const rows = claims.flatMap(ratioRow)
   if (rows.length < 2) return undefined
   const bottom = TOP + rows.length * ROW
@@ -35,20 +35,20 @@ export function ratioPlot(claims: readonly JudgedClaim[], id: string): Markup | 
 <text class="axis-title" x="${axis.at(1)}" y="18" text-anchor="middle">exactly as published</text>
 <line class="one" x1="${axis.at(1)}" x2="${axis.at(1)}" y1="24" y2="${bottom}"/>
 ${rows.map((row, i) => drawRow(row, TOP + i * ROW + ROW / 2, axis))}
-${rows.map((row, i) => html`<g class="${verdictClass(row.judged.verdict)}">${measuredMark(axis, row.measured, TOP + i * ROW + ROW / 2)}</g>`)}
+${rows.map((row, i) => html`<g class="${verdictClass(row.evaluated.verdict)}">${measuredMark(axis, row.measured, TOP + i * ROW + ROW / 2)}</g>`)}
 ${axisTicks(axis, bottom + 4, { from: LABELS, to: RIGHT })}
 <text class="axis-title" x="${(LABELS + RIGHT) / 2}" y="${bottom + 40}" text-anchor="middle">measured ÷ published</text>
 </svg></figure>`
 }
 
-function ratioRow(judged: JudgedClaim): RatioRow[] {
-  const { claim, measured } = judged
+function ratioRow(evaluated: EvaluatedClaim): RatioRow[] {
+  const { claim, measured } = evaluated
   const { published } = claim
   if (published === undefined || published <= 0 || !(measured.value > 0)) return []
   const { min, max } = claim.band
   return [
     {
-      judged,
+      evaluated,
       measured: divided(measured, published),
       min: clamp((min ?? 0) / published),
       max: clamp((max ?? Number.POSITIVE_INFINITY) / published),
@@ -73,13 +73,13 @@ function extent({ measured, min, max }: RatioRow): number[] {
   return [measured.value, measured.low ?? measured.value, measured.high ?? measured.value, ...ends]
 }
 
-function describe({ judged, measured }: RatioRow): string {
-  return `${judged.claim.id} ${formatNumber(measured.value)} (${judged.verdict})`
+function describe({ evaluated, measured }: RatioRow): string {
+  return `${evaluated.claim.id} ${formatNumber(measured.value)} (${evaluated.verdict})`
 }
 
-function drawRow({ judged, measured, min, max }: RatioRow, y: number, axis: Axis): Markup {
+function drawRow({ evaluated, measured, min, max }: RatioRow, y: number, axis: Axis): Markup {
   const [from, to] = [axis.at(min), axis.at(max)]
-  return html`<text class="row-label" x="${LABELS - 14}" y="${y + 4}" text-anchor="end">${verdictSign(judged.verdict)} ${truncate(judged.claim.id)}</text>
+  return html`<text class="row-label" x="${LABELS - 14}" y="${y + 4}" text-anchor="end">${verdictSign(evaluated.verdict)} ${truncate(evaluated.claim.id)}</text>
 <rect class="band" x="${from}" y="${y - 8}" width="${Math.max(1, to - from)}" height="16"/><rect x="${from}" y="${y - 8}" width="${Math.max(1, to - from)}" height="16" fill="url(#hatch)"/>
 <text class="row-value" x="${RIGHT + 14}" y="${y + 4}">${ratioText(measured.value)}</text>`
 }

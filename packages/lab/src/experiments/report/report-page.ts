@@ -1,5 +1,5 @@
 import type { ExperimentResult, ExperimentRun, FinishedExperiment } from '../run.ts'
-import type { JudgedClaim, Verdict } from '../judge.ts'
+import type { EvaluatedClaim, Verdict } from '../evaluate-claims.ts'
 import { formatBand, formatInterval, formatNumber, formatQuantity } from '../format-number.ts'
 import { claimPlot } from './claim-plot.ts'
 import { figurePlot } from './figure-plot.ts'
@@ -55,7 +55,7 @@ function warnings({ isCancelled, scale }: ExperimentRun): Markup[] {
 
 function summary({ results }: ExperimentRun): Markup {
   const claims = results.flatMap((result) => (result.outcome === 'finished' ? result.claims : []))
-  const count = (wanted: Verdict): number => claims.filter(({ verdict }) => verdict === wanted).length
+  const count = (expected: Verdict): number => claims.filter(({ verdict }) => verdict === expected).length
   const failed = results.filter((result) => result.outcome === 'failed').length
   return html`<ul class="tiles">${countTile(count('passes'), 'passes', 'claims pass')}${countTile(count('fails'), 'fails', 'fail')}${countTile(count('unverified figure'), 'unverified figure', 'unverified figures')}${countTile(count('informative'), 'informative', 'informative')}${failed === 0 ? undefined : countTile(failed, 'failed', 'errors')}</ul>`
 }
@@ -93,19 +93,19 @@ ${result.outcome === 'failed' ? html`<p class="warning">The experiment failed: $
 function findings({ experiment, claims, measurements }: FinishedExperiment, id: string): Markup {
   return html`${(experiment.figures ?? []).map((figure, index) => figurePlot(figure, measurements, `${id}f${index}`))}
 ${ratioPlot(claims, `${id}r`)}
-<div class="claims">${claims.map((judged, index) => claimCard(judged, `${id}c${index}`))}</div>`
+<div class="claims">${claims.map((evaluated, index) => claimCard(evaluated, `${id}c${index}`))}</div>`
 }
 
-function claimCard(judged: JudgedClaim, id: string): Markup {
-  const { claim, verdict } = judged
+function claimCard(evaluated: EvaluatedClaim, id: string): Markup {
+  const { claim, verdict } = evaluated
   const note =
     claim.informative === undefined ? undefined : html`<p class="quiet">Informative only: ${claim.informative}</p>`
   return html`<article class="claim" aria-labelledby="${id}-h"><div><h3 id="${id}-h">${verdictBadge(verdict)} <code>${claim.id}</code></h3>
 <p>${claim.text}</p>${note}</div>
-${claimPlot(judged, id)}${claimTable(judged)}</article>`
+${claimPlot(evaluated, id)}${claimTable(evaluated)}</article>`
 }
 
-function claimTable({ claim, measured }: JudgedClaim): Markup {
+function claimTable({ claim, measured }: EvaluatedClaim): Markup {
   const rows: [string, string][] = [
     ['measured', formatQuantity(measured.value, claim.unit)],
     ['95 % interval', formatInterval(measured)],

@@ -1,4 +1,4 @@
-import type { Verdict } from '../judge.ts'
+import type { Verdict } from '../evaluate-claims.ts'
 import { html, type Markup } from './markup.ts'
 
 /** The symbol and CSS class of a verdict. Color is never the only indicator. */

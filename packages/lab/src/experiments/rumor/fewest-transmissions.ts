@@ -69,16 +69,16 @@ export const fewestTransmissions: Experiment = {
     },
     {
       ...{
-        id: 'shipped-all',
+        id: 'defaults-all',
         text: 'default settings (unsynchronized cycles, contacts evaluated immediately): share of runs that reach every node',
       },
-      ...{ measure: 'all-shipped', provenance: 'formula', band: { min: 0.999 } },
+      ...{ measure: 'all-defaults', provenance: 'formula', band: { min: 0.999 } },
     },
     {
       ...{
-        id: 'shipped-transmissions',
+        id: 'defaults-transmissions',
         text: 'Beyond the paper: default settings: transmissions per node',
-        measure: 'transmissions-shipped',
+        measure: 'transmissions-defaults',
       },
       ...{ published: MEDIAN_COUNTER, provenance: 'pilot', band: { max: MEDIAN_COUNTER } },
     },
@@ -110,7 +110,7 @@ async function run(context: RunContext): Promise<Measurements> {
     'named-k4': meanOfRuns(four, ({ transmissions, feedbackCount }) => (transmissions + feedbackCount) / NODES),
     ...measurementsOf('k3', await runWithCounter('push-pull', 3, FEWER_RUNS)),
     ...measurementsOf('pull-k4', await runWithCounter('pull', 4, FEWER_RUNS)),
-    ...measurementsOf('shipped', await runWithCounter('push-pull', 4, FEWER_RUNS, { judge: 'now', phase: 'random' })),
+    ...measurementsOf('defaults', await runWithCounter('push-pull', 4, FEWER_RUNS, { evaluateAt: 'now', phase: 'random' })),
   }
 }
 

@@ -36,7 +36,7 @@ export const medianCounterLayer: Experiment = {
   parameters: {
     nodes: '2^10 and 2^12, complete graph',
     layer:
-      'packages/hearsay/src/protocols/dissemination/rumor, stop "median-counter", judge "cycle-start", phase "in-step", bodies "at-once"',
+      'packages/hearsay/src/protocols/dissemination/rumor, stop "median-counter", evaluateAt "cycle-start", phase "in-step", bodies "at-once"',
     'cut-off': `${SILENT_WITHIN} log2 n cycles`,
     sent: 'rumor transmissions in requests and responses, needed or not',
     runs: `${RUNS[10]} at 2^10, ${RUNS[12]} at 2^12; ${LIMITED_RUNS} each with and without a call limit at ${LIMITED_NODES}`,
@@ -75,13 +75,13 @@ export const medianCounterLayer: Experiment = {
       ...{ measure: 'endless', unit: 'rounds', provenance: 'pilot', band: { min: 100 } },
     },
     {
-      ...{ id: 'silent-by-itself', text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run' },
+      ...{ id: 'self-terminates', text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run' },
       ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { min: 4, max: 12 } },
     },
     {
-      id: 'answer-limit',
+      id: 'connection-limit',
       text: `push-pull, ${LIMITED_NODES} nodes that accept one call per round: additional rounds compared with no limit`,
-      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
+      ...{ measure: 'connection-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
     },
   ],
   run,
@@ -155,7 +155,7 @@ async function measureLimit(repeater: RumorRepeater): Promise<Measurements> {
     const series = { plan: { nodes: LIMITED_NODES, options }, runs: LIMITED_RUNS, perCluster: 1 }
     rounds.push(meanOfRuns(await repeater.run({ ...series, until: 'all-know' }), ({ tLast }) => tLast).value)
   }
-  return { 'answer-limit': { value: (rounds[0] as number) - (rounds[1] as number), n: LIMITED_RUNS } }
+  return { 'connection-limit': { value: (rounds[0] as number) - (rounds[1] as number), n: LIMITED_RUNS } }
 }
 
 function seriesOf(power: 10 | 12, ctrMax: number, lostCalls = 0): RumorSeries {

@@ -141,7 +141,7 @@ export class RumorCluster {
   #layer(env: Env, sampler: Pick<PeerSampler, 'sample'>): Rumor {
     const { options } = this.#plan
     const ages = { cutOff: MAX_CYCLES, seenTtlMs: 2 * MAX_CYCLES * CYCLE_MS, ...options }
-    const layer = new Rumor(env, sampler, { judge: 'cycle-start', phase: 'in-step', ...ages, cycleMs: CYCLE_MS })
+    const layer = new Rumor(env, sampler, { evaluateAt: 'cycle-start', phase: 'in-step', ...ages, cycleMs: CYCLE_MS })
     this.layers.push(layer)
     return layer
   }
@@ -163,8 +163,8 @@ export class RumorCluster {
     }
   }
 
-  #countFeedback({ needed, needless, wanted }: RumorFeedback): void {
-    for (const id of [...needed, ...needless, ...wanted]) {
+  #countFeedback({ needed, redundant, requested }: RumorFeedback): void {
+    for (const id of [...needed, ...redundant, ...requested]) {
       if (id !== this.#id) continue
       this.#lastMentionAt = this.sim.now
       this.#feedbackCount++

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Experiment } from '../experiment.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { demersLayer } from './demers-layer.ts'
 import { fewestTransmissions } from './fewest-transmissions.ts'
 import { infectAndDieLayer } from './infect-and-die-layer.ts'
@@ -25,8 +25,8 @@ describe.each(EXPERIMENTS)('$id', (experiment) => {
     const progress: number[] = []
     const context = { scale: 1e-6, seed: 5, signal: new AbortController().signal }
     const measured = await experiment.run({ ...context, progress: (done) => progress.push(done) })
-    const judged = judge(experiment, measured)
-    expect(judged.every(({ measured: { value } }) => !Number.isNaN(value))).toBe(true)
+    const evaluated = evaluateClaims(experiment, measured)
+    expect(evaluated.every(({ measured: { value } }) => !Number.isNaN(value))).toBe(true)
     expect(progress.every((done, i) => done >= (progress[i - 1] ?? 0) && done <= 1)).toBe(true)
     const ids = experiment.claims.map(({ id }) => id)
     expect(new Set(ids).size).toBe(ids.length)

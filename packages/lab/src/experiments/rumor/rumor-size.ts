@@ -5,7 +5,7 @@ import { RUMOR_TAGS, type RumorMessage } from 'hearsay/protocols'
  */
 export function rumorSize(message: RumorMessage): number {
   if (message.tag === RUMOR_TAGS.feedback) {
-    return HEADER_BYTES + ID_BYTES * (message.needed.length + message.needless.length + message.wanted.length)
+    return HEADER_BYTES + ID_BYTES * (message.needed.length + message.redundant.length + message.requested.length)
   }
   return message.rumors.reduce((sum, { payload }) => sum + ID_BYTES + 5 + (payload?.length ?? 0), HEADER_BYTES)
 }

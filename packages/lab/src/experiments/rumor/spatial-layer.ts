@@ -101,7 +101,7 @@ function uniformTime({ measure, text, published }: { measure: string; text: stri
 function limitClaims(): Claim[] {
   const text = 'uniform: comparisons without a connection limit relative to a limit of 1'
   return [
-    ratioClaim('limit-spares', text, 1.6, { min: 1.4, max: 1.8 }),
+    ratioClaim('limit-reduces-traffic', text, 1.6, { min: 1.4, max: 1.8 }),
     ratioClaim('limit-updates', 'uniform: updates across the link with the limit relative to without', 1.01, {
       min: 0.95,
       max: 1.05,
@@ -146,10 +146,10 @@ function counterClaims(): Claim[] {
     },
     {
       ...{
-        id: 'spatial-asks',
+        id: 'spatial-polling',
         text: `push-pull in which every site polls, a = ${SPATIAL_A}, k = 4: rumors that reach every node`,
       },
-      ...{ measure: 'spatial-asks', published: 0, provenance: 'source', band: { max: 1 - 1 / TRIALS } },
+      ...{ measure: 'spatial-polling', published: 0, provenance: 'source', band: { max: 1 - 1 / TRIALS } },
       informative:
         'the paper needs k = 36 with push-pull on its own topology; here uninformed sites poll in every cycle, and k = 4 is enough',
     },
@@ -198,7 +198,7 @@ function ratios(table: Measurements): Measurements {
   return {
     spared: ratio('compare-free-a0', 'compare-free-a2'),
     slower: ratio('t-last-free-a2', 't-last-free-a0'),
-    'limit-spares': ratio('compare-free-a0', 'compare-limited-a0'),
+    'limit-reduces-traffic': ratio('compare-free-a0', 'compare-limited-a0'),
     'limit-updates': ratio('update-limited-a0', 'update-free-a0'),
     'limited-slower': ratio('t-last-limited-a2', 't-last-limited-a0'),
   }
@@ -214,7 +214,7 @@ async function measureCounters(repeater: RumorRepeater): Promise<Measurements> {
   return {
     'uniform-k': await share('push', UNIFORM_K, 0),
     'spatial-k': await share('push', 3 * UNIFORM_K, SPATIAL_A),
-    'spatial-asks': await share('push-pull', 4, SPATIAL_A),
+    'spatial-polling': await share('push-pull', 4, SPATIAL_A),
   }
 }
 

@@ -20,7 +20,7 @@ interface Point {
 const FIRST_SIDE = 16
 const SECOND_SIDE = 7
 /** Remote sites of the second continent, which model the far ends of the Corporate Internet. */
-const OUTPOSTS: readonly Point[] = [
+const REMOTE_SITES: readonly Point[] = [
   { x: 40, y: 3 },
   { x: -40, y: 3 },
   { x: 3, y: 40 },
@@ -33,7 +33,7 @@ const OUTPOSTS: readonly Point[] = [
  * two centers.
  */
 export function twoContinents(): TwoContinents {
-  const points = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...OUTPOSTS]
+  const points = [...square(FIRST_SIDE), ...square(SECOND_SIDE), ...REMOTE_SITES]
   const first = FIRST_SIDE * FIRST_SIDE
   const gateways = [middle(FIRST_SIDE), middle(SECOND_SIDE)] as const
   const gateway = (site: number): Point => (site < first ? gateways[0] : gateways[1])

@@ -2,7 +2,7 @@ import type { SimNode, Simulation } from 'hearsay/sim'
 import { nodeName, type SimStack } from '../cluster/full-node.ts'
 
 /** Checks whether every running node has a correct view of every node's liveness. */
-export class Agreement {
+export class AgreementChecker {
   readonly #sim: Simulation
   readonly #canSkip: (node: SimNode) => boolean
   /** The last observer and subject that disagreed. They usually still do, which avoids scanning all pairs. */

@@ -76,8 +76,8 @@ describe('scenario faults', () => {
       to: [6, 7],
       durationMs: 25_000,
     }
-    const failing: Scenario = { ...CHAIN, faults: [...CHAIN.faults, cut], properties: [{ never: 'wrong-death' }] }
-    const { scenario } = shrinkScenario(failing, 'never/wrong-death')
+    const failing: Scenario = { ...CHAIN, faults: [...CHAIN.faults, cut], properties: [{ never: 'false-death' }] }
+    const { scenario } = shrinkScenario(failing, 'never/false-death')
     expect(scenario.faults).toHaveLength(1)
     expect(scenario.faults[0]).not.toHaveProperty('every')
     expect(scenario.faults[0]).not.toHaveProperty('when')

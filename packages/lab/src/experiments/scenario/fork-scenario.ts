@@ -1,5 +1,5 @@
 import { deriveSeed } from 'hearsay/internal/base'
-import { InvariantError, type Moment, type Share, shareOf, type Simulation } from 'hearsay/sim'
+import { InvariantError, type Moment, type Share, failureRate, type Simulation } from 'hearsay/sim'
 import { ExperimentOptionError } from '../option-error.ts'
 import { runInSteps } from './run-in-steps.ts'
 import type { Scenario } from './scenario.ts'
@@ -39,8 +39,8 @@ export async function forkScenario(scenario: Scenario, options: ForkScenarioOpti
   }
   const failures = [...counts.values()].reduce((sum, count) => sum + count, 0)
   const byCount = [...counts].toSorted(([a, x], [b, y]) => y - x || (a < b ? -1 : 1))
-  const shares = byCount.map(([fingerprint, count]) => [fingerprint, shareOf(count, options.forks)] as const)
-  return { all: shareOf(failures, options.forks), byFingerprint: new Map(shares) }
+  const shares = byCount.map(([fingerprint, count]) => [fingerprint, failureRate(count, options.forks)] as const)
+  return { all: failureRate(failures, options.forks), byFingerprint: new Map(shares) }
 }
 
 /** Returns the fingerprint of the violated property, if any. */

@@ -10,7 +10,7 @@ import { shrinkScenario } from './shrink-scenario.ts'
 
 const OPTIONS = { signal: new AbortController().signal, progress: () => {} }
 
-/** A partition long enough to cause wrong deaths, among faults that do not contribute to them. */
+/** A partition long enough to cause false deaths, among faults that do not contribute to them. */
 const FAILING = read(`
 seed: 5
 nodes: 9
@@ -22,7 +22,7 @@ faults:
   - { kind: partition, at: 20000, groups: [[0, 1, 2, 3, 4, 5, 6], [7, 8]], durationMs: 30000 }
   - { kind: clock, at: 21000, nodes: [1], jumpMs: 50 }
 properties:
-  - never: wrong-death
+  - never: false-death
 `)
 
 function read(text: string): Scenario {
@@ -45,7 +45,7 @@ async function violated(scenario: Scenario): Promise<string | undefined> {
 describe('a scenario property', () => {
   it('`never` stops the run immediately and names the reporting node', async () => {
     const { violation, sim } = await runScenario(FAILING, OPTIONS)
-    expect(violation?.fingerprint).toBe('never/wrong-death')
+    expect(violation?.fingerprint).toBe('never/false-death')
     expect(violation?.detail).toMatch(/^n\d reports that n\d is dead, but it is up$/)
     expect(violation?.at).toBeGreaterThan(20_000)
     expect(sim.now).toBe(violation?.at)
@@ -79,7 +79,7 @@ describe('a scenario property', () => {
   })
 
   it('is rejected with the line, field and allowed values if it is invalid', () => {
-    expect(errorFor('never: wrong-deaths')).toMatch(/^s\.yaml:3: properties\[0\]\.never: .*did you mean wrong-death\?/)
+    expect(errorFor('never: false-deaths')).toMatch(/^s\.yaml:3: properties\[0\]\.never: .*did you mean false-death\?/)
     expect(errorFor('always: agreement')).toMatch(
       /properties\[0\]: must have exactly one of never, sometimes, eventually/,
     )
@@ -123,16 +123,16 @@ describe('a replay file', () => {
 describe('shrinking a scenario', () => {
   it('keeps only the relevant fault, in a smaller cluster that still fails', async () => {
     let runs = 0
-    const { scenario, shrunk } = shrinkScenario(FAILING, 'never/wrong-death', () => runs++)
+    const { scenario, shrunk } = shrinkScenario(FAILING, 'never/false-death', () => runs++)
     expect(scenario.faults.map(({ kind }) => kind)).toEqual(['partition'])
     expect(scenario.nodes).toBeLessThan(FAILING.nodes)
     expect([shrunk.isMinimal, shrunk.runs]).toEqual([true, runs])
     const again = await runScenario(scenario, OPTIONS)
-    expect([again.violation?.fingerprint, again.sim.traceHash]).toEqual(['never/wrong-death', shrunk.traceHash])
+    expect([again.violation?.fingerprint, again.sim.traceHash]).toEqual(['never/false-death', shrunk.traceHash])
   })
 
   it('keeps the nodes that fire events', () => {
-    const { scenario } = shrinkScenario({ ...FAILING, events: [{ at: 1000, node: 8 }] }, 'never/wrong-death')
+    const { scenario } = shrinkScenario({ ...FAILING, events: [{ at: 1000, node: 8 }] }, 'never/false-death')
     expect(scenario.nodes).toBe(9)
   })
 })
@@ -145,7 +145,7 @@ describe('forking a scenario', () => {
     expect([all.failures, all.tries]).toEqual([0, 5])
     const late = await forkScenario(FAILING, { ...options, moment: { atMs: 21_000 } })
     expect([...late.byFingerprint].map(([fingerprint, { failures }]) => [fingerprint, failures])).toEqual([
-      ['never/wrong-death', 5],
+      ['never/false-death', 5],
     ])
   })
 

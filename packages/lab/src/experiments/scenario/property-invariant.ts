@@ -1,16 +1,16 @@
 import { eventually, type Invariant, type Simulation } from 'hearsay/sim'
-import type { Agreement } from './agreement.ts'
+import type { AgreementChecker } from './agreement.ts'
 import type { EventualAgreement, Incident, ScenarioProperty } from './property.ts'
 
 /** The observations that properties are checked against. */
 export interface Observations {
-  readonly agreement: Agreement
+  readonly agreement: AgreementChecker
   /** Describes the first incident of a kind, or returns `undefined` if none has occurred. */
   first(incident: Incident): string | undefined
 }
 
 /** Converts a property to a simulator invariant. The invariant's name is part of the violation's fingerprint. */
-export function invariantOf(property: ScenarioProperty, observations: Observations): Invariant<Simulation> {
+export function toInvariant(property: ScenarioProperty, observations: Observations): Invariant<Simulation> {
   if ('never' in property) {
     return { kind: 'never', name: property.never, check: () => observations.first(property.never) }
   }
@@ -20,7 +20,7 @@ export function invariantOf(property: ScenarioProperty, observations: Observatio
   return { kind: 'sometimes', name, check: () => undefined, atEnd }
 }
 
-function agreementInvariant({ afterMs = 0, byMs }: EventualAgreement, agreement: Agreement): Invariant<Simulation> {
+function agreementInvariant({ afterMs = 0, byMs }: EventualAgreement, agreement: AgreementChecker): Invariant<Simulation> {
   if (byMs !== undefined) {
     const bound = { healedAtMs: afterMs, withinMs: byMs - afterMs }
     return eventually(`agreement by ${byMs} ms`, () => agreement.isReached(), bound, 1)

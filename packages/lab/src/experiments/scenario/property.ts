@@ -2,8 +2,8 @@ import { integerInRange, list, object } from 'hearsay/internal'
 import { nearest } from 'hearsay/internal/base'
 import { rejectUnknownFields } from './reject-unknown-fields.ts'
 
-/** The incidents that nodes can report. A `wrong-death` is a death reported for a node that is up. */
-const INCIDENTS = ['suspicion', 'refutation', 'death', 'wrong-death'] as const
+/** The incidents that nodes can report. A `false-death` is a death reported for a node that is up. */
+const INCIDENTS = ['suspicion', 'refutation', 'death', 'false-death'] as const
 
 /** A kind of incident that a property can refer to. */
 export type Incident = (typeof INCIDENTS)[number]

@@ -4,9 +4,9 @@ import type { MembershipEvent, SerfEvent } from 'hearsay/protocols'
 import { applySchedule, type Fault, InvariantError, type SimNode, Simulation, type TraceMode } from 'hearsay/sim'
 import { preformedNodeFactory } from '../cluster/preformed-node.ts'
 import { fullNodeFactory, nodeName, type SimStack } from '../cluster/full-node.ts'
-import { Agreement } from './agreement.ts'
+import { AgreementChecker } from './agreement.ts'
 import type { Incident } from './property.ts'
-import { invariantOf } from './property-invariant.ts'
+import { toInvariant } from './property-invariant.ts'
 import type { Scenario } from './scenario.ts'
 
 /** A membership change that one node observed. */
@@ -54,7 +54,7 @@ const MAX_MEMBER_EVENTS = 100_000
 export class ScenarioRun {
   readonly sim: Simulation
   readonly #durationMs: number
-  readonly #agreement: Agreement
+  readonly #agreement: AgreementChecker
   readonly #maxMemberEvents: number
   readonly #memberEvents: ScenarioMemberEvent[] = []
   readonly #eventCounts: Partial<Record<ScenarioMemberEvent['type'], number>> = {}
@@ -84,9 +84,9 @@ export class ScenarioRun {
     for (const { at, node } of events) this.sim.at(at, () => this.#fire(node))
     const isUntouched = ({ index, state, processes }: SimNode): boolean =>
       state === 'up' && processes === 1 && !this.#reportedMembers.has(index)
-    this.#agreement = new Agreement(this.sim, stack === 'swim' ? isUntouched : undefined)
+    this.#agreement = new AgreementChecker(this.sim, stack === 'swim' ? isUntouched : undefined)
     const observations = { agreement: this.#agreement, first: (incident: Incident) => this.#first.get(incident) }
-    for (const property of properties) this.sim.addInvariant(invariantOf(property, observations))
+    for (const property of properties) this.sim.addInvariant(toInvariant(property, observations))
   }
 
   /** Whether no property has been violated. The run does not advance after a violation. */
@@ -141,9 +141,9 @@ export class ScenarioRun {
 
   #onEvent(node: SimNode, event: MembershipEvent | SerfEvent): void {
     if (event.type === 'user-event') return this.#onUserEvent(event.name)
-    const what = EVENT_TYPES[event.type]
-    if (what === undefined || !('member' in event)) return
-    const type = what === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : what
+    const label = EVENT_TYPES[event.type]
+    if (label === undefined || !('member' in event)) return
+    const type = label === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : label
     const memberEvent: ScenarioMemberEvent = {
       at: this.sim.now,
       observer: nodeName(node.index),
@@ -161,7 +161,7 @@ export class ScenarioRun {
     if (incident === undefined) return
     this.#recordFirst(incident, `${observer} reports that ${member} is ${type}`)
     if (type === 'dead' && isUp)
-      this.#recordFirst('wrong-death', `${observer} reports that ${member} is dead, but it is up`)
+      this.#recordFirst('false-death', `${observer} reports that ${member} is dead, but it is up`)
   }
 
   #recordFirst(incident: Incident, description: string): void {

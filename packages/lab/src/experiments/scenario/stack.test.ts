@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Agreement } from './agreement.ts'
+import { AgreementChecker } from './agreement.ts'
 import { readScenario } from './read-scenario.ts'
 import { readScenarioReplay, createScenarioReplay } from './scenario-replay.ts'
 import { ScenarioRun } from './scenario-run.ts'
@@ -33,7 +33,7 @@ describe('a scenario with the swim stack', () => {
     const found = new Set<string>()
     for (let ms = 250; ms <= 60_000; ms += 250) {
       running.advance(Number.POSITIVE_INFINITY, ms)
-      const all = new Agreement(running.sim).disagreements()
+      const all = new AgreementChecker(running.sim).disagreements()
       expect(running.outcome().disagreements).toEqual(all)
       for (const description of all) found.add(description)
     }

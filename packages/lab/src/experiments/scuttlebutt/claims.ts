@@ -21,21 +21,21 @@ const OVERLOAD: readonly Claim[] = [
     band: { min: 0.3 },
   },
   {
-    id: 'staleness-is-held',
+    id: 'staleness-bounded',
     text: 'With flow control, the maximum staleness stays below three times its earlier level',
     measure: 'maximum staleness relative to before, flow control',
     provenance: 'pilot',
     band: { max: 3 },
   },
   {
-    id: 'rates-begin-unequal',
+    id: 'rates-initially-unequal',
     text: 'The update rates start out unequal (Jain index)',
     measure: 'initial fairness',
     provenance: 'pilot',
     band: { max: 0.9 },
   },
   {
-    id: 'rates-become-equal',
+    id: 'rates-converge',
     text: 'The update rates agree within 10 % from 20 s into the overload until its end (minimum Jain index)',
     measure: 'minimum fairness',
     published: 1,
@@ -43,7 +43,7 @@ const OVERLOAD: readonly Claim[] = [
     band: { min: 0.99 },
   },
   {
-    id: 'updates-go-on',
+    id: 'updates-continue',
     text: 'Updates continue during the overload (share of what the MTU would admit without overhead)',
     measure: 'updates applied, share of capacity',
     provenance: 'pilot',

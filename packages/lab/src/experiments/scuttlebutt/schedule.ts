@@ -16,7 +16,7 @@ import { scuttlebuttSize } from './size-of.ts'
 export type Step =
   | { readonly kind: 'write'; readonly node: number; readonly key: number }
   | { readonly kind: 'exchange'; readonly node: number; readonly with: number }
-  | { readonly kind: 'deliver' | 'double' | 'lose'; readonly mail: number }
+  | { readonly kind: 'deliver' | 'double' | 'lose'; readonly messageIndex: number }
   | { readonly kind: 'restart'; readonly node: number }
 
 /** Options for {@link Schedule}. */
@@ -64,10 +64,10 @@ export class Schedule {
     if (step.kind === 'exchange') return this.#exchange(step.node % this.#options.nodes, step.with)
     if (step.kind === 'restart') return this.#start(step.node % this.#options.nodes)
     if (this.#inFlight.length === 0) return undefined
-    const at = step.mail % this.#inFlight.length
-    const mail = this.#inFlight[at] as InFlightMessage
+    const at = step.messageIndex % this.#inFlight.length
+    const messageIndex = this.#inFlight[at] as InFlightMessage
     if (step.kind !== 'double') this.#inFlight.splice(at, 1)
-    return step.kind === 'lose' ? undefined : this.#deliver(mail)
+    return step.kind === 'lose' ? undefined : this.#deliver(messageIndex)
   }
 
   /**
@@ -89,8 +89,8 @@ export class Schedule {
   }
 
   #deliverAll(gone?: number): string | undefined {
-    for (let mail = this.#inFlight.shift(); mail !== undefined; mail = this.#inFlight.shift()) {
-      const violation = mail.to === gone ? undefined : this.#deliver(mail)
+    for (let messageIndex = this.#inFlight.shift(); messageIndex !== undefined; messageIndex = this.#inFlight.shift()) {
+      const violation = messageIndex.to === gone ? undefined : this.#deliver(messageIndex)
       if (violation !== undefined) return violation
     }
     return undefined
@@ -136,8 +136,8 @@ export class Schedule {
     return this.#history.check(node, layer, own)
   }
 
-  #enqueue(mail: InFlightMessage): void {
-    this.#inFlight.push(mail)
+  #enqueue(messageIndex: InFlightMessage): void {
+    this.#inFlight.push(messageIndex)
     if (this.#inFlight.length > MAX_IN_FLIGHT) this.#inFlight.shift()
   }
 }
@@ -164,7 +164,7 @@ function randomStep(random: () => number): Step {
   if (roll < 40) return { kind: 'exchange', node: random(), with: random() }
   if (roll < 42) return { kind: 'restart', node: random() }
   const kind = roll < 82 ? 'deliver' : roll < 90 ? 'double' : 'lose'
-  return { kind, mail: random() }
+  return { kind, messageIndex: random() }
 }
 
 type OwnMessage = Message & ScuttlebuttMessage

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Message } from '../../../../hearsay/src/core/message.ts'
 import { SCUTTLEBUTT_TAGS } from '../../../../hearsay/src/core/tags.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { LoadedCluster } from './loaded-cluster.ts'
 import { jain, slopeOf } from './overload.ts'
 import { scuttlebutt } from './scuttlebutt.ts'
@@ -75,10 +75,10 @@ describe('scuttlebutt experiment', () => {
     const done: number[] = []
     const context = { seed: 5, scale: 0.05, signal: new AbortController().signal }
     const measured = await scuttlebutt.run({ ...context, progress: (share) => done.push(share) })
-    const judged = judge(scuttlebutt, measured)
-    expect(judged.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
-    const passing = judged.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
-    expect(passing).toEqual(expect.arrayContaining(['no-gap', 'rates-begin-unequal', 'rates-become-equal']))
+    const evaluated = evaluateClaims(scuttlebutt, measured)
+    expect(evaluated.filter(({ measured: { value } }) => !Number.isFinite(value))).toEqual([])
+    const passing = evaluated.filter(({ isInBand }) => isInBand).map(({ claim }) => claim.id)
+    expect(passing).toEqual(expect.arrayContaining(['no-gap', 'rates-initially-unequal', 'rates-converge']))
     expect(done.at(-1)).toBe(1)
   })
 

@@ -64,15 +64,15 @@ export const medianCounter: Experiment = {
     },
     {
       ...{
-        id: 'silent-by-itself',
+        id: 'self-terminates',
         text: 'ctrMax = 2: rounds from the last receipt until spreading stops, median run (pilot: 5 to 11, by counter)',
       },
       ...{ measure: 'silent-after', unit: 'rounds', provenance: 'pilot', band: { min: 4, max: 12 } },
     },
     {
-      id: 'answer-limit',
+      id: 'connection-limit',
       text: `push-pull, ${LIMITED_NODES} nodes that accept one call per round: additional rounds compared with no limit`,
-      ...{ measure: 'answer-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
+      ...{ measure: 'connection-limit', unit: 'rounds', provenance: 'source', band: { min: 3 } },
     },
   ],
   run,
@@ -85,7 +85,7 @@ async function run(context: RunContext): Promise<Measurements> {
     ...(await measureCounters(repeater)),
     ...(await measureSizes(repeater)),
     ...(await measureLoss(repeater)),
-    'answer-limit': await measureLimit(repeater),
+    'connection-limit': await measureLimit(repeater),
   }
 }
 

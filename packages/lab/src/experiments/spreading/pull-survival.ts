@@ -61,7 +61,7 @@ function claims(): Claim[] {
       band: { min: 0.04, max: 0.0413 },
     },
     {
-      id: 'pull-ends',
+      id: 'pull-completes',
       text: 'Starting from half of the sites, five cycles of pull leave a share of 2^-32 uninformed: none of a thousand',
       measure: 'pullCurve5',
       provenance: 'formula',

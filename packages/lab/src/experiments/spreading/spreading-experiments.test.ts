@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { demersRumor } from './demers-rumor.ts'
 import type { Experiment } from '../experiment.ts'
 import { infectAndDie } from './infect-and-die.ts'
-import { judge } from '../judge.ts'
+import { evaluateClaims } from '../evaluate-claims.ts'
 import { medianCounter } from './median-counter.ts'
 import { spreadingRounds } from './spreading-rounds.ts'
 
@@ -14,11 +14,11 @@ describe.each(EXPERIMENTS)('$id', (experiment) => {
     const progress: number[] = []
     const context = { scale: SMALL, seed: 5, signal: new AbortController().signal }
     const measured = await experiment.run({ ...context, progress: (done) => progress.push(done) })
-    const judged = judge(experiment, measured)
-    expect(judged.every(({ measured: { value } }) => !Number.isNaN(value))).toBe(true)
+    const evaluated = evaluateClaims(experiment, measured)
+    expect(evaluated.every(({ measured: { value } }) => !Number.isNaN(value))).toBe(true)
     expect(progress.every((done, i) => done >= (progress[i - 1] ?? 0) && done <= 1)).toBe(true)
     // The bands are calibrated for the full scale, but most claims must pass at a small scale too.
-    expect(judged.filter(({ isInBand }) => isInBand).length).toBeGreaterThan(judged.length / 2)
+    expect(evaluated.filter(({ isInBand }) => isInBand).length).toBeGreaterThan(evaluated.length / 2)
   })
 
   it('is deterministic for a seed and varies between seeds', { timeout: 60_000 }, async () => {

@@ -62,7 +62,7 @@ const DETECTION: readonly Claim[] = [
     band: { max: 15 },
   },
   {
-    id: 'random-has-no-bound',
+    id: 'random-unbounded',
     text: 'The bound is due to round-robin: random probing exceeds it',
     measure: 'longest wait, random, 8',
     unit: 'periods',
@@ -118,7 +118,7 @@ const SUSPICION: readonly Claim[] = [
     band: { max: 0 },
   },
   {
-    id: 'suspicion-of-layer',
+    id: 'layer-suspicion-timeout',
     text: 'When configured like the paper, the production layer uses exactly that timeout (largest error)',
     measure: 'suspicion of the layer, largest error',
     published: 0,
@@ -150,14 +150,14 @@ const UNSPECIFIED_NOTE =
 
 const FALSE_POSITIVES: readonly Claim[] = [
   {
-    id: 'suspicion-keeps-more',
+    id: 'suspicion-retains-more',
     text: '10 % loss: more members remain with suspicion than without (share of seeds)',
     measure: 'suspicion keeps more than infection',
     provenance: 'source',
     band: { min: 0.95 },
   },
   {
-    id: 'infection-keeps-more',
+    id: 'infection-retains-more',
     text: '10 % loss, no suspicion: more members remain with infection-style dissemination than with multicast (share of seeds)',
     measure: 'infection keeps more than basic',
     provenance: 'source',

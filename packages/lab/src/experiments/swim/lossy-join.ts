@@ -1,7 +1,7 @@
 import type { SwimOptions } from 'hearsay'
 import type { PeerId } from 'hearsay/protocols'
 import { SwimCluster } from '../cluster/swim-cluster.ts'
-import { type ProtocolVariant, MortalProcess } from './mortal-process.ts'
+import { type ProtocolVariant, SelfTerminatingProcess } from './self-terminating-process.ts'
 
 /** Options for {@link membersSeen}. */
 export interface LossyJoin {
@@ -17,7 +17,7 @@ export interface LossyJoin {
  * @returns The number of members, including itself, that the first remaining process sees at the end.
  */
 export function membersSeen({ seed, swim, variant }: LossyJoin): number {
-  const processes: MortalProcess[] = []
+  const processes: SelfTerminatingProcess[] = []
   const cluster = new SwimCluster({
     seed,
     size: PROCESSES,
@@ -26,7 +26,7 @@ export function membersSeen({ seed, swim, variant }: LossyJoin): number {
     startsAt: (node) => node * JOIN_EVERY_MS,
     ...(variant && {
       wrap: (env, make) => {
-        const process = new MortalProcess(env, make, variant)
+        const process = new SelfTerminatingProcess(env, make, variant)
         processes[env.self] = process
         return process
       },
@@ -40,8 +40,8 @@ export function membersSeen({ seed, swim, variant }: LossyJoin): number {
 }
 
 /** Returns the first process that has not been expelled. */
-function contactOf(processes: readonly MortalProcess[], before: number): PeerId {
-  const found = processes.slice(0, before).findIndex((process) => !process.isExpelled)
+function contactOf(processes: readonly SelfTerminatingProcess[], before: number): PeerId {
+  const found = processes.slice(0, before).findIndex((process) => !process.isDeclaredDead)
   return Math.max(0, found) as PeerId
 }
 

@@ -43,7 +43,7 @@ export function crashOne(seed: number, members: number, swim: Partial<SwimOption
   cluster.node(victim).crash()
   const half = Math.ceil((members - 2) / 2) // excluding the victim and the first to suspect it
   const isOver = (): boolean => notifiedAt.size > half && goneAt.has([...notifiedAt.keys()][0] as number)
-  cluster.sim.runUntil(isOver, LIMIT_MS, 10)
+  cluster.sim.runUntil(isOver, TIMEOUT_MS, 10)
   const [[first, at] = [Number.NaN, Number.NaN], ...others] = notifiedAt
   const periods = (from: number, to: number | undefined): number => ((to ?? Number.NaN) - from) / PERIOD_MS
   return { suspectedFor: periods(at, goneAt.get(first)), medianInfection: periods(at, others[half - 1]?.[1]) }
@@ -51,4 +51,4 @@ export function crashOne(seed: number, members: number, swim: Partial<SwimOption
 
 const SETTLE_MS = 2500
 const PERIOD_MS = 1000
-const LIMIT_MS = 100_000
+const TIMEOUT_MS = 100_000

@@ -36,7 +36,7 @@ export function parseSweep(text: string, path: string): SweepPlan {
 }
 
 /** Context for the error if a node is not a map: its location, its key followed by a space, and an example. */
-interface Place {
+interface ErrorContext {
   readonly where: string
   readonly label: string
   readonly example: string
@@ -48,7 +48,7 @@ class Entries {
   readonly #pairs: ReadonlyMap<string, { readonly value: unknown; readonly where: string }>
   readonly #lineAt: (offset: number) => string
 
-  constructor(node: unknown, lineAt: (offset: number) => string, { where, label, example }: Place) {
+  constructor(node: unknown, lineAt: (offset: number) => string, { where, label, example }: ErrorContext) {
     if (!isMap(node)) throw new SweepError(where, `${label}must be a map, as in "${example}"`)
     this.where = where
     this.#lineAt = lineAt

@@ -110,8 +110,8 @@ export class QueueBackend implements Backend {
 
   async close(): Promise<void> {
     clearInterval(this.#timer)
-    await Promise.race([this.#withdraw(), pause(CLOSE_LIMIT_MS)])
-    await Promise.race([Promise.allSettled([this.#events.close(), this.#queue.close()]), pause(CLOSE_LIMIT_MS)])
+    await Promise.race([this.#withdraw(), pause(CLOSE_TIMEOUT_MS)])
+    await Promise.race([Promise.allSettled([this.#events.close(), this.#queue.close()]), pause(CLOSE_TIMEOUT_MS)])
     this.#redis.close()
   }
 
@@ -192,7 +192,7 @@ export class QueueBackend implements Backend {
 }
 
 /** The time limit for each step of closing. */
-const CLOSE_LIMIT_MS = 2000
+const CLOSE_TIMEOUT_MS = 2000
 
 function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms).unref())

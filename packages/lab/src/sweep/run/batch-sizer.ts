@@ -15,8 +15,8 @@ export class BatchSizer {
   /** The size of the next batch: 1 until a batch has been timed. */
   get size(): number {
     if (this.#pointMs === undefined) return 1
-    const wanted = Math.ceil(this.#batchMs / Math.max(this.#pointMs, 1e-6))
-    return Math.min(MAX_BATCH_POINTS, Math.max(1, wanted))
+    const targetSize = Math.ceil(this.#batchMs / Math.max(this.#pointMs, 1e-6))
+    return Math.min(MAX_BATCH_POINTS, Math.max(1, targetSize))
   }
 
   /** Records how long a batch took. */

@@ -95,12 +95,12 @@ function verifyExistingLines(
 ): { points: number; bytes: number } {
   let points = 0
   let bytes = 0
-  for (const { text, isWhole } of linesOf(fd, path)) {
+  for (const { text, isComplete } of linesOf(fd, path)) {
     const index = range.from + points
     const isOurs =
-      index < range.to && (isWhole ? isLineOf : isPartialLine)(text, linePrefix(plan.task, pointAt(plan, index)))
+      index < range.to && (isComplete ? isLineOf : isPartialLine)(text, linePrefix(plan.task, pointAt(plan, index)))
     if (!isOurs) throw new SweepError(`${path}:${points + 1}`, FOREIGN_LINE_MESSAGE)
-    if (!isWhole) break
+    if (!isComplete) break
     points++
     bytes += Buffer.byteLength(text) + 1
   }
@@ -125,17 +125,17 @@ function isPartialLine(text: string, prefix: string): boolean {
 }
 
 /** Yields the file's lines without their newlines. Text after the last newline is marked incomplete. */
-function* linesOf(fd: number, path: string): Generator<{ readonly text: string; readonly isWhole: boolean }> {
+function* linesOf(fd: number, path: string): Generator<{ readonly text: string; readonly isComplete: boolean }> {
   const chunk = Buffer.alloc(CHUNK_BYTES)
   let rest = Buffer.alloc(0)
   for (let at = 0, read = 0; (read = readSync(fd, chunk, 0, CHUNK_BYTES, at)) > 0; at += read) {
     let text = Buffer.concat([rest, chunk.subarray(0, read)])
     for (let end = text.indexOf(10); end !== -1; end = text.indexOf(10)) {
-      yield { text: text.toString('utf8', 0, end), isWhole: true }
+      yield { text: text.toString('utf8', 0, end), isComplete: true }
       text = text.subarray(end + 1)
     }
     if (text.length > MAX_LINE_BYTES) throw new SweepError(path, FOREIGN_LINE_MESSAGE)
     rest = text
   }
-  if (rest.length > 0) yield { text: rest.toString('utf8'), isWhole: false }
+  if (rest.length > 0) yield { text: rest.toString('utf8'), isComplete: false }
 }

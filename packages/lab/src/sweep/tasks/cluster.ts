@@ -17,7 +17,7 @@ export interface ClusterOptions {
 const JOINING: SeedJoinOptions = { seeds: [0 as PeerId], alone: [1000, 2000] }
 
 /** The time limit for forming the cluster, in virtual milliseconds. */
-const FORMING_LIMIT_MS = 120_000
+const FORMATION_TIMEOUT_MS = 120_000
 
 /**
  * Starts nodes with the production SWIM and Serf layers, waits until all know each other, then runs idle for `restMs`.
@@ -30,16 +30,16 @@ export function formCluster(options: ClusterOptions, restMs: number): Simulation
   const sim = new Simulation({ seed, network: { latency, loss }, trace: 'off', ...sizesOf(nodes) })
   const swim = swimOptions('lan', options.swim)
   for (let i = 0; i < nodes; i++) sim.addNode((env) => nodeStack(env, swim, JOINING))
-  const isWhole = (): boolean => sim.nodes.every((node) => layersOf(node).swim.liveCount === nodes)
-  if (!sim.runUntil(isWhole, FORMING_LIMIT_MS, 100)) {
-    throw new Error(`${nodes} nodes did not find each other within ${FORMING_LIMIT_MS / 1000} virtual s`)
+  const isComplete = (): boolean => sim.nodes.every((node) => nodeLayers(node).swim.liveCount === nodes)
+  if (!sim.runUntil(isComplete, FORMATION_TIMEOUT_MS, 100)) {
+    throw new Error(`${nodes} nodes did not find each other within ${FORMATION_TIMEOUT_MS / 1000} virtual s`)
   }
   sim.run(restMs)
   return sim
 }
 
 /** Returns a node's protocol stack. */
-export function layersOf(node: SimNode): NodeStack {
+export function nodeLayers(node: SimNode): NodeStack {
   return node.layer as NodeStack
 }
 

@@ -7,7 +7,7 @@ import { BULK_TAGS } from '../../../core/tags.ts'
 import { ChunkHashes } from './chunk-hashes.ts'
 import type { BulkEvent } from './events.ts'
 import { decodeManifest, encodeManifest, type Manifest, type Sha256 } from './manifest.ts'
-import type { BulkMessage, Have, Part } from './messages.ts'
+import type { BulkMessage, PartsBitfield, Part } from './messages.ts'
 import { type BulkOptions, bulkOptions } from './options.ts'
 import type { PartSource, PartStore } from './part-store.ts'
 import type { TransferPeer } from './transfer-peer.ts'
@@ -33,6 +33,13 @@ export interface BulkCounters {
  *
  * A payload is split into parts that are verified by hash and fetched from any peer that has them. A node serves the
  * parts it has while it is still fetching, and receives each part once. Peers find each other by the payload's id.
+ *
+ * @example
+ * const stack = new Stack(env)
+ * const participants = new Participants(env)
+ * const trackers = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, 'web-1', participants))
+ * const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
+ * const bulk = stack.add(BULK_TAGS, (own) => new Bulk(own, trackers, sha256))
  */
 export class Bulk implements Layer<BulkMessage> {
   readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']
@@ -102,7 +109,7 @@ export class Bulk implements Layer<BulkMessage> {
     if (transfer === undefined) return
     this.#transfers.delete(key)
     this.#tracker.leave(transfer.id)
-    for (const peer of transfer.peers.keys()) this.#sendBye(peer, transfer.id)
+    for (const peer of transfer.peers.keys()) this.#sendEndExchange(peer, transfer.id)
   }
 
   start(): void {}
@@ -111,16 +118,16 @@ export class Bulk implements Layer<BulkMessage> {
     if (!this.#tracker.includes(from)) return
     if (message.tag === BULK_TAGS.manifest) return this.#onManifest(message.bytes)
     const transfer = this.#transfers.get(toHex(message.id))
-    if (message.tag === BULK_TAGS.bye) return transfer && this.#removePeer(transfer, from)
-    if (transfer === undefined) return this.#sendBye(from, message.id)
+    if (message.tag === BULK_TAGS.end) return transfer && this.#removePeer(transfer, from)
+    if (transfer === undefined) return this.#sendEndExchange(from, message.id)
     if (message.tag === BULK_TAGS.request) {
       return this.#send(from, { tag: BULK_TAGS.manifest, bytes: encodeManifest(transfer.manifest) })
     }
     const remote = this.#peerState(transfer, from, message)
-    if (remote === undefined) return this.#sendBye(from, message.id)
+    if (remote === undefined) return this.#sendEndExchange(from, message.id)
     if (message.tag === BULK_TAGS.want) return this.#uploads.add(from, transfer, message.parts)
     if (message.tag === BULK_TAGS.part) return this.#onPart(transfer, from, remote, message)
-    if (message.tag === BULK_TAGS.got) for (const part of message.parts) remote.has.add(part)
+    if (message.tag === BULK_TAGS.received) for (const part of message.parts) remote.has.add(part)
     else this.#onHave(transfer, from, remote, message)
     this.#requestParts(transfer, from)
   }
@@ -132,7 +139,7 @@ export class Bulk implements Layer<BulkMessage> {
 
   onEvent(event: LayerEvent): void {
     const layerEvent = event as PeersFoundEvent | MembershipEvent | RuntimeEvent
-    if (layerEvent.type === 'peers-found') this.#onMet(layerEvent)
+    if (layerEvent.type === 'peers-found') this.#onPeersFound(layerEvent)
     else if (layerEvent.type === 'undeliverable') this.#removePeerFromAll(layerEvent.to)
     else if (layerEvent.type === 'member-gone') this.#removePeerFromAll(layerEvent.member.peer)
   }
@@ -148,7 +155,7 @@ export class Bulk implements Layer<BulkMessage> {
   }
 
   /** Handles the peers that the rendezvous layer found for a payload. */
-  #onMet({ interest, peers }: PeersFoundEvent): void {
+  #onPeersFound({ interest, peers }: PeersFoundEvent): void {
     const key = toHex(interest)
     if (this.#lookups.has(key)) {
       for (const peer of peers.slice(0, MANIFEST_FANOUT)) this.#send(peer, { tag: BULK_TAGS.request, id: interest })
@@ -176,14 +183,14 @@ export class Bulk implements Layer<BulkMessage> {
   /** Returns the state of the sender. An opening `have` message adds the sender as a peer if the limit allows. */
   #peerState(transfer: Transfer, from: PeerId, message: BulkMessage): TransferPeer | undefined {
     const remote = transfer.peers.get(from)
-    if (message.tag !== BULK_TAGS.have || !message.isQuestion) return remote
+    if (message.tag !== BULK_TAGS.have || !message.wantsReply) return remote
     const hasCapacity = remote !== undefined || transfer.peers.size < this.#options.maxPeers
     return hasCapacity ? transfer.addPeer(from) : undefined
   }
 
-  #onHave(transfer: Transfer, from: PeerId, { has }: TransferPeer, { first, bits, isQuestion }: Have): void {
+  #onHave(transfer: Transfer, from: PeerId, { has }: TransferPeer, { first, bits, wantsReply }: PartsBitfield): void {
     has.addBits(first, bits)
-    if (isQuestion) this.#sendBitfield(transfer, from, false)
+    if (wantsReply) this.#sendBitfield(transfer, from, false)
   }
 
   #onPart(transfer: Transfer, from: PeerId, remote: TransferPeer, { part, bytes }: Part): void {
@@ -227,7 +234,7 @@ export class Bulk implements Layer<BulkMessage> {
     for (const [peer, { has }] of transfer.peers) {
       if (!has.isComplete) continue
       transfer.removePeer(peer)
-      this.#sendBye(peer, transfer.id)
+      this.#sendEndExchange(peer, transfer.id)
     }
     this.#emit({ type: 'bulk-done', key: transfer.key })
   }
@@ -245,9 +252,9 @@ export class Bulk implements Layer<BulkMessage> {
     for (const peer of transfer.peersByStalls()) this.#requestParts(transfer, peer)
   }
 
-  #sendBitfield(transfer: Transfer, peer: PeerId, isQuestion: boolean): void {
+  #sendBitfield(transfer: Transfer, peer: PeerId, wantsReply: boolean): void {
     for (const { first, bits } of transfer.have.slices(MAX_BITFIELD_BYTES)) {
-      this.#send(peer, { tag: BULK_TAGS.have, id: transfer.id, first, bits, isQuestion: isQuestion && first === 0 })
+      this.#send(peer, { tag: BULK_TAGS.have, id: transfer.id, first, bits, wantsReply: wantsReply && first === 0 })
     }
   }
 
@@ -255,9 +262,9 @@ export class Bulk implements Layer<BulkMessage> {
     this.#isAnnounceScheduled = false
     for (const transfer of this.#transfers.values()) {
       const newParts = transfer.unannounced.splice(0)
-      for (let at = 0; at < newParts.length; at += MAX_GOT) {
-        const got: BulkMessage = { tag: BULK_TAGS.got, id: transfer.id, parts: newParts.slice(at, at + MAX_GOT) }
-        for (const [peer, { has }] of transfer.peers) if (!has.isComplete) this.#send(peer, got)
+      for (let at = 0; at < newParts.length; at += MAX_ANNOUNCED_PARTS) {
+        const announcement: BulkMessage = { tag: BULK_TAGS.received, id: transfer.id, parts: newParts.slice(at, at + MAX_ANNOUNCED_PARTS) }
+        for (const [peer, { has }] of transfer.peers) if (!has.isComplete) this.#send(peer, announcement)
       }
     }
   }
@@ -302,8 +309,8 @@ export class Bulk implements Layer<BulkMessage> {
     for (const transfer of this.#transfers.values()) this.#removePeer(transfer, peer)
   }
 
-  #sendBye(to: PeerId, id: Uint8Array): void {
-    this.#send(to, { tag: BULK_TAGS.bye, id })
+  #sendEndExchange(to: PeerId, id: Uint8Array): void {
+    this.#send(to, { tag: BULK_TAGS.end, id })
   }
 
   #send(to: PeerId, message: BulkMessage): void {
@@ -322,4 +329,4 @@ const MAX_CORRUPT_PARTS = 3
 /** Maximum size of the bitfield in one `have` message, in bytes. */
 const MAX_BITFIELD_BYTES = 16_384
 /** Maximum parts in one `got` message. */
-const MAX_GOT = 256
+const MAX_ANNOUNCED_PARTS = 256

@@ -7,7 +7,7 @@ interface PayloadMessage extends Message {
 }
 
 /** Requests the manifest. */
-export interface Ask extends PayloadMessage {
+export interface ManifestRequest extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.request
 }
 
@@ -18,7 +18,7 @@ export interface ManifestMessage extends Message {
 }
 
 /** A bitfield of the parts that the sender has, least significant bit first. */
-export interface Have extends PayloadMessage {
+export interface PartsBitfield extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.have
   /** The part number of the first bit, a multiple of 8. */
   readonly first: number
@@ -26,17 +26,17 @@ export interface Have extends PayloadMessage {
   /**
    * Whether this message opens an exchange: the receiver resets its state for the sender and sends its own bitfield.
    */
-  readonly isQuestion: boolean
+  readonly wantsReply: boolean
 }
 
 /** Announces parts that the sender has received since its last announcement. */
-export interface Got extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.got
+export interface PartsReceived extends PayloadMessage {
+  readonly tag: typeof BULK_TAGS.received
   readonly parts: readonly number[]
 }
 
 /** Requests parts. */
-export interface Want extends PayloadMessage {
+export interface PartsRequest extends PayloadMessage {
   readonly tag: typeof BULK_TAGS.want
   readonly parts: readonly number[]
 }
@@ -50,9 +50,9 @@ export interface Part extends PayloadMessage {
 }
 
 /** Ends an exchange: the sender has no transfer for the payload, or no longer needs the receiver. */
-export interface Bye extends PayloadMessage {
-  readonly tag: typeof BULK_TAGS.bye
+export interface EndExchange extends PayloadMessage {
+  readonly tag: typeof BULK_TAGS.end
 }
 
 /** The messages of the bulk transfer protocol. */
-export type BulkMessage = Ask | ManifestMessage | Have | Got | Want | Part | Bye
+export type BulkMessage = ManifestRequest | ManifestMessage | PartsBitfield | PartsReceived | PartsRequest | Part | EndExchange

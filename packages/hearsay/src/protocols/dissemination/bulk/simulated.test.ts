@@ -45,18 +45,18 @@ class MemoryStore implements PartStore {
   }
 
   check(hashes: Uint8Array, done: (chunks: Iterable<number>) => void): void {
-    const isGood = (chunk: Uint8Array | undefined, i: number): boolean =>
+    const isValid = (chunk: Uint8Array | undefined, i: number): boolean =>
       chunk !== undefined && Buffer.from(sha256(chunk)).equals(hashes.subarray(i * HASH_BYTES, (i + 1) * HASH_BYTES))
-    const good = this.chunks.flatMap((chunk, i) => (isGood(chunk, i) ? [i] : []))
-    this.#later(() => done(good))
+    const good = this.chunks.flatMap((chunk, i) => (isValid(chunk, i) ? [i] : []))
+    this.#schedule(() => done(good))
   }
 
   read(chunk: number, _to: PeerId, done: (bytes: Uint8Array | undefined) => void): void {
-    this.#later(() => done(this.chunks[chunk]))
+    this.#schedule(() => done(this.chunks[chunk]))
   }
 
   write(chunk: number, bytes: Uint8Array, done: () => void): void {
-    this.#later(() => {
+    this.#schedule(() => {
       this.chunks[chunk] = bytes
       done()
     })
@@ -67,7 +67,7 @@ class MemoryStore implements PartStore {
     this.#pending.shift()?.()
   }
 
-  #later(operation: () => void): void {
+  #schedule(operation: () => void): void {
     this.#pending.push(operation)
     this.#env.setTimer(1, 255, 0)
   }
@@ -277,7 +277,7 @@ describe('Bulk', () => {
   it.each([
     ['rubbish', 'bad'],
     ['nothing', 'stalled'],
-  ] as const)('fetches elsewhere when a peer advertises parts and sends %s', (what, counter) => {
+  ] as const)('fetches elsewhere when a peer advertises parts and sends %s', (label, counter) => {
     const faultyPeer = (env: Env): Layer => ({
       start() {},
       onTimer() {},
@@ -286,10 +286,10 @@ describe('Bulk', () => {
         const received = message as BulkMessage
         const send = (answer: BulkMessage): void => env.send(from, answer, 'connection')
         const bits = new Uint8Array(6).fill(255)
-        if (received.tag === BULK_TAGS.have && received.isQuestion) {
-          send({ tag: BULK_TAGS.have, id: received.id, first: 0, bits, isQuestion: true })
+        if (received.tag === BULK_TAGS.have && received.wantsReply) {
+          send({ tag: BULK_TAGS.have, id: received.id, first: 0, bits, wantsReply: true })
         }
-        if (received.tag !== BULK_TAGS.want || what === 'nothing') return
+        if (received.tag !== BULK_TAGS.want || label === 'nothing') return
         for (const part of received.parts) {
           send({ tag: BULK_TAGS.part, id: received.id, part, bytes: new Uint8Array(part === 41 ? 41 * HASH_BYTES : 9) })
         }
@@ -304,7 +304,7 @@ describe('Bulk', () => {
       id,
       first: 0,
       bits: new Uint8Array(6).fill(255),
-      isQuestion: true,
+      wantsReply: true,
     }
     cluster.sim.runUntil(() => cluster.chunksOf(1).filter(Boolean).length >= 1, 60_000)
     cluster.bulks[1]?.onMessage(5 as PeerId, hello)
@@ -319,7 +319,7 @@ describe('Bulk', () => {
     const stray: BulkMessage[] = [
       { tag: BULK_TAGS.part, id, part: 0, bytes: new Uint8Array(9) },
       { tag: BULK_TAGS.want, id: cluster.payload.id, parts: [0, 1e9, -1] },
-      { tag: BULK_TAGS.got, id, parts: [7] },
+      { tag: BULK_TAGS.received, id, parts: [7] },
       { tag: BULK_TAGS.manifest, bytes: encodeManifest(cluster.payload.manifest) },
     ]
     for (const message of stray) cluster.bulks[0]?.onMessage(1 as PeerId, message)

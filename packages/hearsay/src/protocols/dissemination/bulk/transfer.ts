@@ -84,11 +84,11 @@ export class Transfer {
   receive(remote: TransferPeer, part: number, bytes: Uint8Array, now: number): Verdict {
     const wasRequested = remote.receive(part, now)
     if (!this.isFetching || this.have.has(part) || this.#writing.has(part)) return 'unwanted'
-    const isGood = this.hashes.verify(part, bytes)
-    if (isGood === undefined) return 'unwanted'
-    if (!isGood && wasRequested) this.#claimed.delete(part)
-    if (!isGood) remote.corruptParts++
-    return isGood ? 'good' : 'bad'
+    const isValid = this.hashes.verify(part, bytes)
+    if (isValid === undefined) return 'unwanted'
+    if (!isValid && wasRequested) this.#claimed.delete(part)
+    if (!isValid) remote.corruptParts++
+    return isValid ? 'good' : 'bad'
   }
 
   /** Stores a verified part. Calls `done` once it can be served. */

@@ -3,7 +3,7 @@ import { OptionError } from '../../../base/option-error.ts'
 import { checkedChannel, type GossipChannel } from '../checked-channel.ts'
 
 /** Options for Plumtree. Defaults are not from the paper unless stated. */
-export interface PlumtreeOptions extends PlumtreeNumbers {
+export interface PlumtreeOptions extends PlumtreeNumericOptions {
   /** Default: `'datagram'`. The paper uses TCP (`'stream'`), where a sender notices a failed neighbor at once. */
   readonly channel: GossipChannel
   /**
@@ -17,7 +17,7 @@ export interface PlumtreeOptions extends PlumtreeNumbers {
 }
 
 /** The numeric Plumtree options. */
-interface PlumtreeNumbers {
+interface PlumtreeNumericOptions {
   /**
    * How long to wait for a lower-ranked message before a duplicated message prunes links, in milliseconds. See
    * {@link PruneScheduler}. With 0, every duplicate prunes immediately, as in the paper, which works for a single

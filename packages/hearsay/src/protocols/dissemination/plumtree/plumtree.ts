@@ -211,7 +211,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
       return
     }
     if (hops > STAR_HOPS) this.#onLongPath()
-    const shorter = this.#missing.size === 0 ? undefined : this.#takeShorter(message)
+    const shorter = this.#missing.size === 0 ? undefined : this.#takeShorterRoute(message)
     if (!this.#eager.has(from)) this.#addToTree(from, payload.length === 0)
     this.#deliver(from, id, hops, payload, now)
     if (shorter === undefined || shorter === from) return
@@ -222,7 +222,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   }
 
   /** Stops waiting for a message that has arrived. Returns an announcer with a sufficiently shorter path, if any. */
-  #takeShorter({ id, hops }: Gossip): PeerId | undefined {
+  #takeShorterRoute({ id, hops }: Gossip): PeerId | undefined {
     const missing = this.#missing.get(id)
     if (missing === undefined) return undefined
     this.#env.clearTimer(missing.timer)

@@ -62,14 +62,14 @@ export class ControlReader {
       counters.ihavesIgnored++
       return []
     }
-    const wanted = new Set<MessageId>()
+    const requested = new Set<MessageId>()
     let remaining = options.maxIHaveIds // ids still to be examined
     for (const { topic = '', ids } of bounded(ihaves)) {
       if (!this.#router.meshes.has(topic)) continue
-      for (const id of ids.slice(0, remaining)) this.#onAnnounced(id, topic, from, wanted)
+      for (const id of ids.slice(0, remaining)) this.#onAnnounced(id, topic, from, requested)
       remaining -= Math.min(remaining, ids.length)
     }
-    return this.#trackPromise(from, peer, [...wanted])
+    return this.#trackPromise(from, peer, [...requested])
   }
 
   /**
@@ -81,10 +81,10 @@ export class ControlReader {
     return options.maxIHaves + Math.ceil(options.heartbeatMs / Math.max(1, options.announceDelayMs))
   }
 
-  #onAnnounced(id: MessageId, topic: string, from: PeerId, wanted: Set<MessageId>): void {
+  #onAnnounced(id: MessageId, topic: string, from: PeerId, requested: Set<MessageId>): void {
     if (id.length > MAX_ID_BYTES) return
     if (this.#router.seen.get(id) !== undefined) this.#handler.onKnown(id, topic, from)
-    else if (!this.#handler.onMissing(id, topic, from)) wanted.add(id)
+    else if (!this.#handler.onMissing(id, topic, from)) requested.add(id)
   }
 
   /** Limits the ids to the peer's request budget, and tracks a random one as a promise. */

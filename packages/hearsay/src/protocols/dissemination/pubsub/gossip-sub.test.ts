@@ -181,7 +181,7 @@ describe('a received message', () => {
   })
 
   it('can be validated asynchronously, and is then not forwarded to peers that sent it meanwhile', () => {
-    const node = new PubSubNode(4, { validate: () => 'later' })
+    const node = new PubSubNode(4, { validate: () => 'defer' })
     node.meshWith('t', 1, 2, 3)
     node.receive(1, { publish: [messageOf(9, 1)] })
     node.receive(2, { publish: [messageOf(9, 1)] })
@@ -194,7 +194,7 @@ describe('a received message', () => {
   })
 
   it('is dropped when too many are awaiting validation', () => {
-    const node = new PubSubNode(1, { validate: () => 'later', options: { maxPendingValidations: 10 } })
+    const node = new PubSubNode(1, { validate: () => 'defer', options: { maxPendingValidations: 10 } })
     node.meshWith('t', 1)
     for (let i = 0; i < 30; i++) node.receive(1, { publish: [messageOf(9, i)] })
     expect([node.layer.sizes['pendingValidation'], node.layer.counters.throttled]).toEqual([10, 20])
@@ -205,7 +205,7 @@ describe('a large message', () => {
   const large = new Uint8Array(2000)
 
   it('triggers IDONTWANT to the rest of the mesh before validation', () => {
-    const node = new PubSubNode(3, { validate: () => 'later' })
+    const node = new PubSubNode(3, { validate: () => 'defer' })
     node.meshWith('t', 1, 2, 3)
     node.receive(1, { publish: [messageOf(9, 1, 't', large)] })
     expect(node.controls('dontWant')).toEqual([2, 3].map((to) => [to, [{ ids: [idOf(9, 1)] }]]))

@@ -117,11 +117,11 @@ export class Heartbeat {
       fanouts.delete(topic)
       return
     }
-    const isGood = (peer: PeerId): boolean => scoreOf(peer) >= thresholds.publishThreshold
+    const isAboveThreshold = (peer: PeerId): boolean => scoreOf(peer) >= thresholds.publishThreshold
     const subscribers = peers.subscribers(topic)
-    for (const peer of fanout.peers) if (!subscribers.has(peer) || !isGood(peer)) fanout.peers.delete(peer)
+    for (const peer of fanout.peers) if (!subscribers.has(peer) || !isAboveThreshold(peer)) fanout.peers.delete(peer)
     if (fanout.peers.size < options.d) {
-      const others = [...subscribers].filter((peer) => !fanout.peers.has(peer) && isGood(peer))
+      const others = [...subscribers].filter((peer) => !fanout.peers.has(peer) && isAboveThreshold(peer))
       for (const peer of sampleItems(others, options.d - fanout.peers.size, random)) fanout.peers.add(peer)
     }
     this.#gossip(topic, fanout.peers)

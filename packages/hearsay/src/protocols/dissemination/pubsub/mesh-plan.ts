@@ -63,8 +63,8 @@ function outboundFirst(order: PeerId[], { isOutbound }: MeshState, { d, dOut }: 
   const moved = rest.filter(isOutbound).slice(0, shortfall)
   const others = rest.filter((peer) => !moved.includes(peer))
   const staying = first.filter((peer) => !isOutbound(peer))
-  const ousted = staying.slice(staying.length - moved.length)
-  return [...first.filter((peer) => !ousted.includes(peer)), ...moved, ...ousted, ...others]
+  const demoted = staying.slice(staying.length - moved.length)
+  return [...first.filter((peer) => !demoted.includes(peer)), ...moved, ...demoted, ...others]
 }
 
 /** Selects outbound peers up to D_out, so that inbound connections alone cannot fill the mesh. */

@@ -11,8 +11,8 @@ import { deliverMessage } from './deliver-message.ts'
 /** The result of validating a message: deliver and forward it, penalize its senders, or drop it without penalty. */
 export type Verdict = 'accept' | 'reject' | 'ignore'
 
-/** Validates a received message. After returning `'later'`, the application must call {@link GossipSub.report}. */
-export type Validate = (message: PubSubMessage, id: MessageId, via: PeerId) => Verdict | 'later'
+/** Validates a received message. After returning `'defer'`, the application must call {@link GossipSub.report}. */
+export type Validate = (message: PubSubMessage, id: MessageId, via: PeerId) => Verdict | 'defer'
 
 /** A message awaiting asynchronous validation. */
 interface PendingValidation {
@@ -85,7 +85,7 @@ export class MessageReceiver {
     this.#lazy.onFirstArrival(mesh, id, message, from)
     if ((message.data?.length ?? 0) >= options.dontWantBytes) this.#sendDontWant(mesh, id, message, from)
     const verdict = this.#validate?.(message, id, from) ?? 'accept'
-    if (verdict === 'later') this.#defer(id, message, from, seen)
+    if (verdict === 'defer') this.#defer(id, message, from, seen)
     else this.#decide(id, message, from, seen, verdict)
   }
 

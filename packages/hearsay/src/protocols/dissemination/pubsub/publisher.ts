@@ -60,22 +60,22 @@ export class GossipSubPublisher {
   #spread(id: MessageId, message: PubSubMessage, topic: string): number {
     const { modes, thresholds, peers, scoreOf, meshes } = this.#router
     const mesh = meshes.get(topic)
-    const isGood = (peer: PeerId): boolean => scoreOf(peer) >= thresholds.publishThreshold
+    const isAboveThreshold = (peer: PeerId): boolean => scoreOf(peer) >= thresholds.publishThreshold
     if (modes.floodPublish && !modes.lazyMesh) {
-      return this.#router.sendMessage(id, message, [...peers.subscribers(topic)].filter(isGood))
+      return this.#router.sendMessage(id, message, [...peers.subscribers(topic)].filter(isAboveThreshold))
     }
     if (mesh !== undefined && mesh.peers.size > 0) return this.#lazy.send(mesh, id, message, [])
-    return this.#router.sendMessage(id, message, this.#fanoutPeers(topic, isGood))
+    return this.#router.sendMessage(id, message, this.#fanoutPeers(topic, isAboveThreshold))
   }
 
-  #fanoutPeers(topic: string, isGood: (peer: PeerId) => boolean): Iterable<PeerId> {
+  #fanoutPeers(topic: string, isAboveThreshold: (peer: PeerId) => boolean): Iterable<PeerId> {
     const { fanouts, peers, options, random, env, meshes } = this.#router
     const known = fanouts.get(topic)
     if (known !== undefined && known.peers.size > 0) {
       known.publishedAt = env.now()
       return known.peers
     }
-    const chosen = new Set(sampleItems([...peers.subscribers(topic)].filter(isGood), options.d, random))
+    const chosen = new Set(sampleItems([...peers.subscribers(topic)].filter(isAboveThreshold), options.d, random))
     if (!meshes.has(topic) && fanouts.size < MAX_FANOUTS) fanouts.set(topic, { peers: chosen, publishedAt: env.now() })
     return chosen
   }

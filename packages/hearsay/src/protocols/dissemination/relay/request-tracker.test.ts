@@ -5,7 +5,7 @@ import type { Layer } from '../../../core/layer.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { type RequestLimits, RequestTracker } from './request-tracker.ts'
 
-const LIMITS: RequestLimits = { requestTimeoutMs: 100, maxWanted: 10, maxAnnounced: 8, maxInFlight: 2 }
+const LIMITS: RequestLimits = { requestTimeoutMs: 100, maxMissing: 10, maxAnnounced: 8, maxInFlight: 2 }
 
 /** Creates a tracker, a log of the requests it sends, and a function that advances time. */
 function createTracker(limits: Partial<RequestLimits> = {}): [RequestTracker, string[], (ms: number) => void] {
@@ -118,19 +118,19 @@ describe('request limits', () => {
 
   it('are respected, and no state leaks, for any sequence of operations', () => {
     const step = fc.record({
-      what: fc.constantFrom('announced', 'takes', 'done', 'refused', 'forget', 'wait'),
+      action: fc.constantFrom('announced', 'takes', 'done', 'refused', 'forget', 'wait'),
       from: fc.integer({ min: 1, max: 4 }),
       id: fc.integer({ min: 1, max: 14 }),
     })
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const [requests, , advance] = createTracker()
-        for (const { what, from, id } of steps) {
-          if (what === 'announced') requests.addAnnouncement(peer(from), id)
-          else if (what === 'takes') requests.claim(peer(from), id)
-          else if (what === 'done') requests.done(id)
-          else if (what === 'refused') requests.fail(peer(from), id)
-          else if (what === 'forget') requests.forget(peer(from))
+        for (const { action, from, id } of steps) {
+          if (action === 'announced') requests.addAnnouncement(peer(from), id)
+          else if (action === 'takes') requests.claim(peer(from), id)
+          else if (action === 'done') requests.done(id)
+          else if (action === 'refused') requests.fail(peer(from), id)
+          else if (action === 'forget') requests.forget(peer(from))
           else advance(40)
           expect(requests.size).toBeLessThanOrEqual(10)
         }

@@ -5,7 +5,7 @@ export interface RequestLimits {
   /** Request timeout, in milliseconds. */
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. */
-  readonly maxWanted: number
+  readonly maxMissing: number
   /** Maximum unrequested announcements tracked per peer. */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per peer. */
@@ -155,7 +155,7 @@ export class RequestTracker {
     const state = this.#peerState(peer)
     if (state.announced >= this.#limits.maxAnnounced) return false
     if (missing === undefined) {
-      if (this.#missing.size >= this.#limits.maxWanted) return false
+      if (this.#missing.size >= this.#limits.maxMissing) return false
       this.#missing.set(id, { announcers: [peer], asked: undefined, timer: 0 })
     } else {
       if (missing.announcers.length >= MAX_ANNOUNCERS) return false

@@ -8,7 +8,7 @@ export interface LogState {
   /** All sequence numbers up to this one have arrived or are no longer expected. */
   readonly through: number
   /** The highest sequence number received. */
-  readonly greatest: number
+  readonly highest: number
   /** The lowest sequence number that is recent enough for a node new to this publisher to request it. */
   readonly floor: number
 }
@@ -26,7 +26,7 @@ export interface Digest extends Message {
 /** Requests missing publications. */
 export interface Request extends Message {
   readonly tag: typeof REPAIR_TAGS.request
-  readonly wanted: readonly RequestedRange[]
+  readonly ranges: readonly RequestedRange[]
 }
 
 /** An inclusive range of sequence numbers in one log. */

@@ -13,17 +13,17 @@ describe('PublisherLog', () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 30 })), (sequences) => {
         const log = logOf(...sequences)
-        const greatest = Math.max(0, ...sequences)
-        const missing = Array.from({ length: greatest }, (_, i) => i + 1).filter((n) => !sequences.includes(n))
+        const highest = Math.max(0, ...sequences)
+        const missing = Array.from({ length: highest }, (_, i) => i + 1).filter((n) => !sequences.includes(n))
         const reported = log
           .holes(99)
           .flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, i) => first + i))
         expect(reported).toEqual(missing)
-        expect(log.through).toBe((missing[0] ?? greatest + 1) - 1)
+        expect(log.through).toBe((missing[0] ?? highest + 1) - 1)
         expect(log.hasHoles).toBe(missing.length > 0)
         for (const sequence of sequences) expect(log.has(sequence)).toBe(true)
         for (const sequence of missing) expect(log.has(sequence)).toBe(false)
-        expect(log.state()).toMatchObject({ through: log.through, greatest })
+        expect(log.state()).toMatchObject({ through: log.through, highest })
       }),
     )
   })
@@ -54,7 +54,7 @@ describe('PublisherLog', () => {
     const log = new PublisherLog(1, 't', 7, 5, 0)
     expect([log.has(4), log.acceptEarly(4), log.acceptEarly(4), log.acceptEarly(6)]).toEqual([true, true, false, false])
     log.add(4, 0)
-    expect([log.through, log.hasHoles, log.state().greatest]).toEqual([5, false, 5])
+    expect([log.through, log.hasHoles, log.state().highest]).toEqual([5, false, 5])
   })
 
   it('bounds the window of missing numbers, however high a number a peer reports', () => {

@@ -130,10 +130,10 @@ export class PublisherLog {
 
   /** Returns the log's entry for a digest. */
   state(): LogState {
-    let greatest = this.#through
-    for (const sequence of this.#ahead) greatest = Math.max(greatest, sequence)
+    let highest = this.#through
+    for (const sequence of this.#ahead) highest = Math.max(highest, sequence)
     const { topic, origin, through, floor } = this
-    return { topic, origin, through, greatest, floor }
+    return { topic, origin, through, highest, floor }
   }
 
   #firstAhead(): number {

@@ -125,9 +125,9 @@ export class BroadcastRepair implements Layer<RepairMessage> {
    * events will be emitted. The result is `Infinity` for an unknown origin, so that subscribers do not wait for it.
    */
   begin(topic: string): (origin: number) => number {
-    const throughs = new Map<number, number>()
-    for (const log of this.#logs.all()) if (log.topic === topic) throughs.set(log.origin, log.through)
-    return (origin) => throughs.get(origin) ?? this.#logs.find(origin)?.begin ?? Number.POSITIVE_INFINITY
+    const contiguousByOrigin = new Map<number, number>()
+    for (const log of this.#logs.all()) if (log.topic === topic) contiguousByOrigin.set(log.origin, log.through)
+    return (origin) => contiguousByOrigin.get(origin) ?? this.#logs.find(origin)?.begin ?? Number.POSITIVE_INFINITY
   }
 
   start(): void {
@@ -159,7 +159,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
       case REPAIR_TAGS.digest:
         return this.#onDigest(from, message)
       case REPAIR_TAGS.request:
-        return this.#onRequest(from, message.wanted)
+        return this.#onRequest(from, message.ranges)
       default:
         return this.#onRetransmission(from, message)
     }
@@ -229,9 +229,9 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   #onDigest(from: PeerId, { logs, isAnswer, hasMore }: Digest): void {
-    const wanted: RequestedRange[] = []
-    for (const state of logs.slice(0, MAX_STATES)) wanted.push(...this.#compare(from, state))
-    this.#request(from, wanted)
+    const ranges: RequestedRange[] = []
+    for (const state of logs.slice(0, MAX_STATES)) ranges.push(...this.#compare(from, state))
+    this.#request(from, ranges)
     if (hasMore) return
     if (!this.#isReady) this.#becomeReady()
     const isNewcomer = logs.length === 0 // a ready node with nothing to report sends no digest
@@ -243,11 +243,11 @@ export class BroadcastRepair implements Layer<RepairMessage> {
    * Returns the ranges to request for one log of a peer's digest. A new log starts at its floor, or at the latest
    * sequence number if this node is not ready yet.
    */
-  #compare(from: PeerId, { topic, origin, greatest, floor }: LogState): RequestedRange[] {
+  #compare(from: PeerId, { topic, origin, highest, floor }: LogState): RequestedRange[] {
     const now = this.#env.now()
-    const begin = this.#isReady ? Math.min(greatest, floor - 1) : greatest
+    const begin = this.#isReady ? Math.min(highest, floor - 1) : highest
     const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, begin, now)
-    this.#note(log, greatest, from)
+    this.#note(log, highest, from)
     if (!log.hasHoles || now - log.requestedAt < this.#options.requestRetryMs) return []
     return this.#rangesToRequest(log)
   }
@@ -268,10 +268,10 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     this.#env.emit(event)
   }
 
-  #onRequest(from: PeerId, wanted: readonly RequestedRange[]): void {
+  #onRequest(from: PeerId, ranges: readonly RequestedRange[]): void {
     let remainingBytes = MAX_RESPONSE_BYTES
     let batch: Uint8Array[] = []
-    for (const publication of this.#findRequested(wanted.slice(0, MAX_RANGES))) {
+    for (const publication of this.#findRequested(ranges.slice(0, MAX_RANGES))) {
       if (publication.length > remainingBytes) break
       remainingBytes -= publication.length
       batch.push(publication)
@@ -283,8 +283,8 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /** Yields the requested publications that are retained. The cost depends on what is retained, not on the range. */
-  *#findRequested(wanted: readonly RequestedRange[]): Iterable<Uint8Array> {
-    for (const { origin, first, last } of wanted) {
+  *#findRequested(ranges: readonly RequestedRange[]): Iterable<Uint8Array> {
+    for (const { origin, first, last } of ranges) {
       const log = this.#logs.find(origin)
       if (log !== undefined) yield* this.#retained.between(log, first, last)
     }
@@ -364,10 +364,10 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /** Schedules a request after a delay, because the missing publications may still be in flight. */
-  #scheduleRepair(log: PublisherLog, informant: PeerId): void {
+  #scheduleRepair(log: PublisherLog, reporter: PeerId): void {
     this.#boundHoles(log)
     if (!log.hasHoles) return
-    log.reportedBy = informant
+    log.reportedBy = reporter
     if (!log.isRequestScheduled) this.#scheduleRequest(log, this.#options.requestDelayMs)
   }
 
@@ -405,10 +405,10 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     return log.holes(MAX_RANGES).map(({ first, last }) => ({ origin, first, last }))
   }
 
-  #request(peer: PeerId, wanted: readonly RequestedRange[]): void {
-    for (let at = 0; at < wanted.length; at += MAX_RANGES) {
+  #request(peer: PeerId, ranges: readonly RequestedRange[]): void {
+    for (let at = 0; at < ranges.length; at += MAX_RANGES) {
       this.#counters.requests++
-      this.#send(peer, { tag: REPAIR_TAGS.request, wanted: wanted.slice(at, at + MAX_RANGES) })
+      this.#send(peer, { tag: REPAIR_TAGS.request, ranges: ranges.slice(at, at + MAX_RANGES) })
     }
   }
 

@@ -30,12 +30,12 @@ export interface RumorResponse extends Message {
 /** Feedback on the rumors in a call or response. Each id appears in one list. */
 export interface RumorFeedback extends Message {
   readonly tag: typeof RUMOR_TAGS.feedback
-  /** Ids that were new, except those in `wanted`. */
+  /** Ids that were new, except those in `requested`. */
   readonly needed: readonly number[]
   /** Ids that were already known. */
-  readonly needless: readonly number[]
+  readonly redundant: readonly number[]
   /** Ids that were new and whose payload is requested. */
-  readonly wanted: readonly number[]
+  readonly requested: readonly number[]
 }
 
 /** The payloads requested by a feedback message. */

@@ -18,7 +18,7 @@ export type StopKind =
   | 'infect-and-die'
 
 /** The enumerated rumor options. */
-interface RumorChoices {
+interface RumorEnumOptions {
   /** Default: `'push-pull'`. */
   readonly mode: RumorMode
   /** Default: `'feedback-counter'`. */
@@ -32,7 +32,7 @@ interface RumorChoices {
    * Which state feedback and responses are based on: the state at the start of the cycle (the papers' synchronous
    * model, which needs `phase: 'in-step'`) or the current state. Default: `'now'`.
    */
-  readonly judge: 'cycle-start' | 'now'
+  readonly evaluateAt: 'cycle-start' | 'now'
   /** Whether each node's cycles start at a random offset, or at multiples of `cycleMs`. Default: `'random'`. */
   readonly phase: 'random' | 'in-step'
   /**
@@ -43,7 +43,7 @@ interface RumorChoices {
 }
 
 /** The numeric rumor options. */
-interface RumorNumbers {
+interface RumorNumericOptions {
   /** The length of a cycle, in milliseconds. Default: 200, memberlist's gossip interval. */
   readonly cycleMs: number
   /** Peers called per cycle, or per rumor with `infect-and-die`. Default: 1, as in the papers. */
@@ -73,9 +73,9 @@ interface RumorNumbers {
 }
 
 /** Options for rumor mongering. Defaults are not from a paper unless stated. */
-export interface RumorOptions extends RumorChoices, RumorNumbers {}
+export interface RumorOptions extends RumorEnumOptions, RumorNumericOptions {}
 
-const NUMBERS: RumorNumbers = {
+const NUMBERS: RumorNumericOptions = {
   cycleMs: 200,
   fanout: 1,
   k: 4,
@@ -93,14 +93,14 @@ export const RUMOR_DEFAULTS: RumorOptions = {
   mode: 'push-pull',
   stop: 'feedback-counter',
   bodies: 'on-request',
-  judge: 'now',
+  evaluateAt: 'now',
   phase: 'random',
   fanoutDistribution: 'fixed',
   ...NUMBERS,
 }
 
 const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
-const LIMITS: { readonly [K in keyof RumorNumbers]: NumberRange } = {
+const LIMITS: { readonly [K in keyof RumorNumericOptions]: NumberRange } = {
   cycleMs: { ...COUNT, max: 3_600_000 },
   fanout: { min: 0.1, max: 500 },
   k: { ...COUNT, max: 1000 },
@@ -113,7 +113,7 @@ const LIMITS: { readonly [K in keyof RumorNumbers]: NumberRange } = {
   maxSeenIds: COUNT,
 }
 
-const CHOICES: { readonly [K in keyof RumorChoices]: readonly RumorChoices[K][] } = {
+const CHOICES: { readonly [K in keyof RumorEnumOptions]: readonly RumorEnumOptions[K][] } = {
   mode: ['push', 'pull', 'push-pull'],
   stop: [
     'blind-coin',
@@ -125,7 +125,7 @@ const CHOICES: { readonly [K in keyof RumorChoices]: readonly RumorChoices[K][] 
     'infect-and-die',
   ],
   bodies: ['at-once', 'on-request'],
-  judge: ['cycle-start', 'now'],
+  evaluateAt: ['cycle-start', 'now'],
   phase: ['random', 'in-step'],
   fanoutDistribution: ['fixed', 'poisson'],
 }
@@ -136,12 +136,12 @@ const CHOICES: { readonly [K in keyof RumorChoices]: readonly RumorChoices[K][] 
  * @throws {OptionError} For the first invalid or unknown option.
  */
 export function rumorOptions(overrides: Partial<RumorOptions> = {}): RumorOptions {
-  const { mode, stop, bodies, judge, phase, fanoutDistribution, ...numbers } = overrides
-  const choices: RumorChoices = {
+  const { mode, stop, bodies, evaluateAt, phase, fanoutDistribution, ...numbers } = overrides
+  const choices: RumorEnumOptions = {
     mode: resolveChoice('mode', mode),
     stop: resolveChoice('stop', stop),
     bodies: resolveChoice('bodies', bodies),
-    judge: resolveChoice('judge', judge),
+    evaluateAt: resolveChoice('evaluateAt', evaluateAt),
     phase: resolveChoice('phase', phase),
     fanoutDistribution: resolveChoice('fanoutDistribution', fanoutDistribution),
   }
@@ -152,7 +152,7 @@ export function rumorOptions(overrides: Partial<RumorOptions> = {}): RumorOption
   return options
 }
 
-function resolveChoice<K extends keyof RumorChoices>(name: K, value: RumorChoices[K] | undefined): RumorChoices[K] {
+function resolveChoice<K extends keyof RumorEnumOptions>(name: K, value: RumorEnumOptions[K] | undefined): RumorEnumOptions[K] {
   if (value === undefined) return RUMOR_DEFAULTS[name]
   if (CHOICES[name].includes(value)) return value
   throw new OptionError('rumor', name, value, `one of ${CHOICES[name].join(', ')}`)

@@ -21,7 +21,7 @@ class Node {
   constructor(options: Partial<RumorOptions> = {}) {
     const sample = (count: number): PeerId[] =>
       Array.from({ length: count }, () => [A, B, C][this.#next++ % 3] as PeerId)
-    const steady = { phase: 'in-step', judge: 'cycle-start', cycleMs: CYCLE_MS, ...options } as const
+    const steady = { phase: 'in-step', evaluateAt: 'cycle-start', cycleMs: CYCLE_MS, ...options } as const
     this.layer = new Rumor(this.env, { sample }, steady)
     this.layer.start()
   }
@@ -52,10 +52,10 @@ function call(rumors: readonly RumorEntry[], asks = false): RumorCall {
 
 function feedback(
   needed: readonly number[],
-  needless: readonly number[],
-  wanted: readonly number[] = [],
+  redundant: readonly number[],
+  requested: readonly number[] = [],
 ): RumorFeedback {
-  return { tag: RUMOR_TAGS.feedback, needed, needless, wanted }
+  return { tag: RUMOR_TAGS.feedback, needed, redundant, requested }
 }
 
 describe('push mode', () => {
@@ -103,11 +103,11 @@ describe('push mode', () => {
   })
 
   it('bases feedback on the state at the start of the cycle or on the current state', () => {
-    for (const [judge, second] of [
+    for (const [evaluateAt, second] of [
       ['cycle-start', feedback([7], [])],
       ['now', feedback([], [7])],
     ] as const) {
-      const node = new Node({ mode: 'push', bodies: 'at-once', judge })
+      const node = new Node({ mode: 'push', bodies: 'at-once', evaluateAt: evaluateAt })
       node.receive(A, call([entry(7, { payload: PAYLOAD })]))
       expect(node.receive(B, call([entry(7, { payload: PAYLOAD })]))).toEqual([second])
     }
@@ -241,10 +241,10 @@ describe('resource limits', () => {
       node.layer.onMessage((i % 50) as PeerId, call(rumors, true))
       if (i % 100 === 0) node.cycles()
     }
-    expect(node.layer.usage.wanted).toBeLessThanOrEqual(4096)
+    expect(node.layer.usage.requested).toBeLessThanOrEqual(4096)
     expect(node.layer.usage.offers).toBeLessThanOrEqual(4096)
     node.cycles(30)
-    expect(node.layer.usage).toEqual({ ids: 0, bytes: 0, wanted: 0, offers: 0 })
+    expect(node.layer.usage).toEqual({ ids: 0, bytes: 0, requested: 0, offers: 0 })
   })
 
   it('stays bounded under a flood of rumors', () => {

@@ -29,7 +29,7 @@ export interface RumorCounters {
   /** Payloads sent. */
   bodies: number
   /** Rumor entries received that were already known. */
-  needless: number
+  redundant: number
   /** Payloads rejected as too large or unsolicited. */
   rejectedPayloads: number
 }
@@ -68,7 +68,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     rejectedCalls: 0,
     transmissions: 0,
     bodies: 0,
-    needless: 0,
+    redundant: 0,
     rejectedPayloads: 0,
   }
 
@@ -104,9 +104,9 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 
   /** The sizes of the layer's data structures, each bounded by an option or a constant. */
-  get usage(): { readonly ids: number; readonly bytes: number; readonly wanted: number; readonly offers: number } {
+  get usage(): { readonly ids: number; readonly bytes: number; readonly requested: number; readonly offers: number } {
     const { size, bytes } = this.#history
-    return { ids: size, bytes, wanted: this.#requests.size, offers: this.#offers.size }
+    return { ids: size, bytes, requested: this.#requests.size, offers: this.#offers.size }
   }
 
   start(): void {
@@ -232,17 +232,17 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     const rumors = all.slice(0, MAX_ENTRIES)
     if (this.#rule?.needsStates === true) this.#recordPeerStates(rumors, cycle)
     const needed: number[] = []
-    const needless: number[] = []
-    const wanted: number[] = []
+    const redundant: number[] = []
+    const requested: number[] = []
     for (const rumor of rumors) {
       const isNeeded = this.#needs(rumor.id, cycle)
-      if (this.#onEntry(from, rumor, cycle)) wanted.push(rumor.id)
-      else (isNeeded ? needed : needless).push(rumor.id)
+      if (this.#onEntry(from, rumor, cycle)) requested.push(rumor.id)
+      else (isNeeded ? needed : redundant).push(rumor.id)
     }
-    this.#counters.needless += needless.length
-    if (this.#rule?.needsFeedback === true) this.#sendFeedback(from, needed, needless, wanted)
-    else this.#sendFeedback(from, [], [], wanted)
-    if (wanted.length > 0) this.#scheduleCycle()
+    this.#counters.redundant += redundant.length
+    if (this.#rule?.needsFeedback === true) this.#sendFeedback(from, needed, redundant, requested)
+    else this.#sendFeedback(from, [], [], requested)
+    if (requested.length > 0) this.#scheduleCycle()
   }
 
   /** Passes a peer's state for each rumor to the stopping rule. A rumor that the peer omits counts as state 0. */
@@ -251,10 +251,10 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     for (const { id } of this.#entriesForCycle(cycle)) this.#active.get(id)?.interest.onPeerState(counters.get(id) ?? 0)
   }
 
-  /** Returns whether a rumor is new, or was new at the start of the cycle, depending on the `judge` option. */
+  /** Returns whether a rumor is new, or was new at the start of the cycle, depending on the `evaluateAt` option. */
   #needs(id: number, cycle: number): boolean {
     const isKnown = this.#history.has(id)
-    if (this.#options.judge === 'now') return !isKnown && !this.#requests.has(id)
+    if (this.#options.evaluateAt === 'now') return !isKnown && !this.#requests.has(id)
     return !isKnown || this.#active.get(id)?.receivedIn === cycle
   }
 
@@ -326,7 +326,7 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   /** Returns the entries for this cycle's calls and responses. */
   #entriesForCycle(cycle: number): readonly RumorEntry[] {
     if (this.#entries?.cycle === cycle) return this.#entries.rumors
-    const isEligible = ({ receivedIn }: ActiveRumor): boolean => this.#options.judge === 'now' || receivedIn < cycle
+    const isEligible = ({ receivedIn }: ActiveRumor): boolean => this.#options.evaluateAt === 'now' || receivedIn < cycle
     const outgoing = this.#active.select(MAX_ENTRIES, cycle).filter(isEligible)
     const summaries = outgoing.map((rumor) => {
       const { id, hops, interest } = rumor
@@ -351,12 +351,12 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     return entries
   }
 
-  #onFeedback(from: PeerId, { needed, needless, wanted }: RumorFeedback): void {
+  #onFeedback(from: PeerId, { needed, redundant, requested }: RumorFeedback): void {
     if (!this.#offers.has(from)) return
-    for (const ids of [needed, wanted]) this.#recordContacts(ids, true)
-    this.#recordContacts(needless, false)
-    const count = this.#offers.take(from, Math.min(MAX_ENTRIES, wanted.length))
-    this.#sendBodies(from, wanted.slice(0, count))
+    for (const ids of [needed, requested]) this.#recordContacts(ids, true)
+    this.#recordContacts(redundant, false)
+    const count = this.#offers.take(from, Math.min(MAX_ENTRIES, requested.length))
+    this.#sendBodies(from, requested.slice(0, count))
   }
 
   #recordContacts(ids: readonly number[], isNeeded: boolean): void {
@@ -406,9 +406,9 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     this.#send(peer, message)
   }
 
-  #sendFeedback(to: PeerId, needed: readonly number[], needless: readonly number[], wanted: readonly number[]): void {
-    if (needed.length + needless.length + wanted.length === 0) return
-    this.#send(to, { tag: RUMOR_TAGS.feedback, needed, needless, wanted })
+  #sendFeedback(to: PeerId, needed: readonly number[], redundant: readonly number[], requested: readonly number[]): void {
+    if (needed.length + redundant.length + requested.length === 0) return
+    this.#send(to, { tag: RUMOR_TAGS.feedback, needed, redundant, requested })
   }
 
   #send(peer: PeerId, message: RumorMessage): void {

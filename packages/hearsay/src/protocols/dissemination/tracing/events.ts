@@ -22,7 +22,7 @@ export interface TracedEvent extends LayerEvent {
   readonly traceId: number
   readonly arrivals: readonly TracedArrival[]
   /** Nodes that have no record of the publication. */
-  readonly unaware: readonly PeerId[]
+  readonly noRecord: readonly PeerId[]
   /** Nodes that did not respond in time. */
   readonly silent: readonly PeerId[]
 }

@@ -19,7 +19,7 @@ interface Trace {
   queue: PeerId[]
   round: number
   readonly arrivals: (Omit<TracedArrival, 'agoMs'> & { readonly at: number })[]
-  readonly unaware: PeerId[]
+  readonly noRecord: PeerId[]
   readonly end: TimerId
 }
 
@@ -34,6 +34,9 @@ interface PendingRequest {
  *
  * Each node reports how long ago the publication arrived. Half the request's round-trip time converts that to the local
  * clock and is also the error bound (Cristian, "Probabilistic Clock Synchronization", Distributed Computing 3, 1989).
+ *
+ * @example
+ * const tracer = new Tracer(env, sampler)
  */
 export class Tracer implements Layer<TraceMessage> {
   readonly eventTypes: readonly string[] = []
@@ -84,12 +87,12 @@ export class Tracer implements Layer<TraceMessage> {
       queue: [...others],
       round: 0,
       arrivals: [],
-      unaware: [],
+      noRecord: [],
       end,
     }
     this.#traces.set(id, trace)
     const own = this.#arrivals.find(publication)
-    if (own === undefined) trace.unaware.push(self)
+    if (own === undefined) trace.noRecord.push(self)
     else trace.arrivals.push({ ...own, peer: self, errorMs: 0 })
     this.#env.setTimer(0, TIMER.ask, id)
     return id
@@ -160,7 +163,7 @@ export class Tracer implements Layer<TraceMessage> {
     const trace = request && this.#traces.get(request.trace)
     if (trace === undefined || request === undefined || !trace.silent.delete(request.peer)) return
     const { peer, sentAt } = request
-    if (arrival === undefined) trace.unaware.push(peer)
+    if (arrival === undefined) trace.noRecord.push(peer)
     else {
       const { agoUs, from, hops, duplicates } = arrival
       const errorMs = (this.#now() - sentAt) / 2
@@ -173,9 +176,9 @@ export class Tracer implements Layer<TraceMessage> {
     const trace = this.#traces.get(id)
     if (trace === undefined) return
     this.cancel(id)
-    const { unaware, silent } = trace
+    const { noRecord, silent } = trace
     const arrivals = trace.arrivals.map(({ at, ...arrival }) => ({ ...arrival, agoMs: this.#now() - at }))
-    const event: TracedEvent = { type: 'traced', traceId: id, arrivals, unaware, silent: [...silent] }
+    const event: TracedEvent = { type: 'traced', traceId: id, arrivals, noRecord, silent: [...silent] }
     this.#env.emit(event)
   }
 }

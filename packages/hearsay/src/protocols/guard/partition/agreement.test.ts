@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import { Agreement, type InstanceDirectory } from './agreement.ts'
+import { ConfigurationAgreement, type InstanceDirectory } from './agreement.ts'
 import type { InstanceId, InstanceRecord } from './messages.ts'
 
 /** Voting nodes that exchange state only when the test says so. Node i has instance id i. */
 class Voters {
-  readonly nodes: Agreement[] = []
+  readonly nodes: ConfigurationAgreement[] = []
   readonly #records: Map<InstanceId, InstanceRecord>[] = []
   readonly #ended: Set<InstanceId>[] = []
   #lastId = 100
@@ -20,13 +20,13 @@ class Voters {
       record: (instanceId) => records.get(instanceId),
       hasEnded: (instanceId) => ended.has(instanceId),
     }
-    this.nodes.push(new Agreement(this.nodes.length, expected, directory))
+    this.nodes.push(new ConfigurationAgreement(this.nodes.length, expected, directory))
     this.#records.push(records)
     this.#ended.push(ended)
   }
 
-  node(instanceId: InstanceId): Agreement {
-    return this.nodes[instanceId] as Agreement
+  node(instanceId: InstanceId): ConfigurationAgreement {
+    return this.nodes[instanceId] as ConfigurationAgreement
   }
 
   propose(by: InstanceId, present: readonly InstanceId[]): void {

@@ -17,7 +17,7 @@ export const MAX_PROPOSED = 8
  * A node that has voted for a proposal that may have been adopted elsewhere also needs a majority of that proposal. As
  * a result, two sides of a partition never both have a majority.
  */
-export class Agreement {
+export class ConfigurationAgreement {
   readonly #self: InstanceId
   readonly #expected: number
   readonly #instances: InstanceDirectory

@@ -1,6 +1,6 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { PeerId } from '../../../core/env.ts'
-import type { InstanceId, InstanceRecord, Sighting } from './messages.ts'
+import type { InstanceId, InstanceRecord, AgedRecord } from './messages.ts'
 
 interface InstanceTableLimits {
   readonly missingAfterMs: number
@@ -35,7 +35,7 @@ export class InstanceTable {
   }
 
   /** Stores a record if it is newer than the known one and the table has room. */
-  merge({ record, ageMs }: Sighting, now: number): void {
+  merge({ record, ageMs }: AgedRecord, now: number): void {
     const known = this.#entries.get(record.instanceId)
     if (known === undefined) this.#add(record, now - ageMs)
     else if (record.beat > known.record.beat) {
@@ -84,7 +84,7 @@ export class InstanceTable {
   }
 
   /** Returns all records with their ages, for sending to peers. */
-  sightings(now: number): Sighting[] {
+  sightings(now: number): AgedRecord[] {
     return Array.from(this.#entries.values(), ({ record, writtenAt }) => ({
       record,
       ageMs: Math.max(0, now - writtenAt),

@@ -57,10 +57,10 @@ export class LinkMonitor {
     const ends: LinkEnd[] = []
     for (const { instanceId, links } of present) {
       if (instanceId === this.#self || ends.length >= MAX_LINKS) continue
-      const isHeard = this.#table.silence(instanceId, now) < this.#silenceTimeoutMs
+      const isReachable = this.#table.silence(instanceId, now) < this.#silenceTimeoutMs
       const other = links.find((end) => end.instanceId === this.#self)
       const isSuspect = (this.#unanswered.get(instanceId) ?? 0) >= SUSPECT_AFTER
-      if (isSuspect || (other !== undefined && !(isHeard && other.isHeard))) ends.push({ instanceId, isHeard })
+      if (isSuspect || (other !== undefined && !(isReachable && other.isReachable))) ends.push({ instanceId, isReachable })
     }
     return ends
   }
@@ -71,12 +71,12 @@ export function findBrokenLinks(present: readonly InstanceRecord[]): BrokenLink[
   const records = new Map(present.map((record) => [record.instanceId, record]))
   const brokenLinks: BrokenLink[] = []
   for (const record of present) {
-    for (const { instanceId, isHeard } of record.links) {
+    for (const { instanceId, isReachable } of record.links) {
       const other = records.get(instanceId)
       const back = other?.links.find((end) => end.instanceId === record.instanceId)
       if (other === undefined || back === undefined || record.instanceId > instanceId) continue // visit each pair once
-      if (isHeard && !back.isHeard) brokenLinks.push({ from: record.peer, to: other.peer, isOneWay: true })
-      else if (!isHeard) brokenLinks.push({ from: other.peer, to: record.peer, isOneWay: back.isHeard })
+      if (isReachable && !back.isReachable) brokenLinks.push({ from: record.peer, to: other.peer, isOneWay: true })
+      else if (!isReachable) brokenLinks.push({ from: other.peer, to: record.peer, isOneWay: back.isReachable })
     }
   }
   return brokenLinks

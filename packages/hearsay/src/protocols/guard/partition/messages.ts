@@ -17,7 +17,7 @@ export interface Configuration {
 /** One end of a suspect link: whether this node has recently received a direct message from the other end. */
 export interface LinkEnd {
   readonly instanceId: InstanceId
-  readonly isHeard: boolean
+  readonly isReachable: boolean
 }
 
 /** The repair progress of a node's data. */
@@ -47,7 +47,7 @@ export interface InstanceRecord {
 }
 
 /** A record and its age in milliseconds. */
-export interface Sighting {
+export interface AgedRecord {
   readonly record: InstanceRecord
   readonly ageMs: number
 }
@@ -56,7 +56,7 @@ export interface Sighting {
 export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
-  readonly sightings: readonly Sighting[]
+  readonly sightings: readonly AgedRecord[]
 }
 
 /** The adopted configuration and the open proposals, sent to a peer that is behind. */

@@ -100,7 +100,7 @@ describe('PartitionGuard', () => {
         { beat: 0.5 },
         { ended: [2 ** 60] },
         { votes: Array.from({ length: 9 }, () => 1) },
-        { links: Array.from({ length: 9 }, () => ({ instanceId: 1, isHeard: true })) },
+        { links: Array.from({ length: 9 }, () => ({ instanceId: 1, isReachable: true })) },
         { data: { unrepaired: -1, digest: 0 } },
       ].map((invalid) => sightings({ sightings: [{ record: record(invalid), ageMs: 0 }] })),
       { tag: PARTITION_TAGS.configurations, agreed: { ...configuration, number: Number.NaN }, proposed: [] },

@@ -5,7 +5,7 @@ import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { PARTITION_TAGS } from '../../../core/tags.ts'
-import { Agreement } from './agreement.ts'
+import { ConfigurationAgreement } from './agreement.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
 import { isValidPartitionMessage, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
@@ -25,6 +25,9 @@ const LINK_SILENCE_PERIODS = 10
  * with the last agreed configuration, and the policy decides what a minority may do. The guard also reports broken
  * links between present members, and the progress of healing when missing members return. See README.md for sources and
  * limitations.
+ *
+ * @example
+ * const createGuard = (setup: PartitionSetup) => new PartitionGuard(env, sampler, setup)
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
   readonly eventTypes: readonly string[] = []
@@ -35,7 +38,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #random: () => number
   readonly #instanceId: InstanceId
   readonly #table: InstanceTable
-  readonly #agreement: Agreement
+  readonly #agreement: ConfigurationAgreement
   readonly #links: LinkMonitor
   readonly #ended: InstanceId[] = []
   #record: InstanceRecord
@@ -59,7 +62,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#random = () => env.random()
     this.#instanceId = randomUint48(this.#random)
     this.#table = new InstanceTable(this.#options)
-    this.#agreement = new Agreement(this.#instanceId, this.#options.expected, this.#table)
+    this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
     this.#record = {
       ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, ended: [], agreed: 0, highest: 0 },

@@ -1,7 +1,7 @@
 import { PARTITION_TAGS } from '../../../core/tags.ts'
 import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
-import type { Configuration, PartitionMessage, InstanceRecord, Sighting } from './messages.ts'
+import type { Configuration, PartitionMessage, InstanceRecord, AgedRecord } from './messages.ts'
 
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16
@@ -28,7 +28,7 @@ function isConfiguration({ id, number, members }: Configuration, maxMembers: num
   return isCount(id) && isCount(number) && members.length <= maxMembers && members.every(isCount)
 }
 
-function isValidSighting({ record, ageMs }: Sighting): boolean {
+function isValidSighting({ record, ageMs }: AgedRecord): boolean {
   return Number.isFinite(ageMs) && ageMs >= 0 && isValidRecord(record)
 }
 

@@ -19,7 +19,8 @@ export interface EndpointGossipOptions {
   readonly maxValueBytes: number
 }
 
-const DEFAULTS: EndpointGossipOptions = {
+/** The default endpoint gossip options. */
+export const ENDPOINT_GOSSIP_DEFAULTS: EndpointGossipOptions = {
   periodMs: 1000,
   quarantineMs: 259_200_000,
   shadowMs: 30_000,
@@ -44,5 +45,5 @@ const LIMITS = {
  * @throws {OptionError} Naming the first invalid or unknown option.
  */
 export function endpointGossipOptions(overrides: Partial<EndpointGossipOptions>): EndpointGossipOptions {
-  return resolveNumericOptions<EndpointGossipOptions>('endpointGossip', DEFAULTS, LIMITS, overrides)
+  return resolveNumericOptions<EndpointGossipOptions>('endpointGossip', ENDPOINT_GOSSIP_DEFAULTS, LIMITS, overrides)
 }

@@ -3,7 +3,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import { SERF_TAGS, SWIM_TAGS } from '../../../core/tags.ts'
 import type { SerfState } from './messages.ts'
-import { node, alive, dead, leaveIntent, sentTags, partsOf } from '../../../../../../test/support/serf-bench.ts'
+import { node, alive, dead, leaveIntent, sentTags, partsOf } from '../../../../../../test/support/serf-fixture.ts'
 
 describe('leaving', () => {
   it('sends the leave intent before the dead message, then waits for both to propagate', () => {

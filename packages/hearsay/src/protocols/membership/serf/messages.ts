@@ -69,7 +69,7 @@ export type QueryFilter =
   | { readonly kind: 'unknown' }
 
 /** Bits of {@link Query.flags}. */
-export const QUERY_FLAGS = { wantsAck: 1, staysHere: 2 } as const
+export const QUERY_FLAGS = { wantsAck: 1, noBroadcast: 2 } as const
 
 /** A request to all members, or to those that match its filters. */
 export interface Query extends Message {

@@ -24,7 +24,7 @@ export interface SerfOptions {
   /** The maximum encoded size of a query response, in bytes. */
   readonly queryResponseLimit: number
   /** Whether the node closes if most members know its name at another address, in two votes two minutes apart. */
-  readonly yieldsName: boolean
+  readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean
   /** How long a leave waits for its broadcast to be sent, in milliseconds. */
@@ -47,7 +47,7 @@ export const SERF_DEFAULTS: SerfOptions = {
   queryTimeoutMult: 16,
   queryLimit: 1024,
   queryResponseLimit: 1024,
-  yieldsName: true,
+  closeOnNameConflict: true,
   coordinates: true,
   broadcastTimeoutMs: 5000,
   leavePropagateMs: 1000,

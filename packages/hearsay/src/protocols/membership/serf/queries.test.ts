@@ -37,7 +37,7 @@ function node(members = 0): Node {
   const env = new RecordingEnv({ seed: 1, self: 100 })
   const stack = new Stack(env)
   const swim = stack.add(SWIM_TAGS, (e) => new Swim(e, swimOptions('lan', { pushPullIntervalMs: 0 }), { node: 'self' }))
-  const matches: TagMatcher = (wanted) => wanted.every(({ tag, expression }) => `${tag}=${expression}` === 'role=^web')
+  const matches: TagMatcher = (expected) => expected.every(({ tag, expression }) => `${tag}=${expression}` === 'role=^web')
   const serf = stack.add(SERF_TAGS, (e) => new Serf(e, swim, SERF_DEFAULTS, matches))
   stack.start()
   for (let i = 1; i <= members; i++) {
@@ -77,9 +77,9 @@ function direct({ env }: Node): [to: number, message: Message][] {
 }
 
 /** Returns whether the query is gossiped. */
-function isGossiped(n: Node, wanted: Query): boolean {
+function isGossiped(n: Node, expected: Query): boolean {
   n.env.advance(n.stack, 1000)
-  return JSON.stringify(n.env.takeSent().map(({ message }) => message)).includes(`"id":${wanted.id}`)
+  return JSON.stringify(n.env.takeSent().map(({ message }) => message)).includes(`"id":${expected.id}`)
 }
 
 describe('an incoming query', () => {

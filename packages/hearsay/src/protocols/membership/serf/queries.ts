@@ -141,7 +141,7 @@ export class Queries {
   #onQuery(query: Query): void {
     this.clock.witness(query.ltime)
     if (!this.#recent.admit(query.ltime, query.id, this.clock.time)) return
-    if ((query.flags & QUERY_FLAGS.staysHere) === 0) this.#membership.broadcast(query, LANES.queries)
+    if ((query.flags & QUERY_FLAGS.noBroadcast) === 0) this.#membership.broadcast(query, LANES.queries)
     if (!matchesFilters(query.filters, this.#membership.node, this.#matchesTags)) return
     if ((query.flags & QUERY_FLAGS.wantsAck) !== 0) {
       this.respond(query, this.composeResponse(query, EMPTY_PAYLOAD, RESPONSE_FLAGS.isAck))

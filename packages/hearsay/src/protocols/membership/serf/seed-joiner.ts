@@ -20,6 +20,10 @@ export interface SeedJoinOptions {
 /**
  * Joins seeds that are not live members, repeatedly while alone and occasionally afterwards, so that separately formed
  * clusters merge. It is the simulator's stand-in for the real node's rejoin logic, and needs no address resolution.
+ *
+ * @example
+ * const serf = new Serf(env, swim, SERF_DEFAULTS)
+ * const createJoiner = (options: SeedJoinOptions) => new SeedJoiner(env, swim, serf, options, nodeName)
  */
 export class SeedJoiner implements Layer {
   readonly #env: Env

@@ -16,7 +16,7 @@ import {
   sentTags,
   partsOf,
   probeAll,
-} from '../../../../../../test/support/serf-bench.ts'
+} from '../../../../../../test/support/serf-fixture.ts'
 
 describe('a departing member', () => {
   it('is left if its intent came first, and failed without an intent', () => {

@@ -39,6 +39,9 @@ interface SeenEvent {
  * The Serf layer on top of SWIM. It distinguishes graceful leaves from failures with intents ordered by Lamport clocks,
  * delivers user events once to each member, and reconnects to failed members. It follows the behavior of Serf 0.9 (see
  * README.md).
+ *
+ * @example
+ * const serf = new Serf(env, swim, SERF_DEFAULTS)
  */
 export class Serf implements Layer<SerfMessage> {
   readonly queries: Queries
@@ -242,10 +245,10 @@ export class Serf implements Layer<SerfMessage> {
   #applyJoin(intent: JoinIntent): boolean {
     this.#memberClock.witness(intent.ltime)
     const entry = this.#members.get(intent.node)
-    const isBack = this.#pruned.clearIfLater(intent.node, intent.ltime)
+    const hasRejoined = this.#pruned.clearIfLater(intent.node, intent.ltime)
     if (entry === undefined) {
       const isNew = this.#members.rememberIntent(intent.node, false, intent.ltime, this.#env.now())
-      const view = isBack ? this.#membership.find(intent.node) : undefined
+      const view = hasRejoined ? this.#membership.find(intent.node) : undefined
       if (isLive(view)) this.#onJoined(view)
       return isNew
     }

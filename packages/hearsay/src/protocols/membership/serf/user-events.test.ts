@@ -3,7 +3,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import { SERF_TAGS, SWIM_TAGS } from '../../../core/tags.ts'
 import type { SerfState } from './messages.ts'
-import { NOTHING, type Node, node, alive, userEvent, delivered } from '../../../../../../test/support/serf-bench.ts'
+import { NOTHING, type Node, node, alive, userEvent, delivered } from '../../../../../../test/support/serf-fixture.ts'
 
 describe('user events', () => {
   it('are delivered once and rebroadcast', () => {

@@ -5,7 +5,7 @@ import { RecordingEnv } from '../../../core/recording-env.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 import { swimOptions } from './options.ts'
 import { Swim } from './swim.ts'
-import { NOTHING, cluster, name, alive, ofTag } from '../../../../../../test/support/swim-bench.ts'
+import { NOTHING, cluster, name, alive, sentWithTag } from '../../../../../../test/support/swim-fixture.ts'
 
 describe('gossip', () => {
   it('sends new broadcasts immediately, then at the gossip interval up to the transmit limit', () => {
@@ -15,16 +15,16 @@ describe('gossip', () => {
     const started = env.now()
     swim.broadcast({ tag: SWIM_TAGS.userData, payload: NOTHING } as Message, 3)
     env.advance(swim, 1)
-    const atOnce = ofTag(env.takeSent(), SWIM_TAGS.userData)
+    const atOnce = sentWithTag(env.takeSent(), SWIM_TAGS.userData)
     expect(atOnce).toHaveLength(3)
     expect(env.now() - started).toBeLessThan(2)
     env.advance(swim, 190)
     expect(env.takeSent()).toEqual([])
     env.advance(swim, 20)
-    const later = ofTag(env.takeSent(), SWIM_TAGS.userData)
+    const later = sentWithTag(env.takeSent(), SWIM_TAGS.userData)
     expect([...atOnce, ...later].map(({ to }) => to).sort((a, b) => a - b)).toEqual([1, 2, 3, 4, 5]) // once to each of the five peers
     env.advance(swim, 2000)
-    expect(ofTag(env.takeSent(), SWIM_TAGS.userData)).toEqual([])
+    expect(sentWithTag(env.takeSent(), SWIM_TAGS.userData)).toEqual([])
     expect(swim.queuedBroadcasts).toBe(0)
   })
 
@@ -48,7 +48,7 @@ describe('gossip', () => {
     swim.broadcast({ tag: SWIM_TAGS.userData, payload: NOTHING } as Message, 3, () => sent++)
     expect(sent).toBe(1)
     env.advance(swim, 5000)
-    expect(ofTag(env.takeSent(), SWIM_TAGS.userData)).toEqual([])
+    expect(sentWithTag(env.takeSent(), SWIM_TAGS.userData)).toEqual([])
     expect(swim.queuedBroadcasts).toBe(0)
   })
 
@@ -60,7 +60,7 @@ describe('gossip', () => {
     for (let i = 0; i < 30; i++) {
       swim.broadcast({ tag: SWIM_TAGS.userData, payload: NOTHING } as Message, 3)
       env.advance(swim, 200)
-      for (const { to } of ofTag(env.takeSent(), SWIM_TAGS.userData)) recipients.add(to)
+      for (const { to } of sentWithTag(env.takeSent(), SWIM_TAGS.userData)) recipients.add(to)
     }
     expect([...recipients].sort((a, b) => a - b)).toEqual([1, 3])
     expect(swim.memberCount).toBe(4)

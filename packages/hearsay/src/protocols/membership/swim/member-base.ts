@@ -138,4 +138,4 @@ const MAX_VERSION = 3
 const CELLS = 4
 
 /** The slot of a row that no node has changed. */
-export const NO_SLOT = -1
+const NO_SLOT = -1

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { Ack, IndirectPing, Nack, Ping, StreamPing } from './messages.ts'
-import { NOTHING, cluster, name, alive, ofTag, refusalOf, nextPing } from '../../../../../../test/support/swim-bench.ts'
+import { NOTHING, cluster, name, alive, sentWithTag, refusalEvent, nextPing } from '../../../../../../test/support/swim-fixture.ts'
 
 describe('the failure detector', () => {
   it('probes every member once per pass, in a new order each time', () => {
@@ -45,8 +45,8 @@ describe('the failure detector', () => {
     const { swim, env } = cluster(5)
     const { to } = nextPing(swim, env)
     env.advance(swim, 500)
-    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
-    swim.onEvent(refusalOf(to, streamPing?.message))
+    const [streamPing] = sentWithTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalEvent(to, streamPing?.message))
     env.advance(swim, 95)
     expect(swim.find(name(to))?.state).toBe('alive')
     env.advance(swim, 10)
@@ -58,8 +58,8 @@ describe('the failure detector', () => {
     const { swim, env } = cluster(5)
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 500)
-    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
-    swim.onEvent(refusalOf(to, streamPing?.message))
+    const [streamPing] = sentWithTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalEvent(to, streamPing?.message))
     env.advance(swim, 50)
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: NOTHING })
     env.advance(swim, 100)
@@ -70,9 +70,9 @@ describe('the failure detector', () => {
     const { swim, env } = cluster(5, { streamPing: false })
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 190)
-    expect(ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)).toEqual([])
+    expect(sentWithTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)).toEqual([])
     env.advance(swim, 10)
-    const helpers = ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
+    const helpers = sentWithTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
     expect(helpers).toHaveLength(3)
     for (const helper of helpers) {
       expect(swim.find(name(to))?.state).toBe('alive')
@@ -117,8 +117,8 @@ describe('the failure detector', () => {
     const { swim, env } = cluster(5, { refusalEvidence: false })
     const { to } = nextPing(swim, env)
     env.advance(swim, 500)
-    const [streamPing] = ofTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
-    swim.onEvent(refusalOf(to, streamPing?.message))
+    const [streamPing] = sentWithTag<StreamPing>(env.takeSent(), SWIM_TAGS.streamPing)
+    swim.onEvent(refusalEvent(to, streamPing?.message))
     env.advance(swim, 480)
     expect(swim.find(name(to))?.state).toBe('alive')
     env.advance(swim, 30)
@@ -130,11 +130,11 @@ describe('the failure detector', () => {
     const { to, message: ping } = nextPing(swim, env)
     env.advance(swim, 510)
     const sent = env.takeSent()
-    const requests = ofTag<IndirectPing>(sent, SWIM_TAGS.indirectPing)
+    const requests = sentWithTag<IndirectPing>(sent, SWIM_TAGS.indirectPing)
     expect(requests).toHaveLength(3)
     for (const { message } of requests)
       expect(message).toMatchObject({ sequence: ping.sequence, target: to, nack: true })
-    expect(ofTag(sent, SWIM_TAGS.streamPing).map((s) => s.to)).toEqual([to])
+    expect(sentWithTag(sent, SWIM_TAGS.streamPing).map((s) => s.to)).toEqual([to])
     env.advance(swim, 500)
     expect(swim.find(ping.node)?.state).toBe('suspect')
   })
@@ -166,7 +166,7 @@ describe('the failure detector', () => {
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 7, node: 'self', source: 5 as PeerId })
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 8, node: 'other' })
     swim.onMessage(9 as PeerId, { tag: SWIM_TAGS.ping, sequence: 9, node: '' })
-    expect(ofTag<Ack>(env.takeSent(), SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([
+    expect(sentWithTag<Ack>(env.takeSent(), SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([
       [5, 7],
       [9, 9],
     ])
@@ -178,7 +178,7 @@ describe('the failure detector', () => {
     const request = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
     swim.onMessage(1 as PeerId, { ...request, sequence: 70 })
     swim.onMessage(1 as PeerId, { ...request, sequence: 71 })
-    const pings = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
+    const pings = sentWithTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
     expect(pings.map(({ to, message }) => [to, message.node])).toEqual([
       [2, 'b'],
       [2, 'b'],
@@ -186,10 +186,10 @@ describe('the failure detector', () => {
     swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: pings[0]?.message.sequence ?? 0, payload: NOTHING })
     env.advance(swim, 399)
     const sent = env.takeSent()
-    expect(ofTag<Ack>(sent, SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([[1, 70]])
-    expect(ofTag<Nack>(sent, SWIM_TAGS.nack)).toEqual([])
+    expect(sentWithTag<Ack>(sent, SWIM_TAGS.ack).map(({ to, message }) => [to, message.sequence])).toEqual([[1, 70]])
+    expect(sentWithTag<Nack>(sent, SWIM_TAGS.nack)).toEqual([])
     env.advance(swim, 2)
-    const nacks = ofTag<Nack>(env.takeSent(), SWIM_TAGS.nack)
+    const nacks = sentWithTag<Nack>(env.takeSent(), SWIM_TAGS.nack)
     expect(nacks.map(({ to, message }) => [to, message.sequence])).toEqual([[1, 71]])
   })
 
@@ -198,12 +198,12 @@ describe('the failure detector', () => {
     const request = { tag: SWIM_TAGS.indirectPing, target: 2 as PeerId, node: 'b', nack: true } as const
     swim.onMessage(1 as PeerId, { ...request, sequence: 70 })
     swim.onMessage(1 as PeerId, { ...request, sequence: 71 })
-    const [first, second] = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping).map(({ message }) => message.sequence)
+    const [first, second] = sentWithTag<Ping>(env.takeSent(), SWIM_TAGS.ping).map(({ message }) => message.sequence)
     env.advance(swim, 450)
     swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: first ?? 0, payload: NOTHING })
     env.advance(swim, 51)
     swim.onMessage(2 as PeerId, { tag: SWIM_TAGS.ack, sequence: second ?? 0, payload: NOTHING })
-    const acks = ofTag<Ack>(env.takeSent(), SWIM_TAGS.ack)
+    const acks = sentWithTag<Ack>(env.takeSent(), SWIM_TAGS.ack)
     expect(acks.map(({ to, message }) => [to, message.sequence])).toEqual([[1, 70]])
   })
 })
@@ -213,7 +213,7 @@ describe('local health', () => {
     const { swim, env } = cluster(5)
     const { message: ping } = nextPing(swim, env)
     env.advance(swim, 510)
-    const [helper] = ofTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
+    const [helper] = sentWithTag<IndirectPing>(env.takeSent(), SWIM_TAGS.indirectPing)
     swim.onMessage(helper?.to as PeerId, { tag: SWIM_TAGS.nack, sequence: ping.sequence })
     env.advance(swim, 500)
     expect(swim.health).toBe(2) // two of three nacks are missing

@@ -73,13 +73,13 @@ export class Prober {
   }
 
   onPing(from: PeerId, ping: Ping): void {
-    if (!this.#isForUs(ping.node)) return
+    if (!this.#isAddressedToSelf(ping.node)) return
     const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#ackPayload?.() ?? NO_PAYLOAD }
     this.#gossip.sendWithPiggyback(ping.source ?? from, ping.sourceNode, ack, 'datagram') // reply on the transport being probed
   }
 
   onStreamPing(from: PeerId, ping: StreamPing): void {
-    if (!this.#isForUs(ping.node)) return
+    if (!this.#isAddressedToSelf(ping.node)) return
     const ack: StreamAck = { tag: SWIM_TAGS.streamAck, sequence: ping.sequence }
     this.#context.env.send(from, ack, 'stream')
   }
@@ -351,7 +351,7 @@ export class Prober {
     return undefined
   }
 
-  #isForUs(node: string): boolean {
+  #isAddressedToSelf(node: string): boolean {
     if (node === '' || node === this.#context.node) return true
     this.#context.counters.misdirectedPings++
     return false

@@ -3,7 +3,7 @@ import type { PeerId } from '../../../core/env.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { PushPullReply } from './messages.ts'
 import { SERF_VERSIONS } from './versions.ts'
-import { NOTHING, cluster, ofTag } from '../../../../../../test/support/swim-bench.ts'
+import { NOTHING, cluster, sentWithTag } from '../../../../../../test/support/swim-fixture.ts'
 
 describe('push-pull', () => {
   it('replies with the table from before the merge', () => {
@@ -17,7 +17,7 @@ describe('push-pull', () => {
       versions: SERF_VERSIONS,
     } as const
     swim.onMessage(30 as PeerId, { tag: SWIM_TAGS.pushPull, join: true, members: [record], state: undefined })
-    const [reply] = ofTag<PushPullReply>(env.takeSent(), SWIM_TAGS.pushPullReply)
+    const [reply] = sentWithTag<PushPullReply>(env.takeSent(), SWIM_TAGS.pushPullReply)
     expect(reply?.to).toBe(30)
     expect(reply?.message.members.map((m) => m.node).sort()).toEqual(['a', 'self'])
     expect(swim.find('z')?.incarnation).toBe(4)

@@ -5,7 +5,7 @@ import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { StreamPing } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import type { Swim } from './swim.ts'
-import { alive, cluster } from '../../../../../../test/support/swim-bench.ts'
+import { alive, cluster } from '../../../../../../test/support/swim-fixture.ts'
 
 const SUSPECT = { tag: SWIM_TAGS.suspect, incarnation: 1, node: 'a' } as const
 

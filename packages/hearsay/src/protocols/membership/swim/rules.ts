@@ -79,7 +79,7 @@ export class StateRules {
       return
     }
     const moved = table.peer(known) !== alive.peer
-    if (moved && !this.#mayMove(known)) {
+    if (moved && !this.#canReclaimName(known)) {
       emit(this.#context, { type: 'name-conflict', member: table.view(known), claimant: alive.peer })
       return
     }
@@ -155,7 +155,7 @@ export class StateRules {
   }
 
   /** Returns whether another address may take the name: its holder has left or has been dead long enough. */
-  #mayMove(row: Row): boolean {
+  #canReclaimName(row: Row): boolean {
     const { table, env, options } = this.#context
     if (table.state(row) === 'left') return true
     const reclaim = options.deadNodeReclaimMs

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import type { MemberRecord } from './messages.ts'
-import { changedViews, changesOf, differingIndexes, haveVersionsOfBase } from './shared-views.ts'
+import { changedViews, changedRecords, differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 function viewOf(index: number, incarnation = 1): MemberView {
@@ -40,9 +40,9 @@ describe('member lists with a shared base', () => {
 
   it('report their changed records', () => {
     const list = changed([8, 2])
-    const { base, now, before } = changesOf(list) as NonNullable<ReturnType<typeof changesOf>>
+    const { base, now, before } = changedRecords(list) as NonNullable<ReturnType<typeof changedRecords>>
     expect([base === BASE, now, before]).toEqual([true, [list[2], list[8]], [BASE[2], BASE[8]]])
-    expect(changesOf([...list])).toBeUndefined()
+    expect(changedRecords([...list])).toBeUndefined()
   })
 
   it("keep the base's versions until one changes or the bases differ", () => {

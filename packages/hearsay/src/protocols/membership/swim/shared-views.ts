@@ -25,7 +25,7 @@ export function changedViews(
 }
 
 /** Returns a list's changed records and the base records they replace, or `undefined` if the list has no base. */
-export function changesOf(
+export function changedRecords(
   list: readonly MemberRecord[],
 ):
   | { readonly base: readonly MemberRecord[]; readonly now: MemberRecord[]; readonly before: MemberRecord[] }

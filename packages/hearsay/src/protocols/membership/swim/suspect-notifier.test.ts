@@ -5,7 +5,7 @@ import type { RecordingEnv } from '../../../core/recording-env.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 import { type SwimOptions, swimOptions } from './options.ts'
 import type { Swim } from './swim.ts'
-import { alive, cluster } from '../../../../../../test/support/swim-bench.ts'
+import { alive, cluster } from '../../../../../../test/support/swim-fixture.ts'
 
 const SUSPECT = { tag: SWIM_TAGS.suspect, incarnation: 1 } as const
 const NON_MEMBER = 99 as PeerId

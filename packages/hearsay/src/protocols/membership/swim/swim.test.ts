@@ -4,7 +4,7 @@ import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { Suspect } from './messages.ts'
 import { PLAIN_SWIM, type SwimOptions, swimOptions } from './options.ts'
 import { Swim } from './swim.ts'
-import { NOTHING, cluster, alive, ofTag, refusalOf, nextPing } from '../../../../../../test/support/swim-bench.ts'
+import { NOTHING, cluster, alive, sentWithTag, refusalEvent, nextPing } from '../../../../../../test/support/swim-fixture.ts'
 
 describe('a suspicion', () => {
   function suspect(swim: Swim, from: string): void {
@@ -38,7 +38,7 @@ describe('a suspicion', () => {
       suspect(swim, 'x')
       swim.pruneBroadcasts(0)
       for (let ms = 0; ms < 2000 && env.sent.length === 0; ms += 10) env.advance(swim, 10)
-      const isNotified = ofTag<Suspect>(env.takeSent(), SWIM_TAGS.suspect).length > 0
+      const isNotified = sentWithTag<Suspect>(env.takeSent(), SWIM_TAGS.suspect).length > 0
       expect([buddySystem, isNotified]).toEqual([buddySystem, buddySystem])
     }
   })
@@ -74,8 +74,8 @@ describe('leaving', () => {
     env.advance(swim, 1000)
     expect(swim.find('self')?.state).toBe('left')
     const sent = env.takeSent()
-    expect(ofTag(sent, SWIM_TAGS.dead)).not.toEqual([])
-    expect(ofTag(sent, SWIM_TAGS.alive)).toEqual([])
+    expect(sentWithTag(sent, SWIM_TAGS.dead)).not.toEqual([])
+    expect(sentWithTag(sent, SWIM_TAGS.alive)).toEqual([])
   })
 
   it('completes immediately when the node is alone', () => {
@@ -105,7 +105,7 @@ describe('a returning member', () => {
     swim.join(1 as PeerId)
     const attempts = env.takeSent().filter(({ message }) => message.tag === SWIM_TAGS.pushPull)
     expect(attempts).toHaveLength(1)
-    for (const { to, message } of attempts) swim.onEvent(refusalOf(to, message))
+    for (const { to, message } of attempts) swim.onEvent(refusalEvent(to, message))
     alive(swim, 1, 2)
     const { to, message } = nextPing(swim, env)
     swim.onMessage(to, { tag: SWIM_TAGS.ack, sequence: message.sequence, payload: NOTHING })

@@ -2,7 +2,7 @@ import { resolveNumericOptions, type Numbers } from '../../../base/numeric-optio
 import { OptionError } from '../../../base/option-error.ts'
 
 /** The numeric aggregation options. */
-interface AggregationNumbers {
+interface AggregationNumericOptions {
   /**
    * Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, like hearsay's other gossip.
    */
@@ -17,7 +17,7 @@ interface AggregationNumbers {
 }
 
 /** Aggregation options. If nodes disagree on the epoch length, the shortest one applies. */
-export interface AggregationOptions extends AggregationNumbers {
+export interface AggregationOptions extends AggregationNumericOptions {
   /**
    * `push-pull` (the default): two nodes swap half of their mass, with retransmission. `push-sum`: one node sends half
    * of its mass unacknowledged, which takes half the messages and nearly twice the cycles, and loses the mass of lost
@@ -26,9 +26,10 @@ export interface AggregationOptions extends AggregationNumbers {
   readonly method: 'push-pull' | 'push-sum'
 }
 
-const NUMBERS: AggregationNumbers = { periodMs: 1000, cycles: 30, maxQuantities: 64 }
+/** The default numeric aggregation options. */
+export const AGGREGATION_DEFAULTS: AggregationNumericOptions = { periodMs: 1000, cycles: 30, maxQuantities: 64 }
 
-const LIMITS: Record<keyof Numbers<AggregationNumbers>, { min: number; max: number; integer?: boolean }> = {
+const LIMITS: Record<keyof Numbers<AggregationNumericOptions>, { min: number; max: number; integer?: boolean }> = {
   periodMs: { min: 1, max: 86_400_000 },
   /** A weight that is halved more often without a response could underflow. */
   cycles: { min: 6, max: 500, integer: true },
@@ -40,5 +41,5 @@ export function aggregationOptions(overrides: Partial<AggregationOptions> = {}):
   const { method = 'push-pull', ...rest } = overrides
   if (method !== 'push-pull' && method !== 'push-sum')
     throw new OptionError('aggregation', 'method', method, 'push-pull or push-sum')
-  return { ...resolveNumericOptions<AggregationNumbers>('aggregation', NUMBERS, LIMITS, rest), method }
+  return { ...resolveNumericOptions<AggregationNumericOptions>('aggregation', AGGREGATION_DEFAULTS, LIMITS, rest), method }
 }

@@ -24,13 +24,13 @@ export class BoundedCounter extends Escrow {
   }
 
   /**
-   * Transfers the remaining rights of a permanently failed replica to `heir`.
+   * Transfers the remaining rights of a permanently failed replica to `successor`.
    *
-   * This is safe only if this replica has received every update of the failed one, and all callers name the same heir,
+   * This is safe only if this replica has received every update of the failed one, and all callers name the same successor,
    * so that they all produce the same delta.
    */
-  inherit(gone: string, heir: string): void {
+  inherit(gone: string, successor: string): void {
     const { rights } = this.balances.get(gone) ?? { rights: 0 }
-    if (rights > 0 && heir !== gone) this.count(gone, heir, rights)
+    if (rights > 0 && successor !== gone) this.count(gone, successor, rights)
   }
 }

@@ -35,7 +35,7 @@ export class DotStore implements CrdtState<DotStore> {
 
   /** Returns the dots of the entries at or below this path. */
   dotsUnder(path: Path): CausalContext {
-    return contextOf(this.#tree.under(path))
+    return dotsOfEntries(this.#tree.under(path))
   }
 
   /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
@@ -63,7 +63,7 @@ export class DotStore implements CrdtState<DotStore> {
 
   /** Writes the observed dots and the live dots. Each run takes a few bytes, however many entries it covers. */
   writeSummary(into: ByteWriter): void {
-    const live = contextOf(this.#all())
+    const live = dotsOfEntries(this.#all())
     const replicas = this.context.replicas()
     into.integer(replicas.length)
     for (const replica of replicas) {
@@ -76,7 +76,7 @@ export class DotStore implements CrdtState<DotStore> {
   since(summary: ByteReader): DotStore {
     const [seen, live] = readSummary(summary)
     const delta = this.removeDelta(this.context.without(seen))
-    delta.context.merge(live.without(contextOf(this.#all())).within(this.context))
+    delta.context.merge(live.without(dotsOfEntries(this.#all())).within(this.context))
     for (const entry of this.#all()) if (!seen.has(entry)) delta.#insert(entry)
     return delta
   }
@@ -150,7 +150,7 @@ export class DotStore implements CrdtState<DotStore> {
 }
 
 /** Returns the dots of the given entries. */
-export function contextOf(entries: Iterable<Entry>): CausalContext {
+export function dotsOfEntries(entries: Iterable<Entry>): CausalContext {
   const context = new CausalContext()
   for (const { replica, n } of entries) context.add(replica, n)
   return context

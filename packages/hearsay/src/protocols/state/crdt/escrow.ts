@@ -110,7 +110,7 @@ export abstract class Escrow implements CrdtHooks<CounterTable> {
     return this.#spend(validateReplicaId(this.#owner, to), validateAmount(this.#owner, amount))
   }
 
-  /** @internal */
+  /** Called by the replica after it has merged a remote change. Not for applications. */
   onRemoteDelta(delta: CounterTable): void {
     for (const [requester, name, count] of delta.entries()) {
       if (name.startsWith(REQUESTED) && this.isOwn(name.slice(REQUESTED.length)))
@@ -118,11 +118,11 @@ export abstract class Escrow implements CrdtHooks<CounterTable> {
     }
   }
 
-  /** @internal Transfers this replica's remaining rights to the largest holder. */
+  /** Called by the replica when it closes: transfers its remaining rights to the largest holder. Not for applications. */
   onClose(): void {
     const { available } = this
-    const [heir] = this.#others()
-    if (available > 0 && heir !== undefined) this.pay(this.account, heir.replica, available)
+    const [successor] = this.#others()
+    if (available > 0 && successor !== undefined) this.pay(this.account, successor.replica, available)
   }
 
   /** The account that holds this replica's rights. */

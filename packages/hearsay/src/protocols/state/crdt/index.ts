@@ -1,7 +1,6 @@
 export { BoundedCounter } from './bounded-counter.ts'
 export type { CausalType } from './causal-type.ts'
 export {
-  type CrdtHooks,
   type ReplicaContext,
   type Crdt,
   decodeState,
@@ -20,6 +19,6 @@ export { MvRegister } from './mv-register.ts'
 export { OrMap } from './or-map.ts'
 export { OrSet } from './or-set.ts'
 export { PnCounter } from './pn-counter.ts'
-export { CrdtReplica, type CrdtReplicaOptions } from './replica.ts'
+export { CrdtReplica } from './replica.ts'
 export { Stock } from './stock.ts'
 export { type FrequentItem, TopK } from './top-k.ts'

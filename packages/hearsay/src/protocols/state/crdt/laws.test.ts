@@ -26,26 +26,26 @@ import { ByteReader } from '../encoding/byte-reader.ts'
 import { encodeSummary } from './crdt.ts'
 
 // To test a new type, add one line with the type and an operation for a random number.
-obeysTheLaws(GCounter, (counter, n) => counter.add(n + 1))
-obeysTheLaws(PnCounter, (counter, n) => counter.add(n - 4))
-obeysTheLaws(BoundedCounter, (counter, n) =>
+checkCrdtLaws(GCounter, (counter, n) => counter.add(n + 1))
+checkCrdtLaws(PnCounter, (counter, n) => counter.add(n - 4))
+checkCrdtLaws(BoundedCounter, (counter, n) =>
   n > 6 ? counter.add(n) : n > 2 ? counter.take(n) : counter.transfer('bca'.charAt(n), 2),
 )
-obeysTheLaws(Stock, (stock, n) => (n > 6 ? stock.add(n) : n > 0 ? stock.take(n) : stock.transfer('b', 2)))
-obeysTheLaws(Flag, (flag, n) => (n > 4 ? flag.enable() : flag.disable()))
-obeysTheLaws(LwwRegister, (register, n) => register.set([n]))
-obeysTheLaws(LwwMap, (map, n) => (n > 2 ? map.set(`k${n % 3}`, n) : map.delete(`k${n}`)))
-obeysTheLaws(MvRegister, (register, n) => (n > 1 ? register.set({ n }) : register.resolve()))
-obeysTheLaws(OrSet, (set, n) => (n > 3 ? set.add(n % 4) : set.delete(n)))
-obeysTheLaws(OrMap, (map, n) => {
+checkCrdtLaws(Stock, (stock, n) => (n > 6 ? stock.add(n) : n > 0 ? stock.take(n) : stock.transfer('b', 2)))
+checkCrdtLaws(Flag, (flag, n) => (n > 4 ? flag.enable() : flag.disable()))
+checkCrdtLaws(LwwRegister, (register, n) => register.set([n]))
+checkCrdtLaws(LwwMap, (map, n) => (n > 2 ? map.set(`k${n % 3}`, n) : map.delete(`k${n}`)))
+checkCrdtLaws(MvRegister, (register, n) => (n > 1 ? register.set({ n }) : register.resolve()))
+checkCrdtLaws(OrSet, (set, n) => (n > 3 ? set.add(n % 4) : set.delete(n)))
+checkCrdtLaws(OrMap, (map, n) => {
   if (n > 6) map.at('tags', OrSet).add(n)
   else if (n > 4) map.at('likes', PnCounter).add(n)
   else if (n > 2) map.at('more', OrMap).at('title', MvRegister).set(n)
   else map.delete(['tags', 'likes', 'more'][n] as string)
 })
-obeysTheLaws(HyperLogLog, (sketch, n) => sketch.add(n))
-obeysTheLaws(TopK, (sketch, n) => sketch.add(`item ${n % 4}`, n + 1))
-obeysTheLaws(DdSketch, (sketch, n) => sketch.add((n - 4) * 1.5))
+checkCrdtLaws(HyperLogLog, (sketch, n) => sketch.add(n))
+checkCrdtLaws(TopK, (sketch, n) => sketch.add(`item ${n % 4}`, n + 1))
+checkCrdtLaws(DdSketch, (sketch, n) => sketch.add((n - 4) * 1.5))
 
 /** The states of three replicas after a random history, and helpers to work with them. */
 interface Scenario<S> {
@@ -58,7 +58,7 @@ interface Scenario<S> {
   readonly noise: readonly (readonly [place: number, byte: number])[]
 }
 
-type Law = <S extends CrdtState<S>>(scene: Scenario<S>) => void
+type Law = <S extends CrdtState<S>>(scenario: Scenario<S>) => void
 
 const LAWS: Readonly<Record<string, Law>> = {
   'merging is associative'({ states: [a, b, c], join }) {
@@ -115,7 +115,7 @@ const LAWS: Readonly<Record<string, Law>> = {
   },
 }
 
-function obeysTheLaws<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, act: (value: Api, n: number) => unknown): void {
+function checkCrdtLaws<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, act: (value: Api, n: number) => unknown): void {
   const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(7), fc.nat(9)), { maxLength: 20 })
   const noise = fc.array(fc.tuple(fc.nat(1000), fc.nat(255)), { maxLength: 8 })
   describe(type.kind, () => {

@@ -1,7 +1,7 @@
 import type { CausalContext } from '../clocks/causal-context.ts'
 import { compareValues, copyValue, type PlainValue } from '../encoding/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { contextOf, DotStore } from './dot-store.ts'
+import { dotsOfEntries, DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
 
 /**
@@ -57,6 +57,6 @@ export class MvRegister {
    */
   resolve(compare: (a: PlainValue, b: PlainValue) => number = compareValues): void {
     const losers = [...this.#context.state.at(this.#path)].sort((a, b) => compare(a.value, b.value)).slice(0, -1)
-    if (losers.length > 0) this.#context.apply(this.#context.state.removeDelta(contextOf(losers)))
+    if (losers.length > 0) this.#context.apply(this.#context.state.removeDelta(dotsOfEntries(losers)))
   }
 }

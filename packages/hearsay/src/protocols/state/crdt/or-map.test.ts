@@ -8,11 +8,11 @@ import { OrSet } from './or-set.ts'
 import { PnCounter } from './pn-counter.ts'
 import type { CrdtReplica } from './replica.ts'
 
-type Two<Api> = [CrdtReplica<DotStore, Api>, CrdtReplica<DotStore, Api>]
+type ReplicaPair<Api> = [CrdtReplica<DotStore, Api>, CrdtReplica<DotStore, Api>]
 
 describe('OrMap', () => {
   it('removes only the observed updates when a key is deleted', () => {
-    const [a, b] = createReplicas(OrMap, 'ab') as Two<OrMap>
+    const [a, b] = createReplicas(OrMap, 'ab') as ReplicaPair<OrMap>
     a.value.at('cart', OrSet).add('apples')
     a.value.at('cart', OrSet).add('pears')
     exchange([a, b])
@@ -23,7 +23,7 @@ describe('OrMap', () => {
   })
 
   it('supports nested maps and drops keys that become empty', () => {
-    const [a, b] = createReplicas(OrMap, 'ab') as Two<OrMap>
+    const [a, b] = createReplicas(OrMap, 'ab') as ReplicaPair<OrMap>
     const likes = a.value.at('articles', OrMap).at('first', PnCounter)
     likes.add(3)
     a.value.at('open', Flag).enable()
@@ -39,7 +39,7 @@ describe('OrMap', () => {
 
 describe('OrSet', () => {
   it('keeps an element that is added concurrently with its removal', () => {
-    const [a, b] = createReplicas(OrSet, 'ab') as Two<OrSet>
+    const [a, b] = createReplicas(OrSet, 'ab') as ReplicaPair<OrSet>
     a.value.add({ sku: 7 })
     exchange([a, b])
     expect([b.value.delete({ sku: 7 }), b.value.has({ sku: 7 }), b.value.delete({ sku: 7 })]).toEqual([
@@ -53,7 +53,7 @@ describe('OrSet', () => {
   })
 
   it('syncs in bytes proportional to the changes, not to the set size', () => {
-    const [a, b] = createReplicas(OrSet, 'ab') as Two<OrSet>
+    const [a, b] = createReplicas(OrSet, 'ab') as ReplicaPair<OrSet>
     for (let i = 0; i < 3000; i++) a.value.add(`guest ${i}`)
     b.receive(a.encode())
     for (let i = 0; i < 10; i++) {
@@ -67,7 +67,7 @@ describe('OrSet', () => {
   })
 
   it('keeps no tombstones', () => {
-    const [a, b] = createReplicas(OrSet, 'ab') as Two<OrSet>
+    const [a, b] = createReplicas(OrSet, 'ab') as ReplicaPair<OrSet>
     for (let i = 0; i < 500; i++) {
       a.value.add(`guest ${i}`)
       b.receive(a.encode())
@@ -81,7 +81,7 @@ describe('OrSet', () => {
 
 describe('MvRegister', () => {
   it('keeps concurrent values in a consistent order until a write replaces them', () => {
-    const [a, b] = createReplicas(MvRegister, 'ab') as Two<MvRegister>
+    const [a, b] = createReplicas(MvRegister, 'ab') as ReplicaPair<MvRegister>
     a.value.set('tea')
     b.value.set('coffee')
     exchange([a, b])
@@ -93,7 +93,7 @@ describe('MvRegister', () => {
   })
 
   it('reaches the same state when replicas resolve a conflict concurrently', () => {
-    const [a, b] = createReplicas(MvRegister, 'ab') as Two<MvRegister>
+    const [a, b] = createReplicas(MvRegister, 'ab') as ReplicaPair<MvRegister>
     a.value.set(3)
     b.value.set(20)
     exchange([a, b])
@@ -103,7 +103,7 @@ describe('MvRegister', () => {
   })
 
   it('replaces only the values in a causal context read on another replica', () => {
-    const [a, b] = createReplicas(MvRegister, 'ab') as Two<MvRegister>
+    const [a, b] = createReplicas(MvRegister, 'ab') as ReplicaPair<MvRegister>
     a.value.set(1)
     const { seen } = a.value
     a.value.set(2)
@@ -115,7 +115,7 @@ describe('MvRegister', () => {
 
 describe('PnCounter', () => {
   it('does not count twice after a lost delta', () => {
-    const [a, b] = createReplicas(PnCounter, 'ab') as Two<PnCounter>
+    const [a, b] = createReplicas(PnCounter, 'ab') as ReplicaPair<PnCounter>
     a.value.add(5)
     b.receive(a.encode())
     a.value.add(-2)
@@ -126,7 +126,7 @@ describe('PnCounter', () => {
   })
 
   it('rejects non-integer amounts', () => {
-    const [{ value }] = createReplicas(PnCounter, 'a') as Two<PnCounter>
+    const [{ value }] = createReplicas(PnCounter, 'a') as ReplicaPair<PnCounter>
     expect(() => value.add(0.5)).toThrow('PnCounter.amount is 0.5')
   })
 })

@@ -1,6 +1,6 @@
 import { OptionError } from '../../../base/option-error.ts'
 import type { ReplicaContext } from './crdt.ts'
-import { contextOf, DotStore } from './dot-store.ts'
+import { dotsOfEntries, DotStore } from './dot-store.ts'
 import type { Entry, Path } from './path-tree.ts'
 
 /**
@@ -34,7 +34,7 @@ export class PnCounter {
     const { state, replica } = this.#context
     const sum = amountOf(this.#newest().get(replica)) + amount
     const own = state.at(this.#path).filter((entry) => entry.replica === replica)
-    this.#context.apply(state.putDelta(replica, this.#path, sum, contextOf(own)))
+    this.#context.apply(state.putDelta(replica, this.#path, sum, dotsOfEntries(own)))
   }
 
   /**

@@ -6,7 +6,7 @@ import { CounterTable } from './counter-table.ts'
 /** Column in an account's own row: its number of witnesses plus one. A non-zero count means that the account exists. */
 const SIZE = `${RESERVED}#`
 /** Column: the cumulative spending limit that the account requests from its witnesses. */
-const WANTED = `${RESERVED}^`
+const REQUESTED = `${RESERVED}^`
 /** Column: set when the replica has moved to a newer account. */
 const RETIRED = `${RESERVED}>`
 /** Column: set when the replica has stopped. Any replica may set it, and all write the same count. */
@@ -32,7 +32,7 @@ const MAX_WITNESSES = 5
  *
  * Each replica has an account with up to five witnesses and spends only what at least half of them have granted in
  * advance, a quarter of its remaining rights at a time. When the replica stops, the witnesses close the account, and
- * all rights beyond their grants pass to an heir.
+ * all rights beyond their grants pass to an successor.
  *
  * @example
  * const tickets = node.crdt('tickets', Stock).value
@@ -71,7 +71,7 @@ export class Stock extends Escrow {
   override onRemoteDelta(delta: CounterTable): void {
     let isRelevant = false
     for (const [account, name] of delta.entries()) {
-      if (name === WANTED || name === GONE || name === SIZE) this.#attest(account)
+      if (name === REQUESTED || name === GONE || name === SIZE) this.#attest(account)
       isRelevant ||= this.#isRelevant(name)
     }
     if (isRelevant) this.#maintainAccounts()
@@ -118,28 +118,28 @@ export class Stock extends Escrow {
     return Math.max(0, Math.min(rights, this.#grantedTo(account) - paid))
   }
 
-  /** Also moves the rights of a closed account that exceed its grants to its heir, whose account may be closed too. */
+  /** Also moves the rights of a closed account that exceed its grants to its successor, whose account may be closed too. */
   protected override computeBalances(): Map<string, Balance> {
     const balances = super.computeBalances()
     const closedAccounts = this.#closedAccounts()
     let isMoving = true
     for (let round = closedAccounts.length; isMoving && round > 0; round--) {
       isMoving = false
-      for (const { account, heir, granted } of closedAccounts) {
+      for (const { account, successor, granted } of closedAccounts) {
         const { rights, paid } = balances.get(account) ?? { rights: 0, paid: 0 }
         const rest = rights + paid - granted
         if (rest <= 0) continue
         isMoving = true
         balances.set(account, { rights: rights - rest, paid })
-        const { rights: own, paid: spent } = balances.get(heir) ?? { rights: 0, paid: 0 }
-        balances.set(heir, { rights: own + rest, paid: spent })
+        const { rights: own, paid: spent } = balances.get(successor) ?? { rights: 0, paid: 0 }
+        balances.set(successor, { rights: own + rest, paid: spent })
       }
     }
     return balances
   }
 
   /** Returns the accounts that a majority of their witnesses have closed. */
-  #closedAccounts(): { readonly account: string; readonly heir: string; readonly granted: number }[] {
+  #closedAccounts(): { readonly account: string; readonly successor: string; readonly granted: number }[] {
     const { state } = this.context
     return [...state.replicas()]
       .filter((account) => this.isGone(account))
@@ -149,7 +149,7 @@ export class Stock extends Escrow {
         const last = grants.sort((a, b) => a - b)[witnesses.length >> 1]
         if (last === undefined) return []
         const granted = Math.min(last, state.get(account, SETTLED) || last) - 1
-        return [{ account, heir: witnesses[0] as string, granted }]
+        return [{ account, successor: witnesses[0] as string, granted }]
       })
   }
 
@@ -184,8 +184,8 @@ export class Stock extends Escrow {
     if (witness === undefined || this.#has(witness, CLOSED + account)) return
     const granted = state.get(witness, GRANTED + account)
     if (this.isGone(account)) this.count(witness, CLOSED + account, granted + 1)
-    else if (state.get(account, WANTED) > granted) {
-      this.count(witness, GRANTED + account, state.get(account, WANTED) - granted)
+    else if (state.get(account, REQUESTED) > granted) {
+      this.count(witness, GRANTED + account, state.get(account, REQUESTED) - granted)
     }
   }
 
@@ -222,11 +222,11 @@ export class Stock extends Escrow {
   /** Requests grants ahead of demand. */
   #requestGrant(account: string, amount = 0): void {
     const { rights, paid } = this.balances.get(account) ?? { rights: 0, paid: 0 }
-    const wanted = this.context.state.get(account, WANTED)
+    const requested = this.context.state.get(account, REQUESTED)
     if (rights <= 0 || this.isGone(account) || this.#witnessesOf(account).length === 0) return
-    if (wanted - paid >= Math.max(amount, (rights * GRANT_FRACTION) / 2)) return
+    if (requested - paid >= Math.max(amount, (rights * GRANT_FRACTION) / 2)) return
     const amountToRequest = Math.min(rights, Math.max(amount, Math.ceil(rights * GRANT_FRACTION)))
-    if (paid + amountToRequest > wanted) this.count(account, WANTED, paid + amountToRequest - wanted)
+    if (paid + amountToRequest > requested) this.count(account, REQUESTED, paid + amountToRequest - requested)
   }
 
   /** Returns whether a new account is needed. An account without rights does not need new witnesses. */

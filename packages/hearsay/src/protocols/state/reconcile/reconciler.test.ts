@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { codedSetOf, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../test/support/item-sets.ts'
+import { createCodedSet, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../test/support/item-sets.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
 import { AnyResponder } from './any-responder.ts'
 import { AutoInitiator } from './auto/auto.ts'
@@ -30,8 +30,8 @@ describe.each(Object.keys(METHODS))('reconciliation method %s', (name) => {
     fc.assert(
       fc.property(fc.nat(), size, size, size, (seed, common, mine, theirs) => {
         const items = itemsOf(seed, common + mine + theirs)
-        const ours = codedSetOf(items.slice(0, common + mine))
-        const other = codedSetOf([...items.slice(0, common), ...items.slice(common + mine)])
+        const ours = createCodedSet(items.slice(0, common + mine))
+        const other = createCodedSet([...items.slice(0, common), ...items.slice(common + mine)])
         const reconciler = reconcile(createInitiator(ours), new AnyResponder(other))
         expect(reconciler.isDone).toBe(true)
         const expected = differenceOf(items.slice(common, common + mine), items.slice(common + mine))
@@ -43,7 +43,7 @@ describe.each(Object.keys(METHODS))('reconciliation method %s', (name) => {
 
   it('finishes or throws DecodeError or ReconcileError when a message is corrupted or truncated', () => {
     const items = itemsOf(1, 120)
-    const [ours, other] = [codedSetOf(items.slice(20)), codedSetOf(items.slice(0, 100))]
+    const [ours, other] = [createCodedSet(items.slice(20)), createCodedSet(items.slice(0, 100))]
     const responder = new AnyResponder(other)
     const damage = fc.record({
       at: fc.nat(),
@@ -75,8 +75,8 @@ describe.each(Object.keys(METHODS))('reconciliation method %s', (name) => {
 
 describe('Reconciler limits', () => {
   const items = itemsOf(2, 2000)
-  const ours = codedSetOf(items.slice(0, 1500))
-  const other = new AnyResponder(codedSetOf(items.slice(500)))
+  const ours = createCodedSet(items.slice(0, 1500))
+  const other = new AnyResponder(createCodedSet(items.slice(500)))
 
   it('stops at maxRoundTrips', () => {
     const reconciler = new Reconciler(new MerkleInitiator(ours.set, ours.key), { maxRoundTrips: 1 })

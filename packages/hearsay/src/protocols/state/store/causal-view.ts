@@ -127,11 +127,11 @@ export class CausalView {
 
   #coveringVersions(key: string, dependencies: readonly CausalDependency[]): readonly CausalDependency[] {
     const record = this.read(key)
-    const isFit = dependencies.every(
+    const areDependenciesValid = dependencies.every(
       (dependency) => dependency.isExact && record !== undefined && satisfies(record, dependency),
     )
     const versions = record?.versions ?? []
-    if (!isFit || versions.length >= dependencies.length || versions.some((one) => one.dependencies === undefined))
+    if (!areDependenciesValid || versions.length >= dependencies.length || versions.some((one) => one.dependencies === undefined))
       return dependencies
     return versions.flatMap((version) => this.dependenciesOn(key, version))
   }

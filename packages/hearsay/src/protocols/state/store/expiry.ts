@@ -1,7 +1,7 @@
 import { encodeRecord, type EncodedRecord, type StoreRecord } from './record.ts'
 
 /** Returns the time at which a record's last version expires, or Infinity. */
-export function expiryOf({ versions }: Pick<StoreRecord, 'versions'>): number {
+export function expiryTime({ versions }: Pick<StoreRecord, 'versions'>): number {
   return Math.max(...versions.map(({ untilMs }) => untilMs))
 }
 
@@ -20,7 +20,7 @@ export function toTombstone(record: StoreRecord): EncodedRecord {
  * nodes that reactivate it at about the same time produce the same record.
  */
 export function reactivate(record: StoreRecord, nowMs: number, lifetimeMs: number): EncodedRecord {
-  const end = expiryOf(record)
+  const end = expiryTime(record)
   const untilMs = end + lifetimeMs * (Math.floor((nowMs - end) / lifetimeMs) + 2)
   return encodeRecord({
     ...record,

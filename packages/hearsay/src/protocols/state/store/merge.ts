@@ -83,9 +83,9 @@ function compareRecords(a: EncodedRecord, b: EncodedRecord): number {
 
 /** Returns the versions of `record` that `other` has not replaced. */
 function survivingVersions(record: EncodedRecord, other: EncodedRecord): Version[] {
-  const isThere = ({ stamp }: Version): boolean =>
+  const isPresent = ({ stamp }: Version): boolean =>
     other.versions.some((version) => compareTimestamps(version.stamp, stamp) === 0)
-  return record.versions.filter((version) => isThere(version) || !covers(other.seen, version.stamp))
+  return record.versions.filter((version) => isPresent(version) || !covers(other.seen, version.stamp))
 }
 
 /** Sorts versions newest first and removes duplicates, which may differ in their expiry time. */

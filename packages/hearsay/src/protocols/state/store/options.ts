@@ -39,7 +39,8 @@ export interface StoreOptions {
 
 const DAY_MS = 86_400_000
 
-const DEFAULTS: StoreOptions = {
+/** The default store options. */
+export const STORE_DEFAULTS: StoreOptions = {
   periodMs: 1000,
   fanout: 4,
   bytesPerSecond: 8_388_608,
@@ -65,5 +66,5 @@ const LIMITS: Record<keyof StoreOptions, NumberRange> = {
 
 /** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
 export function storeOptions(overrides: Partial<StoreOptions>): StoreOptions {
-  return resolveNumericOptions('store', DEFAULTS, LIMITS, overrides)
+  return resolveNumericOptions('store', STORE_DEFAULTS, LIMITS, overrides)
 }

@@ -1,6 +1,6 @@
 import { areEqual } from '../reconcile/words.ts'
 import { mergeRecords, type VersionRetention } from './merge.ts'
-import { reactivate, toTombstone, expiryOf } from './expiry.ts'
+import { reactivate, toTombstone, expiryTime } from './expiry.ts'
 import type { EncodedRecord } from './record.ts'
 
 /** Options for {@link mergeReceived}. */
@@ -23,9 +23,9 @@ export function mergeReceived(
   options: ReceiveOptions,
 ): EncodedRecord | undefined {
   const { retention, nowMs, tombstoneMs } = options
-  const isExpired = expiryOf(theirs) <= nowMs
+  const isExpired = expiryTime(theirs) <= nowMs
   if (ours === undefined) return isExpired ? undefined : theirs
   const joined = mergeRecords(ours, isExpired ? toTombstone(theirs) : theirs, retention)
   const isObsolete = joined === ours && !isExpired && !areEqual(ours.id, theirs.id)
-  return isObsolete && expiryOf(ours) <= nowMs ? reactivate(ours, nowMs, tombstoneMs) : joined
+  return isObsolete && expiryTime(ours) <= nowMs ? reactivate(ours, nowMs, tombstoneMs) : joined
 }

@@ -83,7 +83,7 @@ export class RecordBuilder {
   #lastOf(writes: readonly StoreWrite[], stamps: readonly HybridTimestamp[]): readonly CausalDependency[] {
     const [last, stamp] = [writes.at(-1), stamps.at(-1)]
     if (last === undefined || stamp === undefined) return []
-    const version = { stamp, untilMs: this.#expiryOf(last, stamp), value: last.value }
+    const version = { stamp, untilMs: this.#expiryTime(last, stamp), value: last.value }
     return this.#host.view.dependenciesOn(last.key, version, true)
   }
 
@@ -140,13 +140,13 @@ export class RecordBuilder {
     dependencies?: readonly CausalDependency[],
   ): EncodedRecord {
     const { key, value, seen } = one
-    const version = { stamp, untilMs: this.#expiryOf(one, stamp), value }
+    const version = { stamp, untilMs: this.#expiryTime(one, stamp), value }
     const isPlain = dependencies === undefined && (before === undefined || !hasDependencies(before))
     const latest = isPlain ? version : { ...version, dependencies: this.#allDependencies(before, one, dependencies) }
     return encodeRecord(applyWrite(before, key, latest, this.#host.policies.retentionOf(key), seen))
   }
 
-  #expiryOf({ value, ttlMs = Number.POSITIVE_INFINITY }: StoreWrite, { wallMs }: HybridTimestamp): number {
+  #expiryTime({ value, ttlMs = Number.POSITIVE_INFINITY }: StoreWrite, { wallMs }: HybridTimestamp): number {
     const end = wallMs + Math.ceil(value === undefined ? this.#host.options.tombstoneMs : ttlMs)
     return Number.isSafeInteger(end) ? end : Number.POSITIVE_INFINITY
   }

@@ -3,7 +3,7 @@ import { ByteWriter } from '../encoding/byte-writer.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
 import { eachId, ItemSet } from '../reconcile/items/item-set.ts'
 import { areEqual } from '../reconcile/words.ts'
-import { toTombstone, expiryOf, hasValue } from './expiry.ts'
+import { toTombstone, expiryTime, hasValue } from './expiry.ts'
 import { hasDependencies, peekKey, encodeRecord, type EncodedRecord, decodeRecord } from './record.ts'
 import { SortedList } from './sorted-list.ts'
 import type { RecordStorage } from './storage.ts'
@@ -143,8 +143,8 @@ export class RecordTable {
   /** Writes changes atomically. Once they are durable, they are indexed and `onDurable` is called. */
   write(changes: readonly Change[], onDurable: () => void): void {
     for (const { key, before, after } of changes) {
-      const wasThere = this.#damaged.delete(key) || before !== undefined
-      this.#size += Number(after !== undefined) - Number(wasThere)
+      const existed = this.#damaged.delete(key) || before !== undefined
+      this.#size += Number(after !== undefined) - Number(existed)
     }
     const batch = changes.map(({ key, after }) => [key, after?.bytes] as const)
     for (const change of changes) this.#unflushed.set(change.key, change)
@@ -204,7 +204,7 @@ export class RecordTable {
   }
 
   #expireRecord(record: EncodedRecord, now: number): Change[] {
-    const end = expiryOf(record)
+    const end = expiryTime(record)
     if (now >= end + this.#options.dormantMs) return [{ key: record.key, before: record, after: undefined }]
     this.#replace({ key: record.key, before: record, after: record })
     return now >= end && hasValue(record) ? [{ key: record.key, before: record, after: toTombstone(record) }] : []
@@ -216,7 +216,7 @@ export class RecordTable {
   }
 
   #index({ key, id, versions }: EncodedRecord): void {
-    const end = expiryOf({ versions })
+    const end = expiryTime({ versions })
     const isExpired = end <= this.#options.wallMs()
     if (!isExpired) {
       if (this.set.add({ time: 0, id })) this.#count(versions, 1)
@@ -228,7 +228,7 @@ export class RecordTable {
   }
 
   #unindex({ key, id, versions }: EncodedRecord): void {
-    const end = expiryOf({ versions })
+    const end = expiryTime({ versions })
     if (this.set.delete({ time: 0, id })) this.#count(versions, -1)
     this.#keys.delete(textOf(id))
     this.#deadlines.delete({ atMs: end, key })

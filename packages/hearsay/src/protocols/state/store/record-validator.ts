@@ -40,7 +40,7 @@ export class RecordValidator {
   }
 
   /** Returns the changes that result from merging a peer's records. If a key occurs twice, the first change wins. */
-  changesOf(from: PeerId, records: readonly Uint8Array[]): Change[] {
+  changedRecords(from: PeerId, records: readonly Uint8Array[]): Change[] {
     const changes = new Map<string, Change>()
     for (const bytes of records) {
       const theirs = this.#read(from, bytes)

@@ -8,7 +8,7 @@ import { CodedSet } from '../reconcile/rateless/coded-set.ts'
 export type Secrets = readonly [Uint8Array, ...Uint8Array[]]
 
 /** The coded set and responder for one secret. */
-interface Comparer {
+interface CachedResponder {
   readonly coded: CodedSet
   readonly responder: Responder
 }
@@ -20,7 +20,7 @@ interface Comparer {
 export class ResponderCache {
   readonly #set: ItemSet
   #secrets: Secrets
-  readonly #bySecret = new Map<number, Comparer>()
+  readonly #bySecret = new Map<number, CachedResponder>()
 
   /** @throws {RangeError} If the first secret is not 16 bytes long. */
   constructor(set: ItemSet, secrets: Secrets) {
@@ -51,7 +51,7 @@ export class ResponderCache {
     }
   }
 
-  #comparer(secret: Uint8Array): Comparer {
+  #comparer(secret: Uint8Array): CachedResponder {
     const name = secretId(secret)
     const known = this.#bySecret.get(name)
     if (known !== undefined) return known

@@ -369,16 +369,16 @@ export class StoreReplica implements Layer<StoreMessage> {
     const unseen = records.filter((record) => !this.#records.holds(record))
     if (unseen.length === 0 && requestId === 0) return
     const { rejected } = this.#validator
-    const changes = this.#validator.changesOf(from, unseen)
-    const isWhole = this.#validator.rejected === rejected
+    const changes = this.#validator.changedRecords(from, unseen)
+    const isComplete = this.#validator.rejected === rejected
     this.#commit(changes, () => {
       if (!isDirect) this.#pusher.forward(changes)
-      if (requestId !== 0 && isWhole) this.#sender.send(from, { tag: STORE_TAGS.writeAck, requestId })
+      if (requestId !== 0 && isComplete) this.#sender.send(from, { tag: STORE_TAGS.writeAck, requestId })
     })
   }
 
   #onBatch(from: PeerId, batch: RecordBatch): void {
-    const changes = this.#validator.changesOf(from, batch.records)
+    const changes = this.#validator.changedRecords(from, batch.records)
     this.#commit(changes, () => this.#antiEntropy.onBatch(batch, changes))
   }
 

@@ -35,7 +35,12 @@ export interface StoreMultiplexerPorts {
   readonly bytes: StoreMessageCodec
 }
 
-/** The protocol layer that runs all named stores of a node. Each store syncs only with the peers that have it open. */
+/**
+ * The protocol layer that runs all named stores of a node. Each store syncs only with the peers that have it open.
+ *
+ * @example
+ * const createStores = (ports: StoreMultiplexerPorts) => new StoreMultiplexer(env, ports)
+ */
 export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
   readonly eventTypes: readonly string[] = ['peers-found']
   readonly #env: Env<StoreMultiplexerMessage>
@@ -123,7 +128,7 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
 
   onEvent(event: LayerEvent): void {
     const discoveryEvent = event as PeersFoundEvent
-    if (discoveryEvent.type === 'peers-found') this.#onMet(discoveryEvent)
+    if (discoveryEvent.type === 'peers-found') this.#onPeersFound(discoveryEvent)
   }
 
   #byId(id: number): MultiplexedStore | undefined {
@@ -131,7 +136,7 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
     return undefined
   }
 
-  #onMet({ interest, peers }: PeersFoundEvent): void {
+  #onPeersFound({ interest, peers }: PeersFoundEvent): void {
     const key = toHex(interest)
     const open = [...this.#open.values()].find(({ name }) => toHex(rendezvousKey(name)) === key)
     if (open === undefined || peers.length === 0) return

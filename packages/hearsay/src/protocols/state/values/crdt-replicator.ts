@@ -47,6 +47,10 @@ export interface CrdtReplicatorPorts {
  * The protocol layer that replicates named CRDTs. Deltas are broadcast, and missed ones are repaired by anti-entropy:
  * peers compare hashes and, if those differ, exchange summaries and deltas in both directions. The interval backs off
  * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
+ *
+ * @example
+ * const clock = new HybridClock(Date.now, { node: 1 })
+ * const createReplicator = (ports: CrdtReplicatorPorts) => new CrdtReplicator(env, 'web-1', clock, ports)
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   readonly eventTypes: readonly string[] = ['delivered', 'peers-found', 'member-joined', 'member-gone']
@@ -131,7 +135,7 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   onEvent(event: LayerEvent): void {
     const stackEvent = event as DeliveredEvent | PeersFoundEvent | MemberJoinedEvent | MemberGoneEvent
     if (stackEvent.type === 'delivered' && stackEvent.from !== this.#env.self) this.#onBroadcast(stackEvent.payload)
-    else if (stackEvent.type === 'peers-found') this.#onMet(stackEvent)
+    else if (stackEvent.type === 'peers-found') this.#onPeersFound(stackEvent)
     else if (stackEvent.type === 'member-joined') for (const value of this.#open.values()) this.#resetInterval(value)
     else if (stackEvent.type === 'member-gone')
       for (const value of this.#open.values()) onNodeGone(value, stackEvent.member.node)
@@ -180,7 +184,7 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     if (delta.length > 0 && value.replica.receive(delta)) this.#onChange(value)
   }
 
-  #onMet({ interest, peers }: PeersFoundEvent): void {
+  #onPeersFound({ interest, peers }: PeersFoundEvent): void {
     const key = toHex(interest)
     const value = [...this.#open.values()].find((one) => toHex(one.interest) === key)
     if (value === undefined) return

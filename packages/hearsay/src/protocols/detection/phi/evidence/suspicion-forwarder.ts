@@ -3,7 +3,12 @@ import type { Layer } from '../../../../core/layer.ts'
 import type { SuspicionSink } from '../../../../core/ports.ts'
 import type { AccrualEvent } from '../heartbeats/events.ts'
 
-/** Forwards heartbeat suspicions to SWIM, which handles them like any other suspicion. */
+/**
+ * Forwards heartbeat suspicions to SWIM, which handles them like any other suspicion.
+ *
+ * @example
+ * const forwarder = new SuspicionForwarder(swim) // add it to the stack above the heartbeats
+ */
 export class SuspicionForwarder implements Layer {
   readonly #membership: SuspicionSink
 

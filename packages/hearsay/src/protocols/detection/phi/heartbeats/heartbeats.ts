@@ -6,7 +6,7 @@ import type { Membership, MembershipEvent } from '../../../../core/ports.ts'
 import { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
 import type { AccrualEvent } from './events.ts'
 import type { Heartbeat } from './messages.ts'
-import { type HeartbeatOptions, heartbeatOptions, phiOf } from './options.ts'
+import { type HeartbeatOptions, heartbeatOptions, levelPhi } from './options.ts'
 import { PeerMonitor } from './peer-monitor.ts'
 import { ringNeighbors } from './watch-ring.ts'
 
@@ -115,7 +115,7 @@ export class Heartbeats implements Layer<Heartbeat> {
     if (isOverdue) watch.detector.heartbeat(now)
     const phi = watch.detector.phi(now)
     for (const [i, level] of this.#options.levels.entries()) {
-      const threshold = phiOf(level)
+      const threshold = levelPhi(level)
       if (phi < threshold || watch.suspected[i] === true) continue
       watch.suspected[i] = true
       this.#emit({ type: 'accrual-suspect', peer, phi, threshold })
@@ -129,7 +129,7 @@ export class Heartbeats implements Layer<Heartbeat> {
       if (watch.suspected[i] !== true) continue
       watch.suspected[i] = false
       if (wasFalseAlarm && typeof level !== 'number') level.onFalseAlarm()
-      this.#emit({ type: 'accrual-trust', peer, phi, threshold: phiOf(level), wasFalseAlarm })
+      this.#emit({ type: 'accrual-trust', peer, phi, threshold: levelPhi(level), wasFalseAlarm })
     }
   }
 
@@ -163,10 +163,10 @@ export class Heartbeats implements Layer<Heartbeat> {
     this.#isStale = false
     const { watchers, watched } = this.#peers()
     this.#targets = watchers
-    const wanted = new Set(watched)
-    for (const peer of this.#watches.keys()) if (!wanted.has(peer)) this.#watches.delete(peer)
+    const watchedSet = new Set(watched)
+    for (const peer of this.#watches.keys()) if (!watchedSet.has(peer)) this.#watches.delete(peer)
     const now = this.#env.now()
-    for (const peer of wanted) if (!this.#watches.has(peer)) this.#watches.set(peer, this.#newWatch(now))
+    for (const peer of watchedSet) if (!this.#watches.has(peer)) this.#watches.set(peer, this.#newWatch(now))
   }
 
   #newWatch(now: number, previousInstanceId?: number): PeerMonitor {

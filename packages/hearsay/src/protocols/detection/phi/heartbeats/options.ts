@@ -42,7 +42,8 @@ export interface HeartbeatOptions extends HeartbeatNumericOptions {
   readonly createDetector: () => AccrualDetector
 }
 
-const DEFAULTS: HeartbeatNumericOptions = {
+/** The default numeric heartbeat options. */
+export const HEARTBEAT_DEFAULTS: HeartbeatNumericOptions = {
   intervalMs: 1000,
   checkIntervalMs: 100,
   firstHeartbeatWithinMs: 1000,
@@ -61,19 +62,19 @@ const LIMITS = {
  */
 export function heartbeatOptions(overrides: Partial<HeartbeatOptions> = {}): HeartbeatOptions {
   const { levels = [PHI_ACCRUAL_DEFAULTS.threshold], createDetector, ...numbers } = overrides
-  const checked = resolveNumericOptions('Heartbeats', DEFAULTS, LIMITS, numbers)
+  const checked = resolveNumericOptions('Heartbeats', HEARTBEAT_DEFAULTS, LIMITS, numbers)
   for (const level of levels) checkLevel(level)
   const createDefault = (): AccrualDetector => new PhiAccrual({ firstIntervalMs: checked.intervalMs })
   return { ...checked, levels, createDetector: createDetector ?? createDefault }
 }
 
 /** Returns a level's current φ. */
-export function phiOf(level: Level): number {
+export function levelPhi(level: Level): number {
   return typeof level === 'number' ? level : level.value
 }
 
 function checkLevel(level: Level): void {
-  const phi = phiOf(level)
+  const phi = levelPhi(level)
   if (phi >= THRESHOLD.min && phi <= THRESHOLD.max) return
   const expected = `a number from ${THRESHOLD.min} to ${THRESHOLD.max}`
   throw new OptionError('Heartbeats', 'levels', phi, expected)

@@ -231,7 +231,7 @@ describe('announcements', () => {
 
 describe('hostile input', () => {
   it('stays bounded under a flood of announcements', () => {
-    const [layer, env] = node(2, { maxWanted: 300, maxAnnounced: 200, maxInFlight: 10, maxQueued: 100 })
+    const [layer, env] = node(2, { maxMissing: 300, maxAnnounced: 200, maxInFlight: 10, maxQueued: 100 })
     for (let i = 0; i < 1000; i++) {
       layer.onMessage(1 as PeerId, announce(...Array.from({ length: 200 }, (_, j) => i * 200 + j)))
     }

@@ -47,23 +47,23 @@ export interface Sketch extends Message {
 }
 
 /** Requests a larger sketch because decoding failed (BIP330's reqsketchext). */
-export interface Extend extends Message {
+export interface SketchExtensionRequest extends Message {
   readonly tag: typeof RELAY_TAGS.extend
   readonly round: number
 }
 
 /** Ends a round (BIP330's reconcildiff). */
-export interface Settle extends Message {
+export interface ReconcileDiff extends Message {
   readonly tag: typeof RELAY_TAGS.settle
   readonly round: number
   /** Whether the difference was decoded. If not, both sides announce their whole set. */
   readonly isKnown: boolean
   /** The short ids that the sender lacks. */
-  readonly wanted: readonly number[]
+  readonly missing: readonly number[]
 }
 
 /** The messages of set reconciliation. */
-export type ReconciliationMessage = Compare | Sketch | Extend | Settle
+export type ReconciliationMessage = Compare | Sketch | SketchExtensionRequest | ReconcileDiff
 
 /** The messages of the announce-request protocol. */
 export type AnnounceMessage = Announce | Request | Item | NotFound | ReconciliationMessage

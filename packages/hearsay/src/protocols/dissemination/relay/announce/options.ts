@@ -13,7 +13,7 @@ export interface AnnounceOptions {
   /** Request timeout, in milliseconds. Default: 2000, because neighbors are monitored. Bitcoin uses 60000. */
   readonly requestTimeoutMs: number
   /** Maximum missing messages tracked at once. Default: 20000. */
-  readonly maxWanted: number
+  readonly maxMissing: number
   /** Maximum unrequested announcements tracked per neighbor. Default: 5000 (Bitcoin). */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 100 (Bitcoin). */
@@ -45,7 +45,7 @@ export interface AnnounceOptions {
 export const ANNOUNCE_DEFAULTS: AnnounceOptions = {
   trickleMs: 2000,
   requestTimeoutMs: 2000,
-  maxWanted: 20_000,
+  maxMissing: 20_000,
   maxAnnounced: 5000,
   maxInFlight: 100,
   maxQueued: 20_000,
@@ -63,7 +63,7 @@ const COUNT: NumberRange = { min: 1, max: 0x40000000, integer: true }
 const LIMITS = {
   trickleMs: { ...MS, min: 0 },
   requestTimeoutMs: MS,
-  maxWanted: COUNT,
+  maxMissing: COUNT,
   maxAnnounced: COUNT,
   maxInFlight: COUNT,
   maxQueued: COUNT,

@@ -106,8 +106,8 @@ describe('reconciliation', () => {
       { tag: ANNOUNCE_TAGS.sketch, round, sums: new Uint8Array(1_000_003).fill(9) },
       ...[Number.NaN, -1e300, 1e300].map((size) => ({ tag: ANNOUNCE_TAGS.compare, round: 0, size, share: size })),
       { tag: ANNOUNCE_TAGS.extend, round: 0 },
-      { tag: ANNOUNCE_TAGS.settle, round: 0, isKnown: true, wanted: new Array<number>(100_000).fill(3) },
-      { tag: ANNOUNCE_TAGS.settle, round: 0, isKnown: true, wanted: [] },
+      { tag: ANNOUNCE_TAGS.settle, round: 0, isKnown: true, missing: new Array<number>(100_000).fill(3) },
+      { tag: ANNOUNCE_TAGS.settle, round: 0, isKnown: true, missing: [] },
     ]
     for (const message of malformed) layer.onMessage(1 as PeerId, message)
     const longest = Math.max(

@@ -2,7 +2,7 @@ import type { Env, PeerId } from '../../../../core/env.ts'
 import { RELAY_TAGS } from '../../../../core/tags.ts'
 import { PinSketch } from '../sketch/pin-sketch.ts'
 import type { AnnounceLink } from './announce-link.ts'
-import type { AnnounceMessage, Compare, ReconciliationMessage, Settle, Sketch } from './messages.ts'
+import type { AnnounceMessage, Compare, ReconciliationMessage, ReconcileDiff, Sketch } from './messages.ts'
 import { ShortSet } from './short-set.ts'
 
 /** The parts of the relay that reconciliation uses. */
@@ -104,8 +104,8 @@ export class Reconciliation {
     }
     rounds.outgoing = undefined
     if (difference !== undefined) rounds.share = relativeDifference(outgoing.set, difference)
-    const wanted = difference?.filter((short) => !outgoing.set.has(short)) ?? []
-    this.#ports.send(from, { tag: RELAY_TAGS.settle, round, isKnown: difference !== undefined, wanted })
+    const missing = difference?.filter((short) => !outgoing.set.has(short)) ?? []
+    this.#ports.send(from, { tag: RELAY_TAGS.settle, round, isKnown: difference !== undefined, missing })
     this.#conclude(from, link, outgoing.set, difference)
   }
 
@@ -115,8 +115,8 @@ export class Reconciliation {
     this.#ports.send(from, { tag: RELAY_TAGS.sketch, round: set.round, sums })
   }
 
-  #onSettle(from: PeerId, link: AnnounceLink, set: ShortSet, { isKnown, wanted }: Settle): void {
-    this.#conclude(from, link, set, isKnown ? wanted.slice(0, 2 * MAX_SUMS) : undefined)
+  #onSettle(from: PeerId, link: AnnounceLink, set: ShortSet, { isKnown, missing }: ReconcileDiff): void {
+    this.#conclude(from, link, set, isKnown ? missing.slice(0, 2 * MAX_SUMS) : undefined)
   }
 
   /**

@@ -326,7 +326,7 @@ describe('hostile input', () => {
   })
 
   it('stays bounded under a flood of headers', () => {
-    const [layer] = node(2, { maxAnnounced: 5, maxInFlight: 3, maxWanted: 10 })
+    const [layer] = node(2, { maxAnnounced: 5, maxInFlight: 3, maxMissing: 10 })
     for (let i = 0; i < 5000; i++) {
       const own = createBatch(sha256, Uint8Array.of(i & 255, i >> 8), []).header
       layer.onMessage(1 as PeerId, { tag: H, header: own })

@@ -101,12 +101,12 @@ export class BatchRelay implements Layer<BatchMessage> {
     this.#sampler = sampler
     this.#setup = setup
     this.#options = batchOptions(options)
-    const { maxHighBandwidthPeers, maxPooled, maxPooledBytes, maxSeenIds, maxRetained, maxWanted } = this.#options
+    const { maxHighBandwidthPeers, maxPooled, maxPooledBytes, maxSeenIds, maxRetained, maxMissing } = this.#options
     this.#highBandwidth = new HighBandwidthPeers(maxHighBandwidthPeers)
     this.#pool = new ItemPool(setup.hash, maxPooled, maxPooledBytes)
     this.#seen = new BoundedMap(maxSeenIds)
     this.#retained = new BoundedMap(maxRetained)
-    this.#partials = new BoundedMap(maxWanted)
+    this.#partials = new BoundedMap(maxMissing)
     this.#requests = new RequestTracker(env, TIMER.missing, this.#options, (peer, id) => this.#request(peer, id))
   }
 

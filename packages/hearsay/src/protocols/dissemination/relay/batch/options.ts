@@ -11,7 +11,7 @@ export interface BatchOptions {
   /** Request timeout, in milliseconds. Default: 2000. */
   readonly requestTimeoutMs: number
   /** Maximum missing batches tracked at once. Default: 64. */
-  readonly maxWanted: number
+  readonly maxMissing: number
   /** Maximum unrequested announcements tracked per neighbor. Default: 16. */
   readonly maxAnnounced: number
   /** Maximum outstanding requests per neighbor. Default: 16 (Bitcoin Core). */
@@ -40,7 +40,7 @@ export const BATCH_DEFAULTS: BatchOptions = {
   maxHighBandwidthPeers: 3,
   maxPrefilledBytes: 10_000,
   requestTimeoutMs: 2000,
-  maxWanted: 64,
+  maxMissing: 64,
   maxAnnounced: 16,
   maxInFlight: 16,
   catchUpMs: 30_000,
@@ -61,7 +61,7 @@ const LIMITS = {
   maxHighBandwidthPeers: FROM_ZERO,
   maxPrefilledBytes: FROM_ZERO,
   requestTimeoutMs: MS,
-  maxWanted: COUNT,
+  maxMissing: COUNT,
   maxAnnounced: COUNT,
   maxInFlight: COUNT,
   catchUpMs: MS,

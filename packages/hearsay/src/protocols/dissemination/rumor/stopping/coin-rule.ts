@@ -31,7 +31,7 @@ class CoinInterest extends Interest {
   }
 
   shouldContinue(): boolean {
-    const isTossed = this.#contacts.take() === 'needless' || this.#isBlind
-    return !isTossed || randomInt(this.#random, this.#k) !== 0
+    const shouldFlipCoin = this.#contacts.take() === 'redundant' || this.#isBlind
+    return !shouldFlipCoin || randomInt(this.#random, this.#k) !== 0
   }
 }

@@ -29,7 +29,7 @@ class CounterInterest extends Interest {
 
   shouldContinue(): boolean {
     const seen = this.#contacts.take()
-    if (this.#isBlind || seen === 'needless') this.#count++
+    if (this.#isBlind || seen === 'redundant') this.#count++
     else if (seen === 'needed') this.#count = 0
     return this.#count < this.#k
   }

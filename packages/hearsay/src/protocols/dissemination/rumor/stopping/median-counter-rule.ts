@@ -17,7 +17,7 @@ class MedianInterest extends Interest {
   readonly #ctrMax: number
   /** Values up to ctrMax are the B states. Higher values are C and count the cycles spent in it. */
   #state = 1
-  #heardB = false
+  #sawStateB = false
   #heardC = false
   /** Peers in this cycle with an equal or higher state, minus those with a lower one. */
   #ahead = 0
@@ -35,7 +35,7 @@ class MedianInterest extends Interest {
 
   override onReceived(counter: number): void {
     if (counter > this.#ctrMax) this.#heardC = true
-    else if (counter > 0) this.#heardB = true
+    else if (counter > 0) this.#sawStateB = true
   }
 
   override onPeerState(counter: number): void {
@@ -52,6 +52,6 @@ class MedianInterest extends Interest {
 
   #begin(): void {
     this.#hasBegun = true
-    if (this.#heardC && !this.#heardB) this.#state = this.#ctrMax + 1
+    if (this.#heardC && !this.#sawStateB) this.#state = this.#ctrMax + 1
   }
 }

@@ -26,7 +26,7 @@ describe('stopping rules', () => {
     expect(cycles(begin('blind-counter', 1), () => [])).toBe(1)
   })
 
-  it('feedback-counter stops after k consecutive cycles of needless contacts', () => {
+  it('feedback-counter stops after k consecutive cycles of redundant contacts', () => {
     expect(cycles(begin('feedback-counter', 2), () => [false])).toBe(2)
     expect(cycles(begin('feedback-counter', 2), (cycle) => [cycle % 2 === 0])).toBe(Number.POSITIVE_INFINITY)
     expect(cycles(begin('feedback-counter', 2), (cycle) => [cycle === 2])).toBe(4)

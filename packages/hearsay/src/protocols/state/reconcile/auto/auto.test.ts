@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { codedSetOf, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../../test/support/item-sets.ts'
+import { createCodedSet, differenceOf, idsOf, itemsOf, reconcile } from '../../../../../../../test/support/item-sets.ts'
 import { AnyResponder } from '../any-responder.ts'
 import { AutoInitiator, type MethodChoice } from './auto.ts'
 
 describe('AutoInitiator', () => {
   const items = itemsOf(4, 4000)
   const choiceOf = (from: number, to: number, maxSymbols = 100_000): MethodChoice => {
-    const auto = new AutoInitiator(codedSetOf(items.slice(0, to), { maxSymbols }))
-    const { difference } = reconcile(auto, new AnyResponder(codedSetOf(items.slice(from))))
+    const auto = new AutoInitiator(createCodedSet(items.slice(0, to), { maxSymbols }))
+    const { difference } = reconcile(auto, new AnyResponder(createCodedSet(items.slice(from))))
     expect(idsOf(difference)).toEqual(differenceOf(items.slice(0, Math.min(from, to)), items.slice(Math.max(from, to))))
     return auto.choice
   }
@@ -28,7 +28,7 @@ describe('AutoInitiator', () => {
   })
 
   it("uses ranges if the responder's change log has overflowed", () => {
-    const [ours, other] = [codedSetOf(items.slice(0, 3900)), codedSetOf(items.slice(100), { changeLogSize: 1 })]
+    const [ours, other] = [createCodedSet(items.slice(0, 3900)), createCodedSet(items.slice(100), { changeLogSize: 1 })]
     const auto = new AutoInitiator(ours)
     const late = itemsOf(3, 2)
     const { difference } = reconcile(auto, new AnyResponder(other), () => late.forEach((item) => other.set.add(item)))

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import {
-  codedSetOf,
+  createCodedSet,
   differenceOf,
   idsOf,
   itemsOf,
@@ -15,7 +15,7 @@ import { childOf, ROOT } from './tree-node.ts'
 describe('Merkle reconciliation', () => {
   it('compares only the requested subtrees', () => {
     const items = itemsOf(5, 1000)
-    const [ours, other] = [codedSetOf(items.slice(0, 500)).set, codedSetOf(items.slice(250)).set]
+    const [ours, other] = [createCodedSet(items.slice(0, 500)).set, createCodedSet(items.slice(250)).set]
     const parts = [childOf(ROOT, 3), childOf(childOf(ROOT, 15), 15)]
     const { difference } = reconcile(
       new MerkleInitiator(ours, SHARED_KEY, parts),
@@ -42,7 +42,7 @@ describe('Merkle reconciliation', () => {
 
   it('rejects a tree deeper than the id length', () => {
     const endless = { respond: () => Uint8Array.of(5, 1, 0, ...new Uint8Array(8)) }
-    expect(() => reconcile(new MerkleInitiator(codedSetOf([]).set, SHARED_KEY), endless)).toThrow('not in 0…4')
+    expect(() => reconcile(new MerkleInitiator(createCodedSet([]).set, SHARED_KEY), endless)).toThrow('not in 0…4')
   })
 
   it('rejects items with a non-zero time', () => {

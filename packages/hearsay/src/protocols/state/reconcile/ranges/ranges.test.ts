@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { codedSetOf, itemsOf } from '../../../../../../../test/support/item-sets.ts'
+import { createCodedSet, itemsOf } from '../../../../../../../test/support/item-sets.ts'
 import { RangeResponder, RangeInitiator } from './negentropy.ts'
 import { bigEndianVarint } from './varint.ts'
 
 describe('range-based reconciliation', () => {
   it('keeps messages within the frame limit and defers the remainder', () => {
     const items = itemsOf(1, 1500)
-    const initiator = new RangeInitiator(codedSetOf(items.slice(0, 1000)).set, 4096)
-    const responder = new RangeResponder(codedSetOf(items.slice(500)).set, 4096)
+    const initiator = new RangeInitiator(createCodedSet(items.slice(0, 1000)).set, 4096)
+    const responder = new RangeResponder(createCodedSet(items.slice(500)).set, 4096)
     let trips = 0
     for (let message: Uint8Array | undefined = initiator.first(); message !== undefined; trips++) {
       const reply = responder.respond(message)
@@ -19,7 +19,7 @@ describe('range-based reconciliation', () => {
   })
 
   it('rejects a frame limit below the minimum', () => {
-    expect(() => new RangeInitiator(codedSetOf([]).set, 100)).toThrow('ranges.frameBytes is 100')
+    expect(() => new RangeInitiator(createCodedSet([]).set, 100)).toThrow('ranges.frameBytes is 100')
   })
 
   it('encodes big-endian varints up to 2^53', () => {

@@ -5,7 +5,7 @@ import { IndexSequence } from './index-sequence.ts'
 import type { HashedSymbol, SymbolHasher } from './symbol.ts'
 
 /** A decoded source symbol and how far it has been subtracted from the sequence. */
-interface Found {
+interface DecodedSymbol {
   readonly symbol: HashedSymbol
   /** 1 if only the responder has the symbol, -1 if only the initiator has it. */
   readonly side: number
@@ -20,7 +20,7 @@ export class DifferenceDecoder {
   /** The remote minus the local coded symbols, less those decoded so far. Call {@link peel} after appending. */
   readonly symbols: CodedSymbols
   readonly #hasher: SymbolHasher
-  readonly #found: Found[] = []
+  readonly #found: DecodedSymbol[] = []
   /** The number of coded symbols processed. */
   #seen = 0
 
@@ -57,12 +57,12 @@ export class DifferenceDecoder {
         'ERR_CONTRADICTION',
         `${this.symbols.length} coded symbols decode to more source symbols than is possible`,
       )
-    const found: Found = { symbol, side: this.symbols.count(at), sequence: new IndexSequence(symbol.low, symbol.high) }
+    const found: DecodedSymbol = { symbol, side: this.symbols.count(at), sequence: new IndexSequence(symbol.low, symbol.high) }
     this.#found.push(found)
     this.#subtract(found, single)
   }
 
-  #subtract({ symbol, side, sequence }: Found, single: number[]): void {
+  #subtract({ symbol, side, sequence }: DecodedSymbol, single: number[]): void {
     for (; sequence.index < this.symbols.length; sequence.advance()) {
       this.symbols.toggle(sequence.index, symbol, -side)
       if (this.#mayBeSingle(sequence.index)) single.push(sequence.index)

@@ -63,9 +63,9 @@ export class RatelessInitiator implements Initiator {
    */
   get target(): number {
     const { value, error } = this.estimate
-    const sure = Math.ceil(symbolsFor(value * (1 - error)))
+    const lowerBound = Math.ceil(symbolsFor(value * (1 - error)))
     const step = Math.max(FIRST_SYMBOLS, Math.ceil(Math.sqrt(this.received)))
-    return Math.max(this.received + step, this.received < ESTIMATE_SYMBOLS ? Math.min(sure, ESTIMATE_SYMBOLS) : sure)
+    return Math.max(this.received + step, this.received < ESTIMATE_SYMBOLS ? Math.min(lowerBound, ESTIMATE_SYMBOLS) : lowerBound)
   }
 
   first(): Uint8Array {

@@ -7,18 +7,18 @@ function flow(options: Partial<FlowOptions> = {}): ScuttlebuttFlowControl {
   return new ScuttlebuttFlowControl({ ...SCUTTLEBUTT_DEFAULTS, rate: 2, burst: 1, ...options }, 0)
 }
 
-/** Returns a flow control whose demand has settled at `wanted` updates per second. */
-function eager(wanted: number, options: Partial<FlowOptions> = {}): ScuttlebuttFlowControl {
+/** Returns a flow control whose demand has settled at `desiredRate` updates per second. */
+function eager(desiredRate: number, options: Partial<FlowOptions> = {}): ScuttlebuttFlowControl {
   const control = flow(options)
   for (let period = 0; period < 60; period++) {
-    for (let i = 0; i < wanted; i++) control.offer()
+    for (let i = 0; i < desiredRate; i++) control.offer()
     control.onPeriod(1000, 0)
   }
   return control
 }
 
 const rate = fc.double({ min: 0, max: 1000, noNaN: true })
-const rates = fc.record({ rate, wanted: rate })
+const rates = fc.record({ rate, desiredRate: rate })
 
 describe('rate redistribution', () => {
   it('conserves the total and guarantees each node up to half (section 4.1)', () => {
@@ -28,22 +28,22 @@ describe('rate redistribution', () => {
         const [ours, theirs] = [ownShare(own, other), ownShare(other, own)]
         expect(ours + theirs).toBeCloseTo(sum, 6)
         expect(Math.min(ours, theirs)).toBeGreaterThanOrEqual(0)
-        if (own.wanted + other.wanted <= sum) expect(ours).toBeGreaterThanOrEqual(own.wanted)
-        else expect(ours).toBeGreaterThanOrEqual(Math.min(own.wanted, sum / 2) - 1e-9)
+        if (own.desiredRate + other.desiredRate <= sum) expect(ours).toBeGreaterThanOrEqual(own.desiredRate)
+        else expect(ours).toBeGreaterThanOrEqual(Math.min(own.desiredRate, sum / 2) - 1e-9)
       }),
     )
   })
 
   it('satisfies demand first and splits the rest evenly', () => {
-    expect(ownShare({ rate: 1, wanted: 9 }, { rate: 5, wanted: 9 })).toBe(3)
-    expect(ownShare({ rate: 1, wanted: 9 }, { rate: 5, wanted: 1 })).toBe(5)
-    expect(ownShare({ rate: 1, wanted: 1 }, { rate: 5, wanted: 9 })).toBe(1)
-    expect(ownShare({ rate: 1, wanted: 1 }, { rate: 5, wanted: 1 })).toBe(3)
+    expect(ownShare({ rate: 1, desiredRate: 9 }, { rate: 5, desiredRate: 9 })).toBe(3)
+    expect(ownShare({ rate: 1, desiredRate: 9 }, { rate: 5, desiredRate: 1 })).toBe(5)
+    expect(ownShare({ rate: 1, desiredRate: 1 }, { rate: 5, desiredRate: 9 })).toBe(1)
+    expect(ownShare({ rate: 1, desiredRate: 1 }, { rate: 5, desiredRate: 1 })).toBe(3)
   })
 
   it("returns the peer's gain", () => {
     const control = eager(9)
-    expect(control.divide({ rate: 6, wanted: 9 }, 0)).toBeCloseTo(-2, 9)
+    expect(control.divide({ rate: 6, desiredRate: 9 }, 0)).toBeCloseTo(-2, 9)
     expect(control.rates.rate).toBeCloseTo(4, 9)
     control.gain(-1, 0)
     expect(control.rates.rate).toBeCloseTo(3, 9)
@@ -52,8 +52,8 @@ describe('rate redistribution', () => {
   it('ignores invalid rates', () => {
     const control = flow()
     for (const bad of [Number.NaN, -1, Number.POSITIVE_INFINITY]) {
-      expect(control.divide({ rate: bad, wanted: 1 }, 0)).toBe(0)
-      expect(control.divide({ rate: 1, wanted: bad }, 0)).toBe(0)
+      expect(control.divide({ rate: bad, desiredRate: 1 }, 0)).toBe(0)
+      expect(control.divide({ rate: 1, desiredRate: bad }, 0)).toBe(0)
     }
     control.gain(Number.NaN, 0)
     control.gain(Number.NEGATIVE_INFINITY, 0)
@@ -87,12 +87,12 @@ describe('the allowed rate', () => {
   })
 
   it('tracks recent demand, including queued updates', () => {
-    expect(eager(7).rates.wanted).toBeCloseTo(7, 3)
+    expect(eager(7).rates.desiredRate).toBeCloseTo(7, 3)
     const control = eager(8)
     control.onPeriod(1000, 0)
-    expect(control.rates.wanted).toBeCloseTo(6, 3)
+    expect(control.rates.desiredRate).toBeCloseTo(6, 3)
     for (let period = 0; period < 60; period++) control.onPeriod(1000, 5)
-    expect(control.rates.wanted).toBeCloseTo(5, 3)
+    expect(control.rates.desiredRate).toBeCloseTo(5, 3)
   })
 })
 

@@ -9,7 +9,7 @@ import type { FlowOptions } from './options.ts'
 export class ScuttlebuttFlowControl {
   readonly #options: FlowOptions
   #rate: number
-  #wanted = 0
+  #desiredRate = 0
   #offered = 0
   #tokens: number
   #refilledAt: number
@@ -23,7 +23,7 @@ export class ScuttlebuttFlowControl {
 
   /** The allowed rate and the application's recent demand, in updates per second. */
   get rates(): Rates {
-    return { rate: this.#rate, wanted: this.#wanted }
+    return { rate: this.#rate, desiredRate: this.#desiredRate }
   }
 
   /** Records that the application attempted an update, whether or not it is allowed. */
@@ -34,7 +34,7 @@ export class ScuttlebuttFlowControl {
   /** Updates the demand estimate after a period of `ms` milliseconds. Queued updates count as demand. */
   onPeriod(ms: number, waiting: number): void {
     const perSecond = (1000 * Math.max(this.#offered, waiting)) / ms
-    this.#wanted += (perSecond - this.#wanted) * WEIGHT
+    this.#desiredRate += (perSecond - this.#desiredRate) * WEIGHT
     this.#offered = 0
   }
 
@@ -56,7 +56,7 @@ export class ScuttlebuttFlowControl {
   adapt(isTruncated: boolean, participants: number, now: number): void {
     if (isTruncated) this.#setRate(this.#rate * this.#options.decrease, now)
     // an unused rate says nothing about the cluster's capacity
-    else if (2 * this.#wanted >= this.#rate) this.#setRate(this.#rate + this.#options.increase / participants, now)
+    else if (2 * this.#desiredRate >= this.#rate) this.#setRate(this.#rate + this.#options.increase / participants, now)
   }
 
   /** Redistributes the combined rate of this node and a peer (section 4.1). Returns the peer's gain. */
@@ -94,12 +94,12 @@ const WEIGHT = 0.25
  */
 export function ownShare(own: Rates, other: Rates): number {
   const sum = own.rate + other.rate
-  const left = sum - own.wanted - other.wanted
-  if (left >= 0) return own.wanted + left / 2
-  if (own.wanted < sum / 2) return own.wanted
-  return other.wanted < sum / 2 ? sum - other.wanted : sum / 2
+  const left = sum - own.desiredRate - other.desiredRate
+  if (left >= 0) return own.desiredRate + left / 2
+  if (own.desiredRate < sum / 2) return own.desiredRate
+  return other.desiredRate < sum / 2 ? sum - other.desiredRate : sum / 2
 }
 
-function areValidRates({ rate, wanted }: Rates): boolean {
-  return Number.isFinite(rate) && rate >= 0 && Number.isFinite(wanted) && wanted >= 0
+function areValidRates({ rate, desiredRate }: Rates): boolean {
+  return Number.isFinite(rate) && rate >= 0 && Number.isFinite(desiredRate) && desiredRate >= 0
 }

@@ -32,7 +32,7 @@ export interface DeltaGroup {
 /** A participant's allowed rate and its demand, in updates per second. */
 export interface Rates {
   readonly rate: number
-  readonly wanted: number
+  readonly desiredRate: number
 }
 
 /** Starts an exchange with the sender's digest. */

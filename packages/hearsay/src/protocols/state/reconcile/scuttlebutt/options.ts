@@ -27,7 +27,7 @@ export interface FlowOptions {
 }
 
 /** The numeric Scuttlebutt options. Defaults are not from the paper unless noted. */
-export interface ScuttlebuttNumbers extends FlowOptions {
+export interface ScuttlebuttNumericOptions extends FlowOptions {
   /** Interval between the exchanges that a node initiates, in milliseconds. Default: 1000, as in the paper. */
   readonly periodMs: number
   /** Maximum bytes of updates that one side sends per exchange, further capped at one packet. Default: 65,535. */
@@ -50,7 +50,7 @@ export interface ScuttlebuttNumbers extends FlowOptions {
 }
 
 /** Options for Scuttlebutt. */
-export interface ScuttlebuttOptions extends ScuttlebuttNumbers {
+export interface ScuttlebuttOptions extends ScuttlebuttNumericOptions {
   /** Default: `'depth'`, which performs better in the paper. */
   readonly ordering: DeltaOrdering
   /**
@@ -59,7 +59,7 @@ export interface ScuttlebuttOptions extends ScuttlebuttNumbers {
   readonly flowControl: boolean
 }
 
-const NUMBERS: ScuttlebuttNumbers = {
+const NUMBERS: ScuttlebuttNumericOptions = {
   rate: 10,
   minRate: 0.01,
   maxRate: 10_000,
@@ -106,7 +106,7 @@ export function scuttlebuttOptions(overrides: Partial<ScuttlebuttOptions> = {}):
     flowControl = SCUTTLEBUTT_DEFAULTS.flowControl,
     ...rest
   } = overrides
-  const numbers = resolveNumericOptions<ScuttlebuttNumbers>('scuttlebutt', NUMBERS, LIMITS, rest)
+  const numbers = resolveNumericOptions<ScuttlebuttNumericOptions>('scuttlebutt', NUMBERS, LIMITS, rest)
   if (ordering !== 'depth' && ordering !== 'breadth')
     throw new OptionError('scuttlebutt', 'ordering', ordering, 'depth or breadth')
   if (typeof flowControl !== 'boolean')

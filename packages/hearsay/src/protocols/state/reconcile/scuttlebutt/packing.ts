@@ -37,9 +37,9 @@ export function packDeltas(
   const backlogs = findBacklogs(replicas, digest)
   shuffle(backlogs, options.random)
   const packing = new Packing(options)
-  const isWhole = options.ordering === 'depth' ? packDepth(packing, backlogs) : packBreadth(packing, backlogs)
-  if (isWhole) packInTurn(packing, findMismatches(replicas, digest, options.random))
-  return { groups: packing.groups, isTruncated: !isWhole }
+  const isComplete = options.ordering === 'depth' ? packDepth(packing, backlogs) : packBreadth(packing, backlogs)
+  if (isComplete) packInTurn(packing, findMismatches(replicas, digest, options.random))
+  return { groups: packing.groups, isTruncated: !isComplete }
 }
 
 /** Scuttle-depth (section 3.2): packs participants with the largest backlog first. Returns whether everything fit. */

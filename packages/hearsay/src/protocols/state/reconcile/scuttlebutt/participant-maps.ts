@@ -2,12 +2,12 @@ import { utf8Length } from '../../../../base/utf8.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import { isInstanceId } from './instance-id.ts'
 import type { DeltaGroup, DigestEntry, Update } from './messages.ts'
-import type { ScuttlebuttNumbers } from './options.ts'
+import type { ScuttlebuttNumericOptions } from './options.ts'
 import { ParticipantMap } from './participant-map.ts'
 
 /** The limits on stored state. */
 export type ParticipantLimits = Pick<
-  ScuttlebuttNumbers,
+  ScuttlebuttNumericOptions,
   'maxParticipants' | 'maxKeys' | 'maxKeyBytes' | 'maxValueBytes' | 'maxBytes' | 'forgetAfterMs'
 >
 

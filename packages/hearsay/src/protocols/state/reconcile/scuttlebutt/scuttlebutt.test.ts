@@ -10,7 +10,7 @@ import { Scuttlebutt } from './scuttlebutt.ts'
 const B = 1 as PeerId
 const ONE = Uint8Array.of(1)
 const TWO = Uint8Array.of(2)
-const NO_DEMAND = { rate: 10, wanted: 0 }
+const NO_DEMAND = { rate: 10, desiredRate: 0 }
 
 /** Creates node 0 with node 1 as its only peer. */
 function node(
@@ -69,7 +69,7 @@ describe('an exchange', () => {
     const instance = ownInstance(layer)
     layer.onMessage(B, digest({ ...ownLine(layer), version: 1 }))
     expect(sent(env)).toEqual([
-      { tag: SCUTTLEBUTT_TAGS.digestReply, lines: layer.digest(), rates: { rate: 10, wanted: 0 } },
+      { tag: SCUTTLEBUTT_TAGS.digestReply, lines: layer.digest(), rates: { rate: 10, desiredRate: 0 } },
       { ...deltas(group(0, instance, 1, { key: 'b', value: TWO, version: 2 })) },
     ])
     expect(layer.counters.updates).toBe(1)
@@ -201,7 +201,7 @@ describe('flow control', () => {
   it('can be disabled', () => {
     const [layer, env] = node({ rate: 1, burst: 1, flowControl: false })
     expect(Array.from({ length: 100 }, (_, i) => layer.set(`k${i}`, ONE)).every(Boolean)).toBe(true)
-    layer.onMessage(B, { tag: SCUTTLEBUTT_TAGS.digestReply, lines: [], rates: { rate: 50, wanted: 50 } })
+    layer.onMessage(B, { tag: SCUTTLEBUTT_TAGS.digestReply, lines: [], rates: { rate: 50, desiredRate: 50 } })
     expect(layer.updateRate).toBe(1)
     expect(sent(env).map((message) => (message as { gain?: number }).gain)).toEqual([0])
   })
@@ -222,7 +222,7 @@ describe('flow control', () => {
     layer.onMessage(B, digest())
     expect([layer.counters.truncations, layer.updateRate]).toEqual([1, 1.9])
     env.takeSent()
-    const rates = { rate: 4, wanted: 0 }
+    const rates = { rate: 4, desiredRate: 0 }
     const lines = layer.digest()
     layer.onMessage(B, { tag: SCUTTLEBUTT_TAGS.digestReply, lines, rates })
     expect(layer.updateRate).toBeCloseTo(2.95, 9)

@@ -32,18 +32,18 @@ export interface ProtocolVariant {
  * Wraps the SWIM layer to behave like the paper's processes: a member that is declared dead never returns, at any
  * incarnation. A process that learns of its own death is expelled, and stops sending and receiving.
  */
-export class MortalProcess implements Layer {
-  readonly #env: MortalEnv
+export class SelfTerminatingProcess implements Layer {
+  readonly #env: SelfTerminatingEnv
   readonly #inner: Layer
 
   constructor(env: Env, create: (env: Env) => Layer, variant: ProtocolVariant) {
-    this.#env = new MortalEnv(env, variant)
+    this.#env = new SelfTerminatingEnv(env, variant)
     this.#inner = create(this.#env)
   }
 
   /** Whether this process has learned that it was declared dead. */
-  get isExpelled(): boolean {
-    return this.#env.isExpelled
+  get isDeclaredDead(): boolean {
+    return this.#env.isDeclaredDead
   }
 
   start(): void {
@@ -52,25 +52,25 @@ export class MortalProcess implements Layer {
 
   onMessage(from: PeerId, message: Message): void {
     const parts = message.tag === PACKET ? (message as Packet).parts : [message]
-    if (parts.some((part) => this.#env.isOwnDeath(part as SwimMessage))) this.#env.isExpelled = true
+    if (parts.some((part) => this.#env.isOwnDeath(part as SwimMessage))) this.#env.isDeclaredDead = true
     const accepted = parts.filter((part) => this.#env.isAcceptable(part as SwimMessage))
-    if (this.isExpelled || this.#env.isDead(nodeName(from)) || accepted.length === 0) return
+    if (this.isDeclaredDead || this.#env.isDead(nodeName(from)) || accepted.length === 0) return
     this.#env.isReceiving = true
     this.#inner.onMessage(from, accepted.length === 1 ? (accepted[0] as Message) : packet(accepted))
     this.#env.isReceiving = false
   }
 
   onTimer(kind: number, key: number): void {
-    if (!this.isExpelled) this.#inner.onTimer(kind, key)
+    if (!this.isDeclaredDead) this.#inner.onTimer(kind, key)
   }
 
   onEvent(event: LayerEvent): void {
-    if (!this.isExpelled) this.#inner.onEvent(event)
+    if (!this.isDeclaredDead) this.#inner.onEvent(event)
   }
 }
 
-class MortalEnv extends WrappedEnv {
-  isExpelled = false
+class SelfTerminatingEnv extends WrappedEnv {
+  isDeclaredDead = false
   /** Whether the current event was caused by an incoming message. */
   isReceiving = false
   readonly #variant: ProtocolVariant

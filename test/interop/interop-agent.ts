@@ -7,7 +7,7 @@ export interface View {
 }
 
 /** A Serf or hearsay agent, for scenarios that treat both alike. */
-export interface Party {
+export interface InteropAgent {
   readonly kind: 'serf' | 'hearsay'
   readonly name: string
   readonly address: string

@@ -8,7 +8,7 @@ import type { Band, Claim, Experiment, Measurement, Measurements } from './exper
 export type Verdict = 'passes' | 'fails' | 'unverified figure' | 'informative'
 
 /** A claim with its measurement and verdict. */
-export interface JudgedClaim {
+export interface EvaluatedClaim {
   readonly claim: Claim
   readonly measured: Measurement
   readonly verdict: Verdict
@@ -17,7 +17,7 @@ export interface JudgedClaim {
 }
 
 /** Checks every claim of an experiment against the measurements. @throws Error if a measurement is missing */
-export function judge(experiment: Experiment, measurements: Measurements): JudgedClaim[] {
+export function evaluateClaims(experiment: Experiment, measurements: Measurements): EvaluatedClaim[] {
   return experiment.claims.map((claim) => {
     const measured = measurements[claim.measure]
     if (measured === undefined) throw new Error(`${experiment.id}: missing measurement "${claim.measure}"`)

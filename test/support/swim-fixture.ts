@@ -37,7 +37,7 @@ export function alive(swim: Swim, peer: number, incarnation: number): void {
 }
 
 /** Flattens sent packets into individual messages. */
-export function parts(sent: readonly SentMessage[]): { to: PeerId; message: Message; channel: string }[] {
+function parts(sent: readonly SentMessage[]): { to: PeerId; message: Message; channel: string }[] {
   return sent.flatMap(({ to, message, channel }) =>
     message.tag === PACKET
       ? (message as Packet).parts.map((part) => ({ to, message: part, channel }))
@@ -46,12 +46,12 @@ export function parts(sent: readonly SentMessage[]): { to: PeerId; message: Mess
 }
 
 /** Returns the sent messages with a given tag. */
-export function ofTag<M extends Message>(sent: readonly SentMessage[], tag: M['tag']): { to: PeerId; message: M }[] {
+export function sentWithTag<M extends Message>(sent: readonly SentMessage[], tag: M['tag']): { to: PeerId; message: M }[] {
   return parts(sent).flatMap(({ to, message }) => (message.tag === tag ? [{ to, message: message as M }] : []))
 }
 
 /** Returns the event that the runtime emits for a refused connection. */
-export function refusalOf(to: PeerId, message: Message = { tag: 0 }): UndeliverableEvent {
+export function refusalEvent(to: PeerId, message: Message = { tag: 0 }): UndeliverableEvent {
   return { type: 'undeliverable', to, message, reason: 'connection refused', refused: true }
 }
 
@@ -59,7 +59,7 @@ export function refusalOf(to: PeerId, message: Message = { tag: 0 }): Undelivera
 export function nextPing(swim: Swim, env: RecordingEnv): { to: PeerId; message: Ping } {
   for (let ms = 0; ms < 20_000; ms += 10) {
     env.advance(swim, 10)
-    const [ping] = ofTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
+    const [ping] = sentWithTag<Ping>(env.takeSent(), SWIM_TAGS.ping)
     if (ping !== undefined) return ping
   }
   throw new Error('no ping in 20 s')

@@ -7,7 +7,7 @@ import { WrappedEnv } from '../../packages/hearsay/src/core/wrapped-env.ts'
 export type RelayBehavior = 'honest' | 'mute' | 'liar'
 
 /** The environment of a faulty relay. It still announces normally. */
-export class LiarEnv extends WrappedEnv {
+export class FaultyRelayEnv extends WrappedEnv {
   readonly #behavior: RelayBehavior
 
   constructor(outer: ConstructorParameters<typeof WrappedEnv>[0], behavior: RelayBehavior) {

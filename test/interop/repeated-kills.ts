@@ -14,7 +14,7 @@ export interface KillPlan {
 }
 
 /** The result of a repeated-kill run. */
-export interface KilledAgain {
+export interface RepeatedKillResult {
   readonly instances: number
   /** The time from the last start until all members saw each other alive, in milliseconds. */
   readonly convergedAfterMs: number
@@ -25,10 +25,10 @@ export interface KilledAgain {
 const NAME = 'killed'
 /** The maximum uptime of an instance, in milliseconds. The shortest ones are killed while joining. */
 const MAX_UPTIME_MS = 1500
-const LIMIT_MS = 60_000
+const TIMEOUT_MS = 60_000
 
 /** Kills and immediately restarts an agent repeatedly, then kills it permanently and prunes it. */
-export async function killAgain({ ms, snapshot, progress, signal }: KillPlan): Promise<KilledAgain> {
+export async function runRepeatedKills({ ms, snapshot, progress, signal }: KillPlan): Promise<RepeatedKillResult> {
   const a = await createNode({ name: 'a', bind: '127.0.0.1:0' })
   const others = [a, await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })]
   const [port = 0, httpPort = 0] = await freePorts(2)
@@ -43,7 +43,7 @@ export async function killAgain({ ms, snapshot, progress, signal }: KillPlan): P
       await agent.start()
     }
     const convergedAfterMs = await waitUntil('all members see each other alive', () => isConverged(others, agent), {
-      timeoutMs: LIMIT_MS,
+      timeoutMs: TIMEOUT_MS,
       seen: () => others.map(statusesOf),
     })
     progress('killed permanently')
@@ -63,7 +63,7 @@ async function prune(others: readonly HearsayNode[], agent: HearsayAgent): Promi
   const [a, b] = others as [HearsayNode, HearsayNode]
   await agent.kill()
   const isFailed = (): boolean => others.every((node) => node.member(NAME)?.status === 'failed')
-  await waitUntil('the agent is marked failed', isFailed, { timeoutMs: LIMIT_MS, seen: () => others.map(statusesOf) })
+  await waitUntil('the agent is marked failed', isFailed, { timeoutMs: TIMEOUT_MS, seen: () => others.map(statusesOf) })
   await a.remove(NAME, { prune: true })
   await waitUntil('both nodes have removed the agent', () => others.every((node) => node.member(NAME) === undefined))
   await b.join(a.address)

@@ -1,10 +1,10 @@
 import type { EventLine } from '../../packages/agent/src/http/responses.ts'
 import { HearsayAgent, type HearsayAgentOptions } from '../support/hearsay-agent.ts'
 import { Journal, type NewEntry } from './journal.ts'
-import type { Party, View } from './party.ts'
+import type { InteropAgent, View } from './interop-agent.ts'
 
 /** A hearsay agent in a scenario. Its event stream is recorded in a journal. */
-export class HearsayParty implements Party {
+export class HearsayInteropAgent implements InteropAgent {
   readonly kind = 'hearsay'
   readonly journal: Journal = new Journal()
   readonly agent: HearsayAgent
@@ -70,19 +70,19 @@ export class HearsayParty implements Party {
 function toJournalEntry(line: EventLine): NewEntry | undefined {
   switch (line.type) {
     case 'event':
-      return { what: 'event', name: line.event.name, payload: line.event.payload }
+      return { kind: 'event', name: line.event.name, payload: line.event.payload }
     case 'fail':
-      return { what: 'failed', member: line.member.name }
+      return { kind: 'failed', member: line.member.name }
     case 'leave':
-      return { what: 'left', member: line.member.name }
+      return { kind: 'left', member: line.member.name }
     case 'suspect':
-      return { what: 'suspected', member: line.member.name }
+      return { kind: 'suspected', member: line.member.name }
     case 'warning':
-      return { what: 'complaint', text: `${line.warning.code} ${line.warning.message}` }
+      return { kind: 'warning', text: `${line.warning.code} ${line.warning.message}` }
     case 'gap':
-      return { what: 'complaint', text: `${line.missed} events were not read in time` }
+      return { kind: 'warning', text: `${line.missed} events were not read in time` }
     case 'conflict':
-      return { what: 'complaint', text: `${line.member.name} is claimed by ${line.claimant}` }
+      return { kind: 'warning', text: `${line.member.name} is claimed by ${line.claimant}` }
     default:
       return undefined
   }

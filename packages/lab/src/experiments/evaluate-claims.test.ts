@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Claim, Experiment } from './experiment.ts'
-import { judge } from './judge.ts'
+import { evaluateClaims } from './evaluate-claims.ts'
 import { meanOf, quantile, proportionOf } from './measure.ts'
 
 function experimentOf(claim: Partial<Claim>): Experiment {
@@ -25,21 +25,21 @@ function experimentOf(claim: Partial<Claim>): Experiment {
 
 describe('a claim', () => {
   it('passes inside its band, including both ends, and fails outside', () => {
-    const verdictAt = (value: number): unknown => judge(experimentOf({}), { x: { value } })[0]?.verdict
+    const verdictAt = (value: number): unknown => evaluateClaims(experimentOf({}), { x: { value } })[0]?.verdict
     expect([1.89, 1.9, 2.1, 2.11].map(verdictAt)).toEqual(['fails', 'passes', 'passes', 'fails'])
-    expect(judge(experimentOf({ band: { max: 5 } }), { x: { value: -100 } })[0]?.verdict).toBe('passes')
+    expect(evaluateClaims(experimentOf({ band: { max: 5 } }), { x: { value: -100 } })[0]?.verdict).toBe('passes')
   })
 
   it('neither passes nor fails if it is unverified or informative', () => {
-    expect(judge(experimentOf({ provenance: 'memory' }), { x: { value: 9 } })[0]).toMatchObject({
+    expect(evaluateClaims(experimentOf({ provenance: 'memory' }), { x: { value: 9 } })[0]).toMatchObject({
       verdict: 'unverified figure',
       isInBand: false,
     })
-    expect(judge(experimentOf({ informative: 'why' }), { x: { value: 9 } })[0]?.verdict).toBe('informative')
+    expect(evaluateClaims(experimentOf({ informative: 'why' }), { x: { value: 9 } })[0]?.verdict).toBe('informative')
   })
 
   it('must refer to an existing measurement', () => {
-    expect(() => judge(experimentOf({ measure: 'y' }), { x: { value: 1 } })).toThrow('missing measurement "y"')
+    expect(() => evaluateClaims(experimentOf({ measure: 'y' }), { x: { value: 1 } })).toThrow('missing measurement "y"')
   })
 })
 

@@ -12,16 +12,16 @@ export function withDuration(fault: Fault, change: (ms: number) => number): Faul
  * and without jitter.
  */
 export function simplerFaults(fault: Fault): Fault[] {
-  const { when, ...atOnce } = fault
+  const { when, ...untriggered } = fault
   const { every, ...once } = fault
-  const simpler = when === undefined ? [] : [atOnce]
-  return every === undefined ? simpler : [...simpler, once, ...rarer(every).map((less) => ({ ...fault, every: less }))]
+  const simpler = when === undefined ? [] : [untriggered]
+  return every === undefined ? simpler : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
 /** The upper bound tried for an unlimited repetition. */
 const MAX_TIMES = 1024
 
-function rarer(every: Repetition): Repetition[] {
+function lessFrequent(every: Repetition): Repetition[] {
   const repetitions: Repetition[] = []
   for (let times = 2; times < (every.times ?? MAX_TIMES); times *= 2) repetitions.push({ ...every, times })
   const { jitterMs, ...onTime } = every

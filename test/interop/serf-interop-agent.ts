@@ -1,14 +1,14 @@
 import { SerfAgent, type SerfAgentOptions } from '../support/serf-agent.ts'
 import type { SerfIpcRecord } from '../support/serf-ipc.ts'
 import { Journal } from './journal.ts'
-import type { Party, View } from './party.ts'
+import type { InteropAgent, View } from './interop-agent.ts'
 import { readSerfLine } from './serf-log.ts'
 
 /**
  * A Serf agent in a scenario. Its log and user events are recorded in a journal. Failures are read from the log, which
  * has them immediately. The event stream reports them seconds later, or not at all if the member is back by then.
  */
-export class SerfParty implements Party {
+export class SerfInteropAgent implements InteropAgent {
   readonly kind = 'serf'
   readonly journal: Journal = new Journal()
   readonly agent: SerfAgent
@@ -70,6 +70,6 @@ export class SerfParty implements Party {
   }
 
   #onEvent({ Name = '', Payload }: SerfIpcRecord): void {
-    this.journal.add({ what: 'event', name: Name, payload: Buffer.from(Payload ?? []).toString('base64') })
+    this.journal.add({ kind: 'event', name: Name, payload: Buffer.from(Payload ?? []).toString('base64') })
   }
 }

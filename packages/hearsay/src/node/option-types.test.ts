@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest'
+import { LwwMap } from '../index.ts'
+import { virtualNetwork } from '../testing/index.ts'
+import { createNode } from './create-node.ts'
+
+/** Passes a value that only untyped code could pass. */
+const untyped = (value: unknown): never => value as never
+
+const badOption = (text: string): object => ({ code: 'ERR_BAD_OPTION', message: expect.stringContaining(text) as string })
+
+describe('arguments from untyped code', () => {
+  it.each([
+    [{ bind: '0.0.0.0:0', insecure: 'false' }, '"insecure" must be of type boolean, got string'],
+    [{ label: 5 }, '"label"'],
+    [{ tags: 'abc' }, '"tags"'],
+    [{ bind: 7946 }, '"bind"'],
+    [{ join: [undefined] }, '"join"'],
+    [{ swim: null }, 'got null'],
+  ])('are rejected by createNode: %j', async (options, message) => {
+    await expect(createNode(untyped(options))).rejects.toMatchObject(badOption(message))
+  })
+
+  it('are rejected by topics and stores, before anything changes', async () => {
+    const node = await virtualNetwork().createNode()
+    expect(() => node.topic('orders', untyped({ overflw: 'block' }))).toThrow('did you mean "overflow"')
+    await expect(node.store('a', untyped({ durable: true }))).rejects.toMatchObject(badOption('path of a folder'))
+    const store = await node.store('a')
+    await store.set('key', 'value')
+    await expect(store.set('key', untyped(undefined))).rejects.toMatchObject(badOption('use delete()'))
+    await expect(store.set('key', 'other', untyped({ ttl: 1 }))).rejects.toMatchObject(badOption('ttlMs'))
+    expect(store.get('key')?.text).toBe('value')
+  })
+
+  it('explain a CRDT class that comes from a second copy of the library', async () => {
+    const node = await virtualNetwork().createNode()
+    node.crdt('flags', LwwMap)
+    expect(() => node.crdt('flags', class extends LwwMap {})).toThrow('either import or require')
+  })
+})

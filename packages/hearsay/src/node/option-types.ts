@@ -1,0 +1,35 @@
+import { nearest } from '../base/nearest.ts'
+import { HearsayError } from './errors.ts'
+
+/** Names that other libraries use for an option. Edit distance alone would suggest an unrelated one. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ['seed', 'join'],
+  ['seeds', 'join'],
+  ['peers', 'join'],
+])
+
+type TypeName = 'string' | 'number' | 'boolean' | 'object' | 'array'
+
+/** The JavaScript types that each option accepts. */
+export type OptionTypes<Options> = Readonly<Record<keyof Options, readonly TypeName[]>>
+
+/**
+ * Rejects the mistakes that the compiler cannot catch in untyped code: unknown names and values of the wrong type.
+ * An option that is `undefined` counts as absent.
+ * @throws {HearsayError} `ERR_BAD_OPTION`
+ */
+export function checkOptionTypes<Options extends object>(options: Options, types: OptionTypes<Options>): void {
+  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+    if (!Object.hasOwn(types, name)) throw new HearsayError('ERR_BAD_OPTION', unknownNameMessage('option', name, Object.keys(types)))
+    const accepted = types[name as keyof Options]
+    const actual = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value
+    if (actual !== 'undefined' && !accepted.includes(actual as TypeName))
+      throw new HearsayError('ERR_BAD_OPTION', `option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`)
+  }
+}
+
+/** Describes an unknown name, with a suggestion and the valid names. */
+export function unknownNameMessage(kind: string, name: string, known: readonly string[]): string {
+  const suggestion = known.find((option) => option === SYNONYMS.get(name)) ?? nearest(name, known)
+  return `unknown ${kind} "${name}"; did you mean "${suggestion}"? Valid names: ${known.join(', ')}`
+}
