@@ -59,7 +59,14 @@ export function project(test: NonNullable<TestProjectInlineConfiguration['test']
   const server = { deps: { external: [/\/\.build\//] } }
   return {
     plugins: [sources],
-    test: { setupFiles: ['test/verify/register.ts'], server, maxConcurrency: 3, testTimeout: 120_000, hookTimeout: 60_000, ...test },
+    test: {
+      setupFiles: ['test/verify/register.ts'],
+      server,
+      maxConcurrency: 3,
+      testTimeout: 120_000,
+      hookTimeout: 60_000,
+      ...test,
+    },
   }
 }
 

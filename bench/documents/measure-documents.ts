@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { runInChild } from '../../test/support/run-in-child.ts'
-import { buildMap, type ContestantName, CONTESTANTS, runTrial, type DocumentTrialResult, type TrialPlan } from './trial.ts'
+import {
+  buildMap,
+  type ContestantName,
+  CONTESTANTS,
+  runTrial,
+  type DocumentTrialResult,
+  type TrialPlan,
+} from './trial.ts'
 import { summarize } from '../support/statistics.ts'
 
 /** The size of a documents benchmark. */
@@ -49,7 +56,11 @@ export async function measureDocuments(plan: DocumentsPlan): Promise<DocumentsRo
   }
 }
 
-async function runRound(trials: readonly TrialPlan[], round: number, plan: DocumentsPlan): Promise<DocumentTrialResult[]> {
+async function runRound(
+  trials: readonly TrialPlan[],
+  round: number,
+  plan: DocumentsPlan,
+): Promise<DocumentTrialResult[]> {
   const figures: DocumentTrialResult[] = []
   for (const trial of trials) {
     plan.signal?.throwIfAborted()

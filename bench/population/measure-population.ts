@@ -63,12 +63,7 @@ function ignoreEnoent(error: unknown): undefined {
   throw error
 }
 
-async function runReference(
-  program: string,
-  nodes: number,
-  runs: number,
-  signal?: AbortSignal,
-): Promise<EngineStats> {
+async function runReference(program: string, nodes: number, runs: number, signal?: AbortSignal): Promise<EngineStats> {
   const options = { timeoutMs: 600_000, ...(signal === undefined ? {} : { signal }) }
   const { code, stdout } = await runProgram(program, [String(nodes), String(runs), '1'], options)
   if (code !== 0) throw new Error(`the C++ reference exited with code ${code}`)

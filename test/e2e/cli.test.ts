@@ -160,7 +160,9 @@ describe('hearsay agent and leave', () => {
     const agent = await new HearsayAgent({ name: 'impatient', port, httpPort }).start(a.address)
     await waitUntil('a sees the change', async () => (await a.statuses())['impatient'] === 'alive')
     agent.process.signal('SIGTERM')
-    await waitUntil('the agent starts leaving', () => agent.process.output.includes('leaving the cluster'), { everyMs: 5 })
+    await waitUntil('the agent starts leaving', () => agent.process.output.includes('leaving the cluster'), {
+      everyMs: 5,
+    })
     agent.process.signal('SIGINT')
     await agent.process.exited
     expect(agent.process.child.exitCode).toBe(130)

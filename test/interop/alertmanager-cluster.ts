@@ -27,7 +27,12 @@ export class AlertmanagerCluster {
     const first = new Alertmanager({ program, port: a, webPort: b })
     const second = new Alertmanager({ program, port: c, webPort: d, peer: first.address })
     const args = ['--dialect', 'memberlist', '--accrual', 'threshold=8'] // Alertmanager tolerates a higher version
-    return new AlertmanagerCluster(first, second, new HearsayInteropAgent({ name: 'hearsay', port, httpPort, args }), report)
+    return new AlertmanagerCluster(
+      first,
+      second,
+      new HearsayInteropAgent({ name: 'hearsay', port, httpPort, args }),
+      report,
+    )
   }
 
   /** Starts the Alertmanagers first, so that hearsay joins a working cluster. */

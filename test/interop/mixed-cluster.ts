@@ -67,7 +67,14 @@ export class MixedCluster {
   /** Starts all six agents. Each kind joins through both its own kind and the other. */
   async start(): Promise<void> {
     const [serfAgents, hearsayAgents] = [this.serfAgents, this.hearsayAgents]
-    const order = [serfAgents[0], hearsayAgents[0], serfAgents[1], hearsayAgents[1], serfAgents[2], hearsayAgents[2]] as InteropAgent[]
+    const order = [
+      serfAgents[0],
+      hearsayAgents[0],
+      serfAgents[1],
+      hearsayAgents[1],
+      serfAgents[2],
+      hearsayAgents[2],
+    ] as InteropAgent[]
     const through = [undefined, 0, 1, 2, 1, 0]
     for (const [i, agent] of order.entries()) {
       const seed = through[i]

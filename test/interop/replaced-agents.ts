@@ -141,9 +141,7 @@ export class ReplacedAgents {
   }
 
   #newAccusations(): Accusation[] {
-    return this.#agents.flatMap((by) =>
-      by.journal.accused('failed', this.#checkedAt).map((member) => ({ by, member })),
-    )
+    return this.#agents.flatMap((by) => by.journal.accused('failed', this.#checkedAt).map((member) => ({ by, member })))
   }
 
   /** Classifies the failure reports since the last call. `leaver` is the agent that has left meanwhile. */

@@ -83,7 +83,10 @@ export class EmulatedNetwork {
     const msg_id = ++this.#lastId
     const startedAt = performance.now()
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => this.#fail(msg_id, new CallError(0, `no response within ${timeoutMs} ms`)), timeoutMs)
+      const timer = setTimeout(
+        () => this.#fail(msg_id, new CallError(0, `no response within ${timeoutMs} ms`)),
+        timeoutMs,
+      )
       this.#pending.set(msg_id, { startedAt, resolve, reject, timer })
       this.nodes[node]?.send({ src: CLIENT, dest: undefined, body: { ...request, msg_id } })
     })

@@ -53,7 +53,8 @@ export function runOverlaySeed(seed: number): OverlayOutcome {
     (isComplete) => !isComplete,
   ).length
   const violation =
-    cluster.violation() ?? (incomplete > 0 ? `${incomplete} of ${BROADCASTS} messages did not reach all nodes` : undefined)
+    cluster.violation() ??
+    (incomplete > 0 ? `${incomplete} of ${BROADCASTS} messages did not reach all nodes` : undefined)
   return {
     nodes,
     faults: schedule.length,

@@ -61,7 +61,13 @@ class ConsistencyRun {
     const schedule = randomSchedule(rng, { ...scheduleOptions, kinds: RANDOM_FAULTS })
     this.faults = schedule.length
     const network = { loss: randomInt(this.#random, 10) / 100, duplication: 0.02 }
-    this.cluster = new StoreCluster({ seed, nodes, network, settings: SETTINGS, conflicts: { [KEEP_ALL_PREFIX]: 'all' } })
+    this.cluster = new StoreCluster({
+      seed,
+      nodes,
+      network,
+      settings: SETTINGS,
+      conflicts: { [KEEP_ALL_PREFIX]: 'all' },
+    })
     for (const { index } of this.cluster.sim.nodes)
       this.cluster.skewMs[index] = randomInt(this.#random, 2 * MAX_SKEW_MS) - MAX_SKEW_MS
     this.clients = new Clients(this.cluster, 2 * nodes, behavior)

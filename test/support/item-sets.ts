@@ -23,7 +23,10 @@ export function itemsOf(seed: number, count: number): Item[] {
 }
 
 /** Returns a set of items that supports every reconciliation method. */
-export function createCodedSet(items: readonly Item[], options: ConstructorParameters<typeof CodedSet>[2] = {}): CodedSet {
+export function createCodedSet(
+  items: readonly Item[],
+  options: ConstructorParameters<typeof CodedSet>[2] = {},
+): CodedSet {
   const set = new ItemSet()
   for (const item of items) set.add(item)
   return new CodedSet(set, SHARED_KEY, options)

@@ -46,7 +46,10 @@ function parts(sent: readonly SentMessage[]): { to: PeerId; message: Message; ch
 }
 
 /** Returns the sent messages with a given tag. */
-export function sentWithTag<M extends Message>(sent: readonly SentMessage[], tag: M['tag']): { to: PeerId; message: M }[] {
+export function sentWithTag<M extends Message>(
+  sent: readonly SentMessage[],
+  tag: M['tag'],
+): { to: PeerId; message: M }[] {
   return parts(sent).flatMap(({ to, message }) => (message.tag === tag ? [{ to, message: message as M }] : []))
 }
 

@@ -36,7 +36,12 @@ export class SwimMachine {
       transports: new TransportHealth(() => {}),
     })
     const notifier = new SuspectNotifier(this.context, () => {})
-    this.rules = new StateRules(this.context, { broadcast: (message) => this.updates.push(message) }, notifier, () => {})
+    this.rules = new StateRules(
+      this.context,
+      { broadcast: (message) => this.updates.push(message) },
+      notifier,
+      () => {},
+    )
     this.#exchange = new PushPullExchange(this.context, this.rules)
     this.rules.announceSelf(new Uint8Array(0))
     this.updates.length = 0

@@ -141,7 +141,11 @@ function difference(vector: GossipSubCase): string | undefined {
 
 function keyDifference(vector: KeyCase): string | undefined {
   const key = bytes(vector.publicKeyProtobufHex)
-  const ours = [hexOf(decodePublicKey(key).raw), hexOf(peerIdFromKey(key)), hexOf(keyInPeerId(peerIdFromKey(key)) ?? bytes(''))]
+  const ours = [
+    hexOf(decodePublicKey(key).raw),
+    hexOf(peerIdFromKey(key)),
+    hexOf(keyInPeerId(peerIdFromKey(key)) ?? bytes('')),
+  ]
   const theirs = [vector.publicKeyRawHex, vector.peerIdMultihashHex, vector.publicKeyProtobufHex]
   if (vector.type === 'Ed25519') {
     ours.push(hexOf(ed25519Signer(bytes(vector.privateKeyRawHex).subarray(0, 32)).publicKey))

@@ -51,7 +51,12 @@ export const portabilityRule: Rule = {
   find: (project) =>
     project.texts.flatMap((file) => [
       ...findMatches(file, MACHINE_PATH, 'a machine-specific path', 'make it relative to the project'),
-      ...findMatches(file, REGISTRY, 'a package registry', 'remove it; the registry comes from the user’s npm settings'),
+      ...findMatches(
+        file,
+        REGISTRY,
+        'a package registry',
+        'remove it; the registry comes from the user’s npm settings',
+      ),
     ]),
 }
 

@@ -51,7 +51,9 @@ export const anyRule: Rule = {
   name: 'any',
   description: 'the type any is not used',
   find: (project) =>
-    project.sources.flatMap((source) => hits(source, ANY, () => 'use of the type any', 'use a specific type, or unknown')),
+    project.sources.flatMap((source) =>
+      hits(source, ANY, () => 'use of the type any', 'use a specific type, or unknown'),
+    ),
 }
 
 /** Forbids comments that silence a tool. */

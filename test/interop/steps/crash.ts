@@ -34,7 +34,11 @@ async function crash(stage: Stage, victims: readonly InteropAgent[]): Promise<vo
       victims,
       (view) => view?.status === 'failed',
     )
-    stage.figure(`${victims.map((victim) => victim.kind).join(' and ')} killed, ${kind} agents detect the failure`, ms, 'ms')
+    stage.figure(
+      `${victims.map((victim) => victim.kind).join(' and ')} killed, ${kind} agents detect the failure`,
+      ms,
+      'ms',
+    )
   })
   await Promise.all(kinds)
   for (const survivor of survivors) {

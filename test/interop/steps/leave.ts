@@ -11,7 +11,11 @@ export const leaveStep: Step = {
   ],
   async run(stage) {
     const { serfAgents, hearsayAgents } = stage.cluster
-    const [serf, asked, signaled] = [serfAgents[2], hearsayAgents[2], hearsayAgents[1]] as [InteropAgent, InteropAgent, InteropAgent]
+    const [serf, asked, signaled] = [serfAgents[2], hearsayAgents[2], hearsayAgents[1]] as [
+      InteropAgent,
+      InteropAgent,
+      InteropAgent,
+    ]
     await leave(stage, 'serf leaves', serf, () => serf.leave())
     await leave(stage, 'hearsay is asked to leave', asked, () => asked.leave())
     await leave(stage, 'hearsay gets SIGTERM', signaled, async () => signaled.signal('SIGTERM'))

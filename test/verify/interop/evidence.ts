@@ -46,7 +46,13 @@ async function compareWithSerf(size: CheckSize, serf: string, report: Report): P
 
 async function shortRestarts(size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {
   const progress = (text: string): void => report.progress(text)
-  const figures = await runShortRestarts({ nodes: 5, restarts: RESTARTS[size], downtimeMs: DOWNTIME_MS, progress, signal })
+  const figures = await runShortRestarts({
+    nodes: 5,
+    restarts: RESTARTS[size],
+    downtimeMs: DOWNTIME_MS,
+    progress,
+    signal,
+  })
   report.figure('restarts with 100 ms of refused connections', figures.restarts)
   report.figure('failures declared', figures.fails)
   report.figure('suspicions', figures.suspicions)

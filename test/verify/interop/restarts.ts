@@ -34,7 +34,12 @@ export const check: Check = {
 
 async function killRepeatedly(snapshot: string, size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {
   const progress = (text: string): void => report.progress(text)
-  const { instances, convergedAfterMs, zombies } = await runRepeatedKills({ ms: KILL_PHASE_MS[size], snapshot, progress, signal })
+  const { instances, convergedAfterMs, zombies } = await runRepeatedKills({
+    ms: KILL_PHASE_MS[size],
+    snapshot,
+    progress,
+    signal,
+  })
   report.figure('restarts of a repeatedly killed agent', instances)
   report.figure('from the last restart to convergence', convergedAfterMs, 'ms')
   report.expect(zombies.length === 0, `still listed after pruning: ${zombies.join(', ')}`)
@@ -53,7 +58,8 @@ async function restartFromSnapshots(
       signal.throwIfAborted()
       report.progress(`restarting as ${kind}`)
       const { after, rejoinedAfterMs } = await instances.runInstance(kind)
-      if (after !== undefined) report.figure(`${kind} rejoined from the snapshot of ${after} after`, rejoinedAfterMs, 'ms')
+      if (after !== undefined)
+        report.figure(`${kind} rejoined from the snapshot of ${after} after`, rejoinedAfterMs, 'ms')
     }
     const misdelivered = instances.sent.filter(
       (event) => instances.received.filter((received) => received === event).length !== 1,

@@ -129,7 +129,9 @@ async function monitorOutput(side: CliSide): Promise<string> {
       return expectedNames.every((name) => parseEvents(monitor.output()).some((event) => event.includes(`"${name}"`)))
     }
     await waitUntil(`${side.kind}'s agent streams events`, hasEvents, { timeoutMs: 60_000, seen: monitor.output })
-    const events = parseEvents(monitor.output()).filter((event) => expectedNames.some((name) => event.includes(`"${name}"`)))
+    const events = parseEvents(monitor.output()).filter((event) =>
+      expectedNames.some((name) => event.includes(`"${name}"`)),
+    )
     return [...new Set(events)].toSorted().join('\n')
   } finally {
     await monitor.stop()

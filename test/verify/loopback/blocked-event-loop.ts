@@ -45,5 +45,8 @@ function reportResult(report: Report, plan: BlockedLoopPlan, result: BlockedLoop
   report.expect(result.longestPauseMs >= plan.blockMs * 0.9, 'the event loop was not blocked')
   report.expect(result.packetsPerSecond > 0.5, 'too few packets were sent')
   report.expect(result.dropped === 0, `${result.dropped} inputs from our own nodes were dropped`)
-  report.expect(result.deathSeenAfterMs !== undefined, `a real failure was not detected within ${plan.deathTimeoutMs} ms`)
+  report.expect(
+    result.deathSeenAfterMs !== undefined,
+    `a real failure was not detected within ${plan.deathTimeoutMs} ms`,
+  )
 }

@@ -24,7 +24,11 @@ export const check: Check = {
       checkOrdersWithoutDeaths(MAX_MESSAGES[size]),
     )
     report.progress('orders with deaths')
-    reportOutcome(report, `orders of up to ${MAX_MESSAGES_WITH_DEATHS[size]} messages`, checkOrdersWithDeaths(MAX_MESSAGES_WITH_DEATHS[size]))
+    reportOutcome(
+      report,
+      `orders of up to ${MAX_MESSAGES_WITH_DEATHS[size]} messages`,
+      checkOrdersWithDeaths(MAX_MESSAGES_WITH_DEATHS[size]),
+    )
     report.note('within one incarnation, the first of "dead" and "left" wins, as in memberlist')
     return Promise.resolve()
   },

@@ -31,10 +31,7 @@ export const check: Check = {
   },
 }
 
-function checkDifference(
-  { difference, methods, symbolOverhead, wholeLeaves }: DifferenceStats,
-  report: Report,
-): void {
+function checkDifference({ difference, methods, symbolOverhead, wholeLeaves }: DifferenceStats, report: Report): void {
   for (const [name, { bytes, roundTrips }] of Object.entries(methods))
     report.figure(`${difference} differ, ${name}`, bytes, `bytes in ${roundTrips} round trips`)
   const best = Math.min(...Object.values(methods).map(({ bytes }) => bytes))

@@ -24,6 +24,9 @@ export const check: Check = seedCheck({
     })
     const cutOff = outcomes.length - evaluated.length
     report.figure('seeds in which unresponsive nodes disconnected the graph', cutOff)
-    report.expect(cutOff <= Math.max(1, MAX_DISCONNECTED_SHARE * outcomes.length), `${cutOff} seeds had a disconnected graph`)
+    report.expect(
+      cutOff <= Math.max(1, MAX_DISCONNECTED_SHARE * outcomes.length),
+      `${cutOff} seeds had a disconnected graph`,
+    )
   },
 })

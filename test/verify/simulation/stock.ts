@@ -20,7 +20,11 @@ const seeds = seedCheck({
     return { ...outcome, lost: kept.unsold, failure: outcome.failure ?? kept.failure }
   },
   summarize(report, outcomes) {
-    reportTotals(report, outcomes, { requested: 'requested', sold: 'sold', lost: 'lost with dead nodes without inheritance' })
+    reportTotals(report, outcomes, {
+      requested: 'requested',
+      sold: 'sold',
+      lost: 'lost with dead nodes without inheritance',
+    })
     const [lost, unsold] = [sum(outcomes, 'lost'), sum(outcomes, 'unsold')]
     report.figure('sales lost with a Stock', unsold)
     report.expect(
@@ -51,5 +55,8 @@ function sellMillion(report: Report): void {
   report.figure('large sale, requested', requested)
   report.figure('large sale, sold', sold)
   report.figure('large sale, lost', unsold)
-  report.expect(failure === undefined && requested >= 1_000_000, `large sale: ${failure ?? `only ${requested} items were requested`}`)
+  report.expect(
+    failure === undefined && requested >= 1_000_000,
+    `large sale: ${failure ?? `only ${requested} items were requested`}`,
+  )
 }

@@ -85,7 +85,9 @@ function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions
   report.progress(`shrinking seed ${seed}`)
   const { shrunk, command } = shrinkSeed(seed, { ...options, fingerprint, commit: commitId(), maxRuns: SHRINK_RUNS })
   const left = `${shrunk.schedule.length} of ${faults} faults and ${shrunk.nodes} of ${nodes} nodes`
-  report.note(`seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the run limit was reached'})`)
+  report.note(
+    `seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the run limit was reached'})`,
+  )
   for (const fault of shrunk.schedule) report.note(JSON.stringify(fault))
   report.note(`tunables: ${formatTunables(shrunk.tunables ?? {}) || 'none needed'}`)
   report.note(command)

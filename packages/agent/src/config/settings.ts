@@ -32,7 +32,12 @@ export interface Setting {
 export const SETTINGS: readonly Setting[] = [
   { key: 'name', kind: 'text', placeholder: 'NAME', help: 'node name, unique in the cluster (default: the hostname)' },
   { key: 'bind', kind: 'text', placeholder: 'HOST:PORT', help: 'gossip address, UDP and TCP (default 127.0.0.1:7946)' },
-  { key: 'advertise', kind: 'text', placeholder: 'HOST:PORT', help: 'address announced to other members (default: the bind address)' },
+  {
+    key: 'advertise',
+    kind: 'text',
+    placeholder: 'HOST:PORT',
+    help: 'address announced to other members (default: the bind address)',
+  },
   {
     key: 'http',
     kind: 'text',

@@ -10,6 +10,17 @@ const MAX_TEXT = 65_536
 /** Enough for the largest topic message (61,440 bytes) in base64. The node enforces the exact limit. */
 const MAX_PAYLOAD_TEXT = 98_304
 
+/** Tags by name. Validated as a map, because `v.record` silently drops keys such as `constructor` and `prototype`. */
+const tagRecord = v.pipe(
+  v.custom<object>(
+    (input) => typeof input === 'object' && input !== null && !Array.isArray(input),
+    'must be an object',
+  ),
+  v.transform((input) => new Map(Object.entries(input))),
+  v.map(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT))),
+  v.transform((tags) => Object.fromEntries(tags)),
+)
+
 /** `POST join`. */
 export const joinBody: v.GenericSchema<unknown, { addresses: string[]; replay?: boolean | undefined }> = v.strictObject(
   {
@@ -75,7 +86,7 @@ export const queryBody: v.GenericSchema<
     name: v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_TEXT)),
     ...payloadFields(MAX_PAYLOAD_TEXT),
     nodes: v.exactOptional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.maxLength(MAX_FILTERS))),
-    tags: v.exactOptional(v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT)))),
+    tags: v.exactOptional(tagRecord),
     ack: v.exactOptional(v.boolean()),
     relay: v.exactOptional(v.number()),
     timeoutMs: v.exactOptional(v.number()),
@@ -119,7 +130,7 @@ export const subscribeQuery: v.GenericSchema<
 
 /** `PUT tags`. */
 export const tagsBody: v.GenericSchema<unknown, { tags: Record<string, string> }> = v.strictObject({
-  tags: v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT))),
+  tags: tagRecord,
 })
 
 /** `PUT log-level`. */
@@ -130,7 +141,7 @@ export const logLevelBody: v.GenericSchema<unknown, { level: LogLevel }> = v.str
 /** `PATCH tags`. */
 export const tagChangesBody: v.GenericSchema<unknown, { set: Record<string, string>; delete: string[] }> =
   v.strictObject({
-    set: v.optional(v.record(v.string(), v.pipe(v.string(), v.maxLength(MAX_TEXT))), {}),
+    set: v.optional(tagRecord, {}),
     delete: v.optional(v.array(v.string()), []),
   })
 

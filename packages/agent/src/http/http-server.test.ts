@@ -68,6 +68,16 @@ describe('the HTTP API', () => {
     expect((await call(agent, 'GET', 'health/ready')).body).toEqual({ schema: 1, ready: true })
   })
 
+  it.each(['constructor', 'prototype'])('keeps a tag named %s', async (name) => {
+    const agent = await start()
+    await call(agent, 'PUT', 'tags', { tags: { [name]: 'put' } })
+    expect(Object.entries(agent.node.tags)).toEqual([[name, 'put']])
+    await call(agent, 'PATCH', 'tags', { set: { [name]: 'patched' } })
+    expect(Object.entries(agent.node.tags)).toEqual([[name, 'patched']])
+    const query = await call(agent, 'POST', 'query', { name: 'v', tags: { [name]: 'other' }, timeoutMs: 50 })
+    expect(query.body).toMatchObject({ type: 'summary', asked: [] })
+  })
+
   it('is not ready until a seed has responded', async () => {
     const agent = await start({ join: '127.0.0.1:1' })
     const reason = 'no seed has responded yet'
@@ -240,7 +250,10 @@ describe('the HTTP API', () => {
       ['PUT', 'store', { key: 'x', payload: 'x'.repeat(1_048_577) }, 413, /at most 1048576 are allowed/],
       ['GET', 'store/watch?since=-1', undefined, 400, /^since: /],
       ['GET', `store/entries?store=${'x'.repeat(129)}`, undefined, 400, /is 129 bytes/],
-      ['POST', 'store/compare', { with: 'b' }, 400, /no other member is named "b"/],
+      ['POST', 'store/compare', { with: 'b' }, 404, /no other member is named "b"/],
+      ['GET', '%zz', undefined, 400, /not a valid url/],
+      ['GET', 'x'.repeat(20_000), undefined, 431, /Header overflow/],
+      ['PUT', 'tags', { tags: { ['__proto__']: 'x' } }, 400, /reserved key "__proto__"/],
       ['POST', 'query', { name: 'x', relay: 300 }, 400, /relay is 300/],
       ['POST', 'query', { name: 'x', payload: 'y'.repeat(1024) }, 413, /the limit is 1024/],
       ['GET', 'nothing', undefined, 404, /no route for/],

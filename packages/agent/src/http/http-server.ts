@@ -1,4 +1,6 @@
-import { fastify, type FastifyInstance } from 'fastify'
+import { STATUS_CODES as STATUS_TEXTS } from 'node:http'
+import type { Socket } from 'node:net'
+import { type ConnectionError, fastify, type FastifyInstance, type FastifyReply } from 'fastify'
 import { formatHostPort } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
@@ -13,6 +15,7 @@ export class HttpServer {
   readonly #setting: ListenSetting
   readonly #http: FastifyInstance
   #address = ''
+  #isClosing = false
 
   /** @param setting - The setting that holds the address, for error messages. */
   constructor(setting: ListenSetting, addRoutes: (http: FastifyInstance) => void) {
@@ -21,13 +24,16 @@ export class HttpServer {
       bodyLimit: BODY_LIMIT_BYTES,
       requestTimeout: REQUEST_TIMEOUT_MS,
       forceCloseConnections: true,
-      return503OnClosing: true,
+      return503OnClosing: false, // the hook below responds with the documented error body instead
+      frameworkErrors: (error, _request, reply) => void sendError(reply, error),
+      clientErrorHandler: sendConnectionError,
+    })
+    this.#http.addHook('onRequest', (_request, reply, done) => {
+      if (this.#isClosing) void reply.code(503).send(errorBody('ERR_CLOSED', 'the agent is shutting down'))
+      else done()
     })
     this.#http.removeContentTypeParser('text/plain') // browsers send text/plain cross-origin without a preflight
-    this.#http.setErrorHandler((error, _request, reply) => {
-      const { status, code, message } = describeError(error as RouteError)
-      return reply.code(status).send(errorBody(code, message))
-    })
+    this.#http.setErrorHandler((error, _request, reply) => sendError(reply, error as RouteError))
     this.#http.setNotFoundHandler((request, reply) =>
       reply.code(404).send(errorBody('ERR_NO_ROUTE', `no route for ${request.method} ${request.url}`)),
     )
@@ -52,6 +58,7 @@ export class HttpServer {
   }
 
   async close(): Promise<void> {
+    this.#isClosing = true
     await this.#http.close()
   }
 }
@@ -80,6 +87,18 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   ERR_STORE_FULL: 507,
 }
 
+/** Additions to Fastify's error messages, by error code. */
+const FASTIFY_ADVICE: Readonly<Record<string, string>> = {
+  FST_ERR_CTP_INVALID_MEDIA_TYPE: '; send JSON, with "content-type: application/json"',
+  FST_ERR_CTP_INVALID_JSON_BODY: '; check the syntax, and do not use the reserved key "__proto__"',
+}
+
+/** HTTP status codes by connection error code. The default is 400. */
+const CONNECTION_STATUS_CODES: Readonly<Record<string, number>> = {
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+  HPE_HEADER_OVERFLOW: 431,
+}
+
 type RouteError = Error & { readonly statusCode?: number; readonly code?: string }
 
 /** Maps an error thrown by a route to a status, an error code and a message. */
@@ -89,10 +108,26 @@ function describeError({ statusCode = 500, code = 'ERR_INTERNAL', message }: Rou
   message: string
 } {
   if (code.startsWith('FST_')) {
-    const advice = statusCode === 415 ? '; send JSON, with "content-type: application/json"' : ''
+    const advice = FASTIFY_ADVICE[code] ?? ''
     return { status: statusCode, code: 'ERR_BAD_REQUEST', message: `${message}${advice}` }
   }
   return { status: STATUS_CODES[code] ?? statusCode, code, message }
+}
+
+function sendError(reply: FastifyReply, error: RouteError): FastifyReply {
+  const { status, code, message } = describeError(error)
+  return reply.code(status).send(errorBody(code, message))
+}
+
+/** Responds to a request that timed out or is not valid HTTP, and closes the connection. */
+function sendConnectionError(error: ConnectionError, socket: Socket): void {
+  if (socket.writable && error.code !== 'ECONNRESET') {
+    const status = CONNECTION_STATUS_CODES[error.code] ?? 400
+    const body = JSON.stringify(errorBody('ERR_BAD_REQUEST', error.message))
+    const headers = `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close`
+    socket.write(`HTTP/1.1 ${status} ${STATUS_TEXTS[status] ?? ''}\r\n${headers}\r\n\r\n${body}`)
+  }
+  socket.destroy()
 }
 
 function errorBody(code: string, message: string): ErrorResponse {

@@ -40,9 +40,15 @@ export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores:
     const { store, with: member } = validate(compareBody, request.body)
     return stores
       .get(store)
-      .then((open) => open.compare(member))
+      .then((open) => open.compare(member).catch(rethrowCompareError))
       .then(toDifferenceResponse)
   })
+}
+
+/** The library reports an unknown member as an invalid argument, whereas the HTTP API responds with 404. */
+function rethrowCompareError(error: unknown): never {
+  const { code, message } = error as NodeJS.ErrnoException
+  throw code === 'ERR_BAD_OPTION' ? new RequestError(404, 'ERR_NO_SUCH_MEMBER', message) : error
 }
 
 function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {

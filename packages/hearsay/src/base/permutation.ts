@@ -18,7 +18,8 @@ export class Permutation {
    * @param random - A uint32 source, called twice.
    */
   constructor(size: number, random: () => number) {
-    if (!Number.isInteger(size) || size < 0 || size > 0x40000000) throw new RangeError(`invalid permutation size ${size}`)
+    if (!Number.isInteger(size) || size < 0 || size > 0x40000000)
+      throw new RangeError(`invalid permutation size ${size}`)
     this.size = size
     const bits = 32 - Math.clz32(Math.max(1, size - 1))
     this.#halfBits = (bits + 1) >> 1

@@ -60,7 +60,8 @@ export class PacketReader {
     const plain = cipher.decrypt(encrypted, this.#aad)
     if (plain !== undefined) return plain
     if (!this.#verifies) return encrypted
-    if (looksPlain(encrypted)) throw new WireError('ERR_NOT_ENCRYPTED', 'not encrypted, but this node requires encryption')
+    if (looksPlain(encrypted))
+      throw new WireError('ERR_NOT_ENCRYPTED', 'not encrypted, but this node requires encryption')
     throw new WireError('ERR_WRONG_KEY', 'no installed key could decrypt the message')
   }
 

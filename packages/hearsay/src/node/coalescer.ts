@@ -74,7 +74,11 @@ export class Coalescer {
   readonly #members: Window
   readonly #events: Window
 
-  constructor(deliver: (event: CoalescedEvent) => void, schedule: Schedule, periods: CoalescePeriods = COALESCE_DEFAULTS) {
+  constructor(
+    deliver: (event: CoalescedEvent) => void,
+    schedule: Schedule,
+    periods: CoalescePeriods = COALESCE_DEFAULTS,
+  ) {
     this.#deliver = deliver
     this.#members = new Window(periods, schedule, () => this.#flushMembers())
     this.#events = new Window(periods, schedule, () => this.#flushEvents())

@@ -82,7 +82,6 @@ const OPTION_TYPES: OptionTypes<NodeOptions> = {
   logger: ['object'],
 }
 
-
 /**
  * Validates a node's options and applies the defaults.
  *
@@ -243,7 +242,6 @@ function seedList(join: NodeOptions['join']): readonly string[] {
   if (join.every((seed: unknown) => typeof seed === 'string')) return join
   throw badOption('every seed in "join" must be a string, such as "10.0.0.1:7946"')
 }
-
 
 function badOption(message: string): HearsayError {
   return new HearsayError('ERR_BAD_OPTION', message)

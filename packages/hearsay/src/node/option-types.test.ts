@@ -6,7 +6,10 @@ import { createNode } from './create-node.ts'
 /** Passes a value that only untyped code could pass. */
 const untyped = (value: unknown): never => value as never
 
-const badOption = (text: string): object => ({ code: 'ERR_BAD_OPTION', message: expect.stringContaining(text) as string })
+const badOption = (text: string): object => ({
+  code: 'ERR_BAD_OPTION',
+  message: expect.stringContaining(text) as string,
+})
 
 describe('arguments from untyped code', () => {
   it.each([

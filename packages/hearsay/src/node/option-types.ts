@@ -20,11 +20,15 @@ export type OptionTypes<Options> = Readonly<Record<keyof Options, readonly TypeN
  */
 export function checkOptionTypes<Options extends object>(options: Options, types: OptionTypes<Options>): void {
   for (const [name, value] of Object.entries(options) as [string, unknown][]) {
-    if (!Object.hasOwn(types, name)) throw new HearsayError('ERR_BAD_OPTION', unknownNameMessage('option', name, Object.keys(types)))
+    if (!Object.hasOwn(types, name))
+      throw new HearsayError('ERR_BAD_OPTION', unknownNameMessage('option', name, Object.keys(types)))
     const accepted = types[name as keyof Options]
     const actual = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value
     if (actual !== 'undefined' && !accepted.includes(actual as TypeName))
-      throw new HearsayError('ERR_BAD_OPTION', `option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`)
+      throw new HearsayError(
+        'ERR_BAD_OPTION',
+        `option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`,
+      )
   }
 }
 

@@ -126,6 +126,7 @@ describe('hearsay store diff and repair', () => {
 
   it('report members and stores that cannot be compared', async () => {
     expect((await runStore(a, 'diff', 'unknown')).stderr).toBe('hearsay: no other member is named "unknown"\n')
+    for (const command of ['diff', 'repair']) expect((await runStore(a, command, 'unknown')).code).toBe(3)
     await a.store('lonely')
     expect(await runStore(a, 'diff', 'b', '--store', 'lonely')).toMatchObject({
       code: 4,

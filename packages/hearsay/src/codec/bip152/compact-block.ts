@@ -89,7 +89,8 @@ export function decodeIndexes(bytes: Uint8Array): number[] {
     throw new WireError('ERR_TRUNCATED', `${count} indexes do not fit into ${reader.remaining} bytes`)
   const indexes: number[] = []
   for (let last = -1; indexes.length < count; indexes.push(last)) last = nextIndex(reader, last)
-  if (reader.remaining > 0) throw new WireError('ERR_BAD_PACKET', `${reader.remaining} unexpected bytes after the last index`)
+  if (reader.remaining > 0)
+    throw new WireError('ERR_BAD_PACKET', `${reader.remaining} unexpected bytes after the last index`)
   return indexes
 }
 

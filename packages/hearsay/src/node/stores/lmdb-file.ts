@@ -83,7 +83,9 @@ async function loadLmdb(): Promise<Lmdb> {
 export async function createFolder(folder: string): Promise<void> {
   await mkdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
-      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, { cause: error })
+      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
+        cause: error,
+      })
     if (error.code !== 'EEXIST') throw error
   })
   await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder

@@ -43,7 +43,10 @@ export class CrdtRegistry {
       throw new HearsayError('ERR_ABORTED', `cannot open value "${name}": the signal is already aborted`)
     const shared = this.#shared.get(name) ?? this.#openReplica(name, type)
     if (shared.type !== type) {
-      const problem = shared.kind === type.kind ? `with another copy of the ${type.kind} class; load hearsay with either import or require, not both` : `as ${shared.kind}, not ${type.kind}`
+      const problem =
+        shared.kind === type.kind
+          ? `with another copy of the ${type.kind} class; load hearsay with either import or require, not both`
+          : `as ${shared.kind}, not ${type.kind}`
       throw new HearsayError('ERR_BAD_OPTION', `value "${name}" is already open ${problem}`)
     }
     const replica = shared.replica as CrdtReplica<S, Api>

@@ -78,7 +78,9 @@ describe('a random schedule', () => {
           expect(lastBegin(fault) + durationMs).toBeLessThanOrEqual(scheduleOptions.durationMs)
           expect(() => checkSchedule([fault])).not.toThrow()
           if (durationMs > 0)
-            expect(durationMs).toBeGreaterThanOrEqual(Math.min(scheduleOptions.minFaultMs ?? 1000, scheduleOptions.durationMs))
+            expect(durationMs).toBeGreaterThanOrEqual(
+              Math.min(scheduleOptions.minFaultMs ?? 1000, scheduleOptions.durationMs),
+            )
           for (const node of nodesOf(fault)) expect(node >= 0 && node < scheduleOptions.nodes).toBe(true)
         }
       }),
@@ -146,8 +148,12 @@ describe('a random schedule', () => {
   it('contains exactly the requested kinds', () => {
     const scheduleOptions = { nodes: 20, durationMs: 600_000, intensity: 60 }
     const kinds = (schedule: FaultSchedule): Set<string> => new Set(schedule.map(({ kind }) => kind))
-    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: RANDOM_FAULTS }))).toEqual(new Set(RANDOM_FAULTS))
-    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: ['hold', 'cpu'] }))).toEqual(new Set(['hold', 'cpu']))
+    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: RANDOM_FAULTS }))).toEqual(
+      new Set(RANDOM_FAULTS),
+    )
+    expect(kinds(randomSchedule(new Rng(3), { ...scheduleOptions, kinds: ['hold', 'cpu'] }))).toEqual(
+      new Set(['hold', 'cpu']),
+    )
   })
 
   it('rejects invalid options by field name', () => {

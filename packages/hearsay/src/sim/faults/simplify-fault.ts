@@ -15,7 +15,9 @@ export function simplerFaults(fault: Fault): Fault[] {
   const { when, ...untriggered } = fault
   const { every, ...once } = fault
   const simpler = when === undefined ? [] : [untriggered]
-  return every === undefined ? simpler : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
+  return every === undefined
+    ? simpler
+    : [...simpler, once, ...lessFrequent(every).map((less) => ({ ...fault, every: less }))]
 }
 
 /** The upper bound tried for an unlimited repetition. */

@@ -1,4 +1,5 @@
-import { extname, resolve } from 'node:path'
+import { statSync } from 'node:fs'
+import { extname } from 'node:path'
 import { VERSION } from 'hearsay-agent/internal'
 import { CliError, EXIT, Output, outputMode, ProgressBar, untilInterrupted } from 'hearsay-agent/internal'
 import {
@@ -50,7 +51,19 @@ export async function runSweepFile(file: string, options: SweepRunOptions): Prom
       ['FILE', 'DONE', 'TOTAL', 'SECONDS'],
       [[out, String(progress.done), String(progress.points), String(seconds)]],
     )
-  if (!complete) throw new CliError(EXIT.partial, 'interrupted; run the same command again to resume')
+  if (complete) return
+  const advice = options.fresh === true ? 'run the command again without --fresh' : 'run the same command again'
+  throw new CliError(EXIT.partial, `interrupted; ${advice} to resume`)
+}
+
+/** Returns whether two paths lead to the same existing file, including through symbolic links and hard links. */
+function isSameFile(a: string, b: string): boolean {
+  try {
+    const [first, second] = [statSync(a, { bigint: true }), statSync(b, { bigint: true })]
+    return first.dev === second.dev && first.ino === second.ino
+  } catch {
+    return false // the result file is new, or opening it will report the problem
+  }
 }
 
 async function measureAll(
@@ -64,7 +77,7 @@ async function measureAll(
   }
   const plan = readSweepFile(file)
   const { shard = 1, shards = 1 } = options.shard ?? {}
-  if (resolve(out) === resolve(file)) throw new SweepError('--out', 'would overwrite the sweep file')
+  if (isSameFile(out, file)) throw new SweepError('--out', 'would overwrite the sweep file')
   using bar = new ProgressBar()
   const startedAt = performance.now()
   const queue = { url: options.queue ?? '', name: options.name, version: VERSION }
@@ -81,6 +94,9 @@ async function measureAll(
   try {
     if (backend !== undefined) await warnIfNoWorkers(backend)
     return { progress: await runSweep(plan, run), redone: backend?.stalled ?? 0 }
+  } catch (error) {
+    if (!signal.aborted || error !== signal.reason) throw error
+    throw new CliError(EXIT.partial, 'interrupted before the sweep started; no results were changed', { cause: error })
   } finally {
     await backend?.close()
   }
@@ -134,6 +150,7 @@ async function runWithCliErrors<T>(run: (signal: AbortSignal) => Promise<T>): Pr
   try {
     return await untilInterrupted(run)
   } catch (error) {
+    if (error instanceof CliError) throw error
     if (error instanceof SweepError) throw new CliError(EXIT.usage, error.message, { cause: error })
     if (error instanceof QueueUnreachableError) throw new CliError(EXIT.unreachable, error.message, { cause: error })
     throw new CliError(EXIT.failed, error instanceof Error ? error.message : String(error), { cause: error })

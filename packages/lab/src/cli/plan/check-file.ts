@@ -47,6 +47,8 @@ export async function checkFile(check: FileCheck, output: Output, runner: TrialR
 }
 
 function missed(file: string, evaluated: readonly EvaluatedTarget[]): string {
-  const verdicts = evaluated.filter((one) => !isAcceptable([one])).map(({ target, verdict }) => `${target} is ${verdict}`)
+  const verdicts = evaluated
+    .filter((one) => !isAcceptable([one]))
+    .map(({ target, verdict }) => `${target} is ${verdict}`)
   return `${file} does not meet its targets: ${verdicts.join(', ')}`
 }

@@ -18,7 +18,8 @@ describe.each(phiExperiments.map((experiment, i) => [experiment.id, experiment, 
     it('measures every claim and is deterministic for a seed', async () => {
       const first = await measure(i, 1)
       expect(first).toEqual(await measure(i, 1))
-      for (const { claim, measured } of evaluateClaims(experiment, first)) expect(measured.value, claim.id).not.toBeNaN()
+      for (const { claim, measured } of evaluateClaims(experiment, first))
+        expect(measured.value, claim.id).not.toBeNaN()
     })
 
     it('has no deciding claim that cannot fail', () => {

@@ -110,7 +110,10 @@ async function run(context: RunContext): Promise<Measurements> {
     'named-k4': meanOfRuns(four, ({ transmissions, feedbackCount }) => (transmissions + feedbackCount) / NODES),
     ...measurementsOf('k3', await runWithCounter('push-pull', 3, FEWER_RUNS)),
     ...measurementsOf('pull-k4', await runWithCounter('pull', 4, FEWER_RUNS)),
-    ...measurementsOf('defaults', await runWithCounter('push-pull', 4, FEWER_RUNS, { evaluateAt: 'now', phase: 'random' })),
+    ...measurementsOf(
+      'defaults',
+      await runWithCounter('push-pull', 4, FEWER_RUNS, { evaluateAt: 'now', phase: 'random' }),
+    ),
   }
 }
 

@@ -20,7 +20,10 @@ export function toInvariant(property: ScenarioProperty, observations: Observatio
   return { kind: 'sometimes', name, check: () => undefined, atEnd }
 }
 
-function agreementInvariant({ afterMs = 0, byMs }: EventualAgreement, agreement: AgreementChecker): Invariant<Simulation> {
+function agreementInvariant(
+  { afterMs = 0, byMs }: EventualAgreement,
+  agreement: AgreementChecker,
+): Invariant<Simulation> {
   if (byMs !== undefined) {
     const bound = { healedAtMs: afterMs, withinMs: byMs - afterMs }
     return eventually(`agreement by ${byMs} ms`, () => agreement.isReached(), bound, 1)

@@ -32,8 +32,7 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
     const replayFile = parseReplayFile(text)
     return { replayFile, scenario: scenarioOf(replayFile) }
   } catch (error) {
-    if (error instanceof SyntaxError)
-      throw new ExperimentOptionError(`${path}: invalid JSON (${error.message})`)
+    if (error instanceof SyntaxError) throw new ExperimentOptionError(`${path}: invalid JSON (${error.message})`)
     if (!(error instanceof RangeError)) throw error
     throw new ExperimentOptionError(`${path}: ${error.message}`)
   }

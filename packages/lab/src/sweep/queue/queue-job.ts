@@ -14,6 +14,21 @@ export interface QueueJob {
   readonly points: readonly SweepPoint[]
 }
 
+/** The keys that `v.record` drops silently. No task has a parameter or result with such a name. */
+const RESERVED_NAMES = ['__proto__', 'constructor', 'prototype']
+
+/** Returns the schema of an object of values by name. It rejects reserved names instead of dropping them. */
+function namedValues<T>(value: v.GenericSchema<T>): v.GenericSchema<unknown, Record<string, T>> {
+  return v.pipe(
+    v.unknown(),
+    v.check(
+      (input) => !RESERVED_NAMES.some((name) => Object.hasOwn(input ?? {}, name)),
+      `these names are reserved: ${RESERVED_NAMES.join(', ')}`,
+    ),
+    v.record(v.string(), value),
+  )
+}
+
 const JOB = v.object({
   version: v.string(),
   task: v.string(),
@@ -21,7 +36,7 @@ const JOB = v.object({
     v.array(
       v.object({
         index: v.pipe(v.number(), v.safeInteger()),
-        parameters: v.record(v.string(), v.number()),
+        parameters: namedValues(v.number()),
         seed: v.pipe(v.number(), v.safeInteger()),
       }),
     ),
@@ -30,7 +45,7 @@ const JOB = v.object({
 })
 
 const MEASURED = v.object({
-  results: v.pipe(v.array(v.record(v.string(), v.nullable(v.number()))), v.maxLength(MAX_BATCH_POINTS)),
+  results: v.pipe(v.array(namedValues(v.nullable(v.number()))), v.maxLength(MAX_BATCH_POINTS)),
   ms: v.pipe(v.number(), v.minValue(0)),
 })
 

@@ -1,4 +1,5 @@
 import { closeSync, ftruncateSync, openSync, readSync, writeSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { lock } from 'proper-lockfile'
 import { SweepError } from '../plan/sweep-error.ts'
 import { type PointRange, pointAt, type SweepPlan } from '../plan/sweep-plan.ts'
@@ -12,7 +13,9 @@ const CHUNK_BYTES = 1 << 16
  * The lock is refreshed every second, and is stale after five. A new process retries for longer than that, so that it
  * takes over the lock of a process that was killed.
  */
-const LOCK_OPTIONS = { update: 1000, stale: 5000, retries: { retries: 26, factor: 1, minTimeout: 250 } }
+const LOCK_OPTIONS = { update: 1000, stale: 5000 }
+const LOCK_RETRIES = 26
+const LOCK_RETRY_MS = 250
 
 /** A sweep's append-only result file: one JSON line per point, in plan order. Its length is the sweep's progress. */
 export class ResultFile {
@@ -29,14 +32,21 @@ export class ResultFile {
   /**
    * Opens or creates the file, locks it, and truncates an incomplete last line.
    *
-   * @param fresh - Whether to discard the existing contents.
+   * @param options - `fresh` discards the existing contents. `signal` cancels the wait for the lock.
+   * @throws The signal's reason if it aborts before the file is locked. The file is then left unchanged.
    * @throws SweepError if another process is writing the file, or if it contains anything but the first points of
    * `range`. The file is then left unchanged.
    */
-  static async open(path: string, plan: SweepPlan, range: PointRange, fresh = false): Promise<ResultFile> {
+  static async open(
+    path: string,
+    plan: SweepPlan,
+    range: PointRange,
+    { fresh = false, signal }: { readonly fresh?: boolean; readonly signal?: AbortSignal } = {},
+  ): Promise<ResultFile> {
     const file = new ResultFile(path)
     try {
-      await file.#lock()
+      await file.#lock(signal)
+      signal?.throwIfAborted()
       if (fresh) ftruncateSync(file.#fd, 0)
       const { points, bytes } = verifyExistingLines(file.#fd, path, plan, range)
       ftruncateSync(file.#fd, bytes)
@@ -66,14 +76,23 @@ export class ResultFile {
     await this.#release?.()
   }
 
-  async #lock(): Promise<void> {
+  async #lock(signal: AbortSignal | undefined): Promise<void> {
+    for (let retries = 0; !(await this.#tryLock()); retries++) {
+      if (retries === LOCK_RETRIES) throw new SweepError(this.#path, 'is being written by another process')
+      await sleep(LOCK_RETRY_MS, undefined, { signal }).catch(() => signal?.throwIfAborted())
+    }
+  }
+
+  /** Returns false if another process holds the lock. */
+  async #tryLock(): Promise<boolean> {
     const onCompromised = (): void => (this.#release = undefined)
     try {
       this.#release = await lock(this.#path, { ...LOCK_OPTIONS, onCompromised })
+      return true
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
-      const problem = code === 'ELOCKED' ? 'is being written by another process' : `cannot be locked: ${message}`
-      throw new SweepError(this.#path, problem, { cause: error })
+      if (code === 'ELOCKED') return false
+      throw new SweepError(this.#path, `cannot be locked: ${message}`, { cause: error })
     }
   }
 }

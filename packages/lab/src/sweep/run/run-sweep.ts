@@ -36,11 +36,12 @@ export interface RunSweepOptions {
  * interruptions.
  *
  * @returns The final progress, which is incomplete if the signal aborted.
- * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails.
+ * @throws SweepError if the file is locked or belongs to another sweep; Error if a point fails; the signal's reason
+ * if it aborts before the file is locked, which leaves the file unchanged.
  */
 export async function runSweep(plan: SweepPlan, options: RunSweepOptions): Promise<SweepProgress> {
   const range = options.range ?? { from: 0, to: pointCount(plan) }
-  const file = await ResultFile.open(options.resultFile, plan, range, options.fresh)
+  const file = await ResultFile.open(options.resultFile, plan, range, options)
   try {
     return await measureRest(plan, range, file, options)
   } finally {

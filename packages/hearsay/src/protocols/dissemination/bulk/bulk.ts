@@ -263,7 +263,11 @@ export class Bulk implements Layer<BulkMessage> {
     for (const transfer of this.#transfers.values()) {
       const newParts = transfer.unannounced.splice(0)
       for (let at = 0; at < newParts.length; at += MAX_ANNOUNCED_PARTS) {
-        const announcement: BulkMessage = { tag: BULK_TAGS.received, id: transfer.id, parts: newParts.slice(at, at + MAX_ANNOUNCED_PARTS) }
+        const announcement: BulkMessage = {
+          tag: BULK_TAGS.received,
+          id: transfer.id,
+          parts: newParts.slice(at, at + MAX_ANNOUNCED_PARTS),
+        }
         for (const [peer, { has }] of transfer.peers) if (!has.isComplete) this.#send(peer, announcement)
       }
     }

@@ -55,4 +55,11 @@ export interface EndExchange extends PayloadMessage {
 }
 
 /** The messages of the bulk transfer protocol. */
-export type BulkMessage = ManifestRequest | ManifestMessage | PartsBitfield | PartsReceived | PartsRequest | Part | EndExchange
+export type BulkMessage =
+  | ManifestRequest
+  | ManifestMessage
+  | PartsBitfield
+  | PartsReceived
+  | PartsRequest
+  | Part
+  | EndExchange

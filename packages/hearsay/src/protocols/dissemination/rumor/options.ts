@@ -152,7 +152,10 @@ export function rumorOptions(overrides: Partial<RumorOptions> = {}): RumorOption
   return options
 }
 
-function resolveChoice<K extends keyof RumorEnumOptions>(name: K, value: RumorEnumOptions[K] | undefined): RumorEnumOptions[K] {
+function resolveChoice<K extends keyof RumorEnumOptions>(
+  name: K,
+  value: RumorEnumOptions[K] | undefined,
+): RumorEnumOptions[K] {
   if (value === undefined) return RUMOR_DEFAULTS[name]
   if (CHOICES[name].includes(value)) return value
   throw new OptionError('rumor', name, value, `one of ${CHOICES[name].join(', ')}`)

@@ -326,7 +326,8 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   /** Returns the entries for this cycle's calls and responses. */
   #entriesForCycle(cycle: number): readonly RumorEntry[] {
     if (this.#entries?.cycle === cycle) return this.#entries.rumors
-    const isEligible = ({ receivedIn }: ActiveRumor): boolean => this.#options.evaluateAt === 'now' || receivedIn < cycle
+    const isEligible = ({ receivedIn }: ActiveRumor): boolean =>
+      this.#options.evaluateAt === 'now' || receivedIn < cycle
     const outgoing = this.#active.select(MAX_ENTRIES, cycle).filter(isEligible)
     const summaries = outgoing.map((rumor) => {
       const { id, hops, interest } = rumor
@@ -406,7 +407,12 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
     this.#send(peer, message)
   }
 
-  #sendFeedback(to: PeerId, needed: readonly number[], redundant: readonly number[], requested: readonly number[]): void {
+  #sendFeedback(
+    to: PeerId,
+    needed: readonly number[],
+    redundant: readonly number[],
+    requested: readonly number[],
+  ): void {
     if (needed.length + redundant.length + requested.length === 0) return
     this.#send(to, { tag: RUMOR_TAGS.feedback, needed, redundant, requested })
   }

@@ -60,7 +60,8 @@ export class LinkMonitor {
       const isReachable = this.#table.silence(instanceId, now) < this.#silenceTimeoutMs
       const other = links.find((end) => end.instanceId === this.#self)
       const isSuspect = (this.#unanswered.get(instanceId) ?? 0) >= SUSPECT_AFTER
-      if (isSuspect || (other !== undefined && !(isReachable && other.isReachable))) ends.push({ instanceId, isReachable })
+      if (isSuspect || (other !== undefined && !(isReachable && other.isReachable)))
+        ends.push({ instanceId, isReachable })
     }
     return ends
   }

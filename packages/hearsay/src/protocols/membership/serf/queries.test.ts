@@ -37,7 +37,8 @@ function node(members = 0): Node {
   const env = new RecordingEnv({ seed: 1, self: 100 })
   const stack = new Stack(env)
   const swim = stack.add(SWIM_TAGS, (e) => new Swim(e, swimOptions('lan', { pushPullIntervalMs: 0 }), { node: 'self' }))
-  const matches: TagMatcher = (expected) => expected.every(({ tag, expression }) => `${tag}=${expression}` === 'role=^web')
+  const matches: TagMatcher = (expected) =>
+    expected.every(({ tag, expression }) => `${tag}=${expression}` === 'role=^web')
   const serf = stack.add(SERF_TAGS, (e) => new Serf(e, swim, SERF_DEFAULTS, matches))
   stack.start()
   for (let i = 1; i <= members; i++) {

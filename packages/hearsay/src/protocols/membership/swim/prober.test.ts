@@ -2,7 +2,15 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { Ack, IndirectPing, Nack, Ping, StreamPing } from './messages.ts'
-import { NOTHING, cluster, name, alive, sentWithTag, refusalEvent, nextPing } from '../../../../../../test/support/swim-fixture.ts'
+import {
+  NOTHING,
+  cluster,
+  name,
+  alive,
+  sentWithTag,
+  refusalEvent,
+  nextPing,
+} from '../../../../../../test/support/swim-fixture.ts'
 
 describe('the failure detector', () => {
   it('probes every member once per pass, in a new order each time', () => {

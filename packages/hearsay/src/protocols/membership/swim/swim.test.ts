@@ -4,7 +4,14 @@ import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { Suspect } from './messages.ts'
 import { PLAIN_SWIM, type SwimOptions, swimOptions } from './options.ts'
 import { Swim } from './swim.ts'
-import { NOTHING, cluster, alive, sentWithTag, refusalEvent, nextPing } from '../../../../../../test/support/swim-fixture.ts'
+import {
+  NOTHING,
+  cluster,
+  alive,
+  sentWithTag,
+  refusalEvent,
+  nextPing,
+} from '../../../../../../test/support/swim-fixture.ts'
 
 describe('a suspicion', () => {
   function suspect(swim: Swim, from: string): void {

@@ -41,5 +41,8 @@ export function aggregationOptions(overrides: Partial<AggregationOptions> = {}):
   const { method = 'push-pull', ...rest } = overrides
   if (method !== 'push-pull' && method !== 'push-sum')
     throw new OptionError('aggregation', 'method', method, 'push-pull or push-sum')
-  return { ...resolveNumericOptions<AggregationNumericOptions>('aggregation', AGGREGATION_DEFAULTS, LIMITS, rest), method }
+  return {
+    ...resolveNumericOptions<AggregationNumericOptions>('aggregation', AGGREGATION_DEFAULTS, LIMITS, rest),
+    method,
+  }
 }

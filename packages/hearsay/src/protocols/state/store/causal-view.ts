@@ -131,7 +131,11 @@ export class CausalView {
       (dependency) => dependency.isExact && record !== undefined && satisfies(record, dependency),
     )
     const versions = record?.versions ?? []
-    if (!areDependenciesValid || versions.length >= dependencies.length || versions.some((one) => one.dependencies === undefined))
+    if (
+      !areDependenciesValid ||
+      versions.length >= dependencies.length ||
+      versions.some((one) => one.dependencies === undefined)
+    )
       return dependencies
     return versions.flatMap((version) => this.dependenciesOn(key, version))
   }

@@ -49,8 +49,8 @@ export interface CrdtReplicatorPorts {
  * while a value is idle (Levis, Clausen, Hui, Gnawali, Ko, "The Trickle Algorithm", RFC 6206, section 4.2).
  *
  * @example
- * const clock = new HybridClock(Date.now, { node: 1 })
- * const createReplicator = (ports: CrdtReplicatorPorts) => new CrdtReplicator(env, 'web-1', clock, ports)
+ * const createReplicator = (clock: HybridClock, ports: CrdtReplicatorPorts) =>
+ *   new CrdtReplicator(env, 'web-1', clock, ports)
  */
 export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   readonly eventTypes: readonly string[] = ['delivered', 'peers-found', 'member-joined', 'member-gone']

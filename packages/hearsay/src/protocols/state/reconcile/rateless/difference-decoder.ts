@@ -57,7 +57,11 @@ export class DifferenceDecoder {
         'ERR_CONTRADICTION',
         `${this.symbols.length} coded symbols decode to more source symbols than is possible`,
       )
-    const found: DecodedSymbol = { symbol, side: this.symbols.count(at), sequence: new IndexSequence(symbol.low, symbol.high) }
+    const found: DecodedSymbol = {
+      symbol,
+      side: this.symbols.count(at),
+      sequence: new IndexSequence(symbol.low, symbol.high),
+    }
     this.#found.push(found)
     this.#subtract(found, single)
   }

@@ -65,7 +65,10 @@ export class RatelessInitiator implements Initiator {
     const { value, error } = this.estimate
     const lowerBound = Math.ceil(symbolsFor(value * (1 - error)))
     const step = Math.max(FIRST_SYMBOLS, Math.ceil(Math.sqrt(this.received)))
-    return Math.max(this.received + step, this.received < ESTIMATE_SYMBOLS ? Math.min(lowerBound, ESTIMATE_SYMBOLS) : lowerBound)
+    return Math.max(
+      this.received + step,
+      this.received < ESTIMATE_SYMBOLS ? Math.min(lowerBound, ESTIMATE_SYMBOLS) : lowerBound,
+    )
   }
 
   first(): Uint8Array {

@@ -7,7 +7,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 20, arbitrary: fc.record({ kind: fc.constant('write' as const), node: number, key: number }) },
   { weight: 20, arbitrary: fc.record({ kind: fc.constant('exchange' as const), node: number, with: number }) },
   { weight: 40, arbitrary: fc.record({ kind: fc.constant('deliver' as const), messageIndex: number }) },
-  { weight: 10, arbitrary: fc.record({ kind: fc.constantFrom('double' as const, 'lose' as const), messageIndex: number }) },
+  {
+    weight: 10,
+    arbitrary: fc.record({ kind: fc.constantFrom('double' as const, 'lose' as const), messageIndex: number }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('restart' as const), node: number }) },
 )
 const options = fc.record({
