@@ -14,7 +14,7 @@ describe('readSerfLine', () => {
   })
 
   it('parses suspicions and suspicion timeouts', () => {
-    const suspected = { label: 'suspected', member: 'h1' }
+    const suspected = { kind: 'suspected', member: 'h1' }
     expect(readSerfLine(line('[INFO] memberlist: Suspect h1 has failed, no acks received'))).toEqual(suspected)
     const marked = '[INFO] memberlist: Marking h1 as failed, suspect timeout reached (0 peer confirmations)'
     expect(readSerfLine(line(marked))).toEqual(suspected)

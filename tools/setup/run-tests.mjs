@@ -22,7 +22,7 @@ export async function runTests(config, args) {
 }
 
 /** Formats the counts as "N passed, N failed", followed by the number skipped if there are any. */
-function describeCounts({ passed, failed, skipped }) {
+export function describeCounts({ passed, failed, skipped }) {
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`
 }
 
@@ -30,7 +30,7 @@ function describeCounts({ passed, failed, skipped }) {
  * Counts the tests in a vitest JSON report. A file that could not be loaded counts as one failure, and so does a run
  * that failed outside any test (an unhandled error or a crash).
  */
-function countTests(json, exitCode) {
+export function countTests(json, exitCode) {
   const counts = { passed: 0, failed: 0, skipped: 0 }
   for (const file of json === undefined ? [] : JSON.parse(json).testResults) {
     for (const test of file.assertionResults) count(counts, test.status)
