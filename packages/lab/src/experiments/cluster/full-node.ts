@@ -6,8 +6,8 @@ import { heartbeatDetector } from './heartbeat-detector.ts'
 export { nodeName, type NodeStack as SimStack }
 
 /**
- * The first three nodes are the seeds. `later` matches the real node's rejoin interval; `alone` lies within its backoff
- * range of 0.5 s to 15 s.
+ * The first three nodes are the seeds. The retry delays, in milliseconds, approximate those of a real node: `alone`
+ * applies until the node has joined, and `later` applies afterwards.
  */
 const JOINING: SeedJoinOptions = {
   seeds: [0, 1, 2].map((peer) => peer as PeerId),

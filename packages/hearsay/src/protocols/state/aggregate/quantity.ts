@@ -36,7 +36,8 @@ export class Quantity {
   }
 
   /**
-   * Adds a peer's share. Tracks the distance between the two means as a decaying maximum, which serves as the error.
+   * Adds a peer's share, and updates the error estimate. The estimate is the largest recent difference between a peer's
+   * mean and this node's mean.
    */
   merge(share: QuantityShare): void {
     const difference = Math.abs(this.#sum / this.#weight - share.sum / weightOf(share))
