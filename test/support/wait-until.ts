@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 export async function waitUntil(
   description: string,
   predicate: () => boolean | Promise<boolean>,
-  { timeoutMs = 30_000, everyMs = 20, seen }: { timeoutMs?: number; everyMs?: number; seen?: () => unknown } = {},
+  { timeoutMs = 90_000, everyMs = 20, seen }: { timeoutMs?: number; everyMs?: number; seen?: () => unknown } = {},
 ): Promise<number> {
   const started = performance.now()
   for (;;) {

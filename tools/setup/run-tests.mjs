@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { runChild } from './child.mjs'
-import { at, readIfExists } from './root.mjs'
+import { at, readIfExists, ROOT } from './root.mjs'
 import { log } from './log.mjs'
 
 /** Runs vitest, prints the counts as the last line and returns the exit code. */
@@ -14,7 +14,9 @@ export async function runTests(config, args) {
   const code = await runChild(process.execPath, [vitest, 'run', '--config', config, ...reporters, ...args], {
     stdout: 'inherit',
   })
-  const counts = countTests(readIfExists(report), code)
+  const json = readIfExists(report)
+  const counts = countTests(json, code)
+  for (const failure of describeFailures(json)) process.stdout.write(`${failure}\n`)
   rmSync(folder, { recursive: true, force: true })
   if (counts.passed + counts.failed === 0) log('no test ran')
   process.stdout.write(`${describeCounts(counts)}\n`)
@@ -40,6 +42,17 @@ export function countTests(json, exitCode) {
   if (exitCode !== 0 && counts.failed === 0 && counts.passed > 0) counts.failed++
   if (json === undefined) counts.failed++
   return counts
+}
+
+/** Returns one line for each failed test or unloadable file in a vitest JSON report. */
+export function describeFailures(json) {
+  const line = (name, message = '') => `FAILED ${name}: ${message.split('\n', 1)[0].slice(0, 300)}`
+  return (json === undefined ? [] : JSON.parse(json).testResults).flatMap((file) => {
+    const name = relative(ROOT, file.name)
+    const failed = file.assertionResults.filter((test) => test.status === 'failed')
+    if (file.status === 'failed' && failed.length === 0) return [line(name, file.message)]
+    return failed.map((test) => line(`${name} > ${test.title}`, test.failureMessages?.[0]))
+  })
 }
 
 function count(counts, status) {
