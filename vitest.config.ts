@@ -12,12 +12,16 @@ export const INTEROP: string[] = ['test/verify/interop/*.ts', '{packages/*/src,t
 
 /**
  * Tests that use real sockets, child processes, signals or mocks. Each file gets its own process. They mostly wait, so
- * more of them run at once, and they run after the CPU-bound tests, which would make them time out.
+ * more of them run at once, and they run after the CPU-bound tests, which would make them time out. In the library,
+ * put a new one in `platform/` or name it `real-*.test.ts`.
  */
 const LOOPBACK = [
   'test/verify/loopback/*.ts',
   'test/{e2e,docs,support,sweep}/**/*.test.ts',
-  'packages/hearsay/src/{node,testing}/**/*.test.ts',
+  'packages/hearsay/src/platform/**/*.test.ts',
+  'packages/hearsay/src/**/{real-*,fake-timers}.test.ts',
+  'packages/hearsay/src/plugins/{accrual/accrual,keys/keyring-file,keys/rejoin-after-rotation,pubsub/backpressure}.test.ts',
+  'packages/hearsay/src/transport/stream-exchanges.test.ts',
   'packages/agent/src/**/*.test.ts',
   'packages/lab/src/{cli,sweep}/**/*.test.ts',
 ]
@@ -63,7 +67,7 @@ export function project(test: NonNullable<TestProjectInlineConfiguration['test']
       setupFiles: ['test/verify/register.ts'],
       server,
       maxConcurrency: 3,
-      testTimeout: 120_000,
+      testTimeout: 240_000,
       hookTimeout: 60_000,
       ...test,
     },

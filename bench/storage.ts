@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LmdbStorage } from '../packages/hearsay/src/node/stores/lmdb-storage.ts'
+import { LmdbStorage } from '../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 import { MemoryStorage, type RecordStorage } from '../packages/hearsay/src/protocols/state/index.ts'
 
 const SECONDS = 2

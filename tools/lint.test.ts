@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { cyclesRule, packagesRule, ranksRule } from './lint/import-rules.ts'
-import { namesRule, portabilityRule, tagsRule, testsRule } from './lint/layout-rules.ts'
+import { namesRule, portabilityRule, testsRule } from './lint/layout-rules.ts'
 import {
   anyRule,
   arithmeticRule,
+  assemblyRule,
   docstringRule,
+  hostRule,
   purityRule,
-  suppressionRule,
   skippedTestsRule,
+  suppressionRule,
 } from './lint/lexical-rules.ts'
 import { mask } from './lint/mask.ts'
 import { parseFindings } from './lint/program-rules.ts'
@@ -86,6 +88,20 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     },
   },
   {
+    rule: hostRule,
+    caught: {
+      'packages/hearsay/src/node/a.ts': "import { readFileSync } from 'node:fs'",
+      'packages/hearsay/src/plugins/a/a.ts': 'const at = Date.now()',
+      'packages/hearsay/src/transport/a.ts': 'setTimeout(f, 1)',
+      'packages/hearsay/src/testing/a.ts': 'Buffer.from(text)',
+    },
+    allowed: {
+      'packages/hearsay/src/platform/a.ts': "import { readFileSync } from 'node:fs'\nsetTimeout(f, 1)",
+      'packages/hearsay/src/plugins/a/a.ts': 'await f()\nhost.setTimeout(f, 1)',
+      'packages/hearsay/src/plugins/a/a.test.ts': 'Buffer.from(text)',
+    },
+  },
+  {
     rule: arithmeticRule,
     caught: {
       'packages/lab/src/population/a.ts': 'Math.log(2) + Math.pow(2, 3)',
@@ -146,13 +162,22 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     },
   },
   {
-    rule: tagsRule,
+    rule: assemblyRule,
     caught: {
-      'packages/hearsay/src/core/tags.ts':
-        'const A = { a: 1, b: 2 }\nconst B = { c: 2, d: 0, e: 40 }\nconst TAG_COUNT = 40',
+      'packages/lab/src/experiments/a.ts': 'const sim = new Simulation({ seed: 1 })',
+      'packages/hearsay/src/node/a.ts': 'const sim = new Simulation({ seed: 1 })',
+      'packages/hearsay/src/testing/a.ts': 'const stack = new Stack(env)',
+      'packages/hearsay/src/platform/a.ts': 'await startNode(host, plan)',
+      'bench/a.ts': 'const stack = new Stack(env)',
     },
     allowed: {
-      'packages/hearsay/src/core/tags.ts': 'const A = { a: 1 } // a: 1\nconst B = { b: 2 }\nconst TAG_COUNT = 3',
+      'packages/lab/src/layers/layer-cluster.ts': 'new Simulation(options); new Stack(env)',
+      'packages/hearsay/src/testing/a.ts': 'new Simulation(options); startNode(host, plan)',
+      'packages/hearsay/src/node/a.ts': 'export async function startNode(host) { new Stack(env) }',
+      'packages/hearsay/src/platform/create-node.ts': 'return startNode(host, plan)',
+      'packages/hearsay/src/sim/a.ts': '/** @example new Simulation({ seed: 1 }) */',
+      'packages/hearsay/src/sim/a.test.ts': 'new Simulation({ seed: 1 })',
+      'test/support/a.ts': 'new Stack(env)',
     },
   },
   {
@@ -207,11 +232,6 @@ describe('a deliberate violation is caught', () => {
       problem: 'hearsay/base (rank 0) imports hearsay/core (rank 1)',
     })
     expect(finding?.advice).not.toBe('')
-  })
-
-  it('once for each bad message tag', () => {
-    const tags = 'const A = { a: 1, b: 2 }\nconst B = { c: 2, d: 0, e: 40 }\nconst TAG_COUNT = 40'
-    expect(tagsRule.find(createProject({ 'packages/hearsay/src/core/tags.ts': tags }))).toHaveLength(3)
   })
 })
 

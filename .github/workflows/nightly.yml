@@ -18,5 +18,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: '24'
+      # The interop tests fetch Consul and Nomad from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       # The network namespace checks need root.
       - run: sudo --preserve-env env "PATH=$PATH" npm run nightly -- ${{ matrix.suite }}

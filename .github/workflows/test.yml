@@ -15,6 +15,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
+      # The interop tests fetch Consul and Nomad from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
       # The network namespace tests need root.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
   audit:

@@ -18,6 +18,8 @@ export interface PacketPathPlan {
   readonly seconds: number
   /** Pings per second for the comparison with the echo server. Both must be able to keep up. */
   readonly rate: number
+  /** The fraction of pings that must be answered. Default: one half. */
+  readonly minAnswered?: number
   readonly progress: (text: string) => void
 }
 
@@ -125,7 +127,8 @@ async function measureCpuPerPing(
     await source.run(rate, plan.seconds)
     const microseconds = (cpuSeconds(target.pid) - before.cpu) * 1e6
     const [answered, sent] = [source.answered - before.answered, source.sent - before.sent]
-    if (answered < MIN_ANSWERED * sent) throw new Error(`only ${answered} of ${sent} pings were answered`)
+    if (answered === 0 || answered < (plan.minAnswered ?? MIN_ANSWERED) * sent)
+      throw new Error(`only ${answered} of ${sent} pings were answered`)
     return microseconds / answered
   } finally {
     source.close()

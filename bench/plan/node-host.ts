@@ -1,6 +1,6 @@
 import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
-import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import { openNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
 
 /** The name and port of a node to start on 127.0.0.1. */
 export interface NodeEndpoint {
@@ -83,7 +83,7 @@ export class NodeHost {
       const others = [...join, ...this.#nodes.map((node) => node.address)]
       const bind = `127.0.0.1:${port}`
       // The planner covers membership only, so the broadcast overlay is disabled.
-      const options = { name, bind, join: others, profile: 'lan', swim, broadcasts: false } as const
+      const options = { name, bind, join: others, profile: 'lan', swim } as const
       const node = await openNode(options, (address, direction, transport) => {
         if (this.#blocked.has(address)) return false
         if (direction === 'in') this.#lastSenders.set(name, address)

@@ -1,15 +1,13 @@
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
-import { Stack } from '../../packages/hearsay/src/core/stack.ts'
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { nodeName } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import { MemberBase } from '../../packages/hearsay/src/protocols/membership/swim/member-base.ts'
-import type { MemberRecord } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { type MemberRecord, SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { type SwimOptions, swimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 import { SharedMemberTable } from '../../packages/hearsay/src/protocols/membership/swim/shared-member-table.ts'
 import { Swim } from '../../packages/hearsay/src/protocols/membership/swim/swim.ts'
 import { SERF_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
-import { Simulation, type TraceMode } from '../../packages/hearsay/src/sim/index.ts'
+import type { Simulation, TraceMode } from '../../packages/hearsay/src/sim/index.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
+import { nodeName } from '../../packages/lab/src/layers/membership.ts'
 
 /** The one-way latency of every benchmarked cluster. */
 export const LATENCY = { kind: 'uniform', minMs: 0.5, maxMs: 1.5 } as const
@@ -28,23 +26,17 @@ export interface ConvergedClusterPlan {
 
 /** Creates groups of SWIM nodes in steady state: each node knows its whole group and has no updates to gossip. */
 export function convergedCluster({ nodes, groupSize, loss, trace, settings }: ConvergedClusterPlan): Simulation {
-  const { sizeOf, packetBudget } = simWire(nodes)
-  const sim = new Simulation({ seed: 1, network: { latency: LATENCY, loss }, sizeOf, packetBudget, trace })
   const options = { ...swimOptions('lan'), ...settings }
-  for (let first = 0; first < nodes; first += groupSize) {
-    const size = Math.min(groupSize, nodes - first)
-    const base = new MemberBase(Array.from({ length: size }, (_, i) => record(first + i)))
-    for (let i = 0; i < size; i++) {
-      const node = sim.addNode((env) => {
-        const stack = new Stack(env)
-        const identity = { node: base.name(i), members: new SharedMemberTable(base) }
-        stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
-        return stack
-      })
-      if (node.index !== first + i) throw new Error(`node ${first + i} was assigned index ${node.index}`)
-    }
-  }
-  return sim
+  const bases = Array.from({ length: Math.ceil(nodes / groupSize) }, (_none, group) => {
+    const first = group * groupSize
+    return new MemberBase(Array.from({ length: Math.min(groupSize, nodes - first) }, (_, i) => record(first + i)))
+  })
+  const network = { latency: LATENCY, loss }
+  return new LayerCluster({ seed: 1, nodes, network, sizes: 'real', trace }, (stack, { self }) => {
+    const base = bases[Math.floor(self / groupSize)] as MemberBase
+    const identity = { node: base.name(self % groupSize), members: new SharedMemberTable(base) }
+    return stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
+  }).start().sim
 }
 
 function record(node: number): MemberRecord {

@@ -1,5 +1,5 @@
 import type { MembershipEvent } from '../../packages/hearsay/src/core/ports.ts'
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
 import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { quantile } from '../../packages/lab/src/experiments/measure.ts'

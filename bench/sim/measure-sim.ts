@@ -1,4 +1,5 @@
-import { Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { createSimulation } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { heapInUse } from '../../test/support/heap.ts'
 import { type ConvergedClusterPlan, convergedCluster, LATENCY } from './converged-cluster.ts'
 import { Pinger } from './pinger.ts'
@@ -47,7 +48,7 @@ export function measureSim(plan: SimPlan): SimStats {
 }
 
 function pingerCluster({ nodes, loss, trace }: SimPlan): Simulation {
-  const sim = new Simulation({ seed: 1, network: { latency: LATENCY, loss }, trace })
+  const sim = createSimulation({ seed: 1, nodes, network: { latency: LATENCY, loss }, trace })
   for (let i = 0; i < nodes; i++) sim.addNode((env) => new Pinger(env, nodes))
   return sim
 }

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { randomInt, Rng, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
-import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
-import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
+import { openNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
+import type { TopicMessage } from '../../packages/hearsay/src/plugins/pubsub/topic-api.ts'
 import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
@@ -38,8 +38,9 @@ export interface LossyChurnResult {
   readonly duplicates: number
   /** Gaps reported at stable nodes. */
   readonly gaps: number
-  /** Packets dropped on purpose. */
-  readonly lostPackets: number
+  /** The input that the packet filter rejected. */
+  readonly lostDatagrams: number
+  readonly delayedSegments: number
   readonly repaired: number
   /** Copies received per delivery. */
   readonly copies: number
@@ -101,7 +102,7 @@ class LossyCluster {
   #stops = 0
   #duplicates = 0
   #gaps = 0
-  #lostPackets = 0
+  readonly #rejected = { datagram: 0, stream: 0 }
   #deliveries = 0
   #totals = { copies: 0, first: 0, repaired: 0, bytes: 0 }
 
@@ -113,14 +114,14 @@ class LossyCluster {
   async open(): Promise<void> {
     for (let i = 0; i < this.#plan.nodes; i++) await this.#start(i < this.#plan.nodes - this.#plan.churning)
     const isConverged = (): boolean => this.#open.every((node) => node.members().length === this.#plan.nodes)
-    await waitUntil('all nodes see all members', isConverged, { timeoutMs: 30_000 })
+    await waitUntil('all nodes see all members', isConverged)
     await Promise.all(this.#subscribers.map(({ node }) => node.topic(TOPIC).ready({ minPeers: 2 })))
   }
 
+  /** Does the same amount of work on any machine, so a busy one takes longer than `seconds`. */
   async run(signal?: AbortSignal): Promise<void> {
     this.#isLossy = true
-    const until = performance.now() + 1000 * this.#plan.seconds
-    await Promise.all([this.#publishUntil(until, signal), this.#churnUntil(until, signal)])
+    await Promise.all([this.#publish(signal), this.#churn(signal)])
   }
 
   /** Waits for missing messages. Packet loss continues meanwhile. */
@@ -147,7 +148,8 @@ class LossyCluster {
       deliveries: this.#deliveries,
       duplicates: this.#duplicates,
       gaps: this.#gaps,
-      lostPackets: this.#lostPackets,
+      lostDatagrams: this.#rejected.datagram,
+      delayedSegments: this.#rejected.stream,
       repaired,
       copies: copies / first,
       bytesPerDelivery: bytes / first,
@@ -161,8 +163,8 @@ class LossyCluster {
     await Promise.all(this.#open.map((node) => node.close()))
   }
 
-  async #publishUntil(until: number, signal?: AbortSignal): Promise<void> {
-    for (let i = 0; performance.now() < until; i++) {
+  async #publish(signal?: AbortSignal): Promise<void> {
+    for (let i = 0; i < this.#plan.seconds * this.#plan.rate; i++) {
       signal?.throwIfAborted()
       const publisher = this.#open[randomInt(() => this.#rng.next(), this.#open.length)] as HearsayNode
       const { id } = await publisher.topic(TOPIC).publish(`message ${i} `.padEnd(100, '.'))
@@ -173,11 +175,11 @@ class LossyCluster {
   }
 
   /** Alternately stops a churning node without leaving and starts a new one. */
-  async #churnUntil(until: number, signal?: AbortSignal): Promise<void> {
-    for (let isEnd = true; performance.now() < until; isEnd = !isEnd) {
+  async #churn(signal?: AbortSignal): Promise<void> {
+    for (let i = 0; i < (1000 * this.#plan.seconds) / this.#plan.churnMs; i++) {
       signal?.throwIfAborted()
       await sleep(this.#plan.churnMs)
-      if (isEnd) await this.#stopOne()
+      if (i % 2 === 0) await this.#stopOne()
       else await this.#start(false)
     }
   }
@@ -185,7 +187,10 @@ class LossyCluster {
   async #start(stays: boolean): Promise<void> {
     const name = `n${this.#nextIndex++}`
     const join = this.#subscribers.slice(0, 3).map(({ node }) => node.address)
-    const node = await openNode({ name, bind: '127.0.0.1:0', join }, (_other, direction) => this.#passes(direction))
+    const node = await openNode(
+      { name, bind: '127.0.0.1:0', join },
+      (_other, direction, transport) => direction === 'out' || this.#passes(transport),
+    )
     this.#starts++
     this.#open.push(node)
     if (stays) this.#subscribe(node)
@@ -216,10 +221,10 @@ class LossyCluster {
     })
   }
 
-  /** Drops incoming packets at random. Outgoing streams always pass, as they would with TCP. */
-  #passes(direction: 'in' | 'out'): boolean {
-    const isLost = this.#isLossy && direction === 'in' && randomFloat(() => this.#rng.next()) < this.#plan.loss
-    if (isLost) this.#lostPackets++
+  /** Rejects input at random. A rejected datagram is lost; rejected TCP data arrives later, as if retransmitted. */
+  #passes(transport: 'datagram' | 'stream'): boolean {
+    const isLost = this.#isLossy && randomFloat(() => this.#rng.next()) < this.#plan.loss
+    if (isLost) this.#rejected[transport]++
     return !isLost
   }
 

@@ -4,11 +4,15 @@ import { compile } from '../types/compile.ts'
 import { inProject, PROJECT } from '../support/project.ts'
 import { examplesIn, exportsOf } from './docstrings.ts'
 
-/** The variables that an example may use without declaring them. The packages' exports are also in scope. */
+/**
+ * The variables that an example may use without declaring them. The packages' exports are also in scope. An
+ * example must import an export whose name is taken by one of these variables, or by an earlier entry point.
+ */
 const AMBIENT = `
 import { createHash } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
-declare const node: HearsayNode, topic: Topic, store: ReplicatedStore, session: StoreSession, gauge: Gauge
+declare const node: HearsayNode<ReturnType<typeof endpointState | typeof gossipsub | typeof relay | typeof rumor>[]>
+declare const topic: Topic, store: ReplicatedStore, session: StoreSession, gauge: Gauge
 declare const likes: ReplicatedValue<GCounter>, agent: Agent, error: unknown, token: string
 declare const net: VirtualNetwork, a: HearsayNode, b: HearsayNode, c: HearsayNode
 declare const sim: Simulation, createLayer: LayerFactory, createSimulation: (trace?: TraceMode) => Simulation
@@ -55,7 +59,7 @@ function programLines(): { origin: string; text: string }[] {
   const parts = sourceFiles().flatMap((file) =>
     examplesIn(readFileSync(inProject(file), 'utf8')).map(({ line, code }) => ({
       origin: `${file}:${line}`,
-      text: `void async function () {\n${code}\n}`,
+      text: `void async function () {\n${code.replaceAll(/^import (\{.*\}) from (.*)$/gm, 'const $1 = await import($2)')}\n}`,
     })),
   )
   return [{ origin: 'prelude', text: importsOfAllExports() + AMBIENT }, ...parts].flatMap(({ origin, text }) =>
@@ -76,7 +80,8 @@ function importsOfAllExports(): string {
   const imports = new Map<string, string>()
   for (const { specifier, exported } of entryPoints) {
     for (const [name, { isTypeOnly }] of exported) {
-      if (!imports.has(name)) imports.set(name, `import ${isTypeOnly ? 'type ' : ''}{ ${name} } from '${specifier}'`)
+      if (imports.has(name) || AMBIENT.includes(` ${name}: `)) continue
+      imports.set(name, `import ${isTypeOnly ? 'type ' : ''}{ ${name} } from '${specifier}'`)
     }
   }
   return [...imports.values()].join('\n')

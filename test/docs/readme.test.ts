@@ -22,6 +22,8 @@ const run = promisify(execFile)
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
 /** Inside the repository, so that `hearsay` resolves to the workspace package. */
 const WORK = join(ROOT, '.build', 'docs')
+/** Only stops an example that hangs. Most take a few seconds on an idle machine. */
+const TIMEOUT_MS = 240_000
 const GENERATED_FOLDER = /^(?:node_modules|dist|coverage|\.(?!github$).*)$/
 const PAGES = ['README.md', 'packages/hearsay/README.md', ...markdownBelow('docs')]
 const examples = PAGES.flatMap((page) => extractExamples(page, readFileSync(join(ROOT, page), 'utf8')))
@@ -30,7 +32,7 @@ let compiled: Promise<void> | undefined
 
 describe.concurrent('documentation examples', () => {
   for (const [i, example] of examples.entries()) {
-    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 90_000 }, async () => {
+    it(`${example.page}, line ${example.line}, prints the documented output`, { timeout: 2 * TIMEOUT_MS }, async () => {
       const { stdout, stderr } = await (example.language === 'sh'
         ? runShell(await onFreePorts(example.code))
         : runProgram(i))
@@ -97,7 +99,7 @@ async function onFreePorts(code: string): Promise<string> {
 
 async function runProgram(i: number): Promise<{ stdout: string; stderr: string }> {
   await (compiled ??= compileExamples())
-  return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: 60_000 })
+  return run(process.execPath, [join(WORK, 'out', `example-${i}.js`)], { timeout: TIMEOUT_MS })
 }
 
 /** Runs shell commands with `hearsay` and `hearsay-lab` on the PATH. Ignores stderr, which is meant for people. */
@@ -110,7 +112,7 @@ async function runShell(code: string): Promise<{ stdout: string; stderr: string 
     const { stdout } = await run('bash', ['-euc', `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${code}`], {
       cwd: bin, // so that files the example writes are removed
       env,
-      timeout: 60_000,
+      timeout: TIMEOUT_MS,
     })
     return { stdout, stderr: '' }
   } finally {

@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { flagName, SETTINGS, variableName } from '../../packages/agent/src/config/settings.ts'
-import { ACCRUAL_DEFAULTS } from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
+import {
+  ACCRUAL_DEFAULTS,
+  adaptiveSettings,
+} from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
 import { REPAIR_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/index.ts'
 import { SERF_DEFAULTS } from '../../packages/hearsay/src/protocols/membership/serf/options.ts'
@@ -18,6 +21,9 @@ function defaultsOf(group: string, setting: string, columns: number): string[] |
   const cells = section.split('\n').map((row) => row.split('|').map((cell) => cell.trim()))
   return cells.find((row) => row[1] === `\`${setting}\``)?.slice(3, 3 + columns)
 }
+
+const { targetIntervalMs, min, max, step } = adaptiveSettings({ ...ACCRUAL_DEFAULTS, adaptive: true }) ?? {}
+const ADAPTIVE_DEFAULTS = { targetIntervalMs, min, max, step }
 
 const show = (value: unknown): string => (typeof value === 'boolean' ? (value ? 'on' : 'off') : String(value))
 
@@ -43,6 +49,13 @@ describe('the settings reference', () => {
     })
   }
 
+  it('has the correct defaults for accrual.adaptive', () => {
+    const documented = Object.keys(ADAPTIVE_DEFAULTS).map((key) => defaultsOf('accrual', `adaptive.${key}`, 1)?.[0])
+    const [lowest, highest] = [min, max].map((value) => Number(value) / ACCRUAL_DEFAULTS.threshold)
+    const bounds = [`\`threshold\` / ${1 / Number(lowest)}`, `${highest} × \`threshold\``]
+    expect(documented).toEqual([show(targetIntervalMs), ...bounds, show(step)])
+  })
+
   for (const [setting, value] of Object.entries(REPAIR_DEFAULTS)) {
     it(`has the correct default for broadcasts.${setting}`, () => {
       expect(defaultsOf('broadcasts', setting, 1)).toEqual([show(value)])
@@ -66,6 +79,7 @@ describe('the settings reference', () => {
       PROFILES.lan,
       SERF_DEFAULTS,
       ACCRUAL_DEFAULTS,
+      ADAPTIVE_DEFAULTS,
       REPAIR_DEFAULTS,
       PARTITION_DEFAULTS,
       storeOptions({}),

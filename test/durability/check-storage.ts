@@ -1,4 +1,4 @@
-import { LmdbStorage } from '../../packages/hearsay/src/node/stores/lmdb-storage.ts'
+import { LmdbStorage } from '../../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 import type { StorageChecker } from './workload.ts'
 
 /** Opens a storage after a crash and returns a description of the problem, or undefined if it is intact. */

@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs'
-import { LmdbStorage } from '../../packages/hearsay/src/node/stores/lmdb-storage.ts'
+import { LmdbStorage } from '../../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 import { batchOf, lastBatchIn } from './workload.ts'
 
 /** The parameters of a write workload. */

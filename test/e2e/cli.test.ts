@@ -16,7 +16,7 @@ let b: HearsayAgent
 let deadPort = 0
 
 function hearsay(args: string, options: ProgramOptions = {}): Promise<ProgramResult> {
-  return runProgram(process.execPath, [HEARSAY, ...args.split(' ')], { timeoutMs: 30_000, ...options })
+  return runProgram(process.execPath, [HEARSAY, ...args.split(' ')], options)
 }
 
 /** Runs a command against agent a. */
@@ -55,7 +55,7 @@ describe('hearsay members', () => {
 describe('hearsay event and monitor', () => {
   it('send and print a user event', async () => {
     const monitor = new TestProcess(process.execPath, [
-      ...[HEARSAY, 'monitor', '--json', '--timeout', '15', '--type', 'event'],
+      ...[HEARSAY, 'monitor', '--json', '--timeout', '120', '--type', 'event'],
       ...['--http', `127.0.0.1:${b.options.httpPort}`],
     ])
     try {
@@ -233,7 +233,7 @@ describe('hearsay up', () => {
     } finally {
       await up.kill()
     }
-    await waitUntil('no agent is left', () => !pids().some(isRunning), { timeoutMs: 10_000 })
+    await waitUntil('no agent is left', () => !pids().some(isRunning))
   })
 })
 

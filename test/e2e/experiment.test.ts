@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), 'hearsay-experiment-'))
 const SMALL = '--scale 0.02 --seed 1'
 
 function hearsay(args: string): Promise<ProgramResult> {
-  return runProgram(process.execPath, [HEARSAY_LAB, ...args.split(' ')], { timeoutMs: 60_000 })
+  return runProgram(process.execPath, [HEARSAY_LAB, ...args.split(' ')])
 }
 
 afterAll(() => {
@@ -68,14 +68,15 @@ describe('hearsay-lab experiment', () => {
   })
 
   it('shows progress on a terminal, and prints the finished results when interrupted', async () => {
+    // The second experiment must be a long one. A short one can finish alongside the first, or between two redraws.
     const inner = `stty cols 100; echo "pid $$"; exec ${process.execPath} ${HEARSAY_LAB} experiment run`
     const run = new TestProcess('script', [
       '-qec',
-      `${inner} infect-and-die pull-survival --scale 0.3 --runs 5`,
+      `${inner} infect-and-die hyparview --scale 0.3 --runs 5`,
       '/dev/null',
     ])
     try {
-      await waitUntil('the second experiment has started', () => run.output.includes('[2/2] pull-survival'), {
+      await waitUntil('the second experiment has started', () => run.output.includes('[2/2] hyparview'), {
         seen: () => run.output,
       })
       process.kill(Number(/pid (\d+)/.exec(run.output)?.[1]), 'SIGINT')

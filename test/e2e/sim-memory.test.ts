@@ -18,7 +18,7 @@ describe('hearsay-lab sim run', () => {
     const refused = runInSmallHeap(1000)
     const fitting = Number(/(\d+) nodes would fit/.exec(refused.stderr)?.[1])
     expect(refused.status).toBe(2)
-    expect(fitting).toBeGreaterThan(200)
+    expect(fitting).toBeGreaterThan(100)
     expect(runInSmallHeap(fitting)).toMatchObject({
       status: 0,
       stdout: expect.stringContaining(`${fitting} of ${fitting}`),

@@ -21,7 +21,7 @@ const folder = mkdtempSync(join(tmpdir(), 'hearsay-sim-'))
 const REPLAY_FILE = 'outage-5.replay.json'
 
 function sim(...args: readonly string[]): Promise<ProgramResult> {
-  return runProgram(process.execPath, [HEARSAY_LAB, 'sim', ...args], { cwd: folder, timeoutMs: 60_000 })
+  return runProgram(process.execPath, [HEARSAY_LAB, 'sim', ...args], { cwd: folder })
 }
 
 /** Returns the value in a row of the output. */

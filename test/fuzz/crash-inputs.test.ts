@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet, packet } from '../../packages/hearsay/src/core/index.ts'
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import type { Alive, PushPull } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { Keyring } from '../../packages/hearsay/src/node/keyring.ts'
+import { type Alive, type PushPull, SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { NodeCrypto } from '../../packages/hearsay/src/platform/node-crypto.ts'
+import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { fromHex, loadVectors, type Vector } from '../vectors/vector-files.ts'
 import { dangerInPacket, dangerInStream } from './dangers.ts'
 import { CRASH_INPUTS, encryptedCrashInputs } from './crash-inputs.ts'
@@ -79,7 +79,7 @@ describe('input that crashes Go peers', () => {
   })
 
   it('is never produced by encryption, which uses version 1 around a valid message', () => {
-    const keyring = new Keyring([SECRET])
+    const keyring = new Keyring([SECRET], { crypto: new NodeCrypto(), now: () => 0 })
     const codec = new PacketCodec({ ...PLAIN, cipher: keyring })
     for (const message of messages('udp')) {
       const encrypted = codec.encode(message)
@@ -89,7 +89,7 @@ describe('input that crashes Go peers', () => {
   })
 
   it('is rejected or sanitized on receipt', () => {
-    const keyring = new Keyring([SECRET])
+    const keyring = new Keyring([SECRET], { crypto: new NodeCrypto(), now: () => 0 })
     const codec = new PacketCodec({ ...PLAIN, cipher: keyring })
     for (const encrypted of encryptedCrashInputs(keyring, SECRET, new Uint8Array(0)))
       expect(() => codec.decode(encrypted)).toThrow(WireError)

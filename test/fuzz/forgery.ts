@@ -1,7 +1,6 @@
 import { PacketCodec, StreamCodec, WireError, type WireOptions } from '../../packages/hearsay/src/codec/index.ts'
 import { AddressBook, type Message, PACKET, type Packet, type PeerId } from '../../packages/hearsay/src/core/index.ts'
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import type { SwimMessage } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
+import { SWIM_TAGS, type SwimMessage } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 
 /**
  * The maximum number of members that a flood may forge. Without encryption any sender can forge members; this test is
@@ -42,6 +41,7 @@ export class ForgeryClassifier {
   }
 
   classifyStream(bytes: Uint8Array): Verdict {
+    if (bytes.length === 0) return 'accepted' // a port check, which is not an error
     return this.#classify(() => {
       const reader = this.#streams.reader('acceptor')
       const message = reader.push(bytes)

@@ -1,6 +1,7 @@
 import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { WireCipher } from '../../packages/hearsay/src/codec/index.ts'
-import { Keyring } from '../../packages/hearsay/src/node/keyring.ts'
+import { NodeCrypto } from '../../packages/hearsay/src/platform/node-crypto.ts'
+import { Keyring } from '../../packages/hearsay/src/transport/keyring.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { corpus } from './corpus.ts'
 import { ForgeryClassifier } from './forgery.ts'
@@ -53,7 +54,7 @@ export interface LiveFuzzResult {
 }
 
 const SECRET = new Uint8Array(32).fill(5)
-const KEYRING = new Keyring([SECRET])
+const KEYRING = new Keyring([SECRET], { crypto: new NodeCrypto(), now: () => 0 })
 const LABEL = 'prod'
 const BATCH = 32
 /** memberlist's label header. */

@@ -1,6 +1,7 @@
-import type { NodeOptions, NodeWarning } from '../../packages/hearsay/src/node/api.ts'
-import { createNode, openNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { NodeOptions } from '../../packages/hearsay/src/platform/options.ts'
+import type { NodeWarning } from '../../packages/hearsay/src/base/errors.ts'
+import { createNode, openNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 const PEERS = 2

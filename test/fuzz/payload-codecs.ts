@@ -1,16 +1,18 @@
 import { deepStrictEqual } from 'node:assert'
+import fc from 'fast-check'
 import {
   decodeCompactBlock,
   decodeIndexes,
   encodeCompactBlock,
   encodeIndexes,
-} from '../../packages/hearsay/src/codec/bip152/compact-block.ts'
+} from '../../packages/lab/src/protocols/bip152/compact-block.ts'
 import { WireError } from '../../packages/hearsay/src/codec/index.ts'
 import {
   decodePublication,
   encodePublication,
   type Publication,
 } from '../../packages/hearsay/src/protocols/dissemination/repair/publication.ts'
+import { decodeEnvelope, encodeEnvelope, envelopes } from '../support/arbitrary-envelopes.ts'
 
 /** A codec for data carried inside messages, which the packet decoders treat as opaque. */
 interface PayloadCodec {
@@ -37,11 +39,12 @@ const PUBLICATIONS = INDEXES.map((origins, i) => ({
   body: new Uint8Array(8 * i),
 }))
 
-/** Compact blocks, lists of missing indexes, and publications. */
+/** Compact blocks, lists of missing indexes, publications, and the messages of the built-in protocols. */
 export const PAYLOAD_CODECS: readonly PayloadCodec[] = [
   codecOf(BLOCKS, encodeCompactBlock, (bytes) => decodeCompactBlock(bytes, (rest) => 1 + (rest[0] ?? 0))),
   codecOf([...INDEXES, [3, 65_535]], encodeIndexes, decodeIndexes),
   codecOf(PUBLICATIONS, encodePublication, decodeOrThrow),
+  codecOf(fc.sample(envelopes, { numRuns: 400, seed: 1 }), encodeEnvelope, decodeEnvelope),
 ]
 
 function codecOf<T>(

@@ -24,7 +24,8 @@ export interface BlockedLoopResult {
   readonly worstHealth: number
   readonly packetsPerSecond: number
   readonly bytesPerSecond: number
-  readonly dropped: number
+  /** What the nodes have dropped, by error code, except datagrams from unknown senders while the cluster formed. */
+  readonly dropped: Readonly<Record<string, number>>
   readonly streams: number
   readonly longestPauseMs: number
   readonly pauses: number
@@ -42,6 +43,8 @@ export async function runBlockedLoop(
   const cluster = await InProcessCluster.open({ nodes: plan.nodes, seeds: 3, settings: { profile: 'lan' } })
   try {
     const before = sum(cluster)
+    // While the cluster forms, a datagram can arrive long before the gossip that announces its sender.
+    const { ERR_UNKNOWN_SENDER: early = 0 } = dropsOf(cluster)
     const [failsBefore, cpuBefore, started] = [cluster.fails.length, process.cpuUsage(), performance.now()]
     const delay = monitorEventLoopDelay({ resolution: 10 })
     delay.enable()
@@ -50,6 +53,8 @@ export async function runBlockedLoop(
     const seconds = (performance.now() - started) / 1000
     const cpu = process.cpuUsage(cpuBefore)
     const after = sum(cluster)
+    const dropped = dropsOf(cluster)
+    if (dropped['ERR_UNKNOWN_SENDER'] === early) delete dropped['ERR_UNKNOWN_SENDER']
     const falseDeaths = cluster.fails.slice(failsBefore).map(({ by, of }) => `${by} → ${of}`)
     const notAlive = statesAtEnd(cluster)
     progress('closing one node')
@@ -64,7 +69,7 @@ export async function runBlockedLoop(
       worstHealth: cluster.worstHealth,
       packetsPerSecond: (after.packets - before.packets) / perNode,
       bytesPerSecond: (after.bytes - before.bytes) / perNode,
-      dropped: after.dropped,
+      dropped,
       streams: after.streams - before.streams,
       longestPauseMs: delay.max / 1e6,
       pauses,
@@ -112,17 +117,23 @@ async function realDeath(cluster: InProcessCluster, timeoutMs: number): Promise<
   return cluster.until('the failure is detected', isSeen, timeoutMs).catch(() => undefined)
 }
 
+function dropsOf(cluster: InProcessCluster): Record<string, number> {
+  const total: Record<string, number> = {}
+  for (const [code, count] of cluster.nodes.flatMap((node) => Object.entries(node.stats().dropped)))
+    total[code] = (total[code] ?? 0) + count
+  return total
+}
+
 function sum(
   cluster: InProcessCluster,
-): Record<'suspicions' | 'refutations' | 'packets' | 'bytes' | 'dropped' | 'streams', number> {
-  const total = { suspicions: 0, refutations: 0, packets: 0, bytes: 0, dropped: 0, streams: 0 }
+): Record<'suspicions' | 'refutations' | 'packets' | 'bytes' | 'streams', number> {
+  const total = { suspicions: 0, refutations: 0, packets: 0, bytes: 0, streams: 0 }
   for (const stats of cluster.nodes.map((node) => node.stats())) {
     total.suspicions += stats.suspicions
     total.refutations += stats.refutations
     total.packets += stats.packetsSent
     total.bytes += stats.bytesSent
     total.streams += stats.streamsOpened
-    total.dropped += Object.values(stats.dropped).reduce((a, b) => a + b, 0)
   }
   return total
 }

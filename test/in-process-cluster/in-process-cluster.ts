@@ -1,6 +1,5 @@
-import type { Member, NodeOptions } from '../../packages/hearsay/src/node/api.ts'
-import { openNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode, Member, NodeOptions } from '../../packages/hearsay/src/index.ts'
+import { openNode } from '../../packages/hearsay/src/platform/create-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 
 /** The number of nodes started at once. A seed accepts at most 128 concurrent streams. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import { createNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { waitUntil } from '../support/wait-until.ts'
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { NodeOptions } from '../../packages/hearsay/src/node/api.ts'
+import type { NodeOptions } from '../../packages/hearsay/src/index.ts'
 import { InProcessCluster } from './in-process-cluster.ts'
 
 /** Parameters for a two-way partition. */
@@ -7,6 +7,8 @@ export interface SplitPlan {
   readonly nodes: number
   readonly settings: NodeOptions
   readonly partitionMs: number
+  /** Extends the partition up to this length until the halves see each other as failed. Default: `partitionMs`. */
+  readonly maxPartitionMs?: number
   readonly healTimeoutMs: number
 }
 
@@ -48,7 +50,7 @@ export async function runSplitCluster(plan: SplitPlan, progress: (text: string) 
     const halves = halve(cluster)
     progress('partitioning the network')
     cluster.partition(halves)
-    const separatedAfterMs = await holdPartition(plan.partitionMs, cluster, halves)
+    const separatedAfterMs = await holdPartition(plan, cluster, halves)
     const failedViews = countFailed(halves)
     cluster.heal()
     progress('the network is healed')
@@ -79,13 +81,13 @@ function halve(cluster: InProcessCluster): Halves {
 }
 
 async function holdPartition(
-  partitionMs: number,
+  { partitionMs, maxPartitionMs = partitionMs }: SplitPlan,
   cluster: InProcessCluster,
   [a, b]: Halves,
 ): Promise<number | undefined> {
   const started = performance.now()
   const isSplit = (): boolean => failed(cluster, a, b) && failed(cluster, b, a)
-  const after = await cluster.until('the halves see each other failed', isSplit, partitionMs).catch(() => undefined)
+  const after = await cluster.until('the halves see each other failed', isSplit, maxPartitionMs).catch(() => undefined)
   await sleep(Math.max(0, partitionMs - (performance.now() - started)))
   return after
 }

@@ -58,7 +58,9 @@ export class HearsayInteropAgent implements InteropAgent {
   }
 
   async dropped(): Promise<Readonly<Record<string, number>>> {
-    return (await this.agent.stats()).dropped
+    // Valid messages to or from a hearsay agent that has crashed say nothing about compatibility.
+    const { ERR_WRONG_RECEIVER: _to, ERR_UNKNOWN_SENDER: _from, ...dropped } = (await this.agent.stats()).dropped
+    return dropped
   }
 
   #onLine(line: EventLine): void {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
-import { HearsayError } from '../../packages/hearsay/src/node/errors.ts'
-import type { HealingReport } from '../../packages/hearsay/src/node/partition-api.ts'
-import type { ReplicatedStore } from '../../packages/hearsay/src/node/stores/replicated-store.ts'
+import { createNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import { HearsayError } from '../../packages/hearsay/src/base/errors.ts'
+import type { HealingReport } from '../../packages/hearsay/src/plugins/partition/partition-api.ts'
+import type { ReplicatedStore } from '../../packages/hearsay/src/plugins/store/replicated-store.ts'
 
 /** The configuration of a writer process. */
 export interface WriterPlan {

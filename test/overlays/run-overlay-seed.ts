@@ -1,16 +1,21 @@
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import type { DeliveredEvent } from '../../packages/hearsay/src/core/ports.ts'
-import { HYPARVIEW_TAGS, PLUMTREE_TAGS, REPAIR_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import {
   Plumtree,
   type PublicationEvent,
   BroadcastRepair,
 } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import {
+  HYPARVIEW_PROTOCOL,
+  PLUMTREE_PROTOCOL,
+  REPAIR_PROTOCOL,
+  type Stack,
+} from '../../packages/hearsay/src/protocols/index.ts'
 import { type Links, oneSidedLinks, reachedByFlood } from '../../packages/lab/src/experiments/overlay/graph.ts'
 import { HyParView } from '../../packages/hearsay/src/protocols/sampling/index.ts'
-import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
+import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -41,13 +46,13 @@ const LONG_RETENTION = { retentionMs: 2_000_000, gapTimeoutMs: 2_000_000 }
 export function runOverlaySeed(seed: number): OverlayOutcome {
   const { nodes, durationMs, schedule } = planOf(seed)
   const cluster = new TreeCluster(seed, nodes)
-  applySchedule(cluster.sim, schedule, { restart: cluster.make })
+  applySchedule(cluster.sim, schedule, { restart: cluster.createLayer })
   cluster.sim.run(SETTLE_MS)
   for (let at = 0; at < durationMs; at += PUBLISH_INTERVAL_MS) {
     cluster.publish()
     cluster.sim.run(Math.min(PUBLISH_INTERVAL_MS, durationMs - at))
   }
-  heal(cluster.sim)
+  heal(cluster)
   cluster.sim.run(RECOVERY_MS)
   const incomplete = Array.from({ length: BROADCASTS }, () => cluster.broadcast()).filter(
     (isComplete) => !isComplete,
@@ -67,11 +72,9 @@ export function runOverlaySeed(seed: number): OverlayOutcome {
 }
 
 /** Full nodes with HyParView, Plumtree and repair. */
-class TreeCluster {
-  readonly sim: Simulation
+class TreeCluster extends LayerCluster<MembershipLayers> {
   readonly #overlays: HyParView[] = []
   readonly #trees: Plumtree[] = []
-  readonly #make = fullNodeFactory()
   /** Delivery counts, by message id and node. */
   readonly #deliveries = new Map<number, number[]>()
   readonly #repairs: BroadcastRepair[] = []
@@ -79,34 +82,33 @@ class TreeCluster {
   readonly #publications: (Map<string, number> | undefined)[] = []
 
   constructor(seed: number, nodes: number) {
-    const { sizeOf, packetBudget } = simWire(nodes)
     const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
-    this.sim = new Simulation({ seed, network: { latency, jitterMs: 2 }, sizeOf, packetBudget })
+    super({ seed, nodes, network: { latency, jitterMs: 2 }, sizes: 'real' }, (stack, env) => this.#mount(stack, env))
     this.sim.onEvent(({ index }, event) => {
       if (event.type === 'delivered') this.#onDelivered(index, (event as DeliveredEvent).id)
       else if (event.type === 'publication') this.#onPublication(index, (event as PublicationEvent).publication)
     })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.start()
   }
 
-  readonly make = (env: Env): SimStack => {
-    const stack = this.#make(env) as SimStack
-    const overlay = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, RESTING, stack.swim))
+  #mount(stack: Stack, env: Env): MembershipLayers {
+    const membership = mountMembership(stack)
+    const overlay = stack.mount(HYPARVIEW_PROTOCOL, (own) => new HyParView(own, RESTING, membership.swim))
     this.#overlays[env.self] = overlay
-    const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay))
+    const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, overlay))
     this.#trees[env.self] = tree
     const isFirst = this.#repairs[env.self] === undefined
-    this.#repairs[env.self] = stack.add(
-      REPAIR_TAGS,
+    this.#repairs[env.self] = stack.mount(
+      REPAIR_PROTOCOL,
       (own) => new BroadcastRepair(own, `n${env.self}`, tree, overlay, LONG_RETENTION),
     )
     this.#publications[env.self] = isFirst ? new Map() : undefined
-    return stack
+    return membership
   }
 
   /** Publishes from a random node. */
   publish(): void {
-    const live = this.#live
+    const live = this.live
     if (live.length === 0) return
     this.#repairs[live[this.sim.workload.next() % live.length] as number]?.publish('', new Uint8Array(20))
   }
@@ -125,7 +127,7 @@ class TreeCluster {
 
   /** The nodes that are up and were never restarted. */
   get #stable(): number[] {
-    return this.#live.filter((node) => this.#publications[node] !== undefined)
+    return this.live.filter((node) => this.#publications[node] !== undefined)
   }
 
   #publicationViolation(): string | undefined {
@@ -146,28 +148,24 @@ class TreeCluster {
   }
 
   #linkViolation(): string | undefined {
-    const links: Links = new Map(this.#live.map((node) => [node, (this.#overlays[node] as HyParView).neighbors]))
+    const links: Links = new Map(this.live.map((node) => [node, (this.#overlays[node] as HyParView).neighbors]))
     const [oneSided] = oneSidedLinks(links)
     if (oneSided !== undefined) return `asymmetric link: ${oneSided}`
     const reached = reachedByFlood(links)
     if (reached < links.size) return `the overlay is partitioned: ${reached} of ${links.size} nodes are reachable`
-    const lazy = this.#live.find((node) => links.size > 1 && (this.#trees[node] as Plumtree).eager.size === 0)
+    const lazy = this.live.find((node) => links.size > 1 && (this.#trees[node] as Plumtree).eager.size === 0)
     return lazy === undefined ? undefined : `node ${lazy} has no eager link`
   }
 
   /** Broadcasts from a random node. Returns whether every live node delivered the message exactly once. */
   broadcast(): boolean {
-    const live = this.#live
+    const live = this.live
     if (live.length === 0) return true
     const id = (this.#trees[live[this.sim.workload.next() % live.length] as number] as Plumtree).broadcast(
       new Uint8Array(9),
     )
     this.sim.run(BROADCAST_MS)
     return live.every((node) => this.#deliveries.get(id)?.[node] === 1)
-  }
-
-  get #live(): number[] {
-    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
   }
 
   #onDelivered(node: number, id: number): void {

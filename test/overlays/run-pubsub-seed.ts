@@ -1,15 +1,20 @@
 import { sampleItems } from '../../packages/hearsay/src/base/rng.ts'
 import { sizeOfRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-size.ts'
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import type { TopicMessageEvent } from '../../packages/hearsay/src/core/ports.ts'
-import { HYPARVIEW_TAGS, PUBSUB_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import { unsignedPolicy, GossipSub, type Rpc } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import {
+  HYPARVIEW_PROTOCOL,
+  type Protocol,
+  PUBSUB_PROTOCOL,
+  type Stack,
+} from '../../packages/hearsay/src/protocols/index.ts'
 import { HyParView, Participants } from '../../packages/hearsay/src/protocols/sampling/index.ts'
-import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import { oneSidedLinks } from '../../packages/lab/src/experiments/overlay/graph.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
+import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -46,10 +51,10 @@ export function runPubSubSeed(seed: number): PubSubOutcome {
   const { nodes, durationMs, schedule } = planOf(seed)
   const cluster = new TopicCluster(seed, nodes)
   const { sim } = cluster
-  applySchedule(sim, schedule, { restart: cluster.make })
+  applySchedule(sim, schedule, { restart: cluster.createLayer })
   for (let at = SETTLE_MS; at < SETTLE_MS + durationMs; at += 2000) sim.at(at, () => cluster.publish())
   sim.run(SETTLE_MS + durationMs)
-  heal(sim)
+  heal(cluster)
   sim.run(RECOVERY_MS)
   const violation = cluster.violation()
   const { incomplete, copies, delivered } = cluster.publishWithoutFaults()
@@ -70,36 +75,31 @@ export function runPubSubSeed(seed: number): PubSubOutcome {
 }
 
 /** Full nodes with an overlay and GossipSub. */
-class TopicCluster {
-  readonly sim: Simulation
+class TopicCluster extends LayerCluster<MembershipLayers> {
   readonly isLazy: boolean
   readonly #isSmall: boolean
   readonly #layers: GossipSub[] = []
   readonly #neighbors: (() => readonly PeerId[])[] = []
-  readonly #make = fullNodeFactory()
   /** Delivery counts, by message id and node. */
   readonly #deliveries = new Map<string, number[]>()
 
   constructor(seed: number, nodes: number) {
+    const network = { latency: { kind: 'uniform', minMs: 0.2, maxMs: 5 }, jitterMs: 2 } as const
+    super({ seed, nodes, network, sizes: 'real', sizeOf }, (stack, env) => this.#mount(stack, env))
     this.isLazy = seed % 2 === 0
     this.#isSmall = seed % 4 < 2
-    const wire = simWire(nodes)
-    const sizeOf = (message: Message): number => sizeOfAny(message, wire.sizeOf)
-    const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
-    const { packetBudget } = wire
-    this.sim = new Simulation({ seed, network: { latency, jitterMs: 2 }, sizeOf, packetBudget })
     this.sim.onEvent(({ index }, event) => {
       if (event.type === 'topic-message') this.#onDelivered(index, (event as TopicMessageEvent).id)
     })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.start()
   }
 
-  readonly make = (env: Env): SimStack => {
-    const stack = this.#make(env) as SimStack
+  #mount(stack: Stack, env: Env): MembershipLayers {
+    const membership = mountMembership(stack)
     const below = this.#isSmall
       ? stack.add({}, (own) => new Participants(own, { areNeighbors: true }))
-      : stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, {}, stack.swim))
-    const layer = stack.add(PUBSUB_TAGS, (own) => {
+      : stack.mount(HYPARVIEW_PROTOCOL, (own) => new HyParView(own, {}, membership.swim))
+    const layer = stack.mount(PUBSUB_PROTOCOL, (own) => {
       const policy = unsignedPolicy(Uint8Array.of(env.self))
       return new GossipSub(own, below, {
         policy,
@@ -110,7 +110,7 @@ class TopicCluster {
     for (const topic of this.#topicsOf(env.self)) layer.subscribe(topic)
     this.#layers[env.self] = layer
     this.#neighbors[env.self] = () => below.neighbors
-    return stack
+    return membership
   }
 
   /** Publishes from a random live node on the topic that all nodes subscribe to. */
@@ -139,7 +139,7 @@ class TopicCluster {
   /** Returns the first problem with a mesh, if any. */
   violation(): string | undefined {
     for (const topic of TOPICS) {
-      const live = this.#live.filter((node) => this.#topicsOf(node).includes(topic))
+      const live = this.live.filter((node) => this.#topicsOf(node).includes(topic))
       const meshes = new Map(live.map((node) => [node, (this.#layers[node] as GossipSub).meshOf(topic)]))
       const [oneSided] = oneSidedLinks(meshes)
       if (oneSided !== undefined) return `asymmetric link in the mesh of ${topic}: ${oneSided}`
@@ -153,17 +153,13 @@ class TopicCluster {
     return undefined
   }
 
-  get #live(): number[] {
-    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
-  }
-
   #topicsOf(node: number): readonly string[] {
     return node % 3 === 0 ? TOPICS.slice(0, 1) : TOPICS
   }
 
   /** Samples live nodes that subscribe to all topics. */
   #sample(count: number): number[] {
-    const subscribers = this.#live.filter((node) => this.#topicsOf(node).length === TOPICS.length)
+    const subscribers = this.live.filter((node) => this.#topicsOf(node).length === TOPICS.length)
     return sampleItems(subscribers, count, () => this.sim.workload.next())
   }
 
@@ -174,12 +170,12 @@ class TopicCluster {
   }
 
   #isDelivered(topic: string, id: string): boolean {
-    const subscribers = this.#live.filter((node) => this.#topicsOf(node).includes(topic))
+    const subscribers = this.live.filter((node) => this.#topicsOf(node).includes(topic))
     return subscribers.every((node) => this.#deliveries.get(id)?.[node] === 1)
   }
 
   #sum(count: 'messagesReceived' | 'delivered'): number {
-    return this.#live.reduce((sum, node) => sum + (this.#layers[node] as GossipSub).counters[count], 0)
+    return this.live.reduce((sum, node) => sum + (this.#layers[node] as GossipSub).counters[count], 0)
   }
 
   #onDelivered(node: number, id: string): void {
@@ -189,7 +185,6 @@ class TopicCluster {
   }
 }
 
-function sizeOfAny(message: Message, others: (message: Message) => number): number {
-  if (message.tag === PUBSUB_TAGS.rpc) return sizeOfRpc(message as Rpc)
-  return message.tag >= HYPARVIEW_TAGS.join ? 60 : others(message) // an estimate for the overlay's messages
+function sizeOf(message: Message, protocol: Protocol): number {
+  return protocol.id === PUBSUB_PROTOCOL.id ? sizeOfRpc(message as Rpc) : 60 // an estimate for the overlay's messages
 }

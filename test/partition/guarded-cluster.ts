@@ -1,5 +1,3 @@
-import type { Env } from '../../packages/hearsay/src/core/env.ts'
-import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
 import { uniformPeerSampler } from '../../packages/lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import {
   type DataState,
@@ -7,7 +5,9 @@ import {
   PartitionGuard,
   type PartitionOptions,
 } from '../../packages/hearsay/src/protocols/guard/index.ts'
-import { type NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/protocols/index.ts'
+import type { NetworkOptions } from '../../packages/hearsay/src/sim/index.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 
 /** Options for {@link GuardedCluster}. */
 export interface GuardedOptions {
@@ -19,33 +19,22 @@ export interface GuardedOptions {
 }
 
 /** A simulated cluster that runs only partition guards. */
-export class GuardedCluster {
-  readonly sim: Simulation
-  readonly guards: PartitionGuard[] = []
+export class GuardedCluster extends LayerCluster<PartitionGuard> {
+  readonly guards: readonly PartitionGuard[] = this.layers
   /** The events of each node, oldest first. */
   readonly events: PartitionGuardEvent[][] = []
-  readonly #options: GuardedOptions
 
-  constructor(options: GuardedOptions) {
-    this.#options = options
-    const { seed, nodes, network } = options
-    this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 50 }, ...network } })
-    this.sim.onEvent(({ index }, event: LayerEvent) => (this.events[index] ??= []).push(event as PartitionGuardEvent))
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.createLayer)
-  }
-
-  /** Creates a node's guard, on first start or restart. */
-  readonly createLayer = (env: Env): PartitionGuard => {
-    const { nodes, settings, data } = this.#options
+  constructor({ seed, nodes, network, settings, data }: GuardedOptions) {
     const options = { expected: nodes, policy: 'read-only-minority' as const, ...settings }
-    const guard = new PartitionGuard(env, uniformPeerSampler(this.sim, env), options, data && (() => data(env.self)))
-    this.guards[env.self] = guard
-    return guard
-  }
-
-  /** The running nodes. */
-  get live(): number[] {
-    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
+    const latency = { kind: 'uniform', minMs: 1, maxMs: 50 } as const
+    super({ seed, nodes, network: { latency, ...network } }, (stack, env, sim) =>
+      stack.mount(
+        PARTITION_PROTOCOL,
+        (own) => new PartitionGuard(own, uniformPeerSampler(sim, env), options, data && (() => data(env.self))),
+      ),
+    )
+    this.sim.onEvent(({ index }, event) => (this.events[index] ??= []).push(event as PartitionGuardEvent))
+    this.start()
   }
 
   /** Returns those of the given nodes that may write. */

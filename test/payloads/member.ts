@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
-import type { PayloadProgress } from '../../packages/hearsay/src/node/payloads/payload-api.ts'
-import type { TopicMessage } from '../../packages/hearsay/src/node/topic-api.ts'
+import { createNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
+import type { PayloadProgress } from '../../packages/hearsay/src/plugins/blobs/payload-api.ts'
+import type { TopicMessage } from '../../packages/hearsay/src/plugins/pubsub/topic-api.ts'
 import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { waitUntil } from '../support/wait-until.ts'
 

@@ -1,15 +1,7 @@
 import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { LayerEvent } from '../../packages/hearsay/src/core/event.ts'
 import type { DeliveredEvent, Dissemination } from '../../packages/hearsay/src/core/ports.ts'
-import {
-  ANNOUNCE_TAGS,
-  BATCH_TAGS,
-  HYPARVIEW_TAGS,
-  RELAY_TAGS,
-  STEM_TAGS,
-} from '../../packages/hearsay/src/core/tags.ts'
 import {
   type AnnounceOptions,
   AnnounceRelay,
@@ -17,16 +9,25 @@ import {
   BatchRelay,
   StemRelay,
 } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import {
+  BATCH_PROTOCOL,
+  HYPARVIEW_PROTOCOL,
+  type Message,
+  type Protocol,
+  type Stack,
+  STEM_PROTOCOL,
+} from '../../packages/hearsay/src/protocols/index.ts'
 import { relayBytes } from '../../packages/lab/src/experiments/bitcoin/relay-bytes.ts'
-import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
 import { HyParView } from '../../packages/hearsay/src/protocols/sampling/index.ts'
-import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import { type Links, reachedByFlood } from '../../packages/lab/src/experiments/overlay/graph.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
+import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { sha256 } from '../support/sha256.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
-import { FaultyRelayEnv, type RelayBehavior } from './faulty-relay-env.ts'
+import { BATCH_RESPONSES, FaultyRelayEnv, ITEM_RESPONSES, type RelayBehavior } from './faulty-relay-env.ts'
 
 /** Totals over all nodes of a run. */
 interface RelayCounts {
@@ -62,12 +63,12 @@ const LAST_BROADCASTS = 6
 export function runRelaySeed(seed: number): RelayOutcome {
   const { nodes, durationMs, schedule } = planOf(seed)
   const cluster = new RelayCluster(seed, nodes)
-  applySchedule(cluster.sim, schedule, { restart: cluster.make })
+  applySchedule(cluster.sim, schedule, { restart: cluster.createLayer })
   for (let at = SETTLE_MS; at < SETTLE_MS + durationMs; at += BROADCAST_EVERY_MS) {
     cluster.sim.at(at, () => cluster.broadcast())
   }
   cluster.sim.run(SETTLE_MS + durationMs)
-  heal(cluster.sim)
+  heal(cluster)
   for (let i = 0; i < LAST_BROADCASTS; i++) {
     cluster.broadcast()
     cluster.sim.run(RECOVERY_MS / LAST_BROADCASTS)
@@ -94,9 +95,7 @@ interface Relays {
 }
 
 /** Full nodes with an overlay and relays. */
-class RelayCluster {
-  readonly sim: Simulation
-  readonly #make = fullNodeFactory()
+class RelayCluster extends LayerCluster<MembershipLayers> {
   readonly #seed: number
   readonly #behaviors: readonly RelayBehavior[]
   readonly #relays: Relays[] = []
@@ -105,42 +104,39 @@ class RelayCluster {
   #payloads: Uint8Array[] = []
 
   constructor(seed: number, nodes: number) {
+    const network = { latency: { kind: 'uniform', minMs: 0.2, maxMs: 5 }, jitterMs: 2 } as const
+    const sizeOf = (message: Message, protocol: Protocol): number =>
+      protocol.id === HYPARVIEW_PROTOCOL.id ? 60 : relayBytes(message, protocol)
+    super({ seed, nodes, network, sizes: 'real', sizeOf }, (stack, env) => this.#mount(stack, env))
     this.#seed = seed
-    const { sizeOf, packetBudget } = simWire(nodes)
-    const size: typeof sizeOf = (message) => {
-      if (message.tag >= RELAY_TAGS.announce) return relayBytes(message)
-      return message.tag >= HYPARVIEW_TAGS.join ? 60 : sizeOf(message)
-    }
-    const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
-    this.sim = new Simulation({ seed, network: { latency, jitterMs: 2 }, sizeOf: size, packetBudget })
     this.#behaviors = assignBehaviors(seed, nodes)
     this.sim.onEvent(({ index }, event) => this.#onEvent(index, event))
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.start()
   }
 
   /**
    * Creates a node. Half of the seeds use short ids that collide, a third use stems, and a third push full batches. In
    * a quarter all nodes use reconciliation, and in another quarter half of them do.
    */
-  readonly make = (env: Env): SimStack => {
-    const stack = this.#make(env) as SimStack
+  #mount(stack: Stack, env: Env): MembershipLayers {
+    const membership = mountMembership(stack)
     const { self } = env
     const hash = sha256
     this.#deliveries[self] = new Map()
-    const overlay = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own, {}, stack.swim))
+    const overlay = stack.mount(HYPARVIEW_PROTOCOL, (own) => new HyParView(own, {}, membership.swim))
     let announce: AnnounceRelay | undefined
     const spread = (own: Env): AnnounceRelay =>
       (announce = new AnnounceRelay(this.#wrapEnv(own), overlay, { hash }, this.#announceOptions(self)))
-    const top = stack.add(MESSAGE_TAGS, (own) =>
+    const top = stack.mount(STEM_PROTOCOL, (own) =>
       this.#seed % 3 === 0 ? new StemRelay(this.#wrapEnv(own), overlay, hash, spread, STEM) : spread(own),
     )
-    const batches = stack.add(BATCH_TAGS, (own) => {
+    const batches = stack.mount(BATCH_PROTOCOL, (own) => {
       const push = this.#seed % 3 === 1 ? 'root' : 'compact'
       const options = { ...BATCH, shortIdBytes: this.#seed % 2 === 0 ? 1 : 6 }
-      return new BatchRelay(this.#wrapEnv(own), overlay, { hash, push }, options)
+      return new BatchRelay(this.#wrapEnv(own, BATCH_RESPONSES), overlay, { hash, push }, options)
     })
     this.#relays[self] = { overlay, announce: announce as AnnounceRelay, batches, top }
-    return stack
+    return membership
   }
 
   #announceOptions(node: number): Partial<AnnounceOptions> {
@@ -203,10 +199,6 @@ class RelayCluster {
     }
   }
 
-  get live(): number[] {
-    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
-  }
-
   /** Returns the ids that at least one honest node has delivered. */
   #carried(): number[] {
     const honest = this.live.filter((node) => this.#isHonest(node))
@@ -217,9 +209,9 @@ class RelayCluster {
     return this.#behaviors[node] === 'honest'
   }
 
-  #wrapEnv(env: Env): Env {
+  #wrapEnv(env: Env, responses = ITEM_RESPONSES): Env {
     const behavior = this.#behaviors[env.self] as RelayBehavior
-    return behavior === 'honest' ? env : new FaultyRelayEnv(env, behavior)
+    return behavior === 'honest' ? env : new FaultyRelayEnv(env, behavior, responses)
   }
 
   #below(bound: number): number {
@@ -248,5 +240,3 @@ const HOUR_MS = 3_600_000
 const ANNOUNCE = { trickleMs: 200, requestTimeoutMs: 500, catchUpMs: 5000, seenTtlMs: HOUR_MS } as const
 const BATCH = { requestTimeoutMs: 500, catchUpMs: 5000, maxRetained: 100 } as const
 const STEM = { epochMs: 20_000, embargoMinMs: 2000, embargoMeanMs: 4000 } as const
-
-const MESSAGE_TAGS = { ...ANNOUNCE_TAGS, ...STEM_TAGS }

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
-import { createNode } from '../../packages/hearsay/src/node/create-node.ts'
-import type { ReplicatedStore } from '../../packages/hearsay/src/node/stores/replicated-store.ts'
-import type { StoreInfo } from '../../packages/hearsay/src/node/stores/store-api.ts'
+import { createNode } from '../../packages/hearsay/src/platform/create-node.ts'
+import type { ReplicatedStore } from '../../packages/hearsay/src/plugins/store/replicated-store.ts'
+import type { StoreInfo } from '../../packages/hearsay/src/plugins/store/store-api.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { keyOf, valueOf, type WriteRange } from './written.ts'
 

@@ -1,4 +1,4 @@
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { SWIM_TAGS } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { BARE_VERSIONS } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'
 import { SwimMachine } from '../support/swim-machine.ts'
 

@@ -35,9 +35,9 @@ export function runRumorSeed(seed: number): RumorOutcome {
   const variant = VARIANTS[seed % VARIANTS.length] as Variant
   const isTight = !variant.isLasting && seed % 4 === 0
   const swarm = new RumorSwarm(seed, nodes, loss, { ...LONG_TTL, ...variant.options, ...(isTight ? TIGHT : {}) })
-  applySchedule(swarm.sim, schedule, { restart: swarm.make })
+  applySchedule(swarm.sim, schedule, { restart: swarm.createLayer })
   const during = broadcastDuringFaults(swarm, SETTLE_MS + durationMs)
-  heal(swarm.sim)
+  heal(swarm)
   const carried = during.filter((id) => swarm.isActive(id, LASTING_CYCLES))
   advance(swarm, LASTING_MS)
   const lost = carried.filter((id) => !swarm.isComplete(id)).length

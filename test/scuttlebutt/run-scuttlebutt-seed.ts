@@ -1,13 +1,15 @@
 import { randomInt, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
-import { SCUTTLEBUTT_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import { fullNodeFactory, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import type { Stack } from '../../packages/hearsay/src/protocols/index.ts'
 import { findDisagreement } from '../../packages/lab/src/experiments/scuttlebutt/agreement.ts'
 import { scuttlebuttSize } from '../../packages/lab/src/experiments/scuttlebutt/size-of.ts'
 import { UniformSampler } from '../../packages/hearsay/src/protocols/sampling/index.ts'
-import { applySchedule, Simulation } from '../../packages/hearsay/src/sim/index.ts'
-import { Scuttlebutt, type ScuttlebuttOptions } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
+import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
+import type { ScuttlebuttOptions } from '../../packages/lab/src/protocols/scuttlebutt/options.ts'
+import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebutt/protocol.ts'
+import { Scuttlebutt } from '../../packages/lab/src/protocols/scuttlebutt/scuttlebutt.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -30,7 +32,7 @@ const POLL_MS = 1000
 export function runScuttlebuttSeed(seed: number): ScuttlebuttOutcome {
   const plan = planOf(seed)
   const cluster = new WritingCluster(seed, plan)
-  applySchedule(cluster.sim, plan.schedule, { restart: cluster.make })
+  applySchedule(cluster.sim, plan.schedule, { restart: cluster.createLayer })
   cluster.sim.run(SETTLE_MS + plan.durationMs)
   cluster.isWriting = false
   endFaults(cluster.sim)
@@ -50,45 +52,40 @@ export function runScuttlebuttSeed(seed: number): ScuttlebuttOutcome {
 }
 
 /** Full nodes running Scuttlebutt, each with a random write workload. */
-class WritingCluster {
-  readonly sim: Simulation
+class WritingCluster extends LayerCluster<MembershipLayers> {
   isWriting = true
   updates = 0
   readonly #layers: Scuttlebutt[] = []
   readonly #starts: number[] = []
   readonly #settings: Partial<ScuttlebuttOptions>
   readonly #countsStarts: boolean
-  readonly #makeNode = fullNodeFactory()
 
   constructor(seed: number, { nodes, loss }: Plan) {
-    const { sizeOf, packetBudget } = simWire(nodes)
-    const size: typeof sizeOf = (message) =>
-      message.tag >= SCUTTLEBUTT_TAGS.digest ? scuttlebuttSize(message) : sizeOf(message)
     const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
     const reordering = { probability: 0.02, maxMs: 2000 }
     const network = { latency, jitterMs: 2, loss, duplication: 0.02, reordering }
-    this.sim = new Simulation({ seed, network, sizeOf: size, packetBudget })
+    super({ seed, nodes, network, sizes: 'real', sizeOf: scuttlebuttSize }, (stack, env) => this.#mount(stack, env))
     this.#settings = {
       ordering: seed % 2 === 0 ? 'depth' : 'breadth',
       flowControl: seed % 5 !== 0,
       exchangeBytes: seed % 3 === 0 ? 150 : 65_535,
     }
     this.#countsStarts = seed % 4 < 2
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.start()
     for (let i = 0; i < nodes; i++) this.#writeLater(i)
   }
 
-  readonly make = (env: Env): SimStack => {
-    const stack = this.#makeNode(env) as SimStack
-    const sampler = new UniformSampler(stack.swim)
+  #mount(stack: Stack, env: Env): MembershipLayers {
+    const membership = mountMembership(stack)
+    const sampler = new UniformSampler(membership.swim)
     const starts = (this.#starts[env.self] ?? 0) + 1
     this.#starts[env.self] = starts
     const generation = this.#countsStarts ? starts : 0
-    this.#layers[env.self] = stack.add(
-      SCUTTLEBUTT_TAGS,
+    this.#layers[env.self] = stack.mount(
+      SCUTTLEBUTT_PROTOCOL,
       (own) => new Scuttlebutt(own, sampler, this.#settings, generation),
     )
-    return stack
+    return membership
   }
 
   get truncations(): number {
@@ -97,7 +94,7 @@ class WritingCluster {
 
   /** Describes why the live nodes have not converged, or returns undefined if they have. */
   problem(): string | undefined {
-    const live = this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
+    const { live } = this
     const waiting = live.find((node) => (this.#layers[node] as Scuttlebutt).waiting > 0)
     if (waiting !== undefined) return `node ${waiting} still has queued updates`
     return findDisagreement(live.map((node) => this.#layers[node] as Scuttlebutt))

@@ -1,7 +1,7 @@
 import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
+import type { Layer } from '../../packages/hearsay/src/core/layer.ts'
 import { applySchedule, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
-import type { StoreReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { Clients, type ClientBehavior } from './clients.ts'
@@ -90,7 +90,7 @@ class ConsistencyRun {
     return isShown ? undefined : 'the replicas converged, but sessions still hide records'
   }
 
-  readonly #restart = (env: Env): StoreReplica => {
+  readonly #restart = (env: Env): Layer => {
     if (this.#losesDisks && randomInt(this.#random, 2) === 0) {
       this.wiped++
       this.cluster.disks[env.self]?.wipe()

@@ -1,13 +1,10 @@
 import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
-import { STORE_TAGS } from '../../packages/hearsay/src/core/tags.ts'
-import {
-  applySchedule,
-  type FaultSchedule,
-  RANDOM_FAULTS,
-  randomSchedule,
-} from '../../packages/hearsay/src/sim/index.ts'
-import type { StoreReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
+import type { Layer } from '../../packages/hearsay/src/core/layer.ts'
+import { STORE_PROTOCOL } from '../../packages/hearsay/src/protocols/index.ts'
+import { STORE_TAGS } from '../../packages/hearsay/src/protocols/state/store/messages.ts'
+import { applySchedule, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
+import type { FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
 import { decodeRecord } from '../../packages/hearsay/src/protocols/state/store/record.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
@@ -106,7 +103,7 @@ class StoreRun {
   }
 
   /** Wipes the disk on one restart in three. */
-  readonly #restart = (env: Env): StoreReplica => {
+  readonly #restart = (env: Env): Layer => {
     if (randomInt(this.#random, 3) === 0) {
       this.wiped++
       this.cluster.disks[env.self]?.wipe()
@@ -143,7 +140,6 @@ class StoreRun {
 
   /** Returns the number of push, fetch and batch messages sent. */
   #recordsSent(): number {
-    const { byTag } = this.cluster.sim.counters
-    return [STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch].reduce((sum, tag) => sum + (byTag[tag] ?? 0), 0)
+    return this.cluster.sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch)
   }
 }

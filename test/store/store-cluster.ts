@@ -1,15 +1,16 @@
 import type { Env, PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import { sampleItems } from '../../packages/hearsay/src/base/rng.ts'
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
 import type { PeerSampler } from '../../packages/hearsay/src/core/ports.ts'
-import { type NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import { STORE_PROTOCOL } from '../../packages/hearsay/src/protocols/index.ts'
+import type { LayerFactory, NetworkOptions, Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import {
   type ConflictPolicy,
   StoreReplica,
   type StoreEvent,
   type StoreOptions,
 } from '../../packages/hearsay/src/protocols/state/index.ts'
+import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { SHARED_KEY } from '../support/item-sets.ts'
 import { NumberedEnv } from './numbered-env.ts'
 import { SimulatedDisk } from './simulated-disk.ts'
@@ -33,7 +34,9 @@ const EPOCH_MS = 1_700_000_000_000
 /** Store replicas on simulated disks in virtual time, without membership or failure detection. */
 export class StoreCluster {
   readonly sim: Simulation
-  readonly stores: StoreReplica[] = []
+  readonly stores: readonly StoreReplica[]
+  /** Starts or restarts a node. */
+  readonly make: LayerFactory
   readonly disks: SimulatedDisk[] = []
   /** Each node's clock skew in milliseconds. */
   readonly skewMs: number[] = []
@@ -45,20 +48,23 @@ export class StoreCluster {
     this.#options = options
     const { seed, nodes, network, wire = false } = options
     const latency = { kind: 'uniform', minMs: 1, maxMs: 50 } as const
-    this.sim = new Simulation({ seed, network: { latency, ...network }, sizeOf: bytesOf, ...(wire && simWire(nodes)) })
+    const sizes = wire ? { encodes: true } : { sizeOf: bytesOf }
+    const cluster = new LayerCluster({ seed, nodes, network: { latency, ...network }, ...sizes }, (stack) =>
+      stack.mount(STORE_PROTOCOL, (env) => this.#createReplica(env)),
+    )
+    this.sim = cluster.sim
+    this.stores = cluster.layers
+    this.make = cluster.createLayer
     this.sim.onEvent(({ index }, event) => this.events.push({ ...(event as StoreEvent), node: index }))
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    cluster.start()
   }
 
-  /** Starts or restarts a node. */
-  readonly make = (env: Env): StoreReplica => {
+  #createReplica(env: Env): StoreReplica {
     const { settings, conflicts = {}, wire = false, wrap = (own: Env) => own } = this.#options
     const disk = (this.disks[env.self] ??= new SimulatedDisk(this.sim, env.self)).reopen()
     const wallMs = (): number => EPOCH_MS + this.sim.now + (this.skewMs[env.self] ?? 0)
     const setup = { storage: disk, secret: SHARED_KEY, wallMs, conflicts }
-    const store = new StoreReplica(wrap(wire ? new NumberedEnv(env) : env), this.#othersOf(env), setup, settings)
-    this.stores[env.self] = store
-    return store
+    return new StoreReplica(wrap(wire ? new NumberedEnv(env) : env), this.#othersOf(env), setup, settings)
   }
 
   /** The replicas of the running nodes. */

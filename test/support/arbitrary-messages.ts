@@ -1,10 +1,12 @@
 import fc from 'fast-check'
 import { AddressBook, type Message, type PeerId } from '../../packages/hearsay/src/core/index.ts'
-import { HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import type { WireOptions } from '../../packages/hearsay/src/codec/index.ts'
-import type { QueryFilter } from '../../packages/hearsay/src/protocols/membership/serf/messages.ts'
-import { MEMBER_STATES, type MemberRecord } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
-import { nativeMessages } from './arbitrary-native.ts'
+import { type QueryFilter, SERF_TAGS } from '../../packages/hearsay/src/protocols/membership/serf/messages.ts'
+import {
+  MEMBER_STATES,
+  type MemberRecord,
+  SWIM_TAGS,
+} from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 
 /** The address book of all generated messages: 40 peers, half of them IPv6. */
 export const ARBITRARY_BOOK: AddressBook = new AddressBook()
@@ -80,12 +82,6 @@ export const serfDatagrams: fc.Arbitrary<Message> = fc.oneof(
     payload: bytes,
   }),
   queryResponses,
-)
-
-/** Generates hearsay-native messages. */
-export const nativeDatagrams: fc.Arbitrary<Message> = fc.oneof(
-  message(HEARTBEAT_TAGS.heartbeat, { instanceId: u32, sequence: u32 }),
-  nativeMessages(peer),
 )
 
 /** Generates user data from an application other than Serf. */

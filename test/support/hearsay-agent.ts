@@ -1,6 +1,7 @@
 import type { EventLine } from '../../packages/agent/src/http/responses.ts'
 import { jsonLines } from '../../packages/agent/src/cli/json-lines.ts'
-import type { Member, NodeStats } from '../../packages/hearsay/src/node/api.ts'
+import type { Member } from '../../packages/hearsay/src/node/api.ts'
+import type { NodeStats } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { TestProcess } from './child-process.ts'
 import { HEARSAY } from './project.ts'
 import { waitUntil } from './wait-until.ts'

@@ -4,7 +4,7 @@ import { basename, delimiter, dirname, join } from 'node:path'
 import { inProject } from './project.ts'
 import { runProgram } from './run-program.ts'
 
-const PEERS = [
+const DEBIAN_PEERS = [
   'serf',
   'prometheus-alertmanager',
   'redis-server',
@@ -14,10 +14,18 @@ const PEERS = [
   'openssl',
   'prometheus',
   'iproute2',
+  'nftables',
+  'chromium-headless-shell',
 ] as const
 
-/** A program that the interoperability tests need, by the name of its Debian package. */
-export type PeerProgram = (typeof PEERS)[number]
+/** The programs that Debian does not package, with the versions that the tests were written against. */
+const CONDA_PEERS = { consul: '1.7.3', nomad: '1.11.3' } as const
+
+/** The executables that are not named after their package. */
+const EXECUTABLES: Readonly<Record<string, string>> = { iproute2: 'ip', nftables: 'nft' }
+
+/** A program that the interoperability tests need, by the name of its Debian or conda-forge package. */
+export type PeerProgram = (typeof DEBIAN_PEERS)[number] | keyof typeof CONDA_PEERS
 
 /** The git-ignored folder that programs are fetched into. */
 const PEERS_DIRECTORY = inProject('.peers')
@@ -27,6 +35,9 @@ export const PEER_ROOT: string = join(PEERS_DIRECTORY, 'root')
 
 /** Wrapper scripts that run the unpacked programs with their unpacked libraries. */
 const WRAPPERS = join(PEERS_DIRECTORY, 'bin')
+
+/** The conda environment. */
+const CONDA_PREFIX = join(PEERS_DIRECTORY, 'conda')
 
 const ALERTMANAGER = join(PEER_ROOT, 'usr/bin/prometheus-alertmanager')
 
@@ -38,39 +49,57 @@ export function findPeer(name: PeerProgram): string | undefined {
     const versions = [PEER_ROOT, '/'].flatMap((root) => listFolder(join(root, 'usr/lib/postgresql')))
     return versions.map((folder) => join(folder, 'bin/postgres')).find(isExecutable)
   }
-  const folders = [WRAPPERS, ...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/usr/bin']
-  return folders.map((folder) => join(folder, name === 'iproute2' ? 'ip' : name)).find(isExecutable)
+  if (name === 'chromium-headless-shell') {
+    // Debian's command is a script with absolute paths, so the unpacked binary is run directly.
+    const unpacked = join(PEER_ROOT, 'usr/lib/chromium', name)
+    const installed = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== WRAPPERS)
+    const commands = installed.flatMap((folder) =>
+      [name, 'chromium', 'google-chrome'].map((file) => join(folder, file)),
+    )
+    return [unpacked, ...commands].find(isExecutable)
+  }
+  const folders = [
+    WRAPPERS,
+    join(CONDA_PREFIX, 'bin'),
+    ...(process.env['PATH'] ?? '').split(delimiter),
+    '/usr/sbin',
+    '/usr/bin',
+  ]
+  return folders.map((folder) => join(folder, EXECUTABLES[name] ?? name)).find(isExecutable)
 }
 
 /** Returns the reason to give when a test is skipped for lack of a program. */
 export function missingPeer(name: PeerProgram): string {
-  return `${name} is not installed, and could not be fetched from Debian`
+  const source = name in CONDA_PEERS ? 'conda-forge with micromamba' : 'Debian'
+  return `${name} is not installed, and could not be fetched from ${source}`
 }
 
 /**
- * Downloads the missing peer programs with `apt-get` and unpacks them into `.peers`. Needs no root, and installs nothing
- * on the system. A failure is logged; the tests that need the program are then skipped.
+ * Downloads the missing peer programs into `.peers`, with `apt-get` and `micromamba`. Needs no root, and installs
+ * nothing on the system. A failure is logged; the tests that need the program are then skipped.
  */
 export function installPeers(log: (text: string) => void): void {
-  process.env['PATH'] += delimiter + WRAPPERS // for the tests that run `ip` by name
-  const missing = PEERS.filter((peer) => findPeer(peer) === undefined)
-  if (missing.length === 0) return
-  log(`fetching ${missing.join(', ')} into .peers…`)
-  try {
-    for (const file of downloadPackages(missing)) execFileSync('dpkg-deb', ['--extract', file, PEER_ROOT])
-    relocateAlertmanager()
-    writeWrappers()
-  } catch (error) {
-    log(`could not fetch them (${String(error)}); put them on the PATH to run their tests`)
-  } finally {
-    rmSync(join(PEERS_DIRECTORY, 'apt'), { recursive: true, force: true })
+  process.env['PATH'] += delimiter + WRAPPERS // for the tests that run `ip` and `nft` by name
+  const install = (peers: readonly PeerProgram[], fetch: (missing: readonly PeerProgram[]) => void): void => {
+    const missing = peers.filter((peer) => findPeer(peer) === undefined)
+    if (missing.length === 0) return
+    log(`fetching ${missing.join(', ')} into .peers…`)
+    try {
+      fetch(missing)
+    } catch (error) {
+      log(`could not fetch them (${String(error)}); put them on the PATH to run their tests`)
+    }
   }
+  install(DEBIAN_PEERS, fetchFromDebian)
+  install(Object.keys(CONDA_PEERS) as PeerProgram[], fetchFromConda)
 }
 
 /** Returns the library folders below a root of unpacked packages, as a value for `LD_LIBRARY_PATH`. */
 export function libraryPath(root: string): string {
   const folders = ['lib', 'usr/lib'].map((folder) => join(root, folder))
-  return [...folders, ...folders.flatMap(listFolder).filter((folder) => folder.includes('-linux-'))].join(delimiter)
+  const multiarch = folders.flatMap(listFolder).filter((folder) => folder.includes('-linux-'))
+  const pulseAudio = multiarch.map((folder) => join(folder, 'pulseaudio')) // found by an absolute path when installed
+  return [...folders, ...multiarch, ...pulseAudio].join(delimiter)
 }
 
 /**
@@ -88,6 +117,24 @@ export async function installNode(major: number, signal: AbortSignal): Promise<s
   const { code, stderr } = await runProgram('npm', args, { cwd: folder, timeoutMs: DOWNLOAD_TIMEOUT_MS, signal })
   if (code !== 0) throw new Error(`could not fetch Node ${major}: ${stderr.slice(-1000)}`)
   return binary
+}
+
+function fetchFromDebian(names: readonly PeerProgram[]): void {
+  try {
+    for (const file of downloadPackages(names)) execFileSync('dpkg-deb', ['--extract', file, PEER_ROOT])
+    relocateAlertmanager()
+    writeWrappers()
+  } finally {
+    rmSync(join(PEERS_DIRECTORY, 'apt'), { recursive: true, force: true })
+  }
+}
+
+/** Creates the whole environment again, even if only one program is missing. */
+function fetchFromConda(): void {
+  const packages = Object.entries(CONDA_PEERS).map(([name, version]) => `${name}=${version}`)
+  const args = ['create', '--yes', '--prefix', CONDA_PREFIX, '--override-channels', '--channel', 'conda-forge']
+  rmSync(CONDA_PREFIX, { recursive: true, force: true })
+  execFileSync('micromamba', [...args, ...packages], { stdio: 'pipe', timeout: DOWNLOAD_TIMEOUT_MS })
 }
 
 /** Downloads the packages and those of their dependencies that the system lacks, using a private package index. */

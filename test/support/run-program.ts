@@ -25,7 +25,7 @@ export function runProgram(
   args: readonly string[],
   options: ProgramOptions = {},
 ): Promise<ProgramResult> {
-  const { cwd, env, input, timeoutMs = 60_000, signal } = options
+  const { cwd, env, input, timeoutMs = 180_000, signal } = options
   return new Promise((resolve, reject) => {
     const child = tracked(
       spawn(program, args, {

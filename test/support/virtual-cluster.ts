@@ -1,4 +1,4 @@
-import type { HearsayNode } from '../../packages/hearsay/src/node/hearsay-node.ts'
+import type { HearsayNode } from '../../packages/hearsay/src/index.ts'
 import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 
 /** Creates a cluster of nodes n0, n1, … and waits until its overlay is connected. */

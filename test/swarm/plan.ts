@@ -1,12 +1,6 @@
 import { randomInt, deriveSeed, Rng } from '../../packages/hearsay/src/base/rng.ts'
-import {
-  sampleTunables,
-  type Fault,
-  type FaultSchedule,
-  type Tunables,
-  RANDOM_FAULTS,
-  randomSchedule,
-} from '../../packages/hearsay/src/sim/index.ts'
+import { sampleTunables, type Tunables, RANDOM_FAULTS, randomSchedule } from '../../packages/hearsay/src/sim/index.ts'
+import type { Fault, FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
 import { TUNABLES } from './tunables.ts'
 
 /** All parameters of a run, as plain data. */
@@ -14,7 +8,7 @@ export interface Plan {
   readonly nodes: number
   readonly durationMs: number
   readonly loss: number
-  /** Whether messages go through the real codec. */
+  /** Whether a layer-level run encodes its messages. Default nodes always do. */
   readonly wire: boolean
   /** The settings that have extreme values in this run. */
   readonly tunables: Tunables

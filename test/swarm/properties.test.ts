@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import type { Simulation } from '../../packages/hearsay/src/sim/index.ts'
+import type { ObservedCluster } from '../../packages/lab/src/experiments/scenario/agreement.ts'
 import { UndrainedQueues } from './properties.ts'
 
 /** Creates a fake simulation with the given queue lengths. */
-function nodesOf(...queued: readonly number[]): { sim: Simulation; queued: number[]; down: Set<number> } {
+function nodesOf(...queued: readonly number[]): { cluster: ObservedCluster; queued: number[]; down: Set<number> } {
   const now = [...queued]
   const down = new Set<number>()
   const nodes = now.map((_, index) => ({
@@ -11,21 +11,21 @@ function nodesOf(...queued: readonly number[]): { sim: Simulation; queued: numbe
     get state() {
       return down.has(index) ? 'crashed' : 'up'
     },
-    layer: {
-      swim: {
-        get queuedBroadcasts() {
-          return now[index]
-        },
+  }))
+  const layers = now.map((_, index) => ({
+    swim: {
+      get queuedBroadcasts() {
+        return now[index]
       },
     },
   }))
-  return { sim: { nodes } as unknown as Simulation, queued: now, down }
+  return { cluster: { sim: { nodes }, layers } as unknown as ObservedCluster, queued: now, down }
 }
 
 describe('UndrainedQueues', () => {
   it('names a node until its queue has been seen empty', () => {
-    const { sim, queued } = nodesOf(0, 3, 1)
-    const queues = new UndrainedQueues(sim)
+    const { cluster, queued } = nodesOf(0, 3, 1)
+    const queues = new UndrainedQueues(cluster)
     expect(queues.poll()).toBe('n1 has not drained its broadcast queue since the faults ended (3 queued)')
     queued[1] = 0
     expect(queues.poll()).toMatch(/^n2 /)
@@ -36,8 +36,8 @@ describe('UndrainedQueues', () => {
   })
 
   it('ignores nodes that are down or alone', () => {
-    const { sim, down } = nodesOf(2, 2)
-    const queues = new UndrainedQueues(sim)
+    const { cluster, down } = nodesOf(2, 2)
+    const queues = new UndrainedQueues(cluster)
     expect(queues.poll()).toMatch(/^n0 /)
     down.add(0)
     expect(queues.poll()).toBeUndefined()

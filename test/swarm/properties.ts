@@ -1,6 +1,8 @@
 import type { MemberGoneEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
+import type { Swim } from '../../packages/hearsay/src/protocols/index.ts'
 import type { Invariant, Simulation, SimNode } from '../../packages/hearsay/src/sim/index.ts'
-import { nodeName, type SimStack } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import type { ObservedCluster } from '../../packages/lab/src/experiments/scenario/agreement.ts'
+import { nodeName } from '../../packages/lab/src/layers/membership.ts'
 
 /** After the faults, every node lists exactly the live nodes as alive. */
 export const AGREEMENT = { name: 'live nodes agree', kind: 'eventually' } as const
@@ -8,11 +10,11 @@ export const AGREEMENT = { name: 'live nodes agree', kind: 'eventually' } as con
 export const QUEUES_DRAIN = { name: 'queues drain', kind: 'eventually' } as const
 
 /** Describes a difference between a node's member list and the actual live nodes, if there is one. */
-export function disagreement(sim: Simulation): string | undefined {
+export function disagreement({ sim, layers }: ObservedCluster): string | undefined {
   const up = sim.nodes.filter((node) => node.state === 'up')
   const liveNames = new Set(up.map((node) => nodeName(node.index)))
   for (const node of up) {
-    const { swim } = node.layer as SimStack
+    const swim = swimAt(layers, node)
     const seen = [...swim.members()].filter((member) => member.state === 'alive').map((member) => member.node)
     const missing = [...liveNames].filter((name) => !seen.includes(name))
     const surplus = seen.filter((name) => !liveNames.has(name))
@@ -27,17 +29,19 @@ export function disagreement(sim: Simulation): string | undefined {
  * causing updates, so all queues are rarely empty at once, but each must drain from time to time.
  */
 export class UndrainedQueues {
-  readonly #sim: Simulation
+  readonly #cluster: ObservedCluster
   readonly #undrained: Set<SimNode>
 
-  constructor(sim: Simulation) {
-    this.#sim = sim
-    this.#undrained = new Set(sim.nodes)
+  constructor(cluster: ObservedCluster) {
+    this.#cluster = cluster
+    this.#undrained = new Set(cluster.sim.nodes)
   }
 
   /** Polls the queues. Describes a running node whose queue has not drained yet, if there is one. */
   poll(): string | undefined {
-    const up = this.#sim.nodes.filter((node) => node.state === 'up')
+    const { sim, layers } = this.#cluster
+    const queuedAt = (node: SimNode): number => swimAt(layers, node).queuedBroadcasts
+    const up = sim.nodes.filter((node) => node.state === 'up')
     for (const node of this.#undrained) {
       const isDrained = node.state !== 'up' || up.length === 1 || queuedAt(node) === 0
       if (isDrained) this.#undrained.delete(node)
@@ -48,15 +52,15 @@ export class UndrainedQueues {
   }
 }
 
-function queuedAt(node: SimNode): number {
-  return (node.layer as SimStack).swim.queuedBroadcasts
+function swimAt(layers: ObservedCluster['layers'], { index }: SimNode): Swim {
+  return layers[index]?.swim as Swim
 }
 
 /**
  * An invariant: a member's incarnation never decreases in a table while the member is live there. A dead member may be
  * removed and start over.
  */
-export function incarnationsNeverFall(sim: Simulation): Invariant<Simulation> {
+export function incarnationsNeverFall({ sim, layers }: ObservedCluster): Invariant<Simulation> {
   const known = new Map<string, number>()
   let fall: string | undefined
   const see = (node: SimNode, { node: name, incarnation, state }: MemberView): void => {
@@ -74,7 +78,7 @@ export function incarnationsNeverFall(sim: Simulation): Invariant<Simulation> {
   const check = (): string | undefined => {
     for (const node of sim.nodes) {
       if (node.state !== 'up') continue
-      for (const member of (node.layer as SimStack).swim.members()) see(node, member)
+      for (const member of swimAt(layers, node).members()) see(node, member)
     }
     return fall
   }

@@ -1,17 +1,10 @@
-import {
-  applySchedule,
-  fingerprintOf,
-  InvariantError,
-  type Tunables,
-  Simulation,
-} from '../../packages/hearsay/src/sim/index.ts'
+import { fingerprintOf, InvariantError, type Simulation, type Tunables } from '../../packages/hearsay/src/sim/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
-import { heal, HEAL_TIMEOUT_MS } from './heal.ts'
-import { formatTunables, networkTunables, simTunables, swimTunables, withTunables } from './tunables.ts'
+import { endFaults, HEAL_POLL_MS, HEAL_TIMEOUT_MS } from './heal.ts'
+import { formatTunables, networkTunables, nodeTunables, stallProcesses } from './tunables.ts'
 import { type Plan, planOf, SETTLE_MS } from './plan.ts'
 import { AGREEMENT, disagreement, incarnationsNeverFall, QUEUES_DRAIN, UndrainedQueues } from './properties.ts'
-import { simWire } from '../../packages/hearsay/src/codec/index.ts'
-import { fullNodeFactory } from '../../packages/lab/src/experiments/cluster/full-node.ts'
+import { NodeCluster } from '../../packages/lab/src/experiments/cluster/node-cluster.ts'
 
 /** The outcome of one seed. */
 export interface SeedOutcome extends RunOutcome {
@@ -38,14 +31,15 @@ export interface SeedOptions {
 
 const DRAIN_TIMEOUT_MS = 15_000
 
-/** Runs a random cluster under random faults. Afterwards all nodes must agree on the live members. */
-export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
+/** Runs a random cluster of default nodes under random faults. Afterwards all nodes must agree on the live members. */
+export async function runSeed(seed: number, options: SeedOptions = {}): Promise<SeedOutcome> {
   const plan = options.plan ?? planOf(seed)
-  const sim = simOf(seed, plan, options)
+  const cluster = await startCluster(seed, plan, options)
+  const { sim } = cluster
   const progress = { healedAfterMs: 0 }
   let violation: Violation | undefined
   try {
-    violation = simulate(sim, plan, options.healTimeoutMs ?? HEAL_TIMEOUT_MS, progress)
+    violation = await simulate(cluster, plan, options.healTimeoutMs ?? HEAL_TIMEOUT_MS, progress)
   } catch (error) {
     if (!(error instanceof InvariantError)) throw error
     violation = { fingerprint: error.fingerprint, detail: error.message }
@@ -74,52 +68,54 @@ interface Violation {
   readonly detail: string
 }
 
-function simOf(seed: number, plan: Plan, { injectBug, inspect }: SeedOptions): Simulation {
-  const { wire, sizeOf, packetBudget } = simWire(plan.nodes)
-  const { tunables, loss } = plan
+async function startCluster(seed: number, plan: Plan, { injectBug, inspect }: SeedOptions): Promise<NodeCluster> {
+  const { tunables, loss, heartbeats } = plan
   const latency = { kind: 'uniform', minMs: 0.2, maxMs: 5 } as const
-  const network = { latency, jitterMs: 2, loss, ...networkTunables(tunables) }
   const trace = inspect === undefined ? 'hash' : 'full'
-  const wireOption = plan.wire ? { wire } : {}
-  const sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...wireOption, ...simTunables(tunables) })
-  const swim = { ...swimTunables(tunables), refute: injectBug !== true }
-  const createLayer = withTunables(fullNodeFactory(swim, plan.heartbeats ? {} : undefined), tunables, seed)
-  for (let i = 0; i < plan.nodes; i++) sim.addNode(createLayer)
-  sim.addInvariant(incarnationsNeverFall(sim))
-  applySchedule(sim, plan.schedule, { restart: createLayer })
-  return sim
+  const options = nodeTunables(tunables)
+  const cluster = new NodeCluster(
+    { seed, trace, latency, jitterMs: 2, loss, ...networkTunables(tunables) },
+    { ...options, swim: { ...options.swim, refute: injectBug !== true }, ...(heartbeats && { accrual: {} }) },
+  )
+  await cluster.start(plan.nodes)
+  stallProcesses(cluster.net, tunables, seed)
+  cluster.sim.addInvariant(incarnationsNeverFall(cluster))
+  cluster.net.applyFaults(plan.schedule)
+  return cluster
 }
 
 /**
  * Runs the cluster through formation, faults and healing.
  * @throws {InvariantError} If an invariant is violated.
  */
-function simulate(
-  sim: Simulation,
+async function simulate(
+  cluster: NodeCluster,
   plan: Plan,
   healTimeoutMs: number,
   progress: { healedAfterMs: number },
-): Violation | undefined {
-  sim.run(SETTLE_MS + plan.durationMs)
+): Promise<Violation | undefined> {
+  const { net, sim } = cluster
+  await net.advance(SETTLE_MS + plan.durationMs)
   const faultsEndedAt = sim.now
-  heal(sim, healTimeoutMs)
+  endFaults(sim)
+  await cluster.runUntil(() => disagreement(cluster) === undefined, healTimeoutMs, HEAL_POLL_MS)
   progress.healedAfterMs = sim.now - faultsEndedAt
-  const agreed = violationOf(AGREEMENT, disagreement(sim))
+  const agreed = violationOf(AGREEMENT, disagreement(cluster))
   if (agreed !== undefined) return agreed
-  sim.run(30_000)
-  return checkSettles(sim)
+  await net.advance(30_000)
+  return checkSettles(cluster)
 }
 
 /** Checks that the cluster settles. Packet loss continues, so transient updates are allowed as long as they clear. */
-function checkSettles(sim: Simulation): Violation | undefined {
-  const queues = new UndrainedQueues(sim)
-  let [differs, undrained] = [disagreement(sim), queues.poll()]
+async function checkSettles(cluster: NodeCluster): Promise<Violation | undefined> {
+  const queues = new UndrainedQueues(cluster)
+  let [differs, undrained] = [disagreement(cluster), queues.poll()]
   const isSettled = (): boolean => {
-    if (differs !== undefined) differs = disagreement(sim)
+    if (differs !== undefined) differs = disagreement(cluster)
     undrained = queues.poll()
     return differs === undefined && undrained === undefined
   }
-  sim.runUntil(isSettled, DRAIN_TIMEOUT_MS, 100)
+  await cluster.runUntil(isSettled, DRAIN_TIMEOUT_MS, 100)
   return violationOf(AGREEMENT, differs) ?? violationOf(QUEUES_DRAIN, undrained)
 }
 

@@ -4,10 +4,10 @@ import {
   type Json,
   createReplayFile,
   parseReplayFile,
-  shrink,
   type ShrinkResult,
   stringifyReplayFile,
 } from '../../packages/hearsay/src/sim/index.ts'
+import { shrinkAsync } from '../../packages/lab/src/experiments/scenario/shrink-scenario.ts'
 import { HEAL_TIMEOUT_MS } from './heal.ts'
 import { TUNABLES } from './tunables.ts'
 import { type Plan, planOf } from './plan.ts'
@@ -34,15 +34,12 @@ const MIN_NODES = 3
 const MAX_NODES = 1000
 
 /** Minimizes a failing run: fewer and shorter faults, fewer nodes and fewer overridden settings. */
-export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed {
+export async function shrinkSeed(seed: number, options: ShrinkSeedOptions): Promise<ShrunkSeed> {
   const { fingerprint, commit, maxRuns = 300, ...own } = options
   const plan = own.plan ?? planOf(seed)
-  const shrunk = shrink(plan, {
-    fingerprint,
-    maxRuns,
-    minNodes: MIN_NODES,
-    run: (candidate) => runSeed(seed, { ...own, plan: { ...plan, ...candidate } }),
-  })
+  const shrunk = await shrinkAsync(plan, { fingerprint, maxRuns, minNodes: MIN_NODES }, (candidate) =>
+    runSeed(seed, { ...own, plan: { ...plan, ...candidate } }),
+  )
   const { schedule, nodes, tunables = {}, traceHash } = shrunk
   const replayFile = createReplayFile({
     commit,
@@ -56,19 +53,19 @@ export function shrinkSeed(seed: number, options: ShrinkSeedOptions): ShrunkSeed
 }
 
 function replayOptions(plan: Plan, own: SeedOptions): { readonly [key: string]: Json } {
-  const { nodes, durationMs, loss, wire, heartbeats, tunables } = plan
+  const { nodes, durationMs, loss, heartbeats, tunables } = plan
   const { injectBug = false, healTimeoutMs = HEAL_TIMEOUT_MS } = own
-  return { nodes, durationMs, loss, wire, heartbeats, tunables, injectBug, healTimeoutMs }
+  return { nodes, durationMs, loss, heartbeats, tunables, injectBug, healTimeoutMs }
 }
 
 /**
  * Replays a run from a replay file.
  * @throws {RangeError} Naming the field, if the file is not a valid swarm replay.
  */
-export function replaySwarmRun(
+export async function replaySwarmRun(
   text: string,
   inspect?: SeedOptions['inspect'],
-): { readonly replayFile: ReplayFile; readonly outcome: SeedOutcome } {
+): Promise<{ readonly replayFile: ReplayFile; readonly outcome: SeedOutcome }> {
   const replayFile = parseReplayFile(text)
   const number = (field: string): number => typed(replayFile, field, 'number')
   const flag = (field: string): boolean => typed(replayFile, field, 'boolean')
@@ -76,14 +73,14 @@ export function replaySwarmRun(
     nodes: nodesOf(number('nodes')),
     durationMs: number('durationMs'),
     loss: number('loss'),
-    wire: flag('wire'),
+    wire: true,
     heartbeats: flag('heartbeats'),
     tunables: checkTunables(replayFile.options['tunables'], TUNABLES, 'options.tunables'),
     schedule: replayFile.schedule,
   }
   const options = { plan, injectBug: flag('injectBug'), healTimeoutMs: number('healTimeoutMs') }
   const watched = inspect === undefined ? options : { ...options, inspect }
-  return { replayFile, outcome: runSeed(replayFile.seed, watched) }
+  return { replayFile, outcome: await runSeed(replayFile.seed, watched) }
 }
 
 function nodesOf(nodes: number): number {

@@ -1,27 +1,22 @@
-import { namedSeed } from '../../packages/hearsay/src/base/rng.ts'
-import type { Env } from '../../packages/hearsay/src/core/env.ts'
-import type { SwimOptions } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
-import type {
-  TunableChoices,
-  Tunables,
-  LayerFactory,
-  NetworkOptions,
-  SimOptions,
-} from '../../packages/hearsay/src/sim/index.ts'
-import { LateTimers } from './late-timers.ts'
+import { namedSeed, randomFloat, Rng } from '../../packages/hearsay/src/base/rng.ts'
+import type { TunableChoices, Tunables } from '../../packages/hearsay/src/sim/index.ts'
+import type { VirtualNetwork, VirtualNetworkOptions } from '../../packages/hearsay/src/testing/index.ts'
+import type { SharedNodeOptions } from '../../packages/lab/src/experiments/cluster/node-cluster.ts'
 
 /** The extreme values that a run may use for each setting. README.md explains which settings are excluded. */
 export const TUNABLES: TunableChoices = {
-  'sim.packetBudget': [200, 400],
-  'sim.serviceMs': [1, 2],
-  'sim.driftPpm': [1000, 50_000],
-  'timers.lateMs': [20, 200],
+  'node.key': ['AAECAwQFBgcICQoLDA0ODw=='],
+  'node.label': ['l'.repeat(255)],
+  'node.compress': [false],
+  'network.serviceMs': [1, 2],
+  'network.driftPpm': [1000, 50_000],
+  'process.stallMs': [20, 200],
   'network.receiveBuffer': [1, 8],
   'network.duplication': [0.3, 1],
   'network.reordering': [{ probability: 0.3, maxMs: 100 }],
   'network.jitterMs': [20, 50],
   'network.bandwidth': [{ bytesPerSecond: 30_000, queueBytes: 4000 }],
-  'network.streamTimeoutMs': [1000],
+  'swim.streamTimeoutMs': [1000],
   'swim.probeIntervalMs': [500, 3000],
   'swim.probeTimeoutMs': [100],
   'swim.indirectChecks': [0, 10],
@@ -52,26 +47,24 @@ export function formatTunables(tunables: Tunables): string {
     .join(' ')
 }
 
-/** Returns the overridden SWIM options. */
-export function swimTunables(tunables: Tunables): Partial<SwimOptions> {
-  return withPrefix(tunables, 'swim.')
+/** Returns the overridden options of the nodes. */
+export function nodeTunables(tunables: Tunables): SharedNodeOptions {
+  return { ...withPrefix<SharedNodeOptions>(tunables, 'node.'), swim: withPrefix(tunables, 'swim.') }
 }
 
-/** Returns the overridden network options. */
-export function networkTunables(tunables: Tunables): NetworkOptions {
+/** Returns the overridden options of the virtual network. */
+export function networkTunables(tunables: Tunables): VirtualNetworkOptions {
   return withPrefix(tunables, 'network.')
 }
 
-/** Returns the overridden simulation options. */
-export function simTunables(tunables: Tunables): Pick<SimOptions, 'packetBudget' | 'serviceMs' | 'driftPpm'> {
-  return withPrefix(tunables, 'sim.')
-}
-
-/** Wraps a layer factory to apply the `timers.lateMs` setting. */
-export function withTunables(createLayer: LayerFactory, tunables: Tunables, seed: number): LayerFactory {
-  const lateMs = tunables['timers.lateMs']
-  if (typeof lateMs !== 'number') return createLayer
-  return (env: Env) => createLayer(new LateTimers(env, lateMs, namedSeed(seed, 'timers.lateMs')))
+/** Applies `process.stallMs`: blocks each node's event loop for up to that long, once a second. */
+export function stallProcesses(net: VirtualNetwork, tunables: Tunables, seed: number): void {
+  const maxMs = tunables['process.stallMs']
+  if (typeof maxMs !== 'number') return
+  const rng = new Rng(namedSeed(seed, 'process.stallMs'))
+  net.setInterval(() => {
+    for (const node of net.nodes) net.block(node, maxMs * randomFloat(() => rng.next()))
+  }, 1000)
 }
 
 /** Returns the settings with a prefix, with the prefix removed. */

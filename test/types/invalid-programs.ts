@@ -31,7 +31,10 @@ export const INVALID_LINES: readonly string[] = [
   "const code: HearsayErrorCode = 'ERR_NOTHING'",
   "new HearsayError('ERR_NOTHING', '')",
   "await net.createNode({ bind: '127.0.0.1:0' })",
-  "await net.createNode({ label: 'x' })",
+  "await net.createNode({ advertise: '10.0.0.1:7946' })",
+  "await node.rumor.publish('a')",
+  "(await createNode({ plugins: [rumor()] })).gossipsub.subscribe('a')",
+  'await createNode({ plugins: [rumor] })',
   "virtualNetwork({ latency: 'slow' })",
   'const disposable: Disposable = node',
   "const { joined } = node.join('a')",
@@ -55,7 +58,8 @@ export const VALID_LINES: readonly string[] = [
   "node.sendEvent('a', new Uint8Array(1), { coalesce: true })",
   "for await (const event of node.events()) if (event.type === 'join') event.member.name",
   "const code: HearsayErrorCode = 'ERR_CLOSED'",
-  "await net.createNode({ name: 'v', join: 'a' })",
+  "await net.createNode({ name: 'v', join: 'a', label: 'x' })",
+  "await (await createNode({ plugins: [rumor()] })).rumor.publish('a')",
   'const disposable: AsyncDisposable = node',
   "node.crdt('stock', BoundedCounter).value.take(2)",
   "await (await node.store('inventory', { conflicts: { 'carts/': 'all' } })).set('apples', '3', { ttlMs: 1000 })",
@@ -65,10 +69,11 @@ export const VALID_LINES: readonly string[] = [
 /** The code that precedes the statements. */
 export const PRELUDE: readonly string[] = [
   "import { BoundedCounter, createNode, HearsayError, type HearsayErrorCode } from 'hearsay'",
+  "import { rumor } from 'hearsay/plugins'",
   "import { virtualNetwork } from 'hearsay/testing'",
   'const node = await createNode()',
   'const net = virtualNetwork()',
-  'void [BoundedCounter, HearsayError, net]',
+  'void [BoundedCounter, HearsayError, net, rumor]',
 ]
 
 /** Returns a module with each statement in its own block. */

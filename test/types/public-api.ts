@@ -3,7 +3,7 @@ import {
   BoundedCounter,
   type Coordinate,
   createNode,
-  type BrokenLink,
+  type LinkChange,
   type Gauge,
   HearsayError,
   type HearsayErrorCode,
@@ -42,11 +42,11 @@ import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 function same<A, B>(_proof: Same<A, B>): void {}
 
-type Options = Parameters<typeof createNode>[0]
+type Options = Parameters<typeof createNode<[]>>[0]
 type EventOf<T extends NodeEvent['type']> = Extract<NodeEvent, { readonly type: T }>
 
-same<Options, NodeOptions | undefined>(true)
-same<ReturnType<typeof createNode>, Promise<HearsayNode>>(true)
+same<Options, NodeOptions<[]> | undefined>(true)
+same<ReturnType<typeof createNode<[]>>, Promise<HearsayNode>>(true)
 same<NodeOptions['join'], string | readonly string[] | undefined>(true)
 same<NodeOptions['key'], string | Uint8Array | readonly (string | Uint8Array)[] | undefined>(true)
 same<NodeOptions['profile'], 'lan' | 'wan' | 'local' | undefined>(true)
@@ -61,7 +61,8 @@ same<EventOf<'suspect'>['from'], string>(true)
 same<EventOf<'event'>['event'], UserEventDelivery>(true)
 same<EventOf<'gap'>['missed'], number>(true)
 same<ReturnType<typeof virtualNetwork>, VirtualNetwork>(true)
-same<ReturnType<VirtualNetwork['createNode']>, Promise<HearsayNode>>(true)
+const virtualNode = (net: VirtualNetwork) => net.createNode()
+same<ReturnType<typeof virtualNode>, Promise<HearsayNode>>(true)
 same<
   HearsayErrorCode,
   | 'ERR_ABORTED'
@@ -80,9 +81,11 @@ same<
   | 'ERR_INSECURE_BIND'
   | 'ERR_KEY_IN_USE'
   | 'ERR_MEMBER_ALIVE'
+  | 'ERR_MEMBER_LOST'
   | 'ERR_MISSING_DEPENDENCY'
   | 'ERR_NOT_CAUGHT_UP'
   | 'ERR_NO_ADVERTISE'
+  | 'ERR_NO_HANDLER'
   | 'ERR_NO_SUCH_FILE'
   | 'ERR_NO_SUCH_MEMBER'
   | 'ERR_PORT_IN_USE'
@@ -106,7 +109,8 @@ export function methods(node: HearsayNode): void {
   same<ReturnType<HearsayNode['sendEvent']>, SendResult>(true)
   same<ReturnType<HearsayNode['join']>, Promise<JoinResult>>(true)
   same<ReturnType<HearsayNode['leave']>, Promise<void>>(true)
-  same<ReturnType<HearsayNode['stats']>, NodeStats>(true)
+  const stats = node.stats()
+  same<typeof stats, NodeStats>(true)
   same<ReturnType<HearsayNode['trace']>, Promise<MessageTrace>>(true)
   same<ReturnType<HearsayNode['share']>, Promise<SharedPayload>>(true)
   same<ReturnType<HearsayNode['fetch']>, Promise<SharedPayload>>(true)
@@ -158,7 +162,7 @@ export function listeners(node: HearsayNode): void {
   node.on('event', ({ payload }) => same<typeof payload, Uint8Array>(true))
   node.on('conflict', (_member, claimant) => same<typeof claimant, string>(true))
   node.on('partition', (view) => same<typeof view, PartitionView>(true))
-  node.on('linkBroken', (...args) => same<typeof args, [link: BrokenLink, isBroken: boolean]>(true))
+  node.on('linkBroken', (...args) => same<typeof args, [link: LinkChange]>(true))
   node.on('health', (score) => same<typeof score, number>(true))
   node.once('warning', (warning) => same<typeof warning, NodeWarning>(true))
 }

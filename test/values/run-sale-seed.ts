@@ -1,20 +1,19 @@
 import { randomInt, deriveSeed, Rng, shuffle, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
 import {
   applySchedule,
-  type Fault,
-  type FaultSchedule,
   type LayerFactory,
   RANDOM_FAULTS,
   randomSchedule,
   type Simulation,
 } from '../../packages/hearsay/src/sim/index.ts'
+import type { Fault, FaultSchedule } from '../../packages/hearsay/src/sim/faults/fault.ts'
 import type { Escrow } from '../../packages/hearsay/src/protocols/state/crdt/escrow.ts'
 import type { CounterTable } from '../../packages/hearsay/src/protocols/state/crdt/counter-table.ts'
 import type { Crdt } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { afterSettling, SETTLE_MS } from '../swarm/plan.ts'
-import { valuesNetwork, valuesNodeFactory } from './values-node.ts'
+import { valuesCluster } from './values-node.ts'
 
 /** The outcome of one sale. */
 export interface SaleOutcome extends RunOutcome {
@@ -90,19 +89,20 @@ class Sale {
   sold = 0
   soldAt = SETTLE_MS
   readonly #burstSize: number
-  readonly #stocks: Escrow[] = []
+  readonly #stocks: readonly Escrow[]
   readonly #allStocks: Escrow[] = []
 
   /** Stocks four units for every five customers. */
   constructor(seed: number, type: SaleType, { nodes, customers }: SaleSize, loss: number) {
-    this.sim = valuesNetwork(seed, { nodes, loss, wire: seed % 5 === 0 })
-    this.#burstSize = Math.ceil((customers * BURST_INTERVAL_MS) / (SALE_MS * nodes))
-    this.make = valuesNodeFactory(this.sim, ({ self }, values) => {
+    const { sim, layers, createLayer } = valuesCluster(seed, { nodes, loss, wire: seed % 5 === 0 }, (values) => {
       const { value } = values.open('stock', type)
-      this.#stocks[self] = value
       this.#allStocks.push(value)
+      return value
     })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.make)
+    this.sim = sim
+    this.make = createLayer
+    this.#stocks = layers
+    this.#burstSize = Math.ceil((customers * BURST_INTERVAL_MS) / (SALE_MS * nodes))
     const share = Math.floor((customers * 0.8) / SUPPLIERS)
     this.added = SUPPLIERS * share
     this.sim.at(SETTLE_MS - 5000, () => {

@@ -1,11 +1,12 @@
 import { randomInt, randomFloat } from '../../packages/hearsay/src/base/rng.ts'
-import { VALUES_TAGS } from '../../packages/hearsay/src/core/tags.ts'
+import { VALUES_PROTOCOL } from '../../packages/hearsay/src/protocols/index.ts'
+import { VALUES_TAGS } from '../../packages/hearsay/src/protocols/state/values/messages.ts'
 import { applySchedule, type LayerFactory, type Simulation } from '../../packages/hearsay/src/sim/index.ts'
 import { BoundedCounter, LwwMap, OrSet, type CrdtReplica } from '../../packages/hearsay/src/protocols/state/index.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { endFaults } from '../swarm/heal.ts'
 import { type Plan, planOf, SETTLE_MS } from '../swarm/plan.ts'
-import { valuesNetwork, valuesNodeFactory } from './values-node.ts'
+import { valuesCluster } from './values-node.ts'
 
 /** The outcome of one seed. */
 export interface ValuesOutcome extends RunOutcome {
@@ -69,18 +70,17 @@ class Shop {
   sold = 0
   rejected = 0
   #added = 0
-  readonly #replicas: Replicas[] = []
+  readonly #replicas: readonly Replicas[]
 
   constructor(seed: number, plan: Plan) {
-    this.sim = valuesNetwork(seed, plan)
-    this.make = valuesNodeFactory(this.sim, ({ self }, values) => {
-      this.#replicas[self] = {
-        stock: values.open('stock', BoundedCounter),
-        buyers: values.open('buyers', OrSet),
-        prices: values.open('prices', LwwMap),
-      }
-    })
-    for (let i = 0; i < plan.nodes; i++) this.sim.addNode(this.make)
+    const { sim, layers, createLayer } = valuesCluster(seed, plan, (values) => ({
+      stock: values.open('stock', BoundedCounter),
+      buyers: values.open('buyers', OrSet),
+      prices: values.open('prices', LwwMap),
+    }))
+    this.sim = sim
+    this.make = createLayer
+    this.#replicas = layers
     for (let i = 0; i < plan.nodes; i++) this.#scheduleAction(i)
   }
 
@@ -110,7 +110,7 @@ class Shop {
   }
 
   get #syncMessages(): number {
-    return this.sim.counters.byTag[VALUES_TAGS.part] as number
+    return this.sim.counters.sent(VALUES_PROTOCOL, VALUES_TAGS.part)
   }
 
   get #live(): Replicas[] {

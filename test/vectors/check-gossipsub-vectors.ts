@@ -3,16 +3,16 @@ import { decodePublicKey, keyInPeerId, peerIdFromKey } from '../../packages/hear
 import { decodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-reader.ts'
 import { encodeMessage, encodeRpc } from '../../packages/hearsay/src/codec/libp2p/rpc-writer.ts'
 import { signed, signedBytes, validateSigned } from '../../packages/hearsay/src/codec/libp2p/signed-messages.ts'
-import { PUBSUB_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import {
   anonymous,
   type MessagePolicy,
 } from '../../packages/hearsay/src/protocols/dissemination/pubsub/message-policies.ts'
-import type {
-  Control,
-  IdList,
-  Rpc,
-  PubSubMessage,
+import {
+  type Control,
+  type IdList,
+  PUBSUB_TAGS,
+  type PubSubMessage,
+  type Rpc,
 } from '../../packages/hearsay/src/protocols/dissemination/pubsub/messages.ts'
 import { ed25519Signer, verifySignature } from '../support/libp2p-signer.ts'
 import { readVectors } from './read-vectors.ts'

@@ -1,12 +1,12 @@
 import { SipHash } from '../../packages/hearsay/src/base/siphash.ts'
+import { WireError } from '../../packages/hearsay/src/codec/index.ts'
+import { ShortIds } from '../../packages/hearsay/src/protocols/dissemination/relay/batch/short-ids.ts'
 import {
   decodeCompactBlock,
   decodeIndexes,
   encodeCompactBlock,
   encodeIndexes,
-  WireError,
-} from '../../packages/hearsay/src/codec/index.ts'
-import { ShortIds } from '../../packages/hearsay/src/protocols/dissemination/relay/batch/short-ids.ts'
+} from '../../packages/lab/src/protocols/bip152/compact-block.ts'
 import { sha256 } from '../support/sha256.ts'
 import { readVectors } from './read-vectors.ts'
 import { fromHex, toHex } from './vector-files.ts'

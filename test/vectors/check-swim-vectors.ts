@@ -1,6 +1,5 @@
 import type { Message } from '../../packages/hearsay/src/core/message.ts'
 import type { MembershipEvent, MemberView } from '../../packages/hearsay/src/core/ports.ts'
-import { SWIM_TAGS } from '../../packages/hearsay/src/core/tags.ts'
 import { encodeUtf8, decodeUtf8 } from '../../packages/hearsay/src/base/utf8.ts'
 import { Awareness } from '../../packages/hearsay/src/protocols/membership/swim/awareness.ts'
 import { BroadcastQueue } from '../../packages/hearsay/src/protocols/membership/swim/broadcast-queue.ts'
@@ -10,11 +9,12 @@ import {
   retransmitLimit,
   suspicionTimeoutMs,
 } from '../../packages/hearsay/src/protocols/membership/swim/formulas.ts'
-import type {
-  Alive,
-  Dead,
-  MemberRecord,
-  Suspect,
+import {
+  type Alive,
+  type Dead,
+  type MemberRecord,
+  type Suspect,
+  SWIM_TAGS,
 } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { MEMBER_STATES } from '../../packages/hearsay/src/protocols/membership/swim/messages.ts'
 import { BARE_VERSIONS, findIncompatible } from '../../packages/hearsay/src/protocols/membership/swim/versions.ts'

@@ -21,7 +21,7 @@ export interface Check {
   readonly name: string
   /** A one-line summary of the guarantee. */
   readonly title: string
-  /** The timeout of the small size, in milliseconds. Default: 120,000. */
+  /** The timeout of the small size, in milliseconds. Default: 240,000. */
   readonly smallTimeoutMs?: number
   run(size: CheckSize, report: Report, signal: AbortSignal): Promise<void>
 }

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { CollectingReport } from './report.ts'
 import { listChecks, loadCheck } from './suites.ts'
 
-const DEFAULT_TIMEOUT_MS = 120_000
+const DEFAULT_TIMEOUT_MS = 240_000
 
 const path = expect.getState().testPath?.replaceAll('\\', '/')
 const file = listChecks().find(({ suite, name }) => path?.endsWith(`/test/verify/${suite}/${name}.ts`))

@@ -5,10 +5,12 @@ import type { Check, CheckSize, Report } from './check.ts'
 export interface SeedProperty<Outcome extends RunOutcome> extends Omit<Check, 'run'> {
   /** The number of seeds to run, starting at 1. */
   readonly seeds: Readonly<Record<CheckSize, number>>
+  /** Restricts the small size to seeds that are cheap to run. */
+  readonly isCheap?: (seed: number) => boolean
   /** Runs one seed. Must be deterministic. */
-  readonly runSeed: (seed: number) => Outcome
+  readonly runSeed: (seed: number) => Outcome | Promise<Outcome>
   /** Reports the figures that are specific to this check. */
-  readonly summarize: (report: Report, outcomes: readonly Outcome[]) => void
+  readonly summarize: (report: Report, outcomes: readonly Outcome[]) => void | Promise<void>
 }
 
 /** Creates a check that runs a range of seeds, or only `HEARSAY_SEED` if that variable is set. */
@@ -20,15 +22,26 @@ export function seedCheck<Outcome extends RunOutcome>(property: SeedProperty<Out
     smallTimeoutMs,
     async run(size, report, signal) {
       const only = replayedSeed()
-      const seeds = only === undefined ? Array.from({ length: property.seeds[size] }, (_, i) => i + 1) : [only]
+      const seeds = only === undefined ? seedsFor(size, property) : [only]
       const outcomes = await runAll(property, seeds, report, signal)
       reportCommon(report, outcomes)
-      property.summarize(report, outcomes)
+      await property.summarize(report, outcomes)
       report.figure('failed seeds', outcomes.filter(({ failure }) => failure !== undefined).length)
-      const again = runSeed(seeds[0] as number)
+      const again = await runSeed(seeds[0] as number)
       report.expect(again.traceHash === outcomes[0]?.traceHash, 'the same seed produced a different trace')
     },
   }
+}
+
+/** Returns the seeds that a check runs at a size. */
+export function seedsFor(
+  size: CheckSize,
+  { seeds, isCheap }: Pick<SeedProperty<never>, 'seeds' | 'isCheap'>,
+): number[] {
+  const found: number[] = []
+  for (let seed = 1; found.length < seeds[size]; seed++)
+    if (size === 'full' || isCheap?.(seed) !== false) found.push(seed)
+  return found
 }
 
 async function runAll<Outcome extends RunOutcome>(
@@ -40,8 +53,8 @@ async function runAll<Outcome extends RunOutcome>(
   const outcomes: Outcome[] = []
   for (const seed of seeds) {
     signal.throwIfAborted()
-    if (seed % 25 === 0) report.progress(`seed ${seed} of ${seeds.length}`)
-    const outcome = runSeed(seed)
+    if (outcomes.length % 25 === 24) report.progress(`seed ${outcomes.length + 1} of ${seeds.length}`)
+    const outcome = await runSeed(seed)
     outcomes.push(outcome)
     const { failure } = outcome
     report.expect(failure === undefined, `seed ${seed}: ${failure}\nHEARSAY_SEED=${seed} npm run verify -- ${name}`)

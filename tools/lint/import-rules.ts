@@ -3,7 +3,7 @@ import { FIRST_IMPURE_RANK, rankedPart, rankOf } from './ranks.ts'
 import type { Rule } from './rule.ts'
 
 /** Packages that only compute: no I/O, clock or randomness. */
-const PURE_PACKAGES = /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/internal\/base$)/
+const PURE_PACKAGES = /^(?:@noble\/hashes\/|@bufbuild\/protobuf\/wire$|hearsay\/(?:protocols|internal\/base)$)/
 
 /** Enforces the layering of the source folders. */
 export const ranksRule: Rule = {

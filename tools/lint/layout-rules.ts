@@ -1,19 +1,10 @@
 import { basename, dirname } from 'node:path'
-import { type Finding, lineOf, type Source } from './project.ts'
+import { type Finding, lineOf } from './project.ts'
 import type { Rule } from './rule.ts'
 
 const KEBAB = /^\.?[a-z0-9]+(?:-[a-z0-9]+)*(?:\.[a-z0-9]+(?:-[a-z0-9]+)*)*$/
-const TAG = /(?<![\w$.])([A-Za-z_$][\w$]*)\s*(?::\s*|=\s*)(\d+)(?![\w$.])/g
 const MACHINE_PATH = /(?<![\w.:/-])\/(?:work|root|home\/[a-z][\w-]*|Users\/\w+)\/[\w.-]+/g
 const REGISTRY = /\b(?:registry|npm|artifactory|nexus)\.[a-z0-9-]+\.[a-z]{2,}\b|"resolved":\s*"https?:/g
-
-/** A message tag must identify one message type in the whole process. */
-export const tagsRule: Rule = {
-  name: 'message tags',
-  description: 'message tags in core/tags.ts are unique and below TAG_COUNT',
-  find: (project) =>
-    project.sources.filter((source) => source.path === 'packages/hearsay/src/core/tags.ts').flatMap(findTagClashes),
-}
 
 /** Requires kebab-case file names. */
 export const namesRule: Rule = {
@@ -60,35 +51,7 @@ export const portabilityRule: Rule = {
     ]),
 }
 
-export const layoutRules: readonly Rule[] = [tagsRule, namesRule, testsRule, portabilityRule]
-
-function findTagClashes(source: Source): Finding[] {
-  const count = Number(/\bTAG_COUNT\s*=\s*(\d+)/.exec(source.code)?.[1] ?? Number.POSITIVE_INFINITY)
-  const owner = new Map([[0, 'the packet itself']])
-  const findings: Finding[] = []
-  for (const match of source.code.matchAll(TAG)) {
-    const [name, tag] = [match[1] as string, Number(match[2])]
-    if (name === 'TAG_COUNT') continue
-    const line = lineOf(source.text, match.index)
-    const other = owner.get(tag)
-    if (other !== undefined)
-      findings.push({
-        file: source.path,
-        line,
-        problem: `${name} and ${other} are both ${tag}`,
-        advice: 'use a free number',
-      })
-    if (tag >= count)
-      findings.push({
-        file: source.path,
-        line,
-        problem: `${name} is ${tag}, but TAG_COUNT is ${count}`,
-        advice: 'raise TAG_COUNT',
-      })
-    owner.set(tag, name)
-  }
-  return findings
-}
+export const layoutRules: readonly Rule[] = [namesRule, testsRule, portabilityRule]
 
 function findMatches(file: { path: string; text: string }, pattern: RegExp, label: string, advice: string): Finding[] {
   return [...file.text.matchAll(pattern)].map((match) => ({

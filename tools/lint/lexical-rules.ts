@@ -1,5 +1,5 @@
 import { type Finding, lineOf, type Project, type Source } from './project.ts'
-import { FIRST_IMPURE_RANK, rankOf } from './ranks.ts'
+import { FIRST_IMPURE_RANK, PORTABLE, rankOf } from './ranks.ts'
 import type { Rule } from './rule.ts'
 
 const IMPURE =
@@ -7,6 +7,8 @@ const IMPURE =
 /** ECMAScript leaves the precision of these functions to the engine, so a replay on another engine could diverge. */
 const APPROXIMATE =
   /(?<![\w$])Math\s*\.\s*(?:random|log|log2|log10|log1p|exp|expm1|pow|sin|cos|tan|asin|acos|atan|atan2|sinh|cosh|tanh|cbrt|hypot)(?![\w$])/g
+const NODE_GLOBAL =
+  /(?<![.\w$#])(?:(?:Buffer|performance|console|Date)(?=\s*[.(])|process\.(?:env|nextTick|hrtime|platform|on|cwd)\b|(?:setTimeout|setInterval|setImmediate)(?=\()(?![^\n]*[{}]$)|Math\.random)/gm
 const POWER = /\*\*/g
 const ANY = /(?:(?::|<|,|\||&|=>)\s*|\bas\s+)any(?=\s*(?:[;,)>\]}=|&[]|$))/gm
 const SUPPRESSION = /@ts-(?:ignore|expect-error|nocheck)|\b(?:oxlint|eslint)-disable|\bbiome-ignore/g
@@ -14,6 +16,8 @@ const SKIPPED_TEST =
   /(?<![.\w$])(?:(?:it|test|describe|suite|bench)\s*\.\s*(?:skip|skipIf|runIf|only|todo)|(?:x|f)(?:it|describe))\s*(?=[(.])/g
 const EXPORT =
   /^export\s+(?:declare\s+)?(?:default\s+)?(?:abstract\s+)?(?:async\s+)?(?:const|let|function\*?|class|interface|type|enum)\s+([\w$]+)/gm
+
+const LAYER_CLUSTER = 'packages/lab/src/layers/layer-cluster.ts'
 
 /** Pure code does not read the clock, wait or log. */
 export const purityRule: Rule = {
@@ -23,6 +27,26 @@ export const purityRule: Rule = {
     pure(project).flatMap((source) =>
       hits(source, IMPURE, (label) => `pure code uses ${label}`, 'use Env, or move it to rank 4'),
     ),
+}
+
+/** The kernel and the plugins get their clock, timers, randomness and I/O from the host. */
+export const hostRule: Rule = {
+  name: 'host',
+  description: 'the kernel, the transport, the plugins and the virtual cluster use nothing from Node.js',
+  find: (project) =>
+    project.sources
+      .filter((source) => !source.isTest && PORTABLE.test(source.path))
+      .flatMap((source) => [
+        ...hits(source, NODE_GLOBAL, (label) => `portable code uses ${label}`, 'use the Host'),
+        ...source.imports
+          .filter(({ specifier }) => specifier.startsWith('node:'))
+          .map(({ specifier, line }) => ({
+            file: source.path,
+            line,
+            problem: `portable code imports "${specifier}"`,
+            advice: 'use the Host, or move the code to platform/',
+          })),
+      ]),
 }
 
 /** Keeps simulations deterministic across JavaScript engines. */
@@ -83,13 +107,45 @@ export const docstringRule: Rule = {
     project.sources.filter((source) => source.path.startsWith('packages/') && !source.isTest).flatMap(undocumented),
 }
 
+/** The calls that assemble a node or a simulation, and the only places that may contain each. */
+const ASSEMBLY = [
+  { call: /\bnew\s+Simulation\s*\(/g, places: [LAYER_CLUSTER, 'packages/hearsay/src/testing/'] },
+  { call: /\bnew\s+Stack\s*\(/g, places: [LAYER_CLUSTER, 'packages/hearsay/src/node/'] },
+  {
+    call: /(?<![.\w$]|function\s)startNode\s*\(/g,
+    places: ['packages/hearsay/src/platform/create-node.ts', 'packages/hearsay/src/testing/'],
+  },
+]
+
+/** Keeps simulations from drifting away from the node that users run. */
+export const assemblyRule: Rule = {
+  name: 'assembly',
+  description: 'outside tests, one place assembles a node and one helper assembles layer-level simulations',
+  find: (project) =>
+    project.sources
+      .filter((source) => !source.isTest && !source.path.startsWith('test/'))
+      .flatMap((source) =>
+        ASSEMBLY.filter(({ places }) => !places.some((place) => source.path.startsWith(place))).flatMap(
+          ({ call, places }) =>
+            hits(
+              source,
+              call,
+              (label) => `${label}) is allowed only in ${places.join(' and ')}`,
+              'use createNode, virtualNetwork or the lab’s LayerCluster',
+            ),
+        ),
+      ),
+}
+
 export const lexicalRules: readonly Rule[] = [
   purityRule,
+  hostRule,
   arithmeticRule,
   anyRule,
   suppressionRule,
   skippedTestsRule,
   docstringRule,
+  assemblyRule,
 ]
 
 function pure(project: Project): Source[] {

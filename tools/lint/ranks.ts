@@ -14,26 +14,35 @@ const RANKS: Readonly<Record<string, number>> = {
   'hearsay/protocols/guard': 2,
   'hearsay/sim': 2,
   'hearsay/codec': 3,
-  'hearsay/protocols/index.ts': 3,
-  'hearsay/node': 4,
-  'hearsay/testing': 5,
-  'hearsay/adapters': 5,
-  'hearsay/index.ts': 6,
-  'hearsay/internal.ts': 6,
+  'hearsay/protocols/index.ts': 4,
+  'hearsay/host': 4,
+  'hearsay/transport': 5,
+  'hearsay/node': 6,
+  'hearsay/plugins': 7,
+  'hearsay/platform': 8,
+  'hearsay/testing': 8,
+  'hearsay/adapters': 8,
+  'hearsay/index.ts': 9,
+  'hearsay/internal.ts': 9,
 
   agent: 4,
   'agent/cli': 5,
   'agent/internal.ts': 6,
 
   'lab/population': 2,
-  'lab/maelstrom': 4,
-  'lab/sweep': 4,
-  'lab/experiments': 5,
-  'lab/cli': 6,
+  'lab/protocols': 2,
+  'lab/layers': 4,
+  'lab/maelstrom': 5,
+  'lab/sweep': 5,
+  'lab/experiments': 6,
+  'lab/cli': 7,
 }
 
 /** Code below this rank is pure: it uses no clock, global randomness, promise or Node module. */
 export const FIRST_IMPURE_RANK = 4
+
+/** The impure folders that must still run in a browser and in virtual time, so they use a `Host` instead of Node.js. */
+export const PORTABLE: RegExp = /^packages\/hearsay\/src\/(?:host|transport|node|plugins|testing)\//
 
 /** Returns the key in {@link RANKS} that covers a file, such as `hearsay/base`, or undefined if there is none. */
 export function rankedPart(path: string): string | undefined {

@@ -1,5 +1,6 @@
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative } from 'node:path'
+import { decode, encode } from '@jridgewell/sourcemap-codec'
 import { lock } from 'proper-lockfile'
 import { rolldown } from 'rolldown'
 import { runChild } from './child.mjs'
@@ -111,6 +112,15 @@ async function bundle(input, output) {
     { input, external: isPackage },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },
   )
+  for (const name of readdirSync(output.dir)) if (name.endsWith('.map')) shrinkSourceMap(join(output.dir, name))
+}
+
+/** Keeps one mapping per source line, which is enough for stack traces and breakpoints, at a third of the size. */
+function shrinkSourceMap(file) {
+  const map = JSON.parse(readFileSync(file, 'utf8'))
+  const startsLine = ([, source, line], i, all) => i === 0 || source !== all[i - 1][1] || line !== all[i - 1][2]
+  map.mappings = encode(decode(map.mappings).map((segments) => segments.filter(startsLine)))
+  writeFileSync(file, JSON.stringify(map))
 }
 
 /** Imports of our own packages resolve to their sources here, so that a script never holds two copies of a class. */

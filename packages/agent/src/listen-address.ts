@@ -1,6 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { type HostPort, parseAddress } from 'hearsay/internal'
-import { isLoopback, parseIp } from 'hearsay/internal/base'
+import { type HostPort, isLoopback, parseAddress, parseIp } from 'hearsay/internal/base'
 import { DEFAULT_PORTS, type ListenSetting } from './default-address.ts'
 
 /**

@@ -2,27 +2,18 @@
 export { OptionError } from './base/option-error.ts'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './protocols/membership/swim/options.ts'
 export { SERF_DEFAULTS, type SerfOptions } from './protocols/membership/serf/options.ts'
+export type { AccrualDetectorStats } from './plugins/accrual/index.ts'
 export type { Coordinate } from './protocols/membership/coordinates/coordinate.ts'
 export type { TransportKind, TransportState, TransportStates } from './core/ports.ts'
-export type { Alertmanager } from './node/alertmanager/alertmanager.ts'
-export type { AlertNotification, Silence, StateData } from './node/alertmanager/alertmanager-api.ts'
+export type { Alertmanager } from './plugins/alertmanager/alertmanager.ts'
+export type { AlertNotification, Silence, StateData } from './plugins/alertmanager/alertmanager-api.ts'
 export type { MatcherOperator, SilenceMatcher } from './codec/index.ts'
-export type {
-  Dialect,
-  JoinResult,
-  Logger,
-  Member,
-  MemberStatus,
-  NodeEvent,
-  NodeEvents,
-  NodeOptions,
-  NodeStats,
-  NodeWarning,
-  SendResult,
-  Transport,
-  UserEventDelivery,
-} from './node/api.ts'
-export { coalesce } from './node/coalesce.ts'
+export type { Dialect, JoinResult, Logger, Member, MemberStatus, ProtocolStatus } from './node/api.ts'
+export type { HearsayNode, NodeEvent, NodeEvents, NodeStats } from './plugins/plan-node.ts'
+export type { NodeOptions, Transport } from './platform/options.ts'
+export type { NodeWarning } from './base/errors.ts'
+export type { RemoveOptions, SendOptions, SendResult, UserEventDelivery } from './plugins/serf/serf-api.ts'
+export { coalesce } from './platform/coalesce.ts'
 export {
   COALESCE_DEFAULTS,
   type CoalescedEvent,
@@ -30,9 +21,9 @@ export {
   type MemberChange,
   type MembersEvent,
   type Schedule,
-} from './node/coalescer.ts'
-export { createNode } from './node/create-node.ts'
-export type { Diagnosis, SeedState } from './node/diagnosis/diagnosis.ts'
+} from './plugins/serf/coalescer.ts'
+export { createNode } from './platform/create-node.ts'
+export type { Diagnosis, SeedState } from './plugins/diagnostics/diagnosis.ts'
 export type {
   HistoryEntry,
   HistoryEntryData,
@@ -40,16 +31,15 @@ export type {
   MemberHistory,
   PhiCurve,
   ProbeFailure,
-} from './node/diagnosis/history-api.ts'
-export type { DurationStats, ExchangeStats } from './node/duration-histogram.ts'
-export { HearsayError, type HearsayErrorCode } from './node/errors.ts'
+} from './plugins/diagnostics/history-api.ts'
+export type { DurationStats, ExchangeStats } from './base/duration-histogram.ts'
+export { HearsayError, type HearsayErrorCode } from './base/errors.ts'
 export type { BoundedStreamOptions } from './node/bounded-stream.ts'
 export type { EventStream, EventStreamOptions } from './node/event-stream.ts'
-export type { Gauge, GaugeOptions } from './node/gauge.ts'
-export type { HearsayNode } from './node/hearsay-node.ts'
-export type { QueryAnswer, QueryOptions, QuerySummary } from './node/queries/query-api.ts'
-export type { ReceivedQuery } from './node/queries/received-query.ts'
-export type { RunningQuery } from './node/queries/running-query.ts'
+export type { Gauge, GaugeOptions } from './plugins/aggregate/gauge.ts'
+export type { QueryAnswer, QueryOptions, QuerySummary } from './plugins/serf/query-api.ts'
+export type { ReceivedQuery } from './plugins/serf/received-query.ts'
+export type { RunningQuery } from './plugins/serf/running-query.ts'
 export type {
   KeyOptions,
   KeyReport,
@@ -57,27 +47,27 @@ export type {
   RetiringKeys,
   RotateOptions,
   RotationStep,
-} from './node/keys/key-api.ts'
-export type { KeyInput } from './node/keyring.ts'
-export type { MessageTotals } from './node/message-counts.ts'
-export type { NodeKeys } from './node/keys/node-keys.ts'
-export type { RemoveOptions } from './node/remove-member.ts'
-export type { SendOptions } from './node/send-options.ts'
+} from './plugins/keys/key-api.ts'
+export type { KeyInput } from './transport/keyring.ts'
+export type { MessageTotals } from './transport/message-counts.ts'
+export type { NodeKeys } from './plugins/keys/node-keys.ts'
+export type { Finding } from './transport/ports.ts'
 export type { JoinOptions } from './node/joiner.ts'
-export type { FetchOptions, PayloadProgress, PayloadStats, ShareOptions } from './node/payloads/payload-api.ts'
-export type { SharedPayload } from './node/payloads/shared-payload.ts'
+export type { FetchOptions, PayloadProgress, PayloadStats, ShareOptions } from './plugins/blobs/payload-api.ts'
+export type { SharedPayload } from './plugins/blobs/shared-payload.ts'
 export type {
   BrokenLink,
   HealingProgress,
   HealingReport,
-  PartitionNodeEvent,
+  LinkChange,
+  PartitionEvent,
   PartitionSettings,
   PartitionView,
-} from './node/partition-api.ts'
-export type { Partition } from './node/partition.ts'
+} from './plugins/partition/partition-api.ts'
+export type { Partition } from './plugins/partition/partition.ts'
 export type { PartitionPolicy } from './protocols/guard/index.ts'
-export type { TlsFiles } from './node/tls/credentials.ts'
-export type { Topic } from './node/topic.ts'
+export type { TlsFiles } from './platform/tls/credentials.ts'
+export type { Topic } from './plugins/pubsub/topic.ts'
 export type {
   BroadcastStats,
   Delivery,
@@ -89,11 +79,11 @@ export type {
   TopicGap,
   TopicMessage,
   TopicOptions,
-} from './node/topic-api.ts'
-export type { MessageArrival, MessageTrace, TraceOptions } from './node/tracing.ts'
-export type { ReplicatedStore, WatchOptions } from './node/stores/replicated-store.ts'
+} from './plugins/pubsub/topic-api.ts'
+export type { MessageArrival, MessageTrace, TraceOptions } from './plugins/pubsub/tracing.ts'
+export type { ReplicatedStore, WatchOptions } from './plugins/store/replicated-store.ts'
+export type { ClosableStorage } from './host/host.ts'
 export type {
-  ClosableStorage,
   ComparisonInfo,
   DivergenceInfo,
   OpenStoreOptions,
@@ -104,9 +94,9 @@ export type {
   StoredWriteOptions,
   StoreInfo,
   WriteAckOptions,
-} from './node/stores/store-api.ts'
-export type { StoreSession } from './node/stores/store-session.ts'
-export type { CrdtOptions, ReplicatedValue, ReplicatedValueEvents } from './node/values/replicated-value.ts'
+} from './plugins/store/store-api.ts'
+export type { StoreSession } from './plugins/store/store-session.ts'
+export type { CrdtOptions, ReplicatedValue, ReplicatedValueEvents } from './plugins/crdt/replicated-value.ts'
 export {
   BoundedCounter,
   type ReplicaContext,
@@ -132,6 +122,7 @@ export {
   TopK,
   type EscrowResult,
 } from './protocols/state/index.ts'
+export { type Causality, VersionVector } from './protocols/state/index.ts'
 export { type OrderName, REPAIR_DEFAULTS, type RepairOptions } from './protocols/dissemination/index.ts'
 export type {
   Aggregate,

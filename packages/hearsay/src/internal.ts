@@ -1,34 +1,36 @@
-// `hearsay/internal`: codecs and node internals shared with hearsay-agent and hearsay-lab. Not a public API.
-export { compactBlockBytes, indexesBytes } from './codec/bip152/compact-block.ts'
-export { sizeOfRpc } from './codec/libp2p/rpc-size.ts'
+// `hearsay/internal`: what hearsay-agent and hearsay-lab share with the library, and users have no need for.
+// Not a public API.
+
+// Go's msgpack dialect and Serf's filters, for the agent's implementation of Serf's RPC protocol
 export { NO_ENTRIES, listOf, mapOf } from './codec/msgpack/containers.ts'
 export { type GoCodec, blob, bool, int, lamport, text, u16, u8 } from './codec/msgpack/go-codecs.ts'
-export { NewSpecWriter } from './codec/msgpack/new-spec-writer.ts'
 export { ObjectScanner } from './codec/msgpack/object-scanner.ts'
 export { MsgpackReader, NO_BYTES } from './codec/msgpack/reader.ts'
 export { type Struct, struct } from './codec/msgpack/struct.ts'
+export { MsgpackWriter } from './codec/msgpack/writer.ts'
 export { COORDINATE, type CoordinateBody } from './codec/serf/bodies.ts'
-export { coordinateBody, coordinateCodec } from './codec/serf/coordinates.ts'
-export { simWire } from './codec/sim-wire.ts'
-export { WireError } from './codec/wire-error.ts'
-export { type HostPort, parseAddress } from './node/address.ts'
-export { BoundedStream } from './node/bounded-stream.ts'
-export type { SeedState } from './node/diagnosis/diagnosis.ts'
-export type { HistoryEntry, MemberHistory, PhiCurve, ProbeFailure } from './node/diagnosis/history-api.ts'
-export { OPINION, SURVEY, VIEW, viewRequest } from './node/diagnosis/responders.ts'
-export { GROUPS, differingGroups, isRunning } from './node/diagnosis/view-digest.ts'
-export { DurationHistogram, type DurationStats } from './node/duration-histogram.ts'
-export type { MessageTotals } from './node/message-counts.ts'
-export { DIALECTS, TRANSPORTS, checkOptions } from './node/node-options.ts'
-export type { PartitionNodeEvent } from './node/partition-api.ts'
-export { fileError } from './node/payloads/file-error.ts'
-export type { ProgramFailure, ProgramResult } from './node/programs/program-api.ts'
-export { runProgram } from './node/programs/run-program.ts'
-export { splitCommand } from './node/programs/split-command.ts'
-export { assertWithinStepLimit, compileExpression } from './node/queries/tag-expression.ts'
-export { createFolder } from './node/stores/lmdb-file.ts'
-export { validateStoreOptions } from './node/stores/validate-options.ts'
-export { TimerDriver } from './node/timer-driver.ts'
-export { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './node/topic-api.ts'
-export { WarningRateLimiter } from './node/warning-rate-limiter.ts'
+export { coordinateBody } from './codec/serf/coordinates.ts'
+export { assertWithinStepLimit, compileExpression } from './plugins/serf/tag-expression.ts'
+
+// The diagnostic queries that every node answers, for `hearsay doctor`, `why` and `diff-views`
+export { OPINION, SURVEY, VIEW, viewRequest } from './plugins/diagnostics/responders.ts'
+export { GROUPS, differingGroups, isRunning } from './plugins/diagnostics/view-digest.ts'
+
+// Validation of configuration files, requests and scenarios without starting a node
+export { DIALECTS } from './node/settings.ts'
+export { TRANSPORTS, checkOptions } from './platform/options.ts'
+export { planNode } from './plugins/plan-node.ts'
+export { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './plugins/pubsub/topic-api.ts'
+export { PAYLOAD_LIMIT } from './plugins/pubsub/topic-registry.ts'
+export { validateStoreOptions } from './plugins/store/validate-options.ts'
 export { formatValue, integerInRange, list, object } from './sim/check.ts'
+
+// Runtime utilities
+export { fileError } from './host/file-error.ts'
+export { BoundedStream } from './node/bounded-stream.ts'
+export { WarningRateLimiter } from './node/warning-rate-limiter.ts'
+export type { ProgramFailure, ProgramResult } from './platform/programs/program-api.ts'
+export { runProgram } from './platform/programs/run-program.ts'
+export { splitCommand } from './platform/programs/split-command.ts'
+export { createFolder } from './platform/storage/lmdb-file.ts'
+export { TimerDriver } from './platform/timer-driver.ts'

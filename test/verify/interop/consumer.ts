@@ -1,19 +1,9 @@
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
+import { pack, Project } from '../../consumer/npm-project.ts'
 import { installNode } from '../../support/peers.ts'
 import { inProject } from '../../support/project.ts'
-import { runProgram } from '../../support/run-program.ts'
 import type { Check, Report } from '../check.ts'
 
 const NODE_MAJORS = [20, 22, 24]
@@ -21,13 +11,13 @@ const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
 const OPTIONAL_PEERS = ['lmdb', 'multicast-dns', 'yjs']
 const MAX_PACKAGES = 5
 const MAX_MEGABYTES = 12
-const STEP_TIMEOUT_MS = 180_000
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */
 const TYPED_PROGRAM = `
 import { createNode, type Member } from 'hearsay'
 import { virtualNetwork } from 'hearsay/testing'
+export * as plugins from 'hearsay/plugins'
 export * as protocols from 'hearsay/protocols'
 export * as reconcile from 'hearsay/reconcile'
 export * as sim from 'hearsay/sim'
@@ -47,14 +37,7 @@ export const check: Check = {
   async run(_size, report, signal) {
     const root = mkdtempSync(join(tmpdir(), 'hearsay-consumer-'))
     try {
-      const packing = new Project(join(root, 'tarballs'), process.execPath, report, signal)
-      const folders = ['hearsay', 'agent', 'lab'].map((name) => inProject(`packages/${name}`))
-      // The npm script has built the packages. Building again would replace files that other tests are running.
-      const output = await packing.run('npm', 'pack', '--ignore-scripts', '--silent', ...folders)
-      const tarballs = output
-        .trim()
-        .split('\n')
-        .map((name) => join(packing.folder, name))
+      const tarballs = await pack(['hearsay', 'agent', 'lab'], join(root, 'tarballs'), report, signal)
       for (const major of NODE_MAJORS) {
         const node = await installNode(major, signal)
         const project = (name: string): Project =>
@@ -66,47 +49,6 @@ export const check: Check = {
       rmSync(root, { recursive: true, force: true })
     }
   },
-}
-
-/** An initially empty npm project whose commands run on one version of Node. */
-class Project {
-  readonly folder: string
-  readonly #node: string
-  readonly #report: Report
-  readonly #signal: AbortSignal
-
-  constructor(folder: string, node: string, report: Report, signal: AbortSignal) {
-    this.folder = folder
-    this.#node = node
-    this.#report = report
-    this.#signal = signal
-    mkdirSync(folder)
-    this.write('package.json', '{ "name": "consumer", "private": true }')
-  }
-
-  write(name: string, text: string): void {
-    writeFileSync(join(this.folder, name), text)
-  }
-
-  /** Returns the command's standard output. Throws if the command fails. */
-  async run(program: string, ...args: string[]): Promise<string> {
-    const step = `${this.folder}$ ${program} ${args.join(' ')}`
-    this.#report.progress(step)
-    const PATH = [dirname(this.#node), join(this.folder, 'node_modules/.bin'), process.env['PATH']].join(delimiter)
-    const options = { cwd: this.folder, env: { PATH }, timeoutMs: STEP_TIMEOUT_MS, signal: this.#signal }
-    const { code, stdout, stderr } = await runProgram(program, args, options)
-    if (code !== 0) throw new Error(`${step} exited with ${code}:\n${stdout.slice(-2000)}${stderr.slice(-4000)}`)
-    return stdout
-  }
-
-  async expectOutput(pattern: RegExp, program: string, ...args: string[]): Promise<void> {
-    const output = await this.run(program, ...args)
-    this.#report.expect(pattern.test(output), `${program} ${args.join(' ')} did not print ${pattern}:\n${output}`)
-  }
-
-  async install(...packages: string[]): Promise<void> {
-    await this.run('npm', 'install', '--engine-strict', '--prefer-offline', ...packages)
-  }
 }
 
 async function checkLibrary(project: Project, tarball: string, major: number, report: Report): Promise<void> {

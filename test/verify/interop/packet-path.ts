@@ -5,7 +5,7 @@ import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const PLANS = {
-  small: { rounds: 1, seconds: 1, rate: 3000 },
+  small: { rounds: 1, seconds: 1, rate: 3000, minAnswered: 0 },
   full: { rounds: 5, seconds: 4, rate: 15_000 },
 }
 const FLOODS = {

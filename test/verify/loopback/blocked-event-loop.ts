@@ -37,14 +37,13 @@ function reportResult(report: Report, plan: BlockedLoopPlan, result: BlockedLoop
   report.figure('packets sent per node', result.packetsPerSecond, '/s')
   report.figure('bytes sent per node', result.bytesPerSecond, '/s')
   report.figure('streams', result.streams)
-  report.figure('dropped input', result.dropped)
   report.figure('CPU', result.cpuPercent, '% of a core')
   report.figure('real failure detected by every node after', (result.deathSeenAfterMs ?? Number.NaN) / 1000, 's')
   for (const death of result.falseDeaths.slice(0, 20)) report.expect(false, `a false death: ${death}`)
   for (const text of result.notAlive.slice(0, 20)) report.expect(false, `at the end: ${text}`)
   report.expect(result.longestPauseMs >= plan.blockMs * 0.9, 'the event loop was not blocked')
   report.expect(result.packetsPerSecond > 0.5, 'too few packets were sent')
-  report.expect(result.dropped === 0, `${result.dropped} inputs from our own nodes were dropped`)
+  for (const [code, count] of Object.entries(result.dropped)) report.expect(false, `${count} messages dropped: ${code}`)
   report.expect(
     result.deathSeenAfterMs !== undefined,
     `a real failure was not detected within ${plan.deathTimeoutMs} ms`,

@@ -10,8 +10,7 @@ const PLANS: Readonly<Record<'small' | 'full', LossyChurnPlan>> = {
 /** Messages from live publishers reach every long-lived subscriber despite packet loss and churn. */
 export const check: Check = {
   name: 'broadcast-churn',
-  title: 'real nodes lose no published message under churn and 20% packet loss',
-  smallTimeoutMs: 120_000,
+  title: 'real nodes lose no published message under churn, with 20% of datagrams lost and of TCP segments delayed',
   async run(size, report, signal) {
     const plan = PLANS[size]
     const progress = (text: string): void => report.progress(text)
@@ -27,7 +26,8 @@ function reportResult(report: Report, plan: LossyChurnPlan, result: LossyChurnRe
   report.figure('nodes', `${plan.nodes}, ${plan.churning} of them churning`)
   report.figure('nodes started', result.starts)
   report.figure('nodes stopped without leaving', result.stops)
-  report.figure('packets dropped on purpose', result.lostPackets)
+  report.figure('datagrams dropped on purpose', result.lostDatagrams)
+  report.figure('TCP segments delayed on purpose', result.delayedSegments)
   report.figure('messages published', result.published, 'and received')
   report.figure('messages lost with their publisher', result.orphaned)
   report.figure('deliveries', result.deliveries)
@@ -41,7 +41,7 @@ function reportResult(report: Report, plan: LossyChurnPlan, result: LossyChurnRe
   report.figure('delivery latency, p99', result.p99Ms, 'ms')
   report.figure('delivery latency, max', result.longestMs, 'ms')
   report.expect(result.published > plan.seconds, 'too few messages were published')
-  report.expect(result.lostPackets > 100, 'too few packets were dropped')
+  report.expect(result.lostDatagrams + result.delayedSegments > 100, 'too few packets were dropped or delayed')
   report.expect(result.stops >= plan.seconds / 2, 'too few nodes were stopped')
   report.expect(result.missing === 0, `${result.missing} deliveries did not happen: ${result.missedBy.join('; ')}`)
   report.expect(result.duplicates === 0, `${result.duplicates} messages were delivered twice`)

@@ -17,6 +17,8 @@ const PLANS: Readonly<Record<'small' | 'full', FuzzPlan>> = {
 
 /** The memory that a flood may leave in use: forged members and cached addresses, all in bounded tables. */
 const MAX_GROWTH_BYTES = 12 << 20
+/** Drops that the flood's input does not cause: messages that waited for their sender to become a member. */
+const NOT_BAD_INPUT = ['ERR_UNKNOWN_SENDER']
 const MEBIBYTE = 1 << 20
 
 /** No network input crashes a node. */
@@ -63,8 +65,9 @@ function reportDecoders(report: Report, plan: FuzzPlan, result: FuzzResult): voi
 function reportTarget(report: Report, target: LiveTargetResult): void {
   const { name } = target
   // An ack decodes with any coordinate, because the coordinate is validated only if the ack matches a pending probe.
-  const { ERR_BAD_COORDINATE: coordinates = 0, ...unreadable } = target.dropped
-  const dropped = Object.values(unreadable).reduce((sum, count) => sum + count, 0)
+  const { ERR_BAD_COORDINATE: coordinates = 0, ...others } = target.dropped
+  const unreadable = Object.entries(others).filter(([code]) => !NOT_BAD_INPUT.includes(code))
+  const dropped = unreadable.reduce((sum, [, count]) => sum + count, 0)
   const figure = (label: string, value: number | string, unit = ''): void =>
     report.figure(`${name} node: ${label}`, value, unit)
   figure('packets received', target.received, `of ${target.sent}`)

@@ -13,7 +13,6 @@ const MAX_MEMORY = 64 * MIB
 export const check: Check = {
   name: 'large-payload',
   title: 'a 1 GiB payload reaches ten processes in bounded memory; one is killed halfway and resumes',
-  smallTimeoutMs: 90_000,
   async run(size, report, signal) {
     const progress = (text: string): void => report.progress(text)
     const result = await runLargePayload(PLANS[size], builtScript('test/payloads/member-process.js'), progress, signal)

@@ -26,7 +26,6 @@ export const check: Check = {
   name: 'maelstrom',
   title:
     'under partitions, no acknowledged value is lost, counters are correct, ids are unique and transactions are read committed; broadcasts need few messages',
-  smallTimeoutMs: 180_000,
   async run(size, report, signal) {
     const seed = replayedSeed() ?? 1
     await (size === 'small' ? runSmall(seed, report, signal) : runFull(seed, report, signal))

@@ -16,7 +16,6 @@ export const check: Check = {
   name: 'replicas',
   title:
     'nine durable nodes at 2,000 writes/s, with three killed and one disk wiped, converge cheaply and lose nothing',
-  smallTimeoutMs: 120_000,
   async run(size, report, signal) {
     const plan = PLANS[size]
     const result = await runReplicas(

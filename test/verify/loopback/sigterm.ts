@@ -24,7 +24,6 @@ interface Exit {
 export const check: Check = {
   name: 'sigterm',
   title: 'on SIGTERM an agent is seen as left within 2 s, never as failed, and exits with 0',
-  smallTimeoutMs: 120_000,
   async run(size, report, signal) {
     const { agents, concurrency } = PLANS[size]
     const peers = await startPeers()

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import type { UpLine } from '../../../packages/agent/src/cli/up/up-line.ts'
 import { HEARSAY, PROJECT } from '../../support/project.ts'
 import { type ProgramResult, runProgram } from '../../support/run-program.ts'
+import { TestProcess } from '../../support/child-process.ts'
 import type { Check, Report } from '../check.ts'
 
-const ARGUMENTS = ['--seconds', '20', '--json']
 const AGENTS = 5
 /** Allows for installing and building on a slow machine. */
 const TIMEOUT_MS = 600_000
@@ -16,11 +16,27 @@ export const check: Check = {
   name: 'start',
   title:
     'npm start: five agents find each other; one is killed, seen failed, restarted, seen alive; no process is left',
-  smallTimeoutMs: 60_000,
   async run(size, report, signal) {
     if (size === 'full') return onFreshClone(report, signal)
-    await checkRun(report, await runProgram(process.execPath, [HEARSAY, 'up', ...ARGUMENTS], { signal }), HEARSAY)
+    await checkRun(report, await runDrill(signal), HEARSAY)
   },
+}
+
+/** Runs `hearsay up` and stops it when the cluster has converged again after the kill, however long that takes. */
+async function runDrill(signal: AbortSignal): Promise<ProgramResult> {
+  const printed = { stdout: '', stderr: '' }
+  let isKilled = false
+  const stop = (): void => up.signal('SIGTERM')
+  const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--json'], {}, (text) => {
+    const line = text.startsWith('{') ? (JSON.parse(text) as UpLine) : undefined
+    printed[line === undefined ? 'stderr' : 'stdout'] += `${text}\n`
+    isKilled ||= line?.type === 'agent-killed'
+    if (isKilled && line?.type === 'all-alive') stop()
+  })
+  signal.addEventListener('abort', stop)
+  await up.closed
+  signal.removeEventListener('abort', stop)
+  return { code: up.child.exitCode ?? -1, ...printed }
 }
 
 /** Runs `npm start` in a fresh clone of the last commit. */
@@ -32,7 +48,11 @@ async function onFreshClone(report: Report, signal: AbortSignal): Promise<void> 
     report.expect(cloned.code === 0, `git clone: ${cloned.stderr}`)
     report.progress('npm start, including install and build')
     const started = performance.now()
-    const end = await runProgram('npm', ['start', '--', ...ARGUMENTS], { cwd: folder, timeoutMs: TIMEOUT_MS, signal })
+    const end = await runProgram('npm', ['start', '--', '--seconds', '30', '--json'], {
+      cwd: folder,
+      timeoutMs: TIMEOUT_MS,
+      signal,
+    })
     report.figure('npm start, including set-up', (performance.now() - started) / 1000, 's')
     await checkRun(report, end, folder)
   } finally {

@@ -12,7 +12,6 @@ const MAX_GROWTH_MIB = 200
 export const check: Check = {
   name: 'storm',
   title: 'at 5,000 user events per second, agents still answer probes and use bounded memory',
-  smallTimeoutMs: 180_000,
   async run(size, report, signal) {
     const plan = PLANS[size]
     reportResult(report, await runEventStorm(plan, signal))

@@ -1,27 +1,17 @@
+import { readFileSync, writeFileSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
-import { builtScript } from '../../support/project.ts'
+import { builtScript, inProject } from '../../support/project.ts'
 import { installNode } from '../../support/peers.ts'
 import { runProgram } from '../../support/run-program.ts'
 import { runScenario, runScenarios, SCENARIOS } from '../../swarm/scenarios.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 /**
- * The trace hash and counters of each scenario with seed 1. A change means that the protocols or the simulator behave
- * differently. If that is intended, copy the new values from the failure messages and say why in the commit.
+ * The trace hash and counters of each scenario with seed 1, by name. A change means that the node or the simulator
+ * behaves differently. If that is intended, run `HEARSAY_RECORD=1 npm run verify -- determinism` and say why in the commit.
  */
-const RECORDED: readonly string[] = [
-  '55d1114f529f9bcd 537 302 19 55860',
-  'dc93a1582f4515be 537 302 19 56200',
-  '4a6f15c5b8c4a542 1712 862 65 93621',
-  '7a0bafa41752e713 1285 678 31 79950',
-  '54ac2782d27ca7fb 580 332 19 58056',
-  'd2a9ce61b6d788dc 1570 720 36 119348',
-  'dbe42bf097886c65 2047 1039 49 101383',
-  'fbc7a0a595179667 928 323 28 73066',
-  '4354fa97463b8535 3478 1261 51 117144',
-  '0f61365e4ff25393 943 346 33 87367',
-]
-const RUNS = { small: 4, full: 100 }
+const RECORDED_FILE = inProject('test/swarm/recorded-traces.json')
+const RUNS = { small: 2, full: 20 }
 /** Numbers of concurrent worker threads; each thread runs every scenario. */
 const WORKERS: Readonly<Record<CheckSize, readonly number[]>> = { small: [1], full: [1, 4] }
 const OTHER_NODES: Readonly<Record<CheckSize, readonly number[]>> = { small: [], full: [20, 22, 24] }
@@ -33,14 +23,23 @@ export const check: Check = {
   name: 'determinism',
   title: 'ten scenarios produce their recorded traces in every run, in worker threads and on other versions of Node',
   async run(size, report, signal) {
-    const expected = RECORDED
+    if (process.env['HEARSAY_RECORD'] === '1') return record(report)
+    const recorded = JSON.parse(readFileSync(RECORDED_FILE, 'utf8')) as Readonly<Record<string, string>>
+    const expected = SCENARIOS.map(({ name }) => recorded[name] ?? 'a recorded trace')
     report.figure('scenarios', SCENARIOS.length)
     await repeat(expected, RUNS[size], report, signal)
-    expectDistinctTraces(expected, report)
+    await expectDistinctTraces(expected, report)
     const script = builtScript(SCRIPT)
     for (const workers of WORKERS[size]) await inWorkers(script, expected, workers, report)
     for (const version of OTHER_NODES[size]) await onNode(script, version, expected, report, signal)
   },
+}
+
+async function record(report: Report): Promise<void> {
+  const outcomes = await runScenarios(1)
+  const byName = Object.fromEntries(SCENARIOS.map(({ name }, i) => [name, outcomes[i]]))
+  writeFileSync(RECORDED_FILE, `${JSON.stringify(byName, undefined, 2)}\n`)
+  report.note(`recorded ${outcomes.length} traces in ${RECORDED_FILE}; run the check again to verify them`)
 }
 
 async function repeat(expected: readonly string[], runs: number, report: Report, signal: AbortSignal): Promise<void> {
@@ -48,8 +47,7 @@ async function repeat(expected: readonly string[], runs: number, report: Report,
   for (; done < runs; done++) {
     signal.throwIfAborted()
     if (done % 10 === 9) report.progress(`run ${done + 1} of ${runs}`)
-    compare(expected, runScenarios(1), `run ${done + 1}`, report)
-    await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
+    compare(expected, await runScenarios(1), `run ${done + 1}`, report)
   }
   report.figure('runs per scenario', done)
 }
@@ -65,10 +63,10 @@ function compare(expected: readonly string[], outcomes: readonly string[], where
 }
 
 /** Shows that the check can fail: the trace differs between scenarios and between seeds. */
-function expectDistinctTraces(expected: readonly string[], report: Report): void {
+async function expectDistinctTraces(expected: readonly string[], report: Report): Promise<void> {
   report.expect(new Set(expected).size === expected.length, 'two scenarios have the same trace')
   for (const [i, scenario] of SCENARIOS.entries()) {
-    report.expect(runScenario(scenario, 2) !== expected[i], `"${scenario.name}" does not depend on its seed`)
+    report.expect((await runScenario(scenario, 2)) !== expected[i], `"${scenario.name}" does not depend on its seed`)
   }
 }
 

@@ -4,7 +4,8 @@ import { runSeed, type SeedOutcome } from '../../swarm/run-seed.ts'
 import { replaySwarmRun, shrinkSeed } from '../../swarm/shrink-seed.ts'
 import type { Check, Report } from '../check.ts'
 
-const SIZES = { small: { failing: 1, maxNodes: 12 }, full: { failing: 8, maxNodes: 40 } }
+/** The small size uses only odd seeds, whose default settings make runs cheap. */
+const SIZES = { small: { failing: 1, maxNodes: 5, step: 2 }, full: { failing: 8, maxNodes: 40, step: 1 } }
 const MAX_RUNS = 400
 const MAX_FAULTS = 3
 /** With refutation disabled the cluster never heals. A healthy cluster converges well within this time. */
@@ -17,17 +18,16 @@ export const check: Check = {
   title: `runs that fail with refutation disabled shrink to at most ${MAX_FAULTS} faults and replay from a replay file`,
   smallTimeoutMs: 60_000,
   async run(size, report, signal) {
-    const { failing, maxNodes } = SIZES[size]
+    const { failing, maxNodes, step } = SIZES[size]
     let found = 0
-    for (let seed = 1; seed <= MAX_SEEDS && found < failing; seed++) {
+    for (let seed = 1; seed <= MAX_SEEDS && found < failing; seed += step) {
       signal.throwIfAborted()
       if (planOf(seed).nodes > maxNodes || planOf(seed).schedule.length <= MAX_FAULTS) continue
-      const outcome = runSeed(seed, BUG)
+      const outcome = await runSeed(seed, BUG)
       if (outcome.fingerprint === undefined) continue
       found++
       report.progress(`seed ${seed}: ${outcome.nodes} nodes, ${outcome.faults} faults`)
-      reduce(outcome, outcome.fingerprint, report)
-      await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
+      await reduce(outcome, outcome.fingerprint, report)
     }
     report.expect(found === failing, `only ${found} of ${failing} failing seeds among ${MAX_SEEDS}`)
   },
@@ -35,8 +35,8 @@ export const check: Check = {
 
 const BUG = { injectBug: true, healTimeoutMs: HEAL_TIMEOUT_MS }
 
-function reduce({ seed, faults, nodes }: SeedOutcome, fingerprint: string, report: Report): void {
-  const { shrunk, replayFile, command } = shrinkSeed(seed, {
+async function reduce({ seed, faults, nodes }: SeedOutcome, fingerprint: string, report: Report): Promise<void> {
+  const { shrunk, replayFile, command } = await shrinkSeed(seed, {
     ...BUG,
     fingerprint,
     commit: commitId(),
@@ -52,7 +52,7 @@ function reduce({ seed, faults, nodes }: SeedOutcome, fingerprint: string, repor
   report.expect(left <= MAX_FAULTS, `seed ${seed} still has ${left} faults`)
   report.expect(left < faults, `none of the ${faults} faults of seed ${seed} was removed`)
   report.expect(shrunk.isMinimal, `seed ${seed} needed more than ${MAX_RUNS} runs`)
-  const { outcome } = replaySwarmRun(JSON.stringify(replayFile))
+  const { outcome } = await replaySwarmRun(JSON.stringify(replayFile))
   const isSame = outcome.fingerprint === fingerprint && outcome.traceHash === replayFile.traceHash
   report.expect(isSame, `the replay file of seed ${seed} did not reproduce the failure`)
 }

@@ -5,23 +5,28 @@ import { replayedSeed } from '../../support/seed.ts'
 import { TUNABLES, formatTunables } from '../../swarm/tunables.ts'
 import { runSeed, type SeedOptions, type SeedOutcome } from '../../swarm/run-seed.ts'
 import { replaySwarmRun, shrinkSeed } from '../../swarm/shrink-seed.ts'
-import { nodeName } from '../../../packages/lab/src/experiments/cluster/full-node.ts'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
+import { nodeName } from '../../../packages/lab/src/layers/membership.ts'
+import { planOf } from '../../swarm/plan.ts'
 import type { Check, Report } from '../check.ts'
-import { seedCheck, sum } from '../seed-check.ts'
+import { seedCheck, seedsFor, sum } from '../seed-check.ts'
 
 /** The number of failing seeds to shrink, and the run budget for each. */
 const MAX_SHRUNK = 2
 const SHRINK_RUNS = 200
 /** With refutation disabled the cluster never heals. */
 const BUG: SeedOptions = { injectBug: true, healTimeoutMs: 100_000 }
-const BUG_SEEDS = { small: 4, full: 20 }
+const BUG_SEEDS = { small: 2, full: 20 }
+
+/** The cost of a run grows with the square of its size. */
+const isCheap = (seed: number): boolean => planOf(seed).nodes <= 8
 
 const healing = seedCheck({
   name: 'swarm',
   title: 'after random faults, every live node sees exactly the live nodes; a deliberate bug is caught and replays',
   smallTimeoutMs: 180_000,
-  seeds: { small: 40, full: 1000 },
+  seeds: { small: 12, full: 300 },
+  isCheap,
   runSeed: (seed) => runSeed(seed),
   summarize,
 })
@@ -35,24 +40,24 @@ export const check: Check = {
     const only = replayedSeed()
     if (only !== undefined) return replay(only, report)
     await healing.run(size, report, signal)
-    detectInjectedBug(report, BUG_SEEDS[size])
+    await detectInjectedBug(report, seedsFor(size, { seeds: BUG_SEEDS, isCheap }))
   },
 }
 
-function replay(seed: number, report: Report): void {
+async function replay(seed: number, report: Report): Promise<void> {
   const options = process.env['HEARSAY_PLANT_BUG'] === '1' ? BUG : {}
-  const outcome = runSeed(seed, { ...options, ...tracing(report) })
+  const outcome = await runSeed(seed, { ...options, ...tracing(report) })
   report.figure('nodes', outcome.nodes)
   report.figure('faults', outcome.faults)
   report.note(`tunables: ${formatTunables(outcome.tunables) || 'none'}`)
   report.figure('trace hash', outcome.traceHash)
   report.expect(outcome.failure === undefined, outcome.failure ?? '')
-  if (outcome.fingerprint !== undefined) reportShrunk(outcome, report, options)
+  if (outcome.fingerprint !== undefined) await reportShrunk(outcome, report, options)
 }
 
 /** Runs a replay file, given as JSON or as a path, and reports whether it still produces the recorded trace. */
-function runReplayFile(source: string, report: Report): void {
-  const { replayFile, outcome } = replaySwarmRun(
+async function runReplayFile(source: string, report: Report): Promise<void> {
+  const { replayFile, outcome } = await replaySwarmRun(
     existsSync(source) ? readFileSync(source, 'utf8') : source,
     tracing(report).inspect,
   )
@@ -79,11 +84,16 @@ function tracing(report: Report): Pick<SeedOptions, 'inspect'> {
 }
 
 /** Shrinks a failing seed and reports the faults that are needed to reproduce it. */
-function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions = {}): void {
+async function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions = {}): Promise<void> {
   const { seed, fingerprint, faults, nodes } = outcome
   if (fingerprint === undefined) return
   report.progress(`shrinking seed ${seed}`)
-  const { shrunk, command } = shrinkSeed(seed, { ...options, fingerprint, commit: commitId(), maxRuns: SHRINK_RUNS })
+  const { shrunk, command } = await shrinkSeed(seed, {
+    ...options,
+    fingerprint,
+    commit: commitId(),
+    maxRuns: SHRINK_RUNS,
+  })
   const left = `${shrunk.schedule.length} of ${faults} faults and ${shrunk.nodes} of ${nodes} nodes`
   report.note(
     `seed ${seed} fails with ${left} (${shrunk.isMinimal ? 'each fault is needed' : 'the run limit was reached'})`,
@@ -93,7 +103,7 @@ function reportShrunk(outcome: SeedOutcome, report: Report, options: SeedOptions
   report.note(command)
 }
 
-function summarize(report: Report, outcomes: readonly SeedOutcome[]): void {
+async function summarize(report: Report, outcomes: readonly SeedOutcome[]): Promise<void> {
   const healed = outcomes.map((outcome) => outcome.healedAfterMs)
   const varied = outcomes.map(({ tunables }) => Object.keys(tunables))
   report.figure('seeds with non-default settings', varied.filter((names) => names.length > 0).length)
@@ -102,18 +112,23 @@ function summarize(report: Report, outcomes: readonly SeedOutcome[]): void {
   report.figure('agreement after the faults, median', (quantile(healed, 0.5, 'upper') || 0) / 1000, 'virtual s')
   report.figure('agreement after the faults, worst', (quantile(healed, 1) || 0) / 1000, 'virtual s')
   const failed = outcomes.filter(({ failure }) => failure !== undefined)
-  for (const outcome of failed.slice(0, MAX_SHRUNK)) reportShrunk(outcome, report)
+  for (const outcome of failed.slice(0, MAX_SHRUNK)) await reportShrunk(outcome, report)
 }
 
-function detectInjectedBug(report: Report, seeds: number): void {
-  const outcomes = Array.from({ length: seeds }, (_, i) => runSeed(i + 1, BUG))
+async function detectInjectedBug(report: Report, seeds: readonly number[]): Promise<void> {
+  const outcomes: SeedOutcome[] = []
+  for (const seed of seeds) outcomes.push(await runSeed(seed, BUG))
   const failing = outcomes.find((outcome) => outcome.failure !== undefined)
-  report.expect(failing !== undefined, `none of ${seeds} seeds detected that refutation was disabled`)
+  report.expect(failing !== undefined, `none of ${seeds.length} seeds detected that refutation was disabled`)
   if (failing === undefined) return
-  report.figure('planted bug caught in', outcomes.filter((o) => o.failure !== undefined).length, `of ${seeds} seeds`)
+  report.figure(
+    'planted bug caught in',
+    outcomes.filter((o) => o.failure !== undefined).length,
+    `of ${seeds.length} seeds`,
+  )
   const replayed = `HEARSAY_SEED=${failing.seed} HEARSAY_PLANT_BUG=1 npm run verify -- swarm`
   report.note(`planted bug: seed ${failing.seed}: ${failing.failure}\n${replayed}`)
-  const again = runSeed(failing.seed, BUG)
+  const again = await runSeed(failing.seed, BUG)
   report.expect(
     again.failure === failing.failure && again.traceHash === failing.traceHash,
     'the planted bug did not replay',

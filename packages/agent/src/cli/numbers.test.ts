@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander'
 import { describe, expect, it } from 'vitest'
-import { countUpTo, durationIn, positiveNumber, seedNumber, shareAboveZero, timerMs, timerSeconds } from './numbers.ts'
+import { countUpTo, durationIn, seedNumber, shareAboveZero, timerMs, timerSeconds } from './numbers.ts'
 
 /** Parses each text. Rejected texts yield undefined. */
 function results(read: (text: string) => number, ...texts: string[]): (number | undefined)[] {
@@ -15,13 +15,6 @@ function results(read: (text: string) => number, ...texts: string[]): (number | 
 }
 
 describe('numeric option parsers', () => {
-  it('positiveNumber accepts finite numbers above 0', () => {
-    expect(results(positiveNumber, '0.5', '20', '1e3')).toEqual([0.5, 20, 1000])
-    expect(results(positiveNumber, '', ' ', '0', '-1', 'five', 'Infinity', '1e999', 'NaN')).toEqual(
-      new Array(8).fill(undefined),
-    )
-  })
-
   it('timerSeconds accepts delays that fit in a timer, and timerMs rounds them', () => {
     expect(results(timerSeconds, '0.0005', '20', '2147483').map((value) => value && timerMs(value))).toEqual([
       1, 20_000, 2_147_483_000,

@@ -1,12 +1,5 @@
 import { InvalidArgumentError } from 'commander'
 
-/** Parses a finite number above 0. @throws InvalidArgumentError */
-export function positiveNumber(text: string): number {
-  const value = Number(text)
-  if (text.trim() !== '' && value > 0 && Number.isFinite(value)) return value
-  throw new InvalidArgumentError('It must be a number above 0.')
-}
-
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
 const UNIT_NAMES = { ms: 'milliseconds', s: 'seconds' } as const
 

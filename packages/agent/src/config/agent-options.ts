@@ -38,7 +38,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     tls: coerceSettings(settings.get('tls'), { cert: '', key: '', ca: '' }),
     swim: coerceSettings(settings.get('swim'), PROFILES.lan),
     serf: coerceSettings(settings.get('serf'), SERF_DEFAULTS),
-    accrual: coerceSettings(settings.get('accrual'), ACCRUAL_DEFAULTS),
+    accrual: readAccrual(settings),
     broadcasts: settingValue(settings, 'broadcasts'),
     partition: coerceSettings(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
     compress: settingValue(settings, 'compress'),
@@ -66,6 +66,21 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     ...(stores === undefined ? {} : { stores }),
     ...(handlers === undefined ? {} : { handlers }),
   }
+}
+
+/** Reads the accrual settings. A key such as `adaptive.max` enables the adaptive threshold with that override. */
+function readAccrual(settings: SettingsMap): object | undefined {
+  const prefix = 'adaptive.'
+  const overrides = ['targetIntervalMs', 'min', 'max', 'step'].map((key) => [prefix + key, 1] as const)
+  const flat = coerceSettings(settings.get('accrual'), { ...ACCRUAL_DEFAULTS, ...Object.fromEntries(overrides) })
+  if (flat === undefined) return undefined
+  const accrual: Record<string, unknown> = {}
+  const adaptive: Record<string, unknown> = {}
+  for (const [key, value] of Object.entries(flat)) {
+    if (key.startsWith(prefix)) adaptive[key.slice(prefix.length)] = value
+    else accrual[key] = value
+  }
+  return accrual['adaptive'] === false || Object.keys(adaptive).length === 0 ? accrual : { ...accrual, adaptive }
 }
 
 /** Maps "off" to false. */

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { errorMessage } from 'hearsay/internal/base'
 import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument } from 'yaml'
 import { ConfigError } from './config-error.ts'
 import { type Setting, SETTINGS } from './settings.ts'
@@ -127,6 +128,6 @@ function readText(path: string): string {
     return readFileSync(path, 'utf8')
   } catch (error) {
     if (error instanceof ConfigError) throw error
-    throw new ConfigError(path, `cannot be read: ${error instanceof Error ? error.message : String(error)}`)
+    throw new ConfigError(path, `cannot be read: ${errorMessage(error)}`)
   }
 }

@@ -89,6 +89,16 @@ describe('a configuration', () => {
     expect(await loadError({ flags: { accrual: ['treshold=10'] } })).toMatch(/did you mean "threshold"\?/)
   })
 
+  it('enables the adaptive threshold and adaptive probe timeouts', async () => {
+    expect(await load({ flags: { accrual: ['adaptive=true'], swim: ['adaptiveTimeouts=true'] } })).toEqual({
+      accrual: { adaptive: true },
+      swim: { adaptiveTimeouts: true },
+    })
+    expect(await load({ file: writeConfig('accrual: { adaptive.max: 20 }') })).toEqual({
+      accrual: { adaptive: { max: 20 } },
+    })
+  })
+
   it('enables partition detection, with a string policy', async () => {
     const partition = { expected: 5, policy: 'read-only-minority' }
     expect(await load({ flags: { partition: ['expected=5', 'policy=read-only-minority'] } })).toEqual({ partition })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { NodeOptions } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { VirtualNodeOptions } from 'hearsay/testing'
+import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { compareViews, type ViewComparison, fetchView } from './compare-views.ts'
 import { diagnose } from './doctor.ts'
@@ -9,7 +9,7 @@ import { explainMember, type MemberExplanation } from './why.ts'
 
 type Nodes = [HearsayNode, HearsayNode, HearsayNode, ...HearsayNode[]]
 
-async function createCluster(net: VirtualNetwork, size: number, options: NodeOptions = {}): Promise<Nodes> {
+async function createCluster(net: VirtualNetwork, size: number, options: VirtualNodeOptions = {}): Promise<Nodes> {
   const nodes: HearsayNode[] = []
   for (let i = 0; i < size; i++) {
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }), ...options }))

@@ -40,6 +40,7 @@ const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
   names: checkNames,
   seeds: checkSeeds,
   stores: checkStores,
+  traffic: checkTraffic,
 }
 
 /** Runs all checks against the collected findings. */
@@ -195,6 +196,12 @@ function checkStores({ stores, now }: Findings): CheckOutcome {
   )
   if (old.length === 0) return ok(`${list(stores.map(({ name }) => name))}: no lasting differences`)
   return warning(`replicas differ: ${list(old)}`, 'Check the warnings in hearsay status for the cause')
+}
+
+function checkTraffic({ reported }: Findings): CheckOutcome {
+  if (reported.length === 0) return ok('no protocol mismatches or persistent drops')
+  const advice = [...new Set(reported.map((finding) => finding.advice))].join('; ')
+  return warning(reported.map(({ message }) => message).join('; '), advice.charAt(0).toUpperCase() + advice.slice(1))
 }
 
 function isLive(status: Member['status']): boolean {

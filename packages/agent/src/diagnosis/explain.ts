@@ -1,5 +1,4 @@
-import type { Member } from 'hearsay'
-import type { HistoryEntry } from 'hearsay/internal'
+import type { HistoryEntry, Member } from 'hearsay'
 import { formatDurationUnits } from 'hearsay/internal/base'
 
 /** A time range, in milliseconds since the Unix epoch. */

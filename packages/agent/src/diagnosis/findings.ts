@@ -1,5 +1,14 @@
-import type { HearsayNode, JoinResult, Member, NodeStats, PartitionView, StoreInfo } from 'hearsay'
-import type { MemberHistory, SeedState } from 'hearsay/internal'
+import type {
+  Finding,
+  HearsayNode,
+  JoinResult,
+  Member,
+  MemberHistory,
+  NodeStats,
+  PartitionView,
+  SeedState,
+  StoreInfo,
+} from 'hearsay'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 
 /** The data that the doctor's checks examine. */
@@ -17,6 +26,8 @@ export interface Findings {
   /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
   readonly stores: readonly StoreInfo[]
+  /** The problems that the node and its plugins report themselves. */
+  readonly reported: readonly Finding[]
   readonly histories: readonly MemberHistory[]
 }
 
@@ -44,6 +55,7 @@ export async function gatherFindings(node: HearsayNode): Promise<Findings> {
     seeds,
     partition: node.partition?.view,
     stores: node.stores(),
+    reported: node.findings(),
     histories: node.diagnosis.knownMembers.map((name) => node.diagnosis.history(name)),
   }
 }

@@ -1,6 +1,5 @@
 import * as v from 'valibot'
-import type { MemberStatus } from 'hearsay'
-import type { HistoryEntry } from 'hearsay/internal'
+import type { HistoryEntry, MemberStatus } from 'hearsay'
 import { decodeUtf8 } from 'hearsay/internal/base'
 
 /** A member's response to a survey. Later versions may add fields. */

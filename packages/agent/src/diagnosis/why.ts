@@ -1,5 +1,5 @@
-import type { HearsayNode, Member, QueryOptions } from 'hearsay'
-import { type HistoryEntry, type MemberHistory, OPINION } from 'hearsay/internal'
+import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } from 'hearsay'
+import { OPINION } from 'hearsay/internal'
 import { encodeUtf8 } from 'hearsay/internal/base'
 import { type OpinionResponse, readOpinion } from './responses.ts'
 import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span } from './explain.ts'

@@ -1,5 +1,6 @@
 import type { Logger, NodeWarning, ReceivedQuery } from 'hearsay'
 import { type ProgramFailure, type ProgramResult, runProgram } from 'hearsay/internal'
+import { errorMessage } from 'hearsay/internal/base'
 import { type EventFilter, eventFilter } from './event-filter.ts'
 import type { HandlerOptions } from './handler-options.ts'
 import { HandlerQueue } from './handler-queue.ts'
@@ -106,7 +107,7 @@ export class EventHandlerRunner {
     try {
       query.respond(output)
     } catch (error) {
-      this.#warn(`produced a response that cannot be sent: ${error instanceof Error ? error.message : String(error)}`)
+      this.#warn(`produced a response that cannot be sent: ${errorMessage(error)}`)
     }
   }
 

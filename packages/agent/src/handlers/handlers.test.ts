@@ -79,9 +79,14 @@ describe('event handlers', () => {
     const long = { on: 'query:long', run: ['sh', '-c', 'yes | head -c 2000'] }
     const a = await start('a', { handlers: [good, bad, long] })
     const responses: string[] = []
-    for (const name of ['load', 'bad', 'long'])
-      for await (const { payload } of a.node.query(name, '', { ack: false, timeoutMs: 1500 }))
+    const ask = async (name: string): Promise<void> => {
+      for await (const { payload } of a.node.query(name, '', { ack: false, timeoutMs: 90_000 }))
         responses.push(Buffer.from(payload).toString())
+    }
+    for (const [i, name] of ['load', 'bad', 'long'].entries()) {
+      void ask(name) // ends when the agent stops
+      await waitUntil(`the handler of ${name} has finished`, () => responses.length + a.status().warnings.length > i)
+    }
     expect(responses).toEqual(['0.42'])
     expect(a.status().warnings.map(({ message }) => message)).toEqual([
       'the handler sh failed',

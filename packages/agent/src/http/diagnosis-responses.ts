@@ -1,5 +1,4 @@
-import type { Member, MemberStatus } from 'hearsay'
-import type { MemberHistory } from 'hearsay/internal'
+import type { Member, MemberHistory, MemberStatus } from 'hearsay'
 import type { Disagreement, ViewComparison } from '../diagnosis/compare-views.ts'
 import type { CheckResult } from '../diagnosis/doctor.ts'
 import type { MemberExplanation } from '../diagnosis/why.ts'

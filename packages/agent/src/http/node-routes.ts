@@ -1,4 +1,4 @@
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
@@ -14,8 +14,8 @@ import {
 } from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
 import { addCoordinateRoutes } from './coordinate-routes.ts'
-import { sendEvents } from './event-lines.ts'
 import { addKeyRoutes } from './key-routes.ts'
+import { LineStream } from './line-stream.ts'
 import type { MonitorTarget } from './monitor-routes.ts'
 import { addDiagnosisRoutes } from './diagnosis-routes.ts'
 import { RequestError } from './request-error.ts'
@@ -29,6 +29,7 @@ import {
   SCHEMA,
   type StatsResponse,
   type TagsResponse,
+  toEventLine,
 } from './responses.ts'
 import { addQueryRoutes } from './query-routes.ts'
 import type { StatusResponse } from './status-response.ts'
@@ -137,4 +138,17 @@ function parseTypes(text: string): NodeEvent['type'][] {
     if (type !== undefined) return type
     throw new RequestError(400, 'ERR_BAD_REQUEST', `types: "${name}" is not one of ${EVENT_TYPES.join(', ')}`)
   })
+}
+
+/** Streams a node's events. A client that reads too slowly receives a `gap` event. */
+async function sendEvents(
+  node: HearsayNode,
+  reply: FastifyReply,
+  types: readonly NodeEvent['type'][] | undefined,
+): Promise<FastifyReply> {
+  const lines = new LineStream(reply)
+  const events = node.events({ signal: lines.closed, ...(types === undefined ? {} : { types }) })
+  for await (const event of events) await lines.write(toEventLine(event))
+  lines.end()
+  return reply
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { Member, NodeEvent } from '../../../hearsay/src/node/api.ts'
-import type { HearsayNode } from '../../../hearsay/src/node/hearsay-node.ts'
+import type { Member } from '../../../hearsay/src/node/api.ts'
+import type { NodeEvent } from '../../../hearsay/src/plugins/plan-node.ts'
+import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import { logEvents } from './log-events.ts'
 
 const member = { name: 'web-1', address: '10.0.0.1:7946', tags: { password: 'secret' } } as unknown as Member
@@ -61,7 +62,7 @@ describe('logEvents', () => {
     const lines = await logged(
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'minority' } },
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority' } },
-      { type: 'linkBroken', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true }, isBroken: true },
+      { type: 'linkBroken', at: 0, link: { from: 'web-1', to: 'web-2', isOneWay: true, isBroken: true } },
       { type: 'healing', at: 0, progress },
       { type: 'healed', at: 0, report },
     )

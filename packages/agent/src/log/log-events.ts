@@ -53,7 +53,7 @@ function logEvent(event: NodeEvent, logger: Logger): void {
       return logger[level]({ quorumStatus, members, missing }, 'quorum status changed')
     }
     case 'linkBroken':
-      return logger.warn({ ...event.link, isBroken: event.isBroken }, 'link between members changed')
+      return logger.warn(event.link, 'link between members changed')
     case 'healing':
       return logger.debug({ ...event.progress }, 'partition healing')
     case 'healed': {

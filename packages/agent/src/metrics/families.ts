@@ -1,5 +1,4 @@
-import type { BroadcastStats, MemberStatus, NodeStats } from 'hearsay'
-import type { MessageTotals } from 'hearsay/internal'
+import type { BroadcastStats, MemberStatus, MessageTotals, NodeStats } from 'hearsay'
 import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
 import { viewDigest } from './view-digest.ts'
 
@@ -56,6 +55,9 @@ export const FAMILIES: readonly MetricFamily[] = [
     'streams_rejected_total',
     'Connections rejected at the limit.',
     ({ streamsRejected }) => streamsRejected,
+  ),
+  counter('messages_unsent_total', 'Messages that could not be sent, by reason.', ({ stats }) =>
+    Object.entries(stats.unsent).map(([reason, count]) => [{ reason }, count]),
   ),
   counter('packets_dropped_total', 'Incoming packets dropped, by reason.', ({ stats }) =>
     Object.entries(stats.dropped).map(([reason, count]) => [{ reason }, count]),

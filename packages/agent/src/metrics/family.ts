@@ -1,5 +1,4 @@
-import type { Member, NodeStats, Partition, StoreInfo } from 'hearsay'
-import type { DurationStats } from 'hearsay/internal'
+import type { DurationStats, Member, NodeStats, Partition, StoreInfo } from 'hearsay'
 import type { RequestTimes } from './request-times.ts'
 import type { StateChanges } from './state-changes.ts'
 

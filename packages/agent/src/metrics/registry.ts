@@ -1,5 +1,5 @@
+import type { DurationStats } from 'hearsay'
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
-import type { DurationStats } from 'hearsay/internal'
 import type { MetricFamily, Labels, MetricsSnapshot, HistogramFamily } from './family.ts'
 
 type MetricObject = Awaited<ReturnType<Gauge['get']>>

@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import { DurationHistogram, type DurationStats } from 'hearsay/internal'
+import type { DurationStats } from 'hearsay'
+import { DurationHistogram } from 'hearsay/internal/base'
 
 /** The request durations for one route, method and status. */
 export interface RequestTimes {

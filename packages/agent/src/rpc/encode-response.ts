@@ -1,5 +1,6 @@
-import { type GoCodec, NewSpecWriter, NO_BYTES } from 'hearsay/internal'
+import { type GoCodec, NO_BYTES } from 'hearsay/internal'
 import { RESPONSE_HEADER } from './bodies.ts'
+import { NewSpecWriter } from './new-spec-writer.ts'
 
 /** Encodes a response or a stream record: the header, followed by the body. */
 export function encodeResponse<Body>(seq: number, error: string, kind?: GoCodec<Body>, body?: Body): Uint8Array {

@@ -1,4 +1,5 @@
-import { MsgpackReader, ObjectScanner, WireError } from 'hearsay/internal'
+import { MsgpackReader, ObjectScanner } from 'hearsay/internal'
+import { WireError } from 'hearsay/protocols'
 import { REQUEST_HEADER, type RequestHeader } from './bodies.ts'
 import type { RpcCommand } from './command.ts'
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { WireError } from 'hearsay/internal'
-import { formatHostPort } from 'hearsay/internal/base'
+import { errorMessage, formatHostPort } from 'hearsay/internal/base'
+import { WireError } from 'hearsay/protocols'
 import { RpcAccess, AUTHENTICATION_REQUIRED } from './access.ts'
 import { encodeResponse } from './encode-response.ts'
 import { ClientStreams } from './client-streams.ts'
@@ -99,7 +99,7 @@ export class RpcSession implements RpcClient {
     try {
       return await command.run(this, body, seq)
     } catch (error) {
-      return { error: error instanceof Error ? error.message : String(error) }
+      return { error: errorMessage(error) }
     }
   }
 

@@ -36,11 +36,6 @@ export class Bitset {
     this.#words.fill(0)
   }
 
-  /** Returns the objects that make up this set, for prefetching. */
-  workingSet(): unknown[] {
-    return [this, this.#words]
-  }
-
   /** Returns the number of elements. */
   count(): number {
     let count = 0

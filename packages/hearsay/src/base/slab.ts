@@ -12,13 +12,13 @@ export class Slab {
   #at = 0
 
   copy(bytes: Uint8Array): Uint8Array {
-    const copy = this.#allocate(bytes.length)
+    const copy = this.allocate(bytes.length)
     copy.set(bytes)
     return copy
   }
 
   /** Reserves `length` bytes for exclusive use. */
-  #allocate(length: number): Uint8Array {
+  allocate(length: number): Uint8Array {
     if (length > MAX_SHARED) return new Uint8Array(length)
     if (this.#at + length > this.#memory.length) {
       this.#memory = new Uint8Array(SLAB_BYTES)

@@ -125,25 +125,6 @@ export class TimingWheel {
     }
   }
 
-  /**
-   * Peeks at the next entries in the finest level, which covers up to 4096 ticks.
-   * @param into - Receives the entries in their current due order.
-   * @returns The number of entries written.
-   */
-  upcoming(into: Int32Array): number {
-    let found = 0
-    let bucket = this.#firstFrom(0, slotOf(0, this.#rel))
-    while (bucket !== NONE && found < into.length) {
-      let entry = this.#ends[2 * bucket] as number
-      while (entry !== NONE && found < into.length) {
-        into[found++] = entry
-        entry = this.#words[entry * ENTRY_WORDS + NEXT] as number
-      }
-      bucket = bucket + 1 === FIRST[1] ? NONE : this.#firstFrom(0, bucket + 1)
-    }
-    return found
-  }
-
   atOf(entry: number): number {
     return this.#doubles[entry * ENTRY_DOUBLES + AT] as number
   }

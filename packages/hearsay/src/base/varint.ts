@@ -50,6 +50,13 @@ export class VarintReader {
     return Number.NaN
   }
 
+  /** Returns the next byte, or NaN if there is none. */
+  byte(): number {
+    if (this.at < this.#end) return this.#bytes[this.at++] as number
+    this.at = Number.NaN
+    return Number.NaN
+  }
+
   /** Returns a view of the next `length` bytes, or `undefined` if fewer remain. */
   take(length: number): Uint8Array | undefined {
     const end = this.at + length

@@ -2,17 +2,12 @@
 export { readNotification } from './alertmanager/notification.ts'
 export { ALERTMANAGER_PARTS, encodePartData, PART_KEYS } from './alertmanager/part-format.ts'
 export { type MatcherOperator, readSilence, type SilenceMatcher, type SilenceRecord } from './alertmanager/silence.ts'
-export {
-  decodeTransportFrame,
-  encodeTransportFrame,
-  type TransportFrame,
-  FRAME_HEADER_BYTES,
-} from './alertmanager/transport-frame.ts'
-export { decodeCompactBlock, decodeIndexes, encodeCompactBlock, encodeIndexes } from './bip152/compact-block.ts'
+export { decodeTransportFrame, encodeTransportFrame, FRAME_HEADER_BYTES } from './alertmanager/transport-frame.ts'
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { padPkcs7, unpadPkcs7 } from './frame/pkcs7.ts'
-export { nativeBytes } from './native/native-bytes.ts'
-export { isNative } from './native/native-messages.ts'
+export { Addresses } from './memberlist/addresses.ts'
+export { ByteCounter } from './msgpack/byte-counter.ts'
+export { MsgpackWriter } from './msgpack/writer.ts'
 export { PacketCodec } from './packet-codec.ts'
 export {
   decodeKeyResponse,
@@ -24,9 +19,9 @@ export {
 export { coordinateCodec } from './serf/coordinates.ts'
 export { decodeNameHolder, encodeNameHolder } from './serf/name-holder.ts'
 export { decodeTags, encodeTags } from './serf/tags.ts'
-export { simWire, VIRTUAL_PORT, virtualAddress, virtualWire } from './sim-wire.ts'
+export { simWire, VIRTUAL_PORT, virtualAddress } from './sim-wire.ts'
 export { StreamCodec } from './stream-codec.ts'
 export type { StreamRole } from './stream/plain-parser.ts'
 export type { StreamReader } from './stream/stream-reader.ts'
-export { WireError, type WireErrorCode } from './wire-error.ts'
+export { WireError, type WireErrorCode } from '../core/wire-error.ts'
 export type { WireCipher, WireOptions } from './wire-options.ts'

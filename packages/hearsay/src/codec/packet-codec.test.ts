@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest'
 import {
   foreignDatagrams,
   optionsWith,
-  nativeDatagrams,
   serfDatagrams,
   streamRequests,
   swimDatagrams,
@@ -12,13 +11,13 @@ import { mutant } from '../../../../test/fuzz/mutate.ts'
 import { vectorCipher } from '../../../../test/vectors/vector-cipher.ts'
 import { Rng } from '../base/rng.ts'
 import { type Message, PACKET, packet, type Packet } from '../core/message.ts'
-import { HEARTBEAT_TAGS, SWIM_TAGS } from '../core/tags.ts'
+import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { PacketCodec } from './packet-codec.ts'
-import { WireError } from './wire-error.ts'
+import { WireError } from '../core/wire-error.ts'
 import type { WireOptions } from './wire-options.ts'
 
 const KEY = '000102030405060708090a0b0c0d0e0f'
-const messages = fc.oneof(swimDatagrams, serfDatagrams, nativeDatagrams, foreignDatagrams)
+const messages = fc.oneof(swimDatagrams, serfDatagrams, foreignDatagrams)
 const settings: fc.Arbitrary<Partial<WireOptions>> = fc.record({
   compress: fc.boolean(),
   label: fc.constantFrom('', 'blue'),
@@ -102,9 +101,9 @@ describe('PacketCodec', () => {
     expect(codec.decode(codec.encode(packet([nack(5)], true)))).toEqual(nack(5))
   })
 
-  it('adds a checksum to heartbeats, so that no bit flip goes undetected', () => {
+  it('adds a checksum where it is allowed, so that no bit flip goes undetected', () => {
     const codec = plainCodec()
-    const bytes = codec.encode({ tag: HEARTBEAT_TAGS.heartbeat, instanceId: 0xfeedbeef, sequence: 300 } as Message)
+    const bytes = codec.encode(packet([nack(300)], true))
     expect(bytes[0]).toBe(12)
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
       const corrupted = [...bytes]

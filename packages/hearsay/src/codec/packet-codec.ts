@@ -1,18 +1,19 @@
 import { Slab } from '../base/slab.ts'
 import { type Message, PACKET, type Packet } from '../core/message.ts'
-import { BULK_TAGS, HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../core/tags.ts'
+import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { CHECKSUM, CHECKSUM_SIZE } from './frame/checksum.ts'
 import { COMPOUND, MAX_PARTS } from './frame/compound.ts'
 import { compressIfSmaller } from './frame/compression.ts'
 import { crc32 } from './frame/crc32.ts'
 import { labelHeader } from './frame/label.ts'
+import { WIRE_IDS } from './memberlist/message-ids.ts'
 import { MessageWriter } from './memberlist/message-writer.ts'
 import { Addresses } from './memberlist/addresses.ts'
 import { ByteCounter } from './msgpack/byte-counter.ts'
 import { MsgpackWriter } from './msgpack/writer.ts'
-import { isNative } from './native/native-messages.ts'
 import { PacketReader } from './packet-reader.ts'
-import type { WireError } from './wire-error.ts'
+import type { WireError } from '../core/wire-error.ts'
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
 /** memberlist's default datagram size. */
@@ -107,27 +108,45 @@ export class PacketCodec {
 
   /** Like `encode`, but the result is only valid until the next call. Use it when the bytes are copied anyway. */
   encodeView(message: Message, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
-    const writer = this.#writer
-    writer.truncate(0)
-    if (cipher === undefined) writer.raw(this.#label)
-    const hasChecksum = needsChecksum(message)
-    const start = writer.length
-    if (hasChecksum) {
-      writer.byte(CHECKSUM)
-      writer.u32(0)
-    }
+    const start = this.#begin(needsChecksum(message), cipher)
     this.#writeBody(message)
-    if (hasChecksum) writer.patchU32(start + 1, crc32(writer.view(start + CHECKSUM_SIZE)))
-    return cipher === undefined ? writer.view() : this.#encrypt(cipher)
+    return this.#finish(start, cipher)
+  }
+
+  /** Like `encode`, for a native datagram: a checksum, the type byte, and whatever `write` appends. */
+  encodeNative(write: (writer: MsgpackWriter) => void, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
+    const start = this.#begin(true, cipher)
+    this.#writer.byte(WIRE_IDS.native)
+    write(this.#writer)
+    const bytes = this.#finish(start, cipher)
+    return cipher === undefined ? slab.copy(bytes) : bytes
   }
 
   /**
    * Decodes a datagram into a message, or into a packet of the parts that are valid. A compound with no parts decodes
    * to an empty packet.
+   * @param readNative - Decodes what follows the type byte of a native datagram. Without it, those are rejected.
    * @throws WireError if no message can be decoded
    */
-  decode(bytes: Uint8Array): Message {
-    return this.#reader.read(bytes)
+  decode<T = never>(bytes: Uint8Array, readNative?: (body: Uint8Array) => T): Message | NoInfer<T> {
+    return this.#reader.read(bytes, readNative)
+  }
+
+  /** Starts a datagram. Returns the offset of the checksum header, or -1 if there is none. */
+  #begin(hasChecksum: boolean, cipher: WireCipher | undefined): number {
+    const writer = this.#writer
+    writer.truncate(0)
+    if (cipher === undefined) writer.raw(this.#label)
+    if (!hasChecksum) return -1
+    writer.byte(CHECKSUM)
+    writer.u32(0)
+    return writer.length - CHECKSUM_SIZE
+  }
+
+  #finish(checksumAt: number, cipher: WireCipher | undefined): Uint8Array {
+    const writer = this.#writer
+    if (checksumAt >= 0) writer.patchU32(checksumAt + 1, crc32(writer.view(checksumAt + CHECKSUM_SIZE)))
+    return cipher === undefined ? writer.view() : this.#encrypt(cipher)
   }
 
   #sizeOfParts({ parts }: Packet): number {
@@ -149,9 +168,7 @@ export class PacketCodec {
     const start = writer.length
     if (message.tag === PACKET) this.#writeParts((message as Packet).parts)
     else this.#writePart(message)
-    if (this.#compresses && writer.length - start >= MIN_COMPRESSED && !isOpaque(message)) {
-      compressIfSmaller(writer, start)
-    }
+    if (this.#compresses && writer.length - start >= MIN_COMPRESSED) compressIfSmaller(writer, start)
   }
 
   #writeParts(parts: readonly Message[]): void {
@@ -197,20 +214,7 @@ export class PacketCodec {
   }
 }
 
-/** Returns whether the message is mostly application data, which the application can compress better. */
-function isOpaque(message: Message): boolean {
-  const first = message.tag === PACKET ? (message as Packet).parts[0] : message
-  return first !== undefined && isNative(first)
-}
-
-/**
- * Returns whether a datagram gets a checksum.
- *
- * A packet specifies this itself. Heartbeats and other hearsay-only messages always get one, because a corrupted number
- * would otherwise be accepted and their receivers support checksums. Bulk payload parts are exempt because they are
- * verified by a stronger hash.
- */
+/** Returns whether a datagram gets a checksum. Only a packet knows whether its receiver supports one. */
 function needsChecksum(message: Message): boolean {
-  if (message.tag === PACKET) return (message as Packet).allowsChecksum
-  return message.tag === HEARTBEAT_TAGS.heartbeat || (isNative(message) && message.tag !== BULK_TAGS.part)
+  return message.tag === PACKET && (message as Packet).allowsChecksum
 }

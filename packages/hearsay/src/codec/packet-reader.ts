@@ -3,9 +3,10 @@ import { skipChecksum } from './frame/checksum.ts'
 import { COMPOUND, readCompound } from './frame/compound.ts'
 import { COMPRESS, inflate, PACKET_INFLATED_LIMIT } from './frame/compression.ts'
 import { skipLabel } from './frame/label.ts'
+import { WIRE_IDS } from './memberlist/message-ids.ts'
 import { MessageReader } from './memberlist/message-reader.ts'
 import { isArray, isMap, NIL, MsgpackReader, truncated } from './msgpack/reader.ts'
-import { WireError } from './wire-error.ts'
+import { WireError } from '../core/wire-error.ts'
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
 /** The maximum nesting depth of compound and compressed messages. Legitimate senders need 2. */
@@ -41,12 +42,14 @@ export class PacketReader {
   }
 
   /** @throws WireError if no message can be decoded */
-  read(bytes: Uint8Array): Message {
+  read<T = never>(bytes: Uint8Array, readNative?: (body: Uint8Array) => T): Message | T {
     const start = skipLabel(bytes, this.#label)
     const body = start === 0 ? bytes : bytes.subarray(start)
     const plain = this.#cipher === undefined ? rejectEncrypted(body) : this.#decrypt(this.#cipher, body)
     const reader = this.#reader.reset(plain)
     skipChecksum(reader)
+    if (readNative !== undefined && plain[reader.at] === WIRE_IDS.native)
+      return readNative(plain.subarray(reader.at + 1))
     const hasChecksum = reader.at > 0
     this.#inflateBudget = PACKET_INFLATED_LIMIT
     this.#parts = []

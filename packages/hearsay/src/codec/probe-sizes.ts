@@ -1,7 +1,6 @@
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { SWIM_TAGS } from '../core/tags.ts'
-import type { Ack, Ping, SwimMessage } from '../protocols/membership/swim/messages.ts'
+import { type Ack, type Ping, SWIM_TAGS, type SwimMessage } from '../protocols/membership/swim/messages.ts'
 import { ByteCounter } from './msgpack/byte-counter.ts'
 
 type SizeOf = (message: Message) => number

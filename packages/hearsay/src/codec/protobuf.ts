@@ -5,7 +5,7 @@
 import { BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { flatString } from '../base/flat-string.ts'
 import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
-import { WireError } from './wire-error.ts'
+import { WireError } from '../core/wire-error.ts'
 
 /** The number of items that a message may still contain. Nested messages share it. */
 export interface ItemBudget {

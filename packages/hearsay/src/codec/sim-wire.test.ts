@@ -1,9 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { envelopes } from '../../../../test/support/arbitrary-envelopes.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { SERF_TAGS, SWIM_TAGS } from '../core/tags.ts'
-import type { MemberRecord, PushPull } from '../protocols/membership/swim/messages.ts'
+import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import { type MemberRecord, type PushPull, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { MemberBase } from '../protocols/membership/swim/member-base.ts'
 import { SharedMemberTable } from '../protocols/membership/swim/shared-member-table.ts'
 import { simWire, virtualAddress } from './sim-wire.ts'
@@ -41,6 +42,17 @@ describe('simWire', () => {
   it('reports the real size, without the kind prefix, a label or compression', () => {
     for (const message of [...datagrams, ...streams]) expect(sizeOf(message)).toBe(wire.encode(message).length - 1)
     expect(packetBudget).toBe(1398)
+  })
+
+  it('round-trips and sizes the messages of any protocol, and drops them when corrupted', () => {
+    fc.assert(
+      fc.property(envelopes, (message) => {
+        const bytes = wire.encode(message)
+        expect(wire.decode(bytes)).toEqual(message)
+        expect(sizeOf(message)).toBe(bytes.length - 1)
+        expect(wire.decodeCorrupted(bytes, () => 0)).toBeUndefined()
+      }),
+    )
   })
 
   it('reports the encoded size of every ping and ack', () => {

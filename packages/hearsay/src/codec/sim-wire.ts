@@ -2,15 +2,21 @@ import { randomInt } from '../base/rng.ts'
 import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { SWIM_TAGS } from '../core/tags.ts'
-import type { MemberRecord, PushPull } from '../protocols/membership/swim/messages.ts'
+import { type Envelope, isEnvelope, type Protocol, readEnvelope, writeEnvelope } from '../core/protocol.ts'
+import { WireError } from '../core/wire-error.ts'
+import { type MemberRecord, type PushPull, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { changedRecords } from '../protocols/membership/swim/shared-views.ts'
 import type { SimOptions, Wire } from '../sim/index.ts'
+import { CHECKSUM_SIZE } from './frame/checksum.ts'
+import { Addresses } from './memberlist/addresses.ts'
+import { ByteCounter } from './msgpack/byte-counter.ts'
+import { MsgpackWriter } from './msgpack/writer.ts'
 import { PacketCodec } from './packet-codec.ts'
 import { withProbeSizes } from './probe-sizes.ts'
 import { StreamCodec } from './stream-codec.ts'
-import { WireError } from './wire-error.ts'
 import type { WireOptions } from './wire-options.ts'
+
+type WireSimOptions = Required<Pick<SimOptions, 'wire' | 'sizeOf' | 'packetBudget'>>
 
 /** The port of every virtual node. */
 export const VIRTUAL_PORT = 7946
@@ -24,42 +30,40 @@ export function virtualAddress(index: number): Uint8Array {
 }
 
 /**
- * Returns a {@link virtualWire} whose peer ids are the node indexes.
+ * Returns simulator options that give messages their real sizes, for nodes whose peer ids are their indexes. With
+ * `wire`, every message is also encoded and decoded.
  * @param compressesStreams - Whether to compress push/pull streams, as real nodes do. This is slow and only affects
  *   byte counts.
  */
-export function simWire(nodes: number, compressesStreams = false): ReturnType<typeof virtualWire> {
+export function simWire(nodes: number, compressesStreams = false): WireSimOptions {
   const book = new AddressBook()
   for (let i = 0; i < nodes; i++) book.pin(book.intern(virtualAddress(i), VIRTUAL_PORT))
   const virtual = virtualWire(book, compressesStreams)
   return nodes > 0 ? { ...virtual, sizeOf: withProbeSizes(virtual.sizeOf, 0 as PeerId) } : virtual
 }
 
-/**
- * Returns simulator options that give messages their real sizes. With `wire`, every message is also encoded and
- * decoded.
- */
-export function virtualWire(
-  book: AddressBook,
-  compressesStreams = false,
-): Required<Pick<SimOptions, 'wire' | 'sizeOf' | 'packetBudget'>> {
+function virtualWire(book: AddressBook, compressesStreams: boolean): WireSimOptions {
   const options: WireOptions = { book, bindPort: () => VIRTUAL_PORT, compress: false }
   const packets = new PacketCodec(options)
   const streams = new StreamCodec({ ...options, compress: compressesStreams })
+  const envelopes = new EnvelopeCodec(new Addresses(book, options.bindPort))
   const wire: Wire = {
     encode: (message) => {
+      if (isEnvelope(message)) return withKindPrefix(KINDS.envelope, envelopes.encode(message))
       const role = STREAM_ROLES[message.tag]
       if (role === undefined) return withKindPrefix(KINDS.packet, packets.encode(message))
       return withKindPrefix(role === 'dialer' ? KINDS.request : KINDS.response, streams.encode(message, role))
     },
     decode: (bytes) => {
       const body = bytes.slice(1)
+      if (bytes[0] === KINDS.envelope) return envelopes.decode(body)
       if (bytes[0] === KINDS.packet) return packets.decode(body)
       const message = streams.reader(bytes[0] === KINDS.request ? 'acceptor' : 'dialer').push(body)
       if (message === undefined) throw new Error('truncated stream message')
       return message
     },
     decodeCorrupted: (bytes, random) => {
+      if (bytes[0] === KINDS.envelope) return undefined // its checksum detects every single flipped bit
       const body = bytes.slice(1)
       const bit = randomInt(random, 8 * body.length)
       body[bit >> 3] = (body[bit >> 3] as number) ^ (1 << (bit & 7))
@@ -69,6 +73,7 @@ export function virtualWire(
   const bases = new WeakMap<readonly MemberRecord[], number>()
   const records = new WeakMap<MemberRecord, number>()
   const sizeOf = (message: Message): number => {
+    if (isEnvelope(message)) return envelopes.sizeOf(message)
     const role = STREAM_ROLES[message.tag]
     if (role === undefined) return packets.sizeOf(message)
     const { members, state } = message as Partial<PushPull>
@@ -88,8 +93,42 @@ export function virtualWire(
   return { wire, sizeOf, packetBudget: packets.packetBudget }
 }
 
-/** The simulated wire carries both datagrams and streams, so a prefix byte distinguishes them. */
-const KINDS = { packet: 0, request: 1, response: 2 } as const
+/** The simulated wire carries datagrams, streams and envelopes, so a prefix byte distinguishes them. */
+const KINDS = { packet: 0, request: 1, response: 2, envelope: 3 } as const
+
+/** Stands in for an envelope's framing: a checksum and a type byte. The transport's own headers are not simulated. */
+const ENVELOPE_HEADER = new Uint8Array(CHECKSUM_SIZE + 1)
+
+/** Encodes envelopes. It can decode the messages of every protocol that it has encoded. */
+class EnvelopeCodec {
+  readonly #addresses: Addresses
+  readonly #protocols = new Map<number, Protocol>()
+  readonly #writer = new MsgpackWriter()
+  readonly #counter = new ByteCounter()
+
+  constructor(addresses: Addresses) {
+    this.#addresses = addresses
+  }
+
+  sizeOf(envelope: Envelope): number {
+    this.#counter.truncate(ENVELOPE_HEADER.length)
+    writeEnvelope(this.#counter, envelope, this.#addresses)
+    return this.#counter.length
+  }
+
+  /** The result is valid until the next call. */
+  encode(envelope: Envelope): Uint8Array {
+    this.#protocols.set(envelope.protocol.id, envelope.protocol)
+    this.#writer.truncate(0)
+    this.#writer.raw(ENVELOPE_HEADER)
+    writeEnvelope(this.#writer, envelope, this.#addresses)
+    return this.#writer.view()
+  }
+
+  decode(bytes: Uint8Array): Envelope {
+    return readEnvelope(bytes, this.#protocols, this.#addresses, ENVELOPE_HEADER.length)
+  }
+}
 
 function tryDecode(read: () => Message): Message | undefined {
   try {

@@ -14,6 +14,8 @@ export type TimerId = number
  * - `'stream'`: over a TCP stream opened for this exchange. The message arrives complete, or the failure is reported.
  * - `'connection'`: as a packet over a persistent TCP connection, for when UDP is blocked or the packet is too large.
  *   Only hearsay nodes support this; a peer that does not is reported.
+ *
+ * Only memberlist's own messages open streams. On a node, a {@link Protocol}'s `'stream'` message uses the connection.
  */
 export type Channel = 'datagram' | 'stream' | 'connection'
 
@@ -29,7 +31,7 @@ export type Channel = 'datagram' | 'stream' | 'connection'
  * - A failed stream delivery, or a peer that does not support connections, is reported as an
  *   {@link UndeliverableEvent}. A lost datagram is not reported.
  */
-export interface Env<M extends Message = Message> {
+export interface Env<M extends Message = Message, E extends LayerEvent = LayerEvent> {
   /** This node's own peer id. */
   readonly self: PeerId
   /** The bytes available for messages in one datagram, after encryption and label overhead. */
@@ -51,6 +53,6 @@ export interface Env<M extends Message = Message> {
   /** Calls `onTimer(kind, key)` after `delayMs` (at least 0). `kind` is a layer-defined number from 0 to 255. */
   setTimer(delayMs: number, kind: number, key: number): TimerId
   clearTimer(timer: TimerId): void
-  /** Emits an event to the layers above, and then to the runtime. Not intended for high-frequency traffic. */
-  emit(event: LayerEvent): void
+  /** Emits an event to the layers that listen to this one, and then to the plugin that mounted it. */
+  emit(event: E): void
 }

@@ -17,20 +17,25 @@ export interface LagEvent extends LayerEvent {
 }
 
 /** Emitted by the runtime when a message could not be delivered over a stream or connection, or got no response. */
-export interface UndeliverableEvent extends LayerEvent {
+export interface UndeliverableEvent<M extends Message = Message> extends LayerEvent {
   readonly type: 'undeliverable'
   readonly to: PeerId
-  readonly message: Message
+  readonly message: M
   readonly reason: string
   /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
   readonly refused: boolean
   /** Whether the peer is reachable but does not support persistent connections, so another channel must be used. */
   readonly connectionsUnsupported?: boolean
+  /**
+   * Whether this node itself refused the message: its queue is full, it is too large, or the peer is not a member that
+   * speaks the protocol. That says nothing about the network, so only the layer that sent the message is told.
+   */
+  readonly isLocal?: boolean
 }
 
 /**
  * Emitted by the runtime when a peer opens or closes a connection to this node. A peer that opens a connection expects
- * to receive packets over it.
+ * to receive packets over it, until datagrams are seen to work.
  */
 export interface ConnectionEvent extends LayerEvent {
   readonly type: 'connection'
@@ -38,5 +43,22 @@ export interface ConnectionEvent extends LayerEvent {
   readonly isOpen: boolean
 }
 
+/** Emitted by the runtime when a connection broke. Messages that were in flight, in either direction, may be lost. */
+export interface ConnectionLostEvent extends LayerEvent {
+  readonly type: 'connection-lost'
+  readonly peer: PeerId
+}
+
+/** Emitted to a protocol's layer when another protocol's message could not be delivered to a peer. */
+export interface UnreachableEvent extends LayerEvent {
+  readonly type: 'unreachable'
+  readonly to: PeerId
+}
+
 /** The events that the runtime delivers to every layer. */
-export type RuntimeEvent = LagEvent | ConnectionEvent | UndeliverableEvent
+export type RuntimeEvent<M extends Message = Message> =
+  | LagEvent
+  | ConnectionEvent
+  | ConnectionLostEvent
+  | UndeliverableEvent<M>
+  | UnreachableEvent

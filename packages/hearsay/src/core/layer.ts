@@ -17,9 +17,4 @@ export interface Layer<M extends Message = Message> {
   onTimer(kind: number, key: number): void
   /** Handles an event from the runtime or from a lower layer. */
   onEvent(event: LayerEvent): void
-  /**
-   * Returns the objects that most of this layer's handlers read, most frequently used first. Large simulations prefetch
-   * them into the CPU cache and never modify them. Default: the layer itself.
-   */
-  workingSet?(): unknown[]
 }

@@ -1,6 +1,12 @@
-/** A message between nodes. The tag, allocated in `tags.ts`, identifies its type and the layer that owns it. */
+/** A message between nodes. The tag, from 0 to 255, identifies its type within its protocol. */
 export interface Message {
   readonly tag: number
+}
+
+/** A stream message that the peer answers on the same stream. */
+export interface StreamRequest extends Message {
+  /** Set by the sender, so that the simulator keeps the stream open. It is not transmitted. */
+  readonly expectsReply?: boolean
 }
 
 /** An ordered list of messages sent in one datagram. Built by SWIM and unpacked by the {@link Stack}. */

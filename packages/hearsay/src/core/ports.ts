@@ -90,6 +90,19 @@ export interface PeerSampler {
   reportActive?(peer: PeerId): void
 }
 
+/** The other live members that speak a protocol. */
+export interface Peers extends PeerSampler {
+  /** The number of these members, plus one for this node. */
+  readonly liveCount: number
+  includes(peer: PeerId): boolean
+  /** Returns one of these members, chosen uniformly at random. */
+  randomLive(): PeerId | undefined
+  /** Returns the name of one of these members, or `undefined` for any other peer. */
+  nameOf(peer: PeerId): string | undefined
+  /** Returns the peer id of one of these members, or `undefined` for any other name. */
+  peerOf(name: string): PeerId | undefined
+}
+
 /** Finds the members that share an interest (identified by a hash) when only part of the cluster has that interest. */
 export interface PeerDiscovery {
   /** Returns whether a peer supports discovery. */

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from './env.ts'
-import type { LayerEvent } from './event.ts'
+import type { LayerEvent, UndeliverableEvent } from './event.ts'
 import type { Layer } from './layer.ts'
+import { record } from './fields.ts'
 import { type Message, packet } from './message.ts'
+import { defineProtocol, envelope, type Protocol } from './protocol.ts'
 import { RecordingEnv } from './recording-env.ts'
 import { Stack } from './stack.ts'
 
@@ -12,6 +14,7 @@ const PEER = 7 as PeerId
 class LoggingLayer implements Layer {
   readonly lines: string[]
   readonly env: Env
+  lastEvent: LayerEvent | undefined
   readonly #name: string
 
   constructor(name: string, env: Env, lines: string[]) {
@@ -33,6 +36,7 @@ class LoggingLayer implements Layer {
   }
 
   onEvent(event: LayerEvent): void {
+    this.lastEvent = event
     this.lines.push(`${this.#name} hears ${event.type}`)
   }
 }
@@ -46,6 +50,73 @@ function threeLayers(): { env: RecordingEnv; stack: Stack; layers: LoggingLayer[
   )
   return { env, stack, layers, lines }
 }
+
+function protocol(id: number): Protocol {
+  return defineProtocol({ name: `p${id}`, id, version: 1, tags: { only: 0 }, codecs: { 0: record({}) } })
+}
+
+const [FIRST, SECOND] = [protocol(1000), protocol(1001)]
+
+function twoProtocols(): ReturnType<typeof threeLayers> & { first: LoggingLayer; second: LoggingLayer } {
+  const base = threeLayers()
+  const first = base.stack.mount(FIRST, (env) => new LoggingLayer('first', env, base.lines))
+  const second = base.stack.mount(SECOND, (env) => new LoggingLayer('second', env, base.lines))
+  return { ...base, first, second }
+}
+
+describe('Stack.mount', () => {
+  it('routes envelopes by protocol and unwraps them, even if their tags are the same', () => {
+    const { stack, lines } = twoProtocols()
+    stack.onMessage(PEER, packet([envelope(SECOND, { tag: 0 }), envelope(FIRST, { tag: 0 })]))
+    expect(lines).toEqual(['second gets 0 from 7', 'first gets 0 from 7'])
+  })
+
+  it('sends and sizes messages in envelopes, with one envelope for all recipients', () => {
+    const { env, first } = twoProtocols()
+    const message = { tag: 0 }
+    for (const peer of [1, 2]) first.env.send(peer as PeerId, message, 'connection')
+    const [one, two] = env.takeSent()
+    expect(one?.message).toEqual({ tag: 256_000, protocol: FIRST, message })
+    expect(two?.message).toBe(one?.message)
+    expect(first.env.sizeOf(message)).toBe(2_560_000)
+  })
+
+  it('rejects a timer kind that would fire in another layer', () => {
+    expect(() => twoProtocols().first.env.setTimer(1, 256, 0)).toThrow('from 0 to 255')
+  })
+
+  it('rejects a protocol id that is already mounted', () => {
+    const { stack, lines } = twoProtocols()
+    expect(() => stack.mount(protocol(1000), (env) => new LoggingLayer('again', env, lines))).toThrow('mounted twice')
+  })
+
+  it('reports an undeliverable message to every layer, and shows it to no other protocol', () => {
+    const { stack, layers, first, second } = twoProtocols()
+    const tagsSeen = (message: Message): unknown[] => {
+      const event: UndeliverableEvent = { type: 'undeliverable', to: PEER, message, reason: 'reset', refused: false }
+      stack.onEvent(event)
+      return [layers[0] as LoggingLayer, first, second].map(({ lastEvent }) =>
+        lastEvent?.type === 'undeliverable' ? (lastEvent as UndeliverableEvent).message.tag : lastEvent,
+      )
+    }
+    const unreachable = { type: 'unreachable', to: PEER }
+    expect(tagsSeen(envelope(FIRST, { tag: 0 }))).toEqual([256_000, 0, unreachable])
+    expect(tagsSeen({ tag: 8 })).toEqual([8, unreachable, unreachable])
+  })
+
+  it('gives a layer’s events only to its sink, if it has one', () => {
+    const { env, stack, lines } = threeLayers()
+    const events: LayerEvent[] = []
+    const layer = stack.mount(
+      FIRST,
+      (own) => new LoggingLayer('first', own, lines),
+      (event) => events.push(event),
+    )
+    stack.mount(SECOND, (own) => new LoggingLayer('second', own, lines))
+    layer.env.emit({ type: 'private' })
+    expect([events, lines, env.events]).toEqual([[{ type: 'private' }], [], []])
+  })
+})
 
 describe('Stack', () => {
   it('starts its layers from the bottom up', () => {
@@ -66,15 +137,10 @@ describe('Stack', () => {
     expect(lines).toEqual(['top gets 6 from 7', 'low gets 1 from 7', 'middle gets 3 from 7'])
   })
 
-  it('ignores messages whose tag no layer owns', () => {
+  it('passes unclaimed memberlist messages to the bottom layer, and ignores protocols that are not mounted', () => {
     const { stack, lines } = threeLayers()
-    for (const tag of [7, 31, 1000, -1]) stack.onMessage(PEER, { tag })
-    expect(lines).toEqual([])
-  })
-
-  it('rejects a second layer that claims the same tag', () => {
-    const { stack, lines } = threeLayers()
-    expect(() => stack.add({ stolen: 4 }, (env) => new LoggingLayer('thief', env, lines))).toThrow('tag 4 (stolen)')
+    for (const message of [{ tag: 31 }, envelope(FIRST, { tag: 0 })]) stack.onMessage(PEER, message)
+    expect(lines).toEqual(['low gets 31 from 7'])
   })
 
   it('keeps each layer’s timers separate even when they use the same kind', () => {

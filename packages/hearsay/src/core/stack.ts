@@ -1,29 +1,34 @@
-import type { Env, PeerId, TimerId } from './env.ts'
-import type { LayerEvent } from './event.ts'
+import type { Channel, Env, PeerId, TimerId } from './env.ts'
+import type { LayerEvent, UndeliverableEvent, UnreachableEvent } from './event.ts'
 import type { Layer } from './layer.ts'
 import { type Message, PACKET, type Packet } from './message.ts'
-import { Routes } from './routes.ts'
+import { type Envelope, envelope, isEnvelope, type Protocol } from './protocol.ts'
 import { WrappedEnv } from './wrapped-env.ts'
+
+/** Receives a layer's events in place of the layers above it. */
+type EventSink = (event: LayerEvent) => void
 
 /**
  * Combines layers, ordered from the bottom up, into a single layer.
  *
  * Calls go down through the ports passed to each layer's constructor, and events go up through `emit`. Messages are
- * routed by tag and timers by kind.
+ * routed by protocol and timers by kind.
  *
  * @example
  * const stack = new Stack(env)
  * const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), { node: 'web-1' }))
- * stack.add(RUMOR_TAGS, (own) => new Rumor(own, new UniformSampler(swim)))
+ * stack.mount(RUMOR_PROTOCOL, (own) => new Rumor(own, new UniformSampler(swim)))
  */
 export class Stack implements Layer {
   readonly #env: Env
-  #routes = Routes.none
   /**
    * The bottom layer receives most messages and timers. Keeping it in a field saves a cache miss in large simulations.
    */
   #bottom: Layer | undefined
   #layers: readonly Layer[] = []
+  /** The layer for each memberlist or Serf tag that the bottom layer does not own. */
+  #byTag: Map<number, Layer> | undefined
+  #byProtocol: Map<number, Layer> | undefined
   /** The indexes of the layers that listen to each event type. Cached because one message can cause many events. */
   #listeners: Map<string, readonly number[]> | undefined
 
@@ -31,19 +36,38 @@ export class Stack implements Layer {
     this.#env = env
   }
 
+  /** The layers, from the bottom up. */
+  get layers(): readonly Layer[] {
+    return this.#layers
+  }
+
   /**
-   * Adds a layer on top of the stack.
-   * @param tags - The message tags that the layer owns. Two layers claiming the same tag is a programming error.
+   * Adds a protocol's layer on top of the stack.
    * @param create - Creates the layer, given its own environment.
+   * @param onEvent - Receives the layer's events. By default they go to the layers above, and then to the environment.
    * @returns The layer, so that it can be passed to the next layer as a port.
+   * @throws Error if a protocol with the same id is already mounted
    */
-  add<L extends Layer>(tags: Readonly<Record<string, number>>, create: (env: Env) => L): L {
-    const index = this.#layers.length
-    const layer = create(new LayerEnv(this.#env, index, this))
-    this.#routes = this.#routes.with(tags)
-    this.#layers = this.#layers.concat(layer) // concat allocates no spare capacity, unlike push
-    this.#bottom ??= layer
-    this.#listeners = undefined
+  mount<M extends Message, E extends LayerEvent, L extends Layer>(
+    protocol: Protocol<M, E>,
+    create: (env: Env<M, E>) => L,
+    onEvent?: EventSink,
+  ): L {
+    this.#byProtocol ??= new Map()
+    if (this.#byProtocol.has(protocol.id)) throw new Error(`protocol id ${protocol.id} is mounted twice`)
+    const env = new ProtocolEnv(this.#env, this.#layers.length, this, onEvent, protocol)
+    const layer = this.#push(create(env))
+    this.#byProtocol.set(protocol.id, layer)
+    return layer
+  }
+
+  /**
+   * Like {@link mount}, for a layer that uses memberlist's wire format or sends no messages.
+   * @param tags - The memberlist or Serf tags that the layer owns.
+   */
+  add<L extends Layer>(tags: Readonly<Record<string, number>>, create: (env: Env) => L, onEvent?: EventSink): L {
+    const layer = this.#push(create(new LayerEnv(this.#env, this.#layers.length, this, onEvent)))
+    if (layer !== this.#bottom) for (const tag of Object.values(tags)) (this.#byTag ??= new Map()).set(tag, layer)
     return layer
   }
 
@@ -54,32 +78,46 @@ export class Stack implements Layer {
   onMessage(from: PeerId, message: Message): void {
     const { tag } = message // read once: the access is megamorphic and therefore slow
     if (tag === PACKET) for (const part of (message as Packet).parts) this.onMessage(from, part)
-    else this.#layerAt(this.#routes.layerOf(tag))?.onMessage(from, message)
+    else if (tag > 255) this.#byProtocol?.get(tag >>> 8)?.onMessage(from, (message as Envelope).message)
+    else (this.#byTag?.get(tag) ?? this.#bottom)?.onMessage(from, message)
   }
 
   onTimer(kind: number, key: number): void {
-    this.#layerAt(kind >>> 8)?.onTimer(kind & 255, key)
+    const index = kind >>> 8
+    ;(index === 0 ? this.#bottom : this.#layers[index])?.onTimer(kind & 255, key)
   }
 
   onEvent(event: LayerEvent): void {
+    if (event.type === 'undeliverable' && this.#byProtocol !== undefined)
+      return this.#onUndeliverable(event as UndeliverableEvent, this.#byProtocol)
     for (const layer of this.#layers) layer.onEvent(event)
-  }
-
-  workingSet(): unknown[] {
-    const layers = this.#layers.flatMap((layer) => layer.workingSet?.() ?? [layer])
-    return this.#routes.layerCount > 1 ? [this, this.#layers, ...layers] : [this, ...layers]
   }
 
   /** @internal Delivers an event to the layers from index `above` upward, and then to the runtime. */
   dispatch(above: number, event: LayerEvent): void {
-    if (above < this.#routes.layerCount) {
+    if (above < this.#layers.length) {
       for (const index of this.#listenersFor(event.type)) if (index >= above) this.#layers[index]?.onEvent(event)
     }
     this.#env.emit(event)
   }
 
-  #layerAt(index: number): Layer | undefined {
-    return index === 0 ? this.#bottom : this.#layers[index]
+  #push<L extends Layer>(layer: L): L {
+    this.#layers = this.#layers.concat(layer) // concat allocates no spare capacity, unlike push
+    this.#bottom ??= layer
+    this.#listeners = undefined
+    return layer
+  }
+
+  /** Every layer learns that the peer is unreachable, but only the sender sees its message. */
+  #onUndeliverable(event: UndeliverableEvent, byProtocol: ReadonlyMap<number, Layer>): void {
+    const wrapped = isEnvelope(event.message) ? event.message : undefined
+    const sender = wrapped && byProtocol.get(wrapped.protocol.id)
+    if (event.isLocal === true) return sender?.onEvent({ ...event, message: wrapped?.message } as UndeliverableEvent)
+    const mounted = new Set(byProtocol.values())
+    for (const layer of this.#layers) {
+      if (layer === sender) layer.onEvent({ ...event, message: wrapped?.message } as UndeliverableEvent)
+      else layer.onEvent(mounted.has(layer) ? ({ type: 'unreachable', to: event.to } as UnreachableEvent) : event)
+    }
   }
 
   #listenersFor(type: string): readonly number[] {
@@ -94,25 +132,51 @@ export class Stack implements Layer {
   }
 }
 
-/**
- * One layer's view of the stack's environment. Timers are scoped to the layer, and its events go to the layers above
- * it.
- */
+/** One layer's view of the stack's environment. Timers are scoped to the layer. */
 class LayerEnv extends WrappedEnv {
   readonly #index: number
   readonly #stack: Stack
+  readonly #onEvent: EventSink | undefined
 
-  constructor(outer: Env, index: number, stack: Stack) {
+  constructor(outer: Env, index: number, stack: Stack, onEvent: EventSink | undefined) {
     super(outer)
     this.#index = index
     this.#stack = stack
+    this.#onEvent = onEvent
   }
 
   override setTimer(delayMs: number, kind: number, key: number): TimerId {
+    if ((kind & 255) !== kind) throw new RangeError(`the kind of a timer must be an integer from 0 to 255, got ${kind}`)
     return super.setTimer(delayMs, (this.#index << 8) | kind, key)
   }
 
   override emit(event: LayerEvent): void {
-    this.#stack.dispatch(this.#index + 1, event)
+    if (this.#onEvent === undefined) this.#stack.dispatch(this.#index + 1, event)
+    else this.#onEvent(event)
+  }
+}
+
+/** The environment of a protocol's layer, which puts its messages in envelopes. */
+class ProtocolEnv extends LayerEnv {
+  readonly #protocol: Protocol
+  /** A message sent to several peers keeps one envelope, so that the transport encodes it once. */
+  #last: Envelope | undefined
+
+  constructor(outer: Env, index: number, stack: Stack, onEvent: EventSink | undefined, protocol: Protocol) {
+    super(outer, index, stack, onEvent)
+    this.#protocol = protocol
+  }
+
+  override sizeOf(message: Message): number {
+    return super.sizeOf(this.#wrap(message))
+  }
+
+  override send(to: PeerId, message: Message, channel: Channel): void {
+    super.send(to, this.#wrap(message), channel)
+  }
+
+  #wrap(message: Message): Envelope {
+    if (this.#last?.message !== message) this.#last = envelope(this.#protocol, message)
+    return this.#last
   }
 }

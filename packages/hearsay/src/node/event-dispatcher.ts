@@ -1,52 +1,65 @@
-import type { EventEmitter } from 'node:events'
-import type { Logger, NodeEvent, NodeEvents, NodeWarning } from './api.ts'
-import type { MemberHistoryLog } from './diagnosis/member-history-log.ts'
-import { emitEvent } from './emit-event.ts'
+import type { EventEmitter } from 'events'
+import type { NodeWarning } from '../base/errors.ts'
+import type { BaseNodeEvent, Logger } from './api.ts'
 import { EventStream, type EventStreamOptions } from './event-stream.ts'
-import { transportWarning } from './member-warnings.ts'
+import type { PluginEvent } from './plugin.ts'
 import { safely } from './safely.ts'
 import { WarningRateLimiter } from './warning-rate-limiter.ts'
 
-/** Delivers a node's events to its listeners, its event streams and its member history. */
+/** Delivers a node's events to its plugins, its event streams and its listeners. */
 export class EventDispatcher {
-  readonly #node: EventEmitter<NodeEvents>
+  readonly #emitter: EventEmitter
   readonly #clock: () => number
   readonly #logger: Logger | undefined
-  readonly #history: MemberHistoryLog
   readonly #warnings: WarningRateLimiter
-  readonly #streams = new Set<EventStream>()
+  readonly #plugins: ((event: BaseNodeEvent) => void)[] = []
+  readonly #streams = new Set<EventStream<BaseNodeEvent>>()
+  /** Defers a call until the protocol layers have returned, because it runs the application's code. */
+  readonly #later: (action: () => void) => void
 
   /** @param clock - Returns milliseconds since the Unix epoch. */
   constructor(
-    node: EventEmitter<NodeEvents>,
+    emitter: EventEmitter,
     clock: () => number,
     logger: Logger | undefined,
-    history: MemberHistoryLog,
+    later: (action: () => void) => void,
   ) {
-    this.#node = node
+    this.#emitter = emitter
     this.#clock = clock
     this.#logger = logger
-    this.#history = history
+    this.#later = later
     this.#warnings = new WarningRateLimiter(clock)
   }
 
-  dispatch(event: Exclude<NodeEvent, { readonly type: 'gap' }>): void {
-    this.#history.onEvent(event)
+  /** Returns whether the application would see an event of this type. */
+  isObserved(type: string): boolean {
+    return this.#streams.size > 0 || this.#emitter.listenerCount(type) > 0
+  }
+
+  /** Emits an event. Its properties other than `type` are the listener's arguments, in order. */
+  dispatch<E extends PluginEvent>({ type, ...fields }: E): void {
+    const event = { type, at: this.#clock(), ...fields } as unknown as BaseNodeEvent
+    for (const listener of this.#plugins) safely(() => listener(event))
     for (const stream of this.#streams) stream.push(event)
-    safely(() => emitEvent(this.#node, event))
-    if (event.type === 'transport' && !event.isUp) this.warn(transportWarning(event.member, event.transport))
+    safely(() => this.#emitter.emit(type, ...Object.values(fields)))
   }
 
   /** Logs and emits a warning, at most once a minute per peer and code. */
   warn(warning: NodeWarning): void {
     if (!this.#warnings.allows(warning)) return
-    this.#logger?.warn({ ...warning }, warning.message)
-    this.dispatch({ type: 'warning', at: this.#clock(), warning })
+    this.#later(() => {
+      this.#logger?.warn({ ...warning }, warning.message)
+      this.dispatch({ type: 'warning', warning })
+    })
+  }
+
+  addPluginListener(listener: (event: BaseNodeEvent) => void): void {
+    this.#plugins.push(listener)
   }
 
   /** Returns a stream of all future events. */
-  stream(options: EventStreamOptions): EventStream {
-    const stream = new EventStream(options, (ended) => this.#streams.delete(ended))
+  stream(options: EventStreamOptions<BaseNodeEvent>): EventStream<BaseNodeEvent> {
+    const stream = new EventStream<BaseNodeEvent>(options, () => this.#streams.delete(stream))
     if (options.signal?.aborted !== true) this.#streams.add(stream)
     return stream
   }

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
 import { describe, expect, it } from 'vitest'
-import type { NodeEvent } from './api.ts'
+import type { NodeEvent } from '../plugins/plan-node.ts'
 import { EventStream } from './event-stream.ts'
 
 function health(at: number): NodeEvent {
@@ -9,7 +9,7 @@ function health(at: number): NodeEvent {
 
 describe('EventStream', () => {
   it('yields buffered events and then new events, in order', async () => {
-    const stream = new EventStream({}, () => {})
+    const stream = new EventStream<NodeEvent>({}, () => {})
     stream.push(health(1))
     const waiting = [stream.next(), stream.next()]
     stream.push(health(2))
@@ -18,7 +18,7 @@ describe('EventStream', () => {
   })
 
   it('drops the oldest events on overflow and reports a gap', async () => {
-    const stream = new EventStream({ limit: 3 }, () => {})
+    const stream = new EventStream<NodeEvent>({ limit: 3 }, () => {})
     for (let at = 1; at <= 10; at++) stream.push(health(at))
     stream.end()
     const seen: NodeEvent[] = []
@@ -27,7 +27,7 @@ describe('EventStream', () => {
   })
 
   it('filters by type', async () => {
-    const stream = new EventStream({ types: ['selfRefute'] }, () => {})
+    const stream = new EventStream<NodeEvent>({ types: ['selfRefute'] }, () => {})
     stream.push(health(1))
     stream.push({ type: 'selfRefute', at: 2, incarnation: 3 })
     expect((await stream.next()).value).toMatchObject({ type: 'selfRefute' })
@@ -36,11 +36,11 @@ describe('EventStream', () => {
   it('ends when the signal is aborted or the consumer breaks', async () => {
     const abort = new AbortController()
     let ended = 0
-    const aborted = new EventStream({ signal: abort.signal }, () => ended++)
+    const aborted = new EventStream<NodeEvent>({ signal: abort.signal }, () => ended++)
     const waiting = aborted.next()
     abort.abort()
     expect((await waiting).done).toBe(true)
-    const left = new EventStream({}, () => ended++)
+    const left = new EventStream<NodeEvent>({}, () => ended++)
     left.push(health(1))
     for await (const _ of left) break
     expect((await left.next()).done).toBe(true)
@@ -48,7 +48,7 @@ describe('EventStream', () => {
   })
 
   it('discards a pending gap when the consumer returns', async () => {
-    const stream = new EventStream({ limit: 1 }, () => {})
+    const stream = new EventStream<NodeEvent>({ limit: 1 }, () => {})
     for (let at = 1; at <= 3; at++) stream.push(health(at))
     await stream.return()
     expect((await stream.next()).done).toBe(true)
@@ -56,7 +56,7 @@ describe('EventStream', () => {
 
   it('removes its abort listener when it ends', () => {
     const { signal } = new AbortController()
-    const streams = [new EventStream({ signal }, () => {}), new EventStream({ signal }, () => {})]
+    const streams = [new EventStream<NodeEvent>({ signal }, () => {}), new EventStream<NodeEvent>({ signal }, () => {})]
     expect(getEventListeners(signal, 'abort')).toHaveLength(2)
     for (const stream of streams) stream.end()
     expect(getEventListeners(signal, 'abort')).toEqual([])

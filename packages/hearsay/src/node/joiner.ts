@@ -1,8 +1,8 @@
 import type { PeerId } from '../core/env.ts'
-import type { HostPort } from './address.ts'
+import type { HostPort } from '../base/address.ts'
 import type { JoinResult } from './api.ts'
-import { HearsayError, isError } from './errors.ts'
-import type { Runtime } from './runtime.ts'
+import { errorMessage, HearsayError } from '../base/errors.ts'
+import type { NodeHost } from '../host/host.ts'
 
 const JOIN_TIMEOUT_MS = 15_000
 
@@ -21,14 +21,14 @@ type Waiter = (failure: string | undefined) => void
 
 /** Wraps joins in promises. The protocol stack reports their outcome as events. */
 export class Joiner {
-  readonly #runtime: Runtime
+  readonly #host: NodeHost
   readonly #startExchange: (peer: PeerId, replay: boolean) => void
   readonly #waiters = new Map<PeerId, Waiter[]>()
   #closeReason: string | undefined
 
   /** @param startExchange - Starts a push-pull exchange, whose outcome must be passed to {@link settle}. */
-  constructor(runtime: Runtime, startExchange: (peer: PeerId, replay: boolean) => void) {
-    this.#runtime = runtime
+  constructor(host: NodeHost, startExchange: (peer: PeerId, replay: boolean) => void) {
+    this.#host = host
     this.#startExchange = startExchange
   }
 
@@ -44,9 +44,9 @@ export class Joiner {
   /** Resolves hosts to peers. Skips this node and hosts that fail to resolve. */
   async resolveAll(hosts: readonly HostPort[]): Promise<PeerId[]> {
     const found = await Promise.all(
-      hosts.map(({ host, port }) => this.#runtime.resolve(host, port).catch(() => [] as readonly PeerId[])),
+      hosts.map(({ host, port }) => this.#host.network.resolve(host, port).catch(() => [] as readonly PeerId[])),
     )
-    return [...new Set(found.flat())].filter((peer) => peer !== this.#runtime.env.self)
+    return [...new Set(found.flat())].filter((peer) => peer !== this.#host.network.self)
   }
 
   /** Completes the pending joins to a peer. */
@@ -64,16 +64,16 @@ export class Joiner {
     const address = `${target.host}:${target.port}`
     let peers: readonly PeerId[]
     try {
-      peers = await this.#runtime.resolve(target.host, target.port)
+      peers = await this.#host.network.resolve(target.host, target.port)
     } catch (error) {
-      return failed(address, `cannot be resolved: ${isError(error) ? error.message : String(error)}`)
+      return failed(address, `cannot be resolved: ${errorMessage(error)}`)
     }
     return peers.length === 0 ? failed(address, 'resolves to no address') : this.joinPeers(peers, options)
   }
 
   async #joinPeer(peer: PeerId, options: JoinOptions): Promise<JoinResult> {
-    const address = this.#runtime.book.describe(peer)
-    if (peer === this.#runtime.env.self) return failed(address, 'is the address of this node')
+    const address = this.#host.network.book.describe(peer)
+    if (peer === this.#host.network.self) return failed(address, 'is the address of this node')
     const failure = await this.#exchange(peer, options)
     return failure === undefined ? { joined: [address], failed: [] } : failed(address, failure)
   }
@@ -98,10 +98,10 @@ export class Joiner {
         end()
         resolve(failure)
       }
-      const cancelTimeout = this.#runtime.schedule(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
+      const cancelTimeout = this.#host.schedule(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
       signal?.addEventListener('abort', onAbort, { once: true })
       this.#waiters.set(peer, [...(this.#waiters.get(peer) ?? []), waiter])
-      this.#runtime.run(() => this.#startExchange(peer, replay))
+      this.#startExchange(peer, replay)
     })
   }
 

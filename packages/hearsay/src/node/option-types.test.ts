@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { LwwMap } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
-import { createNode } from './create-node.ts'
+import { createNode } from '../platform/create-node.ts'
 
 /** Passes a value that only untyped code could pass. */
 const untyped = (value: unknown): never => value as never

@@ -1,5 +1,5 @@
 import { nearest } from '../base/nearest.ts'
-import { HearsayError } from './errors.ts'
+import { badOption, HearsayError } from '../base/errors.ts'
 
 /** Names that other libraries use for an option. Edit distance alone would suggest an unrelated one. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
@@ -19,16 +19,15 @@ export type OptionTypes<Options> = Readonly<Record<keyof Options, readonly TypeN
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function checkOptionTypes<Options extends object>(options: Options, types: OptionTypes<Options>): void {
+  if (typeof options !== 'object' || (options as unknown) === null || Array.isArray(options))
+    throw badOption(`the options must be an object with some of: ${Object.keys(types).join(', ')}`)
   for (const [name, value] of Object.entries(options) as [string, unknown][]) {
     if (!Object.hasOwn(types, name))
       throw new HearsayError('ERR_BAD_OPTION', unknownNameMessage('option', name, Object.keys(types)))
     const accepted = types[name as keyof Options]
     const actual = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value
     if (actual !== 'undefined' && !accepted.includes(actual as TypeName))
-      throw new HearsayError(
-        'ERR_BAD_OPTION',
-        `option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`,
-      )
+      throw badOption(`option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`)
   }
 }
 

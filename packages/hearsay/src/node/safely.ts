@@ -10,8 +10,11 @@ export function safely(callback: () => void): void {
   }
 }
 
-/** Fake timers can disable `queueMicrotask`. The error then surfaces as an unhandled rejection instead of being lost. */
-function rethrowLater(thrown: unknown): void {
+/**
+ * Throws an error as an uncaught exception. If fake timers have disabled `queueMicrotask`, it surfaces as an unhandled
+ * rejection instead.
+ */
+export function rethrowLater(thrown: unknown): void {
   let isThrown = false
   const rethrow = (): void => {
     if (isThrown) return

@@ -1,4 +1,4 @@
-import type { NodeWarning } from './api.ts'
+import type { NodeWarning } from '../base/errors.ts'
 
 /** The minimum interval between warnings with the same peer and code. */
 const INTERVAL_MS = 60_000

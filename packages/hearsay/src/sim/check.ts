@@ -4,6 +4,12 @@ export function atLeast(value: unknown, min: number, field: string): number {
   throw new RangeError(`${field}: ${formatValue(value)} is not a number of at least ${min}`)
 }
 
+/** Returns `value` if it is a finite number. Otherwise throws a RangeError that names the field. */
+export function finite(value: unknown, field: string): number {
+  if (isNumber(value) && Number.isFinite(value)) return value
+  throw new RangeError(`${field}: ${formatValue(value)} is not a finite number`)
+}
+
 /** Returns `value` if it is a finite positive number. Otherwise throws a RangeError that names the field. */
 export function positive(value: unknown, field: string): number {
   if (isNumber(value) && value > 0 && value < Number.POSITIVE_INFINITY) return value

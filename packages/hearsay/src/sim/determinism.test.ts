@@ -3,7 +3,7 @@ import { type LayerScript, ScriptedLayer } from '../../../../test/support/script
 import { randomInt } from '../base/rng.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { Message } from '../core/message.ts'
-import { SWIM_TAGS } from '../core/tags.ts'
+import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import {
   applySchedule,
   type NetworkOptions,
@@ -34,12 +34,17 @@ function chatter(nodes = NODES): LayerScript {
     onStart: next,
     onTimer: (env) => {
       const isStream = randomInt(draw(env), 4) === 0
-      const message: Numbered = { tag: isStream ? SWIM_TAGS.streamPing : SWIM_TAGS.userData, number: env.random() }
+      const message = {
+        tag: isStream ? SWIM_TAGS.streamPing : SWIM_TAGS.userData,
+        number: env.random(),
+        expectsReply: isStream,
+      }
       env.send(randomInt(draw(env), nodes) as PeerId, message, isStream ? 'stream' : 'datagram')
       next(env)
     },
     onMessage: (env, from, message) => {
-      if (message.tag === SWIM_TAGS.streamPing) env.send(from, { ...message, tag: SWIM_TAGS.streamAck }, 'stream')
+      if (message.tag === SWIM_TAGS.streamPing)
+        env.send(from, { tag: SWIM_TAGS.streamAck, number: (message as Numbered).number } as Numbered, 'stream')
       else env.emit({ type: `heard ${(message as Numbered).number}` })
     },
   }

@@ -14,7 +14,14 @@ export { type EventListener, Simulation } from './engine/simulation.ts'
 export { applySchedule, type ApplyOptions } from './faults/apply-schedule.ts'
 export { checkSchedule } from './faults/check-schedule.ts'
 export type * from './faults/fault.ts'
-export { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun, type ShrinkResult } from './faults/shrink.ts'
+export {
+  shrink,
+  type ShrinkCase,
+  type ShrinkOptions,
+  type ShrinkRun,
+  type ShrinkResult,
+  shrinkSteps,
+} from './faults/shrink.ts'
 export { churnFromTrace, type ChurnOptions, poissonChurn, type Session } from './faults/churn.ts'
 export { checkTunables, sampleTunables, type TunableChoices, type Tunables } from './faults/tunables.ts'
 export {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import type { HearsayNode } from '../node/hearsay-node.ts'
+import type { HearsayNode } from '../plugins/plan-node.ts'
 import type * as testing from './index.ts'
 
 /** Fakes everything that Jest's `useFakeTimers()` fakes by default, then loads a fresh copy of the package. */
@@ -47,6 +47,14 @@ describe('a virtual network with fake timers installed', () => {
     const actual = await runScenario(await loadWithFakeTimers()).finally(restoreTimers)
     expect(actual).toEqual(expected)
     expect(actual.slice(0, 2)).toEqual(['order 42', 'left'])
+  })
+
+  it('produces the same run without Node.js APIs, as in a browser', { timeout: 60_000 }, async () => {
+    const expected = await runScenario(await import('./index.ts'))
+    vi.resetModules()
+    vi.stubGlobal('process', Object.create(process, { getBuiltinModule: { value: undefined } }))
+    const loaded = await import('./index.ts').finally(() => vi.unstubAllGlobals())
+    expect(await runScenario(loaded)).toEqual(expected)
   })
 
   it('does not swallow an exception from a listener', { timeout: 60_000 }, async () => {

@@ -1,5 +1,8 @@
 /** Runs a cluster of real nodes in virtual time, for testing your own code. */
+export { type DiskMount, MemoryDisk } from './memory-disk.ts'
 export {
+  type ReplaceOptions,
+  type VirtualMachineOptions,
   VirtualNetwork,
   virtualNetwork,
   type VirtualNetworkOptions,

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { statuses } from '../../../../test/support/statuses.ts'
-import { HearsayError } from '../node/errors.ts'
-import type { HearsayNode } from '../node/hearsay-node.ts'
+import { HearsayError } from '../base/errors.ts'
+import type { Plugin } from '../node/plugin.ts'
+import type { HearsayNode } from '../plugins/plan-node.ts'
 import { type VirtualNetwork, virtualNetwork } from './virtual-network.ts'
 
 async function cluster(net: VirtualNetwork, size: number): Promise<HearsayNode[]> {
@@ -114,6 +115,37 @@ describe('VirtualNetwork', () => {
     const net = virtualNetwork()
     for (const ms of [0.1, 0.2, 1.7, 0.0001]) await net.advance(ms)
     expect(net.now).toBe(2)
+  })
+
+  it('runs and cancels the timers of your own code', async () => {
+    const net = virtualNetwork()
+    const log: string[] = []
+    const stop = net.setInterval(() => log.push(`interval ${net.now}`), 400)
+    net.setTimeout(() => log.push('canceled'), 100)()
+    net.setTimeout(stop, 1000)
+    const abort = new AbortController()
+    const aborted = net.sleep(10, { signal: abort.signal })
+    abort.abort()
+    await expect(aborted).rejects.toMatchObject({ code: 'ERR_ABORTED' })
+    void net.sleep(500).then(() => log.push(`sleep ${net.now}`))
+    await net.advance(365 * 86_400_000)
+    expect(log).toEqual(['interval 400', 'sleep 500', 'interval 800'])
+  })
+
+  it('holds virtual time while tracked work is pending', async () => {
+    const net = virtualNetwork()
+    const times: number[] = []
+    const work = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 5))
+    const plugin: Plugin = {
+      name: 'external',
+      setup({ host }) {
+        host.schedule(100, () => void host.track(work()).then(() => times.push(net.now)))
+        return {}
+      },
+    }
+    await net.createNode({ plugins: [plugin] })
+    await net.advance(1000)
+    expect(times).toEqual([100])
   })
 
   it('validates options like a real node', async () => {

@@ -1,35 +1,96 @@
-import { scheduler } from 'node:timers/promises'
-import { AddressBook } from '../core/address-book.ts'
-import type { PeerId } from '../core/env.ts'
-import type { NodeOptions } from '../node/api.ts'
-import { assertNotAborted, HearsayError } from '../node/errors.ts'
-import { HearsayNode } from '../node/hearsay-node.ts'
-import { checkOptions } from '../node/node-options.ts'
-import { type Latency, type SimNode, Simulation, type Undo } from '../sim/index.ts'
-import { VIRTUAL_PORT, virtualAddress, virtualWire } from '../codec/index.ts'
-import { VirtualRuntime, type VirtualWorld } from './virtual-runtime.ts'
+import { assertNotAborted, HearsayError } from '../base/errors.ts'
+import type { Env } from '../core/env.ts'
+import type { MemberView } from '../core/ports.ts'
+import type { BaseNode } from '../node/base-node.ts'
+import type { OptionTypes } from '../node/option-types.ts'
+import type { AnyPlugin, Plugin, PluginContext } from '../node/plugin.ts'
+import { type NodePlan, startNode } from '../node/start-node.ts'
+import { type HearsayNode, planNode, type PortableNodeOptions } from '../plugins/plan-node.ts'
+import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { atLeast, finite, integer } from '../sim/check.ts'
+import {
+  applySchedule,
+  between,
+  type Counters,
+  type Fault,
+  type FaultSchedule,
+  type NetworkOptions,
+  type SimOptions,
+  Simulation,
+  type Undo,
+} from '../sim/index.ts'
+import { Macrotasks } from './macrotasks.ts'
+import { MemoryDisk } from './memory-disk.ts'
+import { VirtualHost } from './virtual-host.ts'
+import { DATAGRAM_WIRE, type VirtualMachine, VirtualWorld } from './virtual-machine.ts'
+import { VirtualTcp } from './virtual-tcp.ts'
 
-/** Options for {@link virtualNetwork}. */
-export interface VirtualNetworkOptions {
+/** Options for {@link virtualNetwork}: the simulator's network model, and the following. */
+export interface VirtualNetworkOptions extends NetworkOptions, Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
   /** The seed for all randomness. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number
-  /** The probability that a datagram is lost, from 0 to 1. Default: 0. */
-  readonly loss?: number
-  /** The one-way latency in milliseconds, as a constant or a distribution. Default: uniform from 0.5 to 1.5. */
-  readonly latency?: Latency
-  /** The maximum random delay added to each message, in milliseconds. Default: 0. */
-  readonly jitterMs?: number
+  /** The largest IP packet in bytes. A datagram that exceeds it, with its 28 bytes of headers, is lost. Default: none. */
+  readonly mtu?: number
+  /** The bytes that a TCP connection buffers before the sender must wait for the receiver to read. Default: 262144. */
+  readonly sendBufferBytes?: number
 }
 
-/**
- * The options of `createNode()`, without those that concern sockets. Keys can be set and rotated, but nothing is
- * encrypted.
- */
-export type VirtualNodeOptions = Omit<NodeOptions, 'bind' | 'advertise' | 'label' | 'tls' | 'insecure' | 'compress'>
+/** The options of a node that describe its machine. */
+export interface VirtualMachineOptions {
+  /** `'tcp'` sends all packets over connections, and ignores datagrams. Default: `'udp+tcp'`. */
+  readonly transport?: 'udp+tcp' | 'tcp'
+  /**
+   * The `IP` or `IP:port` that the node's packets come from, as with a second interface or source NAT. Datagrams to that
+   * address reach the node. Default: the advertised address.
+   */
+  readonly sourceAddress?: string
+  /** How far the machine's wall clock is ahead of `net.now`, in milliseconds. Default: 0. */
+  readonly clockOffsetMs?: number
+  /** The machine's disk, for files that must exist when the node starts. Default: an empty disk. */
+  readonly disk?: MemoryDisk
+}
+
+/** The options of `createNode()`, with those for a virtual machine instead of those for sockets. */
+export type VirtualNodeOptions<P extends readonly AnyPlugin[] = []> = PortableNodeOptions<P> & VirtualMachineOptions
+
+/** The type of the node that follows `N` with the options `O`. It keeps the plugins of `N` unless `O` has its own. */
+export type Successor<N, O> = O extends { readonly plugins: infer P extends readonly AnyPlugin[] } ? HearsayNode<P> : N
+
+/** Options for {@link VirtualNetwork.replace}. */
+export type ReplaceOptions = VirtualNodeOptions<readonly AnyPlugin[]> & {
+  /** Gives the new machine the address of the old one. Default: false. */
+  readonly keepAddress?: boolean
+}
+
+type AnyNodeOptions = VirtualNodeOptions<readonly AnyPlugin[]>
+
+/** The most recent process on a machine. */
+interface Process {
+  readonly host: VirtualHost
+  /** The options for a restart. */
+  options: AnyNodeOptions
+  context?: PluginContext
+  /** Undefined while the node starts. */
+  node: HearsayNode | undefined
+}
+
+const MACHINE_OPTION_TYPES: OptionTypes<VirtualMachineOptions> = {
+  transport: ['string'],
+  sourceAddress: ['string'],
+  clockOffsetMs: ['number'],
+  disk: ['object'],
+}
+
+/** The IPv4 and UDP headers. */
+const HEADER_BYTES = 28
+/** The number of nodes that {@link VirtualNetwork.createCluster} uses as seeds. */
+const SEED_COUNT = 3
+/** The events of the failure detector that fault triggers count. */
+const TRIGGER_EVENTS = ['member-joined', 'member-suspected', 'member-refuted', 'member-gone'] as const
 
 /**
- * Creates a simulated network for fast, deterministic tests. Its nodes run the real protocol code in virtual time,
- * without sockets. It also works while a test framework's fake timers are installed.
+ * Creates a simulated network for fast, deterministic tests. Its nodes run the same code as real ones, down to the
+ * bytes on the wire, but in virtual time. It also works in a browser, and while fake timers are installed.
  *
  * @throws {RangeError} If an option is invalid.
  * @example
@@ -43,8 +104,8 @@ export function virtualNetwork(options: VirtualNetworkOptions = {}): VirtualNetw
 }
 
 /**
- * A simulated network whose clock moves only during {@link advance}, {@link settle} and {@link until}. Every message is
- * encoded and decoded as on a real network. Create one with {@link virtualNetwork}.
+ * A simulated network whose clock moves only during {@link advance}, {@link settle} and {@link until}. Each node has its
+ * own machine, with an address, a disk and a wall clock. Create one with {@link virtualNetwork}.
  *
  * @example
  * const net = virtualNetwork()
@@ -56,29 +117,28 @@ export function virtualNetwork(options: VirtualNetworkOptions = {}): VirtualNetw
  */
 export class VirtualNetwork {
   readonly #sim: Simulation
-  readonly #book = new AddressBook(0x10000)
-  readonly #peers = new Map<string, PeerId>()
-  readonly #runtimes: VirtualRuntime[] = []
-  readonly #simNodes = new Map<HearsayNode, SimNode>()
   readonly #world: VirtualWorld
-  #needsFlush = false
-  /** Settles when all external work that has been registered so far has settled. */
-  #external: Promise<unknown> = Promise.resolve()
+  readonly #macrotasks = new Macrotasks()
+  /** By machine index. */
+  readonly #processes: Process[] = []
+  readonly #hosts = new WeakMap<object, VirtualHost>()
+  readonly #nodeListeners: ((node: HearsayNode, index: number) => void)[] = []
+  #namesUsed = 0
+  /** The errors of nodes that a fault schedule could not restart. */
+  readonly #failures: unknown[] = []
 
   constructor(options: VirtualNetworkOptions) {
-    const { seed = 1, loss = 0, jitterMs = 0, latency } = options
-    const network = { loss, jitterMs, ...(latency === undefined ? {} : { latency }) }
-    this.#sim = new Simulation({ seed, network, ...virtualWire(this.#book) })
-    this.#sim.onEvent((node, event) => this.#runtimes[node.index]?.receive(event))
-    this.#world = {
-      sim: this.#sim,
-      book: this.#book,
-      peers: this.#peers,
-      requestFlush: () => {
-        this.#needsFlush = true
-      },
-      trackExternal: (work) => this.#trackExternal(work),
-    }
+    const { seed = 1, trace = 'hash', serviceMs, driftPpm = 0, mtu, sendBufferBytes = 262_144, ...network } = options
+    const cpu = serviceMs === undefined ? {} : { serviceMs }
+    this.#sim = new Simulation({ seed, trace, driftPpm, network, wire: DATAGRAM_WIRE, ...cpu })
+    const tcp = new VirtualTcp(this.#sim, integer(sendBufferBytes, 1, 'sendBufferBytes'), 'bandwidth' in network)
+    const maxPacketBytes = mtu === undefined ? Number.POSITIVE_INFINITY : integer(mtu, HEADER_BYTES, 'mtu')
+    this.#world = new VirtualWorld(tcp, maxPacketBytes - HEADER_BYTES)
+    this.#sim.onCrash(({ index }) => {
+      const { host, node } = this.#processes[index] as Process
+      host.onExit()
+      node?.close().catch(() => {}) // only ends the node's promises and streams: its network and disk are gone
+    })
   }
 
   /** The virtual time since the network was created, in milliseconds. */
@@ -91,52 +151,106 @@ export class VirtualNetwork {
     return this.#sim.traceHash
   }
 
+  /** The traffic of the whole network so far. `streamsOpened` and `streamsFailed` count TCP connections. */
+  get counters(): Readonly<Counters> {
+    return this.#sim.counters
+  }
+
   /**
-   * Creates a node on this network. `join` accepts the names of other nodes as well as addresses, and takes effect when
+   * The simulator underneath, for its trace, invariants, custom network rules and the state of each machine. It
+   * identifies machines by {@link indexOf}. Do not run it directly, because promise callbacks would not run.
+   */
+  get simulation(): Simulation {
+    return this.#sim
+  }
+
+  /** The nodes that have started and are not closed, in the order in which their machines were created. */
+  get nodes(): readonly HearsayNode[] {
+    return this.#processes.flatMap(({ node }) => (node === undefined || node.isClosed ? [] : [node]))
+  }
+
+  /**
+   * Creates a node on a new machine. `join` accepts the names of other nodes as well as addresses, and takes effect when
    * time advances. The default name is `node-1`, `node-2` and so on.
    *
    * @throws {HearsayError} For invalid options, like the top-level `createNode()`.
    * @example
    * const b = await net.createNode({ name: 'b', join: 'a', tags: { role: 'worker' } })
    */
-  async createNode(options: VirtualNodeOptions = {}): Promise<HearsayNode> {
-    const index = this.#runtimes.length
-    const ip = virtualAddress(index)
-    const address = `${ip.join('.')}:${VIRTUAL_PORT}`
-    const name = options.name ?? `node-${index + 1}`
-    assertNotAborted(options.signal)
-    const checked = checkOptions({ ...options, name, bind: address, insecure: true })
-    const peer = this.#book.intern(ip, VIRTUAL_PORT)
-    this.#book.pin(peer)
-    this.#peers.set(name, peer)
-    const simNode = this.#sim.addNode((env) => {
-      const runtime = new VirtualRuntime(this.#world, env)
-      this.#runtimes[index] = runtime
-      return runtime
-    })
-    const runtime = this.#runtimes[index] as VirtualRuntime
-    runtime.attach(simNode)
-    const node = new HearsayNode(checked, runtime, options.logger)
-    this.#simNodes.set(node, simNode)
-    node.start()
-    node.closeOn(options.signal)
-    await checked.keyringManager?.init()
-    return node
+  async createNode<const P extends readonly AnyPlugin[] = []>(
+    options: VirtualNodeOptions<P> = {},
+  ): Promise<HearsayNode<P>> {
+    return (await this.#start(undefined, options)) as HearsayNode<P>
   }
 
   /**
-   * Advances virtual time by `ms` milliseconds, rounded to microseconds. Code that awaits a node's promise continues
-   * within the virtual millisecond in which the promise settles.
+   * Creates nodes that know each other from the start, which is much faster than joining and takes no virtual time.
+   * Unless the options have `join`, a node that restarts joins the first three nodes.
    *
+   * @param options - The options of all nodes, or a function that returns them for the positions 0, 1, 2 and so on.
+   * @throws {HearsayError} For invalid options, like {@link createNode}.
+   * @example
+   * const nodes = await net.createCluster(100, (i) => ({ tags: { zone: `zone-${i % 3}` } }))
+   */
+  async createCluster<const P extends readonly AnyPlugin[] = []>(
+    size: number,
+    options: VirtualNodeOptions<P> | ((position: number) => VirtualNodeOptions<P>) = {},
+  ): Promise<HearsayNode<P>[]> {
+    integer(size, 0, 'size')
+    const nodes: HearsayNode<P>[] = []
+    for (let i = 0; i < size; i++)
+      nodes.push(await this.createNode(typeof options === 'function' ? options(i) : options))
+    const processes = nodes.map((node) => this.#processes[this.indexOf(node)] as Process)
+    const join = nodes.slice(0, SEED_COUNT).map(({ name }) => name)
+    for (const process of processes) process.options = { join, ...process.options }
+    introduce(processes.map(({ context }) => context as PluginContext))
+    return nodes
+  }
+
+  /**
+   * Adds a listener that is called with each node that starts from now on, including those that a fault schedule
+   * restarts. Use it to attach your application to the node.
+   *
+   * @example
+   * net.onNode((node) => node.on('fail', (member) => console.log(`${node.name}: ${member.name} failed`)))
+   */
+  onNode(listener: (node: HearsayNode, index: number) => void): void {
+    this.#nodeListeners.push(listener)
+  }
+
+  /**
+   * Returns the index of a node's machine, which fault schedules and traces use. The first machine has the index 0.
+   *
+   * @example
+   * net.applyFaults([{ kind: 'pause', at: 1000, durationMs: 5000, nodes: [net.indexOf(b)] }])
+   */
+  indexOf(node: BaseNode): number {
+    return this.#hostOf(node).machine.simNode.index
+  }
+
+  /**
+   * Returns the node that is running on a machine, or `undefined` if there is none.
+   *
+   * @example
+   * net.nodeAt(0)?.sendEvent('deploy')
+   */
+  nodeAt(index: number): HearsayNode | undefined {
+    const node = this.#processes[index]?.node
+    return node?.isClosed === false ? node : undefined
+  }
+
+  /**
+   * Advances virtual time by `ms` milliseconds, rounded to microseconds. Code that awaits a promise continues at the end
+   * of the virtual millisecond in which the promise settles.
+   *
+   * @param isDone - Ends the call early. It is checked after each virtual millisecond in which something happened.
    * @example
    * await net.advance(30_000)
    */
-  async advance(ms: number): Promise<void> {
+  async advance(ms: number, isDone?: () => boolean): Promise<void> {
+    const deadline = this.now + finite(ms, 'ms')
     await this.#flush()
-    for (let left = ms; left > 0; left--) {
-      this.#sim.run(Math.min(1, left))
-      if (this.#needsFlush) await this.#flush()
-    }
+    await this.#runTo(deadline, isDone)
   }
 
   /**
@@ -154,40 +268,91 @@ export class VirtualNetwork {
       watched.isSettled = true
     }
     promise.then(mark, mark)
-    const deadline = this.#sim.now + timeoutMs
+    const deadline = this.now + timeoutMs
     await this.#flush()
-    while (!watched.isSettled) {
-      if (this.#sim.now >= deadline) {
-        throw new HearsayError('ERR_TIMEOUT', `the promise was not settled within ${timeoutMs} ms of virtual time`)
-      }
-      await this.advance(1)
-    }
-    return promise
+    await this.#runTo(deadline, () => watched.isSettled)
+    if (watched.isSettled) return promise
+    throw new HearsayError('ERR_TIMEOUT', `the promise was not settled within ${timeoutMs} ms of virtual time`)
   }
 
   /**
-   * Advances virtual time until `predicate` returns true. The predicate is checked once per virtual millisecond.
+   * Advances virtual time until `predicate` returns true.
    *
    * @param timeoutMs - The limit in virtual milliseconds. Default: 60000.
+   * @param everyMs - The virtual milliseconds between two calls of the predicate. Default: 1.
    * @returns The virtual milliseconds that elapsed.
    * @throws {HearsayError} `ERR_TIMEOUT` if the predicate is still false at the limit.
    * @example
    * const elapsedMs = await net.until(() => a.member('b')?.status === 'failed')
    */
-  async until(predicate: () => boolean, timeoutMs = 60_000): Promise<number> {
-    const startedAt = this.#sim.now
-    while (!predicate()) {
-      if (this.#sim.now - startedAt >= timeoutMs) {
+  async until(predicate: () => boolean, timeoutMs = 60_000, everyMs = 1): Promise<number> {
+    atLeast(everyMs, 0.001, 'everyMs')
+    const startedAt = this.now
+    for (let isFirst = true; !predicate(); isFirst = false) {
+      if (this.now - startedAt >= timeoutMs) {
         const message = `the condition was not met within ${timeoutMs} ms of virtual time: ${String(predicate)}`
         throw new HearsayError('ERR_TIMEOUT', message)
       }
-      await this.advance(1)
+      if (isFirst) await this.#flush()
+      await this.#runTo(this.now + everyMs)
     }
-    return this.#sim.now - startedAt
+    return this.now - startedAt
   }
 
   /**
-   * Blocks all traffic between two groups of nodes.
+   * Calls `action` after `delayMs` of virtual time. An exception rejects the call that is advancing time.
+   *
+   * @returns A function that cancels the timer.
+   * @example
+   * const cancel = net.setTimeout(() => a.sendEvent('deploy'), 5000)
+   */
+  setTimeout(action: () => void, delayMs: number): () => void {
+    return this.#sim.after(delayMs, action)
+  }
+
+  /**
+   * Calls `action` every `intervalMs` of virtual time.
+   *
+   * @returns A function that cancels the timer.
+   * @throws {RangeError} If the interval is below a microsecond.
+   * @example
+   * const cancel = net.setInterval(() => a.sendEvent('tick'), 1000)
+   */
+  setInterval(action: () => void, intervalMs: number): () => void {
+    const tick = (): void => {
+      cancel = this.setTimeout(tick, intervalMs)
+      action()
+    }
+    let cancel = this.setTimeout(tick, atLeast(intervalMs, 0.001, 'intervalMs'))
+    return () => cancel()
+  }
+
+  /**
+   * Resolves after `ms` of virtual time. Unlike {@link advance}, it only waits, so use it in code that runs while the
+   * test advances time.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` if the signal is aborted first.
+   * @example
+   * const worker = net.sleep(500).then(() => a.sendEvent('done'))
+   * await net.settle(worker)
+   */
+  sleep(ms: number, { signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => {
+        cancel()
+        reject(new HearsayError('ERR_ABORTED', 'the sleep was aborted'))
+      }
+      const cancel = this.setTimeout(() => {
+        signal?.removeEventListener('abort', onAbort)
+        resolve()
+      }, ms)
+      if (signal?.aborted === true) onAbort()
+      else signal?.addEventListener('abort', onAbort, { once: true })
+    })
+  }
+
+  /**
+   * Blocks all traffic between two groups of nodes. TCP retransmits until the partition heals.
    *
    * @returns A function that heals this partition.
    * @example
@@ -195,7 +360,7 @@ export class VirtualNetwork {
    * await net.advance(30_000)
    * heal()
    */
-  partition(a: readonly HearsayNode[], b: readonly HearsayNode[]): Undo {
+  partition(a: readonly BaseNode[], b: readonly BaseNode[]): Undo {
     return this.#sim.network.partition(this.#indexes(a), this.#indexes(b))
   }
 
@@ -206,8 +371,22 @@ export class VirtualNetwork {
    * @example
    * const heal = net.partitionOneWay([a], [b])
    */
-  partitionOneWay(from: readonly HearsayNode[], to: readonly HearsayNode[]): Undo {
+  partitionOneWay(from: readonly BaseNode[], to: readonly BaseNode[]): Undo {
     return this.#sim.network.partitionOneWay(this.#indexes(from), this.#indexes(to))
+  }
+
+  /**
+   * Drops all UDP or all TCP traffic from `from` to `to`, like a firewall. An omitted list means all nodes.
+   *
+   * @returns A function that removes the rule.
+   * @example
+   * const undo = net.drop('udp', [a])
+   */
+  drop(protocol: 'udp' | 'tcp', from?: readonly BaseNode[], to?: readonly BaseNode[]): Undo {
+    const rule = between(from && this.#indexes(from), to && this.#indexes(to), 'drop')
+    return this.#sim.network.addRule((sender, receiver, channel) =>
+      (channel === 'datagram') === (protocol === 'udp') ? rule(sender, receiver, channel) : 'pass',
+    )
   }
 
   /**
@@ -218,12 +397,23 @@ export class VirtualNetwork {
    * @example
    * const undo = net.addLoss(0.3, [a])
    */
-  addLoss(probability: number, from?: readonly HearsayNode[], to?: readonly HearsayNode[]): Undo {
+  addLoss(probability: number, from?: readonly BaseNode[], to?: readonly BaseNode[]): Undo {
     return this.#sim.network.addLoss(probability, from && this.#indexes(from), to && this.#indexes(to))
   }
 
   /**
-   * Removes all partitions and added loss.
+   * Adds latency on the links from `from` to `to`. An omitted list means all nodes.
+   *
+   * @returns A function that removes the added latency.
+   * @example
+   * const undo = net.addLatency(80, [a], [b])
+   */
+  addLatency(latencyMs: number, from?: readonly BaseNode[], to?: readonly BaseNode[]): Undo {
+    return this.#sim.network.addLatency(latencyMs, from && this.#indexes(from), to && this.#indexes(to))
+  }
+
+  /**
+   * Removes all partitions, firewall rules, added loss and added latency.
    *
    * @example
    * net.heal()
@@ -233,14 +423,24 @@ export class VirtualNetwork {
   }
 
   /**
-   * Pauses a node, like SIGSTOP: its clock stops and incoming messages are queued.
+   * Resets all TCP connections of a node, at both ends.
+   *
+   * @example
+   * net.resetConnections(b)
+   */
+  resetConnections(node: BaseNode): void {
+    for (const socket of this.#hostOf(node).sockets) socket.reset()
+  }
+
+  /**
+   * Pauses a node, like SIGSTOP: its timers stop and its input is queued.
    *
    * @example
    * net.pause(b)
    * await net.until(() => a.member('b')?.status === 'failed')
    */
-  pause(node: HearsayNode): void {
-    this.#simNodeOf(node).pause()
+  pause(node: BaseNode): void {
+    this.#hostOf(node).machine.simNode.pause()
   }
 
   /**
@@ -249,38 +449,269 @@ export class VirtualNetwork {
    * @example
    * net.resume(b)
    */
-  resume(node: HearsayNode): void {
-    this.#simNodeOf(node).resume()
+  resume(node: BaseNode): void {
+    this.#hostOf(node).machine.simNode.resume()
   }
 
-  #indexes(nodes: readonly HearsayNode[]): number[] {
-    return nodes.map((node) => this.#simNodeOf(node).index)
+  /**
+   * Blocks a node's event loop for `ms` of virtual time, as slow synchronous code would. The call returns at once, but
+   * the node's input, timers and later output wait, and it notices the lag.
+   *
+   * @throws {RangeError} If `ms` is negative.
+   * @example
+   * b.on('event', () => net.block(b, 200))
+   */
+  block(node: BaseNode, ms: number): void {
+    this.#hostOf(node).block(atLeast(ms, 0, 'ms'))
   }
 
-  #simNodeOf(node: HearsayNode): SimNode {
-    const simNode = this.#simNodes.get(node)
-    if (simNode === undefined) throw new Error(`node ${node.name} does not belong to this network`)
-    return simNode
+  /**
+   * Holds a node's incoming and outgoing packets while its timers keep running.
+   *
+   * @returns A function that releases the packets.
+   * @example
+   * const release = net.holdMessages(b)
+   */
+  holdMessages(node: BaseNode): Undo {
+    return this.#hostOf(node).machine.simNode.holdMessages()
   }
 
-  /** Waits for external work and lets all pending promise callbacks run. */
+  /**
+   * Limits a node to a share of its CPU, so that each packet takes `serviceMs / share` and input queues up.
+   *
+   * @param share - Above 0 and at most 1.
+   * @returns A function that removes the limit.
+   * @example
+   * const undo = net.limitCpu(b, 0.001)
+   */
+  limitCpu(node: BaseNode, share: number): Undo {
+    return this.#hostOf(node).machine.simNode.limitCpu(share)
+  }
+
+  /**
+   * Sets the wall clock of a node's machine forward, or back if `ms` is negative. Timers are not affected.
+   *
+   * @example
+   * net.jumpClock(b, -3_600_000)
+   */
+  jumpClock(node: BaseNode, ms: number): void {
+    this.#hostOf(node).machine.clockOffsetMs += finite(ms, 'ms')
+  }
+
+  /**
+   * Makes the wall clock and the protocol timers of a node's machine run fast, or slow if `ppm` is negative.
+   *
+   * @param ppm - Parts per million, above -1,000,000.
+   * @returns A function that ends the drift. The clock keeps the offset that it has gained.
+   * @example
+   * const undo = net.driftClock(b, 500)
+   */
+  driftClock(node: BaseNode, ppm: number): Undo {
+    return this.#hostOf(node).machine.simNode.driftClock(ppm)
+  }
+
+  /**
+   * Returns the disk of a node's machine.
+   *
+   * @example
+   * net.disk(a).writeFile('/data/model.bin', 'weights')
+   */
+  disk(node: BaseNode): MemoryDisk {
+    return this.#hostOf(node).machine.disk
+  }
+
+  /**
+   * Kills a node's process, like SIGKILL. It sends and writes nothing more, and its pending calls reject. Its machine
+   * resets its connections, refuses new ones, and keeps everything that was written to files.
+   *
+   * @example
+   * net.crash(b)
+   */
+  crash(node: BaseNode): void {
+    this.#hostOf(node).close()
+  }
+
+  /**
+   * Cuts the power of a node's machine. Unlike after {@link crash}, peers get no reset and no refusal, so their
+   * connections stay half-open, and the disk loses what was not synced.
+   *
+   * @example
+   * net.cutPower(b)
+   */
+  cutPower(node: BaseNode): void {
+    const { machine } = this.#hostOf(node)
+    machine.isOn = false
+    machine.simNode.crash()
+    machine.disk.cutPower()
+  }
+
+  /**
+   * Starts a new process on a node's machine, with the same address and disk. A running process is killed first.
+   *
+   * @param options - Overrides of the node's options.
+   * @returns The new node.
+   * @example
+   * net.crash(b)
+   * await net.advance(10_000)
+   * const restarted = await net.restart(b)
+   */
+  async restart<N extends BaseNode, const O extends AnyNodeOptions = object>(
+    node: N,
+    options?: O,
+  ): Promise<Successor<N, O>> {
+    const { machine } = this.#hostOf(node)
+    return (await this.#start(machine, { ...this.#optionsOf(machine), ...options })) as Successor<N, O>
+  }
+
+  /**
+   * Cuts the power of a node's machine, and starts a node with the same options on a new machine with an empty disk.
+   *
+   * @param options - Overrides of the node's options. The new node gets a new name unless they have one.
+   * @returns The new node.
+   * @example
+   * const successor = await net.replace(b, { name: b.name, keepAddress: true })
+   */
+  async replace<N extends BaseNode, const O extends ReplaceOptions = object>(
+    node: N,
+    replacement?: O,
+  ): Promise<Successor<N, O>> {
+    const { keepAddress, ...options }: ReplaceOptions = replacement ?? {}
+    const { machine } = this.#hostOf(node)
+    const { name: _, ...inherited } = this.#optionsOf(machine)
+    this.cutPower(node)
+    const target = keepAddress === true ? machine : undefined
+    const fresh = target && { disk: new MemoryDisk(() => machine.wallClock()), clockOffsetMs: 0 }
+    return (await this.#start(target, { ...inherited, ...fresh, ...options })) as Successor<N, O>
+  }
+
+  /**
+   * Schedules faults from `hearsay/sim`, such as those from `randomSchedule()` or `poissonChurn()`. They identify
+   * machines by {@link indexOf}, and their times are values of {@link now}. A crashed node restarts as with
+   * {@link restart}; use {@link onNode} to get the new node. A trigger's `events` are the node's event types.
+   *
+   * @param onBegin - Called each time a fault starts, with `at` set to the actual start time.
+   * @example
+   * net.applyFaults([{ kind: 'crash', at: net.now + 1000, durationMs: 5000, nodes: [1] }])
+   * await net.advance(60_000)
+   */
+  applyFaults(schedule: FaultSchedule, onBegin: (fault: Fault) => void = () => {}): void {
+    const restart = (env: Env): VirtualHost['layer'] => {
+      const machine = this.#world.machines[env.self] as VirtualMachine
+      const options = this.#optionsOf(machine)
+      const process = this.#createProcess(machine, env, options)
+      this.#run(process, this.#plan(options)).catch((error: unknown) => {
+        if (!process.host.wasKilled) this.#failures.push(error)
+      })
+      return process.host.layer
+    }
+    applySchedule(this.#sim, schedule, { restart, onBegin })
+  }
+
+  /** Starts a node on a machine, or on a new one. Invalid options change nothing. */
+  #start(existing: VirtualMachine | undefined, all: AnyNodeOptions): Promise<HearsayNode> {
+    const { disk, clockOffsetMs, ...given } = all
+    const options = { ...given, name: given.name ?? `node-${this.#namesUsed + 1}` }
+    const plan = this.#plan({ ...all, name: options.name })
+    assertNotAborted(options.signal)
+    const source = options.sourceAddress === undefined ? undefined : this.#world.parseSource(options.sourceAddress)
+    const offsetMs = finite(clockOffsetMs ?? existing?.clockOffsetMs ?? 0, 'clockOffsetMs')
+    if (existing === undefined || given.name === undefined) this.#namesUsed++
+    const machine = existing ?? this.#world.addMachine()
+    machine.simNode.crash()
+    machine.clockOffsetMs = offsetMs
+    machine.disk = disk ?? machine.disk
+    machine.source = source ?? machine.address
+    this.#world.route(machine.source, machine)
+    machine.simNode.restart((env) => this.#createProcess(machine, env, options).host.layer)
+    return this.#run(this.#processes[machine.simNode.index] as Process, plan)
+  }
+
+  #plan(options: AnyNodeOptions): NodePlan {
+    const { transport = 'udp+tcp' } = options
+    if (!['udp+tcp', 'tcp'].includes(transport)) {
+      throw new HearsayError('ERR_BAD_OPTION', `transport is "${transport}", but must be "udp+tcp" or "tcp"`)
+    }
+    return planNode(options, '', MACHINE_OPTION_TYPES)
+  }
+
+  #createProcess(machine: VirtualMachine, env: Env, options: AnyNodeOptions): Process {
+    machine.isOn = true
+    const host = new VirtualHost(this.#world, machine, env, options.transport !== 'tcp')
+    const process = { host, options, node: undefined }
+    this.#processes[machine.simNode.index] = process
+    return process
+  }
+
+  async #run(process: Process, { settings, plugins }: NodePlan): Promise<HearsayNode> {
+    const { host } = process
+    const { hostNames } = this.#world
+    const holder = this.nodeAt(hostNames.get(settings.name)?.simNode.index ?? -1)
+    if (holder?.name !== settings.name) hostNames.set(settings.name, host.machine)
+    const node = (await startNode(host, { settings, plugins: [...plugins, this.#observer(process)] })) as HearsayNode
+    process.node = node
+    if (!host.isRunning) await node.close()
+    else for (const listener of this.#nodeListeners) listener(node, host.machine.simNode.index)
+    return node
+  }
+
+  /** Returns a plugin that registers the node, and passes its events to the simulator. */
+  #observer(process: Process): Plugin {
+    const { host } = process
+    return {
+      name: 'virtual-network',
+      isInternal: true,
+      setup: (context) => {
+        process.context = context
+        this.#hosts.set(context.node, host)
+        for (const type of TRIGGER_EVENTS) context.membership.swim.on(type, (event) => host.emit(event))
+        context.onEvent((event) => host.emit(event))
+        return {}
+      },
+    }
+  }
+
+  #optionsOf(machine: VirtualMachine): AnyNodeOptions {
+    return (this.#processes[machine.simNode.index] as Process).options
+  }
+
+  #indexes(nodes: readonly BaseNode[]): number[] {
+    return nodes.map((node) => this.indexOf(node))
+  }
+
+  #hostOf(node: BaseNode): VirtualHost {
+    const host = this.#hosts.get(node)
+    if (host === undefined)
+      throw new HearsayError('ERR_BAD_OPTION', `node ${node.name} does not belong to this network`)
+    return host
+  }
+
+  /** Skips to each millisecond in which something happens, runs it, and then lets promise callbacks run. */
+  async #runTo(deadline: number, isDone: () => boolean = () => false): Promise<void> {
+    while (!isDone() && this.#sim.runEvents(1, deadline) === 1) {
+      this.#sim.run(Math.min(deadline, Math.ceil(this.now)) - this.now)
+      await this.#macrotasks.next()
+      if (this.#world.external !== undefined || this.#failures.length > 0) await this.#flush()
+    }
+  }
+
+  /** Lets all pending promise callbacks run, and waits for external work. */
   async #flush(): Promise<void> {
-    this.#needsFlush = false
-    let external: unknown
     do {
-      external = this.#external
-      await this.#external
-      // Equivalent to setImmediate, which fake timers replace both as a global and in `node:timers`.
-      await scheduler.yield()
-    } while (external !== this.#external)
+      await this.#world.external
+      await this.#macrotasks.next()
+    } while (this.#world.external !== undefined)
+    if (this.#failures.length > 0) throw this.#failures.shift()
   }
+}
 
-  /** Delivers results in the order in which the work was started, which keeps runs deterministic. */
-  #trackExternal<T>(work: Promise<T>): Promise<T> {
-    this.#needsFlush = true
-    work.catch(() => {}) // it may reject before it is awaited
-    const ordered = this.#external.then(() => work)
-    this.#external = ordered.catch(() => {})
-    return ordered
+/** Gives each node the member records of all others. Nobody gossips them, because everybody has them. */
+function introduce(contexts: readonly PluginContext[]): void {
+  const records = contexts.map(({ node: { name }, membership }): Alive => {
+    const { node, peer, meta, incarnation, versions } = membership.swim.layer.find(name) as MemberView
+    return { tag: SWIM_TAGS.alive, incarnation, node, peer, meta, versions }
+  })
+  for (const context of contexts) {
+    const { layer } = context.membership.swim
+    for (const record of records) context.run(() => layer.introduce(record))
   }
 }

@@ -1,4 +1,4 @@
-import { deriveSeed } from 'hearsay/internal/base'
+import { deriveSeed, errorMessage } from 'hearsay/internal/base'
 import { combine } from './combine.ts'
 import type { Experiment, Measurements, RunContext } from './experiment.ts'
 import { type EvaluatedClaim, evaluateClaims } from './evaluate-claims.ts'
@@ -154,8 +154,4 @@ function seedOf(seed: number, run: number): number {
 
 function secondsSince(startedAt: number): number {
   return (performance.now() - startedAt) / 1000
-}
-
-function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,3 +1,4 @@
+import { PLUMTREE_PROTOCOL, PLUMTREE_TAGS } from 'hearsay/protocols'
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../hearsay/src/core/env.ts'
 import type { Message } from '../../../hearsay/src/core/message.ts'
@@ -49,14 +50,15 @@ describe('GossipNode', () => {
   it('reaches all nodes in two hops, with one message per node', () => {
     const cluster = new TestCluster(9, { batchMs: 0 })
     cluster.sim.run(1000)
-    const before = cluster.sim.counters.byTag[44] ?? 0
+    const gossips = (): number => cluster.sim.counters.sent(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.gossip)
+    const before = gossips()
     const update = cluster.publish(4)
     expect(cluster.receivers(update)).toEqual([4])
     cluster.sim.run(150)
     expect(cluster.receivers(update)).toEqual([0, 4])
     cluster.sim.run(50)
     expect(cluster.receivers(update)).toEqual(allPeers(9))
-    expect((cluster.sim.counters.byTag[44] ?? 0) - before).toBe(8)
+    expect(gossips() - before).toBe(8)
   })
 
   it('delivers every update exactly once despite packet loss', () => {

@@ -9,13 +9,15 @@ import {
   type PeerId,
   type PeerSampler,
   Plumtree,
-  PLUMTREE_TAGS,
   type PlumtreeOptions,
+  PLUMTREE_PROTOCOL,
+  REPAIR_PROTOCOL,
   REPAIR_TAGS,
-  Stack,
-  Star,
-  STAR_TAGS,
+  type Stack,
 } from 'hearsay/protocols'
+import { createStack } from '../layers/layer-cluster.ts'
+import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
+import { Star } from '../protocols/star/star.ts'
 import { BATCH_TIMER, MessageBatcher } from './message-batcher.ts'
 import type { Json } from './json.ts'
 import { UpdateLayer, type UpdateListener } from './update-layer.ts'
@@ -61,12 +63,15 @@ export class GossipNode implements Layer {
     const { batchMs } = nodeOptions(options)
     const peers = names.map((_, peer) => peer as PeerId)
     this.#batcher = new MessageBatcher(env, batchMs, (to) => this.#star.reportSent(to))
-    this.#stack = new Stack(this.#batcher)
-    this.#star = this.#stack.add(STAR_TAGS, (own) => new Star(own, peers))
-    const tree = this.#stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, this.#star, PLUMTREE))
+    this.#stack = createStack(this.#batcher)
+    this.#star = this.#stack.mount(STAR_PROTOCOL, (own) => new Star(own, peers))
+    const tree = this.#stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, this.#star, PLUMTREE))
     const allPeers = otherPeersSampler(env, peers)
     const publisher = String(env.self) // a node name may exceed the length limit for publishers
-    this.#repair = this.#stack.add(REPAIR_TAGS, (own) => new BroadcastRepair(own, publisher, tree, allPeers, REPAIR))
+    this.#repair = this.#stack.mount(
+      REPAIR_PROTOCOL,
+      (own) => new BroadcastRepair(own, publisher, tree, allPeers, REPAIR),
+    )
     this.#updates = this.#stack.add({}, (own) => new UpdateLayer(own, this.#repair, topic, onUpdate))
   }
 

@@ -1,18 +1,24 @@
 import fc from 'fast-check'
+import { envelope, type Protocol, PLUMTREE_PROTOCOL, REPAIR_PROTOCOL } from 'hearsay/protocols'
 import { describe, expect, it } from 'vitest'
 import { type Message, packet } from '../../../hearsay/src/core/message.ts'
-import { PLUMTREE_TAGS, REPAIR_TAGS, STAR_TAGS } from '../../../hearsay/src/core/tags.ts'
+import { PLUMTREE_TAGS } from '../../../hearsay/src/protocols/dissemination/plumtree/messages.ts'
+import { REPAIR_TAGS } from '../../../hearsay/src/protocols/dissemination/repair/messages.ts'
+import { STAR_TAGS } from '../protocols/star/messages.ts'
+import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 import { readPeerMessage, writePeerMessage } from './peer-wire.ts'
 
 const uint = fc.nat({ max: Number.MAX_SAFE_INTEGER })
 const bytes = fc.uint8Array({ maxLength: 200 })
 const topic = fc.string({ maxLength: 40 })
 const announcement = { id: uint, hops: fc.nat(50) }
-const single: fc.Arbitrary<Message> = fc.oneof(
+const plumtree = fc.oneof(
   fc.record({ tag: fc.constant(PLUMTREE_TAGS.gossip), ...announcement, payload: bytes }),
   fc.record({ tag: fc.constant(PLUMTREE_TAGS.ihave), messages: fc.array(fc.record(announcement), { maxLength: 64 }) }),
   fc.record({ tag: fc.constant(PLUMTREE_TAGS.graft), id: uint }, { requiredKeys: ['tag'] }),
   fc.constant({ tag: PLUMTREE_TAGS.prune }),
+)
+const repair = fc.oneof(
   fc.record({
     tag: fc.constant(REPAIR_TAGS.digest),
     logs: fc.array(fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint }), {
@@ -26,11 +32,18 @@ const single: fc.Arbitrary<Message> = fc.oneof(
     ranges: fc.array(fc.record({ origin: uint, first: uint, last: uint }), { maxLength: 9 }),
   }),
   fc.record({ tag: fc.constant(REPAIR_TAGS.publications), publications: fc.array(bytes, { maxLength: 9 }) }),
+)
+const star = fc.oneof(
   fc.record({ tag: fc.constant(STAR_TAGS.request), isHub: fc.boolean() }),
   fc.constant({ tag: STAR_TAGS.response }),
   fc.constant({ tag: STAR_TAGS.detach }),
 )
-const message = fc.oneof(
+const single = fc.oneof(
+  plumtree.map((message) => envelope<Message>(PLUMTREE_PROTOCOL as Protocol, message)),
+  repair.map((message) => envelope<Message>(REPAIR_PROTOCOL as Protocol, message)),
+  star.map((message) => envelope<Message>(STAR_PROTOCOL as Protocol, message)),
+)
+const anyMessage = fc.oneof(
   single,
   fc.array(single, { minLength: 2, maxLength: 9 }).map((parts) => packet(parts)),
 )
@@ -38,7 +51,7 @@ const message = fc.oneof(
 describe('messages between nodes', () => {
   it('survive a JSON round trip', () => {
     fc.assert(
-      fc.property(message, (sent) => {
+      fc.property(anyMessage, (sent) => {
         expect(readPeerMessage(JSON.parse(writePeerMessage(sent)))).toEqual(sent)
       }),
     )
@@ -53,22 +66,41 @@ describe('messages between nodes', () => {
   })
 
   it.each([
-    ['a missing field', { tag: PLUMTREE_TAGS.gossip, id: 1, payload: '' }],
-    ['a string in place of a number', { tag: PLUMTREE_TAGS.gossip, id: '1', hops: 0, payload: '' }],
-    ['a negative number', { tag: PLUMTREE_TAGS.graft, id: -1 }],
-    ['bytes that are not base64', { tag: REPAIR_TAGS.publications, publications: ['%'] }],
+    ['a missing field', { protocol: 'tree', message: { tag: PLUMTREE_TAGS.gossip, id: 1, payload: '' } }],
+    [
+      'a string in place of a number',
+      { protocol: 'tree', message: { tag: PLUMTREE_TAGS.gossip, id: '1', hops: 0, payload: '' } },
+    ],
+    ['a negative number', { protocol: 'tree', message: { tag: PLUMTREE_TAGS.graft, id: -1 } }],
+    [
+      'bytes that are not base64',
+      { protocol: 'repair', message: { tag: REPAIR_TAGS.publications, publications: ['%'] } },
+    ],
     [
       'more items than a layer sends',
-      { tag: REPAIR_TAGS.publications, publications: Array.from({ length: 257 }, () => '') },
+      {
+        protocol: 'repair',
+        message: { tag: REPAIR_TAGS.publications, publications: Array.from({ length: 257 }, () => '') },
+      },
     ],
-    ['a nested packet', packet([packet([{ tag: STAR_TAGS.response }])])],
-    ['an unknown tag', { tag: 1 }],
+    [
+      'a nested packet',
+      {
+        ...packet([]),
+        parts: [{ ...packet([]), parts: [{ protocol: 'star', message: { tag: STAR_TAGS.response } }] }],
+      },
+    ],
+    ['an unknown tag', { protocol: 'star', message: { tag: 9 } }],
+    ['an unknown protocol', { protocol: 'rumor', message: { tag: 0 } }],
   ])('are rejected with %s', (_name, json) => {
     expect(readPeerMessage(json)).toBeUndefined()
   })
 
   it('can be serialized again after parsing', () => {
-    const read = readPeerMessage({ tag: PLUMTREE_TAGS.gossip, id: 1, hops: 2, payload: 'AQID' }) as Message
-    expect(writePeerMessage(read)).toBe('{"tag":44,"id":1,"hops":2,"payload":"AQID"}')
+    const read = readPeerMessage({
+      protocol: 'tree',
+      message: { tag: PLUMTREE_TAGS.gossip, id: 1, hops: 2, payload: 'AQID' },
+    }) as Message
+    expect(writePeerMessage(read)).toBe('{"protocol":"tree","message":{"tag":0,"id":1,"hops":2,"payload":"AQID"}}')
   })
 })

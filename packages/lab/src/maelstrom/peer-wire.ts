@@ -1,15 +1,21 @@
 import * as v from 'valibot'
 import {
+  type Envelope,
+  envelope,
+  isEnvelope,
   type Message,
   type Packet,
   PACKET,
-  PLUMTREE_TAGS,
   type PlumtreeMessage,
-  REPAIR_TAGS,
+  PLUMTREE_PROTOCOL,
+  PLUMTREE_TAGS,
+  type Protocol,
   type RepairMessage,
-  STAR_TAGS,
-  type StarMessage,
+  REPAIR_PROTOCOL,
+  REPAIR_TAGS,
 } from 'hearsay/protocols'
+import { type StarMessage, STAR_TAGS } from '../protocols/star/messages.ts'
+import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 
 /** The maximum number of messages in one packet. */
 export const MAX_PARTS = 256
@@ -36,11 +42,13 @@ function boundedArray<T extends v.GenericSchema>(
   return v.pipe(v.array(item), v.maxLength(maxLength))
 }
 
-const single: v.GenericSchema<unknown, PlumtreeMessage | RepairMessage | StarMessage> = v.variant('tag', [
+const plumtree: v.GenericSchema<unknown, PlumtreeMessage> = v.variant('tag', [
   v.object({ tag: v.literal(PLUMTREE_TAGS.gossip), ...announcement, payload: bytes }),
   v.object({ tag: v.literal(PLUMTREE_TAGS.ihave), messages: boundedArray(v.object(announcement), MAX_ANNOUNCED) }),
   v.object({ tag: v.literal(PLUMTREE_TAGS.graft), id: v.optional(uint) }),
   v.object({ tag: v.literal(PLUMTREE_TAGS.prune) }),
+])
+const repair: v.GenericSchema<unknown, RepairMessage> = v.variant('tag', [
   v.object({
     tag: v.literal(REPAIR_TAGS.digest),
     logs: boundedArray(v.object({ topic, origin: uint, through: uint, highest: uint, floor: uint }), MAX_STATES),
@@ -52,26 +60,50 @@ const single: v.GenericSchema<unknown, PlumtreeMessage | RepairMessage | StarMes
     ranges: boundedArray(v.object({ origin: uint, first: uint, last: uint }), MAX_RANGES),
   }),
   v.object({ tag: v.literal(REPAIR_TAGS.publications), publications: boundedArray(bytes, MAX_PUBLICATIONS) }),
+])
+const star: v.GenericSchema<unknown, StarMessage> = v.variant('tag', [
   v.object({ tag: v.literal(STAR_TAGS.request), isHub: v.boolean() }),
   v.object({ tag: v.literal(STAR_TAGS.response) }),
   v.object({ tag: v.literal(STAR_TAGS.detach) }),
+])
+
+function envelopeOf<M extends Message>(
+  protocol: Protocol<M>,
+  schema: v.GenericSchema<unknown, M>,
+): v.GenericSchema<unknown, Envelope> {
+  return v.pipe(
+    v.object({ protocol: v.literal(protocol.name), message: schema }),
+    v.transform(({ message }) => envelope(protocol, message)),
+  )
+}
+
+const single = v.union([
+  envelopeOf(PLUMTREE_PROTOCOL, plumtree),
+  envelopeOf(REPAIR_PROTOCOL, repair),
+  envelopeOf(STAR_PROTOCOL, star),
 ])
 const packetOfSingles: v.GenericSchema<unknown, Packet> = v.object({
   tag: v.literal(PACKET),
   parts: boundedArray(single, MAX_PARTS),
   allowsChecksum: v.boolean(),
 })
-const message = v.union([single, packetOfSingles])
+const peerMessage = v.union([single, packetOfSingles])
 
 /** Serializes a protocol message as JSON, with bytes in base64. */
 export function writePeerMessage(sent: Message): string {
-  return JSON.stringify(sent, (_key, value: unknown) =>
+  return JSON.stringify(toJson(sent), (_key, value: unknown) =>
     value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value,
   )
 }
 
+/** Replaces each envelope's protocol with its name. */
+function toJson(sent: Message): object {
+  if (isEnvelope(sent)) return { protocol: sent.protocol.name, message: sent.message }
+  return { ...sent, parts: (sent as Packet).parts.map(toJson) }
+}
+
 /** Validates parsed JSON as a protocol message. Returns `undefined` if it is malformed or exceeds a layer's limits. */
 export function readPeerMessage(json: unknown): Message | undefined {
-  const read = v.safeParse(message, json)
+  const read = v.safeParse(peerMessage, json)
   return read.success ? read.output : undefined
 }

@@ -4,7 +4,7 @@ import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { type Agent, createAgent } from '../../index.ts'
-import { fingerprint, parseKey } from '../../../../hearsay/src/node/keyring.ts'
+import { fingerprint, parseKey } from '../../../../hearsay/src/transport/keyring.ts'
 
 const OLD = randomBytes(32).toString('base64')
 const oldName = fingerprint(parseKey(OLD))

@@ -1,4 +1,4 @@
-import type { HistoryEntry, ProbeFailure } from 'hearsay/internal'
+import type { HistoryEntry, ProbeFailure } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
 
 /** Formats a member history entry as one line, without its time. */

@@ -1,14 +1,13 @@
-import type { BrokenLink, PartitionView } from 'hearsay'
-import type { PartitionNodeEvent } from 'hearsay/internal'
+import type { PartitionEvent, BrokenLink, PartitionView } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
 
 /** Formats a partition event as one line. */
-export function describePartition(event: PartitionNodeEvent): string {
+export function describePartition(event: PartitionEvent): string {
   switch (event.type) {
     case 'partition':
       return `quorum   ${describeQuorum(event.view)}`
     case 'linkBroken':
-      return `link     ${describeLink(event.link)} ${event.isBroken ? 'is down' : 'is restored'}`
+      return `link     ${describeLink(event.link)} ${event.link.isBroken ? 'is down' : 'is restored'}`
     case 'healing': {
       const { phase, done, total } = event.progress
       return `healing  ${phase}: ${done} of ${total}`

@@ -67,8 +67,8 @@ describe('text formatters', () => {
       { type: 'partition', at: 0, view },
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'majority', missing: [] } },
       { type: 'partition', at: 0, view: { ...view, quorumStatus: 'forming' } },
-      { type: 'linkBroken', at: 0, link, isBroken: true },
-      { type: 'linkBroken', at: 0, link: { ...link, isOneWay: false }, isBroken: false },
+      { type: 'linkBroken', at: 0, link: { ...link, isBroken: true } },
+      { type: 'linkBroken', at: 0, link: { ...link, isOneWay: false, isBroken: false } },
       { type: 'healing', at: 0, progress: { phase: 'membership', done: 3, total: 5 } },
       { type: 'healed', at: 0, report },
     ]

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { errorMessage } from 'hearsay/internal/base'
 import type { EventLine } from '../../index.ts'
 import { LocalAgent } from './local-agent.ts'
 import { allSeeAllAlive, memberState, agentsSeeingFailure } from './member-state.ts'
@@ -97,7 +98,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
   reportProblem(context: string, error: unknown): void {
     this.#emitLine({
       type: 'problem',
-      message: `${context}: ${error instanceof Error ? error.message : String(error)}`,
+      message: `${context}: ${errorMessage(error)}`,
     })
   }
 

@@ -1,4 +1,5 @@
 import * as Y from 'yjs'
+import { errorMessage } from '../../base/errors.ts'
 import { type ByteReader, type ByteWriter, DecodeError, type CrdtState } from '../../protocols/state/index.ts'
 
 /** The encoding of an empty Yjs update. */
@@ -82,7 +83,7 @@ function hasChanged(doc: Y.Doc, action: () => void): boolean {
   try {
     action()
   } catch (error) {
-    throw new DecodeError(`invalid Yjs update: ${messageOf(error)}`, 0)
+    throw new DecodeError(`invalid Yjs update: ${errorMessage(error)}`, 0)
   } finally {
     doc.off('update', onUpdate)
   }
@@ -95,10 +96,6 @@ function decodeWith<T>(from: ByteReader, label: string, decode: (bytes: Uint8Arr
   try {
     return decode(bytes)
   } catch (error) {
-    return from.fail(`cannot decode ${label}: ${messageOf(error)}`)
+    return from.fail(`cannot decode ${label}: ${errorMessage(error)}`)
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

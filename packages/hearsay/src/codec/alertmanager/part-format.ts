@@ -1,7 +1,7 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import type { PartFormat, StateEntry, StatePart } from '../../protocols/membership/alertmanager/state-entry.ts'
 import { ProtobufFields, writeBytesField, writeMessageField, writeTextField } from '../protobuf.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { readNotification } from './notification.ts'
 import { readSilence } from './silence.ts'
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'
-import type { WireError } from '../wire-error.ts'
+import type { WireError } from '../../core/wire-error.ts'
 import { COMPRESS, COMPRESS_BODY, compress, inflate as read, compressIfSmaller } from './compression.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 

@@ -2,7 +2,7 @@ import { blob, type GoCodec, text, u8 } from '../msgpack/go-codecs.ts'
 import type { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue, struct } from '../msgpack/struct.ts'
 import type { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { LzwDecoder } from './lzw-decoder.ts'
 import { LzwEncoder } from './lzw-encoder.ts'
 

@@ -2,7 +2,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { CHECKSUM, CHECKSUM_SIZE, skipChecksum } from './checksum.ts'
 import { crc32 } from './crc32.ts'
 

@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '../../base/utf8.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 
 /** The first byte of a label header. */
 export const LABEL_HEADER = 244

@@ -1,4 +1,4 @@
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { CLEAR, CODES, END, FIRST_ENTRY, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
 /**
@@ -9,7 +9,6 @@ export class LzwDecoder {
   readonly #offsets = new Uint32Array(CODES)
   readonly #lengths = new Uint32Array(CODES)
   #out: Uint8Array = new Uint8Array(2048)
-  #length = 0
 
   /**
    * Returns the decompressed bytes in a new array. Data after the end code is ignored.
@@ -18,16 +17,20 @@ export class LzwDecoder {
    *   the limit
    */
   decode(data: Uint8Array, limit: number): Uint8Array {
-    this.#length = 0
     try {
-      this.#run(data, limit)
-      return this.#out.slice(0, this.#length)
+      const length = this.#run(data, limit)
+      return this.#out.slice(0, length)
     } finally {
       if (this.#out.length > MAX_RETAINED_BYTES) this.#out = new Uint8Array(MAX_RETAINED_BYTES) // release the memory used by an unusually large message
     }
   }
 
-  #run(data: Uint8Array, limit: number): void {
+  /** Returns the length of the output. */
+  #run(data: Uint8Array, limit: number): number {
+    const offsets = this.#offsets
+    const lengths = this.#lengths
+    let out = this.#out
+    let end = 0
     let bits = 0
     let bitCount = 0
     let at = 0
@@ -42,7 +45,7 @@ export class LzwDecoder {
       const code = bits & ((1 << width) - 1)
       bits >>>= width
       bitCount -= width
-      if (code === END) return
+      if (code === END) return end
       if (code === CLEAR) {
         width = MIN_WIDTH
         next = FIRST_ENTRY - 1
@@ -50,41 +53,27 @@ export class LzwDecoder {
         continue
       }
       if (previous > 0 && next < CODES) {
-        this.#offsets[next] = this.#length - previous
-        this.#lengths[next] = previous + 1
+        offsets[next] = end - previous
+        lengths[next] = previous + 1
       }
       if (code >= FIRST_ENTRY && (code > next || code >= CODES || previous === 0)) throw invalidCode()
-      previous = this.#append(code, limit)
+      previous = code < CLEAR ? 1 : (lengths[code] as number)
+      if (end + previous > limit) throw tooLarge(limit)
+      if (end + previous > out.length) out = this.#grow(end + previous)
+      if (code < CLEAR) out[end] = code
+      else copy(out, offsets[code] as number, end, previous)
+      end += previous
       if (next < CODES) next++
       if (next === 1 << width && width < MAX_WIDTH) width++
     }
   }
 
-  /** Appends the string for a code and returns its length. */
-  #append(code: number, limit: number): number {
-    const length = code < CLEAR ? 1 : (this.#lengths[code] as number)
-    if (this.#length + length > limit)
-      throw new WireError('ERR_TOO_LARGE', `decompressed data exceeds the limit of ${limit} bytes`)
-    this.#reserve(length)
-    if (code < CLEAR) this.#out[this.#length] = code
-    else this.#copy(this.#offsets[code] as number, length)
-    this.#length += length
-    return length
-  }
-
-  /** Copies byte by byte, because source and destination may overlap (the "KwKwK" case). */
-  #copy(from: number, length: number): void {
-    const out = this.#out
-    const to = this.#length
-    for (let i = 0; i < length; i++) out[to + i] = out[from + i] as number
-  }
-
-  #reserve(length: number): void {
-    const needed = this.#length + length
-    if (needed <= this.#out.length) return
+  /** Returns a larger output buffer with the same contents. */
+  #grow(needed: number): Uint8Array {
     const grown = new Uint8Array(Math.max(needed, this.#out.length * 2))
     grown.set(this.#out)
     this.#out = grown
+    return grown
   }
 }
 
@@ -92,4 +81,13 @@ const MAX_RETAINED_BYTES = 65536
 
 function invalidCode(): WireError {
   return new WireError('ERR_BAD_PACKET', 'compressed data contains an invalid code')
+}
+
+function tooLarge(limit: number): WireError {
+  return new WireError('ERR_TOO_LARGE', `decompressed data exceeds the limit of ${limit} bytes`)
+}
+
+/** Copies byte by byte, because source and destination may overlap (the "KwKwK" case). */
+function copy(bytes: Uint8Array, from: number, to: number, length: number): void {
+  for (let i = 0; i < length; i++) bytes[to + i] = bytes[from + i] as number
 }

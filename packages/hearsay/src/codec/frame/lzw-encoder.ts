@@ -1,32 +1,27 @@
-import { CLEAR, CODES, END, MIN_WIDTH } from './lzw.ts'
+import { CLEAR, CODES, END, MAX_WIDTH, MIN_WIDTH } from './lzw.ts'
 
-const SLOTS = 16384 // four times the number of codes, to keep probe sequences short
+/** The table has at least four times as many slots as entries, to keep probe sequences short. */
+const SPARE_SLOT_BITS = 2
 const MAX_RETAINED_BYTES = 131072
-const GENERATIONS = 4096 // 12 bits, above the 20 bits of a key
 
 /**
- * Produces the same bytes as Go's compress/lzw. The dictionary is a hash table in typed arrays that maps (prefix code,
- * next byte) to a code. Keys include a generation number, so the table need not be cleared between messages.
+ * Produces the same bytes as Go's compress/lzw. The dictionary is a hash table whose entries hold a prefix code (12
+ * bits), the next byte and their code (12 bits). A short message uses only the start of the table, which is then cheap
+ * to clear and stays in the CPU's cache.
  */
 export class LzwEncoder {
-  readonly #keys = new Uint32Array(SLOTS)
-  readonly #codes = new Uint16Array(SLOTS)
-  #generation = 0
+  readonly #table = new Int32Array(CODES << SPARE_SLOT_BITS)
   #out: Uint8Array = new Uint8Array(2048)
   #length = 0
   #bits = 0
   #bitCount = 0
-  #width = MIN_WIDTH
-  /** The most recently assigned code, which is 257 after a clear. */
-  #last = END
 
   /** Compresses `data`. The result is valid until the next call. */
   encode(data: Uint8Array): Uint8Array {
     this.#start(data.length)
-    this.#emit(CLEAR)
-    if (data.length > 0) this.#emitData(data)
-    this.#emit(END)
-    if (this.#bitCount > 0) this.#out[this.#length++] = this.#bits & 255
+    this.#emit(CLEAR, MIN_WIDTH)
+    this.#emit(END, data.length > 0 ? this.#emitData(data) : MIN_WIDTH)
+    if (this.#bitCount > 0) this.#out[this.#length++] = this.#bits
     return this.#out.subarray(0, this.#length)
   }
 
@@ -37,73 +32,50 @@ export class LzwEncoder {
     this.#length = 0
     this.#bits = 0
     this.#bitCount = 0
-    this.#reset()
   }
 
-  #emitData(data: Uint8Array): void {
+  /** Returns the width of the next code. */
+  #emitData(data: Uint8Array): number {
+    const slotBits = Math.min(32 - Math.clz32(data.length), MAX_WIDTH) + SPARE_SLOT_BITS
+    const mask = (1 << slotBits) - 1
+    const table = this.#table.fill(0, 0, mask + 1)
+    let width = MIN_WIDTH
+    let last = END // the most recently assigned code
     let prefix = data[0] as number
-    for (let i = 1; i < data.length; i++) {
-      const byte = data[i] as number
-      const key = this.#keyOf(prefix, byte)
-      const slot = this.#find(key)
-      if (this.#keys[slot] === key) {
-        prefix = this.#codes[slot] as number
+    for (let i = 1; i <= data.length; i++) {
+      const byte = i < data.length ? (data[i] as number) : 0
+      const key = (prefix << 8) | byte
+      let slot = Math.imul(key, 0x9e3779b1) >>> (32 - slotBits)
+      let entry = table[slot] as number
+      while (entry !== 0 && entry >>> MAX_WIDTH !== key) {
+        slot = (slot + 1) & mask
+        entry = table[slot] as number
+      }
+      if (entry !== 0 && i < data.length) {
+        prefix = entry & (CODES - 1)
         continue
       }
-      this.#emit(prefix)
+      this.#emit(prefix, width)
       prefix = byte
-      if (this.#count()) this.#store(slot, key)
+      table[slot] = (key << MAX_WIDTH) | ++last
+      if (last === CODES - 1) {
+        this.#emit(CLEAR, width)
+        table.fill(0)
+        last = END
+        width = MIN_WIDTH
+      } else if (last === 1 << width) width++
     }
-    this.#emit(prefix)
-    this.#count()
+    return width
   }
 
-  /** Accounts for an emitted code and clears the table if it is full. Returns whether an entry can be added. */
-  #count(): boolean {
-    this.#last++
-    if (this.#last === CODES - 1) {
-      this.#emit(CLEAR)
-      this.#reset()
-      return false
-    }
-    if (this.#last === 1 << this.#width) this.#width++
-    return true
-  }
-
-  #reset(): void {
-    this.#last = END
-    this.#width = MIN_WIDTH
-    this.#generation++
-    if (this.#generation === GENERATIONS) {
-      this.#keys.fill(0)
-      this.#generation = 1
-    }
-  }
-
-  #keyOf(prefix: number, byte: number): number {
-    return ((this.#generation << 20) | (prefix << 8) | byte) >>> 0
-  }
-
-  /** Returns the key's slot, or the slot to insert it into. Slots from other generations count as free. */
-  #find(key: number): number {
-    let slot = (Math.imul(key, 0x9e3779b1) >>> 18) & (SLOTS - 1)
-    while (this.#keys[slot] !== key && (this.#keys[slot] as number) >>> 20 === this.#generation)
-      slot = (slot + 1) & (SLOTS - 1)
-    return slot
-  }
-
-  #store(slot: number, key: number): void {
-    this.#keys[slot] = key
-    this.#codes[slot] = this.#last
-  }
-
-  #emit(code: number): void {
-    this.#bits |= code << this.#bitCount
-    this.#bitCount += this.#width
-    while (this.#bitCount >= 8) {
-      this.#out[this.#length++] = this.#bits & 255
-      this.#bits >>>= 8
-      this.#bitCount -= 8
-    }
+  /** A code completes one or two bytes. The second is written either way, which avoids a branch. */
+  #emit(code: number, width: number): void {
+    const bits = this.#bits | (code << this.#bitCount)
+    const count = this.#bitCount + width
+    this.#out[this.#length] = bits
+    this.#out[this.#length + 1] = bits >> 8
+    this.#length += count >> 3
+    this.#bits = bits >> (count & ~7)
+    this.#bitCount = count & 7
   }
 }

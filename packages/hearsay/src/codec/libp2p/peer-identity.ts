@@ -1,6 +1,6 @@
 import { WireType } from '@bufbuild/protobuf/wire'
 import { sha256 } from '../../base/sha256.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { ProtobufFields } from '../protobuf.ts'
 
 /** libp2p's key types (libp2p/specs, peer-ids). */

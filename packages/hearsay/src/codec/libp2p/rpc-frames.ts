@@ -1,6 +1,6 @@
 import { varintLength } from '../../base/varint.ts'
 import type { Rpc } from '../../protocols/dissemination/pubsub/messages.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { decodeRpc, RPC_LIMITS, type RpcLimits } from './rpc-reader.ts'
 import { encodeRpc } from './rpc-writer.ts'
 

@@ -1,17 +1,17 @@
 import { WireType } from '@bufbuild/protobuf/wire'
-import { PUBSUB_TAGS } from '../../core/tags.ts'
-import type {
-  Control,
-  Graft,
-  IdList,
-  IHave,
-  PeerInfo,
-  Prune,
-  Rpc,
-  Subscription,
-  PubSubMessage,
+import {
+  type Control,
+  type Graft,
+  type IdList,
+  type IHave,
+  type PeerInfo,
+  type Prune,
+  PUBSUB_TAGS,
+  type PubSubMessage,
+  type Rpc,
+  type Subscription,
 } from '../../protocols/dissemination/pubsub/messages.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { ProtobufFields } from '../protobuf.ts'
 import { CONTROL, ID_LIST, IHAVE, MESSAGE, PEER_INFO, PRUNE, RPC, SUBSCRIPTION } from './rpc-fields.ts'
 

@@ -2,7 +2,7 @@ import { varintLength } from '../../base/varint.ts'
 import { utf8Length } from '../../base/utf8.ts'
 import type { Control, Rpc, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
 
-/** Returns the size of `encodeRpc(rpc)` without encoding it. */
+/** Returns the size of a GossipSub RPC in libp2p's wire format, in bytes, without encoding it. */
 export function sizeOfRpc({ subscriptions = [], publish = [], control }: Rpc): number {
   let size = 0
   for (const { isOn, topic } of subscriptions) size += field((isOn === undefined ? 0 : 2) + text(topic))

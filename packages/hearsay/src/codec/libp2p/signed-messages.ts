@@ -1,3 +1,4 @@
+import { sameBytes } from '../../base/bytes.ts'
 import {
   idFromPublisher,
   idFromBytes,
@@ -63,7 +64,7 @@ export function validateSigned(message: PubSubMessage, { verify }: Pick<Signer, 
 function publisherKey(from: Uint8Array, suppliedKey: Uint8Array | undefined): PublicKey | undefined {
   try {
     const key = suppliedKey ?? keyInPeerId(from)
-    if (key === undefined || !isEqual(peerIdFromKey(key), from)) return undefined
+    if (key === undefined || !sameBytes(peerIdFromKey(key), from)) return undefined
     return decodePublicKey(key)
   } catch {
     return undefined // malformed key or peer id
@@ -73,10 +74,6 @@ function publisherKey(from: Uint8Array, suppliedKey: Uint8Array | undefined): Pu
 function idFromKey({ from, key, seqno }: PubSubMessage): MessageId {
   const publisher = key ?? (from && keyInPeerId(from)) ?? EMPTY
   return idFromBytes(publisher) + idFromBytes(seqno ?? EMPTY)
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
 const EMPTY = new Uint8Array(0)

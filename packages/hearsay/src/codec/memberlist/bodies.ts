@@ -1,4 +1,4 @@
-import { blob, bool, int, text, u16, u32 } from '../msgpack/go-codecs.ts'
+import { blob, bool, int, sharedBlob, text, u16, u32 } from '../msgpack/go-codecs.ts'
 import { struct, type Struct } from '../msgpack/struct.ts'
 
 /**
@@ -117,10 +117,10 @@ export interface AliveBody {
 export const ALIVE: Struct<AliveBody> = struct<AliveBody>([
   ['Incarnation', u32],
   ['Node', text],
-  ['Addr', blob],
+  ['Addr', sharedBlob],
   ['Port', u16],
-  ['Meta', blob],
-  ['Vsn', blob],
+  ['Meta', sharedBlob],
+  ['Vsn', sharedBlob],
 ])
 
 /** The header of a push/pull (type 6). */
@@ -151,12 +151,12 @@ export interface PushPullNode {
 /** The codec for one member in a push/pull. */
 export const PUSH_PULL_NODE: Struct<PushPullNode> = struct<PushPullNode>([
   ['Name', text],
-  ['Addr', blob],
+  ['Addr', sharedBlob],
   ['Port', u16],
-  ['Meta', blob],
+  ['Meta', sharedBlob],
   ['Incarnation', u32],
   ['State', int],
-  ['Vsn', blob],
+  ['Vsn', sharedBlob],
 ])
 
 /** The header of a user message (type 8) on a stream. In a datagram there is no header. */
@@ -166,15 +166,3 @@ export interface UserHeader {
 
 /** The codec for a user message header. */
 export const USER_HEADER: Struct<UserHeader> = struct<UserHeader>([['UserMsgLen', int]])
-
-/** The body of a heartbeat (type 0x68), a hearsay extension. `Life` is the sender's instance id. */
-export interface HeartbeatBody {
-  Life: number
-  SeqNo: number
-}
-
-/** The codec for a heartbeat. */
-export const HEARTBEAT: Struct<HeartbeatBody> = struct<HeartbeatBody>([
-  ['Life', u32],
-  ['SeqNo', u32],
-])

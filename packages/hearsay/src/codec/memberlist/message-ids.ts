@@ -1,9 +1,4 @@
-/**
- * The type byte of each message. The compound, compress and checksum types are in frame/.
- *
- * `heartbeat` ("h", also the first byte of a persistent connection) and `native` ("n") are hearsay extensions, far
- * above memberlist's sequential numbers. They are sent only to members that advertise support (docs/reference/wire.md).
- */
+/** The type byte of each message. The compound, compress and checksum types are in frame/. */
 export const WIRE_IDS = {
   ping: 0,
   indirectPing: 1,
@@ -15,6 +10,6 @@ export const WIRE_IDS = {
   user: 8,
   nack: 11,
   err: 13,
-  heartbeat: 0x68,
+  /** hearsay's own datagrams ("n"), far above memberlist's numbers. They are sent only to hearsay members. */
   native: 0x6e,
 } as const

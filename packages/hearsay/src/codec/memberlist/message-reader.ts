@@ -1,6 +1,4 @@
 import type { Message } from '../../core/message.ts'
-import { HEARTBEAT_TAGS, SWIM_TAGS } from '../../core/tags.ts'
-import type { Heartbeat } from '../../protocols/detection/phi/heartbeats/messages.ts'
 import {
   type Ack,
   type Alive,
@@ -15,33 +13,22 @@ import {
   type StreamAck,
   type StreamPing,
   type Suspect,
+  SWIM_TAGS,
   type UserData,
 } from '../../protocols/membership/swim/messages.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
-import { readNative } from '../native/native-messages.ts'
 import { SERF_IDS } from '../serf/bodies.ts'
 import { readSerfMessage, readSerfState } from '../serf/to-message.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import type { WireOptions } from '../wire-options.ts'
 import { Addresses } from './addresses.ts'
-import {
-  ACCUSATION,
-  ACK,
-  ALIVE,
-  ERR,
-  HEARTBEAT,
-  INDIRECT_PING,
-  NACK,
-  PING,
-  type PushPullNode,
-  SUSPECT,
-} from './bodies.ts'
+import { ACCUSATION, ACK, ALIVE, ERR, INDIRECT_PING, NACK, PING, type PushPullNode, SUSPECT } from './bodies.ts'
 import { WIRE_IDS } from './message-ids.ts'
 import { VersionsReader } from './versions.ts'
 
 /**
- * Decodes memberlist's structs into messages. Results do not share memory with the input, except for application
- * payloads in hearsay's native messages. Every method throws `WireError` on invalid input.
+ * Decodes memberlist's structs into messages. Results do not share memory with the input. Every method
+ * throws `WireError` on invalid input.
  */
 export class MessageReader {
   readonly addresses: Addresses
@@ -74,10 +61,6 @@ export class MessageReader {
         return this.#alive(reader)
       case WIRE_IDS.dead:
         return toDead(reader)
-      case WIRE_IDS.heartbeat:
-        return toHeartbeat(reader)
-      case WIRE_IDS.native:
-        return readNative(reader.bytes, this.addresses, reader.at, reader.end)
       case WIRE_IDS.user:
         return this.readUser(reader.take(reader.remaining))
       default:
@@ -212,11 +195,6 @@ function toSuspect(reader: MsgpackReader): Suspect {
 function toDead(reader: MsgpackReader): Dead {
   const body = ACCUSATION.read(reader)
   return { tag: SWIM_TAGS.dead, incarnation: body.Incarnation, node: body.Node, from: body.From }
-}
-
-function toHeartbeat(reader: MsgpackReader): Heartbeat {
-  const body = HEARTBEAT.read(reader)
-  return { tag: HEARTBEAT_TAGS.heartbeat, instanceId: body.Life, sequence: body.SeqNo }
 }
 
 /** An absent string is encoded as an empty one. */

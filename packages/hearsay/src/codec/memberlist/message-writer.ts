@@ -1,8 +1,6 @@
 import type { Address } from '../../core/address-book.ts'
 import type { Message } from '../../core/message.ts'
-import { HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../../core/tags.ts'
-import type { Heartbeat } from '../../protocols/detection/phi/heartbeats/messages.ts'
-import type { SerfMessage } from '../../protocols/membership/serf/messages.ts'
+import { SERF_TAGS, type SerfMessage } from '../../protocols/membership/serf/messages.ts'
 import {
   type Alive,
   type Dead,
@@ -14,9 +12,9 @@ import {
   type PushPullReply,
   type StreamPing,
   type Suspect,
+  SWIM_TAGS,
   type SwimMessage,
 } from '../../protocols/membership/swim/messages.ts'
-import { isNative, writeNative } from '../native/native-messages.ts'
 import { NO_BYTES } from '../msgpack/reader.ts'
 import type { Sink } from '../msgpack/sink.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'
@@ -36,7 +34,6 @@ import {
   ACK,
   ALIVE,
   ERR,
-  HEARTBEAT,
   INDIRECT_PING,
   NACK,
   PING,
@@ -62,7 +59,7 @@ export class MessageWriter {
    * @throws RangeError if the message is not allowed in a datagram, or has values that would crash a peer
    */
   writeDatagram(sink: Sink, message: Message): void {
-    const known = message as SwimMessage | SerfMessage | Heartbeat
+    const known = message as SwimMessage | SerfMessage
     switch (known.tag) {
       case SWIM_TAGS.ping:
         return this.#ping(sink, known)
@@ -80,11 +77,9 @@ export class MessageWriter {
         return writeDead(sink, known)
       case SWIM_TAGS.alive:
         return this.#alive(sink, known)
-      case HEARTBEAT_TAGS.heartbeat:
-        sink.byte(WIRE_IDS.heartbeat)
-        return HEARTBEAT.write(sink, { Life: known.instanceId, SeqNo: known.sequence })
       default:
-        return this.#other(sink, known)
+        sink.byte(WIRE_IDS.user)
+        if (!writeUserPayload(sink, known, this.#addresses)) throw misplaced(message, 'datagram')
     }
   }
 
@@ -113,16 +108,6 @@ export class MessageWriter {
         USER_HEADER.write(writer, { UserMsgLen: this.#inner.length })
         writer.raw(this.#inner.view())
     }
-  }
-
-  #other(sink: Sink, message: Message): void {
-    if (isNative(message)) {
-      sink.byte(WIRE_IDS.native)
-      return writeNative(sink, message, this.#addresses)
-    }
-    sink.byte(WIRE_IDS.user)
-    if (!writeUserPayload(sink, message as SwimMessage | SerfMessage, this.#addresses))
-      throw misplaced(message, 'datagram')
   }
 
   #ping(sink: Sink, message: Ping | StreamPing): void {

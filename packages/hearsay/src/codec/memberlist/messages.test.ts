@@ -4,19 +4,24 @@ import {
   ARBITRARY_BOOK,
   foreignDatagrams,
   optionsWith,
-  nativeDatagrams,
   swimDatagrams,
 } from '../../../../../test/support/arbitrary-messages.ts'
 import { AddressBook } from '../../core/address-book.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
-import { HEARTBEAT_TAGS, SERF_TAGS, SWIM_TAGS } from '../../core/tags.ts'
-import type { Ack, Alive, PushPull, UserData } from '../../protocols/membership/swim/messages.ts'
+import { SERF_TAGS } from '../../protocols/membership/serf/messages.ts'
+import {
+  type Ack,
+  type Alive,
+  type PushPull,
+  SWIM_TAGS,
+  type UserData,
+} from '../../protocols/membership/swim/messages.ts'
 import { blob } from '../msgpack/go-codecs.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue } from '../msgpack/struct.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { Addresses } from './addresses.ts'
 import { ALIVE, PUSH_PULL_NODE, PING } from './bodies.ts'
 import { WIRE_IDS } from './message-ids.ts'
@@ -50,14 +55,14 @@ function aliveAt(Addr: Uint8Array, Port = 7946, Vsn = new Uint8Array(0)): Uint8A
 describe('datagram messages', () => {
   it('round-trip', () => {
     fc.assert(
-      fc.property(fc.oneof(swimDatagrams, nativeDatagrams, foreignDatagrams), (message) => {
+      fc.property(fc.oneof(swimDatagrams, foreignDatagrams), (message) => {
         expect(decode(encode(message))).toEqual(message)
       }),
       { numRuns: 500 },
     )
   })
 
-  it('do not share memory with the input, except for hearsay’s native messages', () => {
+  it('do not share memory with the input', () => {
     fc.assert(
       fc.property(fc.oneof(swimDatagrams, foreignDatagrams), (message) => {
         const bytes = encode(message)
@@ -88,7 +93,7 @@ describe('datagram messages', () => {
 
   it('are rejected if truncated anywhere, except for user data, which has no length field', () => {
     fc.assert(
-      fc.property(fc.oneof(swimDatagrams, nativeDatagrams), fc.nat(), (message, cut) => {
+      fc.property(swimDatagrams, fc.nat(), (message, cut) => {
         const bytes = encode(message)
         expect(() => decode(bytes.subarray(0, cut % bytes.length))).toThrow(WireError)
       }),
@@ -97,19 +102,15 @@ describe('datagram messages', () => {
 
   it('decode when mutated, or throw a WireError', () => {
     fc.assert(
-      fc.property(
-        fc.oneof(swimDatagrams, nativeDatagrams),
-        fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),
-        (message, edits) => {
-          const bytes = encode(message)
-          for (const [at, value] of edits) bytes[at % bytes.length] = value
-          try {
-            decode(bytes)
-          } catch (error) {
-            expect(error).toBeInstanceOf(WireError)
-          }
-        },
-      ),
+      fc.property(swimDatagrams, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), (message, edits) => {
+        const bytes = encode(message)
+        for (const [at, value] of edits) bytes[at % bytes.length] = value
+        try {
+          decode(bytes)
+        } catch (error) {
+          expect(error).toBeInstanceOf(WireError)
+        }
+      }),
       { numRuns: 1000 },
     )
   })
@@ -119,13 +120,8 @@ describe('datagram messages', () => {
     expect(Buffer.from(bytes).toString('hex')).toBe('0082a44e6f6465a178a55365714e6f05')
   })
 
-  it('encode a heartbeat as documented in the wire reference', () => {
-    const bytes = encode({ tag: HEARTBEAT_TAGS.heartbeat, instanceId: 0xfeedbeef, sequence: 300 } as Message)
-    expect(Buffer.from(bytes).toString('hex')).toBe('6882a44c696665cefeedbeefa55365714e6fcd012c')
-  })
-
   it('are rejected if their type is not allowed in a datagram', () => {
-    for (const id of [WIRE_IDS.pushPull, WIRE_IDS.err, 7, 9, 10, 12, 14, 0x67, 0x69, 244])
+    for (const id of [WIRE_IDS.pushPull, WIRE_IDS.err, 7, 9, 10, 12, 14, 0x67, 0x68, 0x69, 0x6e, 244])
       expect(() => decode(Uint8Array.of(id, 0x80))).toThrow('is not allowed in a datagram')
     expect(() => decode(new Uint8Array(0))).toThrow(WireError)
   })

@@ -1,4 +1,4 @@
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import type { GoCodec } from './go-codecs.ts'
 import { isMap, type MsgpackReader, truncated } from './reader.ts'
 

@@ -67,6 +67,9 @@ export const blob: GoCodec<Uint8Array> = {
   isEmpty: (value) => value.length === 0,
 }
 
+/** Like {@link blob}, for values that recur and are never modified. Equal values may be the same object. */
+export const sharedBlob: GoCodec<Uint8Array> = { ...blob, read: (reader) => reader.blob(true) }
+
 function unsigned(max: number): GoCodec<number> {
   return {
     zero: 0,

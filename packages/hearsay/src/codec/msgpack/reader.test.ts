@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { encodeUtf8 } from '../../base/utf8.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { NO_BYTES, MsgpackReader } from './reader.ts'
 
 type Read = (reader: MsgpackReader) => unknown

@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../base/utf8.ts'
-import { WireError } from '../wire-error.ts'
-import { TextCache } from './text-cache.ts'
+import { WireError } from '../../core/wire-error.ts'
+import { BytesCache, TextCache } from './text-cache.ts'
 
 /**
  * The decoded value of an absent or nil byte string. It is encoded as nil, whereas any other empty array is encoded as
@@ -13,6 +13,7 @@ export const NIL = 0xc0
 const TWO_32 = 0x100000000
 /** Shared by all readers in the process, because they see the same names. */
 const texts = new TextCache()
+const sharedBlobs = new BytesCache()
 
 /**
  * Reads msgpack as leniently as memberlist and Serf do: raw, str and bin are interchangeable, nil is the zero value of
@@ -121,8 +122,9 @@ export class MsgpackReader {
   /**
    * Reads a copy of a byte string from any raw, str or bin form, or from an array or map of byte values. nil is
    * {@link NO_BYTES}.
+   * @param isShared - Whether the copy may be one that an earlier call returned, so that it must not be modified.
    */
-  blob(): Uint8Array {
+  blob(isShared = false): Uint8Array {
     if (this.nil()) return NO_BYTES
     const lead = this.peek()
     if (isArray(lead)) return this.#byteItems(this.arrayHeader())
@@ -130,7 +132,7 @@ export class MsgpackReader {
     const length = this.rawHeader()
     const start = this.at
     this.#advance(length)
-    return copyOf(this.bytes, start, length)
+    return isShared && length > 0 ? sharedBlobs.get(this.bytes, start, length) : copyOf(this.bytes, start, length)
   }
 
   /** Returns a view of the next `length` bytes. */

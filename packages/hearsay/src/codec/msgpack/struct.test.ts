@@ -1,7 +1,7 @@
 import { decode, encode } from '@msgpack/msgpack'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { listOf, mapOf, NO_ENTRIES, NO_ITEMS, nullable } from './containers.ts'
 import { blob, bool, float, int, type GoCodec, lamport, text, u16, u32, u8 } from './go-codecs.ts'
 import { NO_BYTES, MsgpackReader } from './reader.ts'

@@ -1,11 +1,11 @@
 import { decodeUtf8 } from '../../base/utf8.ts'
 
-const SLOTS = 1024
+const SLOTS = 8192
 const MAX_LENGTH = 48
 
 /**
  * Interns short ASCII strings by their bytes. The same node names appear in every message, so most lookups avoid an
- * allocation, and interned strings are faster as map keys. Holds at most 1024 strings of up to 48 characters. A slot
+ * allocation, and interned strings are faster as map keys. Holds at most 8192 strings of up to 48 characters. A slot
  * collision only costs time.
  */
 export class TextCache {
@@ -41,4 +41,28 @@ function isSame(text: string, bytes: Uint8Array, start: number, length: number):
   if (text.length !== length) return false
   for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false
   return true
+}
+
+const MAX_SHARED_BYTES = 256
+
+/**
+ * Like {@link TextCache}, for byte strings that are never modified. Each member list repeats the metadata of all members,
+ * and the nodes of a virtual cluster can share one copy.
+ */
+export class BytesCache {
+  readonly #slots = new Map<number, Uint8Array>()
+
+  /** Returns a copy of the `length` bytes at `start`, which other callers may also hold. */
+  get(bytes: Uint8Array, start: number, length: number): Uint8Array {
+    let hash = length
+    for (let i = start; i < start + length; i++) hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193)
+    const cached = this.#slots.get(hash >> 1)
+    let same = 0
+    if (cached?.length === length) while (same < length && cached[same] === bytes[start + same]) same++
+    if (cached?.length === length && same === length) return cached
+    const copy = new Uint8Array(bytes.subarray(start, start + length))
+    if (this.#slots.size === SLOTS) this.#slots.clear()
+    if (length <= MAX_SHARED_BYTES) this.#slots.set(hash >> 1, copy)
+    return copy
+  }
 }

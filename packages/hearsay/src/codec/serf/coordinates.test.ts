@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checkCoordinateBytes } from '../../../../../test/vectors/check-coordinate-vectors.ts'
 import { origin } from '../../protocols/membership/coordinates/coordinate.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { coordinateCodec, decodeCoordinate, encodeCoordinate } from './coordinates.ts'
 
 describe('a coordinate on the wire', () => {

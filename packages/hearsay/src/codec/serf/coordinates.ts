@@ -2,7 +2,7 @@ import type { Coordinate } from '../../protocols/membership/coordinates/coordina
 import type { CoordinateCodec } from '../../protocols/membership/coordinates/coordinates.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { MsgpackWriter } from '../msgpack/writer.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { COORDINATE, type CoordinateBody } from './bodies.ts'
 
 /** The first byte of an ack's payload. */

@@ -6,7 +6,7 @@ import { AddressBook } from '../../core/address-book.ts'
 import type { Message } from '../../core/message.ts'
 import type { Relay } from '../../protocols/membership/serf/messages.ts'
 import { PacketCodec } from '../packet-codec.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { decodeKeyResponse, decodeKeyRequest, encodeKeyResponse, encodeKeyRequest } from './key-messages.ts'
 import { decodeNameHolder, encodeNameHolder } from './name-holder.ts'
 

@@ -3,7 +3,7 @@ import { listOf } from '../msgpack/containers.ts'
 import { text } from '../msgpack/go-codecs.ts'
 import { MsgpackReader } from '../msgpack/reader.ts'
 import { encodeValue, struct, type Struct } from '../msgpack/struct.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 
 /** The first byte of a filter. */
 const FILTER_IDS = { nodes: 0, tag: 1 } as const

@@ -1,13 +1,13 @@
 import type { Message } from '../../core/message.ts'
-import { SERF_TAGS } from '../../core/tags.ts'
-import type {
-  JoinIntent,
-  LeaveIntent,
-  Query,
-  QueryResponse,
-  Relay,
-  SerfState,
-  UserEvent,
+import {
+  type JoinIntent,
+  type LeaveIntent,
+  type Query,
+  type QueryResponse,
+  type Relay,
+  SERF_TAGS,
+  type SerfState,
+  type UserEvent,
 } from '../../protocols/membership/serf/messages.ts'
 import type { Addresses } from '../memberlist/addresses.ts'
 import type { MsgpackReader } from '../msgpack/reader.ts'

@@ -1,6 +1,10 @@
 import type { Message } from '../../core/message.ts'
-import { SWIM_TAGS } from '../../core/tags.ts'
-import type { MemberRecord, PushPull, PushPullReply } from '../../protocols/membership/swim/messages.ts'
+import {
+  type MemberRecord,
+  type PushPull,
+  type PushPullReply,
+  SWIM_TAGS,
+} from '../../protocols/membership/swim/messages.ts'
 import {
   PUSH_PULL_HEADER,
   PUSH_PULL_NODE,
@@ -11,7 +15,7 @@ import {
 import type { MessageReader } from '../memberlist/message-reader.ts'
 import { MAX_ITEMS } from '../msgpack/containers.ts'
 import type { MsgpackReader } from '../msgpack/reader.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { ValueReader } from './value-reader.ts'
 import type { StreamBuffer } from './stream-buffer.ts'
 

@@ -3,7 +3,7 @@ import { COMPRESS, inflate, STREAM_INFLATED_LIMIT } from '../frame/compression.t
 import { type MessageReader, readRefusal, readStreamAck } from '../memberlist/message-reader.ts'
 import { WIRE_IDS } from '../memberlist/message-ids.ts'
 import { type MsgpackReader, truncated } from '../msgpack/reader.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import { type BodyParser, MAX_USER_BYTES, PushPullParser, StructParser, UserParser } from './body-parser.ts'
 import { StreamBuffer } from './stream-buffer.ts'
 

@@ -1,4 +1,4 @@
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 
 /** The maximum size of a stream, equal to the limit on decompressed data. */
 export const MAX_STREAM = 41_943_040

@@ -1,7 +1,7 @@
 import type { Message } from '../../core/message.ts'
 import { LABEL_HEADER, skipLabel } from '../frame/label.ts'
 import { truncated } from '../msgpack/reader.ts'
-import { WireError } from '../wire-error.ts'
+import { WireError } from '../../core/wire-error.ts'
 import type { WireCipher } from '../wire-options.ts'
 import type { BodyParser } from './body-parser.ts'
 import { parserFor, parseWhole, type StreamContext } from './plain-parser.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../base/rng.ts'
-import { ReceivedIds, phaseOf, MessageIds } from './message-ids.ts'
+import { ReceivedIds, MessageIds } from './message-ids.ts'
 
 function createIds(seed: number): MessageIds {
   const rng = new Rng(seed)
@@ -14,7 +14,6 @@ describe('MessageIds', () => {
     expect(ids.every(Number.isSafeInteger)).toBe(true)
     expect(new Set([...ids, ...Array.from({ length: 1000 }, () => b.next())]).size).toBe(301_000)
     expect(ids.filter((id, i) => i > 0 && id !== (ids[i - 1] as number) + 1).length).toBe(2)
-    expect(phaseOf(ids[1] as number)).toBe(phaseOf(ids[0] as number) + 1)
   })
 })
 

@@ -22,10 +22,9 @@ export class MessageIds {
   }
 }
 
-/** Returns a number that increases by one with each message of a source and starts at an arbitrary offset. */
-export function phaseOf(id: number): number {
-  const source = Math.floor(id / IDS_PER_SOURCE)
-  return (source + (id - source * IDS_PER_SOURCE)) & 0x3fffffff
+/** Returns whether both messages have the same source, which sent `id` before `other`. */
+export function precedes(id: number, other: number): boolean {
+  return id < other && Math.floor(id / IDS_PER_SOURCE) === Math.floor(other / IDS_PER_SOURCE)
 }
 
 interface Source {

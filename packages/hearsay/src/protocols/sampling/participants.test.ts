@@ -6,9 +6,9 @@ import type { MemberView, NeighborEvent } from '../../core/ports.ts'
 import { RecordingEnv } from '../../core/recording-env.ts'
 import { Participants } from './participants.ts'
 
-function memberEvent(type: string, peer: number, incarnation: number): LayerEvent {
+function memberEvent(type: string, peer: number, incarnation: number, node = `n${peer}`): LayerEvent {
   const member: MemberView = {
-    node: `n${peer}`,
+    node,
     peer: peer as PeerId,
     meta: new Uint8Array(0),
     versions: [],
@@ -46,6 +46,16 @@ describe('Participants', () => {
         expect(new Set(layer.sample(3)).size).toBe(Math.min(3, expected.size))
       }),
     )
+  })
+
+  it('replaces a member when a new name appears on its address, and ignores the old name’s departure', () => {
+    const [layer, env] = participants(true)
+    const named = (type: string, node: string): LayerEvent => memberEvent(type, 1, 0, node)
+    for (const event of [named('member-joined', 'old'), named('member-joined', 'new'), named('member-gone', 'old')])
+      layer.onEvent(event)
+    expect([layer.neighbors, layer.nameOf(1 as PeerId)]).toEqual([[1], 'new'])
+    expect([layer.peerOf('old'), layer.peerOf('new')]).toEqual([undefined, 1])
+    expect((env.takeEvents() as NeighborEvent[]).map(({ isUp }) => isUp)).toEqual([true, false, true])
   })
 
   it('samples uniformly, and returns nothing when there are no participants', () => {

@@ -2,7 +2,7 @@ import { randomInt } from '../../base/rng.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import type { Layer } from '../../core/layer.ts'
-import type { MembershipEvent, MemberView, NeighborEvent, PeerSampler } from '../../core/ports.ts'
+import type { MembershipEvent, MemberView, NeighborEvent, Peers } from '../../core/ports.ts'
 import type { Contacts } from './contacts.ts'
 
 /** Options for {@link Participants}. */
@@ -17,18 +17,18 @@ export interface ParticipantsOptions {
 }
 
 /**
- * Tracks the live members that participate in a feature, so that the layers above know which peers they can contact. It
- * sits below those layers so that it sees membership events first. It sends no messages.
+ * Implements {@link Peers} for a stack that is assembled by hand, as in a simulation. (On a node, the kernel provides
+ * that port.) It sits below the layers that use it so that it sees membership events first. It sends no messages.
  *
  * @example
  * const participants = new Participants(env)
  */
-export class Participants implements Layer, Contacts, PeerSampler {
+export class Participants implements Layer, Contacts, Peers {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-updated', 'member-gone']
   readonly #env: Env
   readonly #options: ParticipantsOptions
   readonly #peers: PeerId[] = []
-  readonly #indexes = new Map<PeerId, number>()
+  readonly #entries = new Map<PeerId, { readonly name: string; index: number }>()
   /** Keyed by member name, because a member can reappear at a different address. */
   readonly #peersByName = new Map<string, PeerId>()
 
@@ -46,13 +46,16 @@ export class Participants implements Layer, Contacts, PeerSampler {
     return this.#peers
   }
 
-  /** The other participants, keyed by member name. */
-  get byName(): ReadonlyMap<string, PeerId> {
-    return this.#peersByName
+  nameOf(peer: PeerId): string | undefined {
+    return this.#entries.get(peer)?.name
+  }
+
+  peerOf(name: string): PeerId | undefined {
+    return this.#peersByName.get(name)
   }
 
   includes(peer: PeerId): boolean {
-    return this.#indexes.has(peer)
+    return this.#entries.has(peer)
   }
 
   randomLive(): PeerId | undefined {
@@ -74,36 +77,33 @@ export class Participants implements Layer, Contacts, PeerSampler {
 
   onEvent(event: LayerEvent): void {
     const memberEvent = event as MembershipEvent
-    if (memberEvent.type === 'member-gone') this.#removeByName(memberEvent.member.node)
+    if (memberEvent.type === 'member-gone') this.#remove(this.peerOf(memberEvent.member.node))
     else if (memberEvent.type === 'member-joined' || memberEvent.type === 'member-updated')
       this.#update(memberEvent.member)
   }
 
   #update(member: MemberView): void {
     const { node, peer } = member
-    if (peer !== this.#peersByName.get(node)) this.#removeByName(node)
-    if (this.#options.isParticipant?.(member) === false) this.#removeByName(node)
-    else if (peer !== this.#env.self && !this.#indexes.has(peer)) {
-      this.#peersByName.set(node, peer)
-      this.#indexes.set(peer, this.#peers.push(peer) - 1)
-      this.#emitNeighborEvent(peer, true)
-    }
+    const isParticipant = peer !== this.#env.self && this.#options.isParticipant?.(member) !== false
+    if (isParticipant && peer === this.peerOf(node)) return
+    this.#remove(this.peerOf(node))
+    this.#remove(peer) // a new name on an old address replaces the old member
+    if (!isParticipant) return
+    this.#peersByName.set(node, peer)
+    this.#entries.set(peer, { name: node, index: this.#peers.push(peer) - 1 })
+    this.#emitNeighborEvent(peer, true)
   }
 
-  #removeByName(node: string): void {
-    const peer = this.#peersByName.get(node)
-    this.#peersByName.delete(node)
-    if (peer !== undefined) this.#remove(peer)
-  }
-
-  #remove(peer: PeerId): void {
-    const index = this.#indexes.get(peer)
-    if (index === undefined) return
-    this.#indexes.delete(peer)
+  #remove(peer: PeerId | undefined): void {
+    const entry = peer === undefined ? undefined : this.#entries.get(peer)
+    if (peer === undefined || entry === undefined) return
+    this.#entries.delete(peer)
+    this.#peersByName.delete(entry.name)
     const last = this.#peers.pop() as PeerId
-    if (last !== peer) {
-      this.#peers[index] = last
-      this.#indexes.set(last, index)
+    const moved = this.#entries.get(last)
+    if (moved !== undefined) {
+      this.#peers[entry.index] = last
+      moved.index = entry.index
     }
     this.#emitNeighborEvent(peer, false)
   }

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../core/tags.ts'
+import { SWIM_TAGS } from '../../protocols/membership/swim/messages.ts'
 import type { SimOptions } from './options.ts'
 import type { SimNode } from './sim-node.ts'
 import { Simulation } from './simulation.ts'
+
+const REQUEST = { tag: SWIM_TAGS.streamPing, expectsReply: true }
 
 const B = 1 as PeerId
 
@@ -71,7 +73,7 @@ describe('a node with held messages', () => {
   })
 
   it('responds to streams after the release', () => {
-    const asks: LayerScript = { onStart: (env) => env.send(B, { tag: SWIM_TAGS.streamPing }, 'stream') }
+    const asks: LayerScript = { onStart: (env) => env.send(B, REQUEST, 'stream') }
     const answers: LayerScript = {
       onMessage: (env, from) => env.send(from, { tag: SWIM_TAGS.streamAck }, 'stream'),
     }

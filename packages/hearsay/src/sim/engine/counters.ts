@@ -1,5 +1,5 @@
 import { type Message, PACKET, type Packet } from '../../core/message.ts'
-import { TAG_COUNT } from '../../core/tags.ts'
+import { envelopeTag, type Protocol } from '../../core/protocol.ts'
 
 /**
  * A simulation's counters. Byte counts cover the encoded messages, without IP and UDP headers.
@@ -25,12 +25,20 @@ export class Counters {
   streamsAnswered = 0
   streamsFailed = 0
   streamBytes = 0
-  /** Messages sent, by tag. A packet and each of its parts are counted separately. */
-  readonly byTag: Float64Array = new Float64Array(TAG_COUNT)
+  /**
+   * Messages sent, by tag. A packet and each of its parts are counted separately. For the messages of a mounted
+   * protocol, use {@link sent}.
+   */
+  readonly byTag: number[] = new Array<number>(256).fill(0)
 
   /** The total number of bytes sent. */
   get bytes(): number {
     return this.datagramBytes + this.streamBytes
+  }
+
+  /** Returns how many messages of a mounted protocol were sent with any of these tags. */
+  sent(protocol: Pick<Protocol, 'id'>, ...tags: readonly number[]): number {
+    return tags.reduce((sum, tag) => sum + (this.byTag[envelopeTag(protocol, tag)] ?? 0), 0)
   }
 
   /** Counts a message and, if it is a packet, its parts. */
@@ -38,7 +46,7 @@ export class Counters {
     const { tag } = message
     this.byTag[tag] = (this.byTag[tag] ?? 0) + 1
     if (tag !== PACKET) return
-    const { parts } = message as Packet
+    const { parts = [] } = message as Partial<Packet> // a root layer has no envelopes, and may use tag 0 itself
     for (let i = 0; i < parts.length; i++) this.countTags(parts[i] as Message)
   }
 }

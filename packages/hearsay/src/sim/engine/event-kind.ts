@@ -13,7 +13,7 @@ export const EVENT = {
   streamTimeout: 3,
   /** A resumed node receives its lag event. Owner: the node. */
   wake: 4,
-  /** A scheduled action of the workload or fault schedule runs. Key: the action id. */
+  /** A scheduled action of the workload or fault schedule runs. Owner: the node if it is input. Key: the action id. */
   action: 5,
   /** A periodic invariant is due. Key: its index. */
   check: 6,

@@ -39,6 +39,4 @@ export interface SimOptions {
    * ±`driftPpm`. Default: 0.
    */
   readonly driftPpm?: number
-  /** Returns whether a stream message expects a reply. Default: true for push-pulls and stream pings. */
-  readonly expectsReply?: (message: Message) => boolean
 }

@@ -13,11 +13,6 @@ export class SendOrdinals {
     return ordinal
   }
 
-  /** Returns the tick of the sender's last message, or 0 if there is none. */
-  lastTick(sender: number): number {
-    return this.#cells[sender * 2] ?? 0
-  }
-
   #grow(cell: number): void {
     const grown = new Float64Array(Math.max(cell + 2, this.#cells.length * 2))
     grown.set(this.#cells)

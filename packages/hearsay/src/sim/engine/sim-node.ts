@@ -82,6 +82,9 @@ export class SimNode {
   #heldDatagrams = 0
   #lagTicks = 0
   #isWaking = false
+  /** The wall clock is a linear function of virtual time, with this offset and rate. */
+  #skewTicks = 0
+  #wallRate: number
 
   /** @internal Use `Simulation.addNode()`. */
   constructor(index: number, world: World, host: NodeHost) {
@@ -91,6 +94,7 @@ export class SimNode {
     this.#host = host
     this.#ownDriftPpm = world.driftPpmOf(index)
     this.#clock = new NodeClock(0, rateOf(this.#ownDriftPpm))
+    this.#wallRate = this.#clock.rate
     this.#serviceTicks = world.serviceTicks(1)
   }
 
@@ -134,6 +138,16 @@ export class SimNode {
     return this.#clock.read(this.#world.tick) / TICKS_PER_MS
   }
 
+  /** The machine's wall clock, in milliseconds. It drifts and jumps, also backward, but does not stop with the process. */
+  get wallClockMs(): number {
+    return (this.#world.tick * this.#wallRate + this.#skewTicks) / TICKS_PER_MS
+  }
+
+  /** Whether {@link holdMessages} is in effect. */
+  get isHeld(): boolean {
+    return this.#isHeld
+  }
+
   /** @internal Whether input is delivered immediately. Cached, because it is checked for every message. */
   get isReady(): boolean {
     return this.#isReady
@@ -147,11 +161,6 @@ export class SimNode {
   /** Whether messages queue for the CPU. */
   get #isSlow(): boolean {
     return this.#serviceTicks > 0 || this.#isServing
-  }
-
-  /** @internal Returns the objects that almost every event of this node reads. See {@link Prefetcher}. */
-  workingSet(): unknown[] {
-    return [this, this.#env, this.#clock, ...(this.#layer?.workingSet?.() ?? [this.#layer])]
   }
 
   /**
@@ -265,6 +274,7 @@ export class SimNode {
     if (!Number.isFinite(ms)) throw new RangeError(`ms: a clock cannot jump by ${ms}`)
     const { tick } = this.#world
     this.#clock.jump(tick, msToTicks(ms))
+    this.#skewTicks += msToTicks(ms)
     const earlier = Math.round(msToTicks(ms) / this.#clock.rate)
     const first = this.#clock.base(tick) + (this.#clock.isPaused ? PARKED : 0)
     this.#world.moveAllOwned(this.index, (at) => Math.max(first, at - earlier))
@@ -380,6 +390,8 @@ export class SimNode {
     const { tick } = this.#world
     const [before, after] = [this.#clock.rate, this.#rate()]
     this.#clock.setRate(tick, after)
+    this.#skewTicks += tick * (this.#wallRate - after)
+    this.#wallRate = after
     const base = this.#clock.base(tick) + (this.#clock.isPaused ? PARKED : 0)
     this.#world.moveAllOwned(this.index, (at) => base + Math.ceil(((at - base) * before) / after))
     this.#record(TRACE.clock)

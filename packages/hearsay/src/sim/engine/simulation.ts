@@ -3,13 +3,12 @@ import type { Channel, PeerId } from '../../core/env.ts'
 import type { LayerEvent } from '../../core/event.ts'
 import type { Message } from '../../core/message.ts'
 import { type Invariant, InvariantError } from '../invariants/invariant.ts'
-import type { Network } from '../network/network.ts'
+import type { Network, Undo } from '../network/network.ts'
 import { TRACE } from '../trace/recorder.ts'
 import type { TraceEntry } from '../trace/trace-entry.ts'
 import type { Counters } from './counters.ts'
 import { Datagrams } from './datagrams.ts'
 import { EVENT, EVENT_BITS, EVENT_MASK, msToTicks } from './event-kind.ts'
-import { Prefetcher } from './prefetcher.ts'
 import type { SimOptions } from './options.ts'
 import { SendOrdinals } from './send-ordinals.ts'
 import { type QueuedInput, type LayerFactory, type NodeHost, SimNode } from './sim-node.ts'
@@ -37,15 +36,16 @@ export class Simulation {
   readonly #datagrams: Datagrams
   readonly #streams: Streams
   readonly #nodes: SimNode[] = []
-  readonly #prefetcher: Prefetcher
   readonly #host: NodeHost
-  readonly #actions = new Map<number, () => void>()
+  /** The pending actions by id. Ids are reused, because a map with this much turnover rehashes constantly. */
+  readonly #actions: ((() => void) | undefined)[] = []
+  readonly #freeActionIds: number[] = []
   readonly #listeners: EventListener[] = []
+  readonly #crashListeners: ((node: SimNode) => void)[] = []
   readonly #onEmitInvariants: Invariant<Simulation>[] = []
   readonly #periodicInvariants: Invariant<Simulation>[] = []
   #faults: Rng
   #workload: Rng
-  #lastAction = 0
   #hasEmitted = false
   #isRunning = false
 
@@ -54,7 +54,6 @@ export class Simulation {
     const ordinals = new SendOrdinals()
     this.#datagrams = new Datagrams(this.#world, ordinals)
     this.#streams = new Streams(this.#world, ordinals, this.#nodes)
-    this.#prefetcher = new Prefetcher(this.#world, this.#nodes, ordinals)
     this.#faults = this.#stream(STREAM.faults)
     this.#workload = this.#stream(STREAM.workload)
     this.#host = {
@@ -81,6 +80,11 @@ export class Simulation {
 
   get network(): Network {
     return this.#world.network
+  }
+
+  /** @internal The engine's shared state, for transports that are simulated outside of it. */
+  get world(): World {
+    return this.#world
   }
 
   get counters(): Readonly<Counters> {
@@ -119,11 +123,16 @@ export class Simulation {
    * const lateJoiner = sim.addNode(createLayer, 10_000)
    */
   addNode(createLayer: LayerFactory, at?: number): SimNode {
-    const node = new SimNode(this.#nodes.length, this.#world, this.#host)
-    this.#nodes.push(node)
+    const node = this.addIdleNode()
     if (at === undefined) node.restart(createLayer)
     else this.at(at, () => node.restart(createLayer))
-    this.#prefetcher.onNode(node)
+    return node
+  }
+
+  /** Adds a node that stays `crashed` until its `restart()` is called. */
+  addIdleNode(): SimNode {
+    const node = new SimNode(this.#nodes.length, this.#world, this.#host)
+    this.#nodes.push(node)
     return node
   }
 
@@ -134,9 +143,33 @@ export class Simulation {
    * sim.at(5000, () => sim.nodes[0]?.crash())
    */
   at(ms: number, action: () => void): void {
-    if (!Number.isFinite(ms)) throw new RangeError(`ms: cannot schedule an action at ${ms}`)
-    this.#actions.set(++this.#lastAction, action)
-    this.#world.schedule(msToTicks(ms), -1, EVENT.action, this.#lastAction)
+    this.#scheduleAction(ms, -1, action)
+  }
+
+  /** Like {@link at}, but after a delay, and returns a function that cancels the action. */
+  after(delayMs: number, action: () => void): Undo {
+    const run = (): void => action() // unique, so that it tells this use of the id from later ones
+    const ms = this.now + delayMs
+    const id = this.#addAction(ms, run)
+    const handle = this.#world.wheel.schedule(msToTicks(ms), -1, EVENT.action, id)
+    return () => {
+      if (this.#actions[id] !== run) return
+      this.#takeAction(id)
+      this.#world.wheel.cancel(handle)
+    }
+  }
+
+  /**
+   * Runs `action` as input to a node. Like a message, it waits while the node is paused, held or short of CPU, and is
+   * discarded if the node is down.
+   */
+  input(node: SimNode, action: () => void): void {
+    this.#scheduleAction(this.now, node.index, action)
+  }
+
+  /** Adds a listener that is called when a node's process ends. */
+  onCrash(listener: (node: SimNode) => void): void {
+    this.#crashListeners.push(listener)
   }
 
   /**
@@ -261,7 +294,6 @@ export class Simulation {
     const { wheel } = this.#world
     const entry = wheel.pop(limit)
     if (entry === -1) return false
-    this.#prefetcher.advance()
     this.#world.counters.events++
     this.#dispatch(entry, wheel.ownerOf(entry), wheel.kindOf(entry), wheel.keyOf(entry))
     if (this.#hasEmitted) this.#checkAfterEmit()
@@ -287,7 +319,8 @@ export class Simulation {
         this.#nodes[owner]?.wake(key)
         return
       case EVENT.action:
-        this.#runAction(key)
+        if (owner < 0) this.#runAction(key)
+        else this.#offerInput(key, this.#nodes[owner] as SimNode)
         return
       case EVENT.serve:
         this.#world.timers.remove(owner, entry)
@@ -306,9 +339,33 @@ export class Simulation {
     node.layer.onTimer(kind, key)
   }
 
+  #scheduleAction(ms: number, owner: number, action: () => void): void {
+    this.#world.wheel.schedule(msToTicks(ms), owner, EVENT.action, this.#addAction(ms, action))
+  }
+
+  #addAction(ms: number, action: () => void): number {
+    if (!Number.isFinite(ms)) throw new RangeError(`ms: cannot schedule an action at ${ms}`)
+    const id = this.#freeActionIds.pop() ?? this.#actions.length
+    this.#actions[id] = action
+    return id
+  }
+
+  #takeAction(id: number): (() => void) | undefined {
+    const action = this.#actions[id]
+    this.#actions[id] = undefined
+    if (action !== undefined) this.#freeActionIds.push(id)
+    return action
+  }
+
+  #offerInput(id: number, node: SimNode): void {
+    if (node.isReady) this.#runAction(id)
+    else if (node.state === 'crashed') this.#takeAction(id)
+    else if (node.isBusy) node.hold(EVENT.action, id)
+    else this.#world.schedule(this.#world.tick, node.index, EVENT.action, id) // after the pending lag event
+  }
+
   #runAction(id: number): void {
-    const action = this.#actions.get(id)
-    this.#actions.delete(id)
+    const action = this.#takeAction(id)
     this.#world.recorder.record(this.#world.tick, TRACE.action, -1, -1, 0, 0)
     action?.()
   }
@@ -328,10 +385,13 @@ export class Simulation {
     for (const input of held) if (input.event === EVENT.datagram) this.#datagrams.drop(input.key, node.index)
     const streams = held.filter((input) => input.event === EVENT.stream).map((input) => input.key)
     this.#streams.onCrash(node, streams)
+    for (const input of held) if (input.event === EVENT.action) this.#takeAction(input.key)
+    for (const listener of this.#crashListeners) listener(node)
   }
 
   #read(node: SimNode, input: QueuedInput): void {
     if (input.event === EVENT.datagram) this.#datagrams.read(input.key, node)
+    else if (input.event === EVENT.action) this.#runAction(input.key)
     else this.#streams.read(input.key, node)
   }
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { type LayerScript, ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../core/tags.ts'
+import { SWIM_TAGS } from '../../protocols/membership/swim/messages.ts'
 import type { SimNode } from './sim-node.ts'
 import { Simulation } from './simulation.ts'
 
 const [A, B] = [0 as PeerId, 1 as PeerId]
-const REQUEST = { tag: SWIM_TAGS.streamPing }
+const REQUEST = { tag: SWIM_TAGS.streamPing, expectsReply: true }
 const REPLY = { tag: SWIM_TAGS.streamAck }
 const ONE_WAY = { tag: SWIM_TAGS.userData }
 const TIMED_OUT = `undeliverable ${REQUEST.tag} to 1: no response within 5000 ms`

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../core/env.ts'
 import type { UndeliverableEvent } from '../../core/event.ts'
-import type { Message } from '../../core/message.ts'
+import type { Message, StreamRequest } from '../../core/message.ts'
 import { RETRANSMIT_MS } from '../network/network.ts'
 import { TRACE } from '../trace/recorder.ts'
 import { EVENT, PARKED, msToTicks } from './event-kind.ts'
@@ -37,7 +37,7 @@ export class Streams {
 
   /** Replies to the peer's pending request, or opens a new stream. */
   send(node: SimNode, to: PeerId, message: Message): void {
-    const waiting = this.#world.expectsReply(message) ? undefined : this.#awaiting(node, to)
+    const waiting = expectsReply(message) ? undefined : this.#awaiting(node, to)
     if (waiting === undefined) this.#open(node, to, message)
     else this.#reply(waiting, message)
   }
@@ -88,7 +88,7 @@ export class Streams {
       toProcess: 0,
       request,
       requestSize,
-      wantsReply: this.#world.expectsReply(message),
+      wantsReply: expectsReply(message),
       leg: 'connect',
       sentTick: 0,
       isOpen: true,
@@ -299,6 +299,10 @@ export class Streams {
   #record(kind: number, node: number, peer: number, tag: number, size: number, sentTick = -1): void {
     this.#world.recorder.record(this.#world.tick, kind, node, peer, tag, size, sentTick)
   }
+}
+
+function expectsReply(message: StreamRequest): boolean {
+  return message.expectsReply === true
 }
 
 /** At this number of pending requests, a node discards those that their dialers have abandoned. */

@@ -35,11 +35,6 @@ export class TimerLists {
     return entries
   }
 
-  /** Prefetches the memory that {@link remove} needs. */
-  touch(node: number, entry: number): number {
-    return this.#ends.first(node) + this.#links.first(entry)
-  }
-
   clear(node: number): void {
     this.#ends.set(node, NONE, NONE)
   }

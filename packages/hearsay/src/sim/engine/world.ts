@@ -1,7 +1,6 @@
 import { deriveSeed, Rng, randomFloat } from '../../base/rng.ts'
 import { TimingWheel } from '../../base/timing-wheel.ts'
 import type { Message } from '../../core/message.ts'
-import { SWIM_TAGS } from '../../core/tags.ts'
 import { atLeast, integer } from '../check.ts'
 import { Network } from '../network/network.ts'
 import { Recorder } from '../trace/recorder.ts'
@@ -24,7 +23,6 @@ export class World {
   readonly packetBudget: number
   readonly wire: Wire | undefined
   readonly sizeOf: (message: Message) => number
-  readonly expectsReply: (message: Message) => boolean
   readonly #serviceMs: number | undefined
   readonly #driftPpm: number
 
@@ -37,7 +35,6 @@ export class World {
     this.#driftPpm = checkedDrift(options.driftPpm ?? 0)
     this.wire = options.wire
     this.sizeOf = options.sizeOf ?? (() => 50)
-    this.expectsReply = options.expectsReply ?? expectsReplyByDefault
   }
 
   get seed(): number {
@@ -121,8 +118,4 @@ const STARVED_SERVICE_MS = 0.05
 function checkedDrift(ppm: number): number {
   if (atLeast(ppm, 0, 'driftPpm') < 1_000_000) return ppm
   throw new RangeError(`driftPpm: ${ppm} could stop a clock; it must be below 1000000`)
-}
-
-function expectsReplyByDefault(message: Message): boolean {
-  return message.tag === SWIM_TAGS.pushPull || message.tag === SWIM_TAGS.streamPing
 }

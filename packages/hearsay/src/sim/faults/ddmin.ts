@@ -5,17 +5,21 @@ export interface MinimizedList<T> {
   readonly isMinimal: boolean
 }
 
+/** Returns whether a sublist fails, or undefined to stop the search. It yields the runs that it needs. */
+type Test<T, Step, Result> = (part: readonly T[]) => Generator<Step, boolean | undefined, Result>
+
 /**
  * Minimizes a failing list by testing ever smaller subsets and their complements. This is ddmin from figure 3 of Zeller
  * and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", IEEE TSE 28(2), 2002.
- *
- * @param fails - Returns whether a sublist fails, or undefined to stop the search.
  */
-export function ddmin<T>(all: readonly T[], fails: (part: readonly T[]) => boolean | undefined): MinimizedList<T> {
+export function* ddmin<T, Step, Result>(
+  all: readonly T[],
+  fails: Test<T, Step, Result>,
+): Generator<Step, MinimizedList<T>, Result> {
   let items = all
   let parts = 2
   while (items.length > 0) {
-    const smaller = firstFailing(candidates(items, Math.min(parts, items.length)), fails)
+    const smaller = yield* firstFailing(candidates(items, Math.min(parts, items.length)), fails)
     if (smaller === undefined) return { items, isMinimal: false }
     if (smaller !== 'none') {
       const isSubset = smaller.length <= Math.ceil(items.length / parts)
@@ -27,12 +31,12 @@ export function ddmin<T>(all: readonly T[], fails: (part: readonly T[]) => boole
   return { items, isMinimal: true }
 }
 
-function firstFailing<T>(
+function* firstFailing<T, Step, Result>(
   tries: readonly (readonly T[])[],
-  fails: (part: readonly T[]) => boolean | undefined,
-): readonly T[] | 'none' | undefined {
+  fails: Test<T, Step, Result>,
+): Generator<Step, readonly T[] | 'none' | undefined, Result> {
   for (const part of tries) {
-    const isFailing = fails(part)
+    const isFailing = yield* fails(part)
     if (isFailing === undefined) return undefined
     if (isFailing) return part
   }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Rng } from '../../base/rng.ts'
 import { checkSchedule } from './check-schedule.ts'
-import { ddmin } from './ddmin.ts'
+import { ddmin, type MinimizedList } from './ddmin.ts'
 import type { Fault, FaultSchedule } from './fault.ts'
 import { RANDOM_FAULTS, randomSchedule } from './random-schedule.ts'
 import { shrink, type ShrinkCase, type ShrinkOptions, type ShrinkRun } from './shrink.ts'
@@ -37,13 +37,22 @@ function nodesOf(schedule: FaultSchedule): unknown[] {
   return schedule.map((fault) => ('nodes' in fault ? fault.nodes[0] : undefined))
 }
 
+function minimize<T>(all: readonly T[], fails: (part: readonly T[]) => boolean | undefined): MinimizedList<T> {
+  const steps = ddmin(all, function* (part): Generator<readonly T[], boolean | undefined, boolean | undefined> {
+    return yield part
+  })
+  let step = steps.next()
+  while (step.done !== true) step = steps.next(fails(step.value))
+  return step.value
+}
+
 describe('ddmin', () => {
   it('finds exactly the required items', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 40 }), fc.array(fc.nat(39), { maxLength: 6 }), (length, picked) => {
         const needed = [...new Set(picked)].filter((item) => item < length).sort((a, b) => a - b)
         const all = Array.from({ length }, (_, i) => i)
-        const reduced = ddmin(all, (part) => needed.every((item) => part.includes(item)))
+        const reduced = minimize(all, (part) => needed.every((item) => part.includes(item)))
         expect(reduced.isMinimal).toBe(true)
         if (needed.length > 0) expect(reduced.items).toEqual(needed)
         else expect(reduced.items.length).toBeLessThanOrEqual(length === 0 ? 0 : 1)
@@ -52,7 +61,7 @@ describe('ddmin', () => {
   })
 
   it('returns a 1-minimal result when any two of three items fail', () => {
-    const { items, isMinimal } = ddmin(
+    const { items, isMinimal } = minimize(
       [0, 1, 2, 3, 4, 5, 6, 7],
       (part) => [1, 4, 6].filter((x) => part.includes(x)).length >= 2,
     )
@@ -61,7 +70,7 @@ describe('ddmin', () => {
 
   it('reports a non-minimal result when stopped early', () => {
     let runs = 0
-    const reduced = ddmin([0, 1, 2, 3, 4, 5, 6, 7], (part) =>
+    const reduced = minimize([0, 1, 2, 3, 4, 5, 6, 7], (part) =>
       ++runs > 3 ? undefined : part.includes(0) && part.includes(7),
     )
     expect(reduced.isMinimal).toBe(false)

@@ -59,11 +59,34 @@ export interface ShrinkResult extends ShrinkCase {
  * }
  */
 export function shrink(failing: ShrinkCase, options: ShrinkOptions): ShrinkResult {
+  const steps = shrinkSteps(failing, options)
+  let step = steps.next()
+  while (step.done !== true) step = steps.next(options.run(step.value))
+  return step.value
+}
+
+/**
+ * Like {@link shrink}, for runs that are asynchronous. Yields each candidate, and expects its outcome in return.
+ *
+ * @example
+ * async function minimize(failing: ShrinkCase, run: (candidate: ShrinkCase) => Promise<ShrinkRun>) {
+ *   const steps = shrinkSteps(failing, { fingerprint: 'never/split brain' })
+ *   let step = steps.next()
+ *   while (step.done !== true) step = steps.next(await run(step.value))
+ *   return step.value
+ * }
+ */
+export function shrinkSteps(
+  failing: ShrinkCase,
+  options: Omit<ShrinkOptions, 'run'>,
+): Generator<ShrinkCase, ShrinkResult, ShrinkRun> {
   return new Shrinker(failing, options).shrink()
 }
 
+type Steps<T> = Generator<ShrinkCase, T, ShrinkRun>
+
 class Shrinker {
-  readonly #options: ShrinkOptions
+  readonly #options: Omit<ShrinkOptions, 'run'>
   readonly #maxRuns: number
   readonly #minNodes: number | undefined
   readonly #minDurationMs: number
@@ -72,7 +95,7 @@ class Shrinker {
   #runs = 0
   #flaky = 0
 
-  constructor(best: ShrinkCase, options: ShrinkOptions) {
+  constructor(best: ShrinkCase, options: Omit<ShrinkOptions, 'run'>) {
     this.#best = best
     this.#options = options
     this.#maxRuns = integer(options.maxRuns ?? 500, 2, 'maxRuns')
@@ -80,69 +103,76 @@ class Shrinker {
     this.#minDurationMs = positive(options.minDurationMs ?? 1000, 'minDurationMs')
   }
 
-  shrink(): ShrinkResult {
-    if (this.#try(this.#best) !== true) {
+  *shrink(): Steps<ShrinkResult> {
+    if ((yield* this.#try(this.#best)) !== true) {
       throw new Error(`the run does not fail twice with ${this.#options.fingerprint}: there is nothing to shrink`)
     }
-    let isMinimal = this.#faults()
+    let isMinimal = yield* this.#faults()
     for (let isSmaller = true; isMinimal && isSmaller; ) {
       const before = this.#best
-      this.#tunables()
-      this.#nodes()
-      for (let i = 0; i < this.#best.schedule.length; i++) while (this.#simplify(i) || this.#shorten(i));
+      yield* this.#tunables()
+      yield* this.#nodes()
+      for (let i = 0; i < this.#best.schedule.length; i++)
+        while ((yield* this.#simplify(i)) || (yield* this.#shorten(i)));
       isSmaller = this.#best !== before
-      if (isSmaller) isMinimal = this.#faults()
+      if (isSmaller) isMinimal = yield* this.#faults()
     }
     return { ...this.#best, traceHash: this.#hash, runs: this.#runs, isMinimal, flaky: this.#flaky }
   }
 
   /** Removes faults. Returns whether the schedule is now known to be 1-minimal. */
-  #faults(): boolean {
+  *#faults(): Steps<boolean> {
     const best = this.#best
-    if (best.schedule.length > 0 && this.#try({ ...best, schedule: [] }) === true) return true
-    return ddmin(best.schedule, (part) => this.#try({ ...best, schedule: part })).isMinimal
+    if (best.schedule.length > 0 && (yield* this.#try({ ...best, schedule: [] })) === true) return true
+    return (yield* ddmin(best.schedule, (part) => this.#try({ ...best, schedule: part }))).isMinimal
   }
 
-  #tunables(): void {
+  *#tunables(): Steps<void> {
     const best = this.#best
     const overrides = Object.entries(best.tunables ?? {})
-    if (overrides.length === 0 || this.#try({ ...best, tunables: {} }) === true) return
-    ddmin(overrides, (part) => this.#try({ ...best, tunables: Object.fromEntries(part) }))
+    if (overrides.length === 0 || (yield* this.#try({ ...best, tunables: {} })) === true) return
+    yield* ddmin(overrides, (part) => this.#try({ ...best, tunables: Object.fromEntries(part) }))
   }
 
   /** Removes nodes in steps of decreasing size. */
-  #nodes(): void {
+  *#nodes(): Steps<void> {
     const minNodes = this.#minNodes
     if (minNodes === undefined) return
     for (let step = (this.#best.nodes - minNodes) >> 1 || 1; step >= 1; ) {
       const nodes = this.#best.nodes - step
-      const isSmaller = nodes >= minNodes && this.#try(withNodes(this.#best, nodes)) === true
+      const isSmaller = nodes >= minNodes && (yield* this.#try(withNodes(this.#best, nodes))) === true
       if (!isSmaller) step >>= 1
     }
   }
 
   /** Removes a fault's trigger or reduces its repetitions. Returns whether a simpler variant still fails. */
-  #simplify(index: number): boolean {
-    return simplerFaults(this.#best.schedule[index] as Fault).some((simpler) => this.#tryFault(index, simpler))
+  *#simplify(index: number): Steps<boolean> {
+    for (const simpler of simplerFaults(this.#best.schedule[index] as Fault)) {
+      if (yield* this.#tryFault(index, simpler)) return true
+    }
+    return false
   }
 
   /** Halves a fault's duration. Returns whether the run still fails. */
-  #shorten(index: number): boolean {
+  *#shorten(index: number): Steps<boolean> {
     const halved = (ms: number): number => Math.min(ms, Math.max(this.#minDurationMs, Math.floor(ms / 2)))
     const shorter = withDuration(this.#best.schedule[index] as Fault, halved)
-    return shorter !== undefined && this.#tryFault(index, shorter)
+    return shorter !== undefined && (yield* this.#tryFault(index, shorter))
   }
 
-  #tryFault(index: number, smaller: Fault): boolean {
+  *#tryFault(index: number, smaller: Fault): Steps<boolean> {
     const { schedule } = this.#best
-    return this.#try({ ...this.#best, schedule: schedule.map((fault, i) => (i === index ? smaller : fault)) }) === true
+    return (
+      (yield* this.#try({ ...this.#best, schedule: schedule.map((fault, i) => (i === index ? smaller : fault)) })) ===
+      true
+    )
   }
 
   /** Adopts the candidate if it fails reproducibly. Returns whether it does, or undefined if no runs are left. */
-  #try(candidate: ShrinkCase): boolean | undefined {
-    const first = this.#run(candidate)
+  *#try(candidate: ShrinkCase): Steps<boolean | undefined> {
+    const first = yield* this.#run(candidate)
     if (first?.fingerprint !== this.#options.fingerprint) return first === undefined ? undefined : false
-    const second = this.#run(candidate)
+    const second = yield* this.#run(candidate)
     if (second === undefined) return undefined
     if (second.fingerprint !== first.fingerprint || second.traceHash !== first.traceHash) {
       this.#flaky++
@@ -153,10 +183,10 @@ class Shrinker {
     return true
   }
 
-  #run(candidate: ShrinkCase): ShrinkRun | undefined {
+  *#run(candidate: ShrinkCase): Steps<ShrinkRun | undefined> {
     if (this.#runs >= this.#maxRuns) return undefined
     this.#runs++
-    return this.#options.run(candidate)
+    return yield candidate
   }
 }
 

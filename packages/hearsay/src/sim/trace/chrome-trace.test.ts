@@ -1,12 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { ScriptedLayer } from '../../../../../test/support/scripted-layer.ts'
 import type { Env, PeerId } from '../../core/env.ts'
-import { SWIM_TAGS } from '../../core/tags.ts'
+import { SWIM_TAGS } from '../../protocols/membership/swim/messages.ts'
 import { Simulation } from '../engine/simulation.ts'
 import { applySchedule } from '../faults/apply-schedule.ts'
 import type { FaultSchedule } from '../faults/fault.ts'
 import { type ChromeTraceOptions, toChromeTrace } from './chrome-trace.ts'
 import type { TraceEntry, TraceKind } from './trace-entry.ts'
+
+const REQUEST = { tag: SWIM_TAGS.streamPing, expectsReply: true }
 
 interface Event {
   readonly name: string
@@ -37,7 +39,7 @@ function trace(): readonly TraceEntry[] {
     new ScriptedLayer(env, {
       onStart: () => {
         if (env.self === 0) next(env)
-        if (env.self === 0) env.send(1 as PeerId, { tag: SWIM_TAGS.streamPing }, 'stream')
+        if (env.self === 0) env.send(1 as PeerId, REQUEST, 'stream')
       },
       onTimer: () => {
         env.send(1 as PeerId, { tag: 99 }, 'datagram')

@@ -48,6 +48,14 @@ describe('hearsay-lab sim run', () => {
     expect(lost.stdout).toMatch(/^trace hash\t\w+$/m)
   })
 
+  it('reports rejected actions, and fails if a topic accepted none', async () => {
+    const actions = '[{ kind: restart, at: 1, node: 1, downMs: 900 }, { kind: publish, at: 500, node: 1, topic: t }]'
+    const file = writeTempFile('rejected.yaml', `{ nodes: 2, durationMs: 1000, properties: [], actions: ${actions} }`)
+    const { code, stdout, stderr } = await runLab(['sim', 'run', file])
+    expect(stdout).toMatch(/^REJECTED ACTIONS\ttopic t: 1 of 1 messages \(1 with ERR_CLOSED\)$/m)
+    expect([code, stderr]).toEqual([1, expect.stringContaining('every action on topic t was rejected (ERR_CLOSED)')])
+  })
+
   it('rejects a missing or invalid scenario', async () => {
     expect((await runLab(['sim', 'run', join(folder, 'missing.yaml')])).code).toBe(2)
     const odd = await runLab(['sim', 'run', writeTempFile('odd.yaml', 'nods: 4\n')])

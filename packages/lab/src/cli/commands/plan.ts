@@ -13,7 +13,13 @@ import {
   seedNumber,
   untilInterrupted,
 } from 'hearsay-agent/internal'
-import { type Conditions, MAX_NODES, type Targets } from '../../experiments/plan/conditions.ts'
+import {
+  type Conditions,
+  LARGE_CLUSTER_NODES,
+  MAX_NODES,
+  modelFor,
+  type Targets,
+} from '../../experiments/plan/conditions.ts'
 import type { TrialRunner } from '../../experiments/plan/trial-pool.ts'
 import type { MeasureSettings } from '../../experiments/plan/search.ts'
 import { MAX_THREADS } from '../../sweep/run/worker-pool.ts'
@@ -29,7 +35,7 @@ interface PlanOptions {
   readonly falseDeaths?: number
   readonly bytes?: number
   readonly eventP99?: number
-  readonly runs: number
+  readonly runs?: number
   readonly seed: number
   readonly workers?: number
   readonly check?: string
@@ -56,7 +62,11 @@ export function planCommand(): Command {
       durationHelp('target: p99 time until a user event reaches all members', 'ms'),
       duration,
     )
-    .option('--runs <N>', 'number of simulated clusters used to confirm the recommended settings', countUpTo(1000), 6)
+    .option(
+      '--runs <N>',
+      `number of simulated clusters used to confirm the recommended settings (default: 6, or 2 above ${LARGE_CLUSTER_NODES} members)`,
+      countUpTo(1000),
+    )
     .option('--seed <N>', 'random seed', seedNumber, 1)
     .option(
       '--workers <N>',
@@ -95,14 +105,14 @@ async function search(options: PlanOptions, output: Output, runner: TrialRunner)
   const { measureSettings } = await import('../../experiments/plan/measure-settings.ts')
   const { searchPlan } = await import('../../experiments/plan/search.ts')
   const { planAsConfig } = await import('../../experiments/plan/plan-text.ts')
-  const { runs, seed } = options
+  const { runs = defaultRuns(options), seed } = options
   const measure: MeasureSettings = (swim, conditions, budget, onProgress) =>
     measureSettings({ swim }, conditions, { ...budget, seed, progress: onProgress }, runner)
   using bar = new ProgressBar()
   const progress = bar.update.bind(bar)
   const result = await searchPlan(conditionsOf(options), targetsOf(options), { runs, measure, progress })
   bar[Symbol.dispose]()
-  if (output.mode === 'json') output.json({ schema: 1, ...result })
+  if (output.mode === 'json') output.json({ schema: 1, model: modelFor(result.conditions), ...result })
   else output.line(planAsConfig(result).trimEnd())
   if (result.isFeasible) return
   process.exitCode = EXIT.failed
@@ -111,7 +121,7 @@ async function search(options: PlanOptions, output: Output, runner: TrialRunner)
 
 async function check(options: PlanOptions, file: string, output: Output, runner: TrialRunner): Promise<void> {
   const { checkFile } = await import('../plan/check-file.ts')
-  const { runs, seed } = options
+  const { runs = defaultRuns(options), seed } = options
   const [conditions, targets] = [conditionsOf(options), targetsOf(options)]
   using bar = new ProgressBar()
   // The bar must be gone before `checkFile` prints the result.
@@ -129,6 +139,10 @@ async function withUsageErrors(action: () => Promise<void>): Promise<void> {
       throw new CliError(EXIT.usage, message, { cause: error })
     throw error
   }
+}
+
+function defaultRuns({ nodes }: PlanOptions): number {
+  return nodes > LARGE_CLUSTER_NODES ? 2 : 6
 }
 
 function conditionsOf({ nodes, loss, latency, churn }: PlanOptions): Conditions {

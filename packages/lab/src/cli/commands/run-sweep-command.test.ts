@@ -1,4 +1,4 @@
-import { linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -26,7 +26,7 @@ it('describes the progress, rate and remaining time of a sweep', () => {
 it('advises resuming an interrupted --fresh sweep without --fresh', async () => {
   const { file, out } = createSweep()
   const run = runSweepFile(file, FRESH)
-  await vi.waitFor(() => expect(readFileSync(out, 'utf8')).not.toContain('old results'), 4000)
+  await vi.waitFor(() => expect(readFileSync(out, 'utf8')).not.toContain('old results'), 90_000)
   process.emit('SIGINT', 'SIGINT')
   await expect(run).rejects.toThrow('run the command again without --fresh')
 })
@@ -36,10 +36,9 @@ it('stops waiting for the lock on a signal, and keeps the results', async () => 
   mkdirSync(`${out}.lock`)
   const run = runSweepFile(file, FRESH)
   await sleep(50)
-  const signaledAt = performance.now()
   process.emit('SIGINT', 'SIGINT')
   await expect(run).rejects.toMatchObject({ exitCode: 4, message: expect.stringMatching(/before the sweep/) as string })
-  expect(performance.now() - signaledAt).toBeLessThan(2000)
+  expect(existsSync(`${out}.lock`)).toBe(true) // it did not wait until it could take over the stale lock
   expect(readFileSync(out, 'utf8')).toBe('old results\n')
 })
 

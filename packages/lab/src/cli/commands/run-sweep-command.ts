@@ -2,6 +2,7 @@ import { statSync } from 'node:fs'
 import { extname } from 'node:path'
 import { VERSION } from 'hearsay-agent/internal'
 import { CliError, EXIT, Output, outputMode, ProgressBar, untilInterrupted } from 'hearsay-agent/internal'
+import { errorMessage } from 'hearsay/internal/base'
 import {
   pointCount,
   QueueBackend,
@@ -153,6 +154,6 @@ async function runWithCliErrors<T>(run: (signal: AbortSignal) => Promise<T>): Pr
     if (error instanceof CliError) throw error
     if (error instanceof SweepError) throw new CliError(EXIT.usage, error.message, { cause: error })
     if (error instanceof QueueUnreachableError) throw new CliError(EXIT.unreachable, error.message, { cause: error })
-    throw new CliError(EXIT.failed, error instanceof Error ? error.message : String(error), { cause: error })
+    throw new CliError(EXIT.failed, errorMessage(error), { cause: error })
   }
 }

@@ -8,7 +8,7 @@ const MAX_FORKS = 1_000_000
 
 /** Creates the `sim` command. */
 export function simCommand(): Command {
-  const command = new Command('sim').description('simulate a cluster of real protocol code in virtual time')
+  const command = new Command('sim').description('simulate a cluster of real nodes in virtual time')
   for (const sub of [runCommand(), replayCommand()]) command.addCommand(sub)
   return examples(command, [
     'hearsay-lab sim run scenario.yaml',

@@ -36,11 +36,7 @@ function requireWorkload(workload: string): WorkloadName {
 }
 
 async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Promise<void> {
-  const driver = new TimerDriver({
-    onTimer: (kind, key) => server.onTimer(kind, key),
-    onLag: (ms) => server.onEvent({ type: 'lag', ms } as LagEvent),
-    afterTimers: () => {},
-  })
+  const driver = new TimerDriver()
   const server = new MaelstromServer(
     workload,
     {
@@ -50,13 +46,14 @@ async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Pro
     },
     options,
   )
+  driver.start({
+    onTimer: (kind, key) => server.onTimer(kind, key),
+    onLag: (ms) => server.onEvent({ type: 'lag', ms } as LagEvent),
+  })
   const onTooLong = (): void => warn(`ignored a line of more than ${MAX_LINE_LENGTH} characters`)
   const lines = new LineSplitter(MAX_LINE_LENGTH, (line) => server.onLine(line), onTooLong)
   try {
-    for await (const chunk of process.stdin) {
-      driver.onInput()
-      lines.write(chunk as Uint8Array)
-    }
+    for await (const chunk of process.stdin) driver.handleInput(() => lines.write(chunk as Uint8Array))
     lines.end()
   } finally {
     driver.close()

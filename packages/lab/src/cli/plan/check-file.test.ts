@@ -21,7 +21,7 @@ function writeTempFile(name: string, text: string): string {
 }
 
 /** Runs trials in this thread, because worker threads need compiled code. */
-const runInThread: TrialRunner = (spec, onProgress) => Promise.resolve(runTrial(spec, onProgress))
+const runInThread: TrialRunner = runTrial
 const CONDITIONS = { nodes: 3, loss: 0, latencyMs: 1, churnPerHour: 0 }
 
 /** Returns the output and the error, if any. */

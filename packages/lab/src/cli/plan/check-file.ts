@@ -1,8 +1,14 @@
 import { CliError, EXIT, type Output } from 'hearsay-agent/internal'
-import { type Conditions, checkConditions, checkTargets, type Targets } from '../../experiments/plan/conditions.ts'
+import {
+  checkConditions,
+  checkTargets,
+  type Conditions,
+  modelFor,
+  type Targets,
+} from '../../experiments/plan/conditions.ts'
 import type { TrialRunner } from '../../experiments/plan/trial-pool.ts'
 import { measureSettings } from '../../experiments/plan/measure-settings.ts'
-import { performanceRows } from '../../experiments/plan/plan-text.ts'
+import { describeModel, legend, performanceRows } from '../../experiments/plan/plan-text.ts'
 import { CONFIRMATION_WORKLOAD } from '../../experiments/plan/search.ts'
 import { isAcceptable, type EvaluatedTarget, evaluateTargets } from '../../experiments/plan/verdict.ts'
 import { readFileSettings } from './file-settings.ts'
@@ -41,8 +47,20 @@ export async function checkFile(check: FileCheck, output: Output, runner: TrialR
   const evaluated = evaluateTargets(performance, targets)
   const { swim, accrual } = settings
   if (output.mode === 'json') {
-    output.json({ schema: 1, conditions, targets, settings: swim, accrual, performance, evaluated })
-  } else output.rows(HEADER, performanceRows(performance, evaluated))
+    output.json({
+      schema: 1,
+      model: modelFor(conditions),
+      conditions,
+      targets,
+      settings: swim,
+      accrual,
+      performance,
+      evaluated,
+    })
+  } else {
+    output.rows(HEADER, [...performanceRows(performance, evaluated), ['model', describeModel(conditions), '', '', '']])
+    if (output.mode === 'human') for (const line of legend(performance, evaluated)) output.line(line)
+  }
   if (!isAcceptable(evaluated)) throw new CliError(EXIT.failed, missed(file, evaluated))
 }
 

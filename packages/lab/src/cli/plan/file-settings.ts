@@ -2,9 +2,10 @@ import type { AccrualOptions, SwimOptions } from 'hearsay'
 import { agentOptions, ConfigError, loadConfig } from 'hearsay-agent'
 import { OptionError } from 'hearsay/internal/base'
 import { accrualOptions, swimOptions } from 'hearsay/protocols'
+import type { NodeSettings } from '../../experiments/plan/processes.ts'
 
 /** The settings that a simulated node takes from a configuration file, with defaults applied. */
-export interface FileSettings {
+export interface FileSettings extends NodeSettings {
   readonly swim: SwimOptions
   /** Absent if heartbeats are disabled. */
   readonly accrual?: AccrualOptions
@@ -28,8 +29,12 @@ export async function readFileSettings(file: string): Promise<FileSettings> {
   }
 }
 
-function simulated({ profile, swim, accrual }: AgentSettings): FileSettings {
-  return { swim: swimOptions(profile, swim), ...(accrual && { accrual: accrualOptions(accrual) }) }
+function simulated({ profile, swim, accrual, broadcasts }: AgentSettings): FileSettings {
+  return {
+    swim: swimOptions(profile, swim),
+    ...(accrual && { accrual: accrualOptions(accrual) }),
+    ...(broadcasts !== undefined && { broadcasts }),
+  }
 }
 
 /** Rejects settings that the simulation would ignore, because its results would not apply to the configured node. */

@@ -29,12 +29,13 @@ afterEach(() => {
 })
 
 describe('the determinism check', () => {
-  it('compares complete runs, even if a property is violated', () => {
+  it('compares complete runs, even if a property is violated', async () => {
     const scenario = readScenario(
       'nodes: 3\ndurationMs: 5000\nproperties: [{ never: suspicion }]\nfaults: [{ kind: crash, at: 1, nodes: [2] }]',
       's',
     )
-    const text = printed('json', (output) => checkDeterminism(output, scenario))
+    let text = ''
+    await checkDeterminism(new Output('json', (part) => void (text += part)), scenario)
     expect(JSON.parse(text)).toMatchObject({ schema: 1, isEqual: true, difference: null })
     expect(process.exitCode).toBeUndefined()
   })

@@ -1,17 +1,18 @@
 import { EXIT, type Output, ProgressBar } from 'hearsay-agent/internal'
-import { compareRuns, type Comparison, type Difference, type TraceEntry } from 'hearsay/sim'
+import type { Comparison, Difference, TraceEntry } from 'hearsay/sim'
+import { compareScenarioRuns } from '../../experiments/scenario/compare-runs.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { ScenarioRun } from '../../experiments/scenario/scenario-run.ts'
 
 /** Runs a scenario twice and prints whether the runs are identical. Sets the exit code if they differ. */
-export function checkDeterminism(output: Output, scenario: Scenario): void {
+export async function checkDeterminism(output: Output, scenario: Scenario): Promise<void> {
   using bar = new ProgressBar()
   let runs = 0
   const free: Scenario = { ...scenario, properties: [] } // a violation would end both runs early
-  const comparison = compareRuns((trace) => {
+  const comparison = await compareScenarioRuns((trace) => {
     bar.update(`run ${++runs}`)
-    return new ScenarioRun(free, trace).sim
-  }, scenario.durationMs)
+    return ScenarioRun.start(free, trace, 0)
+  })
   bar[Symbol.dispose]()
   printComparison(output, comparison)
   if (!comparison.isEqual) process.exitCode = EXIT.failed

@@ -1,12 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { CliError, EXIT } from 'hearsay-agent/internal'
+import { errorMessage } from 'hearsay/internal/base'
 
 /** Reads a text file, or standard input for `-`. @throws CliError */
 export function readInput(file: string): string {
   try {
     return readFileSync(file === '-' ? 0 : file, 'utf8')
   } catch (error) {
-    throw new CliError(EXIT.usage, `cannot read ${file}: ${reason(error)}`, { cause: error })
+    throw new CliError(EXIT.usage, `cannot read ${file}: ${errorMessage(error)}`, { cause: error })
   }
 }
 
@@ -15,7 +16,7 @@ export function writeOutput(file: string, text: string): void {
   try {
     writeFileSync(file, text)
   } catch (error) {
-    throw new CliError(EXIT.failed, `cannot write ${file}: ${reason(error)}`, { cause: error })
+    throw new CliError(EXIT.failed, `cannot write ${file}: ${errorMessage(error)}`, { cause: error })
   }
 }
 
@@ -24,10 +25,6 @@ export function asUsageError<T>(read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw new CliError(EXIT.usage, reason(error), { cause: error })
+    throw new CliError(EXIT.usage, errorMessage(error), { cause: error })
   }
-}
-
-function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -11,12 +11,12 @@ function fitting(scenario: object, available = LIMITS): () => void {
 
 describe('assertFits', () => {
   it('accepts exactly as many nodes as its error says would fit', () => {
-    expect(fitting({ nodes: 1796 })).toThrow(/^s\.yaml: nodes: 1796 nodes need .* 1795 nodes would fit/)
-    expect(fitting({ nodes: 1795 })).not.toThrow()
+    expect(fitting({ nodes: 1499 })).toThrow(/^s\.yaml: nodes: 1499 nodes need .* 1498 nodes would fit/)
+    expect(fitting({ nodes: 1498 })).not.toThrow()
   })
 
   it('suggests a larger heap only if the machine has the memory', () => {
-    expect(fitting({ nodes: 3000 })).toThrow('--max-old-space-size=11258')
+    expect(fitting({ nodes: 3000 })).toThrow('--max-old-space-size=14978')
     expect(fitting({ nodes: 5000 })).toThrow('a larger machine')
     expect(fitting({ nodes: 1500 }, { ...LIMITS, machine: GIB })).toThrow('only 1024 MiB are available')
   })

@@ -1,4 +1,5 @@
 import type { Output } from 'hearsay-agent/internal'
+import type { Delays } from '../../experiments/scenario/delay-tracker.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 
@@ -24,14 +25,26 @@ export function printRun(output: Output, scenario: Scenario, outcome: ScenarioOu
   output.rows(['NAME', 'VALUE'], [...runRows(scenario, outcome, parts.seconds), ...(parts.rows ?? [])])
 }
 
+/** Describes the rejected actions of each topic and store that has any. */
+function describeRejections({ deliveries }: ScenarioOutcome): string[] {
+  return deliveries.flatMap(({ kind, name, sent, rejected }) => {
+    const counts = Object.entries(rejected)
+    const total = counts.reduce((sum, [, count]) => sum + count, 0)
+    const reasons = counts.map(([code, count]) => `${count} with ${code}`).join(', ')
+    return total === 0 ? [] : [`${kind} ${name}: ${total} of ${sent + total} ${SENT[kind]} (${reasons})`]
+  })
+}
+
 function runJson(scenario: Scenario, outcome: ScenarioOutcome, { memberEvents, fields }: ReportParts): object {
-  const { sim, up, disagreements, events, violation } = outcome
+  const { sim, up, disagreements, events, detection, deliveries, violation } = outcome
   return {
     schema: 1,
     scenario,
     traceHash: sim.traceHash,
     atMs: sim.now,
     events,
+    detection,
+    deliveries,
     up,
     disagreements,
     counts: outcome.eventCounts,
@@ -60,10 +73,30 @@ function runRows(scenario: Scenario, outcome: ScenarioOutcome, seconds: number):
       `user event from ${sender}`,
       `${reached} nodes after ${afterMs.toFixed(1)} ms`,
     ]),
+    ...delayRows(outcome),
     ['agreement at the end', disagreements.length === 0 ? 'yes' : `no: ${disagreements.slice(0, 5).join('; ')}`],
     ['trace hash', sim.traceHash],
     ...violationRows(outcome, scenario.durationMs),
+    ...describeRejections(outcome).map((text) => ['REJECTED ACTIONS', text]),
   ]
+}
+
+function delayRows({ detection, deliveries }: ScenarioOutcome): string[][] {
+  const hasFailures = detection.count + detection.missed > 0
+  return [
+    ...(hasFailures ? [['failure detections', `${detection.count}, ${detection.missed} missed`]] : []),
+    ...timeRows('detection time', detection),
+    ...deliveries.flatMap(({ kind, name, sent, ...delays }) => [
+      [`${kind} ${name}: deliveries`, `${delays.count}, ${delays.missed} missed, of ${sent} ${SENT[kind]}`],
+      ...timeRows(`${kind} ${name}: delivery time`, delays),
+    ]),
+  ]
+}
+
+const SENT = { topic: 'messages', store: 'writes' } as const
+
+function timeRows(label: string, { count, medianMs, p99Ms, maxMs }: Delays): string[][] {
+  return count === 0 ? [] : [[label, `median ${medianMs} ms, p99 ${p99Ms} ms, max ${maxMs} ms`]]
 }
 
 function violationRows({ sim, violation }: ScenarioOutcome, durationMs: number): string[][] {

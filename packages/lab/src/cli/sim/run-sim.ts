@@ -1,5 +1,5 @@
 import { basename, dirname, extname, join } from 'node:path'
-import { EXIT, Output, outputMode, ProgressBar } from 'hearsay-agent/internal'
+import { CliError, EXIT, Output, outputMode, ProgressBar } from 'hearsay-agent/internal'
 import { stringifyReplayFile } from 'hearsay/sim'
 import { readScenario } from '../../experiments/scenario/read-scenario.ts'
 import { runScenario } from '../../experiments/scenario/run-scenario.ts'
@@ -36,10 +36,19 @@ export async function runSim(file: string, options: SimRunOptions): Promise<void
     runScenario(scenario, { trace: options.trace === undefined ? 'hash' : 'full', ...controls }),
   )
   const seconds = (performance.now() - started) / 1000
-  const saved = saveReplayFile(file, scenario, outcome, options)
+  const saved = await saveReplayFile(file, scenario, outcome, options)
   printRun(output, scenario, outcome, { memberEvents: options.memberEvents, seconds, ...saved })
   if (outcome.violation !== undefined) process.exitCode = EXIT.failed
   if (options.trace !== undefined) writeTrace(options.trace, outcome)
+  assertActionsAccepted(outcome)
+}
+
+/** A run in which a topic or store accepted nothing has not tested it, so it must not pass. @throws CliError */
+function assertActionsAccepted({ deliveries }: ScenarioOutcome): void {
+  const unused = deliveries.find(({ sent, rejected }) => sent === 0 && Object.keys(rejected).length > 0)
+  if (unused === undefined) return
+  const problem = `every action on ${unused.kind} ${unused.name} was rejected (${Object.keys(unused.rejected).join(', ')})`
+  throw new CliError(EXIT.failed, `${problem}: check the actions, and that their nodes are running at those times`)
 }
 
 /** Reads a scenario file. `seed` overrides the scenario's seed. @throws CliError */
@@ -56,19 +65,21 @@ interface SavedReplay {
 }
 
 /** Writes a replay file if the run failed or `--replay-file` was given, and shrinks it if requested. */
-function saveReplayFile(
+async function saveReplayFile(
   file: string,
   scenario: Scenario,
   { sim, violation }: ScenarioOutcome,
   options: SimRunOptions,
-): SavedReplay {
+): Promise<SavedReplay> {
   if (violation === undefined && options.replayFile === undefined) return {}
   const path = options.replayFile ?? defaultReplayPath(file, scenario.seed)
   const end = { fingerprint: violation?.fingerprint ?? null, traceHash: sim.traceHash }
   write(path, scenario, end)
   // The full run is saved first, so that interrupting the shrinking does not lose it.
   const shrunk =
-    violation !== undefined && options.shrink === true ? shrinkReplayFile(scenario, violation.fingerprint, path) : {}
+    violation !== undefined && options.shrink === true
+      ? await shrinkReplayFile(scenario, violation.fingerprint, path)
+      : {}
   const replayCommand = `hearsay-lab sim replay ${quoted(path)}`
   return {
     rows: [...(shrunk.rows ?? []), ['replay file', path], ['replay with', replayCommand]],
@@ -77,9 +88,9 @@ function saveReplayFile(
 }
 
 /** Overwrites the replay file with the smallest scenario found that violates the same property. */
-function shrinkReplayFile(scenario: Scenario, fingerprint: string, path: string): SavedReplay {
+async function shrinkReplayFile(scenario: Scenario, fingerprint: string, path: string): Promise<SavedReplay> {
   using bar = new ProgressBar()
-  const { scenario: smallest, shrunk } = shrinkScenario(scenario, fingerprint, (runs) =>
+  const { scenario: smallest, shrunk } = await shrinkScenario(scenario, fingerprint, (runs) =>
     bar.update(`shrinking: ${runs} runs`),
   )
   write(path, smallest, { fingerprint, traceHash: shrunk.traceHash })

@@ -1,7 +1,7 @@
 import { extname } from 'node:path'
 import { toChromeTrace, toJsonLines } from 'hearsay/sim'
-import { nodeName } from '../../experiments/cluster/full-node.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
+import { nodeName } from '../../layers/membership.ts'
 import { writeOutput } from './files.ts'
 
 /** Writes the trace: in Perfetto's format for a `.json` file, or as JSON Lines for a `.jsonl` file. */

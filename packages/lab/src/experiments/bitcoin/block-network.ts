@@ -1,17 +1,17 @@
 import { deriveSeed, ln, randomFloat, randomInt } from 'hearsay/internal/base'
 import {
-  ANNOUNCE_TAGS,
+  ANNOUNCE_PROTOCOL,
   AnnounceRelay,
-  BATCH_TAGS,
   type BatchCounters,
+  BATCH_PROTOCOL,
   BatchRelay,
   type DeliveredEvent,
   type Env,
   type LayerEvent,
-  Stack,
+  type Stack,
 } from 'hearsay/protocols'
 import type { Simulation } from 'hearsay/sim'
-import { staticSampler, randomGraph } from './random-graph.ts'
+import { type Graph, randomGraph, staticSampler } from './random-graph.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
 import { memoizedSha256 } from './sha256.ts'
 
@@ -47,14 +47,10 @@ export class BlockNetwork {
   constructor(options: BlockNetworkOptions) {
     this.#options = options
     const { seed, nodes, outbound } = options
-    // one-way internet latency, half of a typical round trip
-    this.#sim = relayNetwork({ seed, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 } })
     const graph = randomGraph(deriveSeed(seed, 1), nodes, outbound)
+    const latency = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const // half of a typical internet round trip
+    this.#sim = relayNetwork({ seed, nodes, latency }, (stack, env) => this.#mount(stack, env, graph)).start().sim
     this.#sim.onEvent(({ index }, event) => this.#onEvent(index, event))
-    for (let i = 0; i < nodes; i++) {
-      this.#pools.push(new Map())
-      this.#sim.addNode((env) => this.#createStack(env, graph))
-    }
   }
 
   /** Mines `blocks` blocks while transactions keep arriving. */
@@ -75,14 +71,13 @@ export class BlockNetwork {
     return { reconstructed: sum('reconstructed'), withMissing: sum('withMissing'), fallbacks: sum('fallbacks') }
   }
 
-  #createStack(env: Env, graph: ReturnType<typeof randomGraph>): Stack {
-    const stack = new Stack(env)
+  #mount(stack: Stack, env: Env, graph: Graph): void {
+    this.#pools[env.self] = new Map()
     const sampler = staticSampler(graph, env.self)
     const timeouts = { catchUpMs: LONG_TIMEOUT_MS }
     const setup = { hash: this.#hash }
-    this.#announce[env.self] = stack.add(ANNOUNCE_TAGS, (own) => new AnnounceRelay(own, sampler, setup, timeouts))
-    this.#batches[env.self] = stack.add(BATCH_TAGS, (own) => new BatchRelay(own, sampler, setup, timeouts))
-    return stack
+    this.#announce[env.self] = stack.mount(ANNOUNCE_PROTOCOL, (own) => new AnnounceRelay(own, sampler, setup, timeouts))
+    this.#batches[env.self] = stack.mount(BATCH_PROTOCOL, (own) => new BatchRelay(own, sampler, setup, timeouts))
   }
 
   #random = (): number => this.#sim.workload.next()

@@ -1,7 +1,7 @@
 import { Rng } from 'hearsay/internal/base'
-import { type BatchOptions, BatchRelay, type Env, type PeerId, RELAY_TAGS } from 'hearsay/protocols'
+import { type BatchOptions, BATCH_PROTOCOL, BatchRelay, BATCH_TAGS, type Message, type PeerId } from 'hearsay/protocols'
 import type { Simulation } from 'hearsay/sim'
-import { ENVELOPE_BYTES, relayBytes } from './relay-bytes.ts'
+import { ENVELOPE_BYTES } from './relay-bytes.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from './relay-network.ts'
 import { memoizedSha256 } from './sha256.ts'
 
@@ -23,23 +23,21 @@ export class BlockPair {
 
   constructor(seed: number, options: Partial<BatchOptions> = {}) {
     this.#rng = new Rng(seed)
-    this.#sim = relayNetwork({
-      seed,
-      latency: ONE_WAY_MS,
-      onSize: (message) => {
-        if (message.tag === RELAY_TAGS.compact) this.compactBytes = relayBytes(message) - ENVELOPE_BYTES
-      },
-    })
+    const onSize = (message: Message, bytes: number): void => {
+      if (message.tag === BATCH_TAGS.compact) this.compactBytes = bytes - ENVELOPE_BYTES
+    }
+    const timeouts = { requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS, ...options }
+    const { sim, layers } = relayNetwork({ seed, nodes: 2, latency: ONE_WAY_MS, onSize }, (stack, { self }) => {
+      const other = (1 - self) as PeerId
+      const sampler = { neighbors: [other], sample: () => [other] }
+      return stack.mount(BATCH_PROTOCOL, (env) => new BatchRelay(env, sampler, { hash: this.#hash }, timeouts))
+    }).start()
+    this.#sim = sim
     this.#sim.onEvent(({ index }) => {
       if (index === 1) this.#arrivedAt = this.#sim.now
     })
-    const timeouts = { requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS, ...options }
-    const [miner, receiver] = [0, 1].map((node) => this.#add((1 - node) as PeerId, timeouts)) as [
-      BatchRelay,
-      BatchRelay,
-    ]
-    this.miner = miner
-    this.receiver = receiver
+    this.miner = layers[0] as BatchRelay
+    this.receiver = layers[1] as BatchRelay
   }
 
   /** Creates `count` unique transactions of `bytes` bytes each. */
@@ -59,12 +57,5 @@ export class BlockPair {
     this.miner.broadcast(header, items)
     this.#sim.run(10 * ONE_WAY_MS)
     return (this.#arrivedAt - begin) / (2 * ONE_WAY_MS)
-  }
-
-  #add(other: PeerId, options: Partial<BatchOptions>): BatchRelay {
-    const sampler = { neighbors: [other], sample: () => [other] }
-    let relay: BatchRelay | undefined
-    this.#sim.addNode((env: Env) => (relay = new BatchRelay(env, sampler, { hash: this.#hash }, options)))
-    return relay as BatchRelay
   }
 }

@@ -1,5 +1,12 @@
 import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import { type AnnounceOptions, AnnounceRelay, type DeliveredEvent, type Message, RELAY_TAGS } from 'hearsay/protocols'
+import {
+  type AnnounceOptions,
+  ANNOUNCE_PROTOCOL,
+  AnnounceRelay,
+  ANNOUNCE_TAGS,
+  type DeliveredEvent,
+  type Message,
+} from 'hearsay/protocols'
 import type { Simulation } from 'hearsay/sim'
 import type { Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, meanOf } from '../measure.ts'
@@ -95,17 +102,17 @@ function scaledSize({ scale }: RunContext): number {
 }
 
 const ANNOUNCEMENT_TAGS: ReadonlySet<number> = new Set([
-  RELAY_TAGS.announce,
-  RELAY_TAGS.compare,
-  RELAY_TAGS.sketch,
-  RELAY_TAGS.extend,
-  RELAY_TAGS.settle,
+  ANNOUNCE_TAGS.announce,
+  ANNOUNCE_TAGS.compare,
+  ANNOUNCE_TAGS.sketch,
+  ANNOUNCE_TAGS.extend,
+  ANNOUNCE_TAGS.settle,
 ])
 
 /** A relay network that counts announcement bytes and times the spread of each message. */
 class MeteredNetwork {
   readonly #sim: Simulation
-  readonly #relays: AnnounceRelay[] = []
+  readonly #relays: readonly AnnounceRelay[]
   readonly #rng: Rng
   #bytes = 0
   /** The start time of each message and the number of nodes it has reached. */
@@ -119,17 +126,18 @@ class MeteredNetwork {
       if (message !== last && ANNOUNCEMENT_TAGS.has(message.tag)) this.#bytes += bytes - ENVELOPE_BYTES
       last = message // a message is sized twice, by its sender and by the network
     }
-    this.#sim = relayNetwork({ seed, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 }, onSize })
-    this.#sim.onEvent((_, event) => this.#onEvent(event as DeliveredEvent))
     const graph = randomGraph(seed, nodes, outbound)
     const hash = memoizedSha256()
-    for (let i = 0; i < nodes; i++) {
-      this.#sim.addNode((env) => {
-        const relay = new AnnounceRelay(env, staticSampler(graph, env.self), { hash }, options)
-        this.#relays.push(relay)
-        return relay
-      })
-    }
+    const latency = { kind: 'log-normal', medianMs: 50, sigma: 0.5 } as const
+    const { sim, layers } = relayNetwork({ seed, nodes, latency, onSize }, (stack) =>
+      stack.mount(
+        ANNOUNCE_PROTOCOL,
+        (env) => new AnnounceRelay(env, staticSampler(graph, env.self), { hash }, options),
+      ),
+    ).start()
+    this.#sim = sim
+    this.#relays = layers
+    sim.onEvent((_, event) => this.#onEvent(event as DeliveredEvent))
   }
 
   async run({ signal }: RunContext): Promise<{ readonly bytes: number; readonly to95Ms: Measurement }> {

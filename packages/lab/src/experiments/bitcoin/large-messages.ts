@@ -1,5 +1,5 @@
 import { deriveSeed, Rng } from 'hearsay/internal/base'
-import { AnnounceRelay, type DeliveredEvent } from 'hearsay/protocols'
+import { ANNOUNCE_PROTOCOL, AnnounceRelay, type DeliveredEvent } from 'hearsay/protocols'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop, meanOf } from '../measure.ts'
 import { staticSampler, randomGraph } from './random-graph.ts'
@@ -77,21 +77,24 @@ async function run(context: RunContext): Promise<Measurements> {
 
 /** Returns the time for a message to reach every node, in milliseconds. */
 function timeToAll(seed: number, { bytes, bandwidth, oneWayMs }: Conditions): number {
-  const sim = relayNetwork({ seed, latency: oneWayMs, bandwidth: { bytesPerSecond: bandwidth, queueBytes: 2 ** 40 } })
   const graph = randomGraph(seed, NODES, OUTBOUND)
   const options = { trickleMs: 0, requestTimeoutMs: LONG_TIMEOUT_MS, catchUpMs: LONG_TIMEOUT_MS }
-  const relays: AnnounceRelay[] = []
+  const network = {
+    seed,
+    nodes: NODES,
+    latency: oneWayMs,
+    bandwidth: { bytesPerSecond: bandwidth, queueBytes: 2 ** 40 },
+  }
+  const { sim, layers: relays } = relayNetwork(network, (stack) =>
+    stack.mount(
+      ANNOUNCE_PROTOCOL,
+      (env) => new AnnounceRelay(env, staticSampler(graph, env.self), { hash: sha256, schedule: 'fixed' }, options),
+    ),
+  ).start()
   let reached = 0
   sim.onEvent((_, event) => {
     if ((event as DeliveredEvent).type === 'delivered') reached++
   })
-  for (let i = 0; i < NODES; i++) {
-    sim.addNode((env) => {
-      const relay = new AnnounceRelay(env, staticSampler(graph, env.self), { hash: sha256, schedule: 'fixed' }, options)
-      relays.push(relay)
-      return relay
-    })
-  }
   relays[new Rng(seed).next() % NODES]?.broadcast(new Uint8Array(bytes))
   if (!sim.runUntil(() => reached === NODES, LONG_TIMEOUT_MS)) throw new Error('the message did not reach every node')
   return sim.now

@@ -1,5 +1,14 @@
-import { compactBlockBytes, indexesBytes } from 'hearsay/internal'
-import { type AnnounceMessage, type BatchMessage, type Message, RELAY_TAGS } from 'hearsay/protocols'
+import {
+  type AnnounceMessage,
+  ANNOUNCE_TAGS,
+  type BatchMessage,
+  BATCH_PROTOCOL,
+  BATCH_TAGS,
+  type Message,
+  type Protocol,
+  type Stem,
+} from 'hearsay/protocols'
+import { compactBlockBytes, indexesBytes } from '../../protocols/bip152/compact-block.ts'
 
 /** The size of an entry in Bitcoin's inv and getdata messages: a type and a hash. */
 const ID_BYTES = 36
@@ -11,43 +20,43 @@ export const ENVELOPE_BYTES = 24
  * Returns the size of a relay message in Bitcoin's wire format, including the envelope. Headers, items and bodies count
  * at their actual length. BIP330 messages carry no round number, because connections are reliable.
  */
-export function relayBytes(message: Message): number {
-  return ENVELOPE_BYTES + bodyBytes(message as AnnounceMessage | BatchMessage | StemMessage)
+export function relayBytes(message: Message, protocol: Protocol): number {
+  const isBatch = protocol.id === BATCH_PROTOCOL.id
+  return ENVELOPE_BYTES + (isBatch ? batchBytes(message as BatchMessage) : itemBytes(message as AnnounceMessage | Stem))
 }
 
-interface StemMessage extends Message {
-  readonly tag: typeof RELAY_TAGS.stem
-  readonly body: Uint8Array
-}
-
-function bodyBytes(message: AnnounceMessage | BatchMessage | StemMessage): number {
+function itemBytes(message: AnnounceMessage | Stem): number {
   switch (message.tag) {
-    case RELAY_TAGS.announce:
-    case RELAY_TAGS.request:
-    case RELAY_TAGS.notFound:
+    case ANNOUNCE_TAGS.announce:
+    case ANNOUNCE_TAGS.request:
+    case ANNOUNCE_TAGS.notFound:
       return compactSize(message.ids.length) + ID_BYTES * message.ids.length
-    case RELAY_TAGS.compare:
+    case ANNOUNCE_TAGS.compare:
       return 4
-    case RELAY_TAGS.sketch:
+    case ANNOUNCE_TAGS.sketch:
       return compactSize(message.sums.length) + message.sums.length
-    case RELAY_TAGS.extend:
+    case ANNOUNCE_TAGS.extend:
       return 0
-    case RELAY_TAGS.settle:
+    case ANNOUNCE_TAGS.settle:
       return 1 + compactSize(message.missing.length) + 4 * message.missing.length
-    case RELAY_TAGS.item:
-    case RELAY_TAGS.stem:
+    default:
       return message.body.length
-    case RELAY_TAGS.header:
+  }
+}
+
+function batchBytes(message: BatchMessage): number {
+  switch (message.tag) {
+    case BATCH_TAGS.header:
       return message.header.length + 2
-    case RELAY_TAGS.mode:
+    case BATCH_TAGS.mode:
       return 9
-    case RELAY_TAGS.compact:
+    case BATCH_TAGS.compact:
       return compactBlockBytes(message)
-    case RELAY_TAGS.batchRequest:
+    case BATCH_TAGS.batchRequest:
       return ID_BYTES + 1
-    case RELAY_TAGS.itemsRequest:
+    case BATCH_TAGS.itemsRequest:
       return HASH_BYTES + indexesBytes(message.indexes)
-    case RELAY_TAGS.items:
+    case BATCH_TAGS.items:
       return HASH_BYTES + compactSize(message.items.length) + total(message.items)
     default:
       return message.header.length + compactSize(message.items.length) + total(message.items)

@@ -1,5 +1,6 @@
-import type { Message } from 'hearsay/protocols'
-import { type Latency, type NetworkOptions, Simulation } from 'hearsay/sim'
+import type { Message, Protocol } from 'hearsay/protocols'
+import type { Latency, NetworkOptions } from 'hearsay/sim'
+import { LayerCluster, type MountLayers } from '../../layers/layer-cluster.ts'
 import { relayBytes } from './relay-bytes.ts'
 
 /** A timeout for responses and streams that is long enough never to fire, in milliseconds. */
@@ -8,6 +9,7 @@ export const LONG_TIMEOUT_MS = 3_600_000
 /** Options for {@link relayNetwork}. */
 export interface RelayNetworkOptions {
   readonly seed: number
+  readonly nodes: number
   readonly latency: Latency
   readonly bandwidth?: NetworkOptions['bandwidth']
   /** Called with each message and its size, once regardless of the number of recipients. */
@@ -15,15 +17,18 @@ export interface RelayNetworkOptions {
 }
 
 /**
- * Creates a simulation in which every message, whatever its size, arrives after one one-way latency and is never lost.
+ * Creates a cluster in which every message, whatever its size, arrives after one one-way latency and is never lost.
  * This models Bitcoin's persistent connections, which need no handshake.
  */
-export function relayNetwork({ seed, latency, bandwidth, onSize }: RelayNetworkOptions): Simulation {
-  const sizeOf = (message: Message): number => {
-    const bytes = relayBytes(message)
+export function relayNetwork<L>(
+  { seed, nodes, latency, bandwidth, onSize }: RelayNetworkOptions,
+  mount: MountLayers<L>,
+): LayerCluster<L> {
+  const sizeOf = (message: Message, protocol: Protocol): number => {
+    const bytes = relayBytes(message, protocol)
     onSize?.(message, bytes)
     return bytes
   }
   const network = { latency, ...(bandwidth && { bandwidth }), streamTimeoutMs: LONG_TIMEOUT_MS }
-  return new Simulation({ seed, trace: 'off', sizeOf, packetBudget: Number.MAX_SAFE_INTEGER, network })
+  return new LayerCluster({ seed, nodes, trace: 'off', sizeOf, packetBudget: Number.MAX_SAFE_INTEGER, network }, mount)
 }

@@ -1,6 +1,7 @@
 import { deriveSeed, Rng, shuffle } from 'hearsay/internal/base'
 import {
   AnnounceRelay,
+  ANNOUNCE_TAGS,
   type Channel,
   type DeliveredEvent,
   type Dissemination,
@@ -9,9 +10,10 @@ import {
   type LayerEvent,
   type Message,
   type PeerId,
-  RELAY_TAGS,
   type StemOptions,
+  STEM_PROTOCOL,
   StemRelay,
+  STEM_TAGS,
   WrappedEnv,
 } from 'hearsay/protocols'
 import type { Simulation } from 'hearsay/sim'
@@ -58,10 +60,11 @@ export class StemNetwork {
     const { seed, nodes, outbound, spyShare = 0, holeShare = 0 } = options
     this.spies = sampleNodes(deriveSeed(seed, 2), nodes, spyShare)
     this.holes = sampleNodes(deriveSeed(seed, 3), nodes, holeShare)
-    this.sim = relayNetwork({ seed, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 } })
-    this.sim.onEvent((_, event) => this.#onEvent(event))
     const graph = randomGraph(deriveSeed(seed, 1), nodes, outbound)
-    for (let i = 0; i < nodes; i++) this.sim.addNode((env) => this.#createNode(env, graph))
+    this.sim = relayNetwork({ seed, nodes, latency: { kind: 'log-normal', medianMs: 50, sigma: 0.5 } }, (stack) =>
+      stack.mount(STEM_PROTOCOL, (env) => this.#createNode(env, graph)),
+    ).start().sim
+    this.sim.onEvent((_, event) => this.#onEvent(event))
   }
 
   /** Sends a message from `node` and returns its number. */
@@ -89,7 +92,7 @@ export class StemNetwork {
       return intercept(
         relay,
         () => {},
-        ({ tag }) => tag !== RELAY_TAGS.stem,
+        ({ tag }) => tag !== STEM_TAGS.stem,
       )
     return relay
   }
@@ -121,8 +124,8 @@ export class StemNetwork {
   #spy(from: PeerId, message: Message): void {
     if (this.spies.has(from)) return
     const { tag, ids = [], body } = message as { tag: number; ids?: readonly number[]; body?: Uint8Array }
-    if (tag === RELAY_TAGS.stem && body !== undefined) this.#record(numberIn(body), from)
-    else if (tag === RELAY_TAGS.announce) for (const id of ids) this.#record(this.#fluffed.get(id), from)
+    if (tag === STEM_TAGS.stem && body !== undefined) this.#record(numberIn(body), from)
+    else if (tag === ANNOUNCE_TAGS.announce) for (const id of ids) this.#record(this.#fluffed.get(id), from)
   }
 
   #record(message: number | undefined, from: PeerId): void {
@@ -164,7 +167,7 @@ class StemWatch extends WrappedEnv {
   }
 
   override send(to: PeerId, message: Message, channel: Channel): void {
-    if (message.tag === RELAY_TAGS.stem) this.#onHop(numberIn((message as unknown as { body: Uint8Array }).body))
+    if (message.tag === STEM_TAGS.stem) this.#onHop(numberIn((message as unknown as { body: Uint8Array }).body))
     super.send(to, message, channel)
   }
 }

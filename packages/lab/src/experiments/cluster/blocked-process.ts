@@ -8,8 +8,7 @@ import {
   type PeerId,
   SWIM_TAGS,
 } from 'hearsay/protocols'
-import type { Gate } from './gate.ts'
-import { GatedEnv } from './gated-env.ts'
+import { type Gate, GatedEnv } from './gated-env.ts'
 
 /** Describes the threads of a simulated process. */
 export interface ThreadModel {

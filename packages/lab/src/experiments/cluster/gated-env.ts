@@ -1,5 +1,12 @@
 import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/protocols'
 
+/** Blocks a process: while the gate is closed, the process neither sends nor receives. */
+export interface Gate {
+  close(): void
+  /** Releases everything that was held back. */
+  open(): void
+}
+
 /** Stores a send operation to run later. */
 export type Hold = (send: () => void, channel: Channel) => void
 

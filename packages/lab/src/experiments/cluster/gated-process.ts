@@ -1,6 +1,5 @@
 import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/protocols'
-import type { Gate } from './gate.ts'
-import { GatedEnv } from './gated-env.ts'
+import { type Gate, GatedEnv } from './gated-env.ts'
 
 /**
  * A process whose incoming and outgoing messages are queued while its gate is closed, and released when it opens.

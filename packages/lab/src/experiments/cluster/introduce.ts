@@ -1,13 +1,23 @@
-import { nodeName, type PeerId, type Swim, type Versions } from 'hearsay/protocols'
-import { initialAlive } from './initial-alive.ts'
+import { type Alive, type PeerId, type Swim, SWIM_TAGS, type Versions } from 'hearsay/protocols'
+import { nodeName } from '../../layers/membership.ts'
 
 /**
  * Adds all other nodes to a node's member table. The resulting broadcasts are dropped, because every node is introduced
  * the same way.
+ *
+ * @param metadata - The metadata of each node, by index. Default: none.
  */
-export function introduce(swim: Swim, size: number, versions: Versions): void {
+export function introduce(swim: Swim, size: number, versions: Versions, metadata: readonly Uint8Array[] = []): void {
   for (let i = 0; i < size; i++) {
-    if (nodeName(i) !== swim.node) swim.onMessage(i as PeerId, initialAlive(i, versions))
+    if (nodeName(i) !== swim.node) swim.onMessage(i as PeerId, initialAlive(i, versions, metadata[i]))
     swim.pruneBroadcasts(0)
   }
 }
+
+/** Returns the initial `alive` message for a node of a pre-formed cluster. */
+export function initialAlive(index: number, versions: Versions, meta: Uint8Array = NO_META): Alive {
+  const [node, peer] = [nodeName(index), index as PeerId]
+  return { tag: SWIM_TAGS.alive, incarnation: 1, node, peer, meta, versions }
+}
+
+const NO_META = new Uint8Array(0)

@@ -1,27 +1,27 @@
 import type { SwimOptions } from 'hearsay'
-import { BARE_VERSIONS, MemberBase, SharedMemberTable, Stack, Swim, SWIM_TAGS, swimOptions } from 'hearsay/protocols'
-import type { LayerFactory, Simulation } from 'hearsay/sim'
-import { initialAlive } from './initial-alive.ts'
+import { BARE_VERSIONS, MemberBase, SharedMemberTable, Swim, SWIM_TAGS, swimOptions } from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
+import type { MountLayers } from '../../layers/layer-cluster.ts'
+import { initialAlive } from './introduce.ts'
 
 /**
- * Returns a factory for the nodes of a pre-formed cluster: they run only SWIM, and know all members from the start.
+ * Returns a function that mounts the nodes of a pre-formed cluster: they run only SWIM, and know all members from the start.
  *
  * The member tables share their common data (docs/decisions/0009), which allows 10^5 nodes. A restarted node knows only
  * the nodes that are running at that time, as if it had already joined. If it also knew the crashed nodes, it would
  * reintroduce them to peers that have removed them.
  */
-export function preformedNodeFactory(sim: Simulation, nodes: number, overrides: Partial<SwimOptions>): LayerFactory {
+export function preformedNodes(nodes: number, overrides: Partial<SwimOptions>): MountLayers<{ readonly swim: Swim }> {
   const options = swimOptions('lan', overrides)
   const versions = BARE_VERSIONS
   const base = new MemberBase(
     Array.from({ length: nodes }, (_, i) => ({ state: 'alive', ...initialAlive(i, versions) })),
   )
-  return (env) => {
+  return (stack, env, sim) => {
     const members = new SharedMemberTable(base)
     if (sim.nodes[env.self]?.processes !== 1) removeCrashed(members, sim)
-    const stack = new Stack(env)
     const identity = { node: base.name(env.self), versions, members }
-    return Object.assign(stack, { swim: stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity)) })
+    return { swim: stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity)) }
   }
 }
 

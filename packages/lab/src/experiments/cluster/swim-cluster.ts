@@ -1,22 +1,17 @@
 import type { AccrualOptions, SwimOptions } from 'hearsay'
-import { simWire } from 'hearsay/internal'
 import {
-  accrualOptions,
-  addAccrual,
   BARE_VERSIONS,
   type Env,
   type Layer,
   type MembershipEvent,
   type MemberView,
-  nodeName,
-  Stack,
-  Swim,
-  SWIM_TAGS,
+  type Swim,
   swimOptions,
-  withFeatures,
 } from 'hearsay/protocols'
-import { type NetworkOptions, type SimNode, Simulation } from 'hearsay/sim'
-import type { Gate } from './gate.ts'
+import type { LayerFactory, NetworkOptions, SimNode } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { mountSwim } from '../../layers/membership.ts'
+import type { Gate } from './gated-env.ts'
 import { GatedProcess } from './gated-process.ts'
 import { introduce } from './introduce.ts'
 
@@ -46,29 +41,25 @@ export type GateFactory = (env: Env, create: (env: Env) => Layer) => Gate & Laye
 export type MembershipListener = (node: number, event: MembershipEvent) => void
 
 /** A simulated cluster that runs the production SWIM layer. By default, all members know each other from the start. */
-export class SwimCluster {
-  readonly sim: Simulation
-  readonly #options: SwimClusterOptions
-  readonly #swims: Swim[] = []
+export class SwimCluster extends LayerCluster<Swim> {
   readonly #gates: Gate[] = []
-  readonly #versions: readonly number[]
 
-  constructor(options: SwimClusterOptions) {
-    this.#options = options
-    this.#versions = options.accrual === undefined ? BARE_VERSIONS : withFeatures(BARE_VERSIONS, ['heartbeats'])
-    const { seed, size, network } = options
-    const { sizeOf, packetBudget } = simWire(size)
-    this.sim = new Simulation({ seed, trace: 'off', sizeOf, packetBudget, ...(network && { network }) })
-    for (let i = 0; i < size; i++) this.#addNode(i)
-    if (options.startsAt === undefined) for (const swim of this.#swims) introduce(swim, size, this.#versions)
+  constructor({ seed, size, network = {}, accrual, startsAt, ...options }: SwimClusterOptions) {
+    const { gate = createGatedProcess, wrap = (env, create) => create(env) } = options
+    const setup = { swim: swimOptions('lan', options.swim), accrual, versions: BARE_VERSIONS }
+    const gated = (env: Env, create: LayerFactory): Layer =>
+      (this.#gates[env.self] = gate(env, (own) => wrap(own, create)))
+    super({ seed, nodes: size, network, trace: 'off', sizes: 'real', wrap: gated }, (stack) => mountSwim(stack, setup))
+    this.start(startsAt)
+    if (startsAt === undefined) for (const swim of this.layers) introduce(swim, size, BARE_VERSIONS)
   }
 
   get size(): number {
-    return this.#options.size
+    return this.sim.nodes.length
   }
 
   swim(node: number): Swim {
-    return this.#swims[node] as Swim
+    return this.layers[node] as Swim
   }
 
   gate(node: number): Gate {
@@ -87,27 +78,6 @@ export class SwimCluster {
   /** The total number of datagrams, stream requests and stream responses sent. */
   get messages(): number {
     return this.sim.counters.datagramsSent + this.sim.counters.streamsOpened + this.sim.counters.streamsAnswered
-  }
-
-  #addNode(node: number): void {
-    const { startsAt, swim = {}, gate = createGatedProcess, wrap = (env, create) => create(env) } = this.#options
-    const options = swimOptions('lan', swim)
-    this.sim.addNode((env) => {
-      const create = (own: Env): Layer => wrap(own, (inner) => this.#stack(inner, options))
-      const process = gate(env, create)
-      this.#gates[node] = process
-      return process
-    }, startsAt?.(node))
-  }
-
-  #stack(env: Env, options: SwimOptions): Layer {
-    const stack = new Stack(env)
-    const identity = { node: nodeName(env.self), versions: this.#versions }
-    const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, options, identity))
-    this.#swims[env.self] = swim
-    const { accrual } = this.#options
-    if (accrual !== undefined) addAccrual(stack, swim, accrualOptions(accrual))
-    return stack
   }
 }
 

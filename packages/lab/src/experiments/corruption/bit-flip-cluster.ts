@@ -1,7 +1,8 @@
-import { simWire } from 'hearsay/internal'
 import { decodeUtf8, encodeUtf8 } from 'hearsay/internal/base'
-import { type Env, type Layer, nodeName, Stack, Swim, SWIM_TAGS, swimOptions, type Versions } from 'hearsay/protocols'
-import { Simulation } from 'hearsay/sim'
+import type { Swim, Versions } from 'hearsay/protocols'
+import type { Simulation, Wire } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { mountSwim, nodeName } from '../../layers/membership.ts'
 import { introduce } from '../cluster/introduce.ts'
 import { type FlipTarget, BitFlipWire } from './bit-flip-wire.ts'
 
@@ -22,30 +23,30 @@ export interface BitFlipOptions extends Pick<FlipTarget, 'carrier' | 'bit'> {
 /** A SWIM cluster with real message encoding, in which one bit of one member's update is flipped in transit. */
 export class BitFlipCluster {
   readonly #sim: Simulation
-  readonly #swims: Swim[] = []
+  readonly #swims: readonly Swim[]
   readonly #versions: Versions
-  readonly #flip: BitFlipWire
+  #flip: BitFlipWire | undefined
   readonly #corrupted = new Set<Swim>()
 
   constructor({ seed, nodes, versions, carrier, bit }: BitFlipOptions) {
-    const { wire, sizeOf, packetBudget } = simWire(nodes)
+    const target = { node: nodeName(PUBLISHER), incarnation: UPDATE_INCARNATION, carrier, bit }
+    const wrapWire = (wire: Wire): Wire => (this.#flip = new BitFlipWire(wire, target))
+    const { sim, layers } = new LayerCluster(
+      { seed, nodes, trace: 'off', network: { corruption: 1 }, encodes: true, wrapWire },
+      (stack) => mountSwim(stack, { versions }),
+    ).start()
+    this.#sim = sim
+    this.#swims = layers
     this.#versions = versions
-    this.#flip = new BitFlipWire(wire, { node: nodeName(PUBLISHER), incarnation: UPDATE_INCARNATION, carrier, bit })
-    this.#sim = new Simulation({
-      ...{ seed, sizeOf, packetBudget, trace: 'off' },
-      network: { corruption: 1 },
-      wire: this.#flip,
-    })
-    for (let i = 0; i < nodes; i++) this.#sim.addNode((env) => this.#createLayer(env))
     for (const swim of this.#swims) introduce(swim, nodes, versions)
   }
 
   /** Publishes the update, flips the bit, and returns the share of the other members whose state became corrupt. */
   publishUpdate(): number {
     this.#swims[PUBLISHER]?.setMeta(encodeUtf8(NEW_META))
-    this.#sim.runUntil(() => this.#flip.hasFlipped, MAX_MS, POLL_MS)
+    this.#sim.runUntil(() => this.#hasFlipped, MAX_MS, POLL_MS)
     this.#sim.runUntil(() => this.#poll() === this.#swims.length - 1, SPREAD_MS, POLL_MS)
-    return this.#flip.hasFlipped ? this.#corrupted.size / (this.#swims.length - 1) : Number.NaN
+    return this.#hasFlipped ? this.#corrupted.size / (this.#swims.length - 1) : Number.NaN
   }
 
   /** Runs for up to three minutes, and returns whether every member's state is correct again. */
@@ -53,11 +54,8 @@ export class BitFlipCluster {
     return this.#sim.runUntil(() => !this.#swims.some((swim) => this.#isCorrupted(swim)), MAX_MS, 1000)
   }
 
-  #createLayer(env: Env): Layer {
-    const stack = new Stack(env)
-    const identity = { node: nodeName(env.self), versions: this.#versions }
-    this.#swims[env.self] = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), identity))
-    return stack
+  get #hasFlipped(): boolean {
+    return this.#flip?.hasFlipped === true
   }
 
   /** Returns the number of members whose state has been corrupt at any poll so far. */

@@ -1,8 +1,6 @@
 import { encodeUtf8, randomInt } from 'hearsay/internal/base'
 import { type Alive, type Message, type Packet, PACKET, SWIM_TAGS } from 'hearsay/protocols'
-import type { SimOptions } from 'hearsay/sim'
-
-type Wire = NonNullable<SimOptions['wire']>
+import type { Wire } from 'hearsay/sim'
 
 /** Selects the datagram and the bit to flip. */
 export interface FlipTarget {

@@ -1,5 +1,5 @@
 import { deriveSeed } from 'hearsay/internal/base'
-import type { CyclonOptions } from 'hearsay/protocols'
+import type { CyclonOptions } from '../../protocols/cyclon/options.ts'
 import type { Claim, Experiment, Measurement, Measurements, RunContext } from '../experiment.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { toUndirected, clustering, deadShare, inDegrees, meanPath } from '../overlay/graph.ts'

@@ -1,6 +1,6 @@
 import type { StoreOptions } from 'hearsay'
-import { type Env, MemoryStorage, StoreReplica } from 'hearsay/protocols'
-import { Simulation } from 'hearsay/sim'
+import { type Env, MemoryStorage, STORE_PROTOCOL, StoreReplica } from 'hearsay/protocols'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { uniformPeerSampler } from '../cluster/uniform-peer-sampler.ts'
 
 /** The number of nodes in the store. */
@@ -27,45 +27,35 @@ export function resurrectedShare({
   partitionMs,
   retaining = NODES - partitioned,
 }: PartitionScenario): number {
-  const cluster = new StoreCluster(seed)
-  const { sim, stores } = cluster
-  for (const key of cluster.keys) stores[0]?.set(key, Uint8Array.of(1))
+  const keys = Array.from({ length: KEYS }, (_, i) => `key-${i}`)
+  const storages = Array.from({ length: NODES }, () => new MemoryStorage())
+  const { sim, layers: stores, createLayer } = storeCluster(seed, storages)
+  for (const key of keys) stores[0]?.set(key, Uint8Array.of(1))
   sim.run(SETTLED_MS)
   const indexes = stores.map((_, i) => i)
   const heal = sim.network.partition(indexes.slice(0, partitioned), indexes.slice(partitioned))
-  for (const key of cluster.keys) stores[partitioned]?.delete(key)
+  for (const key of keys) stores[partitioned]?.delete(key)
   sim.run(partitionMs)
-  for (const node of indexes.slice(partitioned + retaining)) cluster.wipe(node)
+  for (const node of indexes.slice(partitioned + retaining)) {
+    storages[node] = new MemoryStorage()
+    sim.nodes[node]?.restart(createLayer)
+  }
   heal()
   sim.run(SETTLED_MS)
-  return cluster.keys.filter((key) => stores.some((store) => store.get(key) !== undefined)).length / KEYS
+  return keys.filter((key) => stores.some((store) => store.get(key) !== undefined)).length / KEYS
 }
 
-/** A simulated cluster running the production store. */
-class StoreCluster {
-  readonly sim: Simulation
-  readonly stores: StoreReplica[] = []
-  readonly keys: readonly string[] = Array.from({ length: KEYS }, (_, i) => `key-${i}`)
-  readonly #storages = Array.from({ length: NODES }, () => new MemoryStorage())
-
-  constructor(seed: number) {
-    this.sim = new Simulation({ seed, trace: 'off', network: { latency: { kind: 'uniform', minMs: 1, maxMs: 50 } } })
-    for (let i = 0; i < NODES; i++) this.sim.addNode(this.#createLayer)
-  }
-
-  /** Restarts a node with empty storage. */
-  wipe(node: number): void {
-    this.#storages[node] = new MemoryStorage()
-    this.sim.nodes[node]?.restart(this.#createLayer)
-  }
-
-  readonly #createLayer = (env: Env): StoreReplica => {
-    const storage = this.#storages[env.self] as MemoryStorage
-    const setup = { storage, secret: new Uint8Array(16), wallMs: () => EPOCH_MS + this.sim.now }
-    const store = new StoreReplica(env, uniformPeerSampler(this.sim, env), setup, SETTINGS)
-    this.stores[env.self] = store
-    return store
-  }
+/** Starts a simulated cluster that runs the production store on the given storages. */
+function storeCluster(seed: number, storages: readonly MemoryStorage[]): LayerCluster<StoreReplica> {
+  const network = { latency: { kind: 'uniform', minMs: 1, maxMs: 50 } } as const
+  return new LayerCluster({ seed, nodes: NODES, trace: 'off', network }, (stack, env, sim) => {
+    const storage = storages[env.self] as MemoryStorage
+    const setup = { storage, secret: new Uint8Array(16), wallMs: () => EPOCH_MS + sim.now }
+    return stack.mount(
+      STORE_PROTOCOL,
+      (own: Env) => new StoreReplica(own, uniformPeerSampler(sim, env), setup, SETTINGS),
+    )
+  }).start()
 }
 
 /** The wall-clock time at the start of the simulation, in milliseconds since the epoch. */

@@ -1,6 +1,7 @@
 import { CassandraPhiAccrual } from 'hearsay'
-import { EndpointGossip, type EndpointGossipOptions, type Env, type PeerId } from 'hearsay/protocols'
-import { type NetworkOptions, Simulation } from 'hearsay/sim'
+import { EndpointGossip, type EndpointGossipOptions, ENDPOINT_PROTOCOL, type PeerId } from 'hearsay/protocols'
+import type { NetworkOptions } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** Options for {@link EndpointCluster}. */
 export interface EndpointClusterOptions {
@@ -13,29 +14,16 @@ export interface EndpointClusterOptions {
 }
 
 /** A simulated cluster running the production endpoint gossip layer with Cassandra's failure detector. */
-export class EndpointCluster {
-  readonly sim: Simulation
-  readonly layers: EndpointGossip[] = []
-  readonly #seeds: readonly PeerId[]
-  readonly #settings: Partial<EndpointGossipOptions>
-
+export class EndpointCluster extends LayerCluster<EndpointGossip> {
   constructor({ seed, nodes, seeds, network = {}, settings = {} }: EndpointClusterOptions) {
-    this.#seeds = Array.from({ length: seeds }, (_, i) => i as PeerId)
-    this.#settings = settings
-    this.sim = new Simulation({ seed, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 10 }, ...network } })
-    for (let i = 0; i < nodes; i++) this.sim.addNode(this.createLayer)
-  }
-
-  /** Creates the layer for a node that starts or restarts. */
-  readonly createLayer = (env: Env): EndpointGossip => {
-    const layer = new EndpointGossip(env, this.#seeds, () => new CassandraPhiAccrual(), this.#settings)
-    this.layers[env.self] = layer
-    return layer
-  }
-
-  /** The indexes of the running nodes. */
-  get live(): number[] {
-    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
+    const seedPeers = Array.from({ length: seeds }, (_, i) => i as PeerId)
+    super({ seed, nodes, network: { latency: { kind: 'uniform', minMs: 1, maxMs: 10 }, ...network } }, (stack) =>
+      stack.mount(
+        ENDPOINT_PROTOCOL,
+        (env) => new EndpointGossip(env, seedPeers, () => new CassandraPhiAccrual(), settings),
+      ),
+    )
+    this.start()
   }
 
   /**

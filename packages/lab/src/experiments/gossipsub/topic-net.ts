@@ -1,4 +1,3 @@
-import { sizeOfRpc } from 'hearsay/internal'
 import { deriveSeed, randomFloat, randomInt, Rng } from 'hearsay/internal/base'
 import {
   type Channel,
@@ -8,13 +7,15 @@ import {
   type Layer,
   type Message,
   type PeerId,
-  PUBSUB_TAGS,
+  PUBSUB_PROTOCOL,
   type Rpc,
+  sizeOfRpc,
   type TopicMessageEvent,
   unsignedPolicy,
   WrappedEnv,
 } from 'hearsay/protocols'
-import { type NetworkOptions, Simulation } from 'hearsay/sim'
+import type { NetworkOptions, Simulation } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
 
 /** The topic used by all these experiments. */
 export const TOPIC = 't'
@@ -42,18 +43,14 @@ export class TopicNet {
   readonly #publishedAt = new Map<string, number>()
 
   constructor({ seed, links, network, configOf, customLayer, counted = links.length }: TopicNetOptions) {
-    const sizeOf = (message: Message): number => (message.tag === PUBSUB_TAGS.rpc ? sizeOfRpc(message as Rpc) : 50)
-    this.sim = new Simulation({ seed, network, sizeOf, packetBudget: Number.MAX_SAFE_INTEGER, trace: 'off' })
-    this.sim.onEvent(({ index }, event) => {
-      if (event.type === 'topic-message' && index < counted) this.#onDelivered(event as TopicMessageEvent)
-    })
-    this.layers = links.map((neighbors, node) => {
+    const options = { seed, nodes: links.length, network, sizeOf: sizeOfRpc, packetBudget: Number.MAX_SAFE_INTEGER }
+    const cluster = new LayerCluster({ ...options, trace: 'off' }, (stack, { self: node }) => {
       let layer: GossipSub | undefined
-      this.sim.addNode((env) => {
+      stack.mount(PUBSUB_PROTOCOL, (env) => {
         const own = new PersistentConnections(env) as Env<Rpc>
         const custom = customLayer?.(node, own)
         if (custom !== undefined) return custom
-        const peers = Array.from(neighbors, (peer) => peer as PeerId)
+        const peers = Array.from(links[node] ?? [], (peer) => peer as PeerId)
         const policy = unsignedPolicy(Uint8Array.of(node >> 8, node & 255))
         layer = new GossipSub(own, { neighbors: peers, sample: () => [] }, { policy, ...configOf(node) })
         layer.subscribe(TOPIC)
@@ -61,6 +58,12 @@ export class TopicNet {
       })
       return layer
     })
+    this.sim = cluster.sim
+    this.layers = cluster.layers
+    this.sim.onEvent(({ index }, event) => {
+      if (event.type === 'topic-message' && index < counted) this.#onDelivered(event as TopicMessageEvent)
+    })
+    cluster.start()
   }
 
   /** Publishes a message, and records its delays if `isCounted` is true. */

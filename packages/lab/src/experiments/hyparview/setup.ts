@@ -1,5 +1,6 @@
 import { deriveSeed } from 'hearsay/internal/base'
-import type { AgedPeer, HyParViewViews } from 'hearsay/protocols'
+import type { HyParViewViews } from 'hearsay/protocols'
+import type { AgedPeer } from '../../protocols/cyclon/messages.ts'
 import type { RunContext } from '../experiment.ts'
 import { cyclonFactory, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
 import { OverlayRun } from '../overlay/overlay-run.ts'

@@ -1,6 +1,7 @@
 import { randomFloat, randomInt } from 'hearsay/internal/base'
 import type { Env, Layer, PublicationEvent } from 'hearsay/protocols'
-import { type Latency, Simulation } from 'hearsay/sim'
+import type { Latency, Simulation } from 'hearsay/sim'
+import { createSimulation } from '../../layers/layer-cluster.ts'
 import { StableLatency } from './stable-latency.ts'
 
 /** A node that serves Maelstrom's `broadcast` workload. */
@@ -42,7 +43,7 @@ const FINAL_READ_DELAY_MS = 10_000
 
 /** Runs a test in virtual time. As in Maelstrom, there is no latency between clients and nodes. */
 export function runBroadcast(plan: BroadcastPlan): BroadcastOutcome {
-  const sim = new Simulation({ seed: plan.seed, network: { latency: plan.latency }, sizeOf: () => 200 })
+  const sim = createSimulation({ seed: plan.seed, nodes: plan.nodes, network: { latency: plan.latency } })
   const nodes: BroadcastNode[] = []
   const spread = new SpreadTracker(sim, plan.nodes)
   for (let i = 0; i < plan.nodes; i++) sim.addNode((env) => (nodes[i] = plan.createNode(env)))

@@ -1,18 +1,12 @@
-import {
-  type AgedPeer,
-  Cyclon,
-  CYCLON_TAGS,
-  type CyclonOptions,
-  EAGER_PUSH_TAGS,
-  EagerPush,
-  type EagerPushOptions,
-  type Env,
-  HyParView,
-  HYPARVIEW_TAGS,
-  type HyParViewOptions,
-  type HyParViewViews,
-  Stack,
-} from 'hearsay/protocols'
+import { HyParView, HYPARVIEW_PROTOCOL, type HyParViewOptions, type HyParViewViews } from 'hearsay/protocols'
+import type { MountLayers } from '../../layers/layer-cluster.ts'
+import { Cyclon } from '../../protocols/cyclon/cyclon.ts'
+import type { AgedPeer } from '../../protocols/cyclon/messages.ts'
+import type { CyclonOptions } from '../../protocols/cyclon/options.ts'
+import { CYCLON_PROTOCOL } from '../../protocols/cyclon/protocol.ts'
+import { EagerPush } from '../../protocols/eager-push/eager-push.ts'
+import type { EagerPushOptions } from '../../protocols/eager-push/options.ts'
+import { EAGER_PUSH_PROTOCOL } from '../../protocols/eager-push/protocol.ts'
 import { withCycles } from './no-shuffle-env.ts'
 
 /** The interval between shuffles (the papers' cycle), in milliseconds. Far longer than a message takes to spread. */
@@ -20,14 +14,12 @@ export const CYCLE_MS = 100_000
 
 /** A HyParView node that floods. */
 export interface HyParViewNode {
-  readonly stack: Stack
   readonly overlay: HyParView
   readonly gossip: EagerPush
 }
 
 /** A Cyclon node that gossips. */
 export interface CyclonNode {
-  readonly stack: Stack
   readonly overlay: Cyclon
   readonly gossip: EagerPush
 }
@@ -42,30 +34,28 @@ interface NodePlan<O, V> {
 }
 
 /** Returns a factory for HyParView nodes, which flood to all neighbors. The paper does this over TCP. */
-export function hyParViewFactory(plan: NodePlan<HyParViewOptions, HyParViewViews>): (env: Env) => HyParViewNode {
-  return (env) => {
-    const stack = new Stack(env)
+export function hyParViewFactory(plan: NodePlan<HyParViewOptions, HyParViewViews>): MountLayers<HyParViewNode> {
+  return (stack, env) => {
     const views = plan.views?.[env.self]
-    const overlay = stack.add(
-      HYPARVIEW_TAGS,
+    const overlay = stack.mount(
+      HYPARVIEW_PROTOCOL,
       (own) => new HyParView(withCycles(own, plan.hasCycles), { ...CYCLE, ...plan.overlay }, undefined, views),
     )
-    const gossip = stack.add(EAGER_PUSH_TAGS, (own) => new EagerPush(own, overlay, { ...GOSSIP, ...plan.gossip }))
-    return { stack, overlay, gossip }
+    const gossip = stack.mount(EAGER_PUSH_PROTOCOL, (own) => new EagerPush(own, overlay, { ...GOSSIP, ...plan.gossip }))
+    return { overlay, gossip }
   }
 }
 
 /** Returns a factory for Cyclon nodes, which gossip to a subset of their view. */
-export function cyclonFactory(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>): (env: Env) => CyclonNode {
-  return (env) => {
-    const stack = new Stack(env)
+export function cyclonFactory(plan: NodePlan<CyclonOptions, readonly AgedPeer[]>): MountLayers<CyclonNode> {
+  return (stack, env) => {
     const view = plan.views?.[env.self]
-    const overlay = stack.add(
-      CYCLON_TAGS,
+    const overlay = stack.mount(
+      CYCLON_PROTOCOL,
       (own) => new Cyclon(withCycles(own, plan.hasCycles), { ...CYCLE, ...plan.overlay }, undefined, view),
     )
-    const gossip = stack.add(EAGER_PUSH_TAGS, (own) => new EagerPush(own, overlay, { ...GOSSIP, ...plan.gossip }))
-    return { stack, overlay, gossip }
+    const gossip = stack.mount(EAGER_PUSH_PROTOCOL, (own) => new EagerPush(own, overlay, { ...GOSSIP, ...plan.gossip }))
+    return { overlay, gossip }
   }
 }
 

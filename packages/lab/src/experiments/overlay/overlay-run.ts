@@ -1,20 +1,11 @@
 import { randomInt, shuffle } from 'hearsay/internal/base'
-import type {
-  ConnectionEvent,
-  DeliveredEvent,
-  Dissemination,
-  Env,
-  Layer,
-  LayerEvent,
-  PeerId,
-  PeerSampler,
-} from 'hearsay/protocols'
-import { Simulation } from 'hearsay/sim'
+import type { ConnectionEvent, DeliveredEvent, Dissemination, LayerEvent, PeerId, PeerSampler } from 'hearsay/protocols'
+import type { LayerFactory, Simulation } from 'hearsay/sim'
+import { LayerCluster, type MountLayers } from '../../layers/layer-cluster.ts'
 import type { Links } from './graph.ts'
 
 /** The layers of one node: an overlay, and a broadcast protocol on top of it. */
 export interface OverlayNode {
-  readonly stack: Layer
   readonly overlay: PeerSampler & { join(contact: PeerId): void }
   readonly gossip: Dissemination
 }
@@ -35,16 +26,18 @@ const JOIN_MS = 25
 /** A simulated overlay that runs the production layers, and supports joins, crashes and broadcasts. */
 export class OverlayRun<N extends OverlayNode> {
   readonly sim: Simulation
-  readonly nodes: N[] = []
-  readonly #create: (env: Env) => N
+  readonly nodes: readonly N[]
+  readonly #createLayer: LayerFactory
   readonly #random: () => number
   readonly #deliveries = new Map<number, Delivery>()
   #live: number[] = []
 
-  /** @param create - Creates a node. Each node's address is its index. */
-  constructor(seed: number, create: (env: Env) => N) {
-    this.sim = new Simulation({ seed, network: { latency: HOP_MS }, trace: 'off' })
-    this.#create = create
+  /** @param mount - Mounts a node's layers. Each node's address is its index. */
+  constructor(seed: number, mount: MountLayers<N>) {
+    const cluster = new LayerCluster({ seed, nodes: 0, network: { latency: HOP_MS }, trace: 'off' }, mount)
+    this.sim = cluster.sim
+    this.nodes = cluster.layers
+    this.#createLayer = cluster.createLayer
     this.#random = () => this.sim.workload.next()
     this.sim.onEvent((_, event) => this.#onEvent(event))
   }
@@ -72,11 +65,7 @@ export class OverlayRun<N extends OverlayNode> {
   /** Adds one node without joining it to the overlay. */
   add(): void {
     this.#live.push(this.nodes.length)
-    this.sim.addNode((env) => {
-      const node = this.#create(env)
-      this.nodes.push(node)
-      return node.stack
-    })
+    this.sim.addNode(this.#createLayer)
   }
 
   /** Crashes `count` random live nodes at once. */

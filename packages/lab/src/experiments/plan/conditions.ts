@@ -12,6 +12,20 @@ export const LATENCIES_PER_PROBE = 4
 /** Every member holds a full member table, so larger simulations do not fit in memory. */
 export const MAX_NODES = 2000
 
+/** The largest cluster of default nodes for which a search takes only a few minutes on two cores. */
+export const MAX_DEFAULT_NODES = 100
+
+/** Above this size, a trial takes minutes, so the planner runs fewer of them. */
+export const LARGE_CLUSTER_NODES = 500
+
+/** What a simulated member runs: a whole default node, or only its membership layers, which gives an estimate. */
+export type NodeModel = 'default-node' | 'membership-layers'
+
+/** Returns the most complete model that can simulate a cluster of this size. */
+export function modelFor({ nodes }: Pick<Conditions, 'nodes'>): NodeModel {
+  return nodes <= MAX_DEFAULT_NODES ? 'default-node' : 'membership-layers'
+}
+
 /** The cluster and network to plan for. */
 export interface Conditions {
   readonly nodes: number

@@ -1,38 +1,14 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
-import { coordinateCodec, simWire } from 'hearsay/internal'
-import {
-  Coordinates,
-  type Env,
-  nodeStack,
-  type NodeStack,
-  type PeerId,
-  type SecondDetector,
-  SERF_VERSIONS,
-  type SerfEvent,
-  type SerfMember,
-  swimOptions,
-} from 'hearsay/protocols'
-import { type NetworkOptions, Simulation } from 'hearsay/sim'
-import { heartbeatDetector } from '../cluster/heartbeat-detector.ts'
-import { introduce } from '../cluster/introduce.ts'
+import type { SerfEvent, SerfMember } from 'hearsay/protocols'
+import type { Simulation } from 'hearsay/sim'
+import { nodeIndex } from '../../layers/membership.ts'
+import type { NodeModel } from './conditions.ts'
 import { PendingEvent } from './pending-event.ts'
-
-/** The settings of every node, as plain data that can be sent to a thread. */
-export interface NodeSettings {
-  /** Overrides of the LAN profile. */
-  readonly swim?: Partial<SwimOptions>
-  /** Enables heartbeats in addition to probes. Disabled by default. */
-  readonly accrual?: Partial<AccrualOptions>
-}
+import { defaultNodes, membershipLayers, type Processes, type ProcessOptions } from './processes.ts'
 
 /** Options of a {@link DynamicCluster}. */
-export interface DynamicClusterOptions extends NodeSettings {
-  readonly seed: number
-  /** The number of initial members, which all know each other. */
-  readonly size: number
-  /** The number of extra slots for members that join later. */
-  readonly spare: number
-  readonly network: NetworkOptions
+export interface DynamicClusterOptions extends ProcessOptions {
+  /** Default: `'default-node'`. */
+  readonly model?: NodeModel | undefined
 }
 
 /**
@@ -48,15 +24,14 @@ const JOIN_RETRY_MS = 2000
 const SETTLED_MS = 1000
 
 /**
- * A simulated cluster whose members join, leave and fail. Nodes run the production stack: SWIM, Serf and network
- * coordinates. Members are identified by their slot, which is the simulator's node index.
+ * A simulated cluster whose members join, leave and fail. Members are identified by their slot, which is the
+ * simulator's node index.
  *
  * Call its methods between handlers only: outside a run, or from a scheduled action.
  */
 export class DynamicCluster {
   readonly sim: Simulation
-  readonly #options: SwimOptions
-  readonly #secondDetector: SecondDetector | undefined
+  readonly processes: Processes
   readonly #slots: number
   /** The slots of the live members, in join order. */
   readonly #live: number[] = []
@@ -70,18 +45,23 @@ export class DynamicCluster {
   /** Live members that were declared dead, keyed by slot, start time and incarnation. */
   readonly #falseDeaths = new Set<string>()
 
-  constructor({ seed, size, spare, swim, accrual, network }: DynamicClusterOptions) {
-    this.#options = swimOptions('lan', swim)
-    this.#secondDetector = accrual && heartbeatDetector(accrual)
-    this.#slots = size + spare
-    const { sizeOf, packetBudget } = simWire(this.#slots, true)
-    this.sim = new Simulation({ seed, trace: 'off', sizeOf, packetBudget, network })
+  /** Creates a cluster whose initial members all know each other. */
+  static async form(options: DynamicClusterOptions): Promise<DynamicCluster> {
+    const cluster = new DynamicCluster(options)
+    await cluster.processes.form()
+    for (let slot = 0; slot < options.size; slot++) {
+      cluster.#live.push(slot)
+      cluster.#startedAt.push(Number.NEGATIVE_INFINITY)
+    }
+    return cluster
+  }
+
+  private constructor({ model = 'default-node', ...options }: DynamicClusterOptions) {
+    const create = model === 'default-node' ? defaultNodes : membershipLayers
+    this.#slots = options.size + options.spare
+    this.processes = create(options, (slot, event) => this.#onEvent(slot, event))
+    this.sim = this.processes.sim
     this.sim.network.addRule((from, to) => (this.#failedHosts.has(from) || this.#failedHosts.has(to) ? 'drop' : 'pass'))
-    this.sim.onEvent((node, event) => this.#onEvent(node.index, event as SerfEvent))
-    for (let slot = 0; slot < size; slot++) this.#start(slot)
-    const versions = this.#secondDetector?.versions ?? SERF_VERSIONS
-    for (let slot = 0; slot < size; slot++) introduce(this.#process(slot).swim, size, versions)
-    this.#startedAt.fill(Number.NEGATIVE_INFINITY)
   }
 
   /**
@@ -114,21 +94,17 @@ export class DynamicCluster {
     return pending
   }
 
-  /** Sends a user event from a member. */
-  sendEvent(slot: number, name: string, payload: Uint8Array): void {
-    this.#process(slot).serf.sendEvent(name, payload, false)
-  }
-
   /** Crashes a member. */
   crash(slot: number, kind: DeathKind): void {
     if (kind === 'host') this.#failedHosts.add(slot)
-    this.#stop(slot)
+    this.#forget(slot)
+    this.sim.nodes[slot]?.crash()
   }
 
   /** Starts a graceful leave. The member's process stops once the leave has been broadcast. */
   leave(slot: number): void {
     this.#forget(slot)
-    this.#process(slot).serf.leave()
+    this.processes.leave(slot)
   }
 
   /** Joins a new member through `contact`. Returns `false` if no slot is free. */
@@ -142,7 +118,9 @@ export class DynamicCluster {
   /** Restarts a member under the same name and joins it through `contact`. */
   rejoin(slot: number, contact: number): void {
     this.#failedHosts.delete(slot)
-    this.#start(slot)
+    this.processes.start(slot)
+    this.#live.push(slot)
+    this.#startedAt[slot] = this.sim.now
     this.#join(slot, contact)
   }
 
@@ -160,34 +138,12 @@ export class DynamicCluster {
     return this.sim.now - (this.#startedAt[slot] as number) >= SETTLED_MS
   }
 
-  #process(slot: number): NodeStack {
-    return this.sim.nodes[slot]?.layer as NodeStack
-  }
-
-  #start(slot: number): void {
-    const node = this.sim.nodes[slot]
-    const make = (env: Env): NodeStack => {
-      const stack = nodeStack(env, this.#options, undefined, this.#secondDetector)
-      stack.add({}, (own) => new Coordinates(own, stack.swim, coordinateCodec))
-      return stack
-    }
-    if (node === undefined) this.sim.addNode(make)
-    else node.restart(make)
-    this.#live.push(slot)
-    this.#startedAt[slot] = this.sim.now
-  }
-
   /** Retries until the join succeeds, as a real node does. */
   #join(slot: number, contact: number): void {
-    if (!this.#live.includes(slot) || this.#process(slot).swim.liveCount > 1) return
-    this.#process(slot).serf.join(contact as PeerId)
+    if (!this.#live.includes(slot) || (this.processes.layers[slot]?.swim.liveCount ?? 0) > 1) return
+    this.processes.join(slot, contact)
     const next = this.#live[(this.#live.indexOf(contact) + 1) % this.#live.length] as number
     this.sim.at(this.sim.now + JOIN_RETRY_MS, () => this.#join(slot, next === slot ? contact : next))
-  }
-
-  #stop(slot: number): void {
-    this.#forget(slot)
-    this.sim.nodes[slot]?.crash()
   }
 
   #forget(slot: number): void {
@@ -197,7 +153,6 @@ export class DynamicCluster {
   }
 
   #onEvent(slot: number, event: SerfEvent): void {
-    if (event.type === 'leave-done') return this.sim.at(this.sim.now, () => this.#stop(slot))
     if (!this.#live.includes(slot)) return
     if (event.type === 'fail') this.#onFail(event.member)
     for (const pending of this.#pendingEvents) {
@@ -207,7 +162,8 @@ export class DynamicCluster {
   }
 
   /** Every member reports the same death. A refutation raises the incarnation, so a later death counts separately. */
-  #onFail({ peer, incarnation }: SerfMember): void {
-    if (this.#isLiveAndSettled(peer)) this.#falseDeaths.add(`${peer} ${this.#startedAt[peer]} ${incarnation}`)
+  #onFail({ node, incarnation }: SerfMember): void {
+    const slot = nodeIndex(node)
+    if (this.#isLiveAndSettled(slot)) this.#falseDeaths.add(`${slot} ${this.#startedAt[slot]} ${incarnation}`)
   }
 }

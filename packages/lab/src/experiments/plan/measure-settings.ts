@@ -4,7 +4,7 @@ import { meanOf } from '../measure.ts'
 import type { Conditions } from './conditions.ts'
 import type { TrialWorkload, TrialResult, TrialSpec } from './trial.ts'
 import type { TrialRunner } from './trial-pool.ts'
-import type { NodeSettings } from './dynamic-cluster.ts'
+import type { NodeSettings } from './processes.ts'
 import { quantileOf, rateOf } from './order-statistics.ts'
 
 /** The measured performance of some settings, with confidence intervals. */

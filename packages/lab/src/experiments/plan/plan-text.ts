@@ -1,9 +1,9 @@
 import type { Measurement } from '../experiment.ts'
 import type { Settings } from './candidates.ts'
-import type { Conditions, Targets } from './conditions.ts'
+import { type Conditions, MAX_DEFAULT_NODES, modelFor, type Targets } from './conditions.ts'
 import type { Performance } from './measure-settings.ts'
 import type { PlanResult, Evaluation } from './search.ts'
-import type { EvaluatedTarget } from './verdict.ts'
+import type { EvaluatedTarget, TargetVerdict } from './verdict.ts'
 
 type Metric = Exclude<keyof Performance, 'samples'>
 
@@ -18,21 +18,39 @@ const METRICS: readonly (readonly [key: Metric, label: string, unit: string])[] 
   ['eventP99Ms', 'event delivered to all, p99', 'ms'],
 ]
 
+const VERDICTS: Readonly<Record<TargetVerdict, string>> = {
+  met: 'the whole 95 % interval meets the target',
+  likely: 'the measured value meets the target, but part of its 95 % interval does not',
+  unlikely: 'the measured value misses the target, but part of its 95 % interval meets it',
+  missed: 'the whole 95 % interval misses the target',
+}
+const UNKNOWN = 'unknown: too few samples to bound this end of the interval; a p99 needs 563 (--runs 47)'
+
 /** Formats a plan as an agent configuration file, with the measurements in comments. */
 export function planAsConfig(result: PlanResult): string {
   const { conditions, targets, chosen, isFeasible, conflict, tried } = result
+  const screened = tried.filter(({ isConfirmation }) => !isConfirmation)
+  const confirmed = tried.filter(({ isConfirmation }) => isConfirmation)
   const lines = [
     `# ${describeConditions(conditions)}`,
     `# targets: ${describeTargets(targets)}`,
     ...(isFeasible ? [] : [`# NOT FEASIBLE: ${conflict}. These settings come closest.`]),
     '#',
+    `# model: ${describeModel(conditions)}`,
     '# measured in simulation, with 95 % intervals:',
     ...METRICS.map(([key, label, unit]) =>
       `#   ${label.padEnd(40)} ${describe(chosen.performance[key])} ${unit}`.trimEnd(),
     ),
     '#',
-    `# ${tried.length} settings were simulated:`,
-    ...tried.map((item) => `#   ${describeEvaluation(item)}`),
+    `# ${screened.length} candidates were screened with a short simulation:`,
+    ...screened.map((item) => `#   ${describeEvaluation(item)}`),
+    ...(confirmed.length === 0 ? [] : [`# ${confirmed.length} of them had a longer simulation as confirmation:`]),
+    ...confirmed.map((item) => `#   ${describeEvaluation(item)}`),
+    '#',
+    ...legend(
+      chosen.performance,
+      tried.flatMap(({ evaluated }) => evaluated),
+    ).map((line) => `# ${line}`),
     'profile: lan',
     'swim:',
     ...Object.entries(chosen.settings).map(([key, value]) => `  ${key}: ${String(value)}`),
@@ -49,6 +67,19 @@ export function performanceRows(performance: Performance, evaluated: readonly Ev
     const verdict = target === undefined ? ['', ''] : [String(target.limit), target.verdict]
     return [label, describe(performance[key]), unit, ...verdict]
   })
+}
+
+/** Explains the verdicts and the unknown bounds that occur in a report, one per line. */
+export function legend(performance: Performance, evaluated: readonly EvaluatedTarget[]): string[] {
+  const verdicts = Object.entries(VERDICTS).filter(([name]) => evaluated.some(({ verdict }) => verdict === name))
+  const hasUnknown = METRICS.some(([key]) => describe(performance[key]).includes('unknown'))
+  return [...verdicts.map(([name, meaning]) => `${name}: ${meaning}`), ...(hasUnknown ? [UNKNOWN] : [])]
+}
+
+/** Says what each simulated member runs. */
+export function describeModel(conditions: Conditions): string {
+  if (modelFor(conditions) === 'default-node') return 'default nodes, including the traffic of their overlay'
+  return `ESTIMATE from the SWIM and Serf layers alone, because there are more than ${MAX_DEFAULT_NODES} members`
 }
 
 /** For example: "500 members, 1 % loss, 1 ms one way, 12 members replaced per hour". */

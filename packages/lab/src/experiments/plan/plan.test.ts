@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import type { Settings } from './candidates.ts'
-import type { Conditions } from './conditions.ts'
+import { type Conditions, MAX_DEFAULT_NODES } from './conditions.ts'
 import { runTrial } from './trial.ts'
 import type { TrialRunner } from './trial-pool.ts'
 import { type MeasurementSize, measureSettings, type Performance } from './measure-settings.ts'
@@ -98,6 +98,28 @@ describe('searchPlan', () => {
     expect(parse(planAsConfig(result))).toEqual({ profile: 'lan', swim: result.chosen.settings })
   })
 
+  it('lists the confirmation apart from the candidates, and explains its verdicts and unknown bounds', async () => {
+    const detectP99Ms = { value: 3232, low: 2748, high: Number.POSITIVE_INFINITY }
+    const measure = (settings: Settings): Promise<Performance> =>
+      Promise.resolve({ ...performanceOf(settings), detectP99Ms })
+    const config = planAsConfig(await searchPlan(CONDITIONS, { detectP99Ms: 5000 }, { ...options(), measure }))
+    expect(config).toMatch(/^# 8 candidates were screened.*\n(?:# {3}probe.*\n){8}# 1 of them .*\n# {3}probe.*\n#$/m)
+    expect(config).toMatch(/^# likely: .+\n# unknown: .+/m)
+    expect(config).not.toContain('# missed: ')
+  })
+
+  it('screens fewer candidates at a time for a large cluster', async () => {
+    const { tried } = await searchPlan({ ...CONDITIONS, nodes: 2000 }, { detectP99Ms: 50_000 }, options())
+    expect(tried.map(({ isConfirmation }) => isConfirmation)).toEqual([false, false, true])
+  })
+
+  it('labels the result as an estimate if the cluster is too large for default nodes', async () => {
+    const configFor = async (nodes: number): Promise<string> =>
+      planAsConfig(await searchPlan({ ...CONDITIONS, nodes }, { detectP99Ms: 50_000 }, options()))
+    expect(await configFor(MAX_DEFAULT_NODES)).toContain('# model: default nodes')
+    expect(await configFor(MAX_DEFAULT_NODES + 1)).toContain('# model: ESTIMATE from the SWIM and Serf layers')
+  })
+
   it('rejects invalid conditions and targets', async () => {
     await expect(searchPlan({ ...CONDITIONS, loss: 0.9 }, { detectP99Ms: 1 }, options())).rejects.toThrow(
       'loss is 0.9, but must be from 0 to 0.5',
@@ -116,9 +138,10 @@ describe('searchPlan', () => {
 })
 
 /** Runs trials in this thread, because worker threads need compiled code. test/verify/plan.ts covers the threads. */
-const runInThread: TrialRunner = (spec, onProgress) => Promise.resolve(runTrial(spec, onProgress))
+const runInThread: TrialRunner = runTrial
+const runLayers: TrialRunner = (spec, onProgress) => runTrial({ ...spec, model: 'membership-layers' }, onProgress)
 const EFFORT: MeasurementSize = { runs: 1, deaths: 3, kills: 3, events: 3, seed: 5, progress: () => {} }
-const FEW: Conditions = { ...CONDITIONS, nodes: 20 }
+const FEW: Conditions = { ...CONDITIONS, nodes: 12 }
 
 describe('measureSettings', () => {
   it('simulates the given settings, deterministically for a seed', async () => {
@@ -159,11 +182,12 @@ describe('measureSettings', () => {
     )
     expect(churned?.bytesPerSecond.value).toBeGreaterThan(1.1 * (calm?.bytesPerSecond.value ?? 0))
     expect(churned?.samples.detectMs).toHaveLength(3)
+    expect(churned?.eventP50Ms.value).toBeLessThan(5000) // new members have joined, and receive events
   })
 
   it('does not wait for new members that their peers do not know yet', async () => {
     const effort = { ...EFFORT, runs: 4, deaths: 4, events: 30 }
-    const { samples } = await measureSettings({}, { ...FEW, nodes: 40, churnPerHour: 1200 }, effort, runInThread)
+    const { samples } = await measureSettings({}, { ...FEW, nodes: 40, churnPerHour: 1200 }, effort, runLayers)
     const missed = samples.eventMs.filter((ms) => ms >= 5000) // gossip misses one delivery in about 3,000
     expect(missed.length).toBeLessThanOrEqual(samples.eventMs.length / 40)
     expect(Math.max(...samples.detectMs)).toBeLessThan(60_000)
@@ -174,6 +198,15 @@ describe('measureSettings', () => {
     const both = await measureSettings({ accrual: {} }, FEW, EFFORT, runInThread)
     expect(both.bytesPerSecond.value).toBeGreaterThan(1.2 * probes.bytesPerSecond.value)
     expect(both.detectP99Ms.value).toBeLessThan(probes.detectP99Ms.value)
+  })
+
+  it('includes the traffic of the overlay, and is otherwise close to the layer-level estimate', async () => {
+    const layers = await measureSettings({}, FEW, EFFORT, runLayers)
+    const nodes = await measureSettings({}, FEW, EFFORT, runInThread)
+    const withoutOverlay = await measureSettings({ broadcasts: false }, FEW, EFFORT, runInThread)
+    expect(nodes.bytesPerSecond.value).toBeGreaterThan(withoutOverlay.bytesPerSecond.value)
+    expect(layers.bytesPerSecond.value / nodes.bytesPerSecond.value).toBeGreaterThan(0.7)
+    expect(Math.abs(Math.log(layers.detectP50Ms.value / nodes.detectP50Ms.value))).toBeLessThan(0.4)
   })
 
   it('reports monotonic progress up to 1', async () => {

@@ -1,5 +1,5 @@
 import { candidates, estimate, type Estimate, meetsTargets, isPlausible, type Settings } from './candidates.ts'
-import { checkConditions, checkTargets, type Conditions, type Targets } from './conditions.ts'
+import { checkConditions, checkTargets, type Conditions, LARGE_CLUSTER_NODES, type Targets } from './conditions.ts'
 import type { TrialWorkload } from './trial.ts'
 import type { Performance } from './measure-settings.ts'
 import { isAcceptable, type EvaluatedTarget, evaluateTargets } from './verdict.ts'
@@ -9,6 +9,8 @@ export interface Evaluation {
   readonly settings: Settings
   readonly performance: Performance
   readonly evaluated: readonly EvaluatedTarget[]
+  /** Whether this is the longer simulation of settings that passed a short trial. */
+  readonly isConfirmation: boolean
 }
 
 /** The result of {@link searchPlan}. */
@@ -47,11 +49,11 @@ export interface SearchOptions {
   readonly measure: MeasureSettings
 }
 
-/**
- * Candidates per batch, and the number of batches before the search settles for the closest. Both are arbitrary limits.
- */
+/** Candidates per batch. In a large cluster, small batches avoid simulating more of them than necessary. */
 const BATCH_SIZE = 8
-const MAX_BATCHES = 4
+const LARGE_CLUSTER_BATCH_SIZE = 2
+/** The number of candidates after which the search settles for the closest. It is an arbitrary limit. */
+const MAX_CANDIDATES = 32
 const SCREENING_BUDGET: SimulationBudget = { runs: 1, deaths: 8, kills: 2, events: 8 }
 /** The workload of each confirmation trial. */
 export const CONFIRMATION_WORKLOAD: TrialWorkload = { deaths: 12, kills: 12, events: 12 }
@@ -81,6 +83,7 @@ class Search {
   readonly #targets: Targets
   readonly #options: SearchOptions
   readonly #candidates: readonly Candidate[]
+  readonly #batchSize: number
   readonly #tried: Evaluation[] = []
 
   constructor(conditions: Conditions, targets: Targets, options: SearchOptions) {
@@ -89,12 +92,13 @@ class Search {
       settings,
       expected: estimate(settings, conditions),
     }))
+    this.#batchSize = conditions.nodes > LARGE_CLUSTER_NODES ? LARGE_CLUSTER_BATCH_SIZE : BATCH_SIZE
     this.#targets = targets
     this.#options = options
   }
 
   async run(): Promise<PlanResult> {
-    for (let batch = 0; batch < MAX_BATCHES; batch++) {
+    for (let screened = 0; screened < MAX_CANDIDATES; screened += this.#batchSize) {
       const next = this.#nextBatch()
       if (next.length === 0) break
       for (const { settings } of await this.#screen(next)) {
@@ -114,11 +118,11 @@ class Search {
     const open = this.#candidates.filter(isNew)
     const plausible = open.filter(({ expected }) => isPlausible(expected, this.#targets))
     if (this.#tried.length === 0) {
-      return (plausible.length > 0 ? plausible : byDistance(open, this.#targets)).slice(0, BATCH_SIZE)
+      return (plausible.length > 0 ? plausible : byDistance(open, this.#targets)).slice(0, this.#batchSize)
     }
     const calibrate = calibration(this.#candidates, this.#tried)
     const promising = plausible.filter(({ expected }) => meetsTargets(calibrate(expected), this.#targets))
-    return (promising.length > 0 ? promising : plausible).slice(0, BATCH_SIZE)
+    return (promising.length > 0 ? promising : plausible).slice(0, this.#batchSize)
   }
 
   /** Runs a short trial for each candidate, and returns the acceptable ones in order. */
@@ -133,21 +137,26 @@ class Search {
         )
       }),
     )
-    const screened = await Promise.all(screenings)
+    const screened = (await Promise.all(screenings)).map((item) => ({ ...item, isConfirmation: false }))
     this.#tried.push(...screened)
     return screened.filter(({ evaluated }) => isAcceptable(evaluated))
   }
 
   async #confirm(settings: Settings): Promise<Evaluation> {
     const { runs, progress } = this.#options
-    const confirmed = await this.#measure(settings, { ...CONFIRMATION_WORKLOAD, runs }, (done) =>
+    const measured = await this.#measure(settings, { ...CONFIRMATION_WORKLOAD, runs }, (done) =>
       progress('confirming the best candidate', done),
     )
+    const confirmed = { ...measured, isConfirmation: true }
     this.#tried.push(confirmed)
     return confirmed
   }
 
-  async #measure(settings: Settings, budget: SimulationBudget, progress: (done: number) => void): Promise<Evaluation> {
+  async #measure(
+    settings: Settings,
+    budget: SimulationBudget,
+    progress: (done: number) => void,
+  ): Promise<Omit<Evaluation, 'isConfirmation'>> {
     const performance = await this.#options.measure(settings, this.#conditions, budget, progress)
     return { settings, performance, evaluated: evaluateTargets(performance, this.#targets) }
   }

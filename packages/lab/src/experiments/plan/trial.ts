@@ -1,10 +1,12 @@
 import type { SwimOptions } from 'hearsay'
 import { deriveSeed, randomFloat, randomInt } from 'hearsay/internal/base'
 import { pushPullIntervalMs, swimOptions } from 'hearsay/protocols'
+import { nodeIndex } from '../../layers/membership.ts'
 import type { PendingEvent } from './pending-event.ts'
 import { Churn, spareSlots } from './churn.ts'
-import type { Conditions } from './conditions.ts'
-import { type DeathKind, DynamicCluster, type NodeSettings } from './dynamic-cluster.ts'
+import { type Conditions, modelFor, type NodeModel } from './conditions.ts'
+import { type DeathKind, DynamicCluster } from './dynamic-cluster.ts'
+import type { NodeSettings } from './processes.ts'
 
 /** The number of failures and user events in one trial. */
 export interface TrialWorkload {
@@ -22,6 +24,8 @@ export interface TrialSpec {
   readonly conditions: Conditions
   readonly workload: TrialWorkload
   readonly seed: number
+  /** Default: the most complete model that can simulate the cluster. */
+  readonly model?: NodeModel
 }
 
 /** The measurements of one trial. */
@@ -77,8 +81,20 @@ export function idlePhaseMs(options: SwimOptions, { nodes, churnPerHour }: Condi
  *
  * @param onProgress - Receives the completed fraction, from 0 to 1.
  */
-export function runTrial(spec: TrialSpec, onProgress: (done: number) => void): TrialResult {
-  return new Trial(spec, onProgress).run()
+export async function runTrial(spec: TrialSpec, onProgress: (done: number) => void): Promise<TrialResult> {
+  const { settings, conditions, seed, model = modelFor(conditions) } = spec
+  const { nodes, loss, latencyMs, churnPerHour } = conditions
+  const network = { latency: { kind: 'uniform', minMs: latencyMs / 2, maxMs: 1.5 * latencyMs }, loss } as const
+  const cluster = await DynamicCluster.form({
+    ...settings,
+    model,
+    seed,
+    size: nodes,
+    spare: spareSlots(churnPerHour),
+    network,
+  })
+  new Churn(cluster, churnPerHour, deriveSeed(seed, CHURN)).start()
+  return new Trial(spec, cluster, onProgress).run()
 }
 
 class Trial {
@@ -89,50 +105,47 @@ class Trial {
   readonly #steps: number
   #step = 0
 
-  constructor(spec: TrialSpec, onProgress: (done: number) => void) {
-    const { settings, conditions, workload, seed } = spec
-    const { nodes, loss, latencyMs, churnPerHour } = conditions
-    const latency = { kind: 'uniform', minMs: latencyMs / 2, maxMs: 1.5 * latencyMs } as const
-    const spare = spareSlots(churnPerHour)
+  constructor(spec: TrialSpec, cluster: DynamicCluster, onProgress: (done: number) => void) {
+    const { settings, workload } = spec
     this.#spec = spec
+    this.#cluster = cluster
     this.#onProgress = onProgress
     this.#options = swimOptions('lan', settings.swim)
     this.#steps = 1 + workload.events + workload.kills + workload.deaths
-    this.#cluster = new DynamicCluster({ ...settings, seed, size: nodes, spare, network: { latency, loss } })
-    new Churn(this.#cluster, churnPerHour, deriveSeed(seed, CHURN)).start()
   }
 
-  run(): TrialResult {
+  async run(): Promise<TrialResult> {
+    const startedAt = this.#cluster.sim.now
     const { events, kills, deaths } = this.#spec.workload
-    const bytesPerSecond = this.#measureIdleTraffic()
-    const eventMs = this.#repeat(events, (i) => this.#fireEvent(i))
-    const killMs = this.#repeat(kills, () => this.#detectDeath('process'))
-    const detectMs = this.#repeat(deaths, () => this.#detectDeath('host'))
+    const bytesPerSecond = await this.#measureIdleTraffic()
+    const eventMs = await this.#repeat(events, (i) => this.#fireEvent(i))
+    const killMs = await this.#repeat(kills, () => this.#detectDeath('process'))
+    const detectMs = await this.#repeat(deaths, () => this.#detectDeath('host'))
     const { falseDeaths, sim } = this.#cluster
-    const memberDays = (this.#spec.conditions.nodes * sim.now) / 86_400_000
+    const memberDays = (this.#spec.conditions.nodes * (sim.now - startedAt)) / 86_400_000
     return { detectMs, killMs, eventMs, falseDeaths, memberDays, bytesPerSecond }
   }
 
   /** Measures the bytes sent per member per second while nothing but churn happens. */
-  #measureIdleTraffic(): number {
-    const { sim } = this.#cluster
+  async #measureIdleTraffic(): Promise<number> {
+    const { sim, processes } = this.#cluster
     const sent = (): number => sim.counters.bytes + HEADER_BYTES * sim.counters.datagramsSent
     const durationMs = idlePhaseMs(this.#options, this.#spec.conditions)
-    sim.run(WARM_UP_MS)
+    await processes.run(WARM_UP_MS)
     const before = sent()
-    sim.run(durationMs)
+    await processes.run(durationMs)
     this.#reportStep()
     return (1000 * (sent() - before)) / durationMs / this.#spec.conditions.nodes
   }
 
-  #fireEvent(number: number): number | undefined {
-    const { sim } = this.#cluster
+  async #fireEvent(number: number): Promise<number | undefined> {
+    const { sim, processes } = this.#cluster
     const [name, source] = [`plan-${number}`, this.#randomMember()]
     const delivered = this.#cluster.expectEvent((event) => event.type === 'user-event' && event.name === name, source)
     const firedAt = sim.now
-    this.#cluster.sendEvent(source, name, new Uint8Array(EVENT_BYTES))
-    const ms = this.#wait(delivered, firedAt, EVENT_TIMEOUT_MS)
-    sim.run(EVENT_GAP_MS)
+    processes.sendEvent(source, name, new Uint8Array(EVENT_BYTES))
+    const ms = await this.#wait(delivered, firedAt, EVENT_TIMEOUT_MS)
+    await processes.run(EVENT_GAP_MS)
     return ms
   }
 
@@ -140,18 +153,19 @@ class Trial {
    * Crashes a random member at a random time, waits until all members detect it, then restarts it and waits until all
    * see it.
    */
-  #detectDeath(kind: DeathKind): number | undefined {
-    const { sim } = this.#cluster
-    sim.run(RECOVERY_MS + this.#options.probeIntervalMs * randomFloat(() => sim.workload.next()))
+  async #detectDeath(kind: DeathKind): Promise<number | undefined> {
+    const { sim, processes } = this.#cluster
+    await processes.run(RECOVERY_MS + this.#options.probeIntervalMs * randomFloat(() => sim.workload.next()))
     const victim = this.#randomMember()
-    const isOf = (event: { readonly member: { readonly peer: number } }): boolean => event.member.peer === victim
+    const isOf = (event: { readonly member: { readonly node: string } }): boolean =>
+      nodeIndex(event.member.node) === victim
     const known = this.#cluster.expectEvent((event) => event.type === 'fail' && isOf(event), victim)
     const diedAt = sim.now
     this.#cluster.crash(victim, kind)
-    const ms = this.#wait(known, diedAt, DETECTION_TIMEOUT_MS)
+    const ms = await this.#wait(known, diedAt, DETECTION_TIMEOUT_MS)
     const back = this.#cluster.expectEvent((event) => event.type === 'join' && isOf(event), victim)
     this.#cluster.rejoin(victim, this.#randomMember())
-    sim.runUntil(() => back.isComplete, REJOIN_TIMEOUT_MS)
+    await processes.run(REJOIN_TIMEOUT_MS, () => back.isComplete)
     return ms
   }
 
@@ -159,9 +173,9 @@ class Trial {
    * Returns the milliseconds until all remaining members emitted the event, capped at `timeoutMs`, or `undefined` if all
    * departed first.
    */
-  #wait(pending: PendingEvent, since: number, timeoutMs: number): number | undefined {
-    const { sim } = this.#cluster
-    sim.runUntil(() => pending.isComplete, timeoutMs)
+  async #wait(pending: PendingEvent, since: number, timeoutMs: number): Promise<number | undefined> {
+    const { sim, processes } = this.#cluster
+    await processes.run(timeoutMs, () => pending.isComplete)
     if (!pending.isComplete) return sim.now - since
     return pending.lastEmittedAt === undefined ? undefined : pending.lastEmittedAt - since
   }
@@ -171,12 +185,14 @@ class Trial {
     return settled[randomInt(() => sim.workload.next(), settled.length)] as number
   }
 
-  #repeat(count: number, action: (number: number) => number | undefined): number[] {
-    return Array.from({ length: count }, (_, i) => {
-      const ms = action(i)
+  async #repeat(count: number, action: (number: number) => Promise<number | undefined>): Promise<number[]> {
+    const samples: number[] = []
+    for (let i = 0; i < count; i++) {
+      const ms = await action(i)
+      if (ms !== undefined) samples.push(ms)
       this.#reportStep()
-      return ms
-    }).filter((ms) => ms !== undefined)
+    }
+    return samples
   }
 
   #reportStep(): void {

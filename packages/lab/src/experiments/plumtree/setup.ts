@@ -1,13 +1,12 @@
 import { deriveSeed } from 'hearsay/internal/base'
 import {
   HyParView,
-  HYPARVIEW_TAGS,
+  HYPARVIEW_PROTOCOL,
   type HyParViewViews,
   Plumtree,
-  PLUMTREE_TAGS,
+  PLUMTREE_PROTOCOL,
   type PlumtreeCounters,
   type PlumtreeOptions,
-  Stack,
 } from 'hearsay/protocols'
 import type { RunContext } from '../experiment.ts'
 import { CYCLE_MS, hyParViewFactory, copyViews } from '../overlay/overlay-nodes.ts'
@@ -17,7 +16,6 @@ import { withCycles } from '../overlay/no-shuffle-env.ts'
 
 /** A node that runs Plumtree on HyParView. */
 export interface PlumtreeNode {
-  readonly stack: Stack
   readonly overlay: HyParView
   readonly gossip: Plumtree
 }
@@ -50,15 +48,17 @@ export function createPlumtreeRun(
   { seed, plumtree, cycles = false }: TreePlan,
 ): OverlayRun<PlumtreeNode> {
   const shuffling = { shuffleIntervalMs: CYCLE_MS }
-  const run = new OverlayRun<PlumtreeNode>(seed, (env) => {
-    const stack = new Stack(env)
+  const run = new OverlayRun<PlumtreeNode>(seed, (stack, env) => {
     const known = views[env.self]
-    const overlay = stack.add(
-      HYPARVIEW_TAGS,
+    const overlay = stack.mount(
+      HYPARVIEW_PROTOCOL,
       (own) => new HyParView(withCycles(own, cycles), shuffling, undefined, known),
     )
-    const gossip = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay, { ...PAPER_SETTINGS, ...plumtree }))
-    return { stack, overlay, gossip }
+    const gossip = stack.mount(
+      PLUMTREE_PROTOCOL,
+      (own) => new Plumtree(own, overlay, { ...PAPER_SETTINGS, ...plumtree }),
+    )
+    return { overlay, gossip }
   })
   for (let i = 0; i < views.length; i++) run.add()
   return run

@@ -2,17 +2,18 @@ import { randomFloat, randomInt } from 'hearsay/internal/base'
 import {
   type DeliveredEvent,
   type Env,
-  type Message,
   type PeerId,
   type PeerSampler,
   Rumor,
-  RUMOR_TAGS,
   type RumorFeedback,
   type RumorMessage,
   type RumorOptions,
+  RUMOR_PROTOCOL,
+  RUMOR_TAGS,
   UniformSampler,
 } from 'hearsay/protocols'
-import { type Latency, Simulation } from 'hearsay/sim'
+import type { Latency, Simulation } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { rumorSize } from './rumor-size.ts'
 import { TappedEnv } from './tapped-env.ts'
 import { type ReceiveListener, WatchedRumor } from './watched-rumor.ts'
@@ -81,18 +82,19 @@ export class RumorCluster {
 
   constructor(seed: number, plan: RumorPlan) {
     this.#plan = plan
-    this.sim = new Simulation({ seed, network: { latency: plan.latency ?? LATENCY }, sizeOf })
+    const { nodes, latency = LATENCY, sampler = uniformSampler, watch } = plan
+    const cluster = new LayerCluster({ seed, nodes, network: { latency }, sizeOf: rumorSize }, (stack) =>
+      stack.mount(RUMOR_PROTOCOL, (env) => {
+        const layer = this.#layer(new TappedEnv(env, this.#tap), sampler(env, nodes))
+        return watch === undefined ? layer : new WatchedRumor(layer, env.self, watch)
+      }),
+    )
+    this.sim = cluster.sim
     this.sim.onEvent((_node, event) => {
       const { type, id, hops } = event as DeliveredEvent
       if (type === 'delivered' && id === this.#id) this.#receipts.push({ cycle: this.#cycle - this.#startCycle, hops })
     })
-    const sampler = plan.sampler ?? uniformSampler
-    for (let i = 0; i < plan.nodes; i++) {
-      this.sim.addNode((env) => {
-        const layer = this.#layer(new TappedEnv(env, this.#tap), sampler(env, plan.nodes))
-        return plan.watch === undefined ? layer : new WatchedRumor(layer, env.self, plan.watch)
-      })
-    }
+    cluster.start()
     this.sim.run(START_PHASE * CYCLE_MS)
   }
 
@@ -185,10 +187,6 @@ export class RumorCluster {
       silentAfter,
     }
   }
-}
-
-function sizeOf(message: Message): number {
-  return rumorSize(message as RumorMessage)
 }
 
 /** Returns the production sampler over a fixed membership in which every node is live. */

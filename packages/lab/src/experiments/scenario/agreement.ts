@@ -1,24 +1,38 @@
+import type { Swim } from 'hearsay/protocols'
 import type { SimNode, Simulation } from 'hearsay/sim'
-import { nodeName, type SimStack } from '../cluster/full-node.ts'
+
+/** A simulated cluster whose member tables can be read. */
+export interface ObservedCluster {
+  readonly sim: Simulation
+  /** The failure detector of the latest process on each machine. */
+  readonly layers: readonly { readonly swim: Swim }[]
+}
+
+/** Options for {@link AgreementChecker}. */
+export interface AgreementOptions {
+  /** Returns whether all views of a node are known to be correct. 10^5 nodes have too many pairs to scan. */
+  readonly canSkip?: (node: SimNode) => boolean
+  /** The names of the members that no longer have a machine. */
+  readonly replaced?: readonly string[]
+}
+
+/** A member that others have a view of: the one on a machine, or one that was replaced. */
+type Subject = SimNode | string
 
 /** Checks whether every running node has a correct view of every node's liveness. */
 export class AgreementChecker {
-  readonly #sim: Simulation
-  readonly #canSkip: (node: SimNode) => boolean
+  readonly #cluster: ObservedCluster
+  readonly #options: AgreementOptions
   /** The last observer and subject that disagreed. They usually still do, which avoids scanning all pairs. */
-  #last: readonly [SimNode, SimNode] | undefined
+  #last: readonly [SimNode, Subject] | undefined
 
-  /**
-   * @param canSkip - Returns whether all views of a node are known to be correct. 10^5 nodes have too many pairs to
-   *   scan.
-   */
-  constructor(sim: Simulation, canSkip: (node: SimNode) => boolean = () => false) {
-    this.#sim = sim
-    this.#canSkip = canSkip
+  constructor(cluster: ObservedCluster, options: AgreementOptions = {}) {
+    this.#cluster = cluster
+    this.#options = options
   }
 
   isReached(): boolean {
-    if (this.#last !== undefined && hasWrongView(...this.#last)) return false
+    if (this.#last !== undefined && this.#hasWrongView(...this.#last)) return false
     this.#last = this.#pairs().next().value ?? undefined
     return this.#last === undefined
   }
@@ -26,25 +40,36 @@ export class AgreementChecker {
   /** Describes every incorrect view. */
   disagreements(): string[] {
     return [...this.#pairs()].map(([node, other]) => {
-      return `${nodeName(node.index)} sees ${nodeName(other.index)} as ${seenBy(node, other)}, but it is ${other.state}`
+      const view = `${this.#nameOf(node)} sees ${this.#nameOf(other)} as ${this.#seenBy(node, other)}`
+      return `${view}, but it is ${stateOf(other)}`
     })
   }
 
-  *#pairs(): Generator<readonly [SimNode, SimNode], undefined> {
-    const others = this.#sim.nodes.filter((node) => !this.#canSkip(node))
-    for (const node of this.#sim.nodes) {
-      for (const other of others) if (hasWrongView(node, other)) yield [node, other]
+  *#pairs(): Generator<readonly [SimNode, Subject], undefined> {
+    const { canSkip, replaced = [] } = this.#options
+    const { nodes } = this.#cluster.sim
+    const others = [...nodes.filter((node) => canSkip?.(node) !== true), ...replaced]
+    for (const node of nodes) {
+      for (const other of others) if (this.#hasWrongView(node, other)) yield [node, other]
     }
     return undefined
   }
+
+  #hasWrongView(node: SimNode, other: Subject): boolean {
+    if (node.state !== 'up') return false
+    const seen = this.#seenBy(node, other)
+    return (seen === 'alive' || seen === 'suspect') !== (stateOf(other) === 'up')
+  }
+
+  #seenBy(node: SimNode, other: Subject): string {
+    return this.#cluster.layers[node.index]?.swim.find(this.#nameOf(other))?.state ?? 'unknown'
+  }
+
+  #nameOf(subject: Subject): string {
+    return typeof subject === 'string' ? subject : (this.#cluster.layers[subject.index]?.swim.node ?? '')
+  }
 }
 
-function hasWrongView(node: SimNode, other: SimNode): boolean {
-  if (node.state !== 'up') return false
-  const seen = seenBy(node, other)
-  return (seen === 'alive' || seen === 'suspect') !== (other.state === 'up')
-}
-
-function seenBy(node: SimNode, other: SimNode): string {
-  return (node.layer as SimStack).swim.find(nodeName(other.index))?.state ?? 'unknown'
+function stateOf(subject: Subject): string {
+  return typeof subject === 'string' ? 'replaced' : subject.state
 }

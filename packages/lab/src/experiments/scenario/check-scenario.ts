@@ -1,14 +1,17 @@
-import type { AccrualOptions, SwimOptions } from 'hearsay'
-import { formatValue, integerInRange, list, object } from 'hearsay/internal'
+import { HearsayError, type SwimOptions } from 'hearsay'
+import { formatValue, integerInRange, list, object, planNode } from 'hearsay/internal'
 import { OptionError } from 'hearsay/internal/base'
 import { accrualOptions, swimOptions } from 'hearsay/protocols'
-import { checkSchedule, type Fault, type NetworkOptions, Simulation } from 'hearsay/sim'
+import { checkSchedule, type Fault, type NetworkOptions } from 'hearsay/sim'
+import { createSimulation } from '../../layers/layer-cluster.ts'
+import type { SharedNodeOptions } from '../cluster/node-cluster.ts'
+import { checkActions } from './action.ts'
 import { checkProperties, DEFAULT_PROPERTIES } from './property.ts'
 import { rejectUnknownFields } from './reject-unknown-fields.ts'
 import type { Scenario, ScenarioEvent } from './scenario.ts'
 
-/** With the Serf stack, every member holds its own full member table. */
-const MAX_NODES = { serf: 5000, swim: 100_000 }
+/** With default nodes, every member holds its own full member table. */
+const MAX_NODES = { node: 5000, swim: 100_000 }
 const MAX_DURATION_MS = 86_400_000
 const NETWORK_KEYS = [
   'latency',
@@ -27,13 +30,17 @@ export const SCENARIO_KEYS: readonly (keyof Scenario)[] = [
   'stack',
   'nodes',
   'durationMs',
+  'options',
   'swim',
   'accrual',
   'network',
   'faults',
   'events',
+  'actions',
   'properties',
 ]
+/** The scenario names and joins its nodes, and a file cannot contain code. */
+const RESERVED_OPTIONS = ['name', 'join', 'plugins', 'signal', 'logger']
 const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 
 /**
@@ -44,7 +51,7 @@ const EVENT_KEYS: readonly (keyof ScenarioEvent)[] = ['at', 'node']
 export function checkScenario(value: unknown): Scenario {
   const input = object(value ?? {}, 'scenario')
   rejectUnknownFields(input, SCENARIO_KEYS)
-  const stack = checkStack(input['stack'] ?? 'serf')
+  const stack = checkStack(input['stack'] ?? 'node')
   const nodes = checkNodes(input['nodes'] ?? 10, stack)
   const durationMs = integerInRange(input['durationMs'] ?? 60_000, 1, MAX_DURATION_MS, 'durationMs')
   const scenario: Scenario = {
@@ -52,15 +59,16 @@ export function checkScenario(value: unknown): Scenario {
     stack,
     nodes,
     durationMs,
-    swim: checkSwim(input['swim']),
-    ...(input['accrual'] !== undefined && { accrual: checkAccrual(input['accrual']) }),
+    ...checkNodeOptions(input),
     network: object(input['network'] ?? {}, 'network'),
     faults: checkFaults(input['faults'] ?? [], nodes),
     events: checkEvents(input['events'] ?? [], nodes, durationMs),
+    actions: checkActions(input['actions'] ?? [], nodes, durationMs),
     properties: checkProperties(input['properties'] ?? DEFAULT_PROPERTIES, durationMs),
   }
   assertNetwork(scenario.network)
   if (stack === 'swim') assertSwimOnly(scenario)
+  else assertSupported(scenario)
   return scenario
 }
 
@@ -70,8 +78,8 @@ export function isValidationError(error: unknown): error is Error {
 }
 
 function checkStack(value: unknown): Scenario['stack'] {
-  if (value === 'serf' || value === 'swim') return value
-  throw new RangeError(`stack: ${formatValue(value)} is not a valid stack; use serf or swim`)
+  if (value === 'node' || value === 'swim') return value
+  throw new RangeError(`stack: ${formatValue(value)} is not a valid stack; use node or swim`)
 }
 
 function checkNodes(value: unknown, stack: Scenario['stack']): number {
@@ -81,25 +89,50 @@ function checkNodes(value: unknown, stack: Scenario['stack']): number {
   throw new RangeError(`nodes: ${value} is not an integer from 2 to ${max}; ${other}`)
 }
 
-function assertSwimOnly({ events, accrual }: Scenario): void {
-  const field = events.length > 0 ? 'events' : accrual && 'accrual'
-  if (field !== undefined) throw new RangeError(`${field}: requires "stack: serf"; these nodes run only SWIM`)
+function assertSwimOnly({ events, actions, options, accrual }: Scenario): void {
+  const counts = { events: events.length, actions: actions.length, options: Object.keys(options).length }
+  const field = Object.entries(counts).find(([, count]) => count > 0)?.[0] ?? (accrual && 'accrual')
+  if (field !== undefined) throw new RangeError(`${field}: requires "stack: node"; these nodes run only SWIM`)
+}
+
+/** Rejects events and actions that the nodes' options rule out. */
+function assertSupported({
+  options: { dialect = 'serf', broadcasts = dialect === 'serf' },
+  events,
+  actions,
+}: Scenario): void {
+  if (events.length > 0 && dialect !== 'serf') throw new RangeError('events: requires the serf dialect')
+  const publish = actions.findIndex(({ kind }) => kind === 'publish')
+  if (publish !== -1 && broadcasts === false) throw new RangeError(`actions[${publish}]: requires broadcasts: true`)
 }
 
 /** The `Simulation` constructor validates the network options. */
 function assertNetwork(network: NetworkOptions): void {
   rejectUnknownFields(network, NETWORK_KEYS, 'network')
-  void new Simulation({ seed: 1, network }).now
+  createSimulation({ seed: 1, nodes: 0, network })
 }
 
-function checkSwim(value: unknown): Partial<SwimOptions> {
-  const overrides = object(value ?? {}, 'swim') as Partial<SwimOptions>
-  swimOptions('lan', overrides)
-  return overrides
-}
-
-function checkAccrual(value: unknown): AccrualOptions {
-  return accrualOptions(object(value, 'accrual'))
+/** The top-level fields `swim` and `accrual` are short for the options of the same names. */
+function checkNodeOptions(input: Readonly<Record<string, unknown>>): Pick<Scenario, 'options' | 'swim' | 'accrual'> {
+  const all = object(input['options'] ?? {}, 'options')
+  const reserved = RESERVED_OPTIONS.find((key) => key in all)
+  if (reserved !== undefined) throw new RangeError(`options.${reserved}: cannot be set in a scenario; remove it`)
+  const twice = ['swim', 'accrual'].find((key) => key in all && key in input)
+  if (twice !== undefined) throw new RangeError(`options.${twice}: is also set at the top level; remove one of them`)
+  const { swim = input['swim'] ?? {}, accrual = input['accrual'], ...rest } = all
+  const options: SharedNodeOptions = rest
+  try {
+    planNode(options, 'n0')
+  } catch (error) {
+    throw error instanceof HearsayError ? new RangeError(`options: ${error.message}`) : error
+  }
+  const overrides: Partial<SwimOptions> = object(swim, 'swim')
+  swimOptions(options.profile, overrides)
+  return {
+    options,
+    swim: overrides,
+    ...(accrual !== undefined && { accrual: accrualOptions(object(accrual, 'accrual')) }),
+  }
 }
 
 /** A fault on a nonexistent node would have no effect, so it is rejected as a mistake. */

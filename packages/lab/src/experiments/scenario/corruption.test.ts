@@ -1,9 +1,10 @@
+import type { Simulation } from 'hearsay/sim'
 import { describe, expect, it } from 'vitest'
 import { readScenario } from './read-scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
 /** Runs eight members whose datagrams suffer bit flips for one minute. */
-function run(seed: number, more = ''): ScenarioRun {
+async function run(seed: number, more = ''): Promise<Simulation> {
   const scenario = readScenario(
     `
 seed: ${seed}
@@ -16,26 +17,25 @@ properties:
 `,
     's.yaml',
   )
-  const cluster = new ScenarioRun(scenario, 'hash')
-  cluster.sim.run(scenario.durationMs)
-  cluster.sim.finish()
-  return cluster
+  const { sim, violation } = await (await ScenarioRun.start(scenario, 'hash')).finish()
+  expect(violation).toBeUndefined()
+  return sim
 }
 
 describe('datagram corruption', () => {
-  it('is survived: members reject some datagrams, accept the rest, and agree afterwards', () => {
+  it('is survived: members reject some datagrams, accept the rest, and agree afterwards', async () => {
     for (const seed of [1, 2, 3]) {
-      const { datagramsCorrupted, datagramsLost } = run(seed).sim.counters // throws if the members do not agree
+      const { datagramsCorrupted, datagramsLost } = (await run(seed)).counters
       expect(datagramsLost).toBeGreaterThan(0)
       expect(datagramsCorrupted).toBeGreaterThan(2 * datagramsLost)
     }
   })
 
-  it('is deterministic', () => {
-    expect(run(4).sim.traceHash).toBe(run(4).sim.traceHash)
+  it('is deterministic', async () => {
+    expect((await run(4)).traceHash).toBe((await run(4)).traceHash)
   })
 
-  it('can be limited to some links', () => {
-    expect(run(1, ', from: [2], to: [3]').sim.counters.datagramsCorrupted).toBeLessThan(20)
+  it('can be limited to some links', async () => {
+    expect((await run(1, ', from: [2], to: [3]')).counters.datagramsCorrupted).toBeLessThan(20)
   })
 })

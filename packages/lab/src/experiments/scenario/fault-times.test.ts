@@ -31,8 +31,8 @@ function read(text: string): Scenario {
   return readScenario(text, 's.yaml')
 }
 
-function run(scenario: Scenario): ScenarioOutcome {
-  return new ScenarioRun(scenario, 'full').finish()
+async function run(scenario: Scenario): Promise<ScenarioOutcome> {
+  return (await ScenarioRun.start(scenario, 'full')).finish()
 }
 
 function startTimes({ faults }: ScenarioOutcome, kind: Fault['kind']): number[] {
@@ -49,8 +49,8 @@ function errorFor(fault: string): string {
 }
 
 describe('scenario faults', () => {
-  it('can be triggered by member events, and can repeat', () => {
-    const outcome = run(CHAIN)
+  it('can be triggered by member events, and can repeat', async () => {
+    const outcome = await run(CHAIN)
     const firstDeath = outcome.memberEvents.find(({ type }) => type === 'dead')
     expect(firstDeath).toMatchObject({ member: 'n7' })
     expect(startTimes(outcome, 'partition')).toEqual([firstDeath?.at])
@@ -58,15 +58,15 @@ describe('scenario faults', () => {
     expect([outcome.faultsStarted, outcome.violation]).toEqual([8, undefined])
   })
 
-  it('replay identically from a replay file', () => {
-    const { sim } = run(CHAIN)
+  it('replay identically from a replay file', async () => {
+    const { sim } = await run(CHAIN)
     const replayFile = createScenarioReplay(CHAIN, { fingerprint: null, traceHash: sim.traceHash }, 'some version')
     const { scenario } = readScenarioReplay(JSON.stringify(replayFile), 'c.json')
     expect(scenario.faults).toEqual(CHAIN.faults)
-    expect(run(scenario).sim.traceHash).toBe(sim.traceHash)
+    expect((await run(scenario)).sim.traceHash).toBe(sim.traceHash)
   })
 
-  it('lose their triggers and repetitions when shrunk', () => {
+  it('lose their triggers and repetitions when shrunk', async () => {
     const cut: Fault = {
       kind: 'cut',
       at: 20_000,
@@ -77,14 +77,14 @@ describe('scenario faults', () => {
       durationMs: 25_000,
     }
     const failing: Scenario = { ...CHAIN, faults: [...CHAIN.faults, cut], properties: [{ never: 'false-death' }] }
-    const { scenario } = shrinkScenario(failing, 'never/false-death')
+    const { scenario } = await shrinkScenario(failing, 'never/false-death')
     expect(scenario.faults).toHaveLength(1)
     expect(scenario.faults[0]).not.toHaveProperty('every')
     expect(scenario.faults[0]).not.toHaveProperty('when')
   })
 
-  it('swizzle all nodes by default, after which the cluster agrees', () => {
-    const { faults, disagreements, sim } = run(
+  it('swizzle all nodes by default, after which the cluster agrees', async () => {
+    const { faults, disagreements, sim } = await run(
       read('nodes: 12\ndurationMs: 90000\nfaults: [{ kind: swizzle, at: 15000, durationMs: 40000 }]'),
     )
     expect([faults.length, disagreements]).toEqual([1, []])

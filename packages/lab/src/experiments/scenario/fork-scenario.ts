@@ -1,5 +1,5 @@
 import { deriveSeed } from 'hearsay/internal/base'
-import { InvariantError, type Moment, type Share, failureRate, type Simulation } from 'hearsay/sim'
+import { type Moment, type Share, failureRate } from 'hearsay/sim'
 import { ExperimentOptionError } from '../option-error.ts'
 import { runInSteps } from './run-in-steps.ts'
 import type { Scenario } from './scenario.ts'
@@ -49,25 +49,13 @@ async function continueOnce(
   { moment, signal }: ForkScenarioOptions,
   seed: number,
 ): Promise<string | undefined> {
-  const { sim } = new ScenarioRun(scenario, 'off')
-  await runUpTo(sim, moment, signal)
-  sim.reseed(seed)
-  try {
-    await runInSteps((events) => sim.runEvents(events, scenario.durationMs), signal)
-    sim.finish()
-  } catch (error) {
-    if (error instanceof InvariantError) return error.fingerprint
-    throw error
-  }
-  return undefined
-}
-
-async function runUpTo(sim: Simulation, moment: Moment, signal: AbortSignal): Promise<void> {
+  const run = await ScenarioRun.start(scenario, 'off', 0)
   const [untilMs, max] = 'atMs' in moment ? [moment.atMs, undefined] : [Number.POSITIVE_INFINITY, moment.event]
-  try {
-    await runInSteps((events) => sim.runEvents(events, untilMs), signal, max)
-  } catch (error) {
-    if (!(error instanceof InvariantError)) throw error
-    throw new ExperimentOptionError(`the run fails before the fork point, at ${error.at} ms; fork earlier`)
+  await runInSteps((events) => run.advance(events, untilMs), signal, max)
+  if (!run.isPassing) {
+    throw new ExperimentOptionError(`the run fails before the fork point, at ${run.sim.now} ms; fork earlier`)
   }
+  run.sim.reseed(seed)
+  await runInSteps((events) => run.advance(events, scenario.durationMs), signal)
+  return (await run.finish()).violation?.fingerprint
 }

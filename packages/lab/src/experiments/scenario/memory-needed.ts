@@ -5,10 +5,11 @@ import type { Scenario } from './scenario.ts'
 /** Covers the program, the recorded member events and the young generation. */
 const BASE_BYTES = 100 * 2 ** 20
 /**
- * Memory per pair of members, which peaks while all members join. Measured with 200 and 500 nodes: up to 960 bytes
- * during the join and 310 to 420 afterwards. The rest is headroom for the garbage collector.
+ * Memory per default node and per pair of them, which peaks while all members join. Measured with 100 and 200 nodes:
+ * 350 kB and 1,470 bytes. The rest is headroom for the garbage collector.
  */
-const PAIR_BYTES = 1300
+const NODE_BYTES = 400_000
+const PAIR_BYTES = 1600
 /**
  * Memory per node with shared member tables: the node itself, its state for each member it has probed, and a suspicion
  * with timers and updates for each member affected by a fault. Measured with 500 to 3,000 nodes (idle, and with
@@ -18,7 +19,7 @@ const SHARED_TABLE_COSTS = { nodeBytes: 8000, probedBytes: 80, affectedBytes: 70
 
 /** Returns an upper bound on a scenario's heap usage in bytes, excluding a full trace. It increases with `nodes`. */
 export function memoryNeeded({ stack, nodes, durationMs, swim, faults }: Scenario): number {
-  if (stack === 'serf') return BASE_BYTES + PAIR_BYTES * nodes * nodes
+  if (stack === 'node') return BASE_BYTES + nodes * (NODE_BYTES + PAIR_BYTES * nodes)
   const probed = Math.min(nodes, durationMs / swimOptions('lan', swim).probeIntervalMs)
   const affected = Math.min(nodes, affectedBy(faults))
   return (

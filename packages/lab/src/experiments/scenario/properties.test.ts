@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { compareRuns } from '../../../../hearsay/src/sim/index.ts'
+import { compareScenarioRuns } from './compare-runs.ts'
 import { forkScenario } from './fork-scenario.ts'
 import { readScenario } from './read-scenario.ts'
 import { runScenario } from './run-scenario.ts'
@@ -123,7 +123,7 @@ describe('a replay file', () => {
 describe('shrinking a scenario', () => {
   it('keeps only the relevant fault, in a smaller cluster that still fails', async () => {
     let runs = 0
-    const { scenario, shrunk } = shrinkScenario(FAILING, 'never/false-death', () => runs++)
+    const { scenario, shrunk } = await shrinkScenario(FAILING, 'never/false-death', () => runs++)
     expect(scenario.faults.map(({ kind }) => kind)).toEqual(['partition'])
     expect(scenario.nodes).toBeLessThan(FAILING.nodes)
     expect([shrunk.isMinimal, shrunk.runs]).toEqual([true, runs])
@@ -131,8 +131,8 @@ describe('shrinking a scenario', () => {
     expect([again.violation?.fingerprint, again.sim.traceHash]).toEqual(['never/false-death', shrunk.traceHash])
   })
 
-  it('keeps the nodes that fire events', () => {
-    const { scenario } = shrinkScenario({ ...FAILING, events: [{ at: 1000, node: 8 }] }, 'never/false-death')
+  it('keeps the nodes that fire events', async () => {
+    const { scenario } = await shrinkScenario({ ...FAILING, events: [{ at: 1000, node: 8 }] }, 'never/false-death')
     expect(scenario.nodes).toBe(9)
   })
 })
@@ -172,8 +172,19 @@ describe('a run that is stopped early', () => {
 })
 
 describe('a scenario', () => {
-  it('is deterministic', () => {
+  it('is deterministic', async () => {
     const bare: Scenario = { ...FAILING, properties: [], durationMs: 25_000 }
-    expect(compareRuns((trace) => new ScenarioRun(bare, trace).sim, 25_000).isEqual).toBe(true)
+    expect((await compareScenarioRuns((trace) => ScenarioRun.start(bare, trace))).isEqual).toBe(true)
+  })
+
+  it('that diverges is reported with the first trace entries that differ', async () => {
+    const bare: Scenario = { ...FAILING, properties: [], durationMs: 3000 }
+    let runs = 0
+    const { isEqual, difference } = await compareScenarioRuns((trace) =>
+      ScenarioRun.start({ ...bare, faults: [{ kind: 'crash', at: 2000, nodes: [runs++ % 2] }] }, trace),
+    )
+    expect(isEqual).toBe(false)
+    expect(difference?.first).toContainEqual(expect.objectContaining({ at: 2000, kind: 'crash', node: 0 }))
+    expect(difference?.second).toContainEqual(expect.objectContaining({ at: 2000, kind: 'crash', node: 1 }))
   })
 })

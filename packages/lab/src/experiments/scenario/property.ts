@@ -1,6 +1,5 @@
 import { integerInRange, list, object } from 'hearsay/internal'
-import { nearest } from 'hearsay/internal/base'
-import { rejectUnknownFields } from './reject-unknown-fields.ts'
+import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
 /** The incidents that nodes can report. A `false-death` is a death reported for a node that is up. */
 const INCIDENTS = ['suspicion', 'refutation', 'death', 'false-death'] as const
@@ -60,10 +59,4 @@ function checkAgreement(
   return afterMs === undefined
     ? { eventually: 'agreement', byMs: by }
     : { eventually: 'agreement', afterMs: integerInRange(afterMs, 0, by, `${field}.afterMs`), byMs: by }
-}
-
-function oneOf<T extends string>(value: unknown, known: readonly T[], field: string): T {
-  if (known.includes(value as T)) return value as T
-  const hint = nearest(String(value), known)
-  throw new RangeError(`${field}: ${JSON.stringify(value)} is not one of ${known.join(', ')}; did you mean ${hint}?`)
 }

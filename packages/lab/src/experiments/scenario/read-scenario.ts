@@ -1,5 +1,5 @@
 import { type Document, isCollection, isScalar, LineCounter, parseDocument } from 'yaml'
-import { OptionError } from 'hearsay/internal/base'
+import { errorMessage, OptionError } from 'hearsay/internal/base'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError } from './check-scenario.ts'
 import type { Scenario } from './scenario.ts'
@@ -29,7 +29,7 @@ function valueOf(document: Document, path: string): unknown {
   try {
     return document.toJS() as unknown
   } catch (error) {
-    throw optionError(`${path}: ${error instanceof Error ? error.message : String(error)}`)
+    throw optionError(`${path}: ${errorMessage(error)}`)
   }
 }
 

@@ -13,3 +13,10 @@ export function rejectUnknownFields(input: object, known: readonly string[], pat
   const suggestion = nearest(unknown, known)
   throw new RangeError(`${field}: unknown field; did you mean ${suggestion}? Valid fields: ${known.join(', ')}`)
 }
+
+/** Returns a value if it is one of `known`. @throws RangeError whose message starts with the field's path */
+export function oneOf<T extends string>(value: unknown, known: readonly T[], field: string): T {
+  if (known.includes(value as T)) return value as T
+  const hint = nearest(String(value), known)
+  throw new RangeError(`${field}: ${JSON.stringify(value)} is not one of ${known.join(', ')}; did you mean ${hint}?`)
+}

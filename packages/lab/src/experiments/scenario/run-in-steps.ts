@@ -4,19 +4,19 @@ import { yieldToEventLoop } from '../measure.ts'
 const STEP_EVENTS = 10_000
 
 /**
- * Runs up to `maxEvents` simulation events, yielding to the event loop between steps.
+ * Runs about `max` simulation events, yielding to the event loop between steps.
  *
- * @param advance - Runs at most the given number of events, and returns how many it ran.
+ * @param advance - Runs about the given number of events, and returns how many it ran.
  * @throws The signal's reason if it aborts.
  */
 export async function runInSteps(
-  advance: (events: number) => number,
+  advance: (events: number) => Promise<number>,
   signal: AbortSignal,
   max: number = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   for (let left = max; left > 0; ) {
     const step = Math.min(STEP_EVENTS, left)
-    const done = advance(step)
+    const done = await advance(step)
     await yieldToEventLoop(signal)
     if (done < step) return
     left -= done

@@ -21,7 +21,7 @@ const STEPS = 200
 
 /** Runs a scenario until it ends or a property is violated. @throws The signal's reason if it aborts */
 export async function runScenario(scenario: Scenario, options: RunScenarioOptions): Promise<ScenarioOutcome> {
-  const run = new ScenarioRun(scenario, options.trace ?? 'hash', options.maxMemberEvents)
+  const run = await ScenarioRun.start(scenario, options.trace ?? 'hash', options.maxMemberEvents)
   const { until } = options
   if (until === undefined) {
     await runToTime(run, scenario.durationMs, options)
@@ -34,17 +34,17 @@ export async function runScenario(scenario: Scenario, options: RunScenarioOption
 
 async function runToTime(run: ScenarioRun, untilMs: number, { progress, signal }: RunScenarioOptions): Promise<void> {
   for (let step = 1; step <= STEPS && run.isPassing; step++) {
-    await runInSteps((events) => run.advance(events, (untilMs * step) / STEPS), signal)
+    await runInSteps((events) => run.advance(events, Math.min(untilMs, Math.ceil((untilMs * step) / STEPS))), signal)
     progress(step / STEPS)
   }
 }
 
 async function runToEvent(run: ScenarioRun, event: number, { progress, signal }: RunScenarioOptions): Promise<void> {
   let done = 0
-  const advance = (events: number): number => {
-    const more = run.advance(events, Number.POSITIVE_INFINITY)
+  const advance = async (events: number): Promise<number> => {
+    const more = await run.advance(events, Number.POSITIVE_INFINITY)
     done += more
-    progress(done / event)
+    progress(Math.min(1, done / event))
     return more
   }
   await runInSteps(advance, signal, event)

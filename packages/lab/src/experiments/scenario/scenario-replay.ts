@@ -17,7 +17,11 @@ export interface ScenarioEnd {
 export function createScenarioReplay(scenario: Scenario, end: ScenarioEnd, commit: string): ReplayFile {
   const { seed, faults, ...rest } = scenario
   const network = { ...NETWORK_DEFAULTS, ...rest.network }
-  const options = { ...rest, swim: swimOptions('lan', rest.swim), network } as unknown as ReplayFile['options']
+  const options = {
+    ...rest,
+    swim: swimOptions(rest.options.profile, rest.swim),
+    network,
+  } as unknown as ReplayFile['options']
   return createReplayFile({ commit, seed, options, schedule: faults, ...end })
 }
 
@@ -39,7 +43,14 @@ export function readScenarioReplay(text: string, path: string): { replayFile: Re
 }
 
 /** Scenario fields that are optional in a replay file, or stored outside its `options`. */
-const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set(['seed', 'faults', 'accrual', 'stack'])
+const NOT_REQUIRED_IN_OPTIONS: ReadonlySet<keyof Scenario> = new Set([
+  'seed',
+  'faults',
+  'accrual',
+  'stack',
+  'options',
+  'actions',
+])
 
 /** @throws RangeError whose message starts with the field's path in the replay file */
 function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {

@@ -1,13 +1,15 @@
-import { simWire } from 'hearsay/internal'
-import { encodeUtf8 } from 'hearsay/internal/base'
-import type { MembershipEvent, SerfEvent } from 'hearsay/protocols'
-import { applySchedule, type Fault, InvariantError, type SimNode, Simulation, type TraceMode } from 'hearsay/sim'
-import { preformedNodeFactory } from '../cluster/preformed-node.ts'
-import { fullNodeFactory, nodeName, type SimStack } from '../cluster/full-node.ts'
-import { AgreementChecker } from './agreement.ts'
+import type { MembershipEvent } from 'hearsay/protocols'
+import { applySchedule, type Fault, InvariantError, type SimNode, type Simulation, type TraceMode } from 'hearsay/sim'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { nodeIndex } from '../../layers/membership.ts'
+import { NodeCluster } from '../cluster/node-cluster.ts'
+import { preformedNodes } from '../cluster/preformed-node.ts'
+import { AgreementChecker, type ObservedCluster } from './agreement.ts'
+import { type Delays, DelayTracker, runningExcept } from './delay-tracker.ts'
 import type { Incident } from './property.ts'
 import { toInvariant } from './property-invariant.ts'
 import type { Scenario } from './scenario.ts'
+import { type Deliveries, type EventSpread, Workload } from './workload.ts'
 
 /** A membership change that one node observed. */
 export interface ScenarioMemberEvent {
@@ -15,16 +17,6 @@ export interface ScenarioMemberEvent {
   readonly observer: string
   readonly type: 'joined' | 'suspected' | 'refuted' | 'dead' | 'left'
   readonly member: string
-}
-
-/** The propagation of a user event. */
-interface EventSpread {
-  readonly firedAt: number
-  readonly sender: string
-  /** The number of nodes that received the event. */
-  readonly reached: number
-  /** The time until the last of them received it, in milliseconds. */
-  readonly afterMs: number
 }
 
 /** The outcome of a scenario run. */
@@ -35,6 +27,10 @@ export interface ScenarioOutcome {
   /** The number of member events of each type, including those beyond the recording limit. */
   readonly eventCounts: Readonly<Partial<Record<ScenarioMemberEvent['type'], number>>>
   readonly events: readonly EventSpread[]
+  /** The time from the end of a process until each other node declared it dead. A graceful leave does not count. */
+  readonly detection: Delays
+  /** One entry per topic and per store. */
+  readonly deliveries: readonly Deliveries[]
   /** The number of faults that started, counting each repetition. */
   readonly faultsStarted: number
   /** The faults that started, with their actual start times. Only recorded with a full trace. */
@@ -50,43 +46,60 @@ export interface ScenarioOutcome {
 /** Limits the recording to about 10 MB: n members emit n² join events alone. */
 const MAX_MEMBER_EVENTS = 100_000
 
-/** A running scenario: a simulation of production nodes, and the events that they emit. */
+/** What differs between the two stacks. */
+interface ScenarioCluster extends ObservedCluster {
+  /** Absent if the nodes run only SWIM. */
+  readonly workload?: Workload
+  start(onFault: (fault: Fault) => void): Promise<void> | void
+  /** Runs at least `events` events, or up to the virtual time `untilMs` if that is sooner. */
+  advance(events: number, untilMs: number): Promise<void> | void
+}
+
+/** A running scenario: a simulated cluster, and the events that its nodes emit. */
 export class ScenarioRun {
   readonly sim: Simulation
+  readonly cluster: ScenarioCluster
   readonly #durationMs: number
   readonly #agreement: AgreementChecker
   readonly #maxMemberEvents: number
   readonly #memberEvents: ScenarioMemberEvent[] = []
   readonly #eventCounts: Partial<Record<ScenarioMemberEvent['type'], number>> = {}
-  readonly #events: { firedAt: number; sender: string; reached: number; afterMs: number }[] = []
+  /** Failures, by member name. */
+  readonly #detection = new DelayTracker<string>()
   readonly #faults: Fault[] = []
   #faultsStarted = 0
   /** The members that have been the subject of any member event. */
-  readonly #reportedMembers = new Set<number>()
+  readonly #reportedMembers = new Set<string>()
   readonly #first = new Map<Incident, string>()
   #violation: InvariantError | undefined
 
-  constructor(scenario: Scenario, trace: TraceMode, maxMemberEvents: number = MAX_MEMBER_EVENTS) {
-    const { seed, stack, nodes, durationMs, swim, accrual, network, faults, events, properties } = scenario
+  /** Starts the nodes and schedules the faults, without advancing time. */
+  static async start(
+    scenario: Scenario,
+    trace: TraceMode,
+    maxMemberEvents: number = MAX_MEMBER_EVENTS,
+  ): Promise<ScenarioRun> {
+    const run = new ScenarioRun(scenario, trace, maxMemberEvents)
+    await run.cluster.start((fault) => {
+      run.#faultsStarted++
+      if (trace === 'full') run.#faults.push(fault)
+    })
+    return run
+  }
+
+  private constructor(scenario: Scenario, trace: TraceMode, maxMemberEvents: number) {
+    const isSwim = scenario.stack === 'swim'
     this.#maxMemberEvents = maxMemberEvents
-    const { sizeOf, packetBudget, wire } = simWire(nodes)
-    const hasCorruption = (network.corruption ?? 0) > 0 || faults.some(({ kind }) => kind === 'corruption')
-    this.#durationMs = durationMs
-    this.sim = new Simulation({ seed, network, sizeOf, packetBudget, trace, ...(hasCorruption && { wire }) })
-    this.sim.onEvent((node, event) => this.#onEvent(node, event as MembershipEvent | SerfEvent))
-    const make = stack === 'swim' ? preformedNodeFactory(this.sim, nodes, swim) : fullNodeFactory(swim, accrual)
-    for (let i = 0; i < nodes; i++) this.sim.addNode(make)
-    const onBegin = (fault: Fault): void => {
-      this.#faultsStarted++
-      if (trace === 'full') this.#faults.push(fault)
-    }
-    applySchedule(this.sim, faults, { restart: make, onBegin })
-    for (const { at, node } of events) this.sim.at(at, () => this.#fire(node))
-    const isUntouched = ({ index, state, processes }: SimNode): boolean =>
-      state === 'up' && processes === 1 && !this.#reportedMembers.has(index)
-    this.#agreement = new AgreementChecker(this.sim, stack === 'swim' ? isUntouched : undefined)
+    this.#durationMs = scenario.durationMs
+    this.cluster = isSwim ? swimCluster(scenario, trace) : nodeCluster(scenario, trace)
+    this.sim = this.cluster.sim
+    this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as MembershipEvent))
+    this.sim.onCrash(({ index }) => this.#onCrash(index))
+    const canSkip = ({ index, state, processes }: SimNode): boolean =>
+      isSwim && state === 'up' && processes === 1 && !this.#reportedMembers.has(this.#nameAt(index))
+    this.#agreement = new AgreementChecker(this.cluster, { canSkip, replaced: this.cluster.workload?.replaced ?? [] })
     const observations = { agreement: this.#agreement, first: (incident: Incident) => this.#first.get(incident) }
-    for (const property of properties) this.sim.addInvariant(toInvariant(property, observations))
+    for (const property of scenario.properties) this.sim.addInvariant(toInvariant(property, observations))
   }
 
   /** Whether no property has been violated. The run does not advance after a violation. */
@@ -94,66 +107,78 @@ export class ScenarioRun {
     return this.#violation === undefined
   }
 
-  /** Runs at most `events` events, up to the virtual time `untilMs`. Returns the number of events run. */
-  advance(events: number, untilMs: number): number {
+  /**
+   * Runs `events` events, or up to the virtual time `untilMs` if that is sooner. Default nodes finish the current
+   * millisecond, because stopping within it would reorder their promise callbacks.
+   *
+   * @returns The number of events run.
+   */
+  async advance(events: number, untilMs: number): Promise<number> {
     const before = this.sim.counters.events
-    if (this.isPassing) this.#guarded(() => this.sim.runEvents(events, Math.min(untilMs, this.#durationMs)))
+    await this.#guarded(() => this.cluster.advance(events, Math.min(untilMs, this.#durationMs)))
     return this.sim.counters.events - before
   }
 
   /** Runs to the end and checks the end-of-run properties. */
-  finish(): ScenarioOutcome {
-    this.advance(Number.POSITIVE_INFINITY, this.#durationMs)
-    if (this.isPassing) this.#guarded(() => this.sim.finish())
+  async finish(): Promise<ScenarioOutcome> {
+    await this.advance(Number.POSITIVE_INFINITY, this.#durationMs)
+    await this.#guarded(() => this.sim.finish())
     return this.outcome()
   }
 
   /** Returns the outcome so far. */
   outcome(): ScenarioOutcome {
+    const { workload } = this.cluster
+    const running = this.sim.nodes.filter(({ state }) => state !== 'crashed')
     return {
       sim: this.sim,
       memberEvents: this.#memberEvents,
       eventCounts: this.#eventCounts,
-      events: this.#events,
+      events: workload?.events ?? [],
+      detection: this.#detection.summary(new Set(running.map(({ index }) => this.#nameAt(index)))),
+      deliveries: workload?.deliveries() ?? [],
       faultsStarted: this.#faultsStarted,
       faults: this.#faults,
-      up: this.sim.nodes.filter((node) => node.state === 'up').length,
+      up: running.filter(({ state }) => state === 'up').length,
       disagreements: this.#agreement.disagreements(),
       violation: this.#violation,
     }
   }
 
-  #guarded(run: () => void): void {
+  async #guarded(run: () => Promise<void> | void): Promise<void> {
     try {
-      run()
+      if (this.isPassing) await run()
     } catch (error) {
       if (!(error instanceof InvariantError)) throw error
       this.#violation = error
     }
   }
 
-  #fire(index: number): void {
-    const node = this.sim.nodes[index] as SimNode
-    if (node.state !== 'up') return
-    const id = this.#events.push({ firedAt: this.sim.now, sender: nodeName(index), reached: 0, afterMs: 0 }) - 1
-    ;(node.layer as SimStack).serf.sendEvent(`event-${id}`, encodeUtf8(''), false)
+  #nameAt(index: number): string {
+    return this.cluster.layers[index]?.swim.node ?? ''
   }
 
-  #onEvent(node: SimNode, event: MembershipEvent | SerfEvent): void {
-    if (event.type === 'user-event') return this.#onUserEvent(event.name)
+  #onCrash(index: number): void {
+    const name = this.#nameAt(index)
+    this.#detection.forget(index)
+    this.#detection.cancel(name)
+    if (this.cluster.workload?.isLeaving(index) === true) return
+    this.#detection.expect(name, this.sim.now, runningExcept(this.sim.nodes, index))
+  }
+
+  #onEvent(observer: number, event: MembershipEvent): void {
     const label = EVENT_TYPES[event.type]
     if (label === undefined || !('member' in event)) return
-    const type = label === 'gone' ? ((event.member as { state?: string }).state === 'left' ? 'left' : 'dead') : label
-    const memberEvent: ScenarioMemberEvent = {
-      at: this.sim.now,
-      observer: nodeName(node.index),
-      type,
-      member: event.member.node,
-    }
+    const { node: member, state } = event.member
+    const type = label === 'gone' ? (state === 'left' ? 'left' : 'dead') : label
+    const memberEvent: ScenarioMemberEvent = { at: this.sim.now, observer: this.#nameAt(observer), type, member }
     this.#eventCounts[type] = (this.#eventCounts[type] ?? 0) + 1
-    this.#reportedMembers.add(event.member.peer)
+    this.#reportedMembers.add(member)
     if (this.#memberEvents.length < this.#maxMemberEvents) this.#memberEvents.push(memberEvent)
-    this.#recordIncidents(memberEvent, this.sim.nodes[event.member.peer]?.state === 'up')
+    const index = nodeIndex(member)
+    const current = this.#nameAt(index) === member ? this.sim.nodes[index]?.state : 'crashed'
+    if (type === 'dead' && current === 'crashed') this.#detection.arrive(member, observer, this.sim.now)
+    this.#recordIncidents(memberEvent, current === 'up')
   }
 
   #recordIncidents({ observer, type, member }: ScenarioMemberEvent, isUp: boolean): void {
@@ -167,12 +192,36 @@ export class ScenarioRun {
   #recordFirst(incident: Incident, description: string): void {
     if (!this.#first.has(incident)) this.#first.set(incident, description)
   }
+}
 
-  #onUserEvent(name: string): void {
-    const spread = this.#events[Number(name.slice('event-'.length))]
-    if (spread === undefined) return
-    spread.reached++
-    spread.afterMs = this.sim.now - spread.firedAt
+function nodeCluster(scenario: Scenario, trace: TraceMode): ScenarioCluster {
+  const { seed, nodes, network, options, swim, accrual, faults } = scenario
+  const cluster = new NodeCluster({ ...network, seed, trace }, { ...options, swim, ...(accrual && { accrual }) })
+  const { net, sim, layers } = cluster
+  return {
+    sim,
+    layers,
+    workload: new Workload(cluster, scenario),
+    async start(onFault) {
+      await cluster.start(nodes)
+      net.applyFaults(faults, onFault)
+    },
+    advance(events, untilMs) {
+      const last = sim.counters.events + events
+      return net.advance(untilMs - sim.now, () => sim.counters.events >= last)
+    },
+  }
+}
+
+function swimCluster({ seed, nodes, network, swim, faults }: Scenario, trace: TraceMode): ScenarioCluster {
+  const encodes = (network.corruption ?? 0) > 0 || faults.some(({ kind }) => kind === 'corruption')
+  const cluster = new LayerCluster({ seed, nodes, network, trace, sizes: 'real', encodes }, preformedNodes(nodes, swim))
+  const { sim, layers, createLayer } = cluster
+  return {
+    sim,
+    layers,
+    start: (onBegin) => applySchedule(cluster.start().sim, faults, { restart: createLayer, onBegin }),
+    advance: (events, untilMs) => void sim.runEvents(events, untilMs),
   }
 }
 

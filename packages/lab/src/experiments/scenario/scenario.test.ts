@@ -132,7 +132,10 @@ faults: [{ kind: partition, at: 20000, groups: [[0], [1, 2, 3, 4, 5, 6, 7]], dur
   it('runs identically in steps and in one piece, including the events of the last instant', async () => {
     const events = Array.from({ length: 20_100 }, () => ({ at: 1000, node: 0 }))
     const scenario = { ...readScenario('{ nodes: 3, durationMs: 1000 }', 's.yaml'), events }
-    const [pieces, whole] = [await runScenario(scenario, OPTIONS), new ScenarioRun(scenario, 'hash').finish()]
+    const [pieces, whole] = [
+      await runScenario(scenario, OPTIONS),
+      await (await ScenarioRun.start(scenario, 'hash')).finish(),
+    ]
     expect(pieces.events.length).toBe(events.length)
     expect([pieces.sim.traceHash, pieces.sim.now]).toEqual([whole.sim.traceHash, 1000])
     const { events: all } = whole.sim.counters

@@ -1,20 +1,24 @@
 import type { AccrualOptions, SwimOptions } from 'hearsay'
 import type { FaultSchedule, NetworkOptions } from 'hearsay/sim'
+import type { SharedNodeOptions } from '../cluster/node-cluster.ts'
+import type { ScenarioAction } from './action.ts'
 import type { ScenarioProperty } from './property.ts'
 
 /** A simulated cluster, its network, its faults and the properties to check. */
 export interface Scenario {
   readonly seed: number
   /**
-   * The protocol stack. `serf`: SWIM and Serf, as in a real node; nodes start alone and join. `swim`: SWIM only; nodes
-   * know each other from the start and share their member tables' common data, which allows 10^5 nodes.
+   * What each node runs. `node`: a default node in the virtual cluster; nodes start alone and join. `swim`: only the
+   * SWIM layer; nodes know each other from the start and share their member tables' common data, which allows 10^5 nodes.
    */
-  readonly stack: 'serf' | 'swim'
+  readonly stack: 'node' | 'swim'
   /** The number of nodes. All start at once. */
   readonly nodes: number
   /** The length of the run in virtual milliseconds. */
   readonly durationMs: number
-  /** Overrides of memberlist's LAN profile. */
+  /** The options of every node, as `createNode()` takes them, except for `swim` and `accrual`. */
+  readonly options: SharedNodeOptions
+  /** Overrides of the SWIM profile. */
   readonly swim: Partial<SwimOptions>
   /** Enables heartbeats in addition to probes, with these overrides. Disabled if absent. */
   readonly accrual?: Partial<AccrualOptions>
@@ -23,6 +27,8 @@ export interface Scenario {
   readonly faults: FaultSchedule
   /** The user events to send. */
   readonly events: readonly ScenarioEvent[]
+  /** What the application and its operator do during the run. */
+  readonly actions: readonly ScenarioAction[]
   /** The properties to check. */
   readonly properties: readonly ScenarioProperty[]
 }

@@ -1,4 +1,4 @@
-import { shrink, type ShrinkCase, type ShrinkResult } from 'hearsay/sim'
+import { type ShrinkCase, type ShrinkOptions, type ShrinkResult, type ShrinkRun, shrinkSteps } from 'hearsay/sim'
 import type { Scenario } from './scenario.ts'
 import { ScenarioRun } from './scenario-run.ts'
 
@@ -17,26 +17,35 @@ const MIN_NODES = 3
  * @param onRun - Called before each run with the number of runs so far.
  * @throws Error if the scenario does not violate the given property.
  */
-export function shrinkScenario(
+export async function shrinkScenario(
   scenario: Scenario,
   fingerprint: string,
   onRun: (runs: number) => void = () => {},
-): ShrunkScenario {
+): Promise<ShrunkScenario> {
   let runs = 0
-  const minNodes = Math.max(MIN_NODES, ...scenario.events.map(({ node }) => node + 1))
-  const shrunk = shrink(
+  const minNodes = Math.max(MIN_NODES, ...[...scenario.events, ...scenario.actions].map(({ node }) => node + 1))
+  const shrunk = await shrinkAsync(
     { nodes: scenario.nodes, schedule: scenario.faults },
-    {
-      fingerprint,
-      run: (candidate) => {
-        onRun(runs++)
-        const { sim, violation } = new ScenarioRun(smaller(scenario, candidate), 'hash').finish()
-        return { fingerprint: violation?.fingerprint, traceHash: sim.traceHash }
-      },
-      ...(minNodes < scenario.nodes ? { minNodes } : {}),
+    { fingerprint, ...(minNodes < scenario.nodes ? { minNodes } : {}) },
+    async (candidate) => {
+      onRun(runs++)
+      const { sim, violation } = await (await ScenarioRun.start(smaller(scenario, candidate), 'hash', 0)).finish()
+      return { fingerprint: violation?.fingerprint, traceHash: sim.traceHash }
     },
   )
   return { scenario: smaller(scenario, shrunk), shrunk }
+}
+
+/** Like `shrink()` from `hearsay/sim`, for asynchronous runs. */
+export async function shrinkAsync(
+  failing: ShrinkCase,
+  options: Omit<ShrinkOptions, 'run'>,
+  run: (candidate: ShrinkCase) => Promise<ShrinkRun>,
+): Promise<ShrinkResult> {
+  const steps = shrinkSteps(failing, options)
+  let step = steps.next()
+  while (step.done !== true) step = steps.next(await run(step.value))
+  return step.value
 }
 
 function smaller(scenario: Scenario, { nodes, schedule }: ShrinkCase): Scenario {

@@ -1,4 +1,4 @@
-import type { Scuttlebutt } from 'hearsay/protocols'
+import type { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 
 /** Describes a difference between nodes that should have identical maps, or returns undefined if they agree. */
 export function findDisagreement(layers: readonly Scuttlebutt[]): string | undefined {

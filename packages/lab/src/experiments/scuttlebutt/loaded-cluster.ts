@@ -1,14 +1,10 @@
 import { randomFloat, randomInt } from 'hearsay/internal/base'
-import {
-  type Env,
-  type KeyChangedEvent,
-  type Message,
-  type PeerId,
-  type PeerSampler,
-  Scuttlebutt,
-  type ScuttlebuttOptions,
-} from 'hearsay/protocols'
-import { Simulation } from 'hearsay/sim'
+import type { Env, Message, PeerId, PeerSampler } from 'hearsay/protocols'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
+import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
+import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'
+import { SCUTTLEBUTT_PROTOCOL } from '../../protocols/scuttlebutt/protocol.ts'
+import { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 
 /** Options for {@link LoadedCluster}. */
 export interface LoadedOptions {
@@ -34,9 +30,7 @@ export interface Staleness {
 }
 
 /** A simulated Scuttlebutt cluster in which each node runs an application that updates random keys. */
-export class LoadedCluster {
-  readonly sim: Simulation
-  readonly layers: Scuttlebutt[] = []
+export class LoadedCluster extends LayerCluster<Scuttlebutt> {
   readonly #options: LoadedOptions
   readonly #keys: readonly string[]
   /** The time of each participant's updates, starting at version 1. */
@@ -46,18 +40,20 @@ export class LoadedCluster {
   readonly #random: () => number
 
   constructor(options: LoadedOptions) {
-    this.#options = options
     const { seed, participants, keys, sizeOf } = options
+    const network = { latency: { kind: 'uniform', minMs: 0.5, maxMs: 10 } } as const
+    super({ seed, nodes: participants, network, sizeOf }, (stack) =>
+      stack.mount(SCUTTLEBUTT_PROTOCOL, (env) => this.#layer(env)),
+    )
+    this.#options = options
     this.#keys = Array.from({ length: keys }, (_, i) => `key-${i}`)
     this.#updateTimes = Array.from({ length: participants }, () => [])
     this.#latestVersions = Array.from({ length: participants }, () => new Map<string, number>())
-    const network = { latency: { kind: 'uniform', minMs: 0.5, maxMs: 10 } } as const
-    this.sim = new Simulation({ seed, network, sizeOf })
     this.#random = () => this.sim.workload.next()
     this.sim.onEvent(({ index }, event) => {
       if (event.type === 'key-changed') this.#onChange(index, event as KeyChangedEvent)
     })
-    for (let i = 0; i < participants; i++) this.sim.addNode((env) => this.#layer(env))
+    this.start()
     for (let i = 0; i < participants; i++) this.#scheduleUpdate(i)
   }
 
@@ -96,9 +92,7 @@ export class LoadedCluster {
 
   #layer(env: Env): Scuttlebutt {
     const { settings, initialRate } = this.#options
-    const layer = new Scuttlebutt(env, this.#sampler(env), { ...settings, rate: initialRate(this.#random) })
-    this.layers[env.self] = layer
-    return layer
+    return new Scuttlebutt(env, this.#sampler(env), { ...settings, rate: initialRate(this.#random) })
   }
 
   /** Returns a sampler that picks uniformly among the other nodes. */

@@ -1,5 +1,7 @@
 import { randomFloat } from 'hearsay/internal/base'
-import type { Message, ScuttlebuttMessage, ScuttlebuttOptions } from 'hearsay/protocols'
+import type { Message } from 'hearsay/protocols'
+import type { ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
+import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'
 import { yieldToEventLoop } from '../measure.ts'
 import { LoadedCluster, type Staleness } from './loaded-cluster.ts'
 import { scuttlebuttSize } from './size-of.ts'

@@ -1,13 +1,9 @@
 import { deriveSeed, randomInt, Rng } from 'hearsay/internal/base'
-import {
-  type KeyChangedEvent,
-  type Message,
-  type PeerId,
-  RecordingEnv,
-  Scuttlebutt,
-  type ScuttlebuttMessage,
-  type ScuttlebuttOptions,
-} from 'hearsay/protocols'
+import { type Message, type PeerId, RecordingEnv } from 'hearsay/protocols'
+import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
+import type { ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
+import type { ScuttlebuttOptions } from '../../protocols/scuttlebutt/options.ts'
+import { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 import { findDisagreement } from './agreement.ts'
 import { WriteHistory } from './write-history.ts'
 import { scuttlebuttSize } from './size-of.ts'

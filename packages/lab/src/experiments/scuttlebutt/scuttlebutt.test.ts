@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Message } from '../../../../hearsay/src/core/message.ts'
-import { SCUTTLEBUTT_TAGS } from '../../../../hearsay/src/core/tags.ts'
+import { SCUTTLEBUTT_TAGS } from '../../protocols/scuttlebutt/messages.ts'
 import { evaluateClaims } from '../evaluate-claims.ts'
 import { LoadedCluster } from './loaded-cluster.ts'
 import { jain, slopeOf } from './overload.ts'

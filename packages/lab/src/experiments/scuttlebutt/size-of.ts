@@ -1,5 +1,6 @@
 import { utf8Length } from 'hearsay/internal/base'
-import type { DeltaGroup, Message, ScuttlebuttMessage } from 'hearsay/protocols'
+import type { Message } from 'hearsay/protocols'
+import type { DeltaGroup, ScuttlebuttMessage } from '../../protocols/scuttlebutt/messages.ts'
 
 /**
  * Returns the size of a Scuttlebutt message in a plain binary encoding: IPv4 addresses, 8-byte instance ids, 4-byte

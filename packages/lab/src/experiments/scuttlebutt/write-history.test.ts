@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../hearsay/src/core/env.ts'
-import type { DigestEntry, KeyChangedEvent, Update } from '../../../../hearsay/src/protocols/state/index.ts'
+import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
+import type { DigestEntry, Update } from '../../protocols/scuttlebutt/messages.ts'
 import { WriteHistory } from './write-history.ts'
 
 type NodeState = Parameters<WriteHistory['check']>[1]

@@ -1,4 +1,6 @@
-import type { DigestEntry, KeyChangedEvent, Scuttlebutt, Update } from 'hearsay/protocols'
+import type { KeyChangedEvent } from '../../protocols/scuttlebutt/events.ts'
+import type { DigestEntry, Update } from '../../protocols/scuttlebutt/messages.ts'
+import type { Scuttlebutt } from '../../protocols/scuttlebutt/scuttlebutt.ts'
 
 /** All writes of one instance of a participant, starting at version 1, and the latest version of each key. */
 interface History {

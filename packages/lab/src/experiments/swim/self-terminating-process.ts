@@ -8,7 +8,6 @@ import {
   type LayerEvent,
   type MembershipEvent,
   type Message,
-  nodeName,
   packet,
   type Packet,
   PACKET,
@@ -19,6 +18,7 @@ import {
   type TimerId,
   WrappedEnv,
 } from 'hearsay/protocols'
+import { nodeName } from '../../layers/membership.ts'
 
 /** The protocol variants compared in section 5.3 of the paper. */
 export interface ProtocolVariant {

@@ -40,6 +40,8 @@ export function sir(beta: number, gamma: number, options: EpidemicOptions): Epid
  * @param k - A node stops with probability 1/k after each unnecessary contact.
  * @returns The state after every integration step.
  * @example
+ * import { rumor } from 'hearsay-lab/population'
+ *
  * rumor(2, { infective: 1e-6 }).at(-1)?.susceptible // 0.0595
  */
 export function rumor(k: number, options: EpidemicOptions): EpidemicPoint[] {

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isMap, isScalar, LineCounter, type Pair, parseDocument } from 'yaml'
-import { nearest } from 'hearsay/internal/base'
+import { errorMessage, nearest } from 'hearsay/internal/base'
 import { findTask, tasks } from '../tasks/index.ts'
 import { validateValue, type SweepTask } from '../tasks/task.ts'
 import { readAxis, readNumber, readSeeds, type ValueSource, InvalidValueError } from './axis-values.ts'
@@ -177,7 +177,6 @@ function readText(path: string): string {
     return readFileSync(path, 'utf8')
   } catch (error) {
     if (error instanceof SweepError) throw error
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new SweepError(path, `cannot be read: ${reason}`, { cause: error })
+    throw new SweepError(path, `cannot be read: ${errorMessage(error)}`, { cause: error })
   }
 }

@@ -1,3 +1,4 @@
+import { errorMessage } from 'hearsay/internal/base'
 import type { SweepPoint } from '../plan/sweep-plan.ts'
 import { measure, type SweepTask } from '../tasks/task.ts'
 import type { BatchResult } from './backend.ts'
@@ -10,8 +11,7 @@ export function measurePoints(task: SweepTask, points: readonly SweepPoint[]): B
       return measure(task, point.parameters, point.seed)
     } catch (error) {
       const { index, seed, parameters } = point
-      const reason = error instanceof Error ? error.message : String(error)
-      const message = `point ${index} (seed ${seed}, ${JSON.stringify(parameters)}): ${reason}`
+      const message = `point ${index} (seed ${seed}, ${JSON.stringify(parameters)}): ${errorMessage(error)}`
       throw new Error(message, { cause: error })
     }
   })

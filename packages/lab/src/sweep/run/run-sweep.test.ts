@@ -227,7 +227,7 @@ describe('a result file', () => {
     const resultFile = newFile()
     const file = await ResultFile.open(resultFile, planOf(2), { from: 0, to: 4 })
     rmSync(`${resultFile}.lock`, { recursive: true })
-    await vi.waitFor(() => expect(() => file.append('')).toThrow('its lock was removed'), 10_000)
+    await vi.waitFor(() => expect(() => file.append('')).toThrow('its lock was removed'), 90_000)
     await file.close()
   })
 

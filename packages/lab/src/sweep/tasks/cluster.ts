@@ -1,7 +1,8 @@
 import type { SwimOptions } from 'hearsay'
-import { simWire } from 'hearsay/internal'
-import { nodeStack, type NodeStack, type PeerId, type SeedJoinOptions, swimOptions } from 'hearsay/protocols'
-import { type SimNode, Simulation } from 'hearsay/sim'
+import { type PeerId, swimOptions } from 'hearsay/protocols'
+import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { type MembershipLayers, mountMembership } from '../../layers/membership.ts'
+import type { SeedJoinOptions } from '../../protocols/seed-joiner.ts'
 
 /** Options of {@link formCluster}. */
 export interface ClusterOptions {
@@ -24,32 +25,22 @@ const FORMATION_TIMEOUT_MS = 120_000
  *
  * @throws Error if the cluster does not form in time.
  */
-export function formCluster(options: ClusterOptions, restMs: number): Simulation {
+export function formCluster(options: ClusterOptions, restMs: number): LayerCluster<MembershipLayers> {
   const { nodes, seed, loss, latencyMs } = options
   const latency = { kind: 'uniform', minMs: latencyMs / 2, maxMs: latencyMs * 1.5 } as const
-  const sim = new Simulation({ seed, network: { latency, loss }, trace: 'off', ...sizesOf(nodes) })
-  const swim = swimOptions('lan', options.swim)
-  for (let i = 0; i < nodes; i++) sim.addNode((env) => nodeStack(env, swim, JOINING))
-  const isComplete = (): boolean => sim.nodes.every((node) => nodeLayers(node).swim.liveCount === nodes)
-  if (!sim.runUntil(isComplete, FORMATION_TIMEOUT_MS, 100)) {
+  const setup = { swim: swimOptions('lan', options.swim), joining: JOINING }
+  const cluster = new LayerCluster({ seed, nodes, network: { latency, loss }, trace: 'off', sizes: 'real' }, (stack) =>
+    mountMembership(stack, setup),
+  ).start()
+  const { sim, layers } = cluster
+  if (!sim.runUntil(() => layers.every(({ swim }) => swim.liveCount === nodes), FORMATION_TIMEOUT_MS, 100)) {
     throw new Error(`${nodes} nodes did not find each other within ${FORMATION_TIMEOUT_MS / 1000} virtual s`)
   }
   sim.run(restMs)
-  return sim
-}
-
-/** Returns a node's protocol stack. */
-export function nodeLayers(node: SimNode): NodeStack {
-  return node.layer as NodeStack
+  return cluster
 }
 
 /** Returns the virtual milliseconds between two times, rounded to the simulator's microsecond resolution. */
 export function msBetween(from: number, to: number): number {
   return Math.round((to - from) * 1000) / 1000
-}
-
-/** Uses real wire sizes without encoding the messages. */
-function sizesOf(nodes: number): Pick<ReturnType<typeof simWire>, 'sizeOf' | 'packetBudget'> {
-  const { sizeOf, packetBudget } = simWire(nodes)
-  return { sizeOf, packetBudget }
 }

@@ -1,7 +1,7 @@
 import { randomInt } from 'hearsay/internal/base'
 import { SERF_TAGS, type SerfEvent } from 'hearsay/protocols'
-import type { SimNode, Simulation } from 'hearsay/sim'
-import { formCluster, nodeLayers, msBetween } from './cluster.ts'
+import type { Simulation } from 'hearsay/sim'
+import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'
 import type { ParameterSpec, Results, SweepTask } from './task.ts'
 import { countTraffic } from './traffic.ts'
@@ -37,12 +37,12 @@ export const spreadTask: SweepTask<Name> = {
 function run(parameters: Readonly<Record<Name, number>>, seed: number): Results {
   const options = clusterOptions(parameters, seed)
   const { restMs, watchMs, payloadBytes } = parameters
-  const sim = formCluster(options, restMs)
+  const { sim, layers } = formCluster(options, restMs)
   const arrivals = watchArrivals(sim)
   const copiesBefore = copiesSent(sim)
   const traffic = countTraffic(sim)
-  const sender = sim.nodes[randomInt(() => sim.workload.next(), options.nodes)] as SimNode
-  sim.at(sim.now, () => nodeLayers(sender).serf.sendEvent('sweep', new Uint8Array(payloadBytes), false))
+  const sender = randomInt(() => sim.workload.next(), options.nodes)
+  sim.at(sim.now, () => layers[sender]?.serf.sendEvent('sweep', new Uint8Array(payloadBytes), false))
   sim.run(watchMs)
   const { messages, bytes } = traffic()
   return {

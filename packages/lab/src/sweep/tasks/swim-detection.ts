@@ -1,6 +1,7 @@
 import { randomFloat } from 'hearsay/internal/base'
-import { type MembershipEvent, nodeName } from 'hearsay/protocols'
+import type { MembershipEvent } from 'hearsay/protocols'
 import type { Simulation } from 'hearsay/sim'
+import { nodeName } from '../../layers/membership.ts'
 import { formCluster, msBetween } from './cluster.ts'
 import { CLUSTER_PARAMETERS, type ClusterParameter, clusterOptions } from './shared-parameters.ts'
 import type { ParameterSpec, Results, SweepTask } from './task.ts'
@@ -40,7 +41,7 @@ export const swimDetectionTask: SweepTask<Name> = {
 function run(parameters: Readonly<Record<Name, number>>, seed: number): Results {
   const options = clusterOptions(parameters, seed)
   const { restMs, watchMs, silent, probeIntervalMs } = parameters
-  const sim = formCluster(options, restMs)
+  const { sim } = formCluster(options, restMs)
   // Crash at a random point of the probe interval, because nodes that started together probe in step.
   sim.run(randomFloat(() => sim.workload.next()) * probeIntervalMs)
   const victim = sim.nodes.length - 1

@@ -24,6 +24,8 @@ export const ADAPTIVE_THRESHOLD_DEFAULTS: AdaptiveThresholdOptions = {
   step: 0.5,
 }
 
+/** A confirmed failure lowers the threshold by this fraction of a step, so that false alarms dominate. */
+const FAILURE_STEPS = 0.25
 const PHI = { min: 0, max: 1000 }
 const LIMITS = {
   targetIntervalMs: { min: 1, max: Number.POSITIVE_INFINITY },
@@ -37,7 +39,7 @@ const LIMITS = {
  * A φ threshold that adapts to reach a target false alarm rate.
  *
  * Each false alarm raises the threshold by one step, and each target interval of observation lowers it by one step. The
- * threshold is therefore stable exactly at the target rate, for any arrival distribution (Robbins and Monro, "A
+ * threshold is therefore stable at the target rate while failures are rare, for any arrival distribution (Robbins and Monro, "A
  * stochastic approximation method", 1951). The class has no clock: the caller reports observation time, summed over all
  * peers.
  *
@@ -96,5 +98,10 @@ export class AdaptiveThreshold {
   onFalseAlarm(): void {
     this.#falseAlarms++
     this.#value = Math.min(this.#options.max, this.#value + this.#options.step)
+  }
+
+  /** Records that a monitored peer has really failed, which lowers the threshold by a quarter of a step. */
+  onConfirmedFailure(): void {
+    this.#value = Math.max(this.#options.min, this.#value - FAILURE_STEPS * this.#options.step)
   }
 }

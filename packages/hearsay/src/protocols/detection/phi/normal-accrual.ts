@@ -1,7 +1,6 @@
 import type { AccrualDetector } from './accrual-detector.ts'
 import { ArrivalWindow } from './arrival-window.ts'
 import { ArrivalTracker } from './arrival-tracker.ts'
-import { seedWindow } from './seed-window.ts'
 
 /** Settings shared by the detectors that use a normal model. */
 export interface NormalSettings {
@@ -61,4 +60,11 @@ export abstract class NormalAccrual implements AccrualDetector {
 
   /** Returns whether an interval should be added to the window. */
   protected abstract shouldSample(intervalMs: number): boolean
+}
+
+/** Seeds an empty window as Akka does, with the estimate minus and plus a quarter (rounded down). */
+function seedWindow(window: ArrivalWindow, estimateMs: number): void {
+  const quarter = Math.floor(estimateMs / 4)
+  window.add(estimateMs - quarter)
+  window.add(estimateMs + quarter)
 }

@@ -3,11 +3,10 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerDiscovery, MembershipEvent, PeersFoundEvent } from '../../../core/ports.ts'
-import { BULK_TAGS } from '../../../core/tags.ts'
 import { ChunkHashes } from './chunk-hashes.ts'
 import type { BulkEvent } from './events.ts'
 import { decodeManifest, encodeManifest, type Manifest, type Sha256 } from './manifest.ts'
-import type { BulkMessage, PartsBitfield, Part } from './messages.ts'
+import { BULK_TAGS, type BulkMessage, type Part, type PartsBitfield } from './messages.ts'
 import { type BulkOptions, bulkOptions } from './options.ts'
 import type { PartSource, PartStore } from './part-store.ts'
 import type { TransferPeer } from './transfer-peer.ts'
@@ -37,9 +36,9 @@ export interface BulkCounters {
  * @example
  * const stack = new Stack(env)
  * const participants = new Participants(env)
- * const trackers = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, 'web-1', participants))
+ * const trackers = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, 'web-1', participants))
  * const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest()
- * const bulk = stack.add(BULK_TAGS, (own) => new Bulk(own, trackers, sha256))
+ * const bulk = stack.mount(BULK_PROTOCOL, (own) => new Bulk(own, trackers, sha256))
  */
 export class Bulk implements Layer<BulkMessage> {
   readonly eventTypes: readonly string[] = ['peers-found', 'member-gone']
@@ -140,7 +139,8 @@ export class Bulk implements Layer<BulkMessage> {
   onEvent(event: LayerEvent): void {
     const layerEvent = event as PeersFoundEvent | MembershipEvent | RuntimeEvent
     if (layerEvent.type === 'peers-found') this.#onPeersFound(layerEvent)
-    else if (layerEvent.type === 'undeliverable') this.#removePeerFromAll(layerEvent.to)
+    else if (layerEvent.type === 'undeliverable' || layerEvent.type === 'unreachable')
+      this.#removePeerFromAll(layerEvent.to)
     else if (layerEvent.type === 'member-gone') this.#removePeerFromAll(layerEvent.member.peer)
   }
 

@@ -9,7 +9,6 @@ import {
   type Manifest,
   MAX_PAGES,
   PAGE_CHUNKS,
-  pagePart,
   partSize,
   partCount,
 } from './manifest.ts'
@@ -32,7 +31,6 @@ describe('manifest', () => {
         const sum = (parts: number[]): number => parts.reduce((total, bytes) => total + bytes, 0)
         expect(sum(sizes.slice(0, chunks))).toBe(size)
         expect(sum(sizes.slice(chunks))).toBe(chunks * HASH_BYTES)
-        expect([pagePart(manifest, 0), pagePart(manifest, chunks - 1)]).toEqual([chunks, partCount(manifest) - 1])
       }),
     )
   })

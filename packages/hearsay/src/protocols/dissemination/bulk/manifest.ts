@@ -58,11 +58,6 @@ export function partSize(manifest: Manifest, part: number): number {
   return HASH_BYTES * Math.min(PAGE_CHUNKS, chunks - (part - chunks) * PAGE_CHUNKS)
 }
 
-/** Returns the part number of the page that holds a chunk's hash. */
-export function pagePart(manifest: Manifest, chunk: number): number {
-  return chunkCount(manifest) + Math.floor(chunk / PAGE_CHUNKS)
-}
-
 /** Encodes a manifest: version (1), size, page hashes. The hash of these bytes is the payload id. */
 export function encodeManifest({ size, pages }: Manifest): Uint8Array {
   const bytes = new Uint8Array(1 + varintLength(size) + pages.length)

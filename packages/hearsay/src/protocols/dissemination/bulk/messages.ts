@@ -1,5 +1,15 @@
 import type { Message } from '../../../core/message.ts'
-import type { BULK_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the bulk transfer messages. */
+export const BULK_TAGS = {
+  have: 0,
+  received: 1,
+  want: 2,
+  part: 3,
+  request: 4,
+  manifest: 5,
+  end: 6,
+} as const
 
 /** A message about one payload, identified by the hash of its manifest. */
 interface PayloadMessage extends Message {

@@ -4,13 +4,15 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { Stack } from '../../../core/stack.ts'
-import { BULK_TAGS, RENDEZVOUS_TAGS } from '../../../core/tags.ts'
+import { RENDEZVOUS_TAGS } from '../../sampling/rendezvous/messages.ts'
+import { RENDEZVOUS_PROTOCOL } from '../../sampling/rendezvous/protocol.ts'
 import { Participants, Rendezvous } from '../../sampling/index.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Bulk } from './bulk.ts'
 import type { BulkEvent } from './events.ts'
 import { CHUNK_BYTES, encodeManifest, HASH_BYTES, type Manifest, createManifest, partCount } from './manifest.ts'
-import type { BulkMessage } from './messages.ts'
+import { BULK_TAGS, type BulkMessage } from './messages.ts'
+import { BULK_PROTOCOL } from './protocol.ts'
 import type { BulkOptions } from './options.ts'
 import type { PartStore } from './part-store.ts'
 
@@ -119,8 +121,8 @@ class Cluster {
   createStack(env: Env): Stack {
     const stack = new Stack(env)
     const participants = stack.add({}, (own) => new Participants(own))
-    const tracker = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, `n${env.self}`, participants))
-    this.bulks[env.self] = stack.add(BULK_TAGS, (own) => new Bulk(own, tracker, sha256, this.#options))
+    const tracker = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, participants))
+    this.bulks[env.self] = stack.mount(BULK_PROTOCOL, (own) => new Bulk(own, tracker, sha256, this.#options))
     this.disks[env.self] = stack.add({}, (own) => new Disk(own))
     for (let peer = 0; peer < this.#size; peer++) if (peer !== env.self) stack.onEvent(joined(peer))
     return stack
@@ -205,8 +207,9 @@ describe('Bulk', () => {
     cluster.run(...some)
     expect(cluster.sum('partsSent')).toBe(some.length * partCount(cluster.payload.manifest))
     for (const node of range(1, 200)) if (!some.includes(node)) expect(cluster.chunksOf(node)).toEqual([])
-    const { byTag } = cluster.sim.counters
-    expect((byTag[RENDEZVOUS_TAGS.lookup] as number) + (byTag[RENDEZVOUS_TAGS.peers] as number)).toBeLessThan(100)
+    expect(cluster.sim.counters.sent(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.lookup, RENDEZVOUS_TAGS.peers)).toBeLessThan(
+      100,
+    )
   })
 
   it('delivers to many nodes with a low peer limit', () => {
@@ -278,7 +281,7 @@ describe('Bulk', () => {
     ['rubbish', 'bad'],
     ['nothing', 'stalled'],
   ] as const)('fetches elsewhere when a peer advertises parts and sends %s', (label, counter) => {
-    const faultyPeer = (env: Env): Layer => ({
+    const faultyLayer = (env: Env): Layer => ({
       start() {},
       onTimer() {},
       onEvent() {},
@@ -295,6 +298,11 @@ describe('Bulk', () => {
         }
       },
     })
+    const faultyPeer = (env: Env): Layer => {
+      const stack = new Stack(env)
+      stack.mount(BULK_PROTOCOL, faultyLayer)
+      return stack
+    }
     const cluster = new Cluster(3, 6, {}, { 5: faultyPeer })
     cluster.offer(0)
     cluster.fetch(1)

@@ -1,9 +1,8 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
-import { FLOW_TAGS } from '../../../core/tags.ts'
 import { MAX_TOPIC_BYTES } from '../repair/publication.ts'
 import type { ResumedEvent } from './events.ts'
-import type { Pause } from './messages.ts'
+import { FLOW_TAGS, type Pause } from './messages.ts'
 
 /** A pause expires unless it is renewed, so that a crashed subscriber cannot block publishers. */
 const PAUSE_MS = 3000

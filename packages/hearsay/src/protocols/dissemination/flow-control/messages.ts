@@ -1,5 +1,9 @@
 import type { Message } from '../../../core/message.ts'
-import type { FLOW_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the flow control messages. */
+export const FLOW_TAGS = {
+  pause: 0,
+} as const
 
 /** Asks a publisher to stop publishing on a topic for a limited time. */
 export interface Pause extends Message {

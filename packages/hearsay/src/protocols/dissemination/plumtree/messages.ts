@@ -1,5 +1,12 @@
 import type { Message } from '../../../core/message.ts'
-import type { PLUMTREE_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the Plumtree messages. */
+export const PLUMTREE_TAGS = {
+  gossip: 0,
+  ihave: 1,
+  graft: 2,
+  prune: 3,
+} as const
 
 /** Announces a message and the hop count it would have over this link. */
 export interface Announcement {

@@ -14,6 +14,11 @@ export interface PlumtreeOptions extends PlumtreeNumericOptions {
    *   but does not recover the messages missed while it was broken, so it needs a repair layer on top.
    */
   readonly announces: 'all' | 'few'
+  /**
+   * When new neighbors cause the tree to be rebuilt ahead of traffic. Default: `'always'`. With `'once-used'`, a tree
+   * that has never carried a message sends nothing, and its first messages are sent over every link.
+   */
+  readonly rebuilds: 'always' | 'once-used'
 }
 
 /** The numeric Plumtree options. */
@@ -51,6 +56,7 @@ interface PlumtreeNumericOptions {
 export const PLUMTREE_DEFAULTS: PlumtreeOptions = {
   channel: 'datagram',
   announces: 'all',
+  rebuilds: 'always',
   settleMs: 200,
   announceDelayMs: 50,
   graftTimeoutMs: 300,
@@ -82,11 +88,14 @@ const LIMITS = {
  * @throws {OptionError} For the first invalid or unknown option.
  */
 export function plumtreeOptions(overrides: Partial<PlumtreeOptions> = {}): PlumtreeOptions {
-  const { channel: _channel, announces: _announces, ...defaults } = PLUMTREE_DEFAULTS
-  const { channel, announces = 'all', ...numbers } = overrides
+  const { channel: _channel, announces: _announces, rebuilds: _rebuilds, ...defaults } = PLUMTREE_DEFAULTS
+  const { channel, announces = 'all', rebuilds = 'always', ...numbers } = overrides
   if (announces !== 'all' && announces !== 'few') {
     throw new OptionError('plumtree', 'announces', announces, '"all" or "few"')
   }
+  if (rebuilds !== 'always' && rebuilds !== 'once-used') {
+    throw new OptionError('plumtree', 'rebuilds', rebuilds, '"always" or "once-used"')
+  }
   const checked = resolveNumericOptions('plumtree', defaults, LIMITS, numbers)
-  return { ...checked, announces, channel: checkedChannel('plumtree', channel) }
+  return { ...checked, announces, rebuilds, channel: checkedChannel('plumtree', channel) }
 }

@@ -4,12 +4,11 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
-import { PLUMTREE_TAGS } from '../../../core/tags.ts'
-import type { Announcement, Gossip, PlumtreeMessage } from './messages.ts'
+import { type Announcement, type Gossip, PLUMTREE_TAGS, type PlumtreeMessage } from './messages.ts'
 import { type PlumtreeOptions, plumtreeOptions } from './options.ts'
 import { RebuildBackoff } from './rebuild-backoff.ts'
 import { PruneScheduler } from './prune-scheduler.ts'
-import { ReceivedIds, MessageIds } from '../message-ids.ts'
+import { ReceivedIds, MessageIds, precedes } from '../message-ids.ts'
 import { MessageHistory } from '../message-history.ts'
 import type { Tracer } from '../tracing/tracer.ts'
 
@@ -20,6 +19,8 @@ interface Missing {
   /** Peers that announced the message and have not been asked for it yet. */
   readonly announcers: { readonly peer: PeerId; readonly hops: number }[]
   timer: TimerId
+  /** Whether an earlier message of the same source has arrived since the timer was set. */
+  isBehindBacklog: boolean
 }
 
 /** Plumtree counters, for metrics. */
@@ -42,8 +43,8 @@ export interface PlumtreeCounters {
  *
  * @example
  * const stack = new Stack(env)
- * const overlay = stack.add(HYPARVIEW_TAGS, (own) => new HyParView(own))
- * const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, overlay))
+ * const overlay = stack.mount(HYPARVIEW_PROTOCOL, (own) => new HyParView(own))
+ * const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, overlay))
  */
 export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   readonly #env: Env<PlumtreeMessage>
@@ -65,6 +66,8 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   #untriedSince: number | undefined
   /** Whether paths are longer than necessary and no rebuild has happened since. */
   #hasLongPaths = false
+  /** Whether any message has been sent or received. */
+  #isUsed = false
   readonly #backoff = new RebuildBackoff()
   readonly #missing = new Map<number, Missing>()
   /** Queued announcements, by neighbor. */
@@ -170,7 +173,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
       this.#resend(peer, id, this.#unsent)
       this.#unsent.dropPayload(id)
     }
-    if (this.#options.settleMs === 0) return
+    if (this.#options.settleMs === 0 || (this.#options.rebuilds === 'once-used' && !this.#isUsed)) return
     if (this.#untriedSince === undefined) this.#scheduleRebuild()
     this.#untriedSince = this.#env.now()
   }
@@ -211,6 +214,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
       return
     }
     if (hops > STAR_HOPS) this.#onLongPath()
+    if (this.#missing.size > 0 && this.#options.announces === 'few') this.#noteBacklog(id)
     const shorter = this.#missing.size === 0 ? undefined : this.#takeShorterRoute(message)
     if (!this.#eager.has(from)) this.#addToTree(from, payload.length === 0)
     this.#deliver(from, id, hops, payload, now)
@@ -219,6 +223,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     this.#counters.grafts++
     this.#send(shorter, { tag: PLUMTREE_TAGS.graft })
     this.#prune(from)
+  }
+
+  #noteBacklog(arrived: number): void {
+    for (const [id, missing] of this.#missing) missing.isBehindBacklog ||= precedes(arrived, id)
   }
 
   /** Stops waiting for a message that has arrived. Returns an announcer with a sufficiently shorter path, if any. */
@@ -232,6 +240,7 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
   /** Forwards a new message and delivers it locally. */
   #deliver(from: PeerId, id: number, hops: number, payload: Uint8Array, now: number): void {
+    this.#isUsed = true
     if (this.#eager.size > 1 || from === this.#env.self) this.#forward(this.#eager, from, id, hops, payload)
     if (payload.length === 0) {
       this.#forward(this.#lazy, from, id, hops, payload)
@@ -297,13 +306,19 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     }
     if (this.#missing.size >= MAX_MISSING) return // such a flood of announcements is bogus
     const timer = this.#env.setTimer(this.#options.graftTimeoutMs, TIMER.missing, id)
-    this.#missing.set(id, { announcers: [announcer], timer })
+    this.#missing.set(id, { announcers: [announcer], timer, isBehindBacklog: false })
   }
 
   /** Requests a missing message from the next announcer and grafts that link. */
   #graftNext(id: number): void {
     const missing = this.#missing.get(id)
     if (missing === undefined) return
+    if (missing.isBehindBacklog) {
+      // the tree is slow, not broken; a second link would add load, and bypass the backpressure on the first
+      missing.isBehindBacklog = false
+      missing.timer = this.#env.setTimer(this.#options.graftTimeoutMs, TIMER.missing, id)
+      return
+    }
     const next = missing.announcers.shift()
     if (next === undefined) {
       this.#missing.delete(id) // a later announcement starts over

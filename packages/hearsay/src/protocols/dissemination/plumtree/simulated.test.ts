@@ -3,7 +3,9 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { DeliveredEvent } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
-import { HYPARVIEW_TAGS, PLUMTREE_TAGS } from '../../../core/tags.ts'
+import { HYPARVIEW_PROTOCOL } from '../../sampling/hyparview/protocol.ts'
+import { PLUMTREE_TAGS } from './messages.ts'
+import { PLUMTREE_PROTOCOL } from './protocol.ts'
 import { HyParView } from '../../sampling/hyparview/hyparview.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Plumtree } from './plumtree.ts'
@@ -50,8 +52,8 @@ class Cluster {
     let overlay: HyParView | undefined
     this.sim.addNode((env) => {
       const stack = new Stack(env)
-      const own = stack.add(HYPARVIEW_TAGS, (layer) => new HyParView(layer))
-      this.trees[env.self] = stack.add(PLUMTREE_TAGS, (layer) => new Plumtree(layer, own))
+      const own = stack.mount(HYPARVIEW_PROTOCOL, (layer) => new HyParView(layer))
+      this.trees[env.self] = stack.mount(PLUMTREE_PROTOCOL, (layer) => new Plumtree(layer, own))
       overlay = own
       return stack
     })

@@ -126,3 +126,15 @@ describe('hostile input', () => {
     expect([node.layer.peersOf('t'), node.layer.counters.graylisted]).toEqual([[], 1])
   })
 })
+
+describe('large responses', () => {
+  it('are split, so that a request for many large messages does not exceed the size of an RPC', () => {
+    const node = new PubSubNode(2)
+    node.meshWith('t', 1, 2)
+    const messages = [1, 2, 3].map((seqno) => messageOf(9, seqno, 't', new Uint8Array(200_000)))
+    node.receive(1, { publish: messages })
+    node.env.takeSent()
+    node.control(2, { iwant: [{ ids: [1, 2, 3].map((seqno) => idOf(9, seqno)) }] })
+    expect(node.sent().map(([, rpc]) => rpc.publish?.length)).toEqual([1, 1, 1])
+  })
+})

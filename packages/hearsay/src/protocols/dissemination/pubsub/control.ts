@@ -1,7 +1,16 @@
 import { shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
-import { PUBSUB_TAGS } from '../../../core/tags.ts'
-import type { Control, Graft, IdList, IHave, MessageId, Prune, PubSubMessage } from './messages.ts'
+import {
+  type Control,
+  type Graft,
+  type IdList,
+  type IHave,
+  type MessageId,
+  type Prune,
+  PUBSUB_TAGS,
+  type PubSubMessage,
+  sizeOfMessage,
+} from './messages.ts'
 import type { Peer } from './peer-table.ts'
 import type { Mesh, GossipSubRouter } from './router.ts'
 
@@ -46,11 +55,13 @@ export class ControlReader {
       ...(iwant.length > 0 && { iwant: [{ ids: iwant }] }),
       ...(prune.length > 0 && { prune }),
     }
+    const [first, ...rest] = splitBySize(publish, MAX_RESPONSE_BYTES)
     this.#router.send(from, {
       tag: PUBSUB_TAGS.rpc,
-      ...(publish.length > 0 && { publish }),
+      ...(first !== undefined && { publish: first }),
       ...(iwant.length + prune.length > 0 && { control }),
     })
+    for (const more of rest) this.#router.send(from, { tag: PUBSUB_TAGS.rpc, publish: more })
   }
 
   /** Returns the ids to request immediately. */
@@ -207,16 +218,34 @@ export function queueCorrection(peer: Peer, topic: string, maxLength: number): v
   if (topic.length <= maxLength && peer.corrections.size < MAX_CORRECTIONS) peer.corrections.add(topic)
 }
 
+/** Splits messages into groups of at most `maxBytes`. A larger message is a group of its own. */
+function splitBySize(messages: readonly PubSubMessage[], maxBytes: number): PubSubMessage[][] {
+  const groups: PubSubMessage[][] = []
+  let remaining = 0
+  for (const message of messages) {
+    const size = sizeOfMessage(message)
+    if (size > remaining) {
+      groups.push([])
+      remaining = maxBytes
+    }
+    groups.at(-1)?.push(message)
+    remaining -= size
+  }
+  return groups
+}
+
 function bounded<T>(list: readonly T[] | undefined): readonly T[] {
   if (list === undefined) return []
   return list.length <= MAX_ENTRIES ? list : list.slice(0, MAX_ENTRIES)
 }
 
 /** Maximum entries read from one list. A node with more topics sends several messages. */
-const MAX_ENTRIES = 2048
+export const MAX_ENTRIES = 2048
+/** Requested messages are sent in RPCs of about this many bytes. */
+const MAX_RESPONSE_BYTES = 262_144
 const MAX_UNKNOWN_GRAFTS = 16
 const MAX_CORRECTIONS = 64
 /** Maximum backoff that a peer can request, in milliseconds. */
 const MAX_BACKOFF_MS = 3_600_000
 /** No message policy produces longer ids. */
-const MAX_ID_BYTES = 1024
+export const MAX_ID_BYTES = 1024

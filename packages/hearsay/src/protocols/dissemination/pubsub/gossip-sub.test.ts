@@ -115,11 +115,11 @@ describe('publish', () => {
     const node = new PubSubNode(1, { options: { maxMessageBytes: 100 } })
     const code = 'ERR_TOO_LARGE'
     expect(() => node.layer.publish('t', new Uint8Array(101))).toThrow(
-      expect.objectContaining({ code, message: 'the message is 101 bytes, but pubsub.maxMessageBytes is 100' }),
+      expect.objectContaining({ code, message: 'the message is 101 bytes, but gossipsub.maxMessageBytes is 100' }),
     )
     const long = 'x'.repeat(257)
     expect(() => node.layer.subscribe(long)).toThrow(expect.objectContaining({ code }))
-    expect(() => node.layer.publish(long, Uint8Array.of(1))).toThrow('pubsub.maxTopicLength is 256')
+    expect(() => node.layer.publish(long, Uint8Array.of(1))).toThrow('gossipsub.maxTopicLength is 256')
   })
 
   it('deduplicates anonymous messages by content', () => {

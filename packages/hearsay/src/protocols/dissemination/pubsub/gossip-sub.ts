@@ -1,16 +1,15 @@
 import { sampleItems, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
-import type { LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
+import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { NeighborEvent, PeerSampler, PublishReceipt, PubSub } from '../../../core/ports.ts'
-import { PUBSUB_TAGS } from '../../../core/tags.ts'
+import type { MembershipEvent, NeighborEvent, PeerSampler, PublishReceipt, PubSub } from '../../../core/ports.ts'
 import { MessageReceiver, type Validate, type Verdict } from './message-receiver.ts'
 import { ControlReader } from './control.ts'
 import type { GossipSubCounters } from './counters.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { LazyMesh, TIMER } from './lazy-mesh.ts'
 import { anonymous, type MessagePolicy } from './message-policies.ts'
-import type { MessageId, Rpc, Subscription } from './messages.ts'
+import { type MessageId, PUBSUB_TAGS, type Rpc, type Subscription } from './messages.ts'
 import { GOSSIPSUB_MODES, type GossipSubModes, type GossipSubOptions, gossipSubOptions } from './options.ts'
 import type { PeerTable } from './peer-table.ts'
 import { GossipSubPublisher } from './publisher.ts'
@@ -27,6 +26,8 @@ export interface GossipSubConfig {
   readonly policy?: MessagePolicy
   /** Default: accept every message. */
   readonly validate?: Validate
+  /** Whether the neighbors are all members, tracked by `member-joined` and `member-gone` events. Default: `false`. */
+  readonly isFullMembership?: boolean
 }
 
 /**
@@ -43,6 +44,7 @@ export interface GossipSubConfig {
 export class GossipSub implements Layer<Rpc>, PubSub {
   readonly #router: GossipSubRouter
   readonly #sampler: PeerSampler
+  readonly #isFullMembership: boolean
   readonly #policy: MessagePolicy
   readonly #heartbeat: Heartbeat
   readonly #lazy: LazyMesh
@@ -61,6 +63,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     const [options, scores] = [gossipSubOptions(config.options), peerScoreOptions(config.scores)]
     this.#router = new GossipSubRouter(env, options, modes, scores, config.sources ?? {})
     this.#sampler = sampler
+    this.#isFullMembership = config.isFullMembership ?? false
     this.#policy = config.policy ?? anonymous
     this.#heartbeat = new Heartbeat(this.#router)
     this.#lazy = new LazyMesh(this.#router)
@@ -156,6 +159,7 @@ export class GossipSub implements Layer<Rpc>, PubSub {
       return
     }
     if (rpc.subscriptions !== undefined) this.#onSubscriptions(from, rpc.subscriptions)
+    if (rpc.isHello === true) this.#heartbeat.refresh(from)
     for (const message of rpc.publish ?? []) this.#receiver.receive(from, message)
     if (rpc.control !== undefined) this.#control.read(from, peer, rpc.control)
   }
@@ -175,11 +179,14 @@ export class GossipSub implements Layer<Rpc>, PubSub {
   }
 
   onEvent(event: LayerEvent): void {
-    const layerEvent = event as NeighborEvent | UndeliverableEvent
+    const layerEvent = event as NeighborEvent | MembershipEvent | RuntimeEvent
     if (layerEvent.type === 'neighbor') {
       if (layerEvent.isUp) this.#addPeer(layerEvent.peer)
       else this.#removePeer(layerEvent.peer)
-    } else if (layerEvent.type === 'undeliverable' && layerEvent.message.tag === PUBSUB_TAGS.rpc) {
+    } else if (layerEvent.type === 'member-joined' && this.#isFullMembership) this.#addPeer(layerEvent.member.peer)
+    else if (layerEvent.type === 'member-gone' && this.#isFullMembership) this.#removePeer(layerEvent.member.peer)
+    else if (layerEvent.type === 'connection-lost') this.#onUndeliverable(layerEvent.peer, { tag: PUBSUB_TAGS.rpc })
+    else if (layerEvent.type === 'undeliverable' && layerEvent.message.tag === PUBSUB_TAGS.rpc) {
       this.#onUndeliverable(layerEvent.to, layerEvent.message as Rpc)
     }
   }
@@ -189,12 +196,10 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     if (peers.get(peer) !== undefined || peer === this.#router.env.self) return
     peers.add(peer)
     scores.add(peer)
-    if (meshes.size > 0) {
-      this.#sendSubscriptions(
-        peer,
-        Array.from(meshes.keys(), (topic) => ({ isOn: true, topic })),
-      )
-    }
+    const subscriptions = Array.from(meshes.keys(), (topic) => ({ isOn: true, topic }))
+    // The member may have sent its subscriptions before this node knew of it, or may never have seen this node fail.
+    if (this.#isFullMembership) this.#router.send(peer, { tag: PUBSUB_TAGS.rpc, subscriptions, isHello: true })
+    else if (subscriptions.length > 0) this.#sendSubscriptions(peer, subscriptions)
     const early = this.#pendingPeers.get(peer)
     this.#pendingPeers.delete(peer)
     if (early !== undefined) this.#onSubscriptions(peer, early.subscriptions)

@@ -1,8 +1,7 @@
 import { sampleItems, shuffle } from '../../../base/rng.ts'
 import type { PeerId } from '../../../core/env.ts'
-import { PUBSUB_TAGS } from '../../../core/tags.ts'
 import { planMesh } from './mesh-plan.ts'
-import type { Graft, IHave, MessageId, Prune, Subscription } from './messages.ts'
+import { type Graft, type IHave, type MessageId, type Prune, PUBSUB_TAGS, type Subscription } from './messages.ts'
 import type { Mesh, GossipSubRouter } from './router.ts'
 
 /** The control messages collected for one peer during a heartbeat, sent as one RPC. */
@@ -34,6 +33,12 @@ export class Heartbeat {
     router.seen.rotate(now)
     this.#flush()
     router.cache.shift()
+  }
+
+  /** Re-sends subscriptions and grafts to a peer immediately. */
+  refresh(peer: PeerId): void {
+    this.#refresh(peer, new Set())
+    this.#flush()
   }
 
   #penalizeBrokenPromises(now: number): void {

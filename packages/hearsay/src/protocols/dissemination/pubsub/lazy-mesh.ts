@@ -1,7 +1,6 @@
 import type { PeerId } from '../../../core/env.ts'
-import { PUBSUB_TAGS } from '../../../core/tags.ts'
 import type { AnnouncementHandler } from './control.ts'
-import type { MessageId, PubSubMessage } from './messages.ts'
+import { type MessageId, PUBSUB_TAGS, type PubSubMessage } from './messages.ts'
 import { type Missing, MissingMessages } from './missing-messages.ts'
 import type { Mesh, GossipSubRouter } from './router.ts'
 import { MAX_SENDERS } from './seen-messages.ts'

@@ -91,11 +91,11 @@ describe('planMesh', () => {
 
 describe('gossipSubOptions', () => {
   it('validates options and names the invalid one', () => {
-    expect(() => gossipSubOptions({ dLow: 7 })).toThrow('pubsub.dLow is 7, but must be at most d, which is 6')
-    expect(() => gossipSubOptions({ dHigh: 5 })).toThrow('pubsub.dHigh is 5')
-    expect(() => gossipSubOptions({ dOut: 4 })).toThrow('pubsub.dOut is 4')
-    expect(() => gossipSubOptions({ dScore: 7 })).toThrow('pubsub.dScore is 7')
-    expect(() => gossipSubOptions({ historyGossip: 6 })).toThrow('pubsub.historyGossip is 6')
-    expect(() => gossipSubOptions({ trees: 0 })).toThrow('pubsub.trees is 0')
+    expect(() => gossipSubOptions({ dLow: 7 })).toThrow('gossipsub.dLow is 7, but must be at most d, which is 6')
+    expect(() => gossipSubOptions({ dHigh: 5 })).toThrow('gossipsub.dHigh is 5')
+    expect(() => gossipSubOptions({ dOut: 4 })).toThrow('gossipsub.dOut is 4')
+    expect(() => gossipSubOptions({ dScore: 7 })).toThrow('gossipsub.dScore is 7')
+    expect(() => gossipSubOptions({ historyGossip: 6 })).toThrow('gossipsub.historyGossip is 6')
+    expect(() => gossipSubOptions({ trees: 0 })).toThrow('gossipsub.trees is 0')
   })
 })

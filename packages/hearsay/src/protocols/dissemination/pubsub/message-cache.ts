@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { MessageId, PubSubMessage } from './messages.ts'
+import { type MessageId, type PubSubMessage, sizeOfMessage } from './messages.ts'
 
 interface CacheEntry {
   readonly message: PubSubMessage
@@ -47,7 +47,7 @@ export class MessageCache {
     if (this.#entries.has(id)) return
     this.#entries.set(id, { message, requests: new Map() })
     this.#windows[0]?.push({ id, topic: message.topic ?? '' })
-    this.#bytes += sizeOf(message)
+    this.#bytes += sizeOfMessage(message)
     for (const oldest of this.#entries.keys()) {
       if (this.#bytes <= this.#maxBytes) break
       this.#drop(oldest)
@@ -90,11 +90,6 @@ export class MessageCache {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     this.#entries.delete(id)
-    this.#bytes -= sizeOf(entry.message)
+    this.#bytes -= sizeOfMessage(entry.message)
   }
-}
-
-/** Returns the data size plus an estimate of the entry's overhead. */
-function sizeOf({ data }: PubSubMessage): number {
-  return (data?.length ?? 0) + 100
 }

@@ -1,9 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
-import { PUBSUB_TAGS } from '../../../core/tags.ts'
 import { queueCorrection } from './control.ts'
 import type { LazyMesh } from './lazy-mesh.ts'
 import type { MessagePolicy } from './message-policies.ts'
-import type { MessageId, Rpc, PubSubMessage } from './messages.ts'
+import { type MessageId, PUBSUB_TAGS, type PubSubMessage, type Rpc } from './messages.ts'
 import type { Mesh, GossipSubRouter } from './router.ts'
 import { MAX_SENDERS, type Seen } from './seen-messages.ts'
 import { deliverMessage } from './deliver-message.ts'
@@ -52,11 +51,12 @@ export class MessageReceiver {
   /** Handles a message received from a peer. */
   receive(from: PeerId, message: PubSubMessage): void {
     const { counters, meshes, options } = this.#router
-    const { topic = '', data } = message
+    const { topic = '', data, signature, key } = message
     counters.messagesReceived++
     const mesh = meshes.get(topic)
     if (mesh === undefined) return this.#onUnsubscribedTopic(from, topic)
-    if ((data?.length ?? 0) > options.maxMessageBytes) {
+    const proofBytes = (signature?.length ?? 0) + (key?.length ?? 0)
+    if ((data?.length ?? 0) > options.maxMessageBytes || proofBytes > MAX_PROOF_BYTES) {
       counters.tooLarge++
       return this.#onInvalid(from, topic)
     }
@@ -156,3 +156,5 @@ function looksEqual(a: Uint8Array = EMPTY, b: Uint8Array = EMPTY): boolean {
 
 const EMPTY = new Uint8Array(0)
 const COMPARED_BYTES = 256
+/** Maximum size of a signature and its public key together. An 8192-bit RSA pair takes about 2100 bytes. */
+const MAX_PROOF_BYTES = 4096

@@ -1,5 +1,9 @@
 import type { Message } from '../../../core/message.ts'
-import type { PUBSUB_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the GossipSub messages. */
+export const PUBSUB_TAGS = {
+  rpc: 0,
+} as const
 
 /** A message id as a string with one character (U+0000 to U+00FF) per byte, so that it can be a map key. */
 export type MessageId = string
@@ -22,6 +26,11 @@ export interface PubSubMessage {
   readonly key?: Uint8Array
   /** The hop count. A hearsay extension. */
   readonly hops?: number
+}
+
+/** Returns the size of a message's variable parts plus an estimate of its overhead, in bytes. */
+export function sizeOfMessage({ data, signature, key }: PubSubMessage): number {
+  return (data?.length ?? 0) + (signature?.length ?? 0) + (key?.length ?? 0) + 100
 }
 
 /** Announces messages that the sender has on a topic. */
@@ -77,4 +86,6 @@ export interface Rpc extends Message {
   readonly subscriptions?: readonly Subscription[]
   readonly publish?: readonly PubSubMessage[]
   readonly control?: Control
+  /** The sender has just added the receiver as a peer, and asks for its subscriptions. A hearsay extension. */
+  readonly isHello?: boolean
 }

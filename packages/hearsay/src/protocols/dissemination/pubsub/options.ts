@@ -193,16 +193,21 @@ const LIMITS: { readonly [K in keyof GossipSubOptions]: NumberRange } = {
  * @throws {OptionError} For the first invalid or unknown option.
  */
 export function gossipSubOptions(overrides: Partial<GossipSubOptions> = {}): GossipSubOptions {
-  const options = resolveNumericOptions('pubsub', GOSSIPSUB_DEFAULTS, LIMITS, overrides)
+  const options = resolveNumericOptions('gossipsub', GOSSIPSUB_DEFAULTS, LIMITS, overrides)
   const { d, dLow, dHigh, dScore, dOut, historyGossip, historyLength } = options
-  if (dLow > d) throw new OptionError('pubsub', 'dLow', dLow, `at most d, which is ${d}`)
-  if (dHigh < d) throw new OptionError('pubsub', 'dHigh', dHigh, `at least d, which is ${d}`)
-  if (dScore > d) throw new OptionError('pubsub', 'dScore', dScore, `at most d, which is ${d}`)
+  if (dLow > d) throw new OptionError('gossipsub', 'dLow', dLow, `at most d, which is ${d}`)
+  if (dHigh < d) throw new OptionError('gossipsub', 'dHigh', dHigh, `at least d, which is ${d}`)
+  if (dScore > d) throw new OptionError('gossipsub', 'dScore', dScore, `at most d, which is ${d}`)
   if (dOut > 0 && (dOut >= dLow || dOut > d / 2)) {
-    throw new OptionError('pubsub', 'dOut', dOut, `less than dLow, which is ${dLow}, and at most half of d`)
+    throw new OptionError('gossipsub', 'dOut', dOut, `less than dLow, which is ${dLow}, and at most half of d`)
   }
   if (historyGossip > historyLength) {
-    throw new OptionError('pubsub', 'historyGossip', historyGossip, `at most historyLength, which is ${historyLength}`)
+    throw new OptionError(
+      'gossipsub',
+      'historyGossip',
+      historyGossip,
+      `at most historyLength, which is ${historyLength}`,
+    )
   }
   return options
 }

@@ -146,7 +146,7 @@ describe('PeerScores', () => {
 
 describe('score options', () => {
   it('are validated, and the error names the invalid one', () => {
-    expect(() => topicScoreOptions({ invalidWeight: 1 })).toThrow('pubsub.topicScore.invalidWeight is 1')
-    expect(() => peerScoreOptions({ behaviorDecay: 2 })).toThrow('pubsub.score.behaviorDecay is 2')
+    expect(() => topicScoreOptions({ invalidWeight: 1 })).toThrow('gossipsub.topicScore.invalidWeight is 1')
+    expect(() => peerScoreOptions({ behaviorDecay: 2 })).toThrow('gossipsub.score.behaviorDecay is 2')
   })
 })

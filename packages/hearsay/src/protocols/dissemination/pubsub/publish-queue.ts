@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { PubSubMessage } from './messages.ts'
+import { type PubSubMessage, sizeOfMessage } from './messages.ts'
 
 interface QueuedMessage {
   readonly message: PubSubMessage
@@ -36,7 +36,7 @@ export class PublishQueue {
 
   /** Queues a message. Returns `false` if it is too large or queueing is disabled. */
   enqueue(message: PubSubMessage, now: number): boolean {
-    const size = sizeOf(message)
+    const size = sizeOfMessage(message)
     if (size > this.#maxBytes || this.#ttlMs === 0) return false
     while (this.#bytes + size > this.#maxBytes) this.#removeAt(0)
     this.#queue.push({ message, until: now + this.#ttlMs, sentTo: new Set() })
@@ -64,10 +64,6 @@ export class PublishQueue {
 
   #removeAt(index: number): void {
     const [removed] = this.#queue.splice(index, 1)
-    if (removed !== undefined) this.#bytes -= sizeOf(removed.message)
+    if (removed !== undefined) this.#bytes -= sizeOfMessage(removed.message)
   }
-}
-
-function sizeOf({ data }: PubSubMessage): number {
-  return (data?.length ?? 0) + 100
 }

@@ -46,14 +46,14 @@ export class GossipSubPublisher {
     const { maxTopicLength } = this.#router.options
     if (topic.length <= maxTopicLength) return
     throw new PubSubError(
-      `the topic is ${topic.length} characters long, but pubsub.maxTopicLength is ${maxTopicLength}`,
+      `the topic is ${topic.length} characters long, but gossipsub.maxTopicLength is ${maxTopicLength}`,
     )
   }
 
   #checkData(data: Uint8Array): void {
     const { maxMessageBytes } = this.#router.options
     if (data.length <= maxMessageBytes) return
-    throw new PubSubError(`the message is ${data.length} bytes, but pubsub.maxMessageBytes is ${maxMessageBytes}`)
+    throw new PubSubError(`the message is ${data.length} bytes, but gossipsub.maxMessageBytes is ${maxMessageBytes}`)
   }
 
   /** Sends a local message to all peers of the topic, the mesh or the fanout. Returns the number of recipients. */

@@ -157,7 +157,7 @@ const PEER_LIMITS: { readonly [K in keyof PeerScoreOptions]: NumberRange } = {
  * @throws {OptionError} For the first invalid or unknown option.
  */
 export function topicScoreOptions(overrides: Partial<TopicScoreOptions> = {}): TopicScoreOptions {
-  return resolveNumericOptions('pubsub.topicScore', TOPIC_SCORE_DEFAULTS, TOPIC_LIMITS, overrides)
+  return resolveNumericOptions('gossipsub.topicScore', TOPIC_SCORE_DEFAULTS, TOPIC_LIMITS, overrides)
 }
 
 /**
@@ -166,5 +166,5 @@ export function topicScoreOptions(overrides: Partial<TopicScoreOptions> = {}): T
  * @throws {OptionError} For the first invalid or unknown option.
  */
 export function peerScoreOptions(overrides: Partial<PeerScoreOptions> = {}): PeerScoreOptions {
-  return resolveNumericOptions('pubsub.score', PEER_SCORE_DEFAULTS, PEER_LIMITS, overrides)
+  return resolveNumericOptions('gossipsub.score', PEER_SCORE_DEFAULTS, PEER_LIMITS, overrides)
 }

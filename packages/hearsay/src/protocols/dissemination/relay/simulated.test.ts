@@ -3,12 +3,13 @@ import { sha256 } from '../../../../../../test/support/sha256.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { DeliveredEvent } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
-import { ANNOUNCE_TAGS, BATCH_TAGS, HYPARVIEW_TAGS } from '../../../core/tags.ts'
 import { HyParView } from '../../sampling/hyparview/hyparview.ts'
+import { HYPARVIEW_PROTOCOL } from '../../sampling/hyparview/protocol.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { AnnounceRelay } from './announce/announce-relay.ts'
 import type { AnnounceOptions } from './announce/options.ts'
 import { BatchRelay, type BatchSetup } from './batch/batch-relay.ts'
+import { ANNOUNCE_PROTOCOL, BATCH_PROTOCOL } from './protocol.ts'
 
 const SIZE = 60
 
@@ -40,14 +41,17 @@ class Net {
     const hash = sha256
     this.sim.addNode((env) => {
       const stack = new Stack(env)
-      const own = stack.add(HYPARVIEW_TAGS, (layer) => new HyParView(layer))
+      const own = stack.mount(HYPARVIEW_PROTOCOL, (layer) => new HyParView(layer))
       const options = { trickleMs: 100, catchUpMs: 2000 }
-      this.relays[env.self] = stack.add(
-        ANNOUNCE_TAGS,
+      this.relays[env.self] = stack.mount(
+        ANNOUNCE_PROTOCOL,
         (layer) => new AnnounceRelay(layer, own, { hash }, { ...options, ...announcing }),
       )
       const setup = { hash, push: push ?? 'compact' } as const
-      this.batches[env.self] = stack.add(BATCH_TAGS, (layer) => new BatchRelay(layer, own, setup, { catchUpMs: 2000 }))
+      this.batches[env.self] = stack.mount(
+        BATCH_PROTOCOL,
+        (layer) => new BatchRelay(layer, own, setup, { catchUpMs: 2000 }),
+      )
       overlay = own
       return stack
     })

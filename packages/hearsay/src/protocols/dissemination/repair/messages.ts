@@ -1,5 +1,11 @@
 import type { Message } from '../../../core/message.ts'
-import type { REPAIR_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the broadcast repair messages. */
+export const REPAIR_TAGS = {
+  digest: 0,
+  request: 1,
+  publications: 2,
+} as const
 
 /** A summary of the publications a node has from one publisher on one topic. */
 export interface LogState {

@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest'
 import {
   decodePublication,
   encodePublication,
+  hashTopic,
+  hashTopicOf,
   MAX_DEPENDENCIES,
   MAX_TOPIC_BYTES,
   type Publication,
@@ -39,6 +41,16 @@ describe('publication codec', () => {
         expect(decodePublication(encodePublication(publication))).toEqual(publication)
       }),
     )
+  })
+
+  it('hashes the topic of an encoded publication like its name', () => {
+    fc.assert(
+      fc.property(publications, (publication) => {
+        expect(hashTopicOf(encodePublication(publication))).toBe(hashTopic(publication.topic))
+      }),
+    )
+    expect(hashTopic('orders')).not.toBe(hashTopic('prices'))
+    expect(hashTopicOf(new Uint8Array(0))).toBe(0)
   })
 
   it('adds only a few bytes of overhead', () => {

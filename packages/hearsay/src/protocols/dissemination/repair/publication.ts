@@ -1,4 +1,5 @@
-import { decodeUtf8, utf8Length, writeUtf8 } from '../../../base/utf8.ts'
+import { Slab } from '../../../base/slab.ts'
+import { decodeUtf8, encodeUtf8, utf8Length, writeUtf8 } from '../../../base/utf8.ts'
 import { varintLength, VarintReader, writeVarint } from '../../../base/varint.ts'
 
 /** Identifies a publication by its position in a publisher's sequence on a topic. */
@@ -36,6 +37,7 @@ const MAX_PUBLISHER_BYTES = 128
 /** Maximum number of causal dependencies in one publication. */
 export const MAX_DEPENDENCIES = 512
 const VERSION = 1
+const slab = new Slab()
 
 /** Shared by the majority of publications, which have no dependencies. */
 const NO_DEPENDENCIES: readonly PublicationRef[] = []
@@ -55,7 +57,7 @@ export function encodePublication(publication: Publication): Uint8Array {
   for (const { origin, sequence } of publication.after) numbers.push(origin, sequence)
   let size = textSize(publication.topic) + textSize(publication.publisher) + publication.body.length
   for (const number of numbers) size += varintLength(number)
-  const bytes = new Uint8Array(size)
+  const bytes = slab.allocate(size)
   let at = 0
   for (const number of numbers) at = writeVarint(number, bytes, at)
   at = writeText(publication.topic, bytes, at)
@@ -119,4 +121,28 @@ function readText(reader: VarintReader, maxBytes: number): string | undefined {
   const length = reader.next()
   const bytes = length <= maxBytes ? reader.take(length) : undefined
   return bytes === undefined ? undefined : decodeUtf8(bytes)
+}
+
+/** Returns a small non-negative hash of a topic name, which selects the topic's send queue. */
+export function hashTopic(topic: string): number {
+  const bytes = encodeUtf8(topic)
+  return hashRange(bytes, 0, bytes.length)
+}
+
+/** Returns {@link hashTopic} for the topic of an encoded publication without decoding it, or 0 if it is malformed. */
+export function hashTopicOf(bytes: Uint8Array): number {
+  const reader = new VarintReader(bytes)
+  for (let field = 0; field < 4; field++) reader.next()
+  const dependencies = reader.next()
+  if (!(dependencies <= MAX_DEPENDENCIES)) return 0
+  for (let field = 0; field < 2 * dependencies; field++) reader.next()
+  const length = reader.next()
+  return length <= MAX_TOPIC_BYTES ? hashRange(bytes, reader.at, reader.at + length) : 0
+}
+
+/** FNV-1a, folded to 16 bits. */
+function hashRange(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0x811c9dc5 | 0
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193)
+  return (hash ^ (hash >>> 16)) & 0xffff
 }

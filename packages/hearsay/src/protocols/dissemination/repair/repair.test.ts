@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { REPAIR_TAGS } from '../../../core/tags.ts'
+import { REPAIR_TAGS } from './messages.ts'
 import { BroadcastRepair } from './repair.ts'
 
 it('responds to members by datagram, and to non-members, whose address may be spoofed, over a connection', () => {

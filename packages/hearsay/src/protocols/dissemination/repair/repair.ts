@@ -5,11 +5,17 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
-import { REPAIR_TAGS } from '../../../core/tags.ts'
 import type { Tracer } from '../tracing/tracer.ts'
 import type { PublicationEvent, PublicationGapEvent, RepairReadyEvent } from './events.ts'
 import { RetransmitBuffer } from './retransmit-buffer.ts'
-import type { Digest, LogState, Retransmission, RepairMessage, RequestedRange } from './messages.ts'
+import {
+  type Digest,
+  type LogState,
+  REPAIR_TAGS,
+  type RepairMessage,
+  type RequestedRange,
+  type Retransmission,
+} from './messages.ts'
 import { type RepairOptions, repairOptions } from './options.ts'
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import {
@@ -52,8 +58,8 @@ export interface RepairCounters {
  *
  * @example
  * const stack = new Stack(env)
- * const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, sampler))
- * const repair = stack.add(REPAIR_TAGS, (own) => new BroadcastRepair(own, 'web-1', tree, sampler))
+ * const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, sampler))
+ * const repair = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, 'web-1', tree, sampler))
  */
 export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #env: Env<RepairMessage>
@@ -78,6 +84,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #bestEffort: BoundedMap<string, LocalPublisher>
   readonly #localOrigins = new Set<number>()
   readonly #knownOrigin = (origin: number): Origin | undefined => this.#originOf(origin)
+  readonly #pausedTopics = new Set<string>()
   #isReady = false
 
   /**
@@ -152,6 +159,12 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     const { origin, sequencer } = this.#localPublisher(topic, this.#bestEffort)
     const { sequence } = sequencer.next(this.#env.now())
     return this.#broadcast({ topic, origin, sequence, floor: 0, after: [], body })
+  }
+
+  /** Stops or resumes requesting a topic's missing publications, so that they do not pile up at a slow subscriber. */
+  setPaused(topic: string, isPaused: boolean): void {
+    if (isPaused) this.#pausedTopics.add(topic)
+    else this.#pausedTopics.delete(topic)
   }
 
   onMessage(from: PeerId, message: RepairMessage): void {
@@ -400,6 +413,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   #rangesToRequest(log: PublisherLog): RequestedRange[] {
+    if (this.#pausedTopics.has(log.topic)) return []
     log.requestedAt = this.#env.now()
     const { origin } = log
     return log.holes(MAX_RANGES).map(({ first, last }) => ({ origin, first, last }))

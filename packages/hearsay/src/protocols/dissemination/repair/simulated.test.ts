@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
-import { PLUMTREE_TAGS, REPAIR_TAGS } from '../../../core/tags.ts'
+import { PLUMTREE_PROTOCOL } from '../plumtree/protocol.ts'
+import { REPAIR_PROTOCOL } from './protocol.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Plumtree } from '../plumtree/plumtree.ts'
 import type { RepairEvent } from './events.ts'
@@ -32,8 +33,11 @@ class Cluster {
       this.sim.addNode((env) => {
         const stack = new Stack(env)
         const others = fullMesh(env.self, size, () => env.random())
-        const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, others))
-        this.repairs[i] = stack.add(REPAIR_TAGS, (own) => new BroadcastRepair(own, `n${i}`, tree, others, options))
+        const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, others))
+        this.repairs[i] = stack.mount(
+          REPAIR_PROTOCOL,
+          (own) => new BroadcastRepair(own, `n${i}`, tree, others, options),
+        )
         return stack
       })
     }
@@ -123,8 +127,8 @@ describe('repair', () => {
     cluster.sim.nodes[2]?.restart((env) => {
       const stack = new Stack(env)
       const others = fullMesh(2, 3, () => env.random())
-      const tree = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, others))
-      cluster.repairs[2] = stack.add(REPAIR_TAGS, (own) => new BroadcastRepair(own, 'n2', tree, others))
+      const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, others))
+      cluster.repairs[2] = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, 'n2', tree, others))
       return stack
     })
     cluster.sim.run(5000)

@@ -1,5 +1,15 @@
 import type { Message } from '../../../core/message.ts'
-import type { RUMOR_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the rumor mongering messages. */
+export const RUMOR_TAGS = {
+  call: 0,
+  response: 1,
+  feedback: 2,
+  bodies: 3,
+} as const
+
+/** Maximum rumors per message (about 1000 bytes without payloads). */
+export const MAX_ENTRIES = 64
 
 /** A rumor in a message, with or without its payload. */
 export interface RumorEntry {

@@ -3,8 +3,14 @@ import type { PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
 import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
-import { RUMOR_TAGS } from '../../../core/tags.ts'
-import type { RumorResponse, RumorBodies, RumorCall, RumorEntry, RumorFeedback } from './messages.ts'
+import {
+  RUMOR_TAGS,
+  type RumorBodies,
+  type RumorCall,
+  type RumorEntry,
+  type RumorFeedback,
+  type RumorResponse,
+} from './messages.ts'
 import type { RumorOptions } from './options.ts'
 import { Rumor } from './rumor.ts'
 

@@ -4,11 +4,18 @@ import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { DeliveredEvent, Dissemination, PeerSampler } from '../../../core/ports.ts'
-import { RUMOR_TAGS } from '../../../core/tags.ts'
 import { MessageHistory } from '../message-history.ts'
 import { ActiveRumors, type ActiveRumor } from './active-rumors.ts'
 import { Cycles } from './cycles.ts'
-import type { RumorBodies, RumorCall, RumorEntry, RumorFeedback, RumorMessage } from './messages.ts'
+import {
+  RUMOR_TAGS,
+  type RumorBodies,
+  type RumorCall,
+  type RumorEntry,
+  type RumorFeedback,
+  type RumorMessage,
+  MAX_ENTRIES,
+} from './messages.ts'
 import { Offers } from './offers.ts'
 import { type RumorOptions, rumorOptions } from './options.ts'
 import type { StoppingRule } from './stopping/interest.ts'
@@ -423,7 +430,5 @@ export class Rumor implements Layer<RumorMessage>, Dissemination {
   }
 }
 
-/** Maximum rumors per message (about 1000 bytes without payloads). */
-const MAX_ENTRIES = 64
 /** The size of an entry without its payload, in bytes. */
 const ENTRY_BYTES = 24

@@ -61,14 +61,14 @@ export class ArrivalLog {
 
   /** Counts a publication that arrived by another path, and records its broadcast id if there is one. */
   addDuplicatePublication(publication: PublicationRef, broadcastId: number | undefined): void {
-    const row = this.#findRow(publication)
+    const row = this.#findRow(publication, MAX_LOOKBACK)
     this.#count(row)
     if (row !== undefined && broadcastId !== undefined) this.#broadcastIds.set(row, broadcastId)
   }
 
   /** Returns `undefined` if the publication has not arrived or has been evicted. */
   find(publication: PublicationRef): Arrival | undefined {
-    const row = this.#findRow(publication)
+    const row = this.#findRow(publication, MAX_ARRIVALS)
     if (row === undefined) return undefined
     const hops = this.#hops.get(row)
     return {
@@ -79,9 +79,10 @@ export class ArrivalLog {
     }
   }
 
-  #findRow({ origin, sequence }: PublicationRef): number | undefined {
+  #findRow({ origin, sequence }: PublicationRef, lookback: number): number | undefined {
     const [origins, sequences] = [this.#origins, this.#sequences]
-    for (let row = 0; row < sequences.length; row++) {
+    for (let back = 1, row = this.#next; back <= Math.min(sequences.length, lookback); back++) {
+      row = (row === 0 ? sequences.length : row) - 1
       if (sequences.get(row) === sequence && origins.get(row) === origin) return row
     }
     return undefined

@@ -1,6 +1,11 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { TRACE_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the tracing messages. */
+export const TRACE_TAGS = {
+  request: 0,
+  response: 1,
+} as const
 
 /** Asks a node how a publication arrived. */
 export interface TraceRequest extends Message {

@@ -2,11 +2,10 @@ import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import { TRACE_TAGS } from '../../../core/tags.ts'
 import type { PublicationRef } from '../repair/publication.ts'
 import { ArrivalLog } from './arrival-log.ts'
 import type { TracedArrival, TracedEvent } from './events.ts'
-import type { TraceResponse, TraceMessage, TraceRequest } from './messages.ts'
+import { TRACE_TAGS, type TraceMessage, type TraceRequest, type TraceResponse } from './messages.ts'
 
 const TIMER = { ask: 0, end: 1 } as const
 

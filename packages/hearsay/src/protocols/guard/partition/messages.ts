@@ -1,6 +1,13 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { PARTITION_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the partition detection messages. */
+export const PARTITION_TAGS = {
+  request: 0,
+  response: 1,
+  more: 2,
+  configurations: 3,
+} as const
 
 /** Identifies one run of a process: 48 random bits that change on restart. */
 export type InstanceId = number

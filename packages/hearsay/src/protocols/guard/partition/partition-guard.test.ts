@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { PARTITION_TAGS } from '../../../core/tags.ts'
 import type { PartitionEvent } from './events.ts'
-import type { PartitionMessage, InstanceRecord, Sightings } from './messages.ts'
+import { type InstanceRecord, PARTITION_TAGS, type PartitionMessage, type Sightings } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { PartitionGuard } from './partition-guard.ts'
 

@@ -4,13 +4,20 @@ import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import { PARTITION_TAGS } from '../../../core/tags.ts'
 import { ConfigurationAgreement } from './agreement.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
 import { isValidPartitionMessage, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
-import type { Configurations, DataState, InstanceId, PartitionMessage, InstanceRecord, Sightings } from './messages.ts'
+import {
+  type Configurations,
+  type DataState,
+  type InstanceId,
+  type InstanceRecord,
+  PARTITION_TAGS,
+  type PartitionMessage,
+  type Sightings,
+} from './messages.ts'
 import { mayWrite } from './may-write.ts'
 import { type PartitionOptions, partitionOptions, type PartitionSetup } from './options.ts'
 import { type ReturnedMember, InstanceTable } from './instance-table.ts'

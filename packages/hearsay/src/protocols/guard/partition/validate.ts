@@ -1,7 +1,12 @@
-import { PARTITION_TAGS } from '../../../core/tags.ts'
 import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
-import type { Configuration, PartitionMessage, InstanceRecord, AgedRecord } from './messages.ts'
+import {
+  type AgedRecord,
+  type Configuration,
+  type InstanceRecord,
+  PARTITION_TAGS,
+  type PartitionMessage,
+} from './messages.ts'
 
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16

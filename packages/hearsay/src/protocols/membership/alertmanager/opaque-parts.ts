@@ -1,3 +1,5 @@
+import { sameBytes } from '../../../base/bytes.ts'
+
 /** Limits on the number and total size of stored parts. No known Alertmanager version sends unknown keys. */
 const MAX_PARTS = 256
 const MAX_BYTES = 4 * 1024 * 1024
@@ -34,5 +36,5 @@ export class OpaqueParts {
 }
 
 function isSame(a: OpaquePart, b: OpaquePart): boolean {
-  return a.key === b.key && a.data.length === b.data.length && a.data.every((byte, i) => byte === b.data[i])
+  return a.key === b.key && sameBytes(a.data, b.data)
 }

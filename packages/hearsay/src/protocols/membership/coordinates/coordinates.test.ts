@@ -55,7 +55,7 @@ describe('Coordinates', () => {
     expect([layer.of('self'), layer.of('a'), layer.rttMs('self', 'a')]).toEqual([undefined, undefined, undefined])
     const there = { ...origin(), vec: [0.02, 0, 0, 0, 0, 0, 0, 0], error: 0.1 }
     for (let i = 0; i < 50; i++) probed('a', 20, there)
-    expect(layer.of('a')).toBe(there)
+    expect(layer.of('a')).toStrictEqual(there)
     expect(answer()).toBe(layer.of('self'))
     expect(layer.rttMs('self', 'a')).toBeCloseTo(20, 1)
     expect(layer.rttMs('a', 'self')).toBe(layer.rttMs('self', 'a'))

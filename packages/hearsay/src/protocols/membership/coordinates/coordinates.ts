@@ -1,14 +1,21 @@
 import type { Env } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
+import type { Message } from '../../../core/message.ts'
 import type { Membership, AckPayloads, ProbedEvent } from '../../../core/ports.ts'
 import type { SerfEvent } from '../serf/events.ts'
-import { type Coordinate, distance, isValidCoordinate } from './coordinate.ts'
-import { LatencyFilter } from './latency-filter.ts'
+import { type Coordinate, DIMENSIONS, distance, isValidCoordinate } from './coordinate.ts'
+import { LatencyFilter, SAMPLES } from './latency-filter.ts'
+import { MemberRows } from './member-rows.ts'
 import { Vivaldi } from './vivaldi.ts'
 
 /** Longer round trips are discarded, as in Serf. */
 const RTT_MAX_MS = 10_000
+
+/** Emitted when an ack has an invalid coordinate or round-trip time. */
+export interface CoordinateRejectedEvent extends LayerEvent {
+  readonly type: 'coordinate-rejected'
+}
 
 /** Encodes coordinates for the payload of probe acks. */
 export interface CoordinateCodec {
@@ -28,14 +35,22 @@ export interface CoordinateCodec {
  * })
  */
 export class Coordinates implements Layer {
+  readonly eventTypes: readonly string[] = ['probed', 'reap']
+  readonly #env: Env<Message, CoordinateRejectedEvent>
   readonly #node: string
   readonly #codec: CoordinateCodec
   readonly #own: Vivaldi
-  readonly #latencies = new LatencyFilter()
-  readonly #others = new Map<string, Coordinate>()
+  /** Each row holds the latency samples, the height, the adjustment, the error and the position. */
+  readonly #others = new MemberRows(SAMPLES + 3 + DIMENSIONS)
+  readonly #latencies = new LatencyFilter(this.#others)
   #rejected = 0
 
-  constructor(env: Env, membership: Pick<Membership, 'node'> & AckPayloads, codec: CoordinateCodec) {
+  constructor(
+    env: Env<Message, CoordinateRejectedEvent>,
+    membership: Pick<Membership, 'node'> & AckPayloads,
+    codec: CoordinateCodec,
+  ) {
+    this.#env = env
     this.#node = membership.node
     this.#codec = codec
     this.#own = new Vivaldi(() => env.random())
@@ -54,8 +69,11 @@ export class Coordinates implements Layer {
 
   /** Returns a member's coordinate as of its last probe. This node's own is available after the first measurement. */
   of(node: string): Coordinate | undefined {
-    if (node !== this.#node) return this.#others.get(node)
-    return this.#own.updates > 0 ? this.#own.coordinate : undefined
+    if (node === this.#node) return this.#own.updates > 0 ? this.#own.coordinate : undefined
+    const row = this.#others.get(node)
+    if (row === undefined) return undefined
+    const [height = 0, adjustment = 0, error = 0, ...vec] = row.subarray(SAMPLES)
+    return { vec, height, adjustment, error }
   }
 
   /**
@@ -70,10 +88,7 @@ export class Coordinates implements Layer {
   onEvent(event: LayerEvent): void {
     const layerEvent = event as ProbedEvent | SerfEvent
     if (layerEvent.type === 'probed') this.#onProbed(layerEvent)
-    else if (layerEvent.type === 'reap') {
-      this.#others.delete(layerEvent.member.node)
-      this.#latencies.forget(layerEvent.member.node)
-    }
+    else if (layerEvent.type === 'reap') this.#latencies.forget(layerEvent.member.node) // deletes the whole row
   }
 
   start(): void {}
@@ -85,9 +100,10 @@ export class Coordinates implements Layer {
     const coordinate = this.#codec.decode(payload)
     if (coordinate === undefined || !isValidCoordinate(coordinate) || !(rttMs >= 0 && rttMs <= RTT_MAX_MS)) {
       this.#rejected++
-      return
+      return this.#env.emit({ type: 'coordinate-rejected' })
     }
     this.#own.update(coordinate, this.#latencies.filter(member.node, rttMs / 1000))
-    this.#others.set(member.node, coordinate)
+    const { height, adjustment, error, vec } = coordinate
+    this.#others.getOrAdd(member.node).set([height, adjustment, error, ...vec], SAMPLES)
   }
 }

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { ENDPOINT_TAGS } from '../../../core/tags.ts'
 import { EndpointGossip, type EndpointDetector } from './endpoint-gossip.ts'
-import type { Ack, EndpointDelta, EndpointMessage, Syn } from './messages.ts'
+import { type Ack, ENDPOINT_TAGS, type EndpointDelta, type EndpointMessage, type Syn } from './messages.ts'
 import type { EndpointGossipOptions } from './options.ts'
 
 const [SELF, B, C] = [0, 1, 2] as [PeerId, PeerId, PeerId]

@@ -2,14 +2,21 @@ import { randomInt, sampleItems, randomFloat } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { PeerSampler } from '../../../core/ports.ts'
-import { ENDPOINT_TAGS } from '../../../core/tags.ts'
+import type { MemberGoneEvent, PeerSampler } from '../../../core/ports.ts'
 import { chooseTargets } from './choose-targets.ts'
 import { Endpoint } from './endpoint.ts'
 import { EndpointTable, type AppliedDelta } from './endpoint-table.ts'
 import type { EndpointEvent } from './events.ts'
 import { isValidEndpointMessage, MAX_KEY_LENGTH } from './validate.ts'
-import type { Ack, EndpointDelta, EndpointDigest, EndpointMessage, Syn } from './messages.ts'
+import {
+  type Ack,
+  ENDPOINT_TAGS,
+  type EndpointDelta,
+  type EndpointDigest,
+  type EndpointMessage,
+  type Syn,
+  type EndpointValue,
+} from './messages.ts'
 import { type EndpointGossipOptions, endpointGossipOptions } from './options.ts'
 
 /** A failure detector for one endpoint, such as the accrual detectors in `detection/phi`. */
@@ -18,6 +25,12 @@ export interface EndpointDetector {
   isAvailable(now: number): boolean
   /** Reports that the local process was paused until `now`. */
   resume(now: number): void
+}
+
+/** A membership protocol that decides which endpoints exist, in place of seeds and heartbeats. */
+export interface EndpointMembers extends Pick<PeerSampler, 'sample'> {
+  /** Returns the generation of another live member, or `undefined` for any other peer. */
+  generationOf(peer: PeerId): number | undefined
 }
 
 /** The status of an endpoint, as seen by this node. */
@@ -52,6 +65,7 @@ const LEAVE_FANOUT = 8
 export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #env: Env<EndpointMessage>
   readonly #seeds: readonly PeerId[]
+  readonly #members: EndpointMembers | undefined
   readonly #isSeed: boolean
   readonly #createDetector: () => EndpointDetector
   readonly #options: EndpointGossipOptions
@@ -68,6 +82,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
    * @param createDetector - Creates the failure detector for an endpoint.
    * @param generation - A number that increases with each restart, such as the start time in seconds or a counter. All
    *   nodes must use the same scheme. Defaults to a random number, which is raised if peers remember a higher one.
+   * @param members - If given, only the current generations of its members are accepted, no heartbeats are sent, and
+   *   a `member-gone` event removes an endpoint.
    * @throws {OptionError} If an option is invalid.
    */
   constructor(
@@ -76,14 +92,20 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     createDetector: () => EndpointDetector,
     options: Partial<EndpointGossipOptions> = {},
     generation: number = randomInt(() => env.random(), RANDOM_GENERATIONS),
+    members?: EndpointMembers,
   ) {
+    this.#members = members
     this.#env = env
     this.#seeds = seeds.filter((peer) => peer !== env.self)
     this.#isSeed = this.#seeds.length < seeds.length
     this.#createDetector = createDetector
     this.#options = endpointGossipOptions(options)
     this.#random = () => env.random()
-    this.#table = new EndpointTable(new Endpoint(env.self, generation), this.#options.maxEndpoints)
+    this.#table = new EndpointTable(
+      new Endpoint(env.self, generation),
+      this.#options.maxEndpoints,
+      this.#options.maxValues,
+    )
   }
 
   /** All known endpoints, including this node. */
@@ -116,6 +138,16 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     return this.#table.get(peer)?.get(key)
   }
 
+  /** Returns an endpoint's generation, or `undefined` if it is unknown. */
+  generationOf(peer: PeerId): number | undefined {
+    return this.#table.get(peer)?.generation
+  }
+
+  /** Returns all values that an endpoint has published. */
+  valuesOf(peer: PeerId): readonly EndpointValue[] {
+    return this.#table.get(peer)?.values ?? []
+  }
+
   /**
    * Publishes a value for this node. Does nothing after `leave()`.
    * @param value - Stored without copying, so it must not be modified afterwards.
@@ -129,7 +161,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
       throw new RangeError(`cannot set "${key.slice(0, 40)}" to ${value.length} bytes: endpoint state limit exceeded`)
     if (own.isGone) return
     own.set(key, value)
-    this.#emit({ type: 'endpoint-value', peer: this.#env.self, key, value })
+    this.#emit({ type: 'endpoint-value', peer: this.#env.self, key, value, version: own.digest.version })
   }
 
   /** Leaves the cluster permanently. */
@@ -177,6 +209,8 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   }
 
   onEvent(event: LayerEvent): void {
+    if (event.type === 'member-gone' && this.#members !== undefined)
+      this.#forget((event as MemberGoneEvent).member.peer)
     if (event.type !== 'lag') return
     for (const { detector } of this.#peerStates.values()) detector.resume(this.#env.now())
   }
@@ -184,11 +218,17 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   #round(): void {
     const { own } = this.#table
     if (own.isGone) return
-    own.beat()
+    const targets = this.#members?.sample(1) ?? this.#heartbeat()
+    const syn: Syn = { tag: ENDPOINT_TAGS.syn, digests: this.#table.digests(), isShadow: false }
+    for (const peer of targets) this.#send(peer, syn)
+  }
+
+  /** Advances the heartbeat, updates the status of the other endpoints, and returns those to gossip with. */
+  #heartbeat(): Iterable<PeerId> {
+    this.#table.own.beat()
     this.#updateStatuses()
     const contacts = { live: this.neighbors, unreachable: this.#peersWithStatus('unreachable'), seeds: this.#seeds }
-    const syn: Syn = { tag: ENDPOINT_TAGS.syn, digests: this.#table.digests(), isShadow: false }
-    for (const peer of chooseTargets(contacts, this.#random)) this.#send(peer, syn)
+    return chooseTargets(contacts, this.#random)
   }
 
   /**
@@ -207,7 +247,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
 
   #onSyn(from: PeerId, { digests, isShadow }: Syn): void {
     if (!this.#hasStarted) return this.#onOtherShadow(from)
-    const plausible = digests.filter(({ generation }) => this.#isPlausible(generation))
+    const plausible = digests.filter((digest) => this.#isPlausible(digest))
     for (const digest of plausible) if (digest.peer === this.#env.self) this.#refute(digest)
     const { requests, deltas } = this.#table.compare(plausible)
     this.#send(from, { tag: ENDPOINT_TAGS.ack, requests: isShadow ? [] : requests, deltas })
@@ -219,8 +259,10 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     if (this.#isSeed && this.#seeds.every((seed) => this.#shadows.has(seed))) this.#startGossip()
   }
 
-  #isPlausible(generation: number): boolean {
-    return generation <= this.#table.own.generation + MAX_GENERATION_SKEW
+  #isPlausible({ peer, generation }: EndpointDigest | EndpointDelta): boolean {
+    const { own } = this.#table
+    if (this.#members === undefined) return generation <= own.generation + MAX_GENERATION_SKEW
+    return generation === (peer === own.peer ? own.generation : this.#members.generationOf(peer))
   }
 
   #onAck(from: PeerId, { requests, deltas }: Ack): void {
@@ -233,14 +275,14 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
     const ours = own.digest
-    if (own.isGone || generation < ours.generation) return
+    if (own.isGone || generation < ours.generation || this.#members !== undefined) return
     if (generation > ours.generation || version > ours.version) own.raiseGeneration(generation + 1)
   }
 
   #applyDeltas(from: PeerId, deltas: readonly EndpointDelta[]): void {
     for (const delta of deltas) {
       const { peer, generation, heartbeat, values } = delta
-      if (!this.#isPlausible(generation)) continue
+      if (!this.#isPlausible(delta)) continue
       const version = Math.max(heartbeat, ...values.map((value) => value.version))
       if (peer === this.#env.self) this.#refute({ peer, generation, version })
       const applied = this.#table.apply(delta)
@@ -255,7 +297,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     if (state === undefined || isRestart) this.#track(peer, state?.isLive ?? false)
     // A relayed first heartbeat may be stale.
     if (hasNewHeartbeat && (!isNew || isDirect)) this.#onHeartbeat(peer, isRestart)
-    for (const { key, value } of values) this.#emit({ type: 'endpoint-value', peer, key, value })
+    for (const value of values) this.#emit({ type: 'endpoint-value', peer, ...value })
   }
 
   #track(peer: PeerId, isLive: boolean): void {
@@ -280,13 +322,17 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     const now = this.#env.now()
     for (const [peer, state] of this.#peerStates) {
       if (state.goneAt !== undefined && now - state.goneAt >= this.#options.quarantineMs) {
-        this.#peerStates.delete(peer)
-        this.#table.forget(peer)
+        this.#forget(peer)
       } else if (state.isLive && !state.detector.isAvailable(now)) {
         state.isLive = false
         this.#emit({ type: 'endpoint-down', peer })
       }
     }
+  }
+
+  #forget(peer: PeerId): void {
+    this.#peerStates.delete(peer)
+    this.#table.forget(peer)
   }
 
   #peersWithStatus(status: 'live' | 'unreachable'): PeerId[] {

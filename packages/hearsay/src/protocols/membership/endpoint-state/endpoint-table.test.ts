@@ -99,3 +99,26 @@ describe('a delta', () => {
     expect(ours.apply({ ...delta, peer: C })).toBeUndefined()
   })
 })
+
+describe('limits', () => {
+  const deltaWith = (peer: number, version: number, bytes: number): EndpointDelta => ({
+    peer: peer as PeerId,
+    generation: 1,
+    base: 0,
+    heartbeat: 0,
+    values: [{ key: `key ${version}`, value: new Uint8Array(bytes), version }],
+  })
+
+  it('keeps successive deltas from adding more than maxValues', () => {
+    const limited = new EndpointTable(new Endpoint(0 as PeerId, 1), 10, 2)
+    for (const version of [1, 2, 3]) limited.apply(deltaWith(1, version, 1))
+    expect(limited.get(1 as PeerId)?.values).toHaveLength(2)
+  })
+
+  it('answers repeated requests once, and leaves values beyond the message limit for later', () => {
+    const limited = new EndpointTable(new Endpoint(0 as PeerId, 1), 10)
+    for (const peer of [1, 2, 3]) limited.apply(deltaWith(peer, 1, 200_000))
+    const requests = [1, 1, 2, 3].map((peer) => ({ peer: peer as PeerId, generation: 1, version: 0 }))
+    expect(limited.deltasFor(requests).map(({ peer }) => peer)).toEqual([1, 2])
+  })
+})

@@ -13,13 +13,18 @@ export interface AppliedDelta {
   readonly values: readonly EndpointValue[]
 }
 
+/** Once a message has this many bytes of values, the values of further endpoints are left for later rounds. */
+export const MAX_VALUE_BYTES_PER_MESSAGE = 262_144
+
 /** The state of all known endpoints, including this node. */
 export class EndpointTable {
   readonly own: Endpoint
   readonly #maxEndpoints: number
+  readonly #maxValues: number
   readonly #endpoints = new Map<PeerId, Endpoint>()
 
-  constructor(own: Endpoint, maxEndpoints: number) {
+  constructor(own: Endpoint, maxEndpoints: number, maxValues: number = Number.POSITIVE_INFINITY) {
+    this.#maxValues = maxValues
     this.own = own
     this.#maxEndpoints = maxEndpoints
     this.#endpoints.set(own.peer, own)
@@ -59,15 +64,17 @@ export class EndpointTable {
       const from = sendFrom(endpoint, remote.get(endpoint.peer))
       if (from !== undefined) deltas.push(endpoint.after(from))
     }
-    return { requests, deltas }
+    return { requests, deltas: withinLimit(deltas) }
   }
 
   /** Returns the deltas for the requested endpoints that are known. */
   deltasFor(requests: readonly EndpointDigest[]): EndpointDelta[] {
-    return requests.flatMap(({ peer, generation, version }) => {
+    const unique = new Map(requests.map((request) => [request.peer, request]))
+    const deltas = [...unique.values()].flatMap(({ peer, generation, version }) => {
       const endpoint = this.#endpoints.get(peer)
       return endpoint === undefined ? [] : endpoint.after(endpoint.generation === generation ? version : 0)
     })
+    return withinLimit(deltas)
   }
 
   /** Applies a delta. Returns `undefined` if it is stale, leaves a gap, or does not fit in the table. */
@@ -85,7 +92,7 @@ export class EndpointTable {
 
   #applyTo(endpoint: Endpoint, delta: EndpointDelta, isNew: boolean, isRestart = false): AppliedDelta | undefined {
     const wasGone = endpoint.isGone
-    const applied = endpoint.apply(delta)
+    const applied = endpoint.apply(delta, this.#maxValues)
     return applied === undefined || wasGone ? undefined : { endpoint, isNew, isRestart, ...applied }
   }
 
@@ -97,6 +104,15 @@ export class EndpointTable {
     const ours = known.digest.version
     return generation === known.generation && version > ours ? ours : undefined
   }
+}
+
+function withinLimit(deltas: readonly EndpointDelta[]): EndpointDelta[] {
+  let bytes = 0
+  return deltas.filter(({ values }) => {
+    if (bytes >= MAX_VALUE_BYTES_PER_MESSAGE) return values.length === 0
+    for (const { key, value } of values) bytes += 3 * key.length + value.length + 16
+    return true
+  })
 }
 
 /** Returns the version to send updates from, or `undefined` if the peer is up to date. */

@@ -65,16 +65,19 @@ export class Endpoint {
 
   /**
    * Applies a delta of the same generation.
-   * @returns The new values and whether the heartbeat advanced, or `undefined` if the delta leaves a gap.
+   * @returns The new values and whether the heartbeat advanced, or `undefined` if the delta leaves a gap or would
+   *   make the endpoint exceed `maxValues`.
    */
   apply(
     delta: EndpointDelta,
+    maxValues: number,
   ): { readonly values: readonly EndpointValue[]; readonly hasNewHeartbeat: boolean } | undefined {
     if (delta.base > this.#version) return undefined
     const hasNewHeartbeat = delta.heartbeat > this.#heartbeat
     if (delta.heartbeat === GONE) this.markGone()
     if (this.isGone) return { values: [], hasNewHeartbeat }
     const values = delta.values.filter(({ version }) => version > this.#version)
+    if (this.#values.size + values.filter(({ key }) => !this.#values.has(key)).length > maxValues) return undefined
     for (const value of values) this.#values.set(value.key, value)
     this.#heartbeat = Math.max(this.#heartbeat, delta.heartbeat)
     this.#version = Math.max(this.#version, this.#heartbeat, ...values.map(({ version }) => version))

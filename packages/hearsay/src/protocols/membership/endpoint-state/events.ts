@@ -27,6 +27,7 @@ export interface EndpointValueEvent extends LayerEvent {
   readonly peer: PeerId
   readonly key: string
   readonly value: Uint8Array
+  readonly version: number
 }
 
 /** Emitted when this node finishes its shadow round and starts gossiping. */

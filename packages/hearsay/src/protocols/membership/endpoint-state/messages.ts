@@ -1,6 +1,12 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { ENDPOINT_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the endpoint gossip messages. */
+export const ENDPOINT_TAGS = {
+  syn: 0,
+  ack: 1,
+  ack2: 2,
+} as const
 
 /** A key-value pair that an endpoint publishes. */
 export interface EndpointValue {

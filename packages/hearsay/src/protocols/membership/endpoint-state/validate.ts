@@ -1,5 +1,11 @@
-import { ENDPOINT_TAGS } from '../../../core/tags.ts'
-import { type EndpointDelta, type EndpointDigest, type EndpointMessage, type EndpointValue, GONE } from './messages.ts'
+import {
+  ENDPOINT_TAGS,
+  type EndpointDelta,
+  type EndpointDigest,
+  type EndpointMessage,
+  type EndpointValue,
+  GONE,
+} from './messages.ts'
 import type { EndpointGossipOptions } from './options.ts'
 
 /** The maximum length of a key, in characters. */

@@ -21,6 +21,8 @@ export interface SerfMember {
 export interface SerfMemberEvent extends LayerEvent {
   readonly type: 'join' | 'leave' | 'fail' | 'update' | 'reap' | 'leaving'
   readonly member: SerfMember
+  /** For the `join` of a member that was already in the table: its address until then. */
+  readonly previousPeer?: PeerId
 }
 
 /** Emitted the first time this node receives a user event. */

@@ -1,6 +1,16 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import { SERF_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the Serf messages. */
+export const SERF_TAGS = {
+  joinIntent: 20,
+  leaveIntent: 21,
+  userEvent: 22,
+  state: 23,
+  query: 24,
+  queryResponse: 25,
+  relay: 26,
+} as const
 
 /**
  * Serf's messages, which travel as SWIM user messages. `wire` holds the received bytes, which are forwarded verbatim so

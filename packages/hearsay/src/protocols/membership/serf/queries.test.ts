@@ -4,12 +4,12 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { Stack } from '../../../core/stack.ts'
-import { SERF_TAGS, SWIM_TAGS } from '../../../core/tags.ts'
+import { SWIM_TAGS } from '../swim/messages.ts'
 import { swimOptions } from '../swim/options.ts'
 import { Swim } from '../swim/swim.ts'
 import { SERF_VERSIONS } from '../swim/versions.ts'
 import type { QueryAnswerEvent, QueryEvent } from './events.ts'
-import type { Query, QueryResponse, Relay } from './messages.ts'
+import { type Query, type QueryResponse, type Relay, SERF_TAGS } from './messages.ts'
 import { SERF_DEFAULTS } from './options.ts'
 import { defaultQueryTimeoutMs, type QueryParams } from './queries.ts'
 import type { TagMatcher } from './query-filter.ts'
@@ -39,7 +39,8 @@ function node(members = 0): Node {
   const swim = stack.add(SWIM_TAGS, (e) => new Swim(e, swimOptions('lan', { pushPullIntervalMs: 0 }), { node: 'self' }))
   const matches: TagMatcher = (expected) =>
     expected.every(({ tag, expression }) => `${tag}=${expression}` === 'role=^web')
-  const serf = stack.add(SERF_TAGS, (e) => new Serf(e, swim, SERF_DEFAULTS, matches))
+  const serf = stack.add(SERF_TAGS, (e) => new Serf(e, swim, SERF_DEFAULTS))
+  serf.queries.setTagMatcher(matches)
   stack.start()
   for (let i = 1; i <= members; i++) {
     const body = { incarnation: 1, node: `m${i}`, peer: i as PeerId, meta: NOTHING, versions: SERF_VERSIONS }

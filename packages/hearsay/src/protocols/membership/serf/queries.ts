@@ -3,7 +3,6 @@ import { ceilLog10 } from '../../../base/logarithm.ts'
 import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { Membership } from '../../../core/ports.ts'
-import { SERF_TAGS } from '../../../core/tags.ts'
 import type { SerfEvent } from './events.ts'
 import { LANES } from './lanes.ts'
 import {
@@ -13,6 +12,7 @@ import {
   type QueryResponse,
   type Relay,
   RESPONSE_FLAGS,
+  SERF_TAGS,
 } from './messages.ts'
 import type { SerfOptions } from './options.ts'
 import { matchesFilters, type TagMatcher } from './query-filter.ts'
@@ -54,21 +54,25 @@ export class Queries {
   readonly clock: LamportClock = new LamportClock()
   readonly #env: Env
   readonly #membership: Membership
-  readonly #matchesTags: TagMatcher
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
+  #matchesTags: TagMatcher = () => false
 
-  constructor(env: Env, membership: Membership, options: SerfOptions, matchesTags: TagMatcher, timerKind: number) {
+  constructor(env: Env, membership: Membership, options: SerfOptions, timerKind: number) {
     this.#env = env
     this.#membership = membership
-    this.#matchesTags = matchesTags
     this.#timerKind = timerKind
     this.#recent = new RecentRing(
       options.eventBuffer,
       (a, b) => a === b,
       () => 8,
     )
+  }
+
+  /** Sets the function that matches this node's tags. Without one, queries with tag filters never match. */
+  setTagMatcher(matchesTags: TagMatcher): void {
+    this.#matchesTags = matchesTags
   }
 
   /** Ignores queries up to Lamport time `seen`, which a previous instance has handled. */

@@ -1,9 +1,14 @@
+import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import type { SerfMember, SerfStatus } from './events.ts'
 
 /** An entry in Serf's member table. It outlives SWIM's entry, so that failed members can be reconnected. */
 export interface SerfMemberEntry {
-  view: MemberView
+  readonly node: string
+  peer: PeerId
+  meta: Uint8Array
+  versions: readonly number[]
+  incarnation: number
   status: SerfStatus
   statusLtime: number
   /** When the member left or failed, in milliseconds on the node's clock. */
@@ -32,15 +37,24 @@ export class SerfMemberTable {
   }
 
   /** Adds a live member and applies any buffered intent. */
-  add(view: MemberView): SerfMemberEntry {
-    const entry: SerfMemberEntry = { view, status: 'alive', statusLtime: 0, goneAt: 0 }
-    const intent = this.#intents.get(view.node)
+  add({ node, peer, meta, versions, incarnation }: MemberView): SerfMemberEntry {
+    const entry: SerfMemberEntry = {
+      node,
+      peer,
+      meta,
+      versions,
+      incarnation,
+      status: 'alive',
+      statusLtime: 0,
+      goneAt: 0,
+    }
+    const intent = this.#intents.get(node)
     if (intent !== undefined) {
       entry.statusLtime = intent.ltime
       if (intent.leaving) entry.status = 'leaving'
-      this.#intents.delete(view.node)
+      this.#intents.delete(node)
     }
-    this.#entries.set(view.node, entry)
+    this.#entries.set(node, entry)
     return entry
   }
 
@@ -51,7 +65,7 @@ export class SerfMemberTable {
   /** Returns the names of the members with a status. */
   namesWithStatus(status: SerfStatus): string[] {
     const names: string[] = []
-    for (const entry of this.#entries.values()) if (entry.status === status) names.push(entry.view.node)
+    for (const entry of this.#entries.values()) if (entry.status === status) names.push(entry.node)
     return names
   }
 
@@ -70,9 +84,17 @@ export class SerfMemberTable {
   }
 }
 
+/** Copies SWIM's record of a member into its entry. */
+export function update(entry: SerfMemberEntry, view: MemberView): void {
+  entry.peer = view.peer
+  entry.meta = view.meta
+  entry.versions = view.versions
+  entry.incarnation = view.incarnation
+}
+
 /** Returns an immutable copy of an entry. */
 export function snapshot(entry: SerfMemberEntry): SerfMember {
-  const { node, peer, meta, versions, incarnation } = entry.view
+  const { node, peer, meta, versions, incarnation } = entry
   return { node, peer, meta, versions, incarnation, status: entry.status, statusLtime: entry.statusLtime }
 }
 

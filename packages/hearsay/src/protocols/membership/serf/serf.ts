@@ -1,19 +1,27 @@
+import { sameBytes } from '../../../base/bytes.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Membership, MembershipEvent, MemberView } from '../../../core/ports.ts'
-import { SERF_TAGS } from '../../../core/tags.ts'
 import { randomInt, randomFloat } from '../../../base/rng.ts'
+import { PART_OVERHEAD } from '../swim/gossiper.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
 import { LamportClock, MAX_WITNESSED_TIME } from '../../../base/lamport-clock.ts'
 import { LANES } from './lanes.ts'
-import type { EventSlot, JoinIntent, LeaveIntent, SerfMessage, SerfState, UserEvent } from './messages.ts'
+import {
+  type EventSlot,
+  type JoinIntent,
+  type LeaveIntent,
+  SERF_TAGS,
+  type SerfMessage,
+  type SerfState,
+  type UserEvent,
+} from './messages.ts'
 import type { SerfOptions } from './options.ts'
 import { Queries } from './queries.ts'
 import { PrunedNames } from './pruned-names.ts'
-import type { TagMatcher } from './query-filter.ts'
 import { RecentRing } from './recent-ring.ts'
-import { SerfMemberTable, type SerfMemberEntry, snapshot } from './serf-member-table.ts'
+import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'
 
 const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4 } as const
 /**
@@ -29,6 +37,8 @@ const LEAVING_TIMEOUT_MS = 60_000
 const DIRECT_FANOUT = 16
 /** Events closer together than this many milliseconds are left to gossip, which batches them. */
 const DIRECT_SEND_GAP_MS = 20
+/** The size of memberlist's type byte, which precedes a Serf message. */
+const USER_BYTE = 1
 
 interface SeenEvent {
   readonly name: string
@@ -58,13 +68,12 @@ export class Serf implements Layer<SerfMessage> {
   #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
 
-  /** @param matchesTags - Matches this node's tags. By default, queries with tag filters never match. */
-  constructor(env: Env, membership: Membership, options: SerfOptions, matchesTags: TagMatcher = () => false) {
+  constructor(env: Env, membership: Membership, options: SerfOptions) {
     this.#env = env
     this.#membership = membership
     this.#options = options
     this.#recentEvents = new RecentRing(options.eventBuffer, sameEvent, sizeOfEvent)
-    this.queries = new Queries(env, membership, options, matchesTags, TIMER.query)
+    this.queries = new Queries(env, membership, options, TIMER.query)
     if (options.enabled) membership.provideState(() => this.#state())
   }
 
@@ -90,6 +99,16 @@ export class Serf implements Layer<SerfMessage> {
   /** The Lamport times of the next intent, event and query. */
   get clocks(): { readonly member: number; readonly event: number; readonly query: number } {
     return { member: this.#memberClock.time, event: this.#eventClock.time, query: this.queries.clock.time }
+  }
+
+  /** The largest {@link sizeOf} that fits in a packet. */
+  get maxMessageBytes(): number {
+    return this.#env.packetBudget - PART_OVERHEAD - USER_BYTE
+  }
+
+  /** Returns the encoded size of a message in bytes, as Serf counts it for its limits. */
+  sizeOf(message: SerfMessage): number {
+    return this.#env.sizeOf(message) - USER_BYTE
   }
 
   /**
@@ -208,18 +227,19 @@ export class Serf implements Layer<SerfMessage> {
   #onJoined(view: MemberView): void {
     const known = this.#members.get(view.node)
     if (known === undefined && this.#pruned.isStale(view)) return // ignored until it proves to be alive
+    const previousPeer = known?.peer
     const entry = known ?? this.#members.add(view)
     if (known !== undefined) {
-      entry.view = view
+      update(entry, view)
       entry.status = 'alive'
     }
-    this.#emit({ type: 'join', member: snapshot(entry) })
+    this.#emit({ type: 'join', member: snapshot(entry), ...(previousPeer !== undefined && { previousPeer }) })
   }
 
   #onGone(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry === undefined || (entry.status !== 'alive' && entry.status !== 'leaving')) return
-    entry.view = view
+    update(entry, view)
     // Serf checks only the intent. Here, SWIM's `left` state also counts as a graceful leave.
     entry.status = entry.status === 'leaving' || view.state === 'left' ? 'left' : 'failed'
     entry.goneAt = this.#env.now()
@@ -231,7 +251,7 @@ export class Serf implements Layer<SerfMessage> {
     const entry = this.#members.get(view.node)
     if (entry === undefined) return this.#onJoined(view) // it was ignored as pruned, and may now have a higher incarnation
     if (!isUpdate) return
-    entry.view = view
+    update(entry, view)
     this.#emit({ type: 'update', member: snapshot(entry) })
   }
 
@@ -291,7 +311,7 @@ export class Serf implements Layer<SerfMessage> {
 
   /** A member that is still leaving is removed once it is gone. */
   #prune(entry: SerfMemberEntry): void {
-    this.#pruned.add(entry.view.node, entry.statusLtime, entry.view.incarnation, this.#env.now())
+    this.#pruned.add(entry.node, entry.statusLtime, entry.incarnation, this.#env.now())
     if (entry.status === 'left') this.#forget(entry)
   }
 
@@ -300,11 +320,11 @@ export class Serf implements Layer<SerfMessage> {
    */
   #cancelLeaving(entry: SerfMemberEntry): void {
     entry.status = 'alive'
-    this.#pruned.clear(entry.view.node)
+    this.#pruned.clear(entry.node)
   }
 
   #forget(entry: SerfMemberEntry): void {
-    this.#members.delete(entry.view.node)
+    this.#members.delete(entry.node)
     this.#emit({ type: 'reap', member: snapshot(entry) })
   }
 
@@ -342,7 +362,7 @@ export class Serf implements Layer<SerfMessage> {
 
   #state(): SerfState {
     const statusLtimes = new Map<string, number>()
-    for (const entry of this.#members.entries()) statusLtimes.set(entry.view.node, entry.statusLtime)
+    for (const entry of this.#members.entries()) statusLtimes.set(entry.node, entry.statusLtime)
     return {
       tag: SERF_TAGS.state,
       ltime: this.#memberClock.time,
@@ -397,7 +417,8 @@ export class Serf implements Layer<SerfMessage> {
 
   #reap(): void {
     const now = this.#env.now()
-    for (const entry of [...this.#members.entries()]) {
+    for (const entry of this.#members.entries()) {
+      if (entry.status === 'alive') continue
       const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
       if (isGone && now - entry.goneAt > retentionMs) this.#forget(entry)
@@ -419,7 +440,7 @@ export class Serf implements Layer<SerfMessage> {
     const random = (): number => this.#env.random()
     const probability = failed.length / Math.max(1, this.#membership.liveCount)
     const chosen = failed[randomInt(random, failed.length)] as SerfMemberEntry
-    if (randomFloat(random) < probability) this.#membership.join(chosen.view.peer)
+    if (randomFloat(random) < probability) this.#membership.join(chosen.peer)
   }
 
   #leaveMembership(): void {
@@ -443,7 +464,5 @@ function sizeOfEvent({ name, payload }: SeenEvent): number {
 }
 
 function sameEvent(a: SeenEvent, b: SeenEvent): boolean {
-  return (
-    a.name === b.name && a.payload.length === b.payload.length && a.payload.every((byte, i) => byte === b.payload[i])
-  )
+  return a.name === b.name && sameBytes(a.payload, b.payload)
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import { SERF_TAGS, SWIM_TAGS } from '../../../core/tags.ts'
-import type { SerfState } from './messages.ts'
+import { SWIM_TAGS } from '../swim/messages.ts'
+import { SERF_TAGS, type SerfState } from './messages.ts'
 import { NOTHING, type Node, node, alive, userEvent, delivered } from '../../../../../../test/support/serf-fixture.ts'
 
 describe('user events', () => {

@@ -91,11 +91,6 @@ export class BroadcastQueue {
     while (this.#size > Math.max(0, keep)) this.#finish([this.#last()])
   }
 
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    return [this, this.#ranks, this.#hashes, this.#names, this.#messages]
-  }
-
   /** Counts a transmission for each slot, and removes messages that reach rank `end`. */
   #count(slots: readonly number[], end: number): void {
     let finished: number[] | undefined

@@ -1,10 +1,9 @@
 import type { Env } from '../../../core/env.ts'
 import type { MembershipEvent } from '../../../core/ports.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { Awareness } from './awareness.ts'
 import type { DetectionEvent } from './detection-events.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
-import type { Alive, Versions } from './messages.ts'
+import { type Alive, SWIM_TAGS, type Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import type { TransportHealth } from './transport-health.ts'
 
@@ -47,6 +46,8 @@ export class SwimContext {
 export class SwimCounters {
   probes = 0
   failedProbes = 0
+  /** Datagram pings without a direct ack. Each is counted when the next probe starts. */
+  missedPings = 0
   suspicions = 0
   refutations = 0
   pushPulls = 0

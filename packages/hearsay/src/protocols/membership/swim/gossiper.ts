@@ -130,12 +130,6 @@ export class Gossiper {
     if (targets.length > 0 || table.live > 1) this.wake()
   }
 
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    if (this.#lanes === NO_LANES) return [this]
-    return [this, this.#targets, this.#lanes, ...this.#lanes.flatMap((lane) => lane.workingSet())]
-  }
-
   /** Recently dead members still receive gossip, so that one that is alive learns that it must refute. */
   #isEligible(row: Row): boolean {
     const { env, options, table, selfRow } = this.#context

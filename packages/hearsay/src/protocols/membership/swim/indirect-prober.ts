@@ -1,8 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { type SwimContext, TIMER } from './context.ts'
 import type { Gossiper } from './gossiper.ts'
-import type { Ack, IndirectPing, Nack, Ping } from './messages.ts'
+import { type Ack, type IndirectPing, type Nack, type Ping, SWIM_TAGS } from './messages.ts'
+import type { ProbeTimeouts } from './probe-timeouts.ts'
 
 /** A ping sent on another member's behalf. */
 interface Relay {
@@ -15,12 +15,14 @@ interface Relay {
 export class IndirectProber {
   readonly #context: SwimContext
   readonly #gossip: Gossiper
+  readonly #timeouts: ProbeTimeouts | undefined
   /** Allocated only while relays are pending, to save memory in large simulations. */
   #open: Map<number, Relay> | undefined
 
-  constructor(context: SwimContext, gossip: Gossiper) {
+  constructor(context: SwimContext, gossip: Gossiper, timeouts: ProbeTimeouts | undefined) {
     this.#context = context
     this.#gossip = gossip
+    this.#timeouts = timeouts
   }
 
   /** @param sequence - A new sequence number of this node. */
@@ -30,8 +32,9 @@ export class IndirectProber {
     if (this.#open.size >= MAX_RELAYS) return // flood protection; the requester has other helpers
     const { source: requester = from, sourceNode: requesterNode } = request
     this.#open.set(sequence, { requester, requesterNode, sequence: request.sequence })
-    if (request.nack) env.setTimer(options.probeTimeoutMs * NACK_FRACTION, TIMER.relayNack, sequence)
-    env.setTimer(options.probeTimeoutMs, TIMER.relayTimeout, sequence)
+    const timeoutMs = Math.max(options.probeTimeoutMs, (this.#timeouts?.of(request.node) ?? 0) / NACK_FRACTION)
+    if (request.nack) env.setTimer(timeoutMs * NACK_FRACTION, TIMER.relayNack, sequence)
+    env.setTimer(timeoutMs, TIMER.relayTimeout, sequence)
     const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: request.node, source: env.self, sourceNode: node }
     this.#gossip.sendWithPiggyback(request.target, request.node, ping)
   }

@@ -176,10 +176,6 @@ export class MemberTable implements Members {
     this.#settled.delete(row)
   }
 
-  workingSet(): unknown[] {
-    return [this]
-  }
-
   /** Duplicates are not tracked, because the state rules reject them just as fast. */
   markSeen(): void {}
 

@@ -78,6 +78,4 @@ export interface Members {
   hasSeen(update: Suspect | Dead): boolean
   /** Returns an immutable snapshot of a row. */
   view(row: Row): MemberView
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[]
 }

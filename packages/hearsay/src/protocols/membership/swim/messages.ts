@@ -1,6 +1,23 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Message } from '../../../core/message.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
+import type { Message, StreamRequest } from '../../../core/message.ts'
+
+/** The tags of the SWIM messages. Tag 0 is the packet itself. */
+export const SWIM_TAGS = {
+  ping: 1,
+  indirectPing: 2,
+  ack: 3,
+  nack: 4,
+  suspect: 5,
+  alive: 6,
+  dead: 7,
+  pushPull: 8,
+  pushPullReply: 9,
+  streamPing: 10,
+  streamAck: 11,
+  refusal: 12,
+  userData: 13,
+  foreignState: 14,
+} as const
 
 /**
  * SWIM's messages, as memberlist defines them. Peer ids stand in for the address and port on the wire; the codec
@@ -94,7 +111,7 @@ export interface MemberRecord {
 }
 
 /** A full member table plus application state. It is sent over a stream and answered by a {@link PushPullReply}. */
-export interface PushPull extends Message {
+export interface PushPull extends StreamRequest {
   readonly tag: typeof SWIM_TAGS.pushPull
   readonly join: boolean
   readonly members: readonly MemberRecord[]
@@ -111,7 +128,7 @@ export interface PushPullReply extends Message {
 }
 
 /** The TCP fallback probe for networks that drop datagrams. It is answered by a {@link StreamAck}. */
-export interface StreamPing extends Message {
+export interface StreamPing extends StreamRequest {
   readonly tag: typeof SWIM_TAGS.streamPing
   readonly sequence: number
   readonly node: string

@@ -79,6 +79,11 @@ export interface SwimOptions {
    * directly.
    */
   readonly notifySuspects: boolean
+  /**
+   * Extension: each member's probe timeout follows its measured round trips (RFC 6298), up to the probe interval. A near
+   * member is probed indirectly sooner, and a distant one is not suspected because of its distance. Off in all profiles.
+   */
+  readonly adaptiveTimeouts: boolean
   /** Whether the node refutes suspicions about itself. Disable it only to verify that tests detect the fault. */
   readonly refute: boolean
 }
@@ -110,6 +115,7 @@ const LAN: SwimOptions = {
   refusalEvidence: true,
   earlyIndirectProbes: true,
   notifySuspects: true,
+  adaptiveTimeouts: false,
   refute: true,
 }
 

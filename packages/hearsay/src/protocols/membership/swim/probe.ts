@@ -24,6 +24,10 @@ export class Probe implements PingTarget {
   startedAt = 0
   /** How long the probe waits for an ack, in milliseconds. It ends on the nearest tick. */
   durationMs = 0
+  /** How long the probe lasts even if every helper has sent a nack, in milliseconds. */
+  minDurationMs = 0
+  /** Whether the target's own ack has been used as a round-trip sample. */
+  isMeasured = false
   /** The timer for the next step if no ack arrives. */
   timer: TimerId = 0
   /** Whether indirect probes have been requested. */
@@ -48,8 +52,9 @@ export class Probe implements PingTarget {
     this.incarnation = incarnation
     this.startedAt = startedAt
     this.durationMs = durationMs
+    this.minDurationMs = 0
     this.timer = 0
-    this.indirect = this.streamTried = this.streamAnswered = this.refused = false
+    this.indirect = this.streamTried = this.streamAnswered = this.refused = this.isMeasured = false
     this.helpers = this.expectedNacks = this.nacks = 0
   }
 }

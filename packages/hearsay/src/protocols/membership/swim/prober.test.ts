@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
-import type { Ack, IndirectPing, Nack, Ping, StreamPing } from './messages.ts'
+import { type Ack, type IndirectPing, type Nack, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
 import {
   NOTHING,
   cluster,

@@ -2,14 +2,23 @@ import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import { PACKET, packet } from '../../../core/message.ts'
 import type { TransportKind } from '../../../core/ports.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import { adjustHealth, type SwimContext, TIMER, emit } from './context.ts'
 import type { ProbeFailedEvent } from './detection-events.ts'
 import type { Gossiper } from './gossiper.ts'
 import { NO_ROW, type Row } from './members.ts'
-import type { Ack, IndirectPing, Nack, Ping, StreamAck, StreamPing, Suspect } from './messages.ts'
+import {
+  type Ack,
+  type IndirectPing,
+  type Nack,
+  type Ping,
+  type StreamAck,
+  type StreamPing,
+  type Suspect,
+  SWIM_TAGS,
+} from './messages.ts'
 import { type PingTarget, Probe } from './probe.ts'
+import { ProbeTimeouts } from './probe-timeouts.ts'
 import { IndirectProber } from './indirect-prober.ts'
 import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.ts'
 
@@ -23,9 +32,13 @@ export class Prober {
   readonly #suspect: (suspect: Suspect) => void
   readonly #removeDead: () => void
   readonly #relays: IndirectProber
+  /** Undefined unless `adaptiveTimeouts` is set. */
+  readonly #timeouts: ProbeTimeouts | undefined
   /** Suspects to probe ahead of the round-robin order, because their suspicions need confirmations. */
   #preferred: Set<string> | undefined
   #sequence = 0
+  /** Whether the latest probe's datagram ping still lacks a direct ack. */
+  #isPingMissed = false
   readonly #latest = new Probe()
   /** A datagram ping whose probe completed over a connection first. Its own ack may still arrive. */
   #unanswered: PingTarget | undefined
@@ -36,7 +49,8 @@ export class Prober {
     this.#gossip = gossip
     this.#suspect = suspect
     this.#removeDead = removeDead
-    this.#relays = new IndirectProber(context, gossip)
+    this.#timeouts = context.options.adaptiveTimeouts ? new ProbeTimeouts(context.options) : undefined
+    this.#relays = new IndirectProber(context, gossip, this.#timeouts)
   }
 
   /** Starts probing at a random phase, so that members do not probe in lockstep. */
@@ -89,17 +103,30 @@ export class Prober {
   }
 
   onAck(from: PeerId, ack: Ack): void {
+    if (this.#timeouts !== undefined) this.#measure(this.#timeouts, from, ack)
     const probe = this.#probe
     if (probe !== undefined && (ack.sequence === probe.sequence || ack.sequence === probe.connectionSequence)) {
       this.#onProbeAck(from, probe, ack)
       return
     }
     if (this.#unanswered?.sequence === ack.sequence) {
+      this.#isPingMissed = false
       this.#observe(this.#targetOf(this.#unanswered), 'datagram', true)
       this.#unanswered = undefined
       return
     }
     this.#relays.onAck(ack)
+  }
+
+  /** Samples the target's own ack, even after the probe has ended: otherwise a short timeout could never grow. */
+  #measure(timeouts: ProbeTimeouts, from: PeerId, ack: Ack): void {
+    const { table, env } = this.#context
+    const probe = this.#latest
+    if (ack.sequence !== probe.sequence || probe.isMeasured || probe.row === NO_ROW) return
+    const target = this.#targetOf(probe)
+    if (!table.isLive(target) || table.peer(target) !== from) return
+    probe.isMeasured = true
+    timeouts.record(probe.node, env.now() - probe.startedAt)
   }
 
   #onProbeAck(from: PeerId, probe: Probe, ack: Ack): void {
@@ -111,6 +138,7 @@ export class Prober {
     else if (!isDirect) this.#missDatagram(target)
     else {
       this.#observe(target, 'datagram', true)
+      this.#isPingMissed = false
       this.#emitProbed(probe, target, ack)
     }
     this.#succeed(probe)
@@ -118,10 +146,11 @@ export class Prober {
 
   onNack(nack: Nack): void {
     const probe = this.#probe
-    const { options } = this.#context
+    const { env, options } = this.#context
     if (probe?.sequence !== nack.sequence || probe.nacks >= probe.expectedNacks) return // unsolicited
     probe.nacks++
-    if (options.earlyIndirectProbes && probe.nacks >= probe.expectedNacks) this.#end(probe.sequence) // no ack can arrive from a helper
+    if (!options.earlyIndirectProbes || probe.nacks < probe.expectedNacks) return
+    if (env.now() - probe.startedAt >= probe.minDurationMs) this.#end(probe.sequence) // no ack can arrive from a helper
   }
 
   onStreamAck(ack: StreamAck): void {
@@ -145,11 +174,6 @@ export class Prober {
     if (!probe.indirect) this.#probeIndirectly(sequence)
     env.clearTimer(probe.timer)
     probe.timer = env.setTimer(options.probeTimeoutMs * REFUSAL_GRACE, TIMER.probeEnd, probe.sequence)
-  }
-
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    return [this, this.#latest]
   }
 
   /** The probe in progress. */
@@ -179,13 +203,29 @@ export class Prober {
     const sequence = this.nextSequence()
     probe.begin(sequence, row, table.node(row), table.incarnation(row), now, awareness.scale(options.probeIntervalMs))
     if (transports.channelTo(peer) === 'connection') probe.connectionSequence = this.nextSequence()
-    probe.timer = env.setTimer(options.probeTimeoutMs * LATE_ACK_FRACTION, TIMER.probeLate, sequence)
+    this.#setDeadlines(probe)
     this.#context.counters.probes++
+    if (this.#isPingMissed) this.#context.counters.missedPings++
+    this.#isPingMissed = true
     const ping: Ping = { tag: SWIM_TAGS.ping, sequence, node: probe.node, source: env.self, sourceNode: node }
     if (options.buddySystem && table.state(row) === 'suspect') this.#pingSuspect(row, ping)
     else this.#gossip.sendWithPiggyback(peer, ping.node, ping, 'datagram')
     if (probe.connectionSequence !== undefined)
       this.#pingOverConnection({ ...ping, sequence: probe.connectionSequence }, row)
+  }
+
+  /** Sets the timer for the fallbacks. With adaptive timeouts, the fallbacks get as much time as the direct ping. */
+  #setDeadlines(probe: Probe): void {
+    const { env, options } = this.#context
+    const timeoutMs = this.#timeouts?.of(probe.node)
+    if (timeoutMs === undefined) {
+      probe.timer = env.setTimer(options.probeTimeoutMs * LATE_ACK_FRACTION, TIMER.probeLate, probe.sequence)
+      if (this.#timeouts !== undefined) probe.minDurationMs = probe.durationMs // the member may be distant
+      return
+    }
+    probe.timer = env.setTimer(timeoutMs, TIMER.probeTimeout, probe.sequence)
+    probe.minDurationMs = 2 * timeoutMs
+    probe.durationMs = Math.max(probe.durationMs, probe.minDurationMs + options.probeIntervalMs / 2) // round up to a tick
   }
 
   /** Pings over a connection. The datagram ping is still sent, to detect when datagrams work again. */
@@ -262,6 +302,7 @@ export class Prober {
     const { sequence } = probe
     const ping: StreamPing = {
       tag: SWIM_TAGS.streamPing,
+      expectsReply: true,
       sequence,
       node: probe.node,
       source: env.self,
@@ -318,7 +359,8 @@ export class Prober {
     const { table, env, options } = this.#context
     if (!table.isLive(row)) return
     const rttMs = env.now() - probe.startedAt
-    if (rttMs > options.probeTimeoutMs) return // too late to be a valid round-trip sample
+    const maxRttMs = options.adaptiveTimeouts ? options.probeIntervalMs : options.probeTimeoutMs
+    if (rttMs > maxRttMs) return // too late to be a valid round-trip sample
     emit(this.#context, { type: 'probed', member: table.view(row), rttMs, payload: ack.payload })
   }
 
@@ -345,6 +387,7 @@ export class Prober {
       const row = table.next()
       if (row === NO_ROW) {
         this.#removeDead()
+        this.#timeouts?.retain((node) => table.find(node) !== NO_ROW)
         table.shuffle(random)
       } else if (row !== selfRow && table.isLive(row)) return row
     }

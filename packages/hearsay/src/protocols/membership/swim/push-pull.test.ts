@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
-import type { PushPullReply } from './messages.ts'
+import { type PushPullReply, SWIM_TAGS } from './messages.ts'
 import { SERF_VERSIONS } from './versions.ts'
 import { NOTHING, cluster, sentWithTag } from '../../../../../../test/support/swim-fixture.ts'
 

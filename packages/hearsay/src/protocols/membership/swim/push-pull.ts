@@ -1,11 +1,10 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import { type SwimContext, TIMER, emit } from './context.ts'
 import { pushPullIntervalMs } from './formulas.ts'
-import type { MemberRecord, PushPull, PushPullReply, Refusal } from './messages.ts'
+import { type MemberRecord, type PushPull, type PushPullReply, type Refusal, SWIM_TAGS } from './messages.ts'
 import type { StateRules } from './rules.ts'
 import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
@@ -86,7 +85,7 @@ export class PushPullExchange {
 
   #push(peer: PeerId, join: boolean): void {
     this.#context.counters.pushPulls++
-    const message: PushPull = this.#table(SWIM_TAGS.pushPull, join)
+    const message: PushPull = { ...this.#table(SWIM_TAGS.pushPull, join), expectsReply: true }
     this.#context.env.send(peer, message, 'stream')
   }
 

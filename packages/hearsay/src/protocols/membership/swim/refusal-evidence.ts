@@ -1,9 +1,8 @@
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import { randomFloat } from '../../../base/rng.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
-import type { StreamAck, StreamPing, Suspect } from './messages.ts'
+import { type StreamAck, type StreamPing, type Suspect, SWIM_TAGS } from './messages.ts'
 import { STREAM_PING_VERSION } from './versions.ts'
 
 /** A TCP ping that checks whether the suspect's host also refuses this node's connection. */
@@ -59,6 +58,7 @@ export class RefusalEvidence {
     this.#checks.set(sequence, { row, node: name, incarnation: table.incarnation(row), isFinal })
     const ping: StreamPing = {
       tag: SWIM_TAGS.streamPing,
+      expectsReply: true,
       sequence,
       node: name,
       source: env.self,

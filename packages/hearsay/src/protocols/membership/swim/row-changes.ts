@@ -51,11 +51,6 @@ export class RowChanges {
     this.#changedAt[slot] = changedAt
   }
 
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    return [this, this.#codes, this.#incarnations, this.#changedAt, this.#suspicions]
-  }
-
   #has(slot: number): boolean {
     return slot >= 0 && slot < this.#codes.length
   }

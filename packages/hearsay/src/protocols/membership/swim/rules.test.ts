@@ -16,7 +16,7 @@ import {
   strongest,
 } from '../../../../../../test/rules/override-rules.ts'
 import { SwimMachine } from '../../../../../../test/support/swim-machine.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
+import { SWIM_TAGS } from './messages.ts'
 import { BARE_VERSIONS } from './versions.ts'
 
 describe('the override rules of SWIM', () => {

@@ -1,12 +1,12 @@
+import { sameBytes } from '../../../base/bytes.ts'
 import type { Message } from '../../../core/message.ts'
 import type { Lane } from '../../../core/ports.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { adjustHealth, aliveSelf, type SwimContext, TIMER, emit } from './context.ts'
 import type { SuspicionEvent } from './detection-events.ts'
 import { expectedConfirmations, suspicionTimeoutMs } from './formulas.ts'
 import type { SuspectNotifier } from './suspect-notifier.ts'
 import { NO_ROW, type Row } from './members.ts'
-import type { Alive, Dead, MemberRecord, Suspect } from './messages.ts'
+import { type Alive, type Dead, type MemberRecord, type Suspect, SWIM_TAGS } from './messages.ts'
 import { Suspicion } from './suspicion.ts'
 import { areInvalidVersions } from './versions.ts'
 
@@ -87,6 +87,12 @@ export class StateRules {
     else if (alive.incarnation > table.incarnation(known) || moved) this.#accept(known, alive)
   }
 
+  /** Adds an unknown member without gossiping it. */
+  introduce(alive: Alive): void {
+    const { table, random } = this.#context
+    if (table.find(alive.node) === NO_ROW) this.#accept(table.add(alive.node, alive.peer, random), alive, false)
+  }
+
   /** Raises this node's own suspicion and notifies the suspect. */
   accuse(suspect: Suspect): void {
     const { table } = this.#context
@@ -162,7 +168,7 @@ export class StateRules {
     return table.state(row) === 'dead' && reclaim > 0 && env.now() - table.changedAt(row) > reclaim
   }
 
-  #accept(row: Row, alive: Alive): void {
+  #accept(row: Row, alive: Alive, isGossiped = true): void {
     const { table, env } = this.#context
     const before = table.state(row)
     this.#context.transports.clearStreamFailure(alive.peer)
@@ -173,7 +179,7 @@ export class StateRules {
     table.setPeer(row, alive.peer)
     if (alive.versions.length >= 6) table.setVersions(row, alive.versions)
     if (before !== 'alive') table.setState(row, 'alive', env.now())
-    this.#gossip.broadcast(alive, 0, alive.node)
+    if (isGossiped) this.#gossip.broadcast(alive, 0, alive.node)
     if (before === 'dead' || before === 'left') emit(this.#context, { type: 'member-joined', member: table.view(row) })
     else {
       if (before === 'suspect') emit(this.#context, { type: 'member-refuted', member: table.view(row) })
@@ -279,10 +285,6 @@ const FINAL_CHECK_FRACTION = 0.8
 
 function suspicionEvent(type: SuspicionEvent['type'], { node, from, refused = false }: Suspect): SuspicionEvent {
   return { type, node, from, refused }
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
 function sameNumbers(a: readonly number[], b: readonly number[]): boolean {

@@ -21,11 +21,6 @@ export class SeenUpdates {
     if (number >= this.#first) this.#bits.add(number - this.#first)
   }
 
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    return [this, ...this.#bits.workingSet()]
-  }
-
   /** Clears the set and starts tracking at update number `first`. */
   clear(first: number = this.#first): void {
     this.#bits.clear()

@@ -237,10 +237,6 @@ export class SharedMemberTable implements Members {
     this.#seen.add(this.#base.updateNumber(update))
   }
 
-  workingSet(): unknown[] {
-    return [this, this.#order, ...(this.#changes?.workingSet() ?? []), ...(this.#seen?.workingSet() ?? [])]
-  }
-
   #codeAt(slot: number): number {
     return this.#changes?.code(slot) ?? UNCHANGED
   }

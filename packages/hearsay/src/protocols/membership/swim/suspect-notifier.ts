@@ -1,9 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { aliveSelf, type SwimContext } from './context.ts'
 import { NO_ROW, type Row } from './members.ts'
-import type { Dead, Ping, Suspect } from './messages.ts'
+import { type Dead, type Ping, type Suspect, SWIM_TAGS } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
 /** Sends a message directly to one member. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { Message, Packet } from '../../../core/message.ts'
 import type { RecordingEnv } from '../../../core/recording-env.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
+import { SWIM_TAGS } from './messages.ts'
 import { alive, cluster } from '../../../../../../test/support/swim-fixture.ts'
 
 const [ONE, TWO] = [1 as PeerId, 2 as PeerId]

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
-import type { Suspect } from './messages.ts'
+import { type Suspect, SWIM_TAGS } from './messages.ts'
 import { PLAIN_SWIM, type SwimOptions, swimOptions } from './options.ts'
 import { Swim } from './swim.ts'
 import {

@@ -11,7 +11,6 @@ import type {
   TransportStates,
   AckPayloads,
 } from '../../../core/ports.ts'
-import { SWIM_TAGS } from '../../../core/tags.ts'
 import { adjustHealth, SwimContext, type SwimCounters, TIMER, emit } from './context.ts'
 import type { DetectionEvent } from './detection-events.ts'
 import { Gossiper } from './gossiper.ts'
@@ -19,7 +18,7 @@ import { RefusalEvidence } from './refusal-evidence.ts'
 import { SuspectNotifier } from './suspect-notifier.ts'
 import { MemberTable } from './member-table.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
-import type { Dead, Suspect, SwimMessage, Versions } from './messages.ts'
+import { type Alive, type Dead, type Suspect, SWIM_TAGS, type SwimMessage, type Versions } from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
@@ -58,6 +57,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   readonly #exchange: PushPullExchange
   #meta: Uint8Array
   #left = false
+  #onProbedAlone: ((prober: PeerId) => void) | undefined
 
   constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
     this.#meta = identity.meta ?? NO_META
@@ -148,6 +148,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#context.onDetection = listener
   }
 
+  /**
+   * Sets a listener for probes that arrive while this node knows no other member. The prober then takes this node for a
+   * previous instance with the same name.
+   */
+  onProbedAlone(listener: (prober: PeerId) => void): void {
+    this.#onProbedAlone = listener
+  }
+
   /** Returns the channel to use for packets to a peer. */
   channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
     return this.#context.transports.channelTo(peer)
@@ -205,6 +213,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#gossip.sendTo(to, message)
   }
 
+  /** Adds a member, unless it is known, without gossiping it. For simulated clusters in which all nodes do the same. */
+  introduce(member: Alive): void {
+    this.#rules.introduce(member)
+  }
+
   /** Limits each lane to its `keep` highest-priority messages. */
   pruneBroadcasts(keep: number): void {
     this.#gossip.prune(keep)
@@ -229,6 +242,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
         this.#notifier.onPing(from, message)
+        if (this.#context.table.size === 1 && message.node === this.node) this.#onProbedAlone?.(message.source ?? from)
         return this.#prober.onPing(from, message)
       case SWIM_TAGS.ack:
         return this.#prober.onAck(from, message)
@@ -272,12 +286,6 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.onUndeliverable(runtimeEvent)
     this.#prober.onUndeliverable(runtimeEvent)
     this.#evidence.onUndeliverable(runtimeEvent)
-  }
-
-  workingSet(): unknown[] {
-    const { awareness, counters, transports, table, node, env } = this.#context
-    const parts = [this.#context, ...this.#prober.workingSet(), this.#notifier, awareness, counters, node, env]
-    return [this, ...parts, ...transports.workingSet(), ...table.workingSet(), ...this.#gossip.workingSet()]
   }
 
   #onAccusation(from: PeerId, message: Suspect | Dead): void {

@@ -85,11 +85,6 @@ export class TransportHealth {
     }
   }
 
-  /** See {@link Layer.workingSet}. */
-  workingSet(): unknown[] {
-    return [this, this.#flags]
-  }
-
   #flagsOf(peer: PeerId): number {
     return this.#flags.get(peer) ?? 0
   }
@@ -101,7 +96,7 @@ const STATES: readonly TransportState[] = ['unknown', 'up', 'down']
 const CONNECTION_UNSUPPORTED = 1 << 4
 /** A stream has failed since the last successful one. */
 const STREAM_FAILED = 1 << 5
-/** The peer has opened a connection to this node. */
+/** The peer has opened a connection to this node in place of datagrams, and no datagram probe has succeeded since. */
 const INBOUND_CONNECTION = 1 << 6
 /** The highest bits count consecutive missed datagrams. */
 const MISSED_SHIFT = 7
@@ -109,7 +104,7 @@ const MISSED = -1 << MISSED_SHIFT
 
 /** Returns the flags to clear when a transport is seen to work. */
 function failureFlags(transport: TransportKind): number {
-  return transport === 'datagram' ? CONNECTION_UNSUPPORTED | MISSED : STREAM_FAILED
+  return transport === 'datagram' ? CONNECTION_UNSUPPORTED | INBOUND_CONNECTION | MISSED : STREAM_FAILED
 }
 
 function shiftOf(transport: TransportKind): number {

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { HYPARVIEW_TAGS } from '../../../core/tags.ts'
 import { HyParView } from './hyparview.ts'
-import type { HyParViewMessage } from './messages.ts'
+import { HYPARVIEW_TAGS, type HyParViewMessage } from './messages.ts'
 import { type HyParViewOptions, hyParViewOptions } from './options.ts'
 
 const ACCEPTED = { tag: HYPARVIEW_TAGS.neighborReply, isAccepted: true } as const
@@ -45,6 +44,22 @@ function undeliverable(to: number): Parameters<HyParView['onEvent']>[0] {
   const event = { type: 'undeliverable', to: to as PeerId, message: REQUEST, reason: 'refused', refused: true }
   return event
 }
+
+describe('a node that learns of many members at once', () => {
+  it('connects to about as many as its active view holds', () => {
+    const env = new RecordingEnv()
+    const contacts = { liveCount: 1, randomLive: () => undefined }
+    const layer = new HyParView(env, { activeSize: 24 }, contacts)
+    while (contacts.liveCount < 1000) {
+      const event = { type: 'member-joined', member: { peer: contacts.liveCount++ } }
+      layer.onEvent(event)
+    }
+    env.advance(layer, 1)
+    const requests = sent(env).filter(([, { tag }]) => tag === HYPARVIEW_TAGS.neighbor).length
+    expect(requests).toBeGreaterThan(10)
+    expect(requests).toBeLessThan(40)
+  })
+})
 
 describe('a node whose only known members may be dead', () => {
   it('rejoins through one immediately and then periodically', () => {

@@ -3,22 +3,22 @@ import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { MembershipEvent, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
-import { HYPARVIEW_TAGS } from '../../../core/tags.ts'
 import type { Contacts } from '../contacts.ts'
 import { View } from '../view.ts'
-import type {
-  Disconnect,
-  ForwardJoin,
-  HyParViewMessage,
-  Join,
-  NeighborRequest,
-  NeighborReply,
-  Shuffle,
-  ShuffleReply,
+import {
+  type Disconnect,
+  type ForwardJoin,
+  HYPARVIEW_TAGS,
+  type HyParViewMessage,
+  type Join,
+  type NeighborReply,
+  type NeighborRequest,
+  type Shuffle,
+  type ShuffleReply,
 } from './messages.ts'
 import { type HyParViewOptions, hyParViewOptions } from './options.ts'
 
-const TIMER = { shuffle: 0, reply: 1, rejoin: 2 } as const
+const TIMER = { shuffle: 0, reply: 1, rejoin: 2, adopt: 3 } as const
 
 /** A node's active and passive views as plain data. A `HyParView` layer also satisfies this interface. */
 export interface HyParViewViews {
@@ -59,6 +59,8 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   /** Whether a rejoin was attempted recently. */
   #isRejoining = false
   #hasLeft = false
+  /** The members that have joined since the `adopt` timer was set. */
+  #newMembers: Set<PeerId> | undefined
 
   /**
    * @param views - Previous views to resume from instead of joining. The neighbors are assumed to be valid; one that is
@@ -147,6 +149,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   onTimer(kind: number): void {
     if (this.#hasLeft) return
     if (kind === TIMER.reply) return this.#onReplyTimeout()
+    if (kind === TIMER.adopt) return this.#adoptNewMembers()
     if (kind === TIMER.rejoin) return this.#onRejoinTimeout()
     this.#intervalMs = Math.max(this.#intervalMs, Math.min(2 * this.#intervalMs, this.#options.maxShuffleIntervalMs))
     this.#shuffleTimer = this.#env.setTimer(this.#intervalMs, TIMER.shuffle, 0)
@@ -160,7 +163,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
 
   onEvent(event: LayerEvent): void {
     const knownEvent = event as RuntimeEvent | MembershipEvent
-    if (knownEvent.type === 'undeliverable') this.#onGone(knownEvent.to)
+    if (knownEvent.type === 'undeliverable' || knownEvent.type === 'unreachable') this.#onGone(knownEvent.to)
     else if (knownEvent.type === 'member-gone') this.#onGone(knownEvent.member.peer)
     else if (knownEvent.type === 'member-joined') this.#onMember(knownEvent.member.peer)
     else if (knownEvent.type === 'connection' && !knownEvent.isOpen) this.#onConnectionLost(knownEvent.peer)
@@ -368,12 +371,29 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   /**
    * Handles a member that joined, possibly from the other side of a healed partition. In that case both overlays are
    * complete and no view has a free slot. Each node therefore adopts the member with a probability that gives it about
-   * `activeSize` neighbors in total.
+   * `activeSize` neighbors in total, including those that it adopts itself. About as many nodes keep it as a passive
+   * peer, to fill the slots that chance leaves free.
+   *
+   * The decision waits until the rest of a merged member list has been reported. Otherwise the first members of a long
+   * list would all be adopted and then evicted, at the cost of a connection each.
    */
   #onMember(peer: PeerId): void {
-    if (this.#contacts?.includes?.(peer) === false) return
+    if (this.#hasLeft || this.#contacts?.includes?.(peer) === false) return
+    if (this.#newMembers === undefined) this.#env.setTimer(0, TIMER.adopt, 0)
+    ;(this.#newMembers ??= new Set()).add(peer)
+  }
+
+  #adoptNewMembers(): void {
+    const peers = this.#newMembers ?? []
+    this.#newMembers = undefined
     const others = Math.max(1, (this.#contacts?.liveCount ?? Number.POSITIVE_INFINITY) - 1)
-    if (!this.#hasLeft && randomFloat(this.#random) < this.#options.activeSize / others) this.#adopt(peer)
+    const linkChance = Math.min(1, this.#options.activeSize / others)
+    const adoptChance = 1 - Math.sqrt(1 - linkChance) // the member decides about this node too
+    for (const peer of peers) {
+      const draw = randomFloat(this.#random)
+      if (draw < adoptChance) this.#adopt(peer)
+      else if (draw < adoptChance + linkChance && !this.#passive.isFull) this.#addPassive(peer)
+    }
   }
 
   #onReplyTimeout(): void {
@@ -390,6 +410,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
 
   /** Handles a peer that is dead or unreachable. */
   #onGone(peer: PeerId): void {
+    this.#newMembers?.delete(peer)
     this.#passive.remove(peer)
     if (peer === this.#pendingPeer) this.#clearPendingRequest()
     const wasNeighbor = this.#active.has(peer)

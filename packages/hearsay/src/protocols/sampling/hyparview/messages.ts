@@ -1,6 +1,16 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { HYPARVIEW_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the HyParView messages. */
+export const HYPARVIEW_TAGS = {
+  join: 0,
+  forwardJoin: 1,
+  neighbor: 2,
+  neighborReply: 3,
+  disconnect: 4,
+  shuffle: 5,
+  shuffleReply: 6,
+} as const
 
 /** A new node's request to join, sent to its contact. */
 export interface Join extends Message {

@@ -3,7 +3,9 @@ import { type Links, oneSidedLinks, reachedByFlood } from '../../../../../lab/sr
 import { simWire } from '../../../codec/index.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { Stack } from '../../../core/stack.ts'
-import { HYPARVIEW_TAGS, SERF_TAGS, SWIM_TAGS } from '../../../core/tags.ts'
+import { HYPARVIEW_PROTOCOL } from './protocol.ts'
+import { SERF_TAGS } from '../../membership/serf/messages.ts'
+import { SWIM_TAGS } from '../../membership/swim/messages.ts'
 import { SERF_DEFAULTS } from '../../membership/serf/options.ts'
 import { Serf } from '../../membership/serf/serf.ts'
 import { swimOptions } from '../../membership/swim/options.ts'
@@ -17,8 +19,7 @@ const SIZE = 40
 /** Creates a cluster with HyParView on top of SWIM, in which every node joins through the first. */
 function cluster(seed: number): { sim: Simulation; links: () => Links; known: () => number[] } {
   const { sizeOf, packetBudget } = simWire(SIZE)
-  const size = (message: { readonly tag: number }): number => (message.tag >= 32 ? 60 : sizeOf(message))
-  const sim = new Simulation({ seed, sizeOf: size, packetBudget })
+  const sim = new Simulation({ seed, sizeOf, packetBudget })
   const overlays: HyParView[] = []
   const swims: Swim[] = []
   for (let i = 0; i < SIZE; i++) {
@@ -26,7 +27,7 @@ function cluster(seed: number): { sim: Simulation; links: () => Links; known: ()
       const stack = new Stack(env)
       const swim = stack.add(SWIM_TAGS, (layerEnv) => new Swim(layerEnv, swimOptions('lan'), { node: `n${env.self}` }))
       stack.add(SERF_TAGS, (layerEnv) => new Serf(layerEnv, swim, SERF_DEFAULTS)) // Serf reconnects to dead members
-      overlays[env.self] = stack.add(HYPARVIEW_TAGS, (layerEnv) => new HyParView(layerEnv, {}, swim))
+      overlays[env.self] = stack.mount(HYPARVIEW_PROTOCOL, (layerEnv) => new HyParView(layerEnv, {}, swim))
       swims[env.self] = swim
       return stack
     })

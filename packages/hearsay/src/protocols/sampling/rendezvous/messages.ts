@@ -1,6 +1,11 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the rendezvous messages. */
+export const RENDEZVOUS_TAGS = {
+  lookup: 0,
+  peers: 1,
+} as const
 
 /** Asks a tracker for the peers that have an interest. */
 export interface RendezvousLookup extends Message {

@@ -4,9 +4,9 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { PeersFoundEvent } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
-import { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
 import { Simulation } from '../../../sim/index.ts'
 import { Participants } from '../participants.ts'
+import { RENDEZVOUS_PROTOCOL } from './protocol.ts'
 import { TrackerSet } from './tracker-set.ts'
 import { Rendezvous } from './rendezvous.ts'
 
@@ -32,8 +32,8 @@ class TestCluster {
   createStack(env: Env): Stack {
     const stack = new Stack(env)
     const participants = stack.add({}, (layerEnv) => new Participants(layerEnv))
-    this.layers[env.self] = stack.add(
-      RENDEZVOUS_TAGS,
+    this.layers[env.self] = stack.mount(
+      RENDEZVOUS_PROTOCOL,
       (layerEnv) => new Rendezvous(layerEnv, `n${env.self}`, participants),
     )
     this.stacks[env.self] = stack
@@ -106,6 +106,23 @@ describe('Rendezvous', () => {
     expect(cluster.lookup(seeker, CHESS)).toEqual([])
     cluster.sim.run(30_000)
     expect(cluster.lookup(seeker, CHESS)).toEqual([registrant])
+  })
+
+  it('registers again at once with trackers that restart on the same address', () => {
+    const cluster = new TestCluster(12)
+    const trackers = cluster.trackers(CHESS)
+    const [player, seeker] = [...cluster.layers.keys()].filter((node) => !trackers.includes(node)) as [number, number]
+    cluster.layers[player]?.register(CHESS)
+    cluster.sim.run(100)
+    for (const tracker of trackers) {
+      cluster.sim.nodes[tracker]?.crash()
+      cluster.sim.nodes[tracker]?.restart((env) => cluster.createStack(env))
+      for (const peer of cluster.layers.keys()) cluster.stacks[tracker]?.onEvent(memberEvent('member-joined', peer))
+      cluster.emitMemberEvent('member-gone', tracker)
+      cluster.emitMemberEvent('member-joined', tracker)
+    }
+    cluster.sim.run(100)
+    expect(cluster.lookup(seeker, CHESS)).toEqual([player])
   })
 
   it('expires the registration of a crashed node', () => {

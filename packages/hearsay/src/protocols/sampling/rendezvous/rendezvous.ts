@@ -3,12 +3,10 @@ import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { PeerDiscovery, MembershipEvent, PeersFoundEvent } from '../../../core/ports.ts'
-import { RENDEZVOUS_TAGS } from '../../../core/tags.ts'
-import type { Participants } from '../participants.ts'
+import type { PeerDiscovery, MembershipEvent, Peers, PeersFoundEvent } from '../../../core/ports.ts'
 import { PeerLists } from './peer-lists.ts'
 import { TrackerSet } from './tracker-set.ts'
-import type { RendezvousLookup, RendezvousPeers, RendezvousMessage } from './messages.ts'
+import { RENDEZVOUS_TAGS, type RendezvousLookup, type RendezvousMessage, type RendezvousPeers } from './messages.ts'
 import { type RendezvousOptions, rendezvousOptions } from './options.ts'
 
 /** One of this node's interests and the trackers that it is registered with. */
@@ -28,7 +26,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
   readonly #env: Env<RendezvousMessage>
   readonly #name: string
-  readonly #participants: Participants
+  readonly #peers: Peers
   readonly #options: RendezvousOptions
   /** Ordered by renewal: the first entry is renewed next. */
   readonly #registrations = new Map<string, Registration>()
@@ -39,21 +37,16 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
    * @param name - This node's member name.
    * @throws OptionError
    */
-  constructor(
-    env: Env<RendezvousMessage>,
-    name: string,
-    participants: Participants,
-    options: Partial<RendezvousOptions> = {},
-  ) {
+  constructor(env: Env<RendezvousMessage>, name: string, peers: Peers, options: Partial<RendezvousOptions> = {}) {
     this.#env = env
     this.#name = name
-    this.#participants = participants
+    this.#peers = peers
     this.#options = rendezvousOptions(options)
     this.#lists = new PeerLists(this.#options.maxInterests, this.#options.maxListed)
   }
 
   includes(peer: PeerId): boolean {
-    return this.#participants.includes(peer)
+    return this.#peers.includes(peer)
   }
 
   register(interest: Uint8Array): void {
@@ -126,7 +119,7 @@ export class Rendezvous implements Layer<RendezvousMessage>, PeerDiscovery {
   #selectTrackers(interest: Uint8Array): TrackerSet {
     const trackers = new TrackerSet(interest, this.#options.trackers)
     trackers.offer(this.#name, this.#env.self)
-    for (const [name, peer] of this.#participants.byName) trackers.offer(name, peer)
+    for (const peer of this.#peers.neighbors) trackers.offer(this.#peers.nameOf(peer) as string, peer)
     return trackers
   }
 

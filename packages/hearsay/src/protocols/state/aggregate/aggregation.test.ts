@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv, type RecordingOptions } from '../../../core/recording-env.ts'
-import { AGGREGATION_TAGS } from '../../../core/tags.ts'
 import type { AggregatedEvent } from './aggregates.ts'
 import { Aggregation } from './aggregation.ts'
-import type { AggregationMessage, PushResponse, Push, Share } from './messages.ts'
+import { AGGREGATION_TAGS, type AggregationMessage, type Push, type PushResponse, type Share } from './messages.ts'
 import type { AggregationOptions } from './options.ts'
 
 const B = 1 as PeerId

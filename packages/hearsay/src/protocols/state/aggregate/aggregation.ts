@@ -5,11 +5,10 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import { AGGREGATION_TAGS } from '../../../core/tags.ts'
 import type { AggregatedEvent, Aggregates } from './aggregates.ts'
 import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 import { Mass } from './mass.ts'
-import type { AggregationMessage, PushResponse, Push, Share } from './messages.ts'
+import { AGGREGATION_TAGS, type AggregationMessage, type Push, type PushResponse, type Share } from './messages.ts'
 import { type AggregationOptions, aggregationOptions } from './options.ts'
 
 const TIMER = { cycle: 0, retry: 1 } as const

@@ -1,5 +1,10 @@
 import type { Message } from '../../../core/message.ts'
-import type { AGGREGATION_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the aggregation messages. */
+export const AGGREGATION_TAGS = {
+  push: 0,
+  response: 1,
+} as const
 
 /** A part of the unit weight that is used to count nodes. When two tokens meet, only the lower rank survives. */
 export interface Token {

@@ -11,7 +11,8 @@ const EPOCH_MS = 30_000
 function errors(cluster: AggregatingCluster, loads: readonly number[]): readonly [number, number, number] {
   const mean = loads.reduce((sum, load) => sum + load, 0) / loads.length
   const median = loads[Math.ceil(0.49 * loads.length) - 1] as number
-  const off = cluster.live.map(({ latest }) => {
+  const off = cluster.live.map((node) => {
+    const latest = cluster.layers[node]?.latest
     const load = latest?.quantities.get('load')
     return [
       (latest?.nodes.value ?? 0) / loads.length,

@@ -5,13 +5,22 @@ import type { ByteWriter } from '../encoding/byte-writer.ts'
 export type Causality = 'equal' | 'before' | 'after' | 'concurrent'
 
 /**
- * The number of consecutive events observed from each replica (Parker et al., "Detection of mutual inconsistency in
- * distributed systems", IEEE TSE 1983).
+ * Tracks how many updates of each replica a piece of data includes. Comparing two vectors shows whether one version of
+ * the data supersedes the other or the two conflict, without relying on clocks (Parker et al., "Detection of mutual
+ * inconsistency in distributed systems", IEEE TSE 1983).
+ *
+ * @example
+ * const ours = new VersionVector()
+ * ours.advance('web-1')
+ * const theirs = new VersionVector([['web-2', 1]])
+ * console.log(ours.compare(theirs)) // 'concurrent'
+ * ours.merge(theirs)
+ * console.log(ours.compare(theirs)) // 'after'
  */
 export class VersionVector {
   readonly #counts: Map<string, number>
 
-  /** @param counts - Initial counts, all positive. */
+  /** @param counts - Initial counts, all positive integers, such as the parsed result of {@link toJSON}. */
   constructor(counts: Iterable<readonly [replica: string, count: number]> = []) {
     this.#counts = new Map(counts)
   }
@@ -21,6 +30,7 @@ export class VersionVector {
     return [...this.#counts.keys()].sort()
   }
 
+  /** Returns a replica's count, or 0 if it has no events. */
   get(replica: string): number {
     return this.#counts.get(replica) ?? 0
   }
@@ -48,6 +58,12 @@ export class VersionVector {
     return other.covers(this) ? 'before' : 'concurrent'
   }
 
+  /** Returns the counts, sorted by replica, in the form that the constructor accepts. */
+  toJSON(): [replica: string, count: number][] {
+    return this.replicas().map((replica) => [replica, this.get(replica)])
+  }
+
+  /** Writes the vector in the binary format of hearsay's CRDTs. */
   write(into: ByteWriter): void {
     into.integer(this.#counts.size)
     for (const replica of this.replicas()) {

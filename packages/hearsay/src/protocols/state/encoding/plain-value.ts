@@ -1,7 +1,7 @@
+import { isUint8Array } from '../../../base/bytes.ts'
 import { flatString } from '../../../base/flat-string.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
-import { isPlainObject, isUint8Array } from './type-checks.ts'
 
 /** A value that a CRDT can hold: JSON data or bytes. Treat values read from a CRDT as immutable. */
 export type PlainValue =
@@ -166,4 +166,14 @@ function readRecord(from: ByteReader, nesting: number): PlainValue {
     entries.push([from.nextText('a name', entries.at(-1)?.[0]), readValue(from, nesting + 1)])
   }
   return Object.fromEntries(entries)
+}
+
+/** Returns whether an object's prototype is null or the `Object.prototype` of any realm. Class instances are not plain. */
+function isPlainObject(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object | null
+  if (prototype === null || prototype === Object.prototype) return true
+  // `Object.prototype` is the only root prototype from which its own constructor inherits.
+  return (
+    Object.getPrototypeOf(prototype) === null && Object.prototype.isPrototypeOf.call(prototype, prototype.constructor)
+  )
 }

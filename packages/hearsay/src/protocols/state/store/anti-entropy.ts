@@ -1,6 +1,5 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import { STORE_TAGS } from '../../../core/tags.ts'
 import { DecodeError } from '../encoding/decode-error.ts'
 import { AutoInitiator } from '../reconcile/auto/auto.ts'
 import { ReconcileError } from '../reconcile/reconcile-error.ts'
@@ -10,7 +9,14 @@ import type { Divergence, FetchStats, StoreComparison, ReplicaDifference } from 
 import { KeyDiffCollector, MAX_LISTED_KEYS } from './key-diff-collector.ts'
 import { DivergenceTracker } from './divergence-tracker.ts'
 import type { ReplicationAcks } from './replication-acks.ts'
-import type { ReconcileResponse, ReconcileRequest, RecordBatch, StoreMessage, FetchRequest } from './messages.ts'
+import {
+  type FetchRequest,
+  type ReconcileRequest,
+  type ReconcileResponse,
+  type RecordBatch,
+  STORE_TAGS,
+  type StoreMessage,
+} from './messages.ts'
 import type { RateLimitedSender } from './rate-limited-sender.ts'
 import type { Change, RecordTable } from './record-table.ts'
 import type { EncodedRecord } from './record.ts'

@@ -1,5 +1,14 @@
 import type { Message } from '../../../core/message.ts'
-import type { STORE_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the store replica messages. */
+export const STORE_TAGS = {
+  writeAck: 0,
+  updates: 1,
+  request: 2,
+  response: 3,
+  want: 4,
+  batch: 5,
+} as const
 
 /** Pushes records that are new to the sender. */
 export interface RecordPush extends Message {

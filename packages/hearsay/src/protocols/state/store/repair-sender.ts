@@ -1,6 +1,5 @@
 import type { Env, PeerId } from '../../../core/env.ts'
-import { STORE_TAGS } from '../../../core/tags.ts'
-import type { StoreMessage, FetchRequest } from './messages.ts'
+import { type FetchRequest, STORE_TAGS, type StoreMessage } from './messages.ts'
 import type { RateLimitedSender } from './rate-limited-sender.ts'
 import { inBatches } from './batches.ts'
 import type { RepairPriority } from './repair-priority.ts'

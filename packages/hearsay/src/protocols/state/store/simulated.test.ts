@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { STORE_TAGS } from '../../../core/tags.ts'
+import { STORE_TAGS } from './messages.ts'
 import { StoreCluster, type StoreClusterOptions } from '../../../../../../test/store/store-cluster.ts'
+import { STORE_PROTOCOL } from '../stores/protocol.ts'
 import type { StoreReplica } from './store-replica.ts'
 
 const SECOND = 1000
@@ -22,8 +23,7 @@ function everywhere({ stores }: StoreCluster, key: string): (string[] | undefine
 }
 
 function records({ sim }: StoreCluster): number {
-  const { byTag } = sim.counters
-  return (byTag[STORE_TAGS.updates] ?? 0) + (byTag[STORE_TAGS.want] ?? 0) + (byTag[STORE_TAGS.batch] ?? 0)
+  return sim.counters.sent(STORE_PROTOCOL, STORE_TAGS.updates, STORE_TAGS.want, STORE_TAGS.batch)
 }
 
 describe('stores in a simulated cluster', () => {

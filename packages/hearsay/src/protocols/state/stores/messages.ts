@@ -1,7 +1,13 @@
 import type { Message } from '../../../core/message.ts'
-import type { STORES_TAGS } from '../../../core/tags.ts'
 import type { StoreMessage } from '../store/messages.ts'
 import type { MessageFragment, FragmentRequest } from '../values/messages.ts'
+
+/** The tags of the store multiplexer messages. They follow the replica's tags, in the same protocol. */
+export const STORES_TAGS = {
+  closed: 6,
+  part: 7,
+  more: 8,
+} as const
 
 /** The header that identifies the sending store. */
 export interface StoreHeader {
@@ -26,10 +32,3 @@ export type StoreMultiplexerMessage =
   | StoreClosed
   | MessageFragment<typeof STORES_TAGS.part>
   | FragmentRequest<typeof STORES_TAGS.more>
-
-/** Encodes and decodes messages for fragmentation. */
-export interface StoreMessageCodec {
-  write(message: Message): Uint8Array
-  /** Returns undefined if the bytes are not a valid message. */
-  read(bytes: Uint8Array): Message | undefined
-}

@@ -1,16 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { nativeBytes } from '../../../codec/index.ts'
-import { AddressBook } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
-import { STORE_TAGS, STORES_TAGS } from '../../../core/tags.ts'
+import { STORE_TAGS } from '../store/messages.ts'
 import { MemoryStorage } from '../store/storage.ts'
 import type { StoreMultiplexerEvent } from './events.ts'
-import type { StoreMultiplexerMessage } from './messages.ts'
+import { type StoreMultiplexerMessage, STORES_TAGS } from './messages.ts'
 import { rendezvousKey, storeWireId, type MultiplexedStore } from './multiplexed-store.ts'
+import { decodeMessage, encodeMessage } from './protocol.ts'
 import { StoreMultiplexer } from './store-multiplexer.ts'
 
-const bytes = nativeBytes(new AddressBook())
 const value = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 const [A, B, NON_MEMBER] = [0, 1, 9].map((peer) => peer as PeerId) as [PeerId, PeerId, PeerId]
 
@@ -22,7 +20,11 @@ class Fixture {
 
   constructor(self: PeerId, members: readonly PeerId[] = [A, B]) {
     this.#self = self
-    this.env = new RecordingEnv({ self, seed: 1 + self, sizeOf: (message) => bytes.write(message).length })
+    this.env = new RecordingEnv({
+      self,
+      seed: 1 + self,
+      sizeOf: (message) => encodeMessage(message as StoreMultiplexerMessage).length,
+    })
     const nothing = (): void => undefined
     const others = members.filter((peer) => peer !== self)
     const rendezvous = {
@@ -34,7 +36,6 @@ class Fixture {
     this.stores = new StoreMultiplexer(this.env, {
       rendezvous,
       members: { neighbors: others, sample: () => others },
-      bytes,
     })
   }
 
@@ -61,7 +62,7 @@ class Fixture {
       for (const [from, to] of [[this, other] as const, [other, this] as const]) {
         from.env.advance(from.stores, 10)
         for (const message of from.sent())
-          to.stores.onMessage(from.#self, bytes.read(bytes.write(message)) as StoreMultiplexerMessage)
+          to.stores.onMessage(from.#self, decodeMessage(encodeMessage(message)) as StoreMultiplexerMessage)
       }
     }
   }
@@ -118,7 +119,7 @@ describe('StoreMultiplexer', () => {
       at: 0,
       bytes: payload,
     })
-    const foreign = bytes.write({ tag: STORES_TAGS.more, id: 1, at: 0 } as StoreMultiplexerMessage)
+    const foreign = encodeMessage({ tag: STORES_TAGS.more, id: 1, at: 0 })
     for (const payload of [value('nonsense'), foreign]) {
       for (const peer of [NON_MEMBER, B]) stores.onMessage(peer, part(payload))
       expect(env.takeEvents()).toMatchObject([{ type: 'store-rejected', from: B, store: '' }])

@@ -4,14 +4,15 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Message } from '../../../core/message.ts'
 import type { PeerDiscovery, PeersFoundEvent, PeerSampler } from '../../../core/ports.ts'
-import { STORE_TAGS, STORES_TAGS } from '../../../core/tags.ts'
+import { STORE_TAGS } from '../store/messages.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StoreReplica, type StoreReplicaSetup } from '../store/store-replica.ts'
 import { MAX_FRAGMENTED_BYTES, FRAGMENT_TIMERS, Fragmenter } from '../values/fragmenter.ts'
 import { CatchUpTracker } from './catch-up-tracker.ts'
 import type { StoreMultiplexerEvent } from './events.ts'
-import type { Addressed, StoreMessageCodec, StoreHeader, StoreMultiplexerMessage } from './messages.ts'
+import { type Addressed, type StoreHeader, type StoreMultiplexerMessage, STORES_TAGS } from './messages.ts'
 import { rendezvousKey, storeWireId, type MultiplexedStore } from './multiplexed-store.ts'
+import { decodeMessage, encodeMessage } from './protocol.ts'
 import { StorePeers } from './store-peers.ts'
 import { STORE_TIMERS, StoreEnv, TIMER_KEYS } from './store-env.ts'
 
@@ -31,8 +32,6 @@ export interface StoreMultiplexerPorts {
   readonly rendezvous: PeerDiscovery
   /** The members that support stores. */
   readonly members: PeerSampler
-  /** Encodes the messages that need fragmentation. */
-  readonly bytes: StoreMessageCodec
 }
 
 /**
@@ -168,10 +167,10 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
     this.#emit({ type: 'store-ready', store: open.name })
   }
 
-  /** Always uses a connection, which preserves order and works where datagrams are blocked. */
+  /** Always uses a connection, which is reliable and works where datagrams are blocked. */
   #send(to: PeerId, message: Addressed, size: number): void {
     if (size <= MAX_UNFRAGMENTED_BYTES) return this.#env.send(to, message, 'connection')
-    if (size <= MAX_FRAGMENTED_BYTES) return this.#fragmenter.send(to, this.#ports.bytes.write(message))
+    if (size <= MAX_FRAGMENTED_BYTES) return this.#fragmenter.send(to, encodeMessage(message))
     const reason = `dropped a message of ${size} bytes: the limit is ${MAX_FRAGMENTED_BYTES}`
     const store = this.#open.get(message.store)?.name ?? ''
     this.#emit({ type: 'store-rejected', from: this.#env.self, key: undefined, reason, store })
@@ -179,9 +178,8 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
 
   #onReassembled(from: PeerId, payload: Uint8Array | undefined): void {
     if (payload === undefined) return
-    const message = this.#ports.bytes.read(payload)
-    if (message !== undefined && PER_STORE_TAGS.has(message.tag))
-      return this.onMessage(from, message as StoreMultiplexerMessage)
+    const message = decodeMessage(payload)
+    if (message !== undefined && PER_STORE_TAGS.has(message.tag)) return this.onMessage(from, message)
     const reason = 'the reassembled fragments are not a store message'
     this.#emit({ type: 'store-rejected', from, key: undefined, reason, store: '' })
   }

@@ -12,7 +12,7 @@ export interface Change {
 
 /** Maximum bytes of deltas per broadcast, so that the broadcast fits in one packet on a connection. */
 export const MAX_CHANGE_BYTES = 49_152
-/** The first byte of a delta broadcast. Topic messages use 1. */
+/** The first byte of a delta broadcast, which identifies its format. */
 const BROADCAST_TYPE = 2
 
 /** Packs deltas into broadcasts in order. A delta too large for one broadcast is skipped and left to anti-entropy. */

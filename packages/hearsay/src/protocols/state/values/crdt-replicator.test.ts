@@ -3,7 +3,11 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
 import { Stack } from '../../../core/stack.ts'
-import { PLUMTREE_TAGS, RENDEZVOUS_TAGS, VALUES_TAGS } from '../../../core/tags.ts'
+import { PLUMTREE_TAGS } from '../../dissemination/plumtree/messages.ts'
+import { PLUMTREE_PROTOCOL } from '../../dissemination/plumtree/protocol.ts'
+import { RENDEZVOUS_PROTOCOL } from '../../sampling/rendezvous/protocol.ts'
+import { VALUES_TAGS } from './messages.ts'
+import { VALUES_PROTOCOL } from './protocol.ts'
 import { Plumtree } from '../../dissemination/index.ts'
 import { Participants, Rendezvous } from '../../sampling/index.ts'
 import { Simulation } from '../../../sim/index.ts'
@@ -43,8 +47,7 @@ class TestCluster {
 
   /** The number of messages sent so far, by tag. */
   get sent(): Readonly<Record<keyof typeof VALUES_TAGS, number>> {
-    const { byTag } = this.sim.counters
-    const count = (tag: number): number => byTag[tag] as number
+    const count = (tag: number): number => this.sim.counters.sent(VALUES_PROTOCOL, tag)
     return { digest: count(VALUES_TAGS.digest), part: count(VALUES_TAGS.part), more: count(VALUES_TAGS.more) }
   }
 
@@ -53,11 +56,11 @@ class TestCluster {
     const members = stack.add({}, (own) => new Participants(own))
     const neighbors = Array.from({ length: this.#size }, (_, i) => i as PeerId).filter((peer) => peer !== env.self)
     const allPeers: PeerSampler = { neighbors, sample: (count) => members.sample(count) }
-    const broadcasts = stack.add(PLUMTREE_TAGS, (own) => new Plumtree(own, allPeers))
-    const rendezvous = stack.add(RENDEZVOUS_TAGS, (own) => new Rendezvous(own, `n${env.self}`, members))
+    const broadcasts = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, allPeers))
+    const rendezvous = stack.mount(RENDEZVOUS_PROTOCOL, (own) => new Rendezvous(own, `n${env.self}`, members))
     const clock = new HybridClock(() => env.now() + (this.#aheadMs[env.self] ?? 0), { node: env.self })
     const ports = { broadcasts, rendezvous, members }
-    this.values[env.self] = stack.add(VALUES_TAGS, (own) => new CrdtReplicator(own, `n${env.self}`, clock, ports))
+    this.values[env.self] = stack.mount(VALUES_PROTOCOL, (own) => new CrdtReplicator(own, `n${env.self}`, clock, ports))
     this.#stacks[env.self] = stack
     return stack
   }
@@ -88,7 +91,7 @@ describe('CrdtReplicator', () => {
     const [a] = [cluster.at(0).open('likes', GCounter), cluster.at(1).open('likes', GCounter)]
     const other = cluster.at(0).open('names', OrSet)
     cluster.sim.run(10_000)
-    const gossips = (): number => cluster.sim.counters.byTag[PLUMTREE_TAGS.gossip] as number
+    const gossips = (): number => cluster.sim.counters.sent(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.gossip)
     const before = gossips()
     for (let i = 0; i < 100; i++) a.value.add(1)
     other.value.add('x')

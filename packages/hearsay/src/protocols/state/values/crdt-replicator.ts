@@ -12,7 +12,6 @@ import type {
   PeersFoundEvent,
   PeerSampler,
 } from '../../../core/ports.ts'
-import { VALUES_TAGS } from '../../../core/tags.ts'
 import type { HybridClock } from '../clocks/hybrid-clock.ts'
 import type { Crdt, CrdtState } from '../crdt/crdt.ts'
 import { CrdtReplica } from '../crdt/replica.ts'
@@ -21,7 +20,7 @@ import { DecodeError } from '../encoding/decode-error.ts'
 import { type Change, decodeChanges, encodeChanges } from './changes.ts'
 import type { CrdtReplicatorEvent } from './events.ts'
 import { encodeSyncMessage, type SyncMessage, readSyncMessage } from './sync-message.ts'
-import { NOT_OPEN, type ValueDigest, type CrdtReplicatorMessage } from './messages.ts'
+import { type CrdtReplicatorMessage, NOT_OPEN, type ValueDigest, VALUES_TAGS } from './messages.ts'
 import { ValueSyncState } from './value-sync-state.ts'
 import { DeltaBuffer } from './delta-buffer.ts'
 import { MAX_FRAGMENTED_BYTES, FRAGMENT_TIMERS, Fragmenter } from './fragmenter.ts'

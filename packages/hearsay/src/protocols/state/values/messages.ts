@@ -1,5 +1,11 @@
 import type { Message } from '../../../core/message.ts'
-import type { VALUES_TAGS } from '../../../core/tags.ts'
+
+/** The tags of the CRDT replication messages. */
+export const VALUES_TAGS = {
+  digest: 0,
+  part: 1,
+  more: 2,
+} as const
 
 /** Announces the hash of the sender's summary of a value. Equal replicas have equal hashes. */
 export interface ValueDigest extends Message {

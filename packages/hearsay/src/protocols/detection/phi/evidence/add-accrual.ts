@@ -1,28 +1,43 @@
-import type { SuspicionSink, Membership, MemberView } from '../../../../core/ports.ts'
-import { hasFeature } from '../../../../core/features.ts'
+import type { PeerId } from '../../../../core/env.ts'
+import type { Membership, SuspicionSink } from '../../../../core/ports.ts'
 import type { Stack } from '../../../../core/stack.ts'
-import { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
 import { Heartbeats, type MemberSource } from '../heartbeats/heartbeats.ts'
-import { SuspicionForwarder } from './suspicion-forwarder.ts'
-import { HealthScaledLevel } from './health-scaled-level.ts'
+import { HEARTBEAT_PROTOCOL } from '../heartbeats/protocol.ts'
+import { AccrualLevel, type ProbeMeasurements } from './accrual-level.ts'
 import { type AccrualOptions, heartbeatSettings } from './options.ts'
+import { SuspicionForwarder } from './suspicion-forwarder.ts'
 
 /**
- * Adds heartbeat-based failure detection on top of a membership layer. Only members that advertise the `heartbeats`
- * feature, as this node must, send and monitor heartbeats.
+ * Adds heartbeat-based failure detection to a stack that is assembled by hand, as in a simulation.
+ * @param peers - The other members that send and monitor heartbeats. Default: all live members.
  */
-export function addAccrual(stack: Stack, membership: Membership & SuspicionSink, options: AccrualOptions): Heartbeats {
-  const level = new HealthScaledLevel(options.threshold, () => membership.health)
+export function addAccrual(
+  stack: Stack,
+  membership: Membership & SuspicionSink & ProbeMeasurements,
+  options: AccrualOptions,
+  peers: MemberSource['peers'] = liveMembers(membership),
+): Heartbeats {
+  const level = new AccrualLevel(options, membership)
   const settings = { ...heartbeatSettings(options), levels: [level] }
-  const heartbeats = stack.add(HEARTBEAT_TAGS, (env) => new Heartbeats(env, participants(membership), settings))
+  const source = { node: membership.node, peers }
+  const heartbeats = stack.mount(HEARTBEAT_PROTOCOL, (env) => new Heartbeats(env, source, settings))
   stack.add({}, () => new SuspicionForwarder(membership))
+  const { network } = level
+  if (network !== undefined) stack.add({}, () => network)
   return heartbeats
 }
 
-function participants(membership: Membership): MemberSource {
-  return { node: membership.node, members: () => membersOf(membership) }
-}
-
-function* membersOf(membership: Membership): Iterable<MemberView> {
-  for (const member of membership.members()) if (hasFeature(member, 'heartbeats')) yield member
+/** Lists the other live members. `nameOf` knows those in the latest list. */
+function liveMembers(membership: Membership): MemberSource['peers'] {
+  const names = new Map<PeerId, string>()
+  return {
+    get neighbors() {
+      names.clear()
+      for (const { node, peer, state } of membership.members()) {
+        if (node !== membership.node && (state === 'alive' || state === 'suspect')) names.set(peer, node)
+      }
+      return [...names.keys()]
+    },
+    nameOf: (peer) => names.get(peer),
+  }
 }

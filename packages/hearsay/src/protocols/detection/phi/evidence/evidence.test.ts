@@ -1,22 +1,24 @@
 import { describe, expect, it } from 'vitest'
 import { simWire } from '../../../../codec/index.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { MembershipEvent } from '../../../../core/ports.ts'
+import type { MembershipEvent, MemberView } from '../../../../core/ports.ts'
 import { Stack } from '../../../../core/stack.ts'
-import { SWIM_TAGS } from '../../../../core/tags.ts'
+import { SWIM_TAGS } from '../../../membership/swim/messages.ts'
 import { swimOptions } from '../../../membership/swim/options.ts'
 import { Swim } from '../../../membership/swim/swim.ts'
 import { SERF_VERSIONS } from '../../../membership/swim/versions.ts'
+import { Participants } from '../../../sampling/participants.ts'
 import { type NetworkOptions, type SimNode, Simulation } from '../../../../sim/index.ts'
 import type { Heartbeats } from '../heartbeats/heartbeats.ts'
 import { addAccrual } from './add-accrual.ts'
-import { HealthScaledLevel } from './health-scaled-level.ts'
-import { hasFeature, withFeatures } from '../../../../core/features.ts'
+import { AccrualLevel } from './accrual-level.ts'
 import { ACCRUAL_DEFAULTS, accrualOptions } from './options.ts'
 
 /** Probes and push-pulls are too rare to matter, so every suspicion comes from heartbeats. */
 const RARE_PROBES = swimOptions('lan', { probeIntervalMs: 600_000, pushPullIntervalMs: 600_000 })
 const SEED = 0 as PeerId
+
+const hasHeartbeats = ({ meta }: MemberView): boolean => meta[0] === 1
 
 interface Observation {
   readonly at: number
@@ -59,10 +61,11 @@ class Cluster {
 
   #stack(env: Env, hasAccrual: boolean): Stack {
     const stack = new Stack(env)
-    const versions = hasAccrual ? withFeatures(SERF_VERSIONS, ['heartbeats']) : SERF_VERSIONS
-    const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, RARE_PROBES, { node: `n${env.self}`, versions }))
+    const identity = { node: `n${env.self}`, versions: SERF_VERSIONS, meta: Uint8Array.of(hasAccrual ? 1 : 0) }
+    const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, RARE_PROBES, identity))
+    const peers = stack.add({}, (own) => new Participants(own, { isParticipant: hasHeartbeats }))
     this.swims[env.self] = swim
-    this.heartbeats[env.self] = hasAccrual ? addAccrual(stack, swim, accrualOptions()) : undefined
+    this.heartbeats[env.self] = hasAccrual ? addAccrual(stack, swim, accrualOptions(), peers) : undefined
     if (env.self !== SEED) this.sim.at(this.sim.now + 10, () => swim.join(SEED))
     return stack
   }
@@ -142,7 +145,7 @@ describe('heartbeats as evidence for SWIM', () => {
     const enabled = [0, 2, 4, 6]
     const watched = enabled.flatMap((node) => [...(cluster.heartbeats[node]?.watched() ?? [])])
     expect(new Set(watched)).toEqual(new Set(enabled))
-    const known = [...(cluster.swims[1] as Swim).members()].filter((member) => hasFeature(member, 'heartbeats'))
+    const known = [...(cluster.swims[1] as Swim).members()].filter(hasHeartbeats)
     expect(known.map(({ peer }) => peer).sort((a, b) => a - b)).toEqual(enabled)
   })
 
@@ -162,13 +165,36 @@ describe('heartbeats as evidence for SWIM', () => {
   })
 })
 
-describe('HealthScaledLevel', () => {
+describe('AccrualLevel', () => {
   it('rises with the local health score', () => {
-    let health = 0
-    const level = new HealthScaledLevel(8, () => health)
+    const membership = { health: 0, counters: { probes: 0, missedPings: 0 } }
+    const level = new AccrualLevel(accrualOptions(), membership)
     expect(level.value).toBe(8)
-    health = 2
+    membership.health = 2
     expect(level.value).toBe(24)
+  })
+
+  it('follows false alarms and failures only if it is adaptive, within its bounds', () => {
+    const values = [false, { min: 7, max: 10 }].map((adaptive) => {
+      const level = new AccrualLevel(accrualOptions({ adaptive }), {
+        health: 0,
+        counters: { probes: 0, missedPings: 0 },
+      })
+      const after = (times: number, action: 'onFalseAlarm' | 'onConfirmedFailure'): number => {
+        for (let i = 0; i < times; i++) level[action]()
+        return level.value
+      }
+      return [
+        after(1, 'onFalseAlarm'),
+        after(5, 'onFalseAlarm'),
+        after(1, 'onConfirmedFailure'),
+        after(50, 'onConfirmedFailure'),
+      ]
+    })
+    expect(values).toEqual([
+      [8, 8, 8, 8],
+      [9, 10, 9.75, 7],
+    ])
   })
 })
 
@@ -178,5 +204,7 @@ describe('accrualOptions', () => {
     expect(() => accrualOptions({ threshold: 0 })).toThrow('accrual.threshold is 0, but must be a number from 0.001')
     expect(() => accrualOptions({ intervalMs: 1 })).toThrow('accrual.intervalMs is 1')
     expect(() => accrualOptions({ treshold: 8 } as object)).toThrow('did you mean "threshold"?')
+    expect(() => accrualOptions({ adaptive: { max: 7 } })).toThrow('accrual.adaptive.max is 7')
+    expect(() => accrualOptions({ adaptive: 'yes' } as object)).toThrow('must be a boolean or an object')
   })
 })

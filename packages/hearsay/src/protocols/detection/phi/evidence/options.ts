@@ -1,4 +1,6 @@
 import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
+import { OptionError } from '../../../../base/option-error.ts'
+import type { AdaptiveThresholdOptions } from '../../adaptive-threshold/adaptive-threshold.ts'
 import { AKKA_PHI_DEFAULTS, AkkaPhiAccrual } from '../akka-phi-accrual.ts'
 import type { HeartbeatOptions } from '../heartbeats/options.ts'
 import { COUNT, MS, POSITIVE_MS, THRESHOLD } from '../limits.ts'
@@ -29,6 +31,23 @@ export interface AccrualOptions {
    * Lifeguard expects.
    */
   readonly watchers: number
+  /**
+   * Adapts the threshold, starting from `threshold`. False suspicions raise it, and confirmed failures and quiet periods
+   * lower it. Probe loss and round-trip jitter multiply it by up to 2. Default: `false`.
+   */
+  readonly adaptive: boolean | Partial<AdaptiveAccrualOptions>
+}
+
+/** Overrides for {@link AccrualOptions.adaptive}. */
+export interface AdaptiveAccrualOptions {
+  /** The target time between false suspicions of one monitored member, in milliseconds. Default: one hour. */
+  readonly targetIntervalMs: number
+  /** The lowest threshold. Default: half of `threshold`. */
+  readonly min: number
+  /** The highest threshold, before it is scaled by local health. Default: four times `threshold`. */
+  readonly max: number
+  /** The increase for each false suspicion. A confirmed failure subtracts a quarter of it. Default: 1. */
+  readonly step: number
 }
 
 /** The default {@link AccrualOptions}. */
@@ -38,6 +57,7 @@ export const ACCRUAL_DEFAULTS: AccrualOptions = {
   acceptablePauseMs: 1000,
   minDeviationMs: AKKA_PHI_DEFAULTS.minDeviationMs,
   watchers: 3,
+  adaptive: false,
 }
 
 /** The longest time between checks, in milliseconds. Short heartbeat intervals are checked ten times each. */
@@ -56,7 +76,35 @@ const LIMITS = {
  * @throws {OptionError} Naming the first invalid or unknown option.
  */
 export function accrualOptions(overrides: Partial<AccrualOptions> = {}): AccrualOptions {
-  return resolveNumericOptions('accrual', ACCRUAL_DEFAULTS, LIMITS, overrides)
+  const { adaptive: defaultAdaptive, ...defaults } = ACCRUAL_DEFAULTS
+  const { adaptive = defaultAdaptive, ...numbers } = overrides
+  const options = { ...resolveNumericOptions('accrual', defaults, LIMITS, numbers), adaptive }
+  adaptiveSettings(options)
+  return options
+}
+
+/**
+ * Derives the options of the adaptive threshold, or returns `undefined` if the threshold is fixed.
+ * @throws {OptionError} If `adaptive` is invalid.
+ */
+export function adaptiveSettings({ threshold, adaptive }: AccrualOptions): AdaptiveThresholdOptions | undefined {
+  if (adaptive === false) return undefined
+  if (adaptive !== true && (typeof adaptive !== 'object' || adaptive === null))
+    throw new OptionError('accrual', 'adaptive', adaptive, 'a boolean or an object')
+  const defaults = {
+    targetIntervalMs: 3_600_000,
+    min: threshold / 2,
+    max: Math.min(THRESHOLD.max, 4 * threshold),
+    step: 1,
+  }
+  const limits = {
+    targetIntervalMs: { min: 1, max: Number.POSITIVE_INFINITY },
+    min: { min: THRESHOLD.min, max: threshold },
+    max: { min: threshold, max: THRESHOLD.max },
+    step: { min: 0.001, max: THRESHOLD.max },
+  }
+  const overrides = adaptive === true ? {} : adaptive
+  return { ...resolveNumericOptions('accrual.adaptive', defaults, limits, overrides), start: threshold }
 }
 
 /** Derives the options of {@link Heartbeats}, except `levels`. */

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../../core/env.ts'
 import type { LagEvent } from '../../../../core/event.ts'
-import type { MemberView } from '../../../../core/ports.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
-import { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
+import { HEARTBEAT_TAGS } from './messages.ts'
 import { AdaptiveThreshold } from '../../adaptive-threshold/adaptive-threshold.ts'
 import type { AccrualTrustEvent } from './events.ts'
 import { Heartbeats } from './heartbeats.ts'
@@ -116,12 +115,10 @@ describe('Heartbeats', () => {
 
   it('refreshes the member list after a heartbeat from an unknown peer', () => {
     const env = new RecordingEnv()
-    const [meta, versions, incarnation] = [new Uint8Array(0), [], 1]
-    const peer = { node: 'peer', peer: PEER, meta, versions, incarnation, state: 'alive' } as const
-    const members: MemberView[] = []
-    const layer = new Heartbeats(env, { node: 'self', members: () => members })
+    const neighbors: PeerId[] = []
+    const layer = new Heartbeats(env, { node: 'self', peers: { neighbors, nameOf: () => 'peer' } })
     layer.start()
-    members.push(peer)
+    neighbors.push(PEER)
     env.advance(layer, 5000)
     expect([...layer.watched()]).toEqual([])
     layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId: 7, sequence: 1 })

@@ -2,18 +2,22 @@ import { randomFloat } from '../../../../base/rng.ts'
 import type { Env, PeerId } from '../../../../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
-import type { Membership, MembershipEvent } from '../../../../core/ports.ts'
-import { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
+import type { MembershipEvent, Peers } from '../../../../core/ports.ts'
 import type { AccrualEvent } from './events.ts'
-import type { Heartbeat } from './messages.ts'
+import { type Heartbeat, HEARTBEAT_TAGS } from './messages.ts'
 import { type HeartbeatOptions, heartbeatOptions, levelPhi } from './options.ts'
 import { PeerMonitor } from './peer-monitor.ts'
 import { ringNeighbors } from './watch-ring.ts'
 
 const TIMER = { beat: 0, check: 1 } as const
 
-/** Provides the members that exchange heartbeats, including this node. */
-export type MemberSource = Pick<Membership, 'node' | 'members'>
+/** The members that exchange heartbeats. */
+export interface MemberSource {
+  /** This node's name. */
+  readonly node: string
+  /** The other live members that send and monitor heartbeats. */
+  readonly peers: Pick<Peers, 'neighbors' | 'nameOf'>
+}
 
 /**
  * A membership, or a fixed list of peers that all monitor each other. The caller must keep listed peers pinned in the
@@ -82,9 +86,12 @@ export class Heartbeats implements Layer<Heartbeat> {
   }
 
   onEvent(event: LayerEvent): void {
-    const { type } = event as RuntimeEvent | MembershipEvent
-    if (type === 'member-joined' || type === 'member-gone') this.#isStale = true
-    else if (type === 'lag') this.#resume()
+    const known = event as RuntimeEvent | MembershipEvent
+    if (known.type === 'member-joined' || known.type === 'member-gone') this.#isStale = true
+    else if (known.type === 'lag') this.#resume()
+    if (known.type === 'member-gone' && known.member.state === 'dead' && this.#watches.has(known.member.peer)) {
+      for (const level of this.#options.levels) if (typeof level !== 'number') level.onConfirmedFailure()
+    }
   }
 
   #sendHeartbeats(): void {
@@ -175,14 +182,11 @@ export class Heartbeats implements Layer<Heartbeat> {
 
   #peers(): { readonly watchers: readonly PeerId[]; readonly watched: readonly PeerId[] } {
     const source = this.#source
-    if (!('members' in source)) {
+    if (!('peers' in source)) {
       const others = source.filter((peer) => peer !== this.#env.self)
       return { watchers: others, watched: others }
     }
-    const peers = new Map<string, PeerId>()
-    for (const { node, peer, state } of source.members()) {
-      if (state === 'alive' || state === 'suspect') peers.set(node, peer)
-    }
+    const peers = new Map(source.peers.neighbors.map((peer) => [source.peers.nameOf(peer) as string, peer]))
     const ring = ringNeighbors(peers.keys(), source.node, this.#options.watchers)
     const toPeers = (names: readonly string[]): PeerId[] => names.map((name) => peers.get(name) as PeerId)
     return { watchers: toPeers(ring.watchers), watched: toPeers(ring.watched) }

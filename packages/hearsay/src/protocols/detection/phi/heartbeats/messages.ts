@@ -1,5 +1,9 @@
 import type { Message } from '../../../../core/message.ts'
-import type { HEARTBEAT_TAGS } from '../../../../core/tags.ts'
+
+/** The tags of the heartbeat messages. */
+export const HEARTBEAT_TAGS = {
+  heartbeat: 0,
+} as const
 
 /** A heartbeat. It has a sequence number so that reordered heartbeats can be ignored, as in Hayashibara et al. */
 export interface Heartbeat extends Message {

@@ -29,6 +29,8 @@ export interface AdaptiveLevel {
   observe(ms: number): void
   /** Records a false suspicion. */
   onFalseAlarm(): void
+  /** Records that the membership layer has declared a monitored peer dead. */
+  onConfirmedFailure(): void
 }
 
 /** A fixed or adaptive φ threshold. */

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../../core/env.ts'
 import { Stack } from '../../../../core/stack.ts'
-import { HEARTBEAT_TAGS, SWIM_TAGS } from '../../../../core/tags.ts'
+import { Participants } from '../../../sampling/participants.ts'
+import { HEARTBEAT_PROTOCOL } from './protocol.ts'
+import { SWIM_TAGS } from '../../../membership/swim/messages.ts'
 import { swimOptions } from '../../../membership/swim/options.ts'
 import { Swim } from '../../../membership/swim/swim.ts'
 import { type NetworkOptions, type SimNode, Simulation } from '../../../../sim/index.ts'
@@ -137,7 +139,8 @@ describe('heartbeats over a membership', () => {
       sim.addNode((env) => {
         const stack = new Stack(env)
         const swim = stack.add(SWIM_TAGS, (own) => new Swim(own, swimOptions(), { node: `n${i}` }))
-        layers.push(stack.add(HEARTBEAT_TAGS, (own) => new Heartbeats(own, swim, { watchers: 3 })))
+        const source = { node: swim.node, peers: stack.add({}, (own) => new Participants(own)) }
+        layers.push(stack.mount(HEARTBEAT_PROTOCOL, (own) => new Heartbeats(own, source, { watchers: 3 })))
         if (i > 0) sim.at(10, () => swim.join(0 as PeerId))
         return stack
       })

@@ -4,12 +4,12 @@ import type { Env, PeerId } from '../../../../core/env.ts'
 import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
-import { RELAY_TAGS } from '../../../../core/tags.ts'
+import { RELAY_TAGS } from '../messages.ts'
 import { MessageHistory } from '../../message-history.ts'
 import { contentId, type Hash, stripSalt, SALT_BYTES, salted } from '../content-id.ts'
 import { RequestTracker } from '../request-tracker.ts'
 import { AnnounceLink } from './announce-link.ts'
-import type { AnnounceMessage, Item } from './messages.ts'
+import { type AnnounceMessage, type Item, MAX_IDS } from './messages.ts'
 import { type AnnounceOptions, announceOptions } from './options.ts'
 import { Reconciliation } from './reconciliation.ts'
 
@@ -334,6 +334,4 @@ export class AnnounceRelay implements Layer<AnnounceMessage>, Dissemination {
   }
 }
 
-/** Maximum ids per message (about 1000 bytes). */
-const MAX_IDS = 128
 const REJECTED = new Uint8Array(0)

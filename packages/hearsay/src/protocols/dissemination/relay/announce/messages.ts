@@ -1,21 +1,35 @@
 import type { Message } from '../../../../core/message.ts'
-import type { RELAY_TAGS } from '../../../../core/tags.ts'
+
+/** The tags of the announce and reconciliation messages. */
+export const ANNOUNCE_TAGS = {
+  announce: 0,
+  request: 1,
+  item: 2,
+  notFound: 3,
+  compare: 4,
+  sketch: 5,
+  extend: 6,
+  settle: 7,
+} as const
+
+/** Maximum ids per message (about 1000 bytes). */
+export const MAX_IDS = 128
 
 /** Announces messages that the sender has (Bitcoin's inv). */
 export interface Announce extends Message {
-  readonly tag: typeof RELAY_TAGS.announce
+  readonly tag: typeof ANNOUNCE_TAGS.announce
   readonly ids: readonly number[]
 }
 
 /** Requests announced messages (Bitcoin's getdata). */
 export interface Request extends Message {
-  readonly tag: typeof RELAY_TAGS.request
+  readonly tag: typeof ANNOUNCE_TAGS.request
   readonly ids: readonly number[]
 }
 
 /** A message. Its id is derived from the body. */
 export interface Item extends Message {
-  readonly tag: typeof RELAY_TAGS.item
+  readonly tag: typeof ANNOUNCE_TAGS.item
   readonly hops: number
   /** A salt followed by the payload. */
   readonly body: Uint8Array
@@ -23,13 +37,13 @@ export interface Item extends Message {
 
 /** Lists requested messages that the sender cannot provide. */
 export interface NotFound extends Message {
-  readonly tag: typeof RELAY_TAGS.notFound
+  readonly tag: typeof ANNOUNCE_TAGS.notFound
   readonly ids: readonly number[]
 }
 
 /** Starts a reconciliation round (BIP330's reqrecon). */
 export interface Compare extends Message {
-  readonly tag: typeof RELAY_TAGS.compare
+  readonly tag: typeof ANNOUNCE_TAGS.compare
   /** A random 32-bit round id, which also salts the short ids. */
   readonly round: number
   /** The size of the sender's reconciliation set. */
@@ -40,7 +54,7 @@ export interface Compare extends Message {
 
 /** A sketch of the short ids in the sender's reconciliation set (BIP330's sketch). */
 export interface Sketch extends Message {
-  readonly tag: typeof RELAY_TAGS.sketch
+  readonly tag: typeof ANNOUNCE_TAGS.sketch
   readonly round: number
   /** The power sums, four bytes each. */
   readonly sums: Uint8Array
@@ -48,13 +62,13 @@ export interface Sketch extends Message {
 
 /** Requests a larger sketch because decoding failed (BIP330's reqsketchext). */
 export interface SketchExtensionRequest extends Message {
-  readonly tag: typeof RELAY_TAGS.extend
+  readonly tag: typeof ANNOUNCE_TAGS.extend
   readonly round: number
 }
 
 /** Ends a round (BIP330's reconcildiff). */
 export interface ReconcileDiff extends Message {
-  readonly tag: typeof RELAY_TAGS.settle
+  readonly tag: typeof ANNOUNCE_TAGS.settle
   readonly round: number
   /** Whether the difference was decoded. If not, both sides announce their whole set. */
   readonly isKnown: boolean

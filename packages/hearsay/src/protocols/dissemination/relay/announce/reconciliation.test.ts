@@ -3,10 +3,9 @@ import { sha256 } from '../../../../../../../test/support/sha256.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import type { DeliveredEvent } from '../../../../core/ports.ts'
 import { RecordingEnv } from '../../../../core/recording-env.ts'
-import { ANNOUNCE_TAGS } from '../../../../core/tags.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { AnnounceRelay } from './announce-relay.ts'
-import type { AnnounceMessage } from './messages.ts'
+import { ANNOUNCE_TAGS, type AnnounceMessage } from './messages.ts'
 import type { AnnounceOptions } from './options.ts'
 
 const NEVER = 1_000_000

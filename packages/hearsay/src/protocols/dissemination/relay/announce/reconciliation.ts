@@ -1,5 +1,5 @@
 import type { Env, PeerId } from '../../../../core/env.ts'
-import { RELAY_TAGS } from '../../../../core/tags.ts'
+import { RELAY_TAGS } from '../messages.ts'
 import { PinSketch } from '../sketch/pin-sketch.ts'
 import type { AnnounceLink } from './announce-link.ts'
 import type { AnnounceMessage, Compare, ReconciliationMessage, ReconcileDiff, Sketch } from './messages.ts'

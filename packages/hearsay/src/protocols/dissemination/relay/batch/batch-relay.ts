@@ -4,7 +4,7 @@ import type { Env, PeerId } from '../../../../core/env.ts'
 import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { DeliveredEvent, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
-import { RELAY_TAGS } from '../../../../core/tags.ts'
+import { RELAY_TAGS } from '../messages.ts'
 import type { Hash } from '../content-id.ts'
 import { RequestTracker } from '../request-tracker.ts'
 import { type Batch, batchId, createBatch, type CompactForm, matchesHeader, applicationHeader } from './batch.ts'
@@ -274,6 +274,7 @@ export class BatchRelay implements Layer<BatchMessage> {
   /** Verifies a fully reconstructed batch against its header, and requests it in full on a mismatch. */
   #onComplete(from: PeerId, id: number, partial: Reconstruction, sent: readonly Uint8Array[]): void {
     const batch = partial.batch(sent)
+    if (!isValidBatch(batch, this.#options)) return this.#reject(from, id) // pooled items can add up to any size
     if (matchesHeader(this.#setup.hash, batch)) {
       if (sent.length > 0) this.#counters.withMissing++
       else this.#counters.reconstructed++

@@ -1,29 +1,39 @@
 import type { LayerEvent } from '../../../../core/event.ts'
 import type { PeerId } from '../../../../core/env.ts'
 import type { Message } from '../../../../core/message.ts'
-import type { RELAY_TAGS } from '../../../../core/tags.ts'
 import type { Batch, CompactForm } from './batch.ts'
+
+/** The tags of the batch relay messages. They are disjoint from the other relay tags. */
+export const BATCH_TAGS = {
+  header: 8,
+  mode: 9,
+  compact: 10,
+  batchRequest: 11,
+  itemsRequest: 12,
+  items: 13,
+  batch: 14,
+} as const
 
 /** Announces a batch by its header, from which the receiver decides whether to request it. */
 export interface HeaderAnnounce extends Message {
-  readonly tag: typeof RELAY_TAGS.header
+  readonly tag: typeof BATCH_TAGS.header
   readonly header: Uint8Array
 }
 
 /** Turns unsolicited compact batches (high-bandwidth mode) on or off: BIP152's sendcmpct. */
 export interface Mode extends Message {
-  readonly tag: typeof RELAY_TAGS.mode
+  readonly tag: typeof BATCH_TAGS.mode
   readonly isHigh: boolean
 }
 
 /** A compact batch: BIP152's cmpctblock. */
 export interface Compact extends Message, CompactForm {
-  readonly tag: typeof RELAY_TAGS.compact
+  readonly tag: typeof BATCH_TAGS.compact
 }
 
 /** Requests an announced batch. */
 export interface BatchRequest extends Message {
-  readonly tag: typeof RELAY_TAGS.batchRequest
+  readonly tag: typeof BATCH_TAGS.batchRequest
   readonly id: number
   /** Whether to send the full batch rather than its compact form. */
   readonly isFull: boolean
@@ -31,7 +41,7 @@ export interface BatchRequest extends Message {
 
 /** Requests the items missing from a compact batch: BIP152's getblocktxn. */
 export interface ItemsRequest extends Message {
-  readonly tag: typeof RELAY_TAGS.itemsRequest
+  readonly tag: typeof BATCH_TAGS.itemsRequest
   readonly id: number
   /** Indexes in the batch, ascending. */
   readonly indexes: readonly number[]
@@ -39,14 +49,14 @@ export interface ItemsRequest extends Message {
 
 /** The requested items, in order: BIP152's blocktxn. */
 export interface Items extends Message {
-  readonly tag: typeof RELAY_TAGS.items
+  readonly tag: typeof BATCH_TAGS.items
   readonly id: number
   readonly items: readonly Uint8Array[]
 }
 
 /** A full batch. */
 export interface FullBatch extends Message, Batch {
-  readonly tag: typeof RELAY_TAGS.batch
+  readonly tag: typeof BATCH_TAGS.batch
 }
 
 /** The messages of the batch relay protocol. */

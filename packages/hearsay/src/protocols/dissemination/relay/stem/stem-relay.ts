@@ -6,7 +6,7 @@ import type { LayerEvent } from '../../../../core/event.ts'
 import type { Layer } from '../../../../core/layer.ts'
 import type { Message } from '../../../../core/message.ts'
 import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../../core/ports.ts'
-import { RELAY_TAGS } from '../../../../core/tags.ts'
+import { RELAY_TAGS } from '../messages.ts'
 import { WrappedEnv } from '../../../../core/wrapped-env.ts'
 import { contentId, type Hash, stripSalt, SALT_BYTES, salted } from '../content-id.ts'
 import type { Stem } from './messages.ts'
@@ -33,7 +33,7 @@ export interface StemCounters {
   embargoes: number
   /** Messages fluffed because their stem looped. */
   loops: number
-  /** Messages that were malformed, too large or already delivered. */
+  /** Messages that were malformed, too large, not accepted or already delivered. */
   rejected: number
 }
 
@@ -51,6 +51,7 @@ export class StemRelay implements Layer, Dissemination {
   readonly #env: Env
   readonly #hash: Hash
   readonly #options: StemOptions
+  readonly #accepts: (payload: Uint8Array, from: PeerId) => boolean
   readonly #routes: StemRoutes
   readonly #inner: Layer & Dissemination
   readonly #embargoed = new Map<number, EmbargoedMessage>()
@@ -62,6 +63,7 @@ export class StemRelay implements Layer, Dissemination {
    * @param sampler - Must provide symmetric neighbors and report changes as events.
    * @param createInner - Creates the broadcast layer. It may use timer kinds below 254, and its message tags must be
    *   routed to this layer.
+   * @param accepts - Validates a payload that arrives on a stem. The inner layer validates the ones that it receives.
    * @throws {OptionError} If an option is invalid.
    */
   constructor(
@@ -70,7 +72,9 @@ export class StemRelay implements Layer, Dissemination {
     hash: Hash,
     createInner: (env: Env) => Layer & Dissemination,
     options: Partial<StemOptions> = {},
+    accepts: (payload: Uint8Array, from: PeerId) => boolean = () => true,
   ) {
+    this.#accepts = accepts
     this.#env = env
     this.#hash = hash
     this.#options = stemOptions(options)
@@ -94,8 +98,11 @@ export class StemRelay implements Layer, Dissemination {
     this.#inner.start()
   }
 
-  /** @throws {RangeError} If the payload is too large. */
-  broadcast(payload: Uint8Array): number {
+  /**
+   * @param hasStem - `false` fluffs the message at once, which is faster but does not hide its origin.
+   * @throws {RangeError} If the payload is too large.
+   */
+  broadcast(payload: Uint8Array, hasStem = true): number {
     const { maxPayloadBytes } = this.#options
     if (payload.length > maxPayloadBytes) {
       throw new RangeError(`the payload is ${payload.length} bytes, but the limit is ${maxPayloadBytes}`)
@@ -103,7 +110,9 @@ export class StemRelay implements Layer, Dissemination {
     const body = salted(payload, () => this.#env.random())
     const id = contentId(this.#hash, body)
     this.#deliver({ id, from: this.#env.self, hops: 0, payload })
-    this.#forward(this.#env.self, id, body) // local messages always take a stem, whatever the role
+    if (hasStem)
+      this.#forward(this.#env.self, id, body) // whatever this node's role is
+    else this.#fluff(id, body)
     return id
   }
 
@@ -124,10 +133,6 @@ export class StemRelay implements Layer, Dissemination {
     this.#inner.onEvent(event)
   }
 
-  workingSet(): unknown[] {
-    return [this, ...(this.#inner.workingSet?.() ?? [this.#inner])]
-  }
-
   #onEpoch(): void {
     this.#routes.renew(this.#options.fluffProbability)
     this.#env.setTimer(this.#options.epochMs, TIMER.epoch, 0)
@@ -140,7 +145,7 @@ export class StemRelay implements Layer, Dissemination {
     if (this.#embargoed.has(id)) {
       this.#counters.loops++
       this.#fluff(id, body)
-    } else if (this.#delivered.has(id)) this.#reject()
+    } else if (this.#delivered.has(id) || !this.#accepts(stripSalt(body), from)) this.#reject()
     else if (this.#routes.fluffs || !this.#hasRoomFor(from)) this.#fluff(id, body)
     else this.#forward(from, id, body)
   }

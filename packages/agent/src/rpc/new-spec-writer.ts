@@ -1,0 +1,32 @@
+import { MsgpackWriter, NO_BYTES } from 'hearsay/internal'
+import { encodeUtf8, utf8Length } from 'hearsay/internal/base'
+
+/**
+ * Writes the current msgpack specification, which Serf agents use for their RPC clients. Unlike the old dialect, it has
+ * str8 for strings of 32 to 255 bytes and separate bin types for bytes.
+ */
+export class NewSpecWriter extends MsgpackWriter {
+  override text(text: string): void {
+    const length = utf8Length(text)
+    if (length < 32 || length > 0xff) return super.text(text)
+    this.byte(0xd9)
+    this.byte(length)
+    this.raw(encodeUtf8(text))
+  }
+
+  override blob(bytes: Uint8Array): void {
+    if (bytes === NO_BYTES) return this.nil()
+    const { length } = bytes
+    if (length <= 0xff) {
+      this.byte(0xc4)
+      this.byte(length)
+    } else if (length <= 0xffff) {
+      this.byte(0xc5)
+      this.u16(length)
+    } else {
+      this.byte(0xc6)
+      this.u32(length)
+    }
+    this.raw(bytes)
+  }
+}

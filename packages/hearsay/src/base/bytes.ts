@@ -1,0 +1,11 @@
+/** Like `instanceof Uint8Array`, but also true for arrays from another realm, such as a Buffer under Jest. */
+export function isUint8Array(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array'
+}
+
+/** Returns whether two byte strings are equal. The time that it takes depends on their contents. */
+export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
+}

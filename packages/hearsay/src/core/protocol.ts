@@ -1,0 +1,172 @@
+import { errorMessage } from '../base/errors.ts'
+import { OptionError } from '../base/option-error.ts'
+import { VarintReader } from '../base/varint.ts'
+import type { LayerEvent } from './event.ts'
+import { type Addresses, type Field, type Sink, UINT } from './fields.ts'
+import type { Message } from './message.ts'
+import { WireError } from './wire-error.ts'
+
+/** The lowest protocol id that applications may use. Lower ids are reserved for hearsay. */
+export const FIRST_APPLICATION_PROTOCOL = 1000
+const MAX_PROTOCOL_ID = 65_535
+/** The default of {@link Protocol.maxMessageBytes}. */
+export const DEFAULT_MAX_MESSAGE_BYTES = 131_072
+
+/**
+ * The priority of a message on a connection. `control` is sent before `messages`, and `messages` before `bulk`. Failure
+ * detection has its own class, above all three.
+ */
+export type TrafficClass = 'control' | 'messages' | 'bulk'
+
+/** Maps each of a protocol's message tags to the codec for the rest of that message. */
+export type Codecs<M extends Message> = { readonly [T in M['tag']]: Field<Omit<Tagged<M, T>, 'tag'>> }
+/** Selects the member of a message union that has this tag. One member may have several tags. */
+type Tagged<M extends Message, T> = M extends unknown ? (T extends M['tag'] ? M : never) : never
+
+/**
+ * A wire protocol: its identity, its messages `M` and the events `E` that its layer emits. Two members exchange its
+ * messages only if both have mounted it and their version ranges overlap. Create one with {@link defineProtocol}.
+ */
+export interface Protocol<M extends Message = Message, E extends LayerEvent = LayerEvent> {
+  /** The name in statistics and warnings, such as `'plumtree'`. */
+  readonly name: string
+  /** The number that identifies the protocol on the wire. Applications use 1000 to 65535. */
+  readonly id: number
+  /** The version that this code speaks, from 1 to 255. Increase it when a message changes or is added. */
+  readonly version: number
+  /** The oldest version that this code can still talk to. Default: `version`. */
+  readonly minVersion?: number
+  /** The message tags (0 to 255) by name. They only have to be unique within this protocol. */
+  readonly tags: Readonly<Record<string, M['tag']>>
+  readonly codecs: Codecs<M>
+  /** The largest encoded message that is sent or accepted, in bytes. Default: 131072. */
+  readonly maxMessageBytes?: number
+  /**
+   * Returns the priority of a message on a connection. Any other result makes `send` throw a `RangeError`. Default:
+   * `'messages'`.
+   */
+  trafficClass?(message: M): TrafficClass
+  /**
+   * Returns a finite number, such as the hash of a topic, that selects one of the protocol's 1021 send queues per class.
+   * Any other result makes `send` throw a `RangeError`. Queues of one class take turns and have separate flow control, so
+   * a busy queue does not delay the others. Messages keep their order only within a queue. Equal keys share a queue, and
+   * different keys may. Default: one queue per class.
+   */
+  queueKey?(message: M): number
+  /** Carries the type `E`. It is never set. */
+  readonly events?: E
+}
+
+/**
+ * Validates a protocol definition and returns it.
+ *
+ * @throws {OptionError} If the id, a version or a tag is out of range, or a tag has no codec.
+ * @example
+ * type Greeting = { readonly tag: 0; readonly text: string }
+ * const greetings = defineProtocol<Greeting>({
+ *   name: 'greetings',
+ *   id: 1000,
+ *   version: 1,
+ *   tags: { greeting: 0 },
+ *   codecs: { 0: record({ text: TEXT }) },
+ * })
+ */
+export function defineProtocol<M extends Message, E extends LayerEvent = never>(
+  protocol: Protocol<M, E>,
+): Protocol<M, E> {
+  const { name, id, version, minVersion = version, tags, codecs } = protocol
+  const check = (setting: string, value: number, min: number, max: number): void => {
+    if (Number.isInteger(value) && value >= min && value <= max) return
+    throw new OptionError(name, setting, value, `an integer from ${min} to ${max}`)
+  }
+  check('id', id, FIRST_APPLICATION_PROTOCOL, MAX_PROTOCOL_ID)
+  check('version', version, 1, 255)
+  check('minVersion', minVersion, 1, version)
+  check('maxMessageBytes', protocol.maxMessageBytes ?? 1, 1, 64 * 1024 * 1024)
+  for (const [tagName, tag] of Object.entries(tags)) {
+    check(`tags.${tagName}`, tag, 0, 255)
+    if (!Object.hasOwn(codecs, tag)) throw new OptionError(name, `codecs[${tag}]`, undefined, 'a codec')
+  }
+  return protocol
+}
+
+/**
+ * A protocol's message on its way through the stack and the transport. Its tag combines the protocol id with the
+ * message's own tag, so it is above 255. Lower tags are memberlist's and Serf's messages, which have no envelope.
+ */
+export interface Envelope extends Message {
+  readonly protocol: Protocol
+  readonly message: Message
+}
+
+/** Returns the tag of the envelope for one of a protocol's tags. */
+export function envelopeTag(protocol: Pick<Protocol, 'id'>, tag: number): number {
+  return protocol.id * 256 + tag
+}
+
+/** Wraps a message of a protocol. */
+export function envelope<M extends Message>(protocol: Protocol<M>, message: M): Envelope {
+  return { tag: envelopeTag(protocol, message.tag), protocol, message }
+}
+
+/** Returns whether a message belongs to a {@link Protocol}, rather than to memberlist or Serf. */
+export function isEnvelope(message: Message): message is Envelope {
+  return message.tag > 255
+}
+
+/** Writes a message's tag and fields. */
+export function writeMessage<M extends Message>(
+  sink: Sink,
+  protocol: Protocol<M>,
+  message: M,
+  addresses: Addresses,
+): void {
+  const codec = (protocol as Protocol).codecs[message.tag]
+  if (codec === undefined) throw new RangeError(`protocol "${protocol.name}" has no codec for tag ${message.tag}`)
+  sink.byte(message.tag)
+  try {
+    codec.write(sink, message, addresses)
+  } catch (cause) {
+    throw new RangeError(`cannot encode tag ${message.tag} of protocol "${protocol.name}": ${errorMessage(cause)}`, {
+      cause,
+    })
+  }
+}
+
+/**
+ * Reads a message's tag and fields, which must fill the rest of the reader.
+ * @throws WireError
+ */
+export function readMessage<M extends Message>(reader: VarintReader, protocol: Protocol<M>, addresses: Addresses): M {
+  const tag = reader.byte()
+  const codec = (protocol as Protocol).codecs[tag]
+  if (codec === undefined) throw new WireError('ERR_UNKNOWN_MESSAGE', `unknown ${protocol.name} message type ${tag}`)
+  const body = codec.read(reader, addresses) as { tag?: number }
+  if (!reader.isAtEnd) throw new WireError('ERR_BAD_PACKET', `unexpected bytes after a ${protocol.name} message`)
+  body.tag = tag
+  return body as M
+}
+
+/** Writes the protocol id, followed by the message. */
+export function writeEnvelope(sink: Sink, { protocol, message }: Envelope, addresses: Addresses): void {
+  UINT.write(sink, protocol.id, addresses)
+  writeMessage(sink, protocol, message, addresses)
+}
+
+/**
+ * Reads an envelope that occupies exactly `bytes[start, end)`.
+ * @throws WireError
+ */
+export function readEnvelope(
+  bytes: Uint8Array,
+  protocols: ReadonlyMap<number, Protocol>,
+  addresses: Addresses,
+  start = 0,
+  end: number = bytes.length,
+): Envelope {
+  const reader = new VarintReader(bytes, start, end)
+  const id = UINT.read(reader, addresses)
+  const protocol = protocols.get(id)
+  if (protocol === undefined) throw new WireError('ERR_UNKNOWN_MESSAGE', `protocol ${id} is not mounted on this node`)
+  return envelope(protocol, readMessage(reader, protocol, addresses))
+}

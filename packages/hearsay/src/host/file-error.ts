@@ -1,0 +1,15 @@
+import { HearsayError, type HearsayErrorCode } from '../base/errors.ts'
+
+const ERRORS_BY_ERRNO: Readonly<Record<string, readonly [HearsayErrorCode, string]>> = {
+  ENOENT: ['ERR_NO_SUCH_FILE', 'no such file or directory'],
+  ENOSPC: ['ERR_DISK_FULL', 'the disk is full; free up space and fetch again to resume'],
+  EDQUOT: ['ERR_DISK_FULL', 'the disk quota is exceeded; free up space and fetch again to resume'],
+}
+
+/** Converts a file system error to a `HearsayError`, with the original error as its `cause`. */
+export function fileError(error: unknown, path: string): HearsayError {
+  if (error instanceof HearsayError) return error
+  const { code = '', message } = error as NodeJS.ErrnoException
+  const [errorCode, reason] = ERRORS_BY_ERRNO[code] ?? ['ERR_FILE', message]
+  return new HearsayError(errorCode, `${path}: ${reason}`, { cause: error })
+}

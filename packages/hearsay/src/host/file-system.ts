@@ -1,0 +1,47 @@
+/**
+ * A host's disk: the subset of `node:fs` that plugins need. Errors have the `code` that `node:fs` would give them, such
+ * as `ENOENT`.
+ */
+export interface FileSystem {
+  /** @param mode - The permissions of a new file. Default: 0o666, less the umask. */
+  open(path: string, flags: 'r' | 'r+' | 'w' | 'w+' | 'wx' | 'a', mode?: number): Promise<FileHandle>
+  /** Returns `undefined` if the path does not exist. */
+  stat(path: string): Promise<FileStatus | undefined>
+  rename(from: string, to: string): Promise<void>
+  /** Removes a file, if it exists. */
+  remove(path: string): Promise<void>
+  /** Makes the creation or renaming of a file durable, by flushing the folder that contains it. */
+  syncFolderOf(path: string): Promise<void>
+  /** Returns the free bytes on the disk that would hold `path`, or `undefined` if that is unknown. */
+  freeBytes(path: string): Promise<number | undefined>
+  /** Like {@link stat}, but blocking. For use while a node starts. */
+  statSync(path: string): FileStatus | undefined
+  /** Reads a whole file, blocking. For use while a node starts. */
+  readFileSync(path: string): Uint8Array
+  /** Returns the absolute form of a path. */
+  resolve(path: string): string
+}
+
+/** An open file. */
+export interface FileHandle {
+  /** Reads into `buffer` from a position. Returns the number of bytes, which is less only at the end of the file. */
+  read(buffer: Uint8Array, position: number): Promise<number>
+  /** Writes all of `bytes` at a position. Default: after the previous write, or at the end with the flag `'a'`. */
+  write(bytes: Uint8Array, position?: number): Promise<void>
+  truncate(size: number): Promise<void>
+  /** Resolves when the file's data is on disk. */
+  sync(): Promise<void>
+  stat(): Promise<FileStatus>
+  close(): Promise<void>
+}
+
+/** The metadata of a file. */
+export interface FileStatus {
+  readonly isFile: boolean
+  readonly size: number
+  /** The bytes that the file occupies on disk, which is less than `size` for a sparse file. */
+  readonly allocatedBytes: number
+  readonly modifiedAtMs: number
+  /** Identifies the file across renames: the device and inode numbers. */
+  readonly id: string
+}

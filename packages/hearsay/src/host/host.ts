@@ -1,0 +1,120 @@
+import type { TimerId } from '../core/env.ts'
+import type { RecordStorage } from '../protocols/state/index.ts'
+import type { FileSystem } from './file-system.ts'
+import type { Network } from './network.ts'
+import type { SeedSource } from './seed-source.ts'
+
+/**
+ * The machine that a node runs on, as plugins see it. A plugin that gets its time, randomness and files only from the
+ * host runs unchanged on Node.js, in the virtual cluster and in a browser.
+ */
+export interface Host {
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. It can jump, and differs between nodes. */
+  wallClock(): number
+  /** Returns a monotonic time in fractional milliseconds. It excludes time during which the node could not run. */
+  now(): number
+  /** Returns a monotonic time in milliseconds that also advances while a handler runs, for time budgets. */
+  elapsed(): number
+  /** Returns a random uint32. Not for secrets: use `crypto.randomBytes`. */
+  random(): number
+  /**
+   * Calls `action` once after `delayMs`, which is capped at 24 days. Timers are canceled once the node has closed.
+   * @returns A function that cancels the timer.
+   */
+  schedule(delayMs: number, action: () => void): () => void
+  /** Calls `action` in the next turn of the event loop, after pending I/O. Use it to split up long computations. */
+  defer(action: () => void): void
+  /**
+   * Registers I/O that does not go through the host, such as a database call, and returns its result. Virtual time does
+   * not advance until it settles.
+   */
+  track<T>(work: Promise<T>): Promise<T>
+  readonly crypto: HostCrypto
+  readonly files: FileSystem
+  /**
+   * Opens the durable key-value storage in a folder, creating it if necessary.
+   * @param onFailure - Called if the storage fails later. It acknowledges no writes after that.
+   * @throws {HearsayError} `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_MISSING_DEPENDENCY`.
+   */
+  openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage>
+}
+
+/** The storage behind a durable store. */
+export interface ClosableStorage extends RecordStorage {
+  /** Called when the store closes. Must resolve when all writes are durable. */
+  close?(): Promise<void>
+}
+
+/** The parts of a host that only the kernel and the transport use. */
+export interface NodeHost extends Host {
+  readonly network: Network
+  /** Starts delivering protocol timers. */
+  start(target: TimerTarget): void
+  /** Sets a protocol timer. Unlike `schedule`, it allocates nothing and follows the clock of `now`. */
+  setTimer(delayMs: number, kind: number, key: number): TimerId
+  clearTimer(timer: TimerId): void
+  /** The recent event loop lag in milliseconds. */
+  readonly lagMs: number
+  /** Calls `action` when the current callback has returned, before any further I/O. */
+  afterCallback(action: () => void): void
+  /**
+   * Returns the discovery source for a seed such as `srv:NAME`, or `undefined` if the seed is a plain address.
+   * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNSUPPORTED`.
+   */
+  seedSource(seed: string, defaultPort: number): SeedSource | undefined
+  /** Stops the protocol timers and closes the network. `schedule`, files and storage still work. */
+  stop(): Promise<void>
+  /** Cancels all remaining timers. The last call to a host. */
+  close(): void
+}
+
+/** Receives a host's protocol timers. */
+export interface TimerTarget {
+  onTimer(kind: number, key: number): void
+  /** The process was unable to run for `ms` milliseconds. */
+  onLag(ms: number): void
+}
+
+/** Cryptographic primitives. The virtual cluster checks that keys match, but does not hide any data. */
+export interface HostCrypto {
+  randomBytes(length: number): Uint8Array
+  /**
+   * Encrypts with AES-GCM and a random nonce.
+   * @param key - 16, 24 or 32 bytes.
+   * @returns memberlist's format: the byte 1, the nonce (12 bytes), the ciphertext and the tag (16 bytes).
+   */
+  encrypt(key: Uint8Array, plain: Uint8Array, aad: Uint8Array): Uint8Array
+  /** Reverses {@link encrypt}, ignoring the first byte. Returns `undefined` if authentication fails. */
+  decrypt(key: Uint8Array, encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined
+  /**
+   * Starts one side of a `Noise_NNpsk0_25519_AESGCM_SHA256` handshake.
+   * @param psk - The pre-shared key: 32 bytes.
+   * @param prologue - Data that both sides must agree on.
+   */
+  handshake(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array): Handshake
+}
+
+/** The size of each of the two handshake messages: an ephemeral public key and an authentication tag. */
+export const HANDSHAKE_MESSAGE_BYTES = 48
+
+/**
+ * One side of a Noise handshake. The initiator writes and then reads; the responder reads and then writes.
+ *
+ * The initiator's message can be replayed. The responder knows that the initiator has the key only once it has
+ * decrypted a record.
+ */
+export interface Handshake {
+  write(): Uint8Array
+  /** Returns whether the message is authentic. After `false` the handshake cannot be used. */
+  read(message: Uint8Array): boolean
+  /** Returns the cipher for the connection, once both messages have been processed. */
+  split(): RecordCipher
+}
+
+/** Encrypts the records of one connection, in order. A record has at most 65,535 bytes, including a 16-byte tag. */
+export interface RecordCipher {
+  /** @param prefix - Bytes to put before the record, which saves the caller a copy. They are not encrypted. */
+  encrypt(plain: Uint8Array, prefix?: Uint8Array): Uint8Array
+  /** Returns new bytes, so `record` may be reused. Returns `undefined` if it is forged, replayed or out of order. */
+  decrypt(record: Uint8Array): Uint8Array | undefined
+}

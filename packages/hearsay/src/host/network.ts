@@ -1,0 +1,72 @@
+import type { NodeWarning } from '../base/errors.ts'
+import type { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
+
+/**
+ * A host's UDP socket and TCP port. It moves bytes and knows nothing about messages or members.
+ *
+ * No method calls a listener synchronously. Bytes passed in either direction are never modified afterwards, and are
+ * plain `Uint8Array`s, because `Buffer.slice()` does not copy.
+ */
+export interface Network {
+  readonly book: AddressBook
+  /** The address that this node advertises. Its packets may leave from a different one. */
+  readonly self: PeerId
+  /** The port that this node listens on. */
+  readonly port: number
+  /** False if all packets must use connections. */
+  readonly hasDatagrams: boolean
+  /** When the TLS certificate expires, in milliseconds since the Unix epoch. */
+  readonly certificateExpiresAt: number | undefined
+  /** Starts delivering input. */
+  listen(listener: NetworkListener): void
+  /** Sends a datagram, which may be lost. */
+  send(bytes: Uint8Array, to: PeerId): void
+  /** Opens a TCP connection. There is no timeout: the caller must destroy a socket that takes too long. */
+  connect(to: PeerId, listener: SocketListener): Socket
+  /** Resolves a host name or numeric address to peers. Rejects if the lookup fails. */
+  resolve(host: string, port: number): Promise<readonly PeerId[]>
+}
+
+/** Receives the input of a {@link Network}. */
+export interface NetworkListener {
+  /** @param source - The source address of the datagram, which need not be one that a member advertises. */
+  onDatagram(bytes: Uint8Array, source: PeerId): void
+  /** Accepts an inbound connection by returning its listener, or rejects it by returning `undefined`. */
+  onSocket(socket: Socket, ip: Uint8Array, port: number): SocketListener | undefined
+  /** The network discarded input, such as a TLS connection without a valid certificate. */
+  onDrop(warning: NodeWarning): void
+  onWarning(warning: NodeWarning): void
+}
+
+/** A TCP connection. Each direction closes separately. */
+export interface Socket {
+  /** Queues bytes. Returns false if the send buffer is now full; `onDrain` follows once it has emptied. */
+  write(bytes: Uint8Array): boolean
+  /** Closes the sending direction after the queued bytes. Data is still received. */
+  end(): void
+  /** Closes both directions at once and discards the queued bytes. `onClose` follows. */
+  destroy(): void
+  /** Stops reading, so that the peer's send buffer fills up. */
+  pause(): void
+  resume(): void
+}
+
+/** Receives the events of a {@link Socket}. */
+export interface SocketListener {
+  /** An outbound socket has become writable. With TLS, the peer's certificate has been verified. */
+  onConnect(): void
+  onData(chunk: Uint8Array): void
+  onDrain(): void
+  /** The peer has closed its sending direction. */
+  onEnd(): void
+  /** The last event: both directions have ended, the socket was destroyed, or it failed with `error`. */
+  onClose(error?: SocketError): void
+}
+
+/** The reason that a socket failed. */
+export interface SocketError {
+  readonly message: string
+  /** Whether the connection was refused: the machine is reachable, but nothing listens on the port. */
+  readonly refused: boolean
+}

@@ -1,0 +1,17 @@
+import type { HostPort } from '../base/address.ts'
+
+/** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
+export interface SeedSource {
+  /** The source as written in the `join` option. */
+  readonly text: string
+  /**
+   * Loads the optional package that the source needs, so that `createNode` can fail early.
+   * @throws {HearsayError} `ERR_MISSING_DEPENDENCY`
+   */
+  load?(): Promise<unknown>
+  /** @throws {HearsayError} `ERR_DISCOVERY` with the cause and a remedy. */
+  find(): Promise<readonly HostPort[]>
+  /** Advertises this node through the source until the source is closed. */
+  announce?(self: HostPort): void
+  close?(): void
+}

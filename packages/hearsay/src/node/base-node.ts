@@ -1,0 +1,132 @@
+import type { EventEmitter } from 'events'
+import type { Finding } from '../transport/ports.ts'
+import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
+import type { EventStream, EventStreamOptions } from './event-stream.ts'
+import type { JoinOptions } from './joiner.ts'
+
+/** The part of a node that does not come from a plugin: its identity, its member list and its lifecycle. */
+export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable {
+  /**
+   * Resolves when a seed has responded, another member has joined this node, or the node has closed. Without seeds, it
+   * resolves once any members in the snapshot have been tried. Never rejects.
+   *
+   * @example
+   * const node = await createNode({ bind: '127.0.0.1:0', join: '127.0.0.1:7946' })
+   * await node.ready
+   */
+  readonly ready: Promise<void>
+  /**
+   * Resolves after the first attempt to join the seeds, even if it failed. Members known by then were in the cluster
+   * before this node.
+   */
+  readonly seedsTried: Promise<void>
+  /** This node's name, unique in the cluster. */
+  readonly name: string
+  /** A random id that changes each time a node starts. Other members see it as `member.instance`. */
+  readonly instance: string
+  /** The address that this node advertises to other members, as `host:port`. */
+  readonly address: string
+  /** This node's SWIM incarnation number, which increases when it refutes a suspicion or changes its tags. */
+  readonly incarnation: number
+  /**
+   * The Lifeguard local health score. 0 is healthy; a higher score makes this node probe more slowly and wait longer
+   * for acks.
+   */
+  readonly health: number
+  /** Whether the node is closed or closing. */
+  readonly isClosed: boolean
+  /** This node's tags. Change them with {@link setTags}. */
+  readonly tags: Readonly<Record<string, string>>
+  /**
+   * Replaces all of this node's tags and gossips the change. Other members emit `update`.
+   *
+   * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above 512 encoded bytes; `ERR_BAD_OPTION` if a value is not a string;
+   *   `ERR_CLOSED`.
+   * @example
+   * node.setTags({ ...node.tags, version: '1.4.2' })
+   */
+  setTags(tags: Readonly<Record<string, string>>): void
+  /**
+   * Returns all known members, sorted by name. Includes this node, and failed or departed members that have not been
+   * reaped yet.
+   *
+   * The result is a snapshot. Members are frozen objects that keep their identity until they change.
+   *
+   * @example
+   * const workers = node.members().filter(({ status, tags }) => status === 'alive' && tags['role'] === 'worker')
+   */
+  members(): readonly Member[]
+  /**
+   * Returns the member with the given name, or undefined if it is unknown.
+   *
+   * @example
+   * if (node.member('db-1')?.status === 'failed') console.log('db-1 is down')
+   */
+  member(name: string): Member | undefined
+  /**
+   * Joins a cluster by contacting each address once. To retry in the background, use the `join` option of
+   * `createNode()`.
+   *
+   * @param addresses - `host:port` or `name/host:port`. The port defaults to 7946; a DNS name expands to all its
+   *   addresses.
+   * @returns The addresses that responded and those that failed. An unreachable address does not reject the promise.
+   * @throws {HearsayError} `ERR_BAD_ADDRESS` for a malformed address; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { joined, failed } = await node.join(['10.0.0.1:7946', '10.0.0.2:7946'])
+   * if (joined.length === 0) console.error(failed)
+   */
+  join(addresses: string | readonly string[], options?: JoinOptions): Promise<JoinResult>
+  /**
+   * Returns an async iterator of this node's future events, in order. It ends when the node closes or the signal is
+   * aborted.
+   *
+   * The buffer holds `limit` events (default: 1024). If the consumer falls further behind, the oldest events are
+   * dropped and a `gap` event reports how many.
+   *
+   * @example
+   * for await (const event of node.events({ types: ['join', 'fail'] })) {
+   *   if (event.type === 'fail') console.log(`${event.member.name} failed`)
+   * }
+   */
+  events(options?: EventStreamOptions<BaseNodeEvent>): EventStream<BaseNodeEvent>
+  /**
+   * Returns a snapshot of this node's counters and current state, as plain data.
+   *
+   * @example
+   * const { liveMembers, packetsSent } = node.stats()
+   */
+  stats(): BaseNodeStats
+  /**
+   * Returns the protocols that this node's plugins have mounted, and which members speak each of them.
+   *
+   * @example
+   * for (const { name, missing } of node.protocols()) if (missing.length > 0) console.log(name, 'is not on', missing)
+   */
+  protocols(): readonly ProtocolStatus[]
+  /**
+   * Returns the lasting problems that this node and its plugins have found, such as a protocol mismatch or messages that
+   * keep being dropped. `hearsay doctor` includes them.
+   *
+   * @example
+   * for (const { message, advice } of node.findings()) console.warn(`${message}: ${advice}`)
+   */
+  findings(): readonly Finding[]
+  /**
+   * Leaves the cluster gracefully, then closes the node. Other members emit `leave` instead of `fail`. Waits at most 5
+   * seconds for the plugins to finish, and 15 seconds for the leave to be gossiped.
+   *
+   * @example
+   * process.once('SIGTERM', () => void node.leave())
+   */
+  leave(): Promise<void>
+  /**
+   * Stops the node immediately, without notifying the cluster. Other members will detect a failure; use {@link leave}
+   * to avoid that.
+   *
+   * @example
+   * await node.close()
+   */
+  close(): Promise<void>
+  /** Calls {@link leave}, so that a node can be declared with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>
+}

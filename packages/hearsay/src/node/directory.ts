@@ -1,0 +1,320 @@
+import { sameBytes } from '../base/bytes.ts'
+import type { NodeWarning } from '../base/errors.ts'
+import { randomInt } from '../base/rng.ts'
+import type { PeerId } from '../core/env.ts'
+import type { MemberGoneEvent, MemberJoinedEvent, MemberUpdatedEvent, MemberView } from '../core/ports.ts'
+import type { Protocol } from '../core/protocol.ts'
+import type { Finding } from '../transport/ports.ts'
+import type { ProtocolStatus } from './api.ts'
+import { type ProtocolSupport, readProtocols, readTrailer, supportOf } from './metadata.ts'
+import type { ProtocolPeers } from './plugin.ts'
+
+/** A change among the members that speak a protocol. */
+export type PeerEvent = MemberJoinedEvent | MemberGoneEvent | MemberUpdatedEvent
+
+/** The services that a {@link MemberDirectory} needs from its node. */
+export interface DirectoryOwner {
+  readonly self: PeerId
+  random(): number
+  /** Returns the failure detector's record of a member. */
+  find(name: string): MemberView | undefined
+  /** Called after the layers have been told that an instance is gone. */
+  onGone(peer: PeerId, hasLeft: boolean): void
+  warn(warning: NodeWarning): void
+}
+
+/** One run of a hearsay node. */
+interface Instance {
+  readonly name: string
+  readonly peer: PeerId
+  readonly id: number
+  /** Undefined unless the instance is the live member at its address. */
+  group: Group | undefined
+  /** The position in `group.peers`. */
+  index: number
+}
+
+/** The live members that advertise the same protocols. Most clusters have one group, so members cost little. */
+interface Group {
+  readonly advertised: Uint8Array
+  /** The negotiated version of each mounted protocol, by id. */
+  readonly versions: ReadonlyMap<number, number>
+  /** Why a protocol that both sides have mounted cannot be used, by id. */
+  readonly mismatches: ReadonlyMap<number, string>
+  readonly peers: PeerId[]
+}
+
+const MISMATCH_ADVICE = 'run compatible versions of the plugin on all members, and give each protocol its own id'
+
+/**
+ * Tracks which instance of which member is at each address, and which protocols it speaks.
+ *
+ * The failure detector knows members by name, so it can list two live members at one address until the older one fails.
+ * The layers see one instance per address: the one that joined last, unless the other proves that it is running.
+ */
+export class MemberDirectory {
+  readonly #owner: DirectoryOwner
+  readonly #mounted: { readonly protocol: Protocol; readonly notify: (event: PeerEvent) => void }[] = []
+  /** The latest instance at each address, live or not, by peer id. */
+  readonly #byPeer: (Instance | undefined)[] = []
+  /** A cache of the instances that have sent traffic. */
+  readonly #senders = new Map<number, Instance>()
+  /** Members that are still listed as live, although another one has taken their address. */
+  readonly #displaced = new Map<string, Instance>()
+  #groups: readonly Group[] = []
+  /** Increases with every change, so that views can cache their lists. */
+  #revision = 0
+
+  constructor(owner: DirectoryOwner) {
+    this.#owner = owner
+  }
+
+  /** Registers a protocol, before the first member is added. Returns the live view of the members that speak it. */
+  register(protocol: Protocol, notify: (event: PeerEvent) => void): ProtocolPeers {
+    this.#mounted.push({ protocol, notify })
+    return new ProtocolView(this, protocol.id, this.#owner)
+  }
+
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** Handles a member that has joined or changed its metadata. */
+  onAlive(member: MemberView): void {
+    if (member.peer === this.#owner.self) return
+    const trailer = readTrailer(member.meta)
+    const current = this.#liveAt(member.peer)
+    const isSameName = current?.name === member.node
+    if (isSameName && current.id === trailer?.instance)
+      return this.#notify(current.group as Group, { type: 'member-updated', member })
+    this.#displaced.delete(member.node)
+    if (current !== undefined && (isSameName || trailer !== undefined)) {
+      if (!isSameName) this.#displaced.set(current.name, current)
+      this.#remove(current, { ...(this.#owner.find(current.name) ?? member), state: 'dead' })
+    }
+    if (trailer !== undefined) this.#add(member, trailer.instance, this.#groupFor(trailer.protocols))
+  }
+
+  /** Handles a member that has failed or left. */
+  onGone(member: MemberView): void {
+    this.#displaced.delete(member.node)
+    const current = this.#liveAt(member.peer)
+    if (current?.name !== member.node) return
+    this.#remove(current, member)
+    const next = [...this.#displaced.values()].find(({ peer }) => peer === member.peer)
+    if (next !== undefined) this.#restore(next)
+  }
+
+  /** Forgets the instance of a member that has been removed from the member list. */
+  forget(name: string, peer: PeerId): void {
+    const instance = this.#byPeer[peer]
+    if (instance?.name !== name || instance.group !== undefined) return
+    this.#byPeer[peer] = undefined
+    this.#senders.delete(instance.id)
+  }
+
+  /** Returns the instance id of the live member at an address. */
+  instanceAt(peer: PeerId): number | undefined {
+    return this.#liveAt(peer)?.id
+  }
+
+  /** Returns the name of the live member at an address. */
+  nameAt(peer: PeerId): string | undefined {
+    return this.#liveAt(peer)?.name
+  }
+
+  /** Returns the address of a live instance that {@link findSender} has found before. */
+  knownSender(id: number): PeerId | undefined {
+    const instance = this.#senders.get(id)
+    return instance?.group === undefined ? undefined : instance.peer
+  }
+
+  /**
+   * Finds an instance, live or failed, that has just sent authenticated traffic. If it was displaced, it gets its address
+   * back.
+   */
+  findSender(id: number): { readonly peer: PeerId; readonly isLive: boolean } | undefined {
+    let instance = this.#senders.get(id)
+    if (instance === undefined) {
+      // only one: restoring it displaces another member, which may claim the same id
+      const displaced = [...this.#displaced.values()].find((other) => other.id === id)
+      if (displaced !== undefined) this.#restore(displaced)
+      instance = this.#byPeer.find((other) => other?.id === id)
+      if (instance === undefined) return undefined
+      this.#senders.set(id, instance)
+    }
+    return { peer: instance.peer, isLive: instance.group !== undefined }
+  }
+
+  /** Returns the version of a protocol that this node and the live member at an address use. */
+  versionOf(peer: PeerId, protocol: number): number | undefined {
+    return this.#byPeer[peer]?.group?.versions.get(protocol)
+  }
+
+  /** Returns the live members that speak a protocol. The array may change afterwards. */
+  peersOf(protocol: number): readonly PeerId[] {
+    const lists = this.#groups.filter(({ versions }) => versions.has(protocol)).map(({ peers }) => peers)
+    return lists.length === 1 ? (lists[0] as PeerId[]) : lists.flat()
+  }
+
+  /** Implements `node.protocols()`. */
+  status(): ProtocolStatus[] {
+    return this.#mounted.map(({ protocol: { name, id, version } }) => ({
+      name,
+      id,
+      version,
+      compatible: this.#names((group) => group.versions.has(id)),
+      incompatible: this.#names((group) => group.mismatches.has(id)),
+      missing: this.#names((group) => !group.versions.has(id) && !group.mismatches.has(id)),
+    }))
+  }
+
+  findings(): Finding[] {
+    return this.#groups.flatMap((group) => {
+      if (group.mismatches.size === 0) return []
+      const names = this.#names((other) => other === group)
+      const members =
+        names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
+      return { code: 'ERR_PROTOCOL_MISMATCH', message: describeMismatches(members, group), advice: MISMATCH_ADVICE }
+    })
+  }
+
+  #liveAt(peer: PeerId): Instance | undefined {
+    const instance = this.#byPeer[peer]
+    return instance?.group === undefined ? undefined : instance
+  }
+
+  #restore({ name }: Instance): void {
+    const member = this.#owner.find(name)
+    if (member !== undefined) this.onAlive(member)
+  }
+
+  #add(member: MemberView, id: number, group: Group): void {
+    const { node: name, peer } = member
+    const previous = this.#byPeer[peer]
+    if (previous !== undefined) this.#senders.delete(previous.id)
+    while (this.#byPeer.length < peer) this.#byPeer.push(undefined) // a gap would turn the array into a hash table
+    this.#byPeer[peer] = { name, peer, id, group, index: group.peers.push(peer) - 1 }
+    this.#senders.delete(id)
+    this.#revision++
+    if (group.mismatches.size > 0) {
+      const message = `${describeMismatches(name, group)}: ${MISMATCH_ADVICE}`
+      this.#owner.warn({ code: 'ERR_PROTOCOL_MISMATCH', message, peer: name })
+    }
+    this.#notify(group, { type: 'member-joined', member })
+  }
+
+  #remove(instance: Instance, member: MemberView): void {
+    const group = instance.group as Group
+    const last = group.peers.pop() as PeerId
+    if (last !== instance.peer) {
+      group.peers[instance.index] = last
+      ;(this.#byPeer[last] as Instance).index = instance.index
+    }
+    if (group.peers.length === 0) this.#groups = this.#groups.filter((other) => other !== group)
+    instance.group = undefined
+    this.#revision++
+    this.#notify(group, { type: 'member-gone', member: { ...member, node: instance.name } })
+    this.#owner.onGone(instance.peer, member.state === 'left')
+  }
+
+  #notify({ versions }: Group, event: PeerEvent): void {
+    for (const { protocol, notify } of this.#mounted) if (versions.has(protocol.id)) notify(event)
+  }
+
+  #groupFor(advertised: Uint8Array): Group {
+    const known = this.#groups.find((group) => sameBytes(group.advertised, advertised))
+    if (known !== undefined) return known
+    const remote = readProtocols(advertised)
+    const versions = new Map<number, number>()
+    const mismatches = new Map<number, string>()
+    for (const { protocol } of this.#mounted) {
+      const theirs = remote.get(protocol.id)
+      if (theirs === undefined) continue
+      const mismatch = findMismatch(protocol, theirs)
+      if (mismatch === undefined) versions.set(protocol.id, Math.min(protocol.version, theirs.version))
+      else mismatches.set(protocol.id, mismatch)
+    }
+    const group = { advertised, versions, mismatches, peers: [] }
+    this.#groups = [...this.#groups, group]
+    return group
+  }
+
+  #names(matches: (group: Group) => boolean): string[] {
+    const peers = this.#groups.filter(matches).flatMap((group) => group.peers)
+    return peers.map((peer) => this.nameAt(peer) as string).sort()
+  }
+}
+
+/** The live members that speak one protocol. */
+class ProtocolView implements ProtocolPeers {
+  readonly #directory: MemberDirectory
+  readonly #protocol: number
+  readonly #owner: DirectoryOwner
+  readonly #random = (): number => this.#owner.random()
+  #peers: readonly PeerId[] = []
+  #revision = 0
+
+  constructor(directory: MemberDirectory, protocol: number, owner: DirectoryOwner) {
+    this.#directory = directory
+    this.#protocol = protocol
+    this.#owner = owner
+  }
+
+  get neighbors(): readonly PeerId[] {
+    if (this.#revision !== this.#directory.revision) {
+      this.#revision = this.#directory.revision
+      this.#peers = this.#directory.peersOf(this.#protocol)
+    }
+    return this.#peers
+  }
+
+  get liveCount(): number {
+    return this.neighbors.length + 1
+  }
+
+  includes(peer: PeerId): boolean {
+    return this.versionOf(peer) !== undefined
+  }
+
+  versionOf(peer: PeerId): number | undefined {
+    return this.#directory.versionOf(peer, this.#protocol)
+  }
+
+  randomLive(): PeerId | undefined {
+    const peers = this.neighbors
+    return peers.length === 0 ? undefined : peers[randomInt(this.#random, peers.length)]
+  }
+
+  sample(count: number): PeerId[] {
+    if (count >= this.neighbors.length) return [...this.neighbors]
+    const sampled = new Set<PeerId>()
+    while (sampled.size < count) sampled.add(this.randomLive() as PeerId)
+    return [...sampled]
+  }
+
+  nameOf(peer: PeerId): string | undefined {
+    return this.includes(peer) ? this.#directory.nameAt(peer) : undefined
+  }
+
+  peerOf(name: string): PeerId | undefined {
+    const peer = this.#owner.find(name)?.peer
+    return peer !== undefined && this.nameOf(peer) === name ? peer : undefined
+  }
+}
+
+function findMismatch(protocol: Protocol, theirs: ProtocolSupport): string | undefined {
+  const ours = supportOf(protocol)
+  if (ours.nameHash !== theirs.nameHash)
+    return `id ${protocol.id} is "${protocol.name}" here, but another protocol there`
+  if (ours.minVersion <= theirs.version && theirs.minVersion <= ours.version) return undefined
+  return `"${protocol.name}" has ${describeVersions(ours)} here, but ${describeVersions(theirs)} there`
+}
+
+function describeVersions({ minVersion, version }: ProtocolSupport): string {
+  return minVersion === version ? `version ${version}` : `versions ${minVersion} to ${version}`
+}
+
+function describeMismatches(members: string, { mismatches }: Group): string {
+  return `cannot use every protocol with ${members} (${[...mismatches.values()].join('; ')})`
+}

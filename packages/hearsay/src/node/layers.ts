@@ -1,0 +1,183 @@
+import { Fifo } from '../base/fifo.ts'
+import type { Channel, Env, PeerId, TimerId } from '../core/env.ts'
+import type { LayerEvent } from '../core/event.ts'
+import type { Layer } from '../core/layer.ts'
+import type { Message } from '../core/message.ts'
+import type { Protocol } from '../core/protocol.ts'
+import { Stack } from '../core/stack.ts'
+import type { NodeHost } from '../host/host.ts'
+import type { NodeTransport } from '../transport/transport.ts'
+import type { Mounted, MountOptions } from './plugin.ts'
+import { rethrowLater } from './safely.ts'
+
+type Handler = (event: LayerEvent) => void
+
+/**
+ * Runs a node's protocol layers on its host and transport.
+ *
+ * Each input runs to completion at one instant. The events that it causes reach the plugins afterwards, in order, so a
+ * handler may call back into any layer.
+ */
+export class Layers implements Env {
+  readonly self: PeerId
+  readonly stack: Stack = new Stack(this)
+  readonly #host: NodeHost
+  readonly #transport: NodeTransport
+  /** Undelivered events, each preceded by its handlers. */
+  readonly #queue = new Fifo<readonly Handler[] | LayerEvent>()
+  #isDelivering = false
+  /** The time of the input that is being handled. */
+  #inputTime: number | undefined
+
+  constructor(host: NodeHost, transport: NodeTransport) {
+    this.self = host.network.self
+    this.#host = host
+    this.#transport = transport
+  }
+
+  /** Adds a protocol's layer. */
+  mount<L extends Layer>(protocol: Protocol, create: (env: Env) => L, options?: MountOptions): MountedLayer<L> {
+    return this.#add((emit) => this.stack.mount(protocol, create, emit), options)
+  }
+
+  /** Adds a layer that uses memberlist's wire format, or sends no messages. */
+  add<L extends Layer, E extends LayerEvent>(
+    tags: Readonly<Record<string, number>>,
+    create: (env: Env) => L,
+    options?: MountOptions,
+  ): MountedLayer<L, E> {
+    return this.#add((emit) => this.stack.add(tags, create, emit), options)
+  }
+
+  /** Runs `action` as one input, then delivers the events that it caused. */
+  run<T>(action: () => T): T {
+    if (this.#inputTime !== undefined) return action()
+    this.#inputTime = this.#host.now()
+    try {
+      return action()
+    } finally {
+      this.#inputTime = undefined
+      this.#deliver()
+    }
+  }
+
+  /** Like {@link run}, for input from the host, which must not be interrupted by a bug in a layer. */
+  handle(action: () => void): void {
+    try {
+      this.run(action)
+    } catch (error) {
+      rethrowLater(error)
+    }
+  }
+
+  /** Calls the handlers once the current input has been handled. */
+  enqueue(handlers: readonly Handler[], event: LayerEvent): void {
+    this.#queue.push(handlers)
+    this.#queue.push(event)
+    if (this.#inputTime === undefined) this.#deliver()
+  }
+
+  get packetBudget(): number {
+    return this.#transport.packetBudget
+  }
+
+  now(): number {
+    return this.#inputTime ?? this.#host.now()
+  }
+
+  random(): number {
+    return this.#host.random()
+  }
+
+  sizeOf(message: Message): number {
+    return this.#transport.sizeOf(message)
+  }
+
+  send(to: PeerId, message: Message, channel: Channel): void {
+    this.#transport.send(to, message, channel)
+  }
+
+  setTimer(delayMs: number, kind: number, key: number): TimerId {
+    return this.#host.setTimer(delayMs, kind, key)
+  }
+
+  clearTimer(timer: TimerId): void {
+    this.#host.clearTimer(timer)
+  }
+
+  /** Never called: every layer emits to its own {@link MountedLayer}. */
+  emit(): void {}
+
+  #add<L extends Layer, E extends LayerEvent>(
+    create: (emit: Handler) => L,
+    { listensTo = [] }: MountOptions = {},
+  ): MountedLayer<L, E> {
+    const mounted = new MountedLayer<L, E>(this, create)
+    for (const source of listensTo) (source as MountedLayer<Layer>).forwardTo(mounted.layer)
+    return mounted
+  }
+
+  #deliver(): void {
+    if (this.#isDelivering || this.#queue.length === 0) return
+    this.#isDelivering = true
+    while (this.#queue.length > 0) {
+      const handlers = this.#queue.shift() as readonly Handler[]
+      const event = this.#queue.shift() as LayerEvent
+      for (const handler of handlers) {
+        try {
+          handler(event)
+        } catch (error) {
+          rethrowLater(error)
+        }
+      }
+    }
+    this.#isDelivering = false
+  }
+}
+
+/** The part of a layer that receives events. */
+type Listener = Pick<Layer, 'eventTypes' | 'onEvent'>
+
+/** A layer with the recipients of its events: other layers at once, and plugins after the current input. */
+export class MountedLayer<L extends Layer, E extends LayerEvent = LayerEvent> implements Mounted<L, E> {
+  readonly layer: L
+  readonly #layers: Layers
+  #listeners: readonly Listener[] = []
+  #handlers: Map<string, readonly Handler[]> | undefined
+
+  constructor(layers: Layers, create: (emit: Handler) => L) {
+    this.#layers = layers
+    this.layer = create((event) => this.#dispatch(event))
+  }
+
+  on<T extends E['type']>(type: T, handler: (event: E & { readonly type: T }) => void): void {
+    this.#handlers ??= new Map()
+    this.#handlers.set(type, [...(this.#handlers.get(type) ?? []), handler as Handler])
+  }
+
+  /** Passes this layer's events to a listener, synchronously. */
+  forwardTo(listener: Listener): void {
+    this.#listeners = [...this.#listeners, listener]
+  }
+
+  /** Passes an event from the kernel to the layer, and then to the plugin. */
+  notify(event: LayerEvent): void {
+    if (wants(this.layer, event)) this.layer.onEvent(event)
+    this.report(event)
+  }
+
+  /** Passes an event to the plugin's handlers. */
+  report(event: LayerEvent): void {
+    const handlers = this.#handlers?.get(event.type)
+    if (handlers !== undefined) this.#layers.enqueue(handlers, event)
+  }
+
+  #dispatch(event: LayerEvent): void {
+    for (const listener of this.#listeners) if (wants(listener, event)) listener.onEvent(event)
+    this.report(event)
+  }
+}
+
+function wants({ eventTypes }: Listener, { type }: LayerEvent): boolean {
+  return eventTypes === undefined || eventTypes.includes(type)
+}

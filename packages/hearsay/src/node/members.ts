@@ -1,0 +1,179 @@
+import { DurationHistogram } from '../base/duration-histogram.ts'
+import { decodeTags } from '../codec/index.ts'
+import type { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
+import type { TransportEvent } from '../core/ports.ts'
+import type { SerfMember, SerfMemberEvent } from '../protocols/membership/serf/events.ts'
+import { LANES } from '../protocols/membership/serf/lanes.ts'
+import type { Member, MemberStatus, MembershipStats } from './api.ts'
+import type { MemberDirectory } from './directory.ts'
+import type { EventDispatcher } from './event-dispatcher.ts'
+import { formatInstance, readTrailer, withoutTrailer } from './metadata.ts'
+import type { PluginMembership } from './plugin.ts'
+
+type MembershipLayers = Pick<PluginMembership, 'swim' | 'serf'>
+
+/** The member list that applications see. Turns the events of the membership layers into the node's events. */
+export class Members {
+  readonly #layers: MembershipLayers
+  readonly #book: AddressBook
+  readonly #directory: MemberDirectory
+  readonly #events: EventDispatcher
+  /** The objects that the application has seen. Each is frozen and reused until its member changes. */
+  readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array }>()
+  readonly #roundTrips = new DurationHistogram()
+
+  constructor(layers: MembershipLayers, book: AddressBook, directory: MemberDirectory, events: EventDispatcher) {
+    this.#layers = layers
+    this.#book = book
+    this.#directory = directory
+    this.#events = events
+    const { swim, serf } = layers
+    for (const type of ['join', 'leave', 'fail', 'update', 'reap'] as const) serf.on(type, (e) => this.#onChange(e))
+    swim.on('member-suspected', ({ member, from }) => this.#emitAbout(member.node, 'suspect', { from }))
+    swim.on('member-refuted', ({ member }) => this.#emitAbout(member.node, 'refute', {}))
+    swim.on('name-conflict', ({ member, claimant }) => this.#onConflict(member.node, book.describe(claimant)))
+    swim.on('transport', (event) => this.#onTransport(event))
+    swim.on('self-refuted', ({ incarnation }) => events.dispatch({ type: 'selfRefute', incarnation }))
+    swim.on('health', ({ score }) => events.dispatch({ type: 'health', score }))
+    swim.on('probed', ({ rttMs }) => this.#roundTrips.add(rttMs))
+    swim.on('incompatible', ({ peer, reason }) => {
+      const message = `rejected a member list: ${reason}`
+      events.warn({ code: 'ERR_INCOMPATIBLE_VERSION', message, peer: book.describe(peer) })
+    })
+  }
+
+  /** Returns all members, including this node, sorted by name. */
+  all(): readonly Member[] {
+    const members = [...this.#layers.serf.layer.members()].map((row) => this.#toMember(row))
+    return members.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
+  }
+
+  find(name: string): Member | undefined {
+    const row = this.#layers.serf.layer.member(name)
+    return row === undefined ? undefined : this.#toMember(row)
+  }
+
+  peerOf(name: string): PeerId | undefined {
+    return this.#layers.serf.layer.member(name)?.peer
+  }
+
+  /** Returns the name of the member at an address. If there are several, a live one wins, and then the latest. */
+  nameOf(peer: PeerId): string | undefined {
+    let name = this.#directory.nameAt(peer)
+    if (name === undefined) for (const row of this.#layers.serf.layer.members()) if (row.peer === peer) name = row.node
+    return name
+  }
+
+  stats(): MembershipStats {
+    const swim = this.#layers.swim.layer
+    const { suspicions, refutations, probes, failedProbes } = swim.counters
+    return {
+      health: swim.health,
+      incarnation: swim.incarnation,
+      liveMembers: swim.liveCount,
+      knownMembers: swim.memberCount,
+      queuedBroadcasts: swim.queuedBroadcasts,
+      queues: {
+        members: swim.queuedIn(LANES.members),
+        intents: swim.queuedIn(LANES.intents),
+        queries: swim.queuedIn(LANES.queries),
+        events: swim.queuedIn(LANES.events),
+      },
+      clocks: this.#layers.serf.layer.clocks,
+      suspicions,
+      refutations,
+      probes,
+      failedProbes,
+      roundTrips: this.#roundTrips.stats,
+    }
+  }
+
+  #onChange({ type, member: row, previousPeer }: SerfMemberEvent): void {
+    if (type === 'reap') this.#release(row.node, row.peer)
+    else if (type === 'join' && previousPeer !== row.peer) {
+      this.#book.pin(row.peer) // so that the address book does not reuse the peer id
+      if (previousPeer !== undefined) this.#release(row.node, previousPeer)
+    }
+    const member = this.#toMember(row, this.#events.isObserved(type))
+    if (type === 'reap') this.#views.delete(member.name)
+    if (!member.self) this.#events.dispatch({ type, member })
+  }
+
+  #release(name: string, peer: PeerId): void {
+    this.#directory.forget(name, peer)
+    this.#book.unpin(peer)
+  }
+
+  #emitAbout(name: string, type: string, details: object): Member | undefined {
+    const member = this.find(name)
+    if (member !== undefined) this.#events.dispatch({ type, member, ...details })
+    return member
+  }
+
+  #onConflict(name: string, claimant: string): void {
+    if (this.#emitAbout(name, 'conflict', { claimant })?.self !== true) return
+    const advice =
+      'if that is a previous instance of this node, the name is reclaimed once it is declared failed; otherwise rename one of them'
+    const message = `${claimant} is also named ${name}: ${advice}`
+    this.#events.warn({ code: 'ERR_NAME_CONFLICT', message, peer: claimant })
+  }
+
+  #onTransport({ member: { node: name }, transport, isUp }: TransportEvent): void {
+    const member = this.#emitAbout(name, 'transport', { transport, isUp })
+    if (member === undefined || isUp) return
+    const [blocked, working] =
+      transport === 'datagram' ? ['datagrams (UDP)', 'streams (TCP)'] : ['streams (TCP)', 'datagrams (UDP)']
+    const message = `${blocked} do not reach ${name}, but ${working} do: check the firewalls in between`
+    this.#events.warn({ code: 'ERR_TRANSPORT_DOWN', message, peer: member.address })
+  }
+
+  /** @param isKept - Whether to keep a new object for reuse. Large clusters save memory if nobody has seen it. */
+  #toMember(row: SerfMember, isKept = true): Member {
+    const swim = this.#layers.swim.layer
+    const cached = this.#views.get(row.node)
+    const address = this.#book.describe(row.peer)
+    const live = swim.find(row.node)
+    const status: MemberStatus = row.status === 'alive' && live?.state === 'suspect' ? 'suspect' : row.status
+    const incarnation = live?.incarnation ?? row.incarnation
+    const transports = swim.transportsTo(row.peer)
+    const old = cached?.member
+    const isSame =
+      old !== undefined &&
+      cached?.meta === row.meta &&
+      old.status === status &&
+      old.address === address &&
+      old.incarnation === incarnation &&
+      old.statusLtime === row.statusLtime &&
+      old.versions === row.versions &&
+      old.transports.datagram === transports.datagram &&
+      old.transports.stream === transports.stream
+    if (isSame) return old
+    const trailer = readTrailer(row.meta)
+    const member: Member = Object.freeze({
+      name: row.node,
+      instance: trailer && formatInstance(trailer.instance),
+      address,
+      host: this.#book.hostOf(row.peer),
+      port: Number(address.slice(address.lastIndexOf(':') + 1)),
+      status,
+      tags: Object.freeze(readTags(row.meta)),
+      incarnation,
+      versions: row.versions,
+      statusLtime: row.statusLtime,
+      transports: Object.freeze(transports),
+      self: row.node === swim.node,
+    })
+    if (isKept || cached !== undefined) this.#views.set(row.node, { member, meta: row.meta })
+    return member
+  }
+}
+
+/** Decodes untrusted member metadata. Malformed metadata yields no tags. */
+function readTags(meta: Uint8Array): Record<string, string> {
+  try {
+    return decodeTags(withoutTrailer(meta))
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,104 @@
+import { hashText } from '../base/text-hash.ts'
+import { VarintReader, writeVarint } from '../base/varint.ts'
+import { badOption } from '../base/errors.ts'
+import { FIRST_APPLICATION_PROTOCOL, type Protocol } from '../core/protocol.ts'
+
+/**
+ * A hearsay node appends a trailer to its memberlist metadata, after Serf's tags. Serf, Consul and Nomad decode the tags
+ * and ignore the rest, but gossip all of it. See docs/reference/wire.md.
+ */
+const MAGIC = [0x68, 0xc1] as const
+const INSTANCE_BYTES = 6
+/** The length byte and the magic. */
+const FOOTER_BYTES = 3
+const MAX_BODY_BYTES = 255
+
+/** The contents of a trailer. */
+export interface Trailer {
+  readonly instance: number
+  /** The encoded list of protocols, as a view of the metadata. Decode it with {@link readProtocols}. */
+  readonly protocols: Uint8Array
+}
+
+/** The versions of a protocol that a member speaks. */
+export interface ProtocolSupport {
+  readonly version: number
+  readonly minVersion: number
+  /** Detects two applications that picked the same id. 0 for hearsay's own protocols. */
+  readonly nameHash: number
+}
+
+/** Returns the versions of a protocol that this node speaks. */
+export function supportOf({ id, name, version, minVersion = version }: Protocol): ProtocolSupport {
+  return { version, minVersion, nameHash: id < FIRST_APPLICATION_PROTOCOL ? 0 : hashText(name) & 0xffff }
+}
+
+/**
+ * Encodes a node's trailer.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if there are too many protocols.
+ */
+export function writeTrailer(instance: number, protocols: readonly Protocol[]): Uint8Array {
+  const bytes = new Uint8Array(INSTANCE_BYTES + 8 * protocols.length + FOOTER_BYTES)
+  for (let i = 0; i < INSTANCE_BYTES; i++) bytes[i] = Math.floor(instance / 256 ** (INSTANCE_BYTES - 1 - i)) % 256
+  let length = INSTANCE_BYTES
+  for (const protocol of protocols) {
+    const { version, minVersion, nameHash } = supportOf(protocol)
+    const hasRange = minVersion !== version
+    length = writeVarint(2 * protocol.id + Number(hasRange), bytes, length)
+    bytes[length++] = version
+    if (hasRange) bytes[length++] = minVersion
+    if (protocol.id < FIRST_APPLICATION_PROTOCOL) continue
+    bytes[length++] = nameHash >> 8
+    bytes[length++] = nameHash & 255
+  }
+  if (length > MAX_BODY_BYTES) {
+    const message = `${protocols.length} protocols are too many to advertise: install fewer plugins`
+    throw badOption(message)
+  }
+  bytes.set([length, ...MAGIC], length)
+  return bytes.slice(0, length + FOOTER_BYTES)
+}
+
+/** Returns the trailer of a member's metadata, or `undefined` if the member is not a hearsay node. */
+export function readTrailer(meta: Uint8Array): Trailer | undefined {
+  const start = trailerStart(meta)
+  if (start === meta.length) return undefined
+  let instance = 0
+  for (let i = 0; i < INSTANCE_BYTES; i++) instance = instance * 256 + (meta[start + i] as number)
+  return instance === 0 ? undefined : { instance, protocols: meta.subarray(start + INSTANCE_BYTES, -FOOTER_BYTES) }
+}
+
+/** Returns the metadata without its trailer. */
+export function withoutTrailer(meta: Uint8Array): Uint8Array {
+  return meta.subarray(0, trailerStart(meta))
+}
+
+/** Decodes a list of protocols by id. A malformed entry ends the list. */
+export function readProtocols(bytes: Uint8Array): Map<number, ProtocolSupport> {
+  const protocols = new Map<number, ProtocolSupport>()
+  const reader = new VarintReader(bytes)
+  while (!reader.isAtEnd) {
+    const head = reader.next()
+    const id = Math.floor(head / 2)
+    const versions = Number.isNaN(head) ? undefined : reader.take(1 + (head % 2))
+    const hash = reader.take(id < FIRST_APPLICATION_PROTOCOL ? 0 : 2)
+    if (versions === undefined || hash === undefined) break
+    const [version = 0, minVersion = version] = versions
+    protocols.set(id, { version, minVersion, nameHash: 256 * (hash[0] ?? 0) + (hash[1] ?? 0) })
+  }
+  return protocols
+}
+
+/** Formats an instance id as 12 hexadecimal digits. */
+export function formatInstance(instance: number): string {
+  const half = (bits: number): string => bits.toString(16).padStart(INSTANCE_BYTES, '0')
+  return half(Math.floor(instance / 2 ** 24)) + half(instance & 0xffffff) // much faster than one 48-bit number
+}
+
+/** Returns the offset of the trailer, or the length of the metadata if there is none. */
+function trailerStart(meta: Uint8Array): number {
+  const end = meta.length - FOOTER_BYTES
+  const length = meta[end] ?? 0
+  const hasTrailer = meta[end + 1] === MAGIC[0] && meta[end + 2] === MAGIC[1] && length >= INSTANCE_BYTES
+  return hasTrailer && length <= end ? end - length : meta.length
+}

@@ -1,0 +1,140 @@
+import { badOption, errorMessage, HearsayError, type NodeWarning } from '../base/errors.ts'
+import type { Host } from '../host/host.ts'
+import type { Finding } from '../transport/ports.ts'
+import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
+
+/** The part of a plugin's context that is the same for all plugins of a node. */
+export type SharedContext = Omit<PluginContext<PluginEvent>, 'use' | 'hook' | 'stats' | 'diagnose'>
+
+type Phase = Parameters<PluginContext['hook']>[0]
+
+interface Hook {
+  readonly plugin: string
+  readonly phase: Phase
+  readonly action: () => void | Promise<void>
+}
+
+/** How long all the hooks of a phase may take together, in milliseconds. */
+const HOOK_TIMEOUTS_MS = { leave: 5000, close: 30_000 } as const
+
+/** Installs a node's plugins, and collects their hooks, statistics and findings. */
+export class PluginRegistry {
+  readonly #shared: SharedContext
+  readonly #configured: ReadonlyMap<string, AnyPlugin>
+  /** The API of each plugin by name, or `undefined` while its `setup` is running. */
+  readonly #installed = new Map<string, object | undefined>()
+  /** Ordered so that a plugin's hooks follow those of the plugins it uses. */
+  readonly #hooks: Hook[] = []
+  readonly #stats: (() => object)[] = []
+  readonly #checks: (() => readonly Finding[])[] = []
+
+  /** @param plugins - If several have the same name, the last one is installed. */
+  constructor(shared: SharedContext, plugins: readonly AnyPlugin[]) {
+    this.#shared = shared
+    this.#configured = new Map(plugins.map((plugin) => [plugin.name, plugin]))
+  }
+
+  installAll(): void {
+    for (const plugin of this.#configured.values()) this.#use(plugin)
+  }
+
+  stats(): object {
+    return Object.assign({}, ...this.#stats.map((collect) => collect())) as object
+  }
+
+  findings(): Finding[] {
+    return this.#checks.flatMap((check) => check())
+  }
+
+  /** Runs the start hooks in order. Rejects if one fails. */
+  async start(): Promise<void> {
+    for (const { phase, action } of this.#hooks) if (phase === 'start') await action()
+  }
+
+  /** Runs the hooks of a phase in reverse order. A hook that fails or is too slow causes a warning. */
+  async stop(phase: 'leave' | 'close'): Promise<void> {
+    const { host, warn } = this.#shared
+    const deadline = host.now() + HOOK_TIMEOUTS_MS[phase]
+    for (const hook of this.#hooks.filter((other) => other.phase === phase).reverse()) {
+      try {
+        const result = hook.action()
+        if (result !== undefined) await withTimeout(host, result, deadline - host.now())
+      } catch (error) {
+        warn(hookWarning(hook, error))
+      }
+    }
+  }
+
+  #use(requested: AnyPlugin): object {
+    const plugin = this.#configured.get(requested.name) ?? requested
+    const { name } = plugin
+    const known = this.#installed.get(name)
+    if (known !== undefined) return known
+    if (this.#installed.has(name)) throw badPlugin(name, 'uses itself, directly or through another plugin')
+    this.#installed.set(name, undefined)
+    const hooks: Hook[] = []
+    let api: unknown
+    try {
+      api = plugin.setup(this.#contextFor(name, hooks) as never) ?? {}
+    } finally {
+      this.#hooks.push(...hooks) // even after a failure, so that the close hooks release what it has opened
+    }
+    if (typeof api !== 'object' || api === null || 'then' in api)
+      throw badPlugin(name, 'must return an object from setup, synchronously: use a start hook for asynchronous work')
+    this.#installed.set(name, api)
+    if (plugin.isInternal !== true) this.#extendNode(name, api)
+    return api
+  }
+
+  #contextFor(name: string, hooks: Hook[]): PluginContext<PluginEvent> {
+    return {
+      ...this.#shared,
+      use: (other) => this.#use(other) as never,
+      hook: (phase, action) => {
+        if (this.#installed.get(name) !== undefined) throw badPlugin(name, 'must register its hooks during setup')
+        if (phase !== 'start' && !Object.hasOwn(HOOK_TIMEOUTS_MS, phase))
+          throw badPlugin(name, `has a hook for "${phase}", but the phases are "start", "leave" and "close"`)
+        hooks.push({ plugin: name, phase, action })
+      },
+      stats: (collect) => void this.#stats.push(collect),
+      diagnose: (check) => void this.#checks.push(check),
+    }
+  }
+
+  /** Copies descriptors rather than values, so that getters keep working. */
+  #extendNode(name: string, api: object): void {
+    const { node } = this.#shared
+    if (!isPlainObject(api))
+      throw badPlugin(name, 'must return a plain object from setup: put an instance in a property, as in { cache }')
+    const descriptors = Object.getOwnPropertyDescriptors(api)
+    for (const [key, descriptor] of Object.entries(descriptors)) {
+      if (key in node) throw badPlugin(name, `adds "${key}", which the node already has: rename it`)
+      Object.defineProperty(node, key, { ...descriptor, enumerable: false })
+    }
+  }
+}
+
+/** Also true for an object literal from another realm. */
+function isPlainObject(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+function withTimeout(host: Host, work: Promise<void>, timeoutMs: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const cancel = host.schedule(Math.max(0, timeoutMs), () => reject(new Error('it did not finish in time')))
+    void Promise.resolve(work).then(resolve, reject).finally(cancel)
+  })
+}
+
+function hookWarning({ plugin, phase }: Hook, error: unknown): NodeWarning {
+  return {
+    code: 'ERR_PLUGIN_HOOK',
+    message: `the ${phase} hook of plugin "${plugin}" failed: ${errorMessage(error)}`,
+    peer: plugin,
+  }
+}
+
+function badPlugin(name: string, problem: string): HearsayError {
+  return badOption(`plugin "${name}" ${problem}`)
+}

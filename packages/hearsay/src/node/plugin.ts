@@ -1,0 +1,210 @@
+import type { NodeWarning } from '../base/errors.ts'
+import type { Env, PeerId } from '../core/env.ts'
+import type { ConnectionLostEvent, LayerEvent, RuntimeEvent } from '../core/event.ts'
+import type { Addresses } from '../core/fields.ts'
+import type { Layer } from '../core/layer.ts'
+import type { Message } from '../core/message.ts'
+import type { MemberGoneEvent, MemberJoinedEvent, MembershipEvent, MemberUpdatedEvent, Peers } from '../core/ports.ts'
+import type { Protocol } from '../core/protocol.ts'
+import type { Host } from '../host/host.ts'
+import type { SeedSource } from '../host/seed-source.ts'
+import type { SerfEvent } from '../protocols/membership/serf/events.ts'
+import type { Serf } from '../protocols/membership/serf/serf.ts'
+import type { Swim } from '../protocols/membership/swim/swim.ts'
+import type { Keyring } from '../transport/keyring.ts'
+import type { DrainOptions, Finding } from '../transport/ports.ts'
+import type { BaseNodeEvent } from './api.ts'
+import type { BaseNode } from './base-node.ts'
+import type { NodeSettings } from './settings.ts'
+
+/**
+ * A feature of a node. All of hearsay's own features are plugins, and use the same interface as yours.
+ *
+ * One plugin object can be installed on many nodes, so keep each node's state inside `setup`.
+ *
+ * @typeParam Api - The properties and methods that the plugin adds to the node.
+ * @typeParam E - The events that the plugin adds to the node.
+ * @typeParam Stats - The fields that the plugin adds to `node.stats()`.
+ * @example
+ * const uptime: Plugin<{ uptimeMs(): number }> = {
+ *   name: 'uptime',
+ *   setup({ host }) {
+ *     const startedAt = host.now()
+ *     return { uptimeMs: () => host.now() - startedAt }
+ *   },
+ * }
+ * const node = await createNode({ plugins: [uptime] })
+ * console.log(node.uptimeMs())
+ */
+export interface Plugin<Api extends object = object, E extends PluginEvent = never, Stats extends object = object> {
+  /** Unique among a node's plugins, including the default ones. */
+  readonly name: string
+  /** Set it to install this plugin in place of the default plugin of the same name. Default: `false`. */
+  readonly replacesDefault?: boolean
+  /**
+   * True for a plugin that only serves other plugins, through {@link PluginContext.use}. Its API is not added to the
+   * node.
+   */
+  readonly isInternal?: boolean
+  /** Called once per node, before the node starts. If it throws, the node is closed and `createNode` rejects. */
+  setup(context: PluginContext<E, Stats>): Api
+}
+
+/** Any plugin, whatever it adds to the node. */
+export interface AnyPlugin {
+  readonly name: string
+  readonly replacesDefault?: boolean
+  readonly isInternal?: boolean
+  setup(context: never): object
+}
+
+/**
+ * An event that a plugin adds to the node: a `type` and exactly one other property, such as `{ type: 'tick', count: 3 }`.
+ * `node.on('tick', …)` receives the value of that property, and `node.events()` yields the whole event with its time.
+ */
+export interface PluginEvent {
+  readonly type: string
+}
+
+/** Everything that a plugin can use. Mount layers and register hooks during `setup`; the rest works at any time. */
+export interface PluginContext<E extends PluginEvent = never, Stats extends object = object> {
+  /** The node, without the additions of plugins. */
+  readonly node: BaseNode
+  /** The node's validated options. */
+  readonly settings: NodeSettings
+  /** The clock, timers, randomness and disk. */
+  readonly host: Host
+  readonly membership: PluginMembership
+  /** The cluster's keys, or `undefined` if the cluster is not encrypted. */
+  readonly keyring: Keyring | undefined
+  /**
+   * Adds a protocol to the node. Its layer receives messages only from live members that speak the protocol, and a
+   * `member-joined` or `member-gone` event when such a member appears or disappears. A restart causes both.
+   *
+   * @param create - Creates the layer. `peers` is the current set of those members.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if another plugin has mounted the same protocol id.
+   */
+  mount<M extends Message, Ev extends LayerEvent, L extends Layer<M>>(
+    protocol: Protocol<M, Ev>,
+    create: (env: Env<M, Ev>, peers: ProtocolPeers) => L,
+    options?: MountOptions,
+  ): MountedProtocol<L, Ev>
+  /** Adds a layer that has no protocol of its own: it only uses timers, events and other layers. */
+  mountLocal<L extends Layer, Ev extends LayerEvent = never>(
+    create: (env: Env<Message, Ev>) => L,
+    options?: MountOptions,
+  ): Mounted<L, Ev>
+  /**
+   * Returns the API of another plugin, installing it first if necessary. If the node is configured with a plugin of the
+   * same name, that one is used, with its options.
+   */
+  use<P extends AnyPlugin>(plugin: P): ReturnType<P['setup']>
+  /**
+   * Calls into a layer, and then delivers the events that the layer emitted. Wrap every call that makes a layer send,
+   * emit or set a timer.
+   */
+  run<T>(action: () => T): T
+  /**
+   * Registers an action for a phase of the node's life. The node waits for a returned promise.
+   *
+   * - `start`: the layers have started, and `createNode` has not resolved yet. A rejection makes it fail.
+   * - `leave`: `leave()` was called, and the cluster has not been told yet. The node waits at most 5 seconds.
+   * - `close`: the network is closed. Release resources and reject pending promises.
+   *
+   * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
+   */
+  hook(phase: 'start' | 'leave' | 'close', action: () => void | Promise<void>): void
+  /** Emits an event on the node. An exception in a listener does not reach the caller. */
+  emit(event: E): void
+  /** Adds a listener for all of the node's events, as `node.events()` yields them. Applications cannot remove it. */
+  onEvent(listener: (event: BaseNodeEvent) => void): void
+  /** Logs and emits a `warning`, at most once a minute per code and peer. */
+  warn(warning: NodeWarning): void
+  /** Counts a discarded message in `stats().dropped`, under its code. */
+  countDrop(code: string): void
+  /** Registers the source of this plugin's fields in `node.stats()`. */
+  stats(collect: () => Stats): void
+  /** Registers a check for lasting problems, which `node.findings()` and `hearsay doctor` report. */
+  diagnose(check: () => readonly Finding[]): void
+  /** @throws {HearsayError} `ERR_CLOSED` if the node is closed or closing. */
+  assertOpen(): void
+}
+
+/**
+ * The events that a node passes to the layer of a protocol with the messages `M`.
+ *
+ * @example
+ * function onEvent(event: ProtocolEvent): void {
+ *   if (event.type === 'member-gone') console.log(`${event.member.node} is gone`)
+ * }
+ */
+export type ProtocolEvent<M extends Message = Message> =
+  | MemberJoinedEvent
+  | MemberUpdatedEvent
+  | MemberGoneEvent
+  | RuntimeEvent<M>
+
+/** Options for {@link PluginContext.mount}. */
+export interface MountOptions {
+  /** Layers whose events are passed to the new layer's `onEvent`, synchronously. Default: none. */
+  readonly listensTo?: readonly Pick<Mounted<unknown, never>, 'layer'>[]
+}
+
+/** A layer that has been added to a node. */
+export interface Mounted<L, E extends LayerEvent> {
+  readonly layer: L
+  /** Adds a handler for one type of event. It is called after the layer has returned, so it may call the layer. */
+  on<T extends E['type']>(type: T, handler: (event: E & { readonly type: T }) => void): void
+}
+
+/** A protocol's layer that has been added to a node. */
+export interface MountedProtocol<L, E extends LayerEvent>
+  extends Mounted<L, E | MemberJoinedEvent | MemberGoneEvent | ConnectionLostEvent> {
+  readonly peers: ProtocolPeers
+  /**
+   * Resolves when the protocol's send queues have room, or after `swim.streamTimeoutMs` at most. Await it after each
+   * message of a burst: a queue that is full drops messages. It never rejects.
+   *
+   * It waits for a slow peer, but not for one that has failed. Without `to`, it also stops waiting for a peer that has
+   * read nothing for about a second (a tenth of `swim.streamTimeoutMs`, if that is longer), and ignores that peer until it
+   * has handled a message again. Meanwhile, messages that do not fit in that peer's queue are reported as `undeliverable`.
+   */
+  drained(options?: DrainOptions): Promise<void>
+}
+
+/** The other live members that speak a compatible version of a protocol. */
+export interface ProtocolPeers extends Peers {
+  /** Returns the highest version that both this node and a peer speak, or `undefined` if there is none. */
+  versionOf(peer: PeerId): number | undefined
+}
+
+/** The node's membership protocols, and the mapping between member names and the peer ids that layers use. */
+export interface PluginMembership {
+  /** This node's peer id. */
+  readonly self: PeerId
+  /** The failure detector. It sees all members, including Serf and memberlist agents. */
+  readonly swim: Mounted<Swim, MembershipEvent>
+  /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
+  readonly serf: Mounted<Serf, SerfEvent>
+  /** Converts peer ids for codecs. */
+  readonly addresses: Addresses
+  /** The configured seeds, as sources of addresses. */
+  readonly seeds: readonly SeedSource[]
+  /** Returns the name of the member, in any state, that has a peer id. */
+  nameOf(peer: PeerId): string | undefined
+  /** Returns the peer id of a member in any state, including this node. */
+  peerOf(name: string): PeerId | undefined
+  /** Returns a peer's address as `host:port`. */
+  addressOf(peer: PeerId): string
+  /** Resolves a host name or numeric address to peer ids. Rejects if the lookup fails. */
+  resolve(host: string, port: number): Promise<readonly PeerId[]>
+  /**
+   * Adds addresses that the node tries along with its seeds. On its first join, the node then also receives the user
+   * events that it missed. Call it during `setup`.
+   * @param next - Returns the `host:port` addresses for one attempt, given those of the live members (`undefined` while
+   *   the node is alone).
+   */
+  addSeeds(next: (live: ReadonlySet<string> | undefined) => readonly string[]): void
+  /** Sends to a peer with an older key instead of the primary key. `undefined` restores the default. */
+  setPeerKey(peer: PeerId, key: Uint8Array | undefined): void
+}

@@ -1,0 +1,142 @@
+import { badOption, HearsayError } from '../base/errors.ts'
+import { utf8Length } from '../base/utf8.ts'
+import { encodeTags } from '../codec/index.ts'
+import { SERF_DEFAULTS, type SerfOptions } from '../protocols/membership/serf/options.ts'
+import { swimOptions, type SwimOptions } from '../protocols/membership/swim/options.ts'
+import { type KeyInput, parseKey } from '../transport/keyring.ts'
+import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
+import { type OptionTypes, unknownNameMessage } from './option-types.ts'
+
+/** memberlist's limit on a node's metadata, in bytes. */
+const MAX_TAG_BYTES = 512
+/** Every push-pull exchange carries the whole event buffer, at one byte per empty slot. Serf uses 512 slots. */
+const MAX_EVENT_BUFFER = 65_536
+/** The default port of memberlist and Serf. */
+export const DEFAULT_PORT = 7946
+
+/** All values of {@link Dialect}. */
+export const DIALECTS: readonly Dialect[] = ['serf', 'memberlist', 'alertmanager']
+
+/** The validated options of the kernel, with all defaults applied. */
+export interface NodeSettings {
+  readonly name: string
+  /** The seeds as configured. */
+  readonly join: readonly string[]
+  /** The tags that the node started with. */
+  readonly tags: Readonly<Record<string, string>>
+  /** The keys from the `key` option. Empty if a plugin loads them, and undefined if the cluster is not encrypted. */
+  readonly keys: readonly Uint8Array[] | undefined
+  readonly label: string | undefined
+  readonly dialect: Dialect
+  readonly compress: boolean
+  readonly swim: SwimOptions
+  readonly serf: SerfOptions
+  readonly signal: AbortSignal | undefined
+  readonly logger: Logger | undefined
+}
+
+/** The JavaScript types of the kernel's options. */
+export const BASE_OPTION_TYPES: OptionTypes<BaseNodeOptions> = {
+  name: ['string'],
+  join: ['string', 'array'],
+  tags: ['object'],
+  key: ['string', 'object', 'array'],
+  label: ['string'],
+  profile: ['string'],
+  swim: ['object'],
+  serf: ['object'],
+  dialect: ['string'],
+  compress: ['boolean'],
+  signal: ['object'],
+  logger: ['object'],
+}
+
+/**
+ * Validates the kernel's options and applies the defaults.
+ *
+ * @throws {HearsayError} If an option is invalid.
+ * @throws {OptionError} If a setting in `swim` is invalid.
+ */
+export function nodeSettings(options: BaseNodeOptions, defaultName: string): NodeSettings {
+  const dialect = checkDialect(options.dialect)
+  const tags = { ...options.tags }
+  packTags(tags)
+  return {
+    name: checkName(options.name ?? defaultName),
+    join: seedList(options.join),
+    tags,
+    keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
+    label: checkLabel(options.label),
+    dialect,
+    compress: options.compress ?? true,
+    swim: swimOptions(options.profile, options.swim),
+    serf: { ...SERF_DEFAULTS, ...checkSerf(options.serf ?? {}), enabled: dialect === 'serf' },
+    signal: options.signal,
+    logger: options.logger,
+  }
+}
+
+/**
+ * Encodes tags in their wire format.
+ *
+ * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above the limit; `ERR_BAD_OPTION` if a value is not a string.
+ */
+export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
+  for (const [key, value] of Object.entries(tags)) {
+    if (typeof value !== 'string') throw badOption(`tag "${key}" must be a string, got ${typeof value}`)
+  }
+  const meta = encodeTags(tags)
+  if (meta.length > MAX_TAG_BYTES) {
+    const advice = 'shorten them, or keep large data elsewhere'
+    throw new HearsayError(
+      'ERR_TAGS_TOO_LARGE',
+      `tags are ${meta.length} bytes, the limit is ${MAX_TAG_BYTES}: ${advice}`,
+    )
+  }
+  return meta
+}
+
+function checkName(name: string): string {
+  const length = utf8Length(name)
+  if (length < 1 || length > 128) throw badOption(`name is ${length} bytes, but must be 1 to 128`)
+  return name
+}
+
+function checkLabel(label: string | undefined): string | undefined {
+  if (label === undefined || label === '') return undefined
+  if (utf8Length(label) > 255) throw badOption(`label is ${utf8Length(label)} bytes, but must be at most 255`)
+  return label
+}
+
+function checkDialect(dialect: Dialect = 'serf'): Dialect {
+  if (DIALECTS.includes(dialect)) return dialect
+  throw badOption(`dialect is "${dialect}", but must be "serf", "memberlist" or "alertmanager"`)
+}
+
+function checkSerf(options: Partial<SerfOptions>): Partial<SerfOptions> {
+  for (const [key, value] of Object.entries(options)) {
+    if (!Object.hasOwn(SERF_DEFAULTS, key))
+      throw badOption(unknownNameMessage('serf option', key, Object.keys(SERF_DEFAULTS)))
+    const known = SERF_DEFAULTS[key as keyof SerfOptions]
+    if (typeof value !== typeof known) throw badOption(`serf.${key} is ${String(value)}, but must be a ${typeof known}`)
+    if (typeof value === 'number' && !(value >= 1)) throw badOption(`serf.${key} is ${value}, but must be at least 1`)
+  }
+  const { eventBuffer = SERF_DEFAULTS.eventBuffer } = options
+  if (!Number.isInteger(eventBuffer) || eventBuffer > MAX_EVENT_BUFFER) {
+    throw badOption(`serf.eventBuffer is ${eventBuffer}, but must be an integer of at most ${MAX_EVENT_BUFFER}`)
+  }
+  return options
+}
+
+function seedList(join: BaseNodeOptions['join']): readonly string[] {
+  if (join === undefined) return []
+  if (typeof join === 'string') return [join]
+  if (join.every((seed: unknown) => typeof seed === 'string')) return join
+  throw badOption('every seed in "join" must be a string, such as "10.0.0.1:7946"')
+}
+
+function keyList(key: NonNullable<BaseNodeOptions['key']>): readonly KeyInput[] {
+  const keys = Array.isArray(key) ? key : [key]
+  if (keys.length === 0) throw new HearsayError('ERR_BAD_KEY', 'key is an empty list; omit it to disable encryption')
+  return keys as readonly KeyInput[]
+}

@@ -1,0 +1,404 @@
+import { EventEmitter } from 'events'
+import { parseAddress } from '../base/address.ts'
+import { assertNotAborted, badOption, HearsayError } from '../base/errors.ts'
+import { Addresses } from '../codec/memberlist/addresses.ts'
+import type { Env, PeerId } from '../core/env.ts'
+import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
+import type { Layer } from '../core/layer.ts'
+import type { MembershipEvent, MemberView } from '../core/ports.ts'
+import type { Protocol } from '../core/protocol.ts'
+import type { NodeHost } from '../host/host.ts'
+import { Serf } from '../protocols/membership/serf/serf.ts'
+import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { Swim } from '../protocols/membership/swim/swim.ts'
+import { BARE_VERSIONS, SERF_VERSIONS } from '../protocols/membership/swim/versions.ts'
+import { Keyring } from '../transport/keyring.ts'
+import type { Directory, DrainOptions, Finding, TransportListener } from '../transport/ports.ts'
+import { NodeTransport } from '../transport/transport.ts'
+import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
+import type { BaseNode } from './base-node.ts'
+import { MemberDirectory } from './directory.ts'
+import { EventDispatcher } from './event-dispatcher.ts'
+import type { EventStream, EventStreamOptions } from './event-stream.ts'
+import { Joiner, type JoinOptions } from './joiner.ts'
+import { Layers, type MountedLayer } from './layers.ts'
+import { Members } from './members.ts'
+import { formatInstance, readTrailer, writeTrailer } from './metadata.ts'
+import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
+import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
+import { Rejoiner } from './rejoiner.ts'
+import { Seeds } from './seeds.ts'
+import { DEFAULT_PORT, type NodeSettings, packTags } from './settings.ts'
+
+/** The time limit for gossiping a graceful leave: two broadcasts and their propagation, plus a margin. */
+const LEAVE_TIMEOUT_MS = 15_000
+
+/** Everything that determines a node, apart from its host. */
+export interface NodePlan {
+  readonly settings: NodeSettings
+  readonly plugins: readonly AnyPlugin[]
+}
+
+/**
+ * Assembles a node on a host, and starts it. The node owns the host from then on, even if it fails to start.
+ *
+ * @throws {HearsayError} `ERR_ABORTED`, or any error from a plugin's `setup` or start hook.
+ */
+export function startNode(host: NodeHost, plan: NodePlan): Promise<BaseNode> {
+  return HearsayNode.start(host, plan)
+}
+
+/** The kernel: a node's lifecycle and membership. Plugins add everything else. */
+class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
+  readonly ready: Promise<void>
+  readonly #host: NodeHost
+  readonly #settings: NodeSettings
+  readonly #instance: number
+  readonly #keyring: Keyring | undefined
+  readonly #protocols = new Map<number, Protocol>()
+  readonly #mounted: MountedLayer<Layer>[] = []
+  readonly #transport: NodeTransport
+  readonly #layers: Layers
+  readonly #swim: MountedLayer<Swim, MembershipEvent>
+  readonly #serf: PluginMembership['serf']
+  readonly #directory: MemberDirectory
+  readonly #members: Members
+  readonly #events: EventDispatcher
+  readonly #joiner: Joiner
+  readonly #seeds: Seeds
+  readonly #rejoiner: Rejoiner
+  readonly #plugins: PluginRegistry
+  readonly #onAbort = (): void => void this.close()
+  #tags: Readonly<Record<string, string>>
+  /** Set once the plugins are installed, because it lists their protocols. */
+  #trailer: Uint8Array | undefined
+  #seedsTried: Promise<void> = Promise.resolve()
+  #resolveReady: () => void = () => {}
+  #resolveLeft: () => void = () => {}
+  #leaving: Promise<void> | undefined
+  #closing: Promise<void> | undefined
+
+  static async start(host: NodeHost, plan: NodePlan): Promise<HearsayNode> {
+    let node: HearsayNode | undefined
+    try {
+      node = new HearsayNode(host, plan)
+      await node.#start()
+      return node
+    } catch (error) {
+      await (node?.close() ?? host.stop().finally(() => host.close()))
+      throw error
+    }
+  }
+
+  private constructor(host: NodeHost, { settings, plugins }: NodePlan) {
+    super()
+    const { name, label, compress, dialect } = settings
+    this.#host = host
+    this.#settings = settings
+    this.#tags = settings.tags
+    this.#instance = host.crypto.randomBytes(6).reduce((id, byte) => id * 256 + byte, 0) || 1
+    this.#keyring = settings.keys && new Keyring(settings.keys, host)
+    this.#events = new EventDispatcher(
+      this,
+      () => host.wallClock(),
+      settings.logger,
+      (action) => this.#layers.enqueue([action], { type: 'warning' }),
+    )
+    this.#transport = new NodeTransport({
+      ...{ host, keyring: this.#keyring, label, compress, protocols: this.#protocols },
+      dialect: dialect === 'serf' ? 'serf' : 'memberlist', // Alertmanager messages are decoded above the codec
+      timeoutMs: settings.swim.streamTimeoutMs,
+      directory: this.#transportDirectory(),
+      listener: this.#transportListener(),
+    })
+    this.#layers = new Layers(host, this.#transport)
+    const identity = { node: name, versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS }
+    this.#swim = this.#layers.add(SWIM_TAGS, (env) => new Swim(env, settings.swim, identity))
+    const swim = this.#swim.layer
+    this.#serf = this.#layers.add(SERF_TAGS, (env) => new Serf(env, swim, settings.serf), { listensTo: [this.#swim] })
+    this.#directory = this.#createDirectory()
+    this.#members = new Members(
+      { swim: this.#swim, serf: this.#serf },
+      host.network.book,
+      this.#directory,
+      this.#events,
+    )
+    this.#joiner = new Joiner(host, (peer, replay) => this.#layers.run(() => this.#serf.layer.join(peer, replay)))
+    this.#seeds = new Seeds(settings.join, host, swim, this.#joiner, (warning) => this.#events.warn(warning))
+    this.#rejoiner = new Rejoiner(this.#seeds, () => this.#resolveReady())
+    this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
+    this.ready = new Promise((resolve) => {
+      this.#resolveReady = resolve
+    })
+    this.#swim.on('joined', ({ peer }) => this.#joiner.settle(peer, undefined))
+    this.#swim.on('join-failed', ({ peer, reason }) => this.#joiner.settle(peer, reason))
+    this.#swim.on('name-conflict', ({ member }) => {
+      if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
+    })
+    swim.onProbedAlone((prober) => this.#seeds.joinProber(prober))
+    this.#serf.on('leave-done', () => this.#resolveLeft())
+  }
+
+  get name(): string {
+    return this.#settings.name
+  }
+
+  get instance(): string {
+    return formatInstance(this.#instance)
+  }
+
+  get address(): string {
+    const { book, self } = this.#host.network
+    return book.describe(self)
+  }
+
+  get incarnation(): number {
+    return this.#swim.layer.incarnation
+  }
+
+  get health(): number {
+    return this.#swim.layer.health
+  }
+
+  get isClosed(): boolean {
+    return this.#closing !== undefined
+  }
+
+  get seedsTried(): Promise<void> {
+    return this.#seedsTried
+  }
+
+  get tags(): Readonly<Record<string, string>> {
+    return this.#tags
+  }
+
+  setTags(tags: Readonly<Record<string, string>>): void {
+    this.#assertOpen()
+    const meta = this.#metadata(tags)
+    this.#tags = { ...tags }
+    this.#layers.run(() => this.#swim.layer.setMeta(meta))
+  }
+
+  members(): readonly Member[] {
+    return this.#members.all()
+  }
+
+  member(name: string): Member | undefined {
+    return this.#members.find(name)
+  }
+
+  protocols(): readonly ProtocolStatus[] {
+    return this.#directory.status()
+  }
+
+  async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
+    this.#assertOpen()
+    const hosts = (typeof addresses === 'string' ? [addresses] : addresses).map((a) => parseAddress(a, DEFAULT_PORT))
+    return this.#joiner.joinHosts(hosts, options)
+  }
+
+  events(options: EventStreamOptions<BaseNodeEvent> = {}): EventStream<BaseNodeEvent> {
+    const stream = this.#events.stream(options)
+    if (this.isClosed) stream.end()
+    return stream
+  }
+
+  stats(): BaseNodeStats {
+    const eventLoopLagMs = this.#host.lagMs
+    return { ...this.#plugins.stats(), ...this.#transport.stats(), ...this.#members.stats(), eventLoopLagMs }
+  }
+
+  findings(): readonly Finding[] {
+    return [...this.#directory.findings(), ...this.#transport.findings(), ...this.#plugins.findings()]
+  }
+
+  leave(): Promise<void> {
+    this.#leaving ??= this.#leave()
+    return this.#leaving
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.leave()
+  }
+
+  async #start(): Promise<void> {
+    const { signal, join } = this.#settings
+    const { stack } = this.#layers
+    this.#plugins.installAll()
+    this.#trailer = writeTrailer(this.#instance, [...this.#protocols.values()])
+    this.#swim.layer.setMeta(this.#metadata(this.#tags))
+    await this.#seeds.load()
+    this.#host.network.book.pin(this.#host.network.self)
+    this.#host.start({
+      onTimer: (kind, key) => this.#layers.handle(() => stack.onTimer(kind, key)),
+      onLag: (ms) => this.#onRuntimeEvent({ type: 'lag', ms }),
+    })
+    this.#layers.run(() => {
+      this.#transport.start()
+      stack.start()
+    })
+    await this.#plugins.start()
+    assertNotAborted(signal) // it may have been aborted in the meantime
+    signal?.addEventListener('abort', this.#onAbort, { once: true })
+    this.#seeds.announce()
+    if (!this.#seeds.isEmpty) this.#seedsTried = this.#rejoiner.start()
+    if (join.length === 0) void this.#seedsTried.then(this.#resolveReady)
+  }
+
+  async #leave(): Promise<void> {
+    if (this.isClosed) return this.close()
+    this.#rejoiner.stop()
+    await this.#plugins.stop('leave')
+    if (this.#closing === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#resolveLeft = resolve
+        this.#host.schedule(LEAVE_TIMEOUT_MS, resolve)
+        this.#layers.run(() => this.#serf.layer.leave())
+      })
+    }
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    this.#rejoiner.stop()
+    this.#seeds.close()
+    this.#settings.signal?.removeEventListener('abort', this.#onAbort)
+    this.#transport.close()
+    await this.#host.stop()
+    this.#joiner.settleAll('the node was closed')
+    await this.#plugins.stop('close')
+    this.#events.endStreams()
+    this.#host.close()
+    this.#resolveReady()
+    this.#resolveLeft()
+  }
+
+  #assertOpen(): void {
+    if (this.isClosed) throw new HearsayError('ERR_CLOSED', `node ${this.name} is closed`)
+  }
+
+  /** @throws {HearsayError} If the tags are invalid. */
+  #metadata(tags: Readonly<Record<string, string>>): Uint8Array {
+    const packed = packTags(tags)
+    return Uint8Array.of(...(this.#settings.dialect === 'serf' ? packed : []), ...(this.#trailer ?? []))
+  }
+
+  #onRuntimeEvent(event: RuntimeEvent): void {
+    this.#layers.handle(() => {
+      this.#layers.stack.onEvent(event)
+      if (event.type === 'connection-lost') for (const mounted of this.#mounted) mounted.report(event)
+    })
+  }
+
+  #createDirectory(): MemberDirectory {
+    const directory = new MemberDirectory({
+      self: this.#host.network.self,
+      random: () => this.#host.random(),
+      find: (name) => this.#swim.layer.find(name),
+      onGone: (peer, hasLeft) => this.#transport.disconnect(peer, hasLeft),
+      warn: (warning) => this.#events.warn(warning),
+    })
+    this.#swim.forwardTo({
+      eventTypes: ['member-joined', 'member-updated', 'member-gone'],
+      onEvent: ({ type, member }: LayerEvent & { readonly member: MemberView }) =>
+        type === 'member-gone' ? directory.onGone(member) : directory.onAlive(member),
+    })
+    return directory
+  }
+
+  #transportDirectory(): Directory {
+    return {
+      instance: this.#instance,
+      ownRecord: () => {
+        const { node, peer, meta, incarnation, versions } = this.#swim.layer.find(this.name) as MemberView
+        return { tag: SWIM_TAGS.alive, incarnation, node, peer, meta, versions }
+      },
+      instanceIn: ({ meta }) => readTrailer(meta)?.instance,
+      instanceAt: (peer) => this.#directory.instanceAt(peer),
+      senderOf: (instance) =>
+        this.#directory.knownSender(instance) ?? this.#layers.run(() => this.#findSender(instance)),
+      speaks: (peer, { id }) => this.#directory.versionOf(peer, id) !== undefined,
+    }
+  }
+
+  #findSender(instance: number): PeerId | undefined {
+    const sender = this.#directory.findSender(instance)
+    if (sender?.isLive === false) this.#swim.layer.reportActive(sender.peer)
+    return sender?.isLive === true ? sender.peer : undefined
+  }
+
+  #transportListener(): TransportListener {
+    return {
+      onMessage: (from, message) => this.#layers.handle(() => this.#layers.stack.onMessage(from, message)),
+      onEvent: (event) => this.#onRuntimeEvent(event),
+      channelTo: (peer) => this.#swim.layer.channelTo(peer),
+      onWarning: (warning) => this.#events.warn(warning),
+    }
+  }
+
+  #pluginContext(): SharedContext {
+    const { network } = this.#host
+    return {
+      node: this,
+      settings: this.#settings,
+      host: this.#host,
+      keyring: this.#keyring,
+      membership: {
+        self: network.self,
+        swim: this.#swim,
+        serf: this.#serf,
+        addresses: new Addresses(network.book, () => network.port),
+        seeds: this.#seeds.sources,
+        nameOf: (peer) => this.#members.nameOf(peer),
+        peerOf: (name) => this.#members.peerOf(name),
+        addressOf: (peer) => network.book.describe(peer),
+        resolve: (host, port) => network.resolve(host, port),
+        addSeeds: (next) => this.#seeds.add(next),
+        setPeerKey: (peer, key) => this.#transport.setPeerKey(peer, key),
+      },
+      mount: (protocol, create, options) => this.#mount(protocol, create, options) as never,
+      mountLocal: (create, options) => {
+        this.#assertInSetup()
+        return this.#layers.add({}, create, options) as never
+      },
+      run: (action) => this.#layers.run(action),
+      emit: (event) => this.#events.dispatch(event),
+      onEvent: (listener) => this.#events.addPluginListener(listener),
+      warn: (warning) => this.#events.warn(warning),
+      countDrop: (code) => this.#transport.countDrop(code),
+      assertOpen: () => this.#assertOpen(),
+    }
+  }
+
+  #mount(
+    protocol: Protocol,
+    create: (env: Env, peers: ProtocolPeers) => Layer,
+    options: MountOptions | undefined,
+  ): MountedProtocol<Layer, LayerEvent> {
+    this.#assertInSetup()
+    const other = this.#protocols.get(protocol.id)
+    if (other !== undefined) {
+      const message = `protocols "${other.name}" and "${protocol.name}" both have id ${protocol.id}: change one of them`
+      throw badOption(message)
+    }
+    this.#protocols.set(protocol.id, protocol)
+    const peers = this.#directory.register(protocol, (event) => mounted.notify(event))
+    const mounted = this.#layers.mount(protocol, (env) => create(env, peers), options)
+    this.#mounted.push(mounted)
+    return Object.assign(mounted, {
+      peers,
+      drained: (drain?: DrainOptions) => this.#transport.drained(protocol, drain),
+    })
+  }
+
+  #assertInSetup(): void {
+    if (this.#trailer !== undefined)
+      throw badOption('a plugin must mount its layers during setup, before the node starts')
+  }
+}

@@ -1,0 +1,59 @@
+import type { NodeEvent } from '../plugins/plan-node.ts'
+import {
+  COALESCE_DEFAULTS,
+  type CoalescedEvent,
+  type CoalescePeriods,
+  Coalescer,
+  type Schedule,
+} from '../plugins/serf/coalescer.ts'
+
+/**
+ * Batches a node's events, as the Serf agent does, for a handler that is expensive to call.
+ *
+ * Member events of the same type are merged into one event with a `members` array. Of the user events sent with
+ * `coalesce: true`, only the latest per name is kept. All other events, including `gap`, pass through immediately. The
+ * iterator ends when `events` ends.
+ *
+ * @param periods - How long to collect events. Default: until 1 second passes without an event, for at most 3 seconds.
+ * @param schedule - Schedules a timer. Default: `setTimeout`.
+ * @example
+ * for await (const event of coalesce(node.events())) {
+ *   if (event.type === 'join') console.log(`${event.members.length} members joined`)
+ * }
+ */
+export async function* coalesce(
+  events: AsyncIterable<NodeEvent>,
+  periods: CoalescePeriods = COALESCE_DEFAULTS,
+  schedule: Schedule = scheduleTimeout,
+): AsyncGenerator<CoalescedEvent, void> {
+  const ready: CoalescedEvent[] = []
+  let wake = (): void => {}
+  const deliver = (event: CoalescedEvent): void => {
+    ready.push(event)
+    wake()
+  }
+  const coalescer = new Coalescer(deliver, schedule, periods)
+  const source = events[Symbol.asyncIterator]()
+  try {
+    let next = source.next()
+    for (;;) {
+      while (ready.length > 0) yield* ready.splice(0)
+      const woken = new Promise<undefined>((resolve) => (wake = () => resolve(undefined)))
+      const result = await Promise.race([next, woken])
+      if (result === undefined) continue
+      if (result.done === true) break
+      coalescer.push(result.value)
+      next = source.next()
+    }
+    coalescer.end()
+    yield* ready
+  } finally {
+    coalescer.end()
+    await source.return?.()
+  }
+}
+
+function scheduleTimeout(delayMs: number, action: () => void): () => void {
+  const timer = setTimeout(action, delayMs)
+  return () => clearTimeout(timer)
+}

@@ -1,0 +1,49 @@
+import { crc32 } from 'node:zlib'
+import { assertNotAborted } from '../base/errors.ts'
+import { setSha256 } from '../base/sha256.ts'
+import { setCrc32 } from '../codec/index.ts'
+import type { AnyPlugin } from '../node/plugin.ts'
+import { startNode } from '../node/start-node.ts'
+import type { HearsayNode } from '../plugins/plan-node.ts'
+import { nativeSha256 } from './node-crypto.ts'
+import { checkOptions, type NodeOptions } from './options.ts'
+import type { PacketFilter } from './packet-filter.ts'
+import { SocketHost } from './socket-host.ts'
+
+/**
+ * Creates a node that listens for UDP and TCP on one port.
+ *
+ * The node detects failures with SWIM (Das et al., 2002) and Lifeguard (Dadgar et al., 2018), and is wire-compatible
+ * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. Seeds are joined in the background; `await
+ * node.ready` waits for the first one to respond.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
+ *   `ERR_TAGS_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;
+ *   `ERR_NO_ADVERTISE` if there is no address to advertise; `ERR_PORT_IN_USE`;
+ *   `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`,
+ *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible.
+ * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
+ * @example
+ * const a = await createNode({ name: 'a', bind: '127.0.0.1:7946' })
+ * const b = await createNode({ name: 'b', bind: '127.0.0.1:7947', join: a.address })
+ * await b.ready
+ * console.log(b.members().map((member) => member.name)) // ['a', 'b']
+ */
+export function createNode<const P extends readonly AnyPlugin[] = []>(
+  options: NodeOptions<P> = {},
+): Promise<HearsayNode<P>> {
+  return openNode(options)
+}
+
+/** @internal Like `createNode`, with a packet filter that lets tests partition the network. */
+export async function openNode<const P extends readonly AnyPlugin[] = []>(
+  options: NodeOptions<P>,
+  packetFilter?: PacketFilter,
+): Promise<HearsayNode<P>> {
+  assertNotAborted(options.signal)
+  const { plan, ...sockets } = checkOptions(options)
+  setSha256(nativeSha256)
+  setCrc32(crc32)
+  const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)
+  return (await startNode(host, plan)) as HearsayNode<P>
+}

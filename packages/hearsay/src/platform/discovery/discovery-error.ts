@@ -1,0 +1,8 @@
+import { errorMessage, HearsayError } from '../../base/errors.ts'
+
+/** Creates an `ERR_DISCOVERY` error that names the failed seed source, the cause and a remedy. */
+export function discoveryError(source: string, error: unknown, advice: string): HearsayError {
+  return new HearsayError('ERR_DISCOVERY', `discovery from ${source} failed: ${errorMessage(error)}; ${advice}`, {
+    cause: error,
+  })
+}

@@ -1,0 +1,127 @@
+import { isIPv6 } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Answer, SrvAnswer } from 'dns-packet'
+import type multicastDns from 'multicast-dns'
+import type { MulticastDNS, ResponsePacket } from 'multicast-dns'
+import type { HostPort } from '../../base/address.ts'
+import { HearsayError } from '../../base/errors.ts'
+import { optionalDependencyError } from '../optional-dependency.ts'
+import { discoveryError } from './discovery-error.ts'
+import type { SeedSource } from '../../host/seed-source.ts'
+
+/** How long to collect responses, in milliseconds. RFC 6762 allows responders to delay by up to 500 ms. */
+const RESPONSE_WINDOW_MS = 700
+/** The record TTL in seconds, as RFC 6762 recommends for host records. */
+const TTL_S = 120
+const WILDCARD_HOSTS = ['0.0.0.0', '::']
+
+/**
+ * Discovers nodes on the local network that use the same name, over multicast DNS (RFC 6762). Each node advertises its
+ * address in an SRV record for `NAME._hearsay._udp.local`.
+ */
+export class MdnsSeedSource implements SeedSource {
+  readonly text: string
+  readonly #name: string
+  #self: HostPort | undefined
+  #socket: Promise<MulticastDNS> | undefined
+  #isClosed = false
+
+  /** @throws {HearsayError} `ERR_BAD_ADDRESS` if the name is not a valid DNS label. */
+  constructor(name: string) {
+    if (!/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/i.test(name)) {
+      throw new HearsayError(
+        'ERR_BAD_ADDRESS',
+        `mdns:${name} needs a name of letters, digits and "-", at most 63 characters long`,
+      )
+    }
+    this.text = `mdns:${name}`
+    this.#name = `${name}._hearsay._udp.local`
+  }
+
+  async load(): Promise<{ default: typeof multicastDns }> {
+    try {
+      return await import('multicast-dns')
+    } catch (cause) {
+      throw optionalDependencyError('multicast-dns', `the seed ${this.text}`, cause)
+    }
+  }
+
+  announce(self: HostPort): void {
+    this.#self = self
+    this.#getSocket().catch(() => {}) // find() reports the error
+  }
+
+  async find(): Promise<readonly HostPort[]> {
+    try {
+      const socket = await this.#getSocket()
+      const found = new Map<string, HostPort>()
+      const onResponse = (response: ResponsePacket): void => {
+        for (const host of this.#hostsIn(response)) found.set(`${host.host} ${host.port}`, host)
+      }
+      socket.on('response', onResponse)
+      socket.query({ questions: [{ name: this.#name, type: 'SRV' }] })
+      await sleep(RESPONSE_WINDOW_MS)
+      socket.off('response', onResponse)
+      return [...found.values()]
+    } catch (error) {
+      if (error instanceof HearsayError) throw error
+      throw discoveryError(this.text, error, 'check whether another program has bound UDP port 5353 exclusively')
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    void this.#socket?.then(
+      (socket) => socket.destroy(),
+      () => {},
+    )
+  }
+
+  #getSocket(): Promise<MulticastDNS> {
+    this.#socket ??= this.#open()
+    return this.#socket
+  }
+
+  async #open(): Promise<MulticastDNS> {
+    const { default: openSocket } = await this.load()
+    if (this.#isClosed) throw new Error('the node was closed')
+    const { host = '' } = this.#self ?? {}
+    const socketOptions = WILDCARD_HOSTS.includes(host) || isIPv6(host) || host === '' ? {} : { interface: host }
+    const socket = openSocket({ ...socketOptions, bind: '0.0.0.0' })
+    socket.on('query', ({ questions = [] }) => {
+      if (questions.some(({ name, type }) => name === this.#name && ['SRV', 'ANY'].includes(type)))
+        this.#respond(socket)
+    })
+    socket.on('warning', () => {}) // malformed packets from other hosts
+    await new Promise<void>((resolve, reject) => {
+      socket.once('ready', resolve)
+      socket.once('error', reject)
+    })
+    socket.on('error', () => {})
+    return socket
+  }
+
+  #respond(socket: MulticastDNS): void {
+    if (this.#self === undefined) return
+    const { host, port } = this.#self
+    const target = `${host.replaceAll(/[.:]/g, '-')}.local`
+    const address = { name: target, type: isIPv6(host) ? 'AAAA' : 'A', ttl: TTL_S, data: host } as const
+    const answers = [{ name: this.#name, type: 'SRV', ttl: TTL_S, data: { port, target } }] as const
+    socket.respond({ answers: [...answers], additionals: [address] })
+  }
+
+  /** Returns the advertised addresses, excluding this node's own. */
+  #hostsIn({ answers = [], additionals = [] }: ResponsePacket): HostPort[] {
+    const records: readonly Answer[] = [...answers, ...additionals]
+    return records
+      .filter((answer): answer is SrvAnswer => answer.type === 'SRV' && answer.name === this.#name)
+      .flatMap(({ data: { port, target } }) =>
+        records
+          .flatMap((record) =>
+            (record.type === 'A' || record.type === 'AAAA') && record.name === target ? record.data : [],
+          )
+          .map((host) => ({ host, port })),
+      )
+      .filter(({ host, port }) => host !== this.#self?.host || port !== this.#self.port)
+  }
+}

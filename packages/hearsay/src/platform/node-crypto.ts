@@ -1,0 +1,72 @@
+import { type CipherGCMTypes, createCipheriv, createDecipheriv, hash, randomFillSync } from 'node:crypto'
+import type { HostCrypto } from '../host/host.ts'
+import { NoiseHandshake } from './noise.ts'
+import { plainView } from './plain-view.ts'
+
+const NONCE_BYTES = 12
+const TAG_BYTES = 16
+/** memberlist's current encryption version, which has no padding. */
+const VERSION = 1
+const HEADER_BYTES = 1 + NONCE_BYTES
+
+const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm', 24: 'aes-192-gcm', 32: 'aes-256-gcm' }
+
+/** The cryptographic primitives of `node:crypto`. */
+export class NodeCrypto implements HostCrypto {
+  /** Random bytes for nonces, generated in bulk, because a call per packet would cost more than the encryption. */
+  #nonces: Uint8Array = new Uint8Array(0)
+  #noncesUsed = 0
+
+  randomBytes(length: number): Uint8Array {
+    return randomFillSync(new Uint8Array(length))
+  }
+
+  encrypt(key: Uint8Array, plain: Uint8Array, aad: Uint8Array): Uint8Array {
+    const nonce = this.#nextNonce()
+    const cipher = createCipheriv(algorithmFor(key), key, nonce)
+    cipher.setAAD(aad)
+    const encrypted = Buffer.allocUnsafe(HEADER_BYTES + plain.length + TAG_BYTES)
+    encrypted[0] = VERSION
+    encrypted.set(nonce, 1)
+    encrypted.set(cipher.update(plain), HEADER_BYTES)
+    cipher.final()
+    encrypted.set(cipher.getAuthTag(), encrypted.length - TAG_BYTES)
+    return plainView(encrypted)
+  }
+
+  decrypt(key: Uint8Array, encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+    if (encrypted.length < HEADER_BYTES + TAG_BYTES) return undefined
+    const decipher = createDecipheriv(algorithmFor(key), key, encrypted.subarray(1, HEADER_BYTES))
+    decipher.setAAD(aad)
+    decipher.setAuthTag(encrypted.subarray(-TAG_BYTES))
+    const plain = decipher.update(encrypted.subarray(HEADER_BYTES, -TAG_BYTES))
+    try {
+      decipher.final()
+    } catch {
+      return undefined // wrong key, or not a message for this cluster
+    }
+    return plainView(plain)
+  }
+
+  handshake(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array): NoiseHandshake {
+    return new NoiseHandshake(role, psk, prologue)
+  }
+
+  #nextNonce(): Uint8Array {
+    if (this.#noncesUsed === this.#nonces.length) {
+      this.#nonces = this.randomBytes(256 * NONCE_BYTES)
+      this.#noncesUsed = 0
+    }
+    this.#noncesUsed += NONCE_BYTES
+    return this.#nonces.subarray(this.#noncesUsed - NONCE_BYTES, this.#noncesUsed)
+  }
+}
+
+/** Returns the SHA-256 digest, 10 to 30 times faster than JavaScript computes it. */
+export function nativeSha256(bytes: Uint8Array): Uint8Array {
+  return plainView(hash('sha256', bytes, 'buffer'))
+}
+
+function algorithmFor(key: Uint8Array): CipherGCMTypes {
+  return ALGORITHMS[key.length] as CipherGCMTypes
+}

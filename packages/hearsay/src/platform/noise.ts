@@ -1,0 +1,158 @@
+import {
+  createCipheriv,
+  createDecipheriv,
+  createHash,
+  createHmac,
+  createPublicKey,
+  diffieHellman,
+  generateKeyPairSync,
+  type KeyObject,
+} from 'node:crypto'
+import type { Handshake, RecordCipher } from '../host/host.ts'
+import { plainView } from './plain-view.ts'
+
+// Section numbers and one-letter names are those of the Noise Protocol Framework, revision 34.
+
+/** Exactly 32 bytes, so it is the initial hash as it is (section 5.2). */
+const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
+const DH_BYTES = 32
+const TAG_BYTES = 16
+const EMPTY = new Uint8Array(0)
+
+/** An X25519 key pair. */
+export interface KeyPair {
+  readonly publicKey: KeyObject
+  readonly privateKey: KeyObject
+}
+
+/**
+ * One side of the `NNpsk0` handshake (sections 5.3 and 9):
+ *
+ *     -> psk, e
+ *     <- e, ee
+ */
+export class NoiseHandshake implements Handshake {
+  readonly #isInitiator: boolean
+  readonly #e: KeyPair
+  #re: Uint8Array = EMPTY
+  #h: Uint8Array = Buffer.from(PROTOCOL_NAME)
+  #ck: Uint8Array = this.#h
+  #cipher: CipherState
+
+  /** @param e - The ephemeral key pair. Only test vectors supply one. */
+  constructor(
+    role: 'initiator' | 'responder',
+    psk: Uint8Array,
+    prologue: Uint8Array,
+    e: KeyPair = generateKeyPairSync('x25519'),
+  ) {
+    this.#isInitiator = role === 'initiator'
+    this.#e = e
+    this.#mixHash(prologue)
+    const [ck, tempH, tempK] = hkdf(this.#ck, psk) // the token "psk": MixKeyAndHash
+    this.#ck = ck
+    this.#mixHash(tempH)
+    this.#cipher = new CipherState(tempK)
+  }
+
+  write(payload: Uint8Array = EMPTY): Uint8Array {
+    const e = this.#e.publicKey.export({ format: 'der', type: 'spki' }).subarray(-DH_BYTES)
+    this.#mixEphemeral(e)
+    if (!this.#isInitiator) this.#mixKey(dh(this.#e, this.#re))
+    const ciphertext = this.#cipher.encryptWithAd(this.#h, payload)
+    this.#mixHash(ciphertext)
+    return plainView(Buffer.concat([e, ciphertext]))
+  }
+
+  read(message: Uint8Array): boolean {
+    if (message.length < DH_BYTES + TAG_BYTES) return false
+    this.#re = message.subarray(0, DH_BYTES)
+    this.#mixEphemeral(this.#re)
+    if (this.#isInitiator) this.#mixKey(dh(this.#e, this.#re))
+    const ciphertext = message.subarray(DH_BYTES)
+    if (this.#cipher.decryptWithAd(this.#h, ciphertext) === undefined) return false
+    this.#mixHash(ciphertext)
+    return true
+  }
+
+  split(): RecordCipher {
+    const [k1, k2] = hkdf(this.#ck, EMPTY)
+    const sending = new CipherState(this.#isInitiator ? k1 : k2)
+    const receiving = new CipherState(this.#isInitiator ? k2 : k1)
+    return {
+      encrypt: (plain, prefix) => sending.encryptWithAd(EMPTY, plain, prefix),
+      decrypt: (record) => receiving.decryptWithAd(EMPTY, record),
+    }
+  }
+
+  /** The token "e", which also calls MixKey in a handshake with a pre-shared key (section 9.2). */
+  #mixEphemeral(publicKey: Uint8Array): void {
+    this.#mixHash(publicKey)
+    this.#mixKey(publicKey)
+  }
+
+  #mixHash(data: Uint8Array): void {
+    this.#h = createHash('sha256').update(this.#h).update(data).digest()
+  }
+
+  #mixKey(input: Uint8Array): void {
+    const [ck, tempK] = hkdf(this.#ck, input)
+    this.#ck = ck
+    this.#cipher = new CipherState(tempK)
+  }
+}
+
+/** AES-256-GCM with a counter as the nonce (sections 5.1 and 12.4). */
+class CipherState {
+  readonly #k: Uint8Array
+  readonly #nonce = Buffer.alloc(12)
+  #n = 0n
+
+  constructor(k: Uint8Array) {
+    this.#k = k
+  }
+
+  encryptWithAd(ad: Uint8Array, plain: Uint8Array, prefix: Uint8Array = EMPTY): Uint8Array {
+    this.#nonce.writeBigUInt64BE(this.#n++, 4)
+    const cipher = createCipheriv('aes-256-gcm', this.#k, this.#nonce)
+    if (ad.length > 0) cipher.setAAD(ad)
+    return plainView(Buffer.concat([prefix, cipher.update(plain), cipher.final(), cipher.getAuthTag()]))
+  }
+
+  decryptWithAd(ad: Uint8Array, ciphertext: Uint8Array): Uint8Array | undefined {
+    if (ciphertext.length < TAG_BYTES) return undefined
+    this.#nonce.writeBigUInt64BE(this.#n, 4)
+    const decipher = createDecipheriv('aes-256-gcm', this.#k, this.#nonce)
+    if (ad.length > 0) decipher.setAAD(ad)
+    decipher.setAuthTag(ciphertext.subarray(-TAG_BYTES))
+    const plain = decipher.update(ciphertext.subarray(0, -TAG_BYTES))
+    try {
+      decipher.final()
+    } catch {
+      return undefined
+    }
+    this.#n++
+    return plainView(plain)
+  }
+}
+
+/** X25519. An invalid public key gives all zeros, which section 12.1 prefers to an error. */
+function dh({ privateKey }: KeyPair, remote: Uint8Array): Uint8Array {
+  const key = { kty: 'OKP', crv: 'X25519', x: Buffer.from(remote).toString('base64url') }
+  const publicKey = createPublicKey({ key, format: 'jwk' })
+  try {
+    return diffieHellman({ privateKey, publicKey })
+  } catch {
+    return new Uint8Array(DH_BYTES) // OpenSSL refuses to return this result
+  }
+}
+
+/** HKDF with three outputs (section 4.3). */
+function hkdf(chainingKey: Uint8Array, input: Uint8Array): readonly [Uint8Array, Uint8Array, Uint8Array] {
+  const tempKey = createHmac('sha256', chainingKey).update(input).digest()
+  const expand = (previous: Uint8Array, index: number): Uint8Array =>
+    createHmac('sha256', tempKey).update(previous).update(Uint8Array.of(index)).digest()
+  const output1 = expand(EMPTY, 1)
+  const output2 = expand(output1, 2)
+  return [output1, output2, expand(output2, 3)]
+}

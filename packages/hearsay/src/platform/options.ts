@@ -1,0 +1,143 @@
+import { hostname, networkInterfaces } from 'node:os'
+import { type HostPort, parseAddress } from '../base/address.ts'
+import { badOption, HearsayError } from '../base/errors.ts'
+import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
+import type { OptionTypes } from '../node/option-types.ts'
+import type { AnyPlugin } from '../node/plugin.ts'
+import { DEFAULT_PORT } from '../node/settings.ts'
+import type { NodePlan } from '../node/start-node.ts'
+import { planNode, type PortableNodeOptions } from '../plugins/plan-node.ts'
+import { parseSeedSource } from './discovery/parse-seed.ts'
+import type { TlsFiles } from './tls/credentials.ts'
+
+/** The network transport for packets. See {@link SocketOptions.transport}. */
+export type Transport = 'udp+tcp' | 'tcp' | 'alertmanager-tls'
+
+/** All values of {@link Transport}. */
+export const TRANSPORTS: readonly Transport[] = ['udp+tcp', 'tcp', 'alertmanager-tls']
+
+/** The options of `createNode()` that configure its sockets. */
+export interface SocketOptions {
+  /**
+   * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
+   * `'127.0.0.1:7946'`.
+   */
+  readonly bind?: string
+  /**
+   * The address at which other members reach this node. Default: `bind`, or the first external interface if `bind` is
+   * `0.0.0.0` or `[::]`. Set it explicitly in that case, and behind NAT.
+   */
+  readonly advertise?: string
+  /**
+   * The network transport.
+   *
+   * - `'udp+tcp'` (default): as in memberlist. Falls back to TCP for hearsay peers that UDP does not reach.
+   * - `'tcp'`: for networks without UDP. Packets use persistent TCP connections, which only hearsay nodes support.
+   * - `'alertmanager-tls'`: the transport of Alertmanager's `--cluster.tls-config`. Requires `tls`.
+   */
+  readonly transport?: Transport
+  /**
+   * The paths of PEM files that enable mutual TLS on all TCP connections. Peers without a certificate signed by `ca`
+   * are rejected, so every member needs this option; Serf does not support it. UDP traffic is protected only by `key`.
+   * The files are reloaded when they change.
+   */
+  readonly tls?: TlsFiles
+  /** Allows binding to a non-loopback address without a key. Default: `false`. */
+  readonly insecure?: boolean
+}
+
+/** Options for `createNode()`. `P` is the list of additional plugins. */
+export type NodeOptions<P extends readonly AnyPlugin[] = readonly []> = PortableNodeOptions<P> & SocketOptions
+
+/** Validated {@link SocketOptions}, with all defaults applied. */
+export interface SocketSettings {
+  /** The address to listen on. Port 0 picks a free port. */
+  readonly bind: HostPort
+  /** The address announced to other members. Port 0 means the bound port. */
+  readonly advertise: HostPort
+  readonly transport: Transport
+  readonly tls: TlsFiles | undefined
+}
+
+/** Validated {@link NodeOptions}. */
+export interface CheckedOptions extends SocketSettings {
+  readonly plan: NodePlan
+}
+
+const SOCKET_OPTION_TYPES: OptionTypes<SocketOptions> = {
+  bind: ['string'],
+  advertise: ['string'],
+  transport: ['string'],
+  tls: ['object'],
+  insecure: ['boolean'],
+}
+
+/**
+ * Validates a node's options and applies the defaults, without opening anything.
+ *
+ * @throws {HearsayError} If an option is invalid.
+ * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
+ */
+export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): CheckedOptions {
+  const plan = planNode(options, hostname(), SOCKET_OPTION_TYPES)
+  const bind = parseAddress(options.bind ?? `127.0.0.1:${DEFAULT_PORT}`, DEFAULT_PORT)
+  const transport = checkTransport(options)
+  const tls = options.tls && checkTls(options.tls)
+  const isEncrypted = plan.settings.keys !== undefined || (tls !== undefined && transport !== 'udp+tcp')
+  assertSecureBind(bind, isEncrypted, options.insecure ?? false)
+  for (const seed of plan.settings.join) {
+    if (parseSeedSource(seed, DEFAULT_PORT) === undefined) parseAddress(seed, DEFAULT_PORT)
+  }
+  return { plan, bind, advertise: resolveAdvertise(bind, options.advertise), transport, tls }
+}
+
+function checkTransport({ transport = 'udp+tcp', tls }: SocketOptions): Transport {
+  if (!TRANSPORTS.includes(transport))
+    throw badOption(`transport is "${transport}", but must be one of ${TRANSPORTS.join(', ')}`)
+  if (transport !== 'alertmanager-tls' || tls !== undefined) return transport
+  throw badOption(
+    'transport "alertmanager-tls" requires the tls option, with the paths of a certificate, its key and the CA',
+  )
+}
+
+function checkTls(files: TlsFiles): TlsFiles {
+  const value: Readonly<Record<string, unknown>> = { ...files }
+  const missing = ['cert', 'key', 'ca'].find((name) => typeof value[name] !== 'string' || value[name] === '')
+  if (missing !== undefined) throw badOption(`tls.${missing} must be the path of a PEM file`)
+  return files
+}
+
+function assertSecureBind(bind: HostPort, isEncrypted: boolean, insecure: boolean): void {
+  const ip = parseIp(bind.host)
+  if (ip === undefined) {
+    throw new HearsayError('ERR_BAD_ADDRESS', `bind "${bind.host}" is not a numeric IP address of this machine`)
+  }
+  if (isEncrypted || insecure || isLoopback(ip)) return
+  throw new HearsayError(
+    'ERR_INSECURE_BIND',
+    `binding to ${bind.host} without encryption lets anyone who can reach it join and forge members: set key, or set insecure: true`,
+  )
+}
+
+function resolveAdvertise(bind: HostPort, advertise: string | undefined): HostPort {
+  if (advertise !== undefined) return checkAdvertise(parseAddress(advertise, bind.port))
+  const ip = parseIp(bind.host)
+  if (ip === undefined || !isUnspecified(ip)) return bind
+  const family = ip.length === 4 ? 'IPv4' : 'IPv6'
+  const candidates = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
+  const found = candidates.find((candidate) => !candidate.internal && candidate.family === family)
+  if (found !== undefined) return { host: found.address, port: bind.port }
+  throw new HearsayError(
+    'ERR_NO_ADVERTISE',
+    `other members cannot reach this node at ${bind.host}: set the advertise option`,
+  )
+}
+
+function checkAdvertise(address: HostPort): HostPort {
+  const ip = parseIp(address.host)
+  if (ip === undefined || !isUnspecified(ip)) return address
+  throw new HearsayError(
+    'ERR_NO_ADVERTISE',
+    `cannot advertise "${address.host}": use an address that other members can reach`,
+  )
+}

@@ -1,0 +1,174 @@
+import type { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
+import type { TransportKind } from '../core/ports.ts'
+import { formatHostPort, formatIp } from '../base/ip.ts'
+import type { Host } from '../host/host.ts'
+import type { Network, NetworkListener, Socket, SocketListener } from '../host/network.ts'
+import type { SocketNetwork } from './socket-network.ts'
+
+/**
+ * @internal Returns whether traffic may pass to or from a `host:port` address.
+ *
+ * A rejected datagram is lost. A rejected step of a connection (dialing, data or closing) is retried until it passes,
+ * as TCP would retransmit it. An inbound connection has the dialer's advertised address if the dialer is a filtered
+ * node of this process, and otherwise its source address.
+ */
+export type PacketFilter = (address: string, direction: 'in' | 'out', transport: TransportKind) => boolean
+
+const RETRY_MS = 20
+
+/** The advertised addresses of this process's filtered dialers, by source port and target address. */
+const dialers = new Map<string, string>()
+
+/** A network behind a {@link PacketFilter}, which lets tests partition real sockets. */
+export class FilteredNetwork implements Network {
+  readonly book: AddressBook
+  readonly self: PeerId
+  readonly port: number
+  readonly hasDatagrams: boolean
+  readonly #network: SocketNetwork
+  readonly #filter: PacketFilter
+  readonly #host: Host
+
+  constructor(network: SocketNetwork, filter: PacketFilter, host: Host) {
+    this.book = network.book
+    this.self = network.self
+    this.port = network.port
+    this.hasDatagrams = network.hasDatagrams
+    this.#network = network
+    this.#filter = filter
+    this.#host = host
+  }
+
+  get certificateExpiresAt(): number | undefined {
+    return this.#network.certificateExpiresAt
+  }
+
+  listen(listener: NetworkListener): void {
+    this.#network.listen({
+      onDatagram: (bytes, source) => {
+        if (this.#filter(this.book.describe(source), 'in', 'datagram')) listener.onDatagram(bytes, source)
+      },
+      onSocket: (inner, ip, port) => {
+        let dialer: string | undefined // known once the dialer has seen the connection open
+        const socket = this.#socket(() => {
+          dialer ??= dialers.get(`${port} ${this.book.describe(this.self)}`)
+          return dialer ?? formatHostPort(formatIp(ip), port)
+        })
+        socket.inner = inner
+        const accepted = listener.onSocket(socket, ip, port)
+        return accepted && socket.filterInput(accepted)
+      },
+      onDrop: (warning) => listener.onDrop(warning),
+      onWarning: (warning) => listener.onWarning(warning),
+    })
+  }
+
+  send(bytes: Uint8Array, to: PeerId): void {
+    if (this.#filter(this.book.describe(to), 'out', 'datagram')) this.#network.send(bytes, to)
+  }
+
+  connect(to: PeerId, listener: SocketListener): Socket {
+    const address = this.book.describe(to)
+    const socket = this.#socket(() => address)
+    const input = socket.filterInput(listener)
+    let key = ''
+    socket.pass('out', () => {
+      const inner = this.#network.connect(to, {
+        ...input,
+        onConnect: () => {
+          key = `${inner.localPort} ${address}`
+          dialers.set(key, this.book.describe(this.self))
+          input.onConnect()
+        },
+        onClose: (error) => {
+          dialers.delete(key)
+          input.onClose(error)
+        },
+      })
+      socket.inner = inner
+    })
+    return socket
+  }
+
+  resolve(host: string, port: number): Promise<readonly PeerId[]> {
+    return this.#network.resolve(host, port)
+  }
+
+  #socket(address: () => string): FilteredSocket {
+    return new FilteredSocket((direction) => this.#filter(address(), direction, 'stream'), this.#host)
+  }
+}
+
+/** Holds back the steps of a connection, in order, while the filter rejects their direction. */
+class FilteredSocket implements Socket {
+  /** Undefined until dialing has passed the filter. */
+  inner: Socket | undefined
+  readonly #passes: (direction: 'in' | 'out') => boolean
+  readonly #host: Host
+  readonly #held = { in: [] as (() => void)[], out: [] as (() => void)[] }
+  #listener: SocketListener | undefined
+  #isClosed = false
+
+  constructor(passes: (direction: 'in' | 'out') => boolean, host: Host) {
+    this.#passes = passes
+    this.#host = host
+  }
+
+  /** Returns the listener for the inner socket. */
+  filterInput(listener: SocketListener): SocketListener {
+    this.#listener = listener
+    return {
+      onConnect: () => this.pass('in', () => listener.onConnect()),
+      onData: (chunk) => this.pass('in', () => listener.onData(chunk)),
+      onDrain: () => this.pass('in', () => listener.onDrain()),
+      onEnd: () => this.pass('in', () => listener.onEnd()),
+      onClose: (error) =>
+        this.pass('in', () => {
+          this.#isClosed = true
+          listener.onClose(error)
+        }),
+    }
+  }
+
+  /** Runs a step as soon as the filter allows it and the earlier steps in that direction. */
+  pass(direction: 'in' | 'out', step: () => void): void {
+    if (this.#held[direction].push(step) === 1) this.#release(direction)
+  }
+
+  write(bytes: Uint8Array): boolean {
+    let hasRoom = true
+    this.pass('out', () => {
+      hasRoom = this.inner?.write(bytes) ?? true
+    })
+    return hasRoom
+  }
+
+  end(): void {
+    this.pass('out', () => this.inner?.end())
+  }
+
+  destroy(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.inner?.destroy()
+    this.#host.defer(() => this.#listener?.onClose())
+  }
+
+  pause(): void {
+    this.inner?.pause()
+  }
+
+  resume(): void {
+    this.inner?.resume()
+  }
+
+  #release(direction: 'in' | 'out'): void {
+    const held = this.#held[direction]
+    while (held.length > 0 && !this.#isClosed) {
+      if (!this.#passes(direction)) return void this.#host.schedule(RETRY_MS, () => this.#release(direction))
+      held[0]?.()
+      held.shift()
+    }
+  }
+}

@@ -1,0 +1,4 @@
+/** Returns a plain `Uint8Array` view of a buffer. Portable code expects `slice()` to copy, which a buffer's does not. */
+export function plainView(bytes: Buffer): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+}

@@ -1,0 +1,31 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { errorMessage } from '../../base/errors.ts'
+import type { ProgramOptions, ProgramResult } from './program-api.ts'
+import { RunningProgram } from './running-program.ts'
+
+/**
+ * Runs a program in its own process group. Never rejects, and resolves only after the whole group has been terminated.
+ * Retained output is limited as described in {@link ProgramResult}.
+ */
+export async function runProgram(options: ProgramOptions): Promise<ProgramResult> {
+  const startedAt = performance.now()
+  const outcome = await start(options).then(
+    (child) => new RunningProgram(child).finish(options),
+    (error: unknown) => ({
+      failure: 'spawn-failed' as const,
+      exitCode: undefined,
+      output: new Uint8Array(0),
+      stderr: errorMessage(error),
+    }),
+  )
+  return { ...outcome, durationMs: performance.now() - startedAt }
+}
+
+function start({ command, env = process.env }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
+  return new Promise((resolve, reject) => {
+    const [program = '', ...args] = command
+    const child = spawn(program, args, { detached: true, env, stdio: 'pipe' })
+    child.once('spawn', () => resolve(child))
+    child.once('error', reject)
+  })
+}

@@ -1,0 +1,128 @@
+import { performance } from 'node:perf_hooks'
+import { Rng } from '../base/rng.ts'
+import type { TimerId } from '../core/env.ts'
+import type { FileSystem } from '../host/file-system.ts'
+import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
+import type { Network } from '../host/network.ts'
+import type { SeedSource } from '../host/seed-source.ts'
+import { safely } from '../node/safely.ts'
+import { parseSeedSource } from './discovery/parse-seed.ts'
+import { NodeCrypto } from './node-crypto.ts'
+import { NODE_FILES } from './node-files.ts'
+import type { SocketSettings } from './options.ts'
+import { FilteredNetwork, type PacketFilter } from './packet-filter.ts'
+import { SocketNetwork } from './socket-network.ts'
+import { LmdbStorage } from './storage/lmdb-storage.ts'
+import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
+
+/** Runs a node on Node.js, with real sockets, timers and files. */
+export class SocketHost implements NodeHost {
+  readonly network: Network
+  readonly crypto: HostCrypto = new NodeCrypto()
+  readonly files: FileSystem = NODE_FILES
+  readonly #sockets: SocketNetwork
+  readonly #driver: TimerDriver
+  readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
+  readonly #timers = new Set<NodeJS.Timeout>()
+  readonly #afterCallback: (() => void)[] = []
+  #isClosed = false
+
+  private constructor(sockets: SocketNetwork, driver: TimerDriver, filter: PacketFilter | undefined) {
+    this.#sockets = sockets
+    this.#driver = driver
+    this.network = filter === undefined ? sockets : new FilteredNetwork(sockets, filter, this)
+  }
+
+  /**
+   * Binds the sockets.
+   *
+   * @param timeoutMs - The deadline for an inbound TLS handshake.
+   * @throws {HearsayError} `ERR_PORT_IN_USE`, `ERR_BAD_ADDRESS` or `ERR_BAD_CERTIFICATE`.
+   */
+  static async open(settings: SocketSettings, timeoutMs: number, filter?: PacketFilter): Promise<SocketHost> {
+    const driver = new TimerDriver()
+    return new SocketHost(await SocketNetwork.open(settings, timeoutMs, driver), driver, filter)
+  }
+
+  get lagMs(): number {
+    return this.#driver.lagMs
+  }
+
+  start(target: TimerTarget): void {
+    this.#driver.start(target)
+  }
+
+  wallClock(): number {
+    return Date.now()
+  }
+
+  now(): number {
+    return this.#driver.now()
+  }
+
+  elapsed(): number {
+    return performance.now()
+  }
+
+  random(): number {
+    return this.#rng.next()
+  }
+
+  setTimer(delayMs: number, kind: number, key: number): TimerId {
+    return this.#driver.setTimer(delayMs, kind, key)
+  }
+
+  clearTimer(timer: TimerId): void {
+    this.#driver.clearTimer(timer)
+  }
+
+  schedule(delayMs: number, action: () => void): () => void {
+    if (this.#isClosed) return () => {}
+    const fire = (): void => {
+      this.#timers.delete(timer)
+      this.#driver.handleInput(action)
+    }
+    const timer = setTimeout(fire, Math.min(MAX_DELAY_MS, Math.max(0, delayMs)))
+    this.#timers.add(timer)
+    return () => {
+      this.#timers.delete(timer)
+      clearTimeout(timer)
+    }
+  }
+
+  defer(action: () => void): void {
+    setImmediate(() => this.#driver.handleInput(action))
+  }
+
+  /** All actions share one tick, because forwarding a message registers one per connection. */
+  afterCallback(action: () => void): void {
+    if (this.#afterCallback.push(action) === 1) process.nextTick(this.#runAfterCallback)
+  }
+
+  track<T>(work: Promise<T>): Promise<T> {
+    return work
+  }
+
+  openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
+    return LmdbStorage.open(path, { onFailure })
+  }
+
+  seedSource(seed: string, defaultPort: number): SeedSource | undefined {
+    return parseSeedSource(seed, defaultPort)
+  }
+
+  stop(): Promise<void> {
+    this.#driver.close()
+    return this.#sockets.close()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const timer of this.#timers) clearTimeout(timer)
+    this.#timers.clear()
+  }
+
+  readonly #runAfterCallback = (): void => {
+    for (const action of this.#afterCallback.splice(0)) safely(action)
+  }
+}

@@ -1,0 +1,212 @@
+import { lookup } from 'node:dns/promises'
+import { connect, createServer, type Server, type Socket as NetSocket } from 'node:net'
+import type { HostPort } from '../base/address.ts'
+import { HearsayError } from '../base/errors.ts'
+import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
+import { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Network, NetworkListener, SocketListener } from '../host/network.ts'
+import { bindError, errorCode } from './bind-error.ts'
+import type { SocketSettings } from './options.ts'
+import { TcpSocket } from './tcp-socket.ts'
+import type { TimerDriver } from './timer-driver.ts'
+import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
+import { TlsStreams } from './tls/tls-streams.ts'
+import { UdpSocket } from './udp-socket.ts'
+
+/** With port 0, the OS picks a free UDP port. The same TCP port may be taken, so binding is retried. */
+const BIND_TRIES = 16
+/** Bounds the inbound sockets that the transport, whose own limits are lower, has not seen, such as TLS handshakes. */
+const MAX_INBOUND_SOCKETS = 2048
+
+/** A node's UDP socket and TCP server, on one port. */
+export class SocketNetwork implements Network {
+  readonly book: AddressBook
+  readonly self: PeerId
+  readonly port: number
+  readonly hasDatagrams: boolean
+  readonly #driver: TimerDriver
+  readonly #bindHost: string
+  readonly #udp: UdpSocket | undefined
+  readonly #tls: TlsStreams | undefined
+  readonly #alertmanager: AlertmanagerTransport | undefined
+  readonly #server: Server
+  readonly #sockets = new Set<NetSocket>()
+  /** Connections that arrived before {@link listen}. */
+  readonly #early: NetSocket[] = []
+  #listener: NetworkListener | undefined
+  #closing: Promise<void> | undefined
+
+  private constructor(settings: SocketSettings, timeoutMs: number, driver: TimerDriver, udp: UdpSocket) {
+    this.book = udp.book
+    this.port = udp.port
+    this.self = internSelf(this.book, settings.advertise, this.port)
+    this.hasDatagrams = settings.transport !== 'tcp'
+    this.#driver = driver
+    this.#bindHost = settings.bind.host
+    this.#udp = settings.transport === 'udp+tcp' ? udp : undefined
+    this.#tls = settings.tls && this.#openTls(settings.tls, timeoutMs)
+    this.#alertmanager = settings.transport === 'alertmanager-tls' ? this.#openAlertmanager() : undefined
+    const onConnection = (socket: NetSocket): void => this.#onConnection(socket)
+    this.#server = this.#tls?.createServer(onConnection) ?? createServer({ allowHalfOpen: true }, onConnection)
+    this.#server.maxConnections = MAX_INBOUND_SOCKETS
+    this.#server.on('connection', (socket) => this.#track(socket)) // with TLS, before the handshake
+    this.#server.on('drop', (peer) => {
+      const message = `rejected a connection: ${MAX_INBOUND_SOCKETS} are already open`
+      this.#listener?.onDrop({ code: 'ERR_TOO_MANY_CONNECTIONS', message, peer: peer?.remoteAddress })
+    })
+  }
+
+  /**
+   * Binds the sockets.
+   *
+   * @param timeoutMs - The deadline for an inbound TLS handshake.
+   * @throws {HearsayError} `ERR_PORT_IN_USE`, `ERR_BAD_ADDRESS` or `ERR_BAD_CERTIFICATE`.
+   */
+  static async open(settings: SocketSettings, timeoutMs: number, driver: TimerDriver): Promise<SocketNetwork> {
+    const { bind, transport } = settings
+    for (let tries = bind.port === 0 ? BIND_TRIES : 1; ; tries--) {
+      const udp = new UdpSocket(new AddressBook(), bind.host.includes(':'))
+      let network: SocketNetwork | undefined
+      try {
+        await udp.bind(bind.host, bind.port)
+        network = new SocketNetwork(settings, timeoutMs, driver, udp)
+        await network.#bindServer()
+        if (transport !== 'udp+tcp') await udp.close() // it was only needed to pick the port
+        return network
+      } catch (error) {
+        await Promise.all([network?.close(), udp.close()])
+        if (tries <= 1 || errorCode(error) !== 'EADDRINUSE') throw bindError(error, bind)
+      }
+    }
+  }
+
+  get certificateExpiresAt(): number | undefined {
+    return this.#tls?.expiresAt
+  }
+
+  listen(listener: NetworkListener): void {
+    this.#listener = listener
+    this.#udp?.onPacket((bytes, source) => this.#onDatagram(bytes, source))
+    for (const socket of this.#early.splice(0)) setImmediate(() => this.#onConnection(socket))
+  }
+
+  send(bytes: Uint8Array, to: PeerId): void {
+    if (this.#closing === undefined) (this.#udp ?? this.#alertmanager)?.send(bytes, to)
+  }
+
+  connect(to: PeerId, listener: SocketListener): TcpSocket {
+    const raw = this.#dial(to, () => {
+      this.#alertmanager?.beginStream(raw)
+      this.#driver.handleInput(() => listener.onConnect())
+    })
+    const socket = new TcpSocket(raw)
+    socket.listen(listener, this.#driver)
+    return socket
+  }
+
+  async resolve(host: string, port: number): Promise<readonly PeerId[]> {
+    const numeric = parseIp(host)
+    if (numeric !== undefined) return [this.book.intern(numeric, port)]
+    const found = await lookup(host, { all: true })
+    return found.map(({ address }) => this.book.internText(address, port)).filter((peer) => peer !== undefined)
+  }
+
+  /** Destroys all connections and releases the port. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    this.#tls?.close()
+    for (const socket of this.#sockets) socket.destroy()
+    await Promise.all([this.#udp?.close(), new Promise((resolve) => this.#server.close(resolve))])
+  }
+
+  #bindServer(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#server.on('error', reject) // later errors are failed accepts, which the dialer retries
+      this.#server.listen({ host: this.#bindHost, port: this.port, exclusive: true }, resolve)
+    })
+  }
+
+  #openTls(files: NonNullable<SocketSettings['tls']>, timeoutMs: number): TlsStreams {
+    return new TlsStreams(files, timeoutMs, {
+      onBadFiles: ({ code, message }) =>
+        this.#listener?.onWarning({ code, message: `${message}; keeping the previous certificate` }),
+      onRejected: (reason, peer) =>
+        this.#listener?.onDrop({ code: 'ERR_BAD_CERTIFICATE', message: `rejected a TLS connection: ${reason}`, peer }),
+    })
+  }
+
+  #openAlertmanager(): AlertmanagerTransport {
+    return new AlertmanagerTransport({
+      book: this.book,
+      self: this.book.describe(this.self),
+      dial: (to, onReady) => this.#dial(to, onReady),
+      onPacket: (bytes, from) => this.#onDatagram(bytes, from),
+      onStream: (socket) => this.#offer(socket),
+      onBadFrame: ({ code, message }, peer) =>
+        this.#listener?.onDrop({ code, message: `dropped a stream: ${message}`, peer }),
+    })
+  }
+
+  #dial(to: PeerId, onReady: () => void): NetSocket {
+    const { ip, port } = this.book.addressOf(to)
+    const localAddress = sourceAddress(this.#bindHost, ip)
+    const target = { host: this.book.hostOf(to), port, ...(localAddress !== undefined && { localAddress }) }
+    const socket = this.#tls?.connect(target, onReady) ?? connect({ ...target, allowHalfOpen: true }, onReady)
+    this.#track(socket)
+    if (this.#closing !== undefined) socket.destroy()
+    return socket
+  }
+
+  #onDatagram(bytes: Uint8Array, source: PeerId): void {
+    if (this.#closing === undefined) this.#driver.handleDatagram(() => this.#listener?.onDatagram(bytes, source))
+  }
+
+  #onConnection(socket: NetSocket): void {
+    if (socket.destroyed) return
+    if (this.#tls !== undefined) this.#track(socket)
+    if (this.#listener === undefined) this.#early.push(socket)
+    else if (this.#alertmanager === undefined) this.#offer(socket)
+    else this.#alertmanager.accept(socket)
+  }
+
+  #offer(raw: NetSocket): void {
+    const ip = parseIp((raw.remoteAddress ?? '').split('%')[0] as string)
+    const socket = new TcpSocket(raw)
+    this.#driver.handleInput(() => {
+      const listener = ip && this.#listener?.onSocket(socket, ip, raw.remotePort ?? 0)
+      if (listener === undefined) raw.destroy()
+      else socket.listen(listener, this.#driver)
+    })
+  }
+
+  #track(socket: NetSocket): void {
+    this.#sockets.add(socket)
+    socket.on('error', () => socket.destroy())
+    socket.on('close', () => this.#sockets.delete(socket))
+  }
+}
+
+/**
+ * Returns the address to dial from, so that connections leave from the same address as datagrams. Returns `undefined`
+ * where the bound address cannot reach the target, and where the OS picks that address anyway: an explicit one reserves
+ * a local port for each connection.
+ */
+export function sourceAddress(bindHost: string, target: Uint8Array): string | undefined {
+  const bound = parseIp(bindHost)
+  if (bound === undefined || isUnspecified(bound) || bindHost === '127.0.0.1' || bindHost === '::1') return undefined
+  return bound.length === target.length && isLoopback(bound) === isLoopback(target) ? bindHost : undefined
+}
+
+function internSelf(book: AddressBook, advertise: HostPort, boundPort: number): PeerId {
+  const self = book.internText(advertise.host, advertise.port === 0 ? boundPort : advertise.port)
+  if (self === undefined) {
+    throw new HearsayError('ERR_BAD_ADDRESS', `advertise "${advertise.host}" is not a numeric IP address`)
+  }
+  book.pin(self)
+  return self
+}

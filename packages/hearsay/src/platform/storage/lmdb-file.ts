@@ -1,0 +1,155 @@
+import { randomUUID } from 'node:crypto'
+import { access, link, mkdir, rm, statfs } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
+import { HearsayError } from '../../base/errors.ts'
+import { optionalDependencyError } from '../optional-dependency.ts'
+import { flushFolder } from '../node-files.ts'
+import { fileError } from '../../host/file-error.ts'
+
+/** An open LMDB database with binary keys and values. */
+export type LmdbDatabase = RootDatabase<Buffer, Buffer>
+
+const OPTIONS: RootDatabaseOptions = {
+  noSubdir: true,
+  encoding: 'binary',
+  keyEncoding: 'binary',
+  /** Commits only after the flush, so that recovery does not depend on LMDB detecting a reboot. */
+  overlappingSync: false,
+  /** Each `batch` call is exactly one transaction. */
+  eventTurnBatching: false,
+  /** The single reader slot acts as an exclusive lock. LMDB releases it however the process exits. */
+  maxReaders: 1,
+}
+
+/** The error code `MDB_READERS_FULL`. */
+const READERS_FULL = -30_790
+
+/** Version of the file layout, stored under the key 0x00. Records are stored under 0x01 followed by their key. */
+const LAYOUT = 1
+const LAYOUT_KEY = Buffer.of(0)
+
+/**
+ * Minimum free disk space. LMDB maps its file into memory, and touching a page that the disk cannot hold kills the
+ * process.
+ */
+const MIN_FREE_BYTES = 1 << 16
+
+/**
+ * Opens the database in `folder` exclusively, creating the folder and the database if necessary.
+ * @param use - Builds the result from the open database. If it throws, the database is closed.
+ * @throws {HearsayError} See {@link LmdbStorage.open}.
+ */
+export async function openDatabase<T>(folder: string, use: (database: LmdbDatabase) => T): Promise<T> {
+  const path = join(folder, 'records.mdb')
+  const lmdb = await loadLmdb()
+  try {
+    await createFolder(resolve(folder))
+    await assertFreeSpace(folder)
+    if (!(await exists(path))) await create(lmdb, path)
+    await flushFolder(folder)
+    return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
+      lockAndCheckLayout(database, path)
+      return use(database)
+    })
+  } catch (error) {
+    throw fileError(error, path)
+  }
+}
+
+/** Throws `ERR_DISK_FULL` if the file system of `folder` has less than 64 KiB free. */
+export async function assertFreeSpace(folder: string): Promise<void> {
+  const { bavail, bsize } = await statfs(folder)
+  const freeBytes = bavail * bsize
+  if (freeBytes >= MIN_FREE_BYTES) return
+  const advice = `a store needs at least ${MIN_FREE_BYTES}: free up space and restart`
+  throw new HearsayError('ERR_DISK_FULL', `${folder}: only ${freeBytes} bytes are free, but ${advice}`)
+}
+
+type Lmdb = typeof import('lmdb')
+
+/** Loads the native module on demand, so that only durable stores need it. */
+async function loadLmdb(): Promise<Lmdb> {
+  try {
+    return await import('lmdb')
+  } catch (cause) {
+    throw optionalDependencyError('lmdb', 'a durable store', cause)
+  }
+}
+
+/**
+ * Creates a folder, unless it exists, and flushes its parent so that it survives a power loss. The parent must exist.
+ */
+export async function createFolder(folder: string): Promise<void> {
+  await mkdir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT')
+      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
+        cause: error,
+      })
+    if (error.code !== 'EEXIST') throw error
+  })
+  await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
+}
+
+function exists(path: string): Promise<boolean> {
+  return access(path).then(
+    () => true,
+    () => false,
+  )
+}
+
+/**
+ * Creates the database under a temporary name and links it when complete, because LMDB cannot open a partly written
+ * file.
+ */
+async function create(lmdb: Lmdb, path: string): Promise<void> {
+  const tempPath = `${path}-${randomUUID()}`
+  try {
+    const database: LmdbDatabase = lmdb.open(tempPath, OPTIONS)
+    await database.put(LAYOUT_KEY, Buffer.of(LAYOUT))
+    await database.close()
+    await link(tempPath, path) // a rename would overwrite a file that another process created in the meantime
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  } finally {
+    await Promise.all([tempPath, `${tempPath}-lock`].map((file) => rm(file, { force: true })))
+  }
+}
+
+async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabase) => T): Promise<T> {
+  try {
+    return use(database)
+  } catch (error) {
+    await database.close()
+    throw error
+  }
+}
+
+function lockAndCheckLayout(database: LmdbDatabase, path: string): void {
+  const layout = readLayout(database, path)
+  if (layout === LAYOUT) return
+  if (layout === undefined) throw new HearsayError('ERR_FILE', `${path} is an LMDB database, but not a hearsay store`)
+  const versions = `file layout ${layout}, supported layout ${LAYOUT}`
+  throw new HearsayError(
+    'ERR_UNSUPPORTED',
+    `${path} was written by a newer version of hearsay (${versions}): upgrade hearsay`,
+  )
+}
+
+/**
+ * Reads the layout version, which takes the reader slot. Checks for other readers before the read, because LMDB waits
+ * ten seconds if a process in another container has the same pid. Checks again afterward, because a lock file created
+ * by another program may have more slots.
+ */
+function readLayout(database: LmdbDatabase, path: string): number | undefined {
+  try {
+    if (database.readerList().includes('no active readers')) {
+      const layout = database.get(LAYOUT_KEY)?.[0]
+      const { numReaders } = database.getStats() as { readonly numReaders: number }
+      if (numReaders === 1) return layout
+    }
+  } catch (error) {
+    if ((error as { readonly code?: unknown }).code !== READERS_FULL) throw error
+  }
+  throw new HearsayError('ERR_BUSY', `${path} is in use by another node: give each node its own folder`)
+}

@@ -1,0 +1,56 @@
+import type { Socket as NetSocket } from 'node:net'
+import type { Socket, SocketError, SocketListener } from '../host/network.ts'
+import { plainView } from './plain-view.ts'
+import type { TimerDriver } from './timer-driver.ts'
+
+/** Adapts a TCP or TLS socket to the host's {@link Socket}. */
+export class TcpSocket implements Socket {
+  readonly #socket: NetSocket
+
+  constructor(socket: NetSocket) {
+    this.#socket = socket
+  }
+
+  /** The local port, once the socket is connected. */
+  get localPort(): number | undefined {
+    return this.#socket.localPort
+  }
+
+  /** Starts delivering events. */
+  listen(listener: SocketListener, driver: TimerDriver): void {
+    const socket = this.#socket
+    let failure: SocketError | undefined
+    socket.allowHalfOpen = true
+    socket.setNoDelay(true)
+    socket.on('data', (chunk: Buffer) => {
+      if (!socket.destroyed) driver.handleInput(() => listener.onData(plainView(chunk)))
+    })
+    socket.on('drain', () => driver.handleInput(() => listener.onDrain()))
+    socket.on('end', () => driver.handleInput(() => listener.onEnd()))
+    socket.on('error', ({ message, code }: NodeJS.ErrnoException) => {
+      failure ??= { message, refused: code === 'ECONNREFUSED' }
+      socket.destroy()
+    })
+    socket.on('close', () => driver.handleInput(() => listener.onClose(failure)))
+  }
+
+  write(bytes: Uint8Array): boolean {
+    return this.#socket.writable && this.#socket.write(bytes)
+  }
+
+  end(): void {
+    this.#socket.end()
+  }
+
+  destroy(): void {
+    this.#socket.destroy()
+  }
+
+  pause(): void {
+    this.#socket.pause()
+  }
+
+  resume(): void {
+    this.#socket.resume()
+  }
+}

@@ -1,0 +1,161 @@
+import { TimerHeap } from '../base/timer-heap.ts'
+import type { TimerId } from '../core/env.ts'
+import type { TimerTarget } from '../host/host.ts'
+import { PausableClock } from './pausable-clock.ts'
+
+/** A timer that fires later than this indicates a blocked event loop. Smaller delays are normal jitter. */
+const LAG_THRESHOLD_MS = 50
+/** The longest delay that `setTimeout` supports. Longer delays fire immediately. */
+export const MAX_DELAY_MS = 0x7fffffff
+/** The maximum number of event loop turns spent reading the backlog after a stall. */
+const MAX_DRAIN_TURNS = 64
+/** libuv reads at most this many datagrams per socket and turn. A turn with fewer has emptied the socket. */
+const MAX_DATAGRAMS_PER_TURN = 32
+
+/**
+ * Runs all of a node's protocol timers on one OS timer.
+ *
+ * If that timer fires late, the clock is paused at the due time and the pending packets are read before any protocol
+ * timer fires. An ack that sat in the socket buffer during the stall therefore still counts.
+ */
+export class TimerDriver {
+  readonly #timers = new TimerHeap()
+  readonly #clock: PausableClock
+  #target: TimerTarget | undefined
+  #osTimer: NodeJS.Timeout | undefined
+  #immediate: NodeJS.Immediate | undefined
+  #armedAt = Number.POSITIVE_INFINITY
+  /** The latest time returned to a caller. The clock is never paused before it, so it stays monotonic. */
+  #reportedAt = 0
+  /** Whether a handler is running, for which the time stands still. */
+  #isHandling = false
+  #isFiring = false
+  #datagramsInTurn = 0
+  #peakLagMs = 0
+  /** The length of a stall that the target has not been told about. */
+  #unreportedLagMs = 0
+
+  constructor(clock: PausableClock = new PausableClock()) {
+    this.#clock = clock
+  }
+
+  /** Starts firing timers, including those that were set earlier. */
+  start(target: TimerTarget): void {
+    this.#target = target
+    this.#arm(Math.max(this.#clock.now(), this.#timers.nextAt()))
+  }
+
+  /**
+   * Returns the milliseconds for which the node has been able to run. Constant while timers fire or an input is being
+   * handled, which saves a clock read per message, and keeps a slow handler from seeing time that is later discounted
+   * as a stall. Never calls the target.
+   */
+  now(): number {
+    if (this.#isHandling) return this.#reportedAt
+    const now = this.#clock.now()
+    if (now - this.#armedAt > LAG_THRESHOLD_MS && !this.#clock.isPaused) this.#pause()
+    else this.#reportedAt = now
+    return this.#reportedAt
+  }
+
+  /** The recent event loop lag in milliseconds: the peak value, decaying by 10% with each timer. */
+  get lagMs(): number {
+    return this.#peakLagMs
+  }
+
+  setTimer(delayMs: number, kind: number, key: number): TimerId {
+    const dueAt = this.#clock.now() + Math.max(0, delayMs)
+    const timer = this.#timers.schedule(dueAt, kind, key)
+    if (dueAt < this.#armedAt && !this.#isFiring) this.#arm(dueAt)
+    return timer
+  }
+
+  clearTimer(timer: TimerId): void {
+    this.#timers.cancel(timer)
+  }
+
+  /** Runs the handler of an input, after reporting a stall that the OS timer has not detected yet. */
+  handleInput(handler: () => void): void {
+    if (this.#isHandling) return handler()
+    this.now()
+    this.#isHandling = true
+    try {
+      this.#reportLag()
+      handler()
+    } finally {
+      this.#isHandling = false
+    }
+  }
+
+  /** Like {@link handleInput}, and counts the datagram to detect whether more are pending. */
+  handleDatagram(handler: () => void): void {
+    this.#datagramsInTurn++
+    this.handleInput(handler)
+  }
+
+  /** Stops the timers. The clock keeps running. */
+  close(): void {
+    this.#target = undefined
+    this.#arm(Number.POSITIVE_INFINITY)
+    clearImmediate(this.#immediate)
+    this.#clock.resume()
+  }
+
+  #arm(dueAt: number): void {
+    clearTimeout(this.#osTimer)
+    this.#armedAt = this.#target === undefined ? Number.POSITIVE_INFINITY : dueAt
+    if (this.#armedAt === Number.POSITIVE_INFINITY || this.#clock.isPaused) return
+    const delayMs = Math.min(MAX_DELAY_MS, Math.max(0, dueAt - this.#clock.now()))
+    this.#osTimer = setTimeout(() => this.#onOsTimer(), delayMs)
+  }
+
+  #onOsTimer(): void {
+    const late = this.#clock.now() - this.#armedAt
+    this.#peakLagMs = Math.max(late, this.#peakLagMs * 0.9)
+    if (late <= LAG_THRESHOLD_MS) return this.#fire()
+    this.#pause()
+    this.#reportLag()
+  }
+
+  #pause(): void {
+    this.#reportedAt = Math.max(this.#armedAt, this.#reportedAt)
+    this.#unreportedLagMs = this.#clock.pauseAt(this.#reportedAt)
+    this.#peakLagMs = Math.max(this.#unreportedLagMs, this.#peakLagMs)
+    clearTimeout(this.#osTimer)
+    this.#drain(MAX_DRAIN_TURNS)
+  }
+
+  #reportLag(): void {
+    const ms = this.#unreportedLagMs
+    if (ms === 0) return
+    this.#unreportedLagMs = 0
+    this.#target?.onLag(ms)
+  }
+
+  /** Yields to the event loop until the socket backlog has been read, then fires the timers. */
+  #drain(turns: number): void {
+    this.#immediate = setImmediate(() => {
+      this.#datagramsInTurn = 0 // the two immediates enclose one full turn
+      this.#immediate = setImmediate(() => {
+        if (this.#datagramsInTurn >= MAX_DATAGRAMS_PER_TURN && turns > 0) return this.#drain(turns - 1)
+        this.#reportLag()
+        this.#clock.resume()
+        this.#fire()
+      })
+    })
+  }
+
+  #fire(): void {
+    const now = this.#clock.now()
+    this.#reportedAt = now
+    this.#isHandling = this.#isFiring = true
+    try {
+      for (let timer = this.#timers.pop(now); timer !== undefined; timer = this.#timers.pop(now)) {
+        this.#target?.onTimer(timer.kind, timer.key)
+      }
+    } finally {
+      this.#isHandling = this.#isFiring = false
+      this.#arm(this.#timers.nextAt())
+    }
+  }
+}

@@ -1,0 +1,89 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { HearsayError } from '../../base/errors.ts'
+
+/** The paths of a node's TLS files, all in PEM format. */
+export interface TlsFiles {
+  /** This node's certificate, followed by any intermediate certificates. */
+  readonly cert: string
+  /** The certificate's private key. It must not have a passphrase. */
+  readonly key: string
+  /** The CA certificate. Any peer with a certificate from this CA is accepted, so use a CA dedicated to the cluster. */
+  readonly ca: string
+}
+
+/** The validated contents of {@link TlsFiles}. */
+export interface Credentials extends TlsFiles {
+  /** When the certificate expires, in milliseconds since the Unix epoch. */
+  readonly expiresAt: number
+}
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+
+/**
+ * Reads the TLS files and checks that peers would accept the certificate.
+ * @throws {HearsayError} `ERR_BAD_CERTIFICATE`, naming the file and the problem.
+ */
+export function readCredentials(files: TlsFiles, now: number = Date.now()): Credentials {
+  const [cert, key, ca] = [readPem(files.cert), readPem(files.key), readPem(files.ca)]
+  const [leaf, ...intermediates] = parseCertificates(cert, files.cert)
+  const authorities = parseCertificates(ca, files.ca)
+  if (leaf === undefined || authorities.length === 0)
+    throw badCertificate(leaf === undefined ? files.cert : files.ca, 'is empty')
+  const [from, until] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)]
+  if (now < from) throw badCertificate(files.cert, `is not valid until ${leaf.validFrom}`)
+  if (now >= until) throw badCertificate(files.cert, `expired at ${leaf.validTo}: issue a new certificate`)
+  if (!leaf.checkPrivateKey(parseKey(key, files.key)))
+    throw badCertificate(files.key, `does not match the certificate ${files.cert}`)
+  if (!chainsToCa(leaf, intermediates, authorities))
+    throw badCertificate(files.cert, `was not issued by a CA in ${files.ca}`)
+  return { cert, key, ca, expiresAt: until }
+}
+
+/** Returns whether the certificate chains to one of the CAs. */
+function chainsToCa(
+  leaf: X509Certificate,
+  intermediates: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): boolean {
+  let last = leaf
+  for (let steps = 0; steps <= intermediates.length; steps++) {
+    const isIssuer = (candidate: X509Certificate): boolean =>
+      last.checkIssued(candidate) && last.verify(candidate.publicKey)
+    if (authorities.some(isIssuer)) return true
+    const next = intermediates.find(isIssuer)
+    if (next === undefined) return false
+    last = next
+  }
+  return false
+}
+
+function parseCertificates(pem: string, file: string): X509Certificate[] {
+  const blocks = pem.match(PEM) ?? []
+  if (blocks.length === 0) throw badCertificate(file, 'contains no PEM certificate')
+  try {
+    return blocks.map((block) => new X509Certificate(block))
+  } catch (error) {
+    throw badCertificate(file, 'contains an invalid certificate', error)
+  }
+}
+
+function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey> {
+  try {
+    return createPrivateKey(pem)
+  } catch (error) {
+    throw badCertificate(file, 'contains no unencrypted PEM private key', error)
+  }
+}
+
+function readPem(file: string): string {
+  try {
+    return readFileSync(file, 'utf8')
+  } catch (error) {
+    throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
+  }
+}
+
+function badCertificate(file: string, problem: string, cause?: unknown): HearsayError {
+  return new HearsayError('ERR_BAD_CERTIFICATE', `${file} ${problem}`, { cause })
+}

@@ -1,0 +1,85 @@
+import { type Aggregate, AGGREGATION_PROTOCOL, Aggregation, type QuantitySource } from '../../protocols/state/index.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import { checkName } from '../shared/validation.ts'
+import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { safely } from '../../node/safely.ts'
+
+/** The maximum number of gauge names in a cluster. Each adds a few hundred bytes to every aggregation message. */
+const MAX_GAUGES = 64
+/** The source of a gauge that only observes. */
+const noValue = (): undefined => undefined
+
+/** A node's open gauges. */
+export class Gauges implements GaugeHost {
+  readonly #context: PluginContext
+  readonly #layer: Aggregation
+  readonly #open = new Map<string, Set<Gauge>>()
+
+  constructor(context: PluginContext) {
+    this.#context = context
+    const options = { maxQuantities: MAX_GAUGES }
+    const mounted = context.mount(AGGREGATION_PROTOCOL, (env, peers) => new Aggregation(env, peers, options))
+    this.#layer = mounted.layer
+    mounted.on('aggregated', ({ aggregates }) => {
+      for (const [name, result] of aggregates.quantities)
+        for (const gauge of this.#open.get(name) ?? []) gauge.emit(result)
+    })
+  }
+
+  /** Implements `node.aggregate()`. */
+  open(name: string, options: GaugeOptions): Gauge {
+    this.#context.assertOpen()
+    checkName('gauge', name)
+    if (options.signal?.aborted === true)
+      throw new HearsayError('ERR_ABORTED', `cannot open gauge "${name}": the signal is already aborted`)
+    if (!this.#open.has(name)) this.#register(name)
+    const gauge = new Gauge(this, name, options)
+    this.#open.get(name)?.add(gauge)
+    return gauge
+  }
+
+  set({ name, isClosed }: Gauge, source: QuantitySource): void {
+    if (isClosed) throw new HearsayError('ERR_CLOSED', `gauge "${name}" is closed`)
+    if (typeof source !== 'function' && !Number.isFinite(source))
+      throw badOption(`gauge "${name}" must be set to a finite number or a function, got ${String(source)}`)
+    this.#context.run(() => this.#layer.set(name, typeof source === 'function' ? () => callSource(source) : source))
+  }
+
+  /** The latest result for every gauge name in the cluster. */
+  get results(): ReadonlyMap<string, Aggregate> {
+    return this.#layer.latest?.quantities ?? new Map()
+  }
+
+  latest(name: string): Aggregate | undefined {
+    return this.results.get(name)
+  }
+
+  closeGauge(gauge: Gauge): void {
+    const open = this.#open.get(gauge.name)
+    open?.delete(gauge)
+    if (open?.size !== 0) return
+    this.#open.delete(gauge.name)
+    this.#layer.withdraw(gauge.name)
+  }
+
+  close(): void {
+    for (const open of [...this.#open.values()]) for (const gauge of [...open]) gauge.close()
+  }
+
+  #register(name: string): void {
+    if (this.#open.size >= MAX_GAUGES)
+      throw new HearsayError('ERR_BUSY', `cannot open more than ${MAX_GAUGES} gauges at a time: close one first`)
+    this.#open.set(name, new Set())
+    this.#context.run(() => this.#layer.set(name, noValue))
+  }
+}
+
+/** Calls a user's function without letting an exception interrupt the protocol. */
+function callSource(source: () => number | undefined): number | undefined {
+  let value: number | undefined
+  safely(() => {
+    value = source()
+  })
+  return value
+}

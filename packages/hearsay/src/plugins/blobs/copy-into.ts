@@ -1,0 +1,37 @@
+import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
+import { safely } from '../../node/safely.ts'
+import type { Host } from '../../host/host.ts'
+import type { Operation } from '../shared/pending-operations.ts'
+import { withChunkBuffer } from './chunk-buffers.ts'
+import type { Content } from './content.ts'
+import type { FetchOptions } from './payload-api.ts'
+import { TargetFile } from './target-file.ts'
+
+/**
+ * Copies a payload that this node already has to another file. Does nothing if `path` is the shared file itself.
+ *
+ * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`, `ERR_FILE`, or the error that canceled the operation.
+ */
+export async function copyInto(
+  host: Host,
+  path: string,
+  content: Content,
+  operation: Operation,
+  { onProgress }: FetchOptions,
+): Promise<void> {
+  if (await content.isAt(path)) return
+  const { size } = content
+  const target = new TargetFile(host, path, size)
+  try {
+    await target.begin()
+    for (let bytes = 0; bytes < size; bytes += CHUNK_BYTES) {
+      operation.throwIfFailed()
+      const chunk = bytes / CHUNK_BYTES
+      await withChunkBuffer(async (buffer) => target.write(chunk, await content.read(chunk, buffer)))
+      safely(() => onProgress?.({ size, bytes: Math.min(size, bytes + CHUNK_BYTES), fetched: 0 }))
+    }
+    await target.finish()
+  } finally {
+    await target.close()
+  }
+}

@@ -1,0 +1,69 @@
+import type { Plugin } from '../../node/plugin.ts'
+import type { FetchOptions, PayloadStats, ShareOptions } from './payload-api.ts'
+import { Payloads } from './payloads.ts'
+import type { SharedPayload } from './shared-payload.ts'
+
+export type * from './payload-api.ts'
+export { SharedPayload } from './shared-payload.ts'
+
+/** The methods that {@link blobs} adds to a node. */
+export interface BlobsApi {
+  /**
+   * Makes a file or byte array available for other members to {@link fetch} until the returned handle is closed. Send
+   * its `id` to those members, for example on a topic.
+   *
+   * @param pathOrBytes - A file path or bytes, at most 110 GiB. The content must not change while it is shared.
+   * @throws {HearsayError} `ERR_NO_SUCH_FILE` or `ERR_FILE` if the file cannot be read; `ERR_TOO_LARGE`; `ERR_BUSY`;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const { id } = await node.share('model.bin')
+   * await node.topic('models').publish(id)
+   */
+  share(pathOrBytes: string | Uint8Array, options?: ShareOptions): Promise<SharedPayload>
+
+  /**
+   * Downloads a shared payload to a file from any members that have all or part of it, and shares it in turn.
+   *
+   * The download is written to `path` + `.part` until it is complete and its hash has been verified. An interrupted
+   * download resumes where it stopped.
+   *
+   * @param id - The id returned by {@link share}.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if no member has the payload; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or
+   *   `ERR_FILE` if the file cannot be written; `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_BUSY`; `ERR_ABORTED`;
+   *   `ERR_CLOSED`.
+   * @example
+   * for await (const { payload } of node.topic('models')) {
+   *   await node.fetch(Buffer.from(payload).toString(), 'model.bin')
+   * }
+   */
+  fetch(id: string, path: string, options?: FetchOptions): Promise<SharedPayload>
+}
+
+/** The fields that {@link blobs} adds to `node.stats()`. */
+export interface BlobsStats {
+  readonly payloads: PayloadStats
+}
+
+/**
+ * Adds peer-to-peer transfers of files and other data that is too large for a message. It is a default plugin.
+ *
+ * @example
+ * function setup(context: PluginContext): void {
+ *   context.hook('start', async () => void (await context.use(blobs()).share('model.bin')))
+ * }
+ */
+export function blobs(): Plugin<BlobsApi, never, BlobsStats> {
+  return {
+    name: 'blobs',
+    setup(context) {
+      const payloads = new Payloads(context)
+      context.stats(() => ({ payloads: payloads.stats() }))
+      context.hook('leave', () => context.run(() => payloads.leave()))
+      context.hook('close', () => payloads.close())
+      return {
+        share: (pathOrBytes, options = {}) => payloads.share(pathOrBytes, options),
+        fetch: (id, path, options = {}) => payloads.fetch(id, path, options),
+      }
+    },
+  }
+}

@@ -1,0 +1,170 @@
+import { sha256 } from '../../base/sha256.ts'
+import { Bulk, BULK_PROTOCOL, payloadId, createManifest, MAX_BYTES } from '../../protocols/dissemination/index.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { safely } from '../../node/safely.ts'
+import { Operation } from '../shared/pending-operations.ts'
+import { rendezvous } from '../rendezvous/index.ts'
+import { hashChunks } from './chunk-hashes.ts'
+import { BytesContent, type Content } from './content.ts'
+import { ContentSource, type TransferContext } from './content-source.ts'
+import { copyInto } from './copy-into.ts'
+import { Download } from './download.ts'
+import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
+import type { FetchOptions, PayloadStats, ShareOptions } from './payload-api.ts'
+import { PayloadFile } from './payload-file.ts'
+import type { SharedPayload } from './shared-payload.ts'
+
+/**
+ * Maximum number of payloads shared or fetched at once. Each costs an open file and a message to three members every 30
+ * seconds.
+ */
+const MAX_PAYLOADS = 256
+const ID = /^[0-9a-f]{64}$/
+
+/** A fetch in progress. */
+interface Fetch {
+  readonly download: Download
+  /** Resolves when the fetch succeeds or fails. */
+  readonly settled: Promise<unknown>
+}
+
+/** Implements `node.share()` and `node.fetch()`. */
+export class Payloads {
+  readonly #context: PluginContext
+  readonly #transfer: TransferContext
+  readonly #bulk: Bulk
+  readonly #local: LocalPayloads
+  readonly #fetches = new Map<string, Fetch>()
+  readonly #operations = new Set<Operation>()
+  /** Paths that a fetch is writing to. */
+  readonly #targets = new Set<string>()
+
+  constructor(context: PluginContext) {
+    this.#context = context
+    const discovery = context.use(rendezvous())
+    const bulk = context.mount(
+      BULK_PROTOCOL,
+      (env) => new Bulk(env, discovery.layer, sha256, { maxTransfers: MAX_PAYLOADS }),
+      { listensTo: [discovery] },
+    )
+    bulk.on('bulk-found', ({ key, manifest }) => this.#fetches.get(key)?.download.onFound(manifest))
+    bulk.on('bulk-done', ({ key }) => this.#fetches.get(key)?.download.onDone())
+    this.#bulk = bulk.layer
+    this.#transfer = { host: context.host, run: (action) => context.run(action), bulk }
+    this.#local = new LocalPayloads(context, bulk.layer)
+  }
+
+  stats(): PayloadStats {
+    return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#bulk.counters }
+  }
+
+  share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
+    return this.#run(options.signal, async (operation) => {
+      const { files } = this.#context.host
+      const content =
+        typeof source === 'string' ? await PayloadFile.open(files, files.resolve(source)) : new BytesContent(source)
+      try {
+        return await this.#offer(content, operation, options)
+      } catch (error) {
+        await content.close()
+        throw error
+      }
+    })
+  }
+
+  fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
+    return this.#run(options.signal, async (operation) => {
+      if (!ID.test(id)) throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
+      const target = this.#context.host.files.resolve(path)
+      if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
+      this.#targets.add(target)
+      try {
+        return await this.#fetchInto(id, target, operation, options)
+      } finally {
+        this.#targets.delete(target)
+      }
+    })
+  }
+
+  /** Notifies peers that this node is leaving. */
+  leave(): void {
+    this.#local.leave()
+    for (const id of this.#fetches.keys()) this.#bulk.close(id)
+  }
+
+  /** Cancels all operations and closes all files. */
+  async close(): Promise<void> {
+    const closed = new HearsayError('ERR_CLOSED', 'the node is closed')
+    for (const operation of this.#operations) operation.fail(closed)
+    await Promise.all([this.#local.close(), ...[...this.#fetches.values()].map(({ settled }) => settled)])
+  }
+
+  /** Runs an operation that is canceled when the signal aborts or the node closes. */
+  async #run<T>(signal: AbortSignal | undefined, action: (operation: Operation) => Promise<T>): Promise<T> {
+    this.#context.assertOpen()
+    const operation = new Operation(this.#context.host, signal)
+    this.#operations.add(operation)
+    try {
+      operation.throwIfFailed()
+      return await action(operation)
+    } finally {
+      operation.dispose()
+      this.#operations.delete(operation)
+    }
+  }
+
+  async #offer(content: Content, operation: Operation, { signal, onProgress }: ShareOptions): Promise<SharedPayload> {
+    const { size } = content
+    if (size > MAX_BYTES)
+      throw new HearsayError('ERR_TOO_LARGE', `the payload is ${size} bytes, which exceeds the limit of ${MAX_BYTES}`)
+    const onStep = (bytes: number): void => {
+      operation.throwIfFailed()
+      safely(() => onProgress?.({ size, bytes, fetched: 0 }))
+    }
+    const hashes = await operation.race(hashChunks(this.#context.host, content, onStep))
+    const manifest = createManifest(size, hashes, sha256)
+    const id = payloadId(manifest, sha256)
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    const existing = this.#local.get(id)
+    if (existing !== undefined) {
+      const shared = this.#local.open(existing, signal)
+      await content.close()
+      return shared
+    }
+    this.#checkCapacity()
+    const source = new ContentSource(this.#transfer, content, this.#local.onError)
+    this.#context.run(() => this.#bulk.offer(manifest, hashes, source))
+    return this.#local.open(this.#local.add(id, content), signal)
+  }
+
+  async #fetchInto(id: string, path: string, operation: Operation, options: FetchOptions): Promise<SharedPayload> {
+    while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    const existing = this.#local.get(id)
+    const payload = this.#local.open(existing ?? (await this.#download(id, path, operation, options)), options.signal)
+    try {
+      if (existing !== undefined) await copyInto(this.#context.host, path, existing.content, operation, options)
+      return payload
+    } catch (error) {
+      await payload.close()
+      throw error
+    }
+  }
+
+  #download(id: string, path: string, operation: Operation, options: FetchOptions): Promise<LocalPayload> {
+    this.#checkCapacity()
+    const onReadError = this.#local.onError
+    const download = new Download({ id, path, options, operation, context: this.#transfer, onReadError })
+    const running = download
+      .run()
+      .then((content) => this.#local.add(id, content))
+      .finally(() => this.#fetches.delete(id))
+    this.#fetches.set(id, { download, settled: running.catch(() => {}) })
+    return running
+  }
+
+  #checkCapacity(): void {
+    if (this.#local.size + this.#fetches.size < MAX_PAYLOADS) return
+    throw new HearsayError('ERR_BUSY', `more than ${MAX_PAYLOADS} payloads are open: close some first`)
+  }
+}

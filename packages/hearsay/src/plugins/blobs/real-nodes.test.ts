@@ -1,0 +1,24 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { createNode } from '../../index.ts'
+
+it('transfers a file over real sockets, and reports the errors of a real file system', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'hearsay-payloads-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  const a = await createNode({ name: 'a', bind: '127.0.0.1:0' })
+  onTestFinished(() => a.close())
+  const b = await createNode({ name: 'b', bind: '127.0.0.1:0', join: a.address })
+  onTestFinished(() => b.close())
+  const bytes = randomBytes(3_000_000)
+  writeFileSync(join(folder, 'source'), bytes)
+  await expect(a.share(folder)).rejects.toMatchObject({ code: 'ERR_FILE' })
+  const { id } = await a.share(join(folder, 'source'))
+  await expect(b.fetch(id, join(folder, 'no', 'x'))).rejects.toMatchObject({ code: 'ERR_NO_SUCH_FILE' })
+  await expect(b.fetch(id, folder)).rejects.toMatchObject({ code: 'ERR_FILE' })
+  await b.fetch(id, join(folder, 'copy'))
+  expect(readFileSync(join(folder, 'copy')).equals(bytes)).toBe(true)
+  expect(b.stats().payloads).toMatchObject({ bad: 0 })
+})

@@ -1,0 +1,49 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import type { Crdt, CrdtState } from '../../protocols/state/index.ts'
+import { CrdtRegistry } from './crdt-registry.ts'
+import type { CrdtOptions, ReplicatedValue } from './replicated-value.ts'
+
+export { type CrdtOptions, ReplicatedValue } from './replicated-value.ts'
+
+/** The method that {@link crdt} adds to a node. */
+export interface CrdtApi {
+  /**
+   * Opens a conflict-free replicated data type (CRDT). Any node can update it without coordination, and all replicas
+   * converge. The value is kept in memory for as long as at least one node has it open.
+   *
+   * @param name - 1 to 128 bytes of UTF-8.
+   * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const flags = node.crdt('flags', LwwMap)
+   * flags.value.set('dark-mode', true)
+   */
+  crdt<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options?: CrdtOptions): ReplicatedValue<Api>
+}
+
+/**
+ * Adds conflict-free replicated data types (CRDTs). It is a default plugin.
+ *
+ * @param isEnabled - False on a node without broadcasts, which stays out of the overlay that carries changes.
+ * @example
+ * function setup(context: PluginContext): void {
+ *   context.use(crdt()).crdt('starts', GCounter).value.add(1)
+ * }
+ */
+export function crdt(isEnabled = true): Plugin<CrdtApi> {
+  if (!isEnabled) return { name: 'crdt', setup: () => ({ crdt: unsupported }) }
+  return {
+    name: 'crdt',
+    setup(context) {
+      const registry = new CrdtRegistry(context)
+      context.hook('leave', () => registry.close())
+      context.hook('close', () => registry.close())
+      return { crdt: (name, type, options = {}) => registry.open(name, type, options) }
+    },
+  }
+}
+
+function unsupported(): never {
+  throw new HearsayError('ERR_UNSUPPORTED', 'CRDTs need broadcasts: create the node with broadcasts: true')
+}

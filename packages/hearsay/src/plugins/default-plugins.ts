@@ -1,0 +1,74 @@
+import { accrual, type AccrualPluginOptions } from './accrual/index.ts'
+import { aggregate } from './aggregate/index.ts'
+import { alertmanager } from './alertmanager/index.ts'
+import { blobs } from './blobs/index.ts'
+import { crdt } from './crdt/index.ts'
+import { diagnostics } from './diagnostics/index.ts'
+import { keys, type KeysOptions } from './keys/index.ts'
+import { partition, type PartitionPluginOptions } from './partition/index.ts'
+import { pubsub } from './pubsub/index.ts'
+import { serf } from './serf/index.ts'
+import { snapshot, type SnapshotOptions } from './snapshot/index.ts'
+import { store } from './store/index.ts'
+import type { BaseNodeOptions } from '../node/api.ts'
+import type { OptionTypes } from '../node/option-types.ts'
+import type { AnyPlugin } from '../node/plugin.ts'
+import type { RepairOptions } from '../protocols/dissemination/index.ts'
+
+/** The options of `createNode()` that configure the default plugins. */
+export interface DefaultPluginOptions
+  extends AccrualPluginOptions,
+    KeysOptions,
+    PartitionPluginOptions,
+    SnapshotOptions {
+  /**
+   * Enables topics, broadcasts and CRDTs. An object also overrides the settings for message repair. This traffic flows only
+   * between members that enable the option, never to memberlist or Serf. Default: `true` in the `serf` dialect,
+   * otherwise `false`.
+   */
+  readonly broadcasts?: boolean | Partial<RepairOptions>
+}
+
+/** The JavaScript types of those options. */
+export const DEFAULT_PLUGIN_OPTION_TYPES: OptionTypes<DefaultPluginOptions> = {
+  accrual: ['object'],
+  broadcasts: ['boolean', 'object'],
+  keyring: ['string'],
+  partition: ['object'],
+  snapshot: ['string', 'boolean'],
+  rejoin: ['boolean'],
+}
+
+/** The plugins that add to the type of every node. */
+export type DefaultPlugin = ReturnType<
+  | typeof serf
+  | typeof keys
+  | typeof accrual
+  | typeof diagnostics
+  | typeof alertmanager
+  | typeof partition
+  | typeof pubsub
+  | typeof crdt
+  | typeof aggregate
+  | typeof store
+  | typeof blobs
+>
+
+/** Returns the plugins that every node has. Each validates its options. */
+export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions): AnyPlugin[] {
+  const { dialect = 'serf', broadcasts = dialect === 'serf' } = options
+  return [
+    serf(),
+    keys(options),
+    snapshot(options),
+    accrual(options.accrual),
+    diagnostics(),
+    alertmanager(),
+    partition(options.partition),
+    pubsub(broadcasts),
+    crdt(broadcasts !== false),
+    aggregate(),
+    store(),
+    blobs(),
+  ]
+}

@@ -1,0 +1,65 @@
+import type { PeerId } from '../../core/env.ts'
+import type { HistoryEntry, LastAck } from './history-api.ts'
+
+const COLUMN = { joinedAt: 0, incarnation: 1, ackAt: 2, rttMs: 3 } as const
+const COLUMNS = 4
+
+/** The history of a member that has joined and acked probes, and nothing else. */
+export interface HealthyHistory {
+  readonly entries: readonly HistoryEntry[]
+  readonly lastAck: LastAck | null
+}
+
+/**
+ * Stores the histories of uneventful members in about 40 bytes each, in rows indexed by peer id. A virtual cluster of a
+ * thousand nodes has a million of them.
+ */
+export class HealthyMembers {
+  #names: (string | undefined)[] = []
+  #rows = new Float64Array(0)
+
+  get names(): readonly string[] {
+    return this.#names.filter((name) => name !== undefined)
+  }
+
+  /** Returns the name of the member that has a peer's row. */
+  nameAt(peer: PeerId): string | undefined {
+    return this.#names[peer]
+  }
+
+  /** Records a join, replacing the peer's row. */
+  add(peer: PeerId, name: string, at: number, incarnation: number): void {
+    if (peer >= this.#names.length) this.#grow(peer + 8 + (peer >> 3))
+    this.#names[peer] = name
+    this.#rows.set([at, incarnation, Number.NaN, 0], peer * COLUMNS)
+  }
+
+  /** Records an ack from a peer that has a row. */
+  setLastAck(peer: PeerId, at: number, rttMs: number): void {
+    this.#rows[peer * COLUMNS + COLUMN.ackAt] = at
+    this.#rows[peer * COLUMNS + COLUMN.rttMs] = rttMs
+  }
+
+  /** Returns a member's history. It takes linear time, but also works after the member has lost its peer id. */
+  get(name: string): HealthyHistory | undefined {
+    const row = this.#names.indexOf(name)
+    if (row < 0) return undefined
+    const read = (column: number): number => this.#rows[row * COLUMNS + column] as number
+    return {
+      entries: [{ at: read(COLUMN.joinedAt), type: 'join', incarnation: read(COLUMN.incarnation) }],
+      lastAck: Number.isNaN(read(COLUMN.ackAt)) ? null : { at: read(COLUMN.ackAt), rttMs: read(COLUMN.rttMs) },
+    }
+  }
+
+  delete(name: string): void {
+    const row = this.#names.indexOf(name)
+    if (row >= 0) this.#names[row] = undefined
+  }
+
+  #grow(capacity: number): void {
+    const rows = new Float64Array(capacity * COLUMNS)
+    rows.set(this.#rows)
+    this.#rows = rows
+    this.#names = this.#names.concat(new Array<undefined>(capacity - this.#names.length))
+  }
+}

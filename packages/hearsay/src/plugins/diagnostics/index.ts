@@ -1,0 +1,64 @@
+import type { Plugin, PluginContext } from '../../node/plugin.ts'
+import { accrual } from '../accrual/index.ts'
+import { partition } from '../partition/index.ts'
+import { queryEngine } from '../serf/query-engine.ts'
+import { Diagnosis } from './diagnosis.ts'
+import { MemberHistoryLog } from './member-history-log.ts'
+import { handleDiagnosticQueries } from './responders.ts'
+
+export type { Diagnosis } from './diagnosis.ts'
+export type * from './history-api.ts'
+
+/** What {@link diagnostics} adds to a node. */
+export interface DiagnosticsApi {
+  /** Diagnostics: this node's history of each member, the state of its seeds, and queries for other members' views. */
+  readonly diagnosis: Diagnosis
+}
+
+/**
+ * The default plugin behind `hearsay why` and `hearsay doctor`. It records what this node observes about each member,
+ * and answers other members' diagnostic queries.
+ */
+export function diagnostics(): Plugin<DiagnosticsApi> {
+  return {
+    name: 'diagnostics',
+    setup(context) {
+      const queries = context.use(queryEngine())
+      const history = recordHistory(context)
+      handleDiagnosticQueries(queries, context, history, context.use(partition()).partition)
+      return { diagnosis: new Diagnosis(context, queries, history) }
+    },
+  }
+}
+
+function recordHistory(context: PluginContext): MemberHistoryLog {
+  const { node, host, membership } = context
+  const { heartbeats } = context.use(accrual())
+  const history = new MemberHistoryLog(
+    node.name,
+    () => host.wallClock(),
+    (name) => membership.peerOf(name),
+  )
+  // Sampling on each probe avoids a separate timer.
+  const samplePhi = (): void => {
+    if (heartbeats === undefined) return
+    for (const peer of heartbeats.layer.watched()) {
+      const name = membership.nameOf(peer)
+      if (name !== undefined) history.onPhi(name, heartbeats.layer.phi(peer) ?? 0)
+    }
+  }
+  context.onEvent((event) => history.onEvent(event))
+  membership.swim.layer.onDetection((event) => {
+    history.onDetection(event)
+    if (event.type === 'probe-failed') samplePhi()
+  })
+  membership.swim.on('probed', (event) => {
+    history.onProbed(event)
+    samplePhi()
+  })
+  heartbeats?.on('accrual-suspect', ({ peer, phi, threshold }) => {
+    const name = membership.nameOf(peer)
+    if (name !== undefined) history.onSilence(name, phi, threshold)
+  })
+  return history
+}

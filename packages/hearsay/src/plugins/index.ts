@@ -1,0 +1,95 @@
+/** The optional plugins, and everything that is needed to write your own. This module also loads in a browser. */
+
+// Optional plugins
+export {
+  endpointState,
+  type EndpointChange,
+  type EndpointState,
+  type EndpointStateApi,
+  type EndpointStateEvents,
+  type EndpointStateOptions,
+  type EndpointStateStats,
+  type MemberState,
+  type VersionedValue,
+} from './endpoint-state/index.ts'
+export {
+  gossipsub,
+  type Gossipsub,
+  type GossipsubApi,
+  type GossipsubEvents,
+  type GossipsubMessage,
+  type GossipsubPluginOptions,
+  type GossipsubReceipt,
+  type GossipsubStats,
+  type GossipsubSubscribeOptions,
+  type GossipsubSubscription,
+  type GossipsubVerdict,
+} from './gossipsub/index.ts'
+export type { SendOptions } from './shared/sending.ts'
+export {
+  relay,
+  type Relay,
+  type RelayApi,
+  type RelayBatch,
+  type RelayEvents,
+  type RelayItem,
+  type RelayPluginOptions,
+  type RelayStats,
+} from './relay/index.ts'
+export {
+  rumor,
+  type ReceivedRumor,
+  type RumorApi,
+  type RumorEvents,
+  type RumorPluginOptions,
+  type Rumors,
+  type RumorStats,
+} from './rumor/index.ts'
+
+// Default plugins, for `context.use()`
+export { aggregate, type AggregateApi } from './aggregate/index.ts'
+export { blobs, type BlobsApi } from './blobs/index.ts'
+export { crdt, type CrdtApi } from './crdt/index.ts'
+export { partition, type PartitionApi } from './partition/index.ts'
+export { pubsub, type PubSubApi } from './pubsub/index.ts'
+export { serf, type SerfApi } from './serf/index.ts'
+export { store, type StoreApi } from './store/index.ts'
+
+// Writing a plugin
+export { HearsayError, type NodeWarning } from '../base/errors.ts'
+export { OptionError } from '../base/option-error.ts'
+export type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
+export type { Host, HostCrypto } from '../host/host.ts'
+export type { BaseNodeEvent } from '../node/api.ts'
+export type { BaseNode } from '../node/base-node.ts'
+export type {
+  AnyPlugin,
+  MountOptions,
+  Mounted,
+  MountedProtocol,
+  Plugin,
+  PluginContext,
+  PluginEvent,
+  PluginMembership,
+  ProtocolEvent,
+  ProtocolPeers,
+} from '../node/plugin.ts'
+export type { NodeSettings } from '../node/settings.ts'
+export type { DrainOptions, Finding } from '../transport/ports.ts'
+
+// Writing a protocol
+export type { Channel, Env, PeerId, TimerId } from '../core/env.ts'
+export type {
+  ConnectionLostEvent,
+  LagEvent,
+  LayerEvent,
+  RuntimeEvent,
+  UndeliverableEvent,
+  UnreachableEvent,
+} from '../core/event.ts'
+export { BYTES, type Field, FLAG, FLOAT, HASH, INT, list, optional, PEER, record, TEXT, UINT } from '../core/fields.ts'
+export type { Layer } from '../core/layer.ts'
+export type { Message } from '../core/message.ts'
+export type { MemberGoneEvent, MemberJoinedEvent, MemberUpdatedEvent, MemberView, Peers } from '../core/ports.ts'
+export { type Codecs, defineProtocol, type Protocol, type TrafficClass } from '../core/protocol.ts'
+export { WireError } from '../core/wire-error.ts'

@@ -1,0 +1,46 @@
+import type { Plugin } from '../../node/plugin.ts'
+import { queryEngine } from '../serf/query-engine.ts'
+import { handleKeyQueries } from './key-query-handlers.ts'
+import { loadKeyring } from './keyring-manager.ts'
+import { NodeKeys } from './node-keys.ts'
+
+export type * from './key-api.ts'
+export type { NodeKeys } from './node-keys.ts'
+
+/** The options of `createNode()` that configure {@link keys}. */
+export interface KeysOptions {
+  /**
+   * The path of a file that persists the keys across restarts, in the format of Serf's `-keyring-file` (a JSON array,
+   * primary key first). The file is rewritten when the keys change. Pass `key` only on the first start, to create the
+   * file.
+   */
+  readonly keyring?: string
+}
+
+/** What {@link keys} adds to a node. */
+export interface KeysApi {
+  /** Lists and rotates the cluster's encryption keys at runtime. */
+  readonly keys: NodeKeys
+}
+
+/**
+ * The default plugin for key management. It persists the keyring and answers Serf's key queries.
+ *
+ * `createNode()` rejects with `ERR_BAD_OPTION` if both the `key` option and the keyring file provide keys, with
+ * `ERR_NO_SUCH_FILE` if neither does, and with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
+ *
+ * @example
+ * const node = await createNode({ keyring: '/var/lib/app/keyring.json' })
+ * console.log(node.keys.ring)
+ */
+export function keys({ keyring: path }: KeysOptions = {}): Plugin<KeysApi> {
+  return {
+    name: 'keys',
+    setup(context) {
+      const queries = context.use(queryEngine())
+      const keyringManager = loadKeyring(context, path)
+      handleKeyQueries(queries, keyringManager)
+      return { keys: new NodeKeys(context, queries, keyringManager) }
+    },
+  }
+}

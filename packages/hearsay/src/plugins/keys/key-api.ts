@@ -1,0 +1,71 @@
+import type { KeyInput } from '../../transport/keyring.ts'
+
+/** Options for cluster-wide key operations. */
+export interface KeyOptions {
+  /** Aborts the operation. Changes that members have already applied are not rolled back. */
+  readonly signal?: AbortSignal
+}
+
+/** Options for {@link NodeKeys.list}. */
+export interface ListKeysOptions extends KeyOptions {
+  /** Lists the keys themselves, in base64, instead of their fingerprints. Default: `false`. */
+  readonly reveal?: boolean
+}
+
+/** The result of a key operation across the live members. */
+export interface KeyReport {
+  /** The number of members that responded, successfully or not. */
+  readonly answered: number
+  /** The number of members that were expected to respond. */
+  readonly expected: number
+  /** Error messages by member name, including members that did not respond. Empty if every member succeeded. */
+  readonly errors: Readonly<Record<string, string>>
+  /** The number of members that have each key, by fingerprint. Only set by `list()`. */
+  readonly keys: Readonly<Record<string, number>>
+  /**
+   * The number of members that use each key as their primary key, by fingerprint. Only set by `list()`. Serf 0.9.2 and
+   * earlier do not report their primary key.
+   */
+  readonly primaryKeys: Readonly<Record<string, number>>
+}
+
+/** Options for {@link NodeKeys.rotate}. */
+export interface RotateOptions extends KeyOptions {
+  /** The new key. Default: 32 random bytes. */
+  readonly key?: KeyInput
+  /**
+   * How long the old key is kept for members that are offline, in milliseconds. Default: 72 hours, which covers a long
+   * weekend.
+   */
+  readonly keepMs?: number
+}
+
+/** A progress report from a key rotation. */
+export interface RotationStep {
+  /**
+   * The phase that has just completed:
+   *
+   * - `installed`: every live member can decrypt with the new key.
+   * - `used`: the live members encrypt with the new key.
+   * - `removed`: the old key has been removed.
+   * - `kept` (instead of `removed`): this node will remove the old key once the `awaited` members have the new one.
+   */
+  readonly phase: 'installed' | 'used' | 'kept' | 'removed'
+  /** The fingerprint of the key that the phase applies to. */
+  readonly key: string
+  /** The number of live members involved in this phase. */
+  readonly members: number
+  /** The names of the members that still need the new key. */
+  readonly awaited: readonly string[]
+}
+
+/** Old keys that this node will remove once every member has the new key. */
+export interface RetiringKeys {
+  /** The fingerprints of the old keys. */
+  readonly keys: readonly string[]
+  /**
+   * The members that still need the new key: each name maps to the deadline for waiting, in milliseconds since the Unix
+   * epoch.
+   */
+  readonly awaited: Readonly<Record<string, number>>
+}

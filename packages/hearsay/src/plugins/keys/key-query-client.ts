@@ -1,0 +1,97 @@
+import { utf8Length } from '../../base/utf8.ts'
+import { decodeKeyResponse, encodeKeyRequest, type KeyResponse, WireError } from '../../codec/index.ts'
+import type { Member } from '../../node/api.ts'
+import { HearsayError } from '../../base/errors.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import type { QueryEngine } from '../serf/query-engine.ts'
+import type { QueryOptions } from '../serf/query-api.ts'
+import { KEY_QUERIES, type KeyOperation } from './key-query-handlers.ts'
+
+/** Queries can be lost. Retrying is safe because all key operations are idempotent. */
+const TRIES = 3
+/**
+ * The space for a node filter in a query, in bytes. If the names do not fit, the retry goes to all of the original
+ * recipients.
+ */
+const NAMES_BYTES = 512
+const NO_KEY = new Uint8Array(0)
+
+/** The recipients, timeout and number of attempts of a key query. */
+export interface KeyQueryOptions extends Pick<QueryOptions, 'nodes' | 'timeoutMs' | 'signal'> {
+  readonly tries?: number
+}
+
+/** Responses by member name. The value is `undefined` for a live member that did not respond. */
+export type KeyResponses = ReadonlyMap<string, KeyResponse | undefined>
+
+/** Sends key management queries, and retries for members that do not respond. */
+export class KeyQueryClient {
+  readonly #node: BaseNode
+  readonly #queries: QueryEngine
+
+  constructor(node: BaseNode, queries: QueryEngine) {
+    this.#node = node
+    this.#queries = queries
+  }
+
+  /** @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`. */
+  async send(operation: KeyOperation, key: Uint8Array = NO_KEY, options: KeyQueryOptions = {}): Promise<KeyResponses> {
+    const { tries = TRIES, nodes, ...rest } = options
+    const responses = new Map<string, KeyResponse | undefined>()
+    let recipients = nodes
+    for (let i = 0; i < tries; i++) {
+      this.#assertActive(options.signal)
+      await this.#sendOnce(
+        operation,
+        key,
+        { ...rest, ...(recipients === undefined ? {} : { nodes: recipients }) },
+        responses,
+      )
+      const silent = [...responses].filter(([, response]) => response === undefined).map(([name]) => name)
+      if (silent.length === 0) break
+      recipients = utf8Length(silent.join('')) <= NAMES_BYTES ? silent : nodes
+    }
+    this.#assertActive(options.signal)
+    return new Map(
+      [...responses].filter(([name, response]) => response !== undefined || isLive(this.#node.member(name))),
+    )
+  }
+
+  async #sendOnce(
+    operation: KeyOperation,
+    key: Uint8Array,
+    options: QueryOptions,
+    responses: Map<string, KeyResponse | undefined>,
+  ): Promise<void> {
+    const query = this.#queries.sendUnchecked(KEY_QUERIES[operation], encodeKeyRequest(key), { ack: false, ...options })
+    for await (const { from, payload } of query) responses.set(from, decodeResponse(payload))
+    for (const name of (await query.summary).silent) if (!responses.has(name)) responses.set(name, undefined)
+  }
+
+  #assertActive(signal: AbortSignal | undefined): void {
+    if (this.#node.isClosed) throw new HearsayError('ERR_CLOSED', `node ${this.#node.name} is closed`)
+    if (signal?.aborted === true) {
+      throw new HearsayError('ERR_ABORTED', 'the key operation was aborted', { cause: signal.reason })
+    }
+  }
+}
+
+/** Returns whether a member is known and has neither failed nor left. */
+export function isLive(member: Member | undefined): boolean {
+  return member !== undefined && member.status !== 'failed' && member.status !== 'left'
+}
+
+/** Returns the error message for a member's response, or `undefined` on success. */
+export function responseError(response: KeyResponse | undefined): string | undefined {
+  if (response === undefined) return 'did not respond'
+  return response.isSuccess ? undefined : response.message || 'rejected the request'
+}
+
+function decodeResponse(payload: Uint8Array): KeyResponse {
+  try {
+    return decodeKeyResponse(payload)
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    return { isSuccess: false, message: `sent an invalid response: ${error.message}`, keys: [], primaryKey: '' }
+  }
+}

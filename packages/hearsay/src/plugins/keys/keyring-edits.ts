@@ -1,0 +1,40 @@
+import { HearsayError } from '../../base/errors.ts'
+import { fingerprint, hasKey } from '../../transport/keyring.ts'
+
+/** The keyring size is limited because a packet encrypted with an unknown key is tried against every key. */
+export const MAX_KEYS = 12
+
+/**
+ * Computes a new keyring, primary key first, from the current one. Throws a `HearsayError` if the change is not
+ * allowed.
+ */
+export type KeyringEdit = (keys: readonly Uint8Array[]) => readonly Uint8Array[]
+
+/** Returns an edit that adds a key for decryption. */
+export function installKey(key: Uint8Array): KeyringEdit {
+  return (keys) => {
+    if (hasKey(keys, key)) return keys
+    if (keys.length < MAX_KEYS) return [...keys, key]
+    throw new HearsayError('ERR_BAD_KEY', `the keyring already has ${keys.length} keys: remove an unused key`)
+  }
+}
+
+/** Returns an edit that makes an installed key the primary key. */
+export function useKey(key: Uint8Array): KeyringEdit {
+  return (keys) => {
+    if (hasKey(keys, key)) return [key, ...without(keys, key)]
+    throw new HearsayError('ERR_BAD_KEY', `key ${fingerprint(key)} is not in the keyring: install it first`)
+  }
+}
+
+/** Returns an edit that removes a key. As in Serf, removing an unknown key is not an error. */
+export function removeKey(key: Uint8Array): KeyringEdit {
+  return (keys) => {
+    if (!hasKey(keys.slice(0, 1), key)) return without(keys, key)
+    throw new HearsayError('ERR_KEY_IN_USE', `key ${fingerprint(key)} is the primary key: switch to another key first`)
+  }
+}
+
+function without(keys: readonly Uint8Array[], key: Uint8Array): readonly Uint8Array[] {
+  return keys.filter((other) => !hasKey([other], key))
+}

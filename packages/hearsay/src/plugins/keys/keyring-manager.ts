@@ -1,0 +1,84 @@
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { FileSystem } from '../../host/file-system.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { hasKey, type Keyring } from '../../transport/keyring.ts'
+import type { KeyringEdit } from './keyring-edits.ts'
+import { readKeyringFile, writeKeyringFile } from './keyring-file.ts'
+
+/**
+ * Fills a node's keyring from its file or, if the file does not exist, creates the file when the node starts.
+ * @returns `undefined` if encryption is disabled.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if both the file and the `key` option provide keys; `ERR_NO_SUCH_FILE` if
+ *   neither does; `ERR_BAD_KEY`; `ERR_FILE`.
+ */
+export function loadKeyring(context: PluginContext, path: string | undefined): KeyringManager | undefined {
+  const { keyring, host } = context
+  if (path === undefined) return keyring && new KeyringManager(keyring, host.files, undefined)
+  if (keyring === undefined) {
+    throw badOption(`the node is not encrypted: pass ${path} as its "keyring" option`)
+  }
+  const fromFile = readKeyringFile(host.files, path)
+  const hasOption = keyring.keys.length > 0
+  if (fromFile !== undefined && hasOption) {
+    const advice = 'omit "key", which is only used to create a new keyring file'
+    throw badOption(`"key" is set, but ${path} already contains keys: ${advice}`)
+  }
+  if (fromFile === undefined && !hasOption) {
+    const advice = 'copy the keyring of another member, or set "key" to create it'
+    throw new HearsayError('ERR_NO_SUCH_FILE', `the keyring ${path} does not exist: ${advice}`)
+  }
+  const manager = new KeyringManager(keyring, host.files, path)
+  if (fromFile === undefined) context.hook('start', () => manager.save())
+  else keyring.replace(fromFile)
+  return manager
+}
+
+/** Applies changes to a node's keyring one at a time, and persists them if the node has a keyring file. */
+export class KeyringManager {
+  readonly keyring: Keyring
+  /** The path of the keyring file, or `undefined` if the keys are only in memory. */
+  readonly path: string | undefined
+  readonly #files: FileSystem
+  #queue: Promise<unknown> = Promise.resolve()
+
+  constructor(keyring: Keyring, files: FileSystem, path: string | undefined) {
+    this.keyring = keyring
+    this.#files = files
+    this.path = path
+  }
+
+  /**
+   * Writes the current keys to the file.
+   * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
+  save(): Promise<void> {
+    return this.#enqueue(() => this.#write(this.keyring.keys))
+  }
+
+  /**
+   * Applies an edit. The file is written first, so the keyring stays unchanged if the write fails.
+   * @throws {HearsayError} Any error from the edit; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+   */
+  change(edit: KeyringEdit): Promise<void> {
+    return this.#enqueue(async () => {
+      const keys = edit(this.keyring.keys)
+      if (isSame(keys, this.keyring.keys)) return
+      await this.#write(keys)
+      this.keyring.replace(keys)
+    })
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(work)
+    this.#queue = done.catch(() => {})
+    return done
+  }
+
+  async #write(keys: readonly Uint8Array[]): Promise<void> {
+    if (this.path !== undefined) await writeKeyringFile(this.#files, this.path, keys)
+  }
+}
+
+function isSame(a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean {
+  return a.length === b.length && a.every((key, i) => hasKey(b.slice(i, i + 1), key))
+}

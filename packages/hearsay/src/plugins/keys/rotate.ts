@@ -1,0 +1,72 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { fingerprint, parseKey } from '../../transport/keyring.ts'
+import type { RotateOptions, RotationStep } from './key-api.ts'
+import type { KeyringManager } from './keyring-manager.ts'
+import { type KeyResponses, responseError, isLive, type KeyQueryClient } from './key-query-client.ts'
+import { DEFAULT_KEEP_MS, type KeyDeprecation } from './key-deprecation.ts'
+
+const KEY_BYTES = 32
+
+/** The dependencies of {@link rotate}. */
+export interface RotationDeps {
+  readonly context: PluginContext
+  readonly client: KeyQueryClient
+  readonly keyringManager: KeyringManager
+  readonly deprecation: KeyDeprecation
+}
+
+/**
+ * Rotates the cluster's key without disconnecting any member: every member installs the new key before any member uses
+ * it, and every member uses it before the old key is removed.
+ * @throws {HearsayError} `ERR_UNAVAILABLE`, naming the members, if a live member fails to install the key. The
+ *   installation is then rolled back.
+ */
+export async function* rotate(
+  deps: RotationDeps,
+  { signal, key: keyInput, keepMs = DEFAULT_KEEP_MS }: RotateOptions,
+): AsyncGenerator<RotationStep, void, undefined> {
+  const { context, client, keyringManager, deprecation } = deps
+  const [old] = keyringManager.keyring.keys as [Uint8Array]
+  const key = parseKey(keyInput ?? context.host.crypto.randomBytes(KEY_BYTES))
+  const signalOption = signal === undefined ? {} : { signal }
+  const installed = await client.send('install', key, signalOption)
+  await assertInstalled(deps, key, installed)
+  yield { phase: 'installed', key: fingerprint(key), members: installed.size, awaited: [] }
+  try {
+    const offline = context.node.members().filter((member) => !isLive(member))
+    await deprecation.begin(
+      old,
+      offline.map(({ name }) => name),
+      keepMs,
+    )
+    const used = await client.send('use', key, signalOption)
+    await deprecation.addAwaited(Object.keys(errorsByMember(used)), keepMs)
+    yield { phase: 'used', key: fingerprint(key), members: used.size, awaited: awaitedBy(deprecation) }
+    const removed = await deprecation.finish()
+    const phase = removed === undefined ? 'kept' : 'removed'
+    yield { phase, key: fingerprint(old), members: removed ?? 0, awaited: awaitedBy(deprecation) }
+  } finally {
+    deprecation.resume()
+  }
+}
+
+/** Returns the error messages by member name. */
+export function errorsByMember(responses: KeyResponses): Record<string, string> {
+  const errors = [...responses].map(([name, response]) => [name, responseError(response)] as const)
+  return Object.fromEntries(errors.filter((error): error is [string, string] => error[1] !== undefined))
+}
+
+function awaitedBy({ state }: KeyDeprecation): readonly string[] {
+  return Object.keys(state?.awaited ?? {}).toSorted()
+}
+
+/** Rolls the installation back if any member failed, since using the key would disconnect that member. */
+async function assertInstalled({ client }: RotationDeps, key: Uint8Array, responses: KeyResponses): Promise<void> {
+  const errors = Object.entries(errorsByMember(responses))
+  if (errors.length === 0) return
+  await client.send('remove', key, { tries: 1 })
+  const details = errors.map(([name, error]) => `${name} ${error}`).join('; ')
+  const summary = `${responses.size - errors.length} of ${responses.size} members have the new key`
+  throw new HearsayError('ERR_UNAVAILABLE', `${summary}, so the old key stays in use: ${details}`)
+}

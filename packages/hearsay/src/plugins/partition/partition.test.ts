@@ -1,0 +1,85 @@
+import { describe, expect, it } from 'vitest'
+import { virtualNetwork, type VirtualNetwork } from '../../testing/index.ts'
+import type { HearsayNode, NodeEvent } from '../../index.ts'
+import type { PartitionSettings } from './partition-api.ts'
+
+/** Creates nodes n0, n1, … and waits until all have a quorum. */
+async function formed(
+  net: VirtualNetwork,
+  size: number,
+  settings: Partial<PartitionSettings> = {},
+): Promise<HearsayNode[]> {
+  const partition: PartitionSettings = { expected: size, policy: 'read-only-minority', ...settings }
+  const nodes: HearsayNode[] = []
+  for (let i = 0; i < size; i++)
+    nodes.push(await net.createNode({ name: `n${i}`, join: i === 0 ? [] : 'n0', partition }))
+  await net.until(() => nodes.every((node) => node.partition?.view.quorumStatus === 'majority'))
+  return nodes
+}
+
+function writers(nodes: readonly HearsayNode[]): string[] {
+  return nodes.filter(({ partition }) => partition?.mayWrite).map(({ name }) => name)
+}
+
+describe('partition detection', () => {
+  it('makes the minority read-only, lists unreachable members and reports healing', async () => {
+    const net = virtualNetwork({ loss: 0.05 })
+    const nodes = await formed(net, 5)
+    const events: NodeEvent[] = []
+    const types = ['partition', 'healing', 'healed'] as const
+    const reading = (async () => {
+      for await (const event of (nodes[0] as HearsayNode).events({ types })) events.push(event)
+    })()
+    const heal = net.partition(nodes.slice(0, 2), nodes.slice(2))
+    await net.advance(20_000)
+    expect(writers(nodes)).toEqual(['n2', 'n3', 'n4'])
+    expect(nodes[0]?.partition?.view).toMatchObject({ quorumStatus: 'minority', members: 5 })
+    expect(nodes[0]?.partition?.view.missing.toSorted()).toEqual(['n2', 'n3', 'n4'])
+    heal()
+    await net.until(() => events.at(-1)?.type === 'healed', 120_000)
+    expect(writers(nodes)).toHaveLength(5)
+    expect(events.at(-1)).toMatchObject({
+      report: { isComplete: true, phases: [{ phase: 'membership', done: 5, total: 5 }] },
+    })
+    await net.settle((nodes[0] as HearsayNode).close())
+    await reading
+  })
+
+  it('reports a one-way link failure', async () => {
+    const net = virtualNetwork()
+    const nodes = await formed(net, 4)
+    const cuts: unknown[] = []
+    nodes[3]?.on('linkBroken', (link) => cuts.push(link))
+    net.partitionOneWay(nodes.slice(0, 1), nodes.slice(1, 2))
+    await net.until(() => cuts.length > 0)
+    expect(cuts).toEqual([{ from: 'n0', to: 'n1', isOneWay: true, isBroken: true }])
+  })
+
+  it('does not count a departed member as unreachable, and restores writes after forgetMissing()', async () => {
+    const net = virtualNetwork()
+    const nodes = await formed(net, 5)
+    await net.settle((nodes[4] as HearsayNode).leave())
+    await net.advance(20_000)
+    const [a, b, ...others] = nodes.slice(0, 4) as [HearsayNode, HearsayNode, ...HearsayNode[]]
+    expect(a.partition?.view).toEqual({ quorumStatus: 'majority', members: 4, missing: [], brokenLinks: [] })
+    for (const node of others) await node.close()
+    await net.advance(30_000)
+    expect(writers([a, b])).toEqual([])
+    a.partition?.forgetMissing()
+    await net.advance(10_000)
+    expect(writers([a, b])).toEqual(['n0', 'n1'])
+  })
+
+  it('passes member names to a custom policy and ignores members without the option', async () => {
+    const net = virtualNetwork()
+    const views: unknown[] = []
+    const policy = (view: unknown): boolean => views.push(view) > 0
+    const [a] = await formed(net, 2, { policy })
+    const plain = await net.createNode({ name: 'plain', join: 'n0' })
+    await net.advance(20_000)
+    expect([a?.partition?.mayWrite, views.at(-1)]).toEqual([true, a?.partition?.view])
+    expect(a?.partition?.view).toMatchObject({ members: 2, missing: [] })
+    expect(plain.partition).toBeUndefined()
+    await expect(net.createNode({ partition: { expected: 0 } })).rejects.toThrow('partition.expected')
+  })
+})

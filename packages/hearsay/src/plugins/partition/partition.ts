@@ -1,0 +1,84 @@
+import type { PeerId } from '../../core/env.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type * as guard from '../../protocols/guard/index.ts'
+import { PartitionGuard } from '../../protocols/guard/index.ts'
+import { PARTITION_PROTOCOL } from '../../protocols/guard/partition/protocol.ts'
+import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
+
+/**
+ * Tracks whether this node is in the majority of its cluster and whether it may write. Available as `node.partition`.
+ *
+ * @example
+ * const node = await createNode({ partition: { expected: 3, policy: 'read-only-minority' } })
+ * if (!node.partition?.mayWrite) console.log('read-only: no quorum')
+ */
+export class Partition {
+  readonly #context: PluginContext<PartitionEvent>
+  readonly #guard: PartitionGuard
+  #sourceView: guard.PartitionView | undefined
+  #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
+
+  /** @internal Use the `partition` option of `createNode()`. */
+  constructor(context: PluginContext<PartitionEvent>, { policy, ...options }: guard.PartitionOptions<string>) {
+    this.#context = context
+    const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
+    const mounted = context.mount(PARTITION_PROTOCOL, (env, peers) => new PartitionGuard(env, peers, settings))
+    this.#guard = mounted.layer
+    mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
+    mounted.on('link-broken', ({ link, isBroken }) => {
+      context.emit({ type: 'linkBroken', link: { ...this.#namedLink(link), isBroken } })
+    })
+    mounted.on('healing', ({ phase, done, total }) =>
+      context.emit({ type: 'healing', progress: { phase, done, total } }),
+    )
+    mounted.on('healed', ({ report }) => {
+      const returned = report.returned.map((peer) => this.#nameOf(peer))
+      context.emit({ type: 'healed', report: { ...report, returned } })
+    })
+    context.hook('leave', () => context.run(() => this.#guard.leave()))
+  }
+
+  /**
+   * The current quorum status, unreachable members and failed links. Returns the same object until the view is updated.
+   */
+  get view(): PartitionView {
+    const { view } = this.#guard
+    if (view !== this.#sourceView) {
+      this.#sourceView = view
+      this.#view = this.#namedView(view)
+    }
+    return this.#view
+  }
+
+  /** Whether the partition policy currently allows this node to write. */
+  get mayWrite(): boolean {
+    return this.#guard.mayWrite
+  }
+
+  /**
+   * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster.
+   *
+   * Call it on one node only. If the unreachable members are still running, there can be two majorities (split brain)
+   * until the partition heals.
+   *
+   * @example
+   * node.partition?.forgetMissing()
+   */
+  forgetMissing(): void {
+    this.#context.run(() => this.#guard.removeMissing())
+  }
+
+  #namedView(view: guard.PartitionView): PartitionView {
+    const missing = view.missing.map((peer) => this.#nameOf(peer))
+    return { ...view, missing, brokenLinks: view.brokenLinks.map((link) => this.#namedLink(link)) }
+  }
+
+  #namedLink({ from, to, isOneWay }: guard.BrokenLink): BrokenLink {
+    return { from: this.#nameOf(from), to: this.#nameOf(to), isOneWay }
+  }
+
+  #nameOf(peer: PeerId): string {
+    const { membership } = this.#context
+    return membership.nameOf(peer) ?? membership.addressOf(peer)
+  }
+}

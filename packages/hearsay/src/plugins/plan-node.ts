@@ -1,0 +1,109 @@
+import type { EventEmitter } from 'events'
+import { badOption } from '../base/errors.ts'
+import type { BaseNodeEvent, BaseNodeEvents, BaseNodeOptions, BaseNodeStats } from '../node/api.ts'
+import type { BaseNode } from '../node/base-node.ts'
+import type { EventStream, EventStreamOptions } from '../node/event-stream.ts'
+import { checkOptionTypes, type OptionTypes } from '../node/option-types.ts'
+import type { AnyPlugin, Plugin, PluginEvent } from '../node/plugin.ts'
+import { BASE_OPTION_TYPES, nodeSettings } from '../node/settings.ts'
+import type { NodePlan } from '../node/start-node.ts'
+import {
+  DEFAULT_PLUGIN_OPTION_TYPES,
+  type DefaultPlugin,
+  type DefaultPluginOptions,
+  defaultPlugins,
+} from './default-plugins.ts'
+
+/** The options of `createNode()` that apply on real sockets and in the virtual cluster alike. */
+export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly AnyPlugin[]>
+  extends BaseNodeOptions,
+    DefaultPluginOptions {
+  /** Plugins to install after the default ones. Their methods and events are added to the node, and to its type. */
+  readonly plugins?: P
+}
+
+/**
+ * A member of a cluster, and the entry point to all of hearsay's features. It is an `EventEmitter` of
+ * {@link NodeEvents}.
+ *
+ * Create one with `createNode()`, or with `virtualNetwork().createNode()` in tests.
+ *
+ * @typeParam P - The plugins in its `plugins` option.
+ * @example
+ * await using node = await createNode({ name: 'web-1', join: '127.0.0.1:7946', bind: '127.0.0.1:0' })
+ * node.on('join', (member) => console.log(`${member.name} joined`))
+ * await node.ready
+ */
+export type HearsayNode<P extends readonly AnyPlugin[] = []> = P extends readonly []
+  ? NodeWith<DefaultPlugin>
+  : NodeWith<DefaultPlugin | P[number]> & NodeWith<DefaultPlugin>
+
+/** The events that a node with the default plugins emits, with their listener arguments. */
+export type NodeEvents = ListenersOf<DefaultPlugin>
+/** An item of `node.events()` on a node with the default plugins. */
+export type NodeEvent = ItemOf<DefaultPlugin>
+/** The result of `node.stats()` on a node with the default plugins. */
+export type NodeStats = BaseNodeStats & Intersection<StatsOf<DefaultPlugin>>
+
+/** The first three parts override members of `BaseNode`, because TypeScript tries overloads in order. */
+type NodeWith<P> = EventEmitter<ListenersOf<P>> &
+  Pick<Observable<P>, 'events' | 'stats'> &
+  Intersection<ApiOf<P>> &
+  BaseNode
+
+interface Observable<P> {
+  /** See {@link BaseNode.events}. */
+  events(options?: EventStreamOptions<ItemOf<P>>): EventStream<ItemOf<P>>
+  /** See {@link BaseNode.stats}. */
+  stats(): BaseNodeStats & Intersection<StatsOf<P>>
+}
+
+type ApiOf<P> = P extends { readonly isInternal: true } ? never : P extends AnyPlugin ? ReturnType<P['setup']> : never
+type EventOf<P> = P extends Plugin<object, infer E, infer _> ? (PluginEvent extends E ? never : E) : never
+type StatsOf<P> = P extends Plugin<object, infer _, infer Stats> ? Stats : never
+type ItemOf<P> = BaseNodeEvent | (EventOf<P> & { readonly at: number })
+type ListenersOf<P> = {
+  [T in keyof BaseNodeEvents | EventOf<P>['type']]: T extends keyof BaseNodeEvents
+    ? BaseNodeEvents[T]
+    : [value: ValueOf<Extract<EventOf<P>, { readonly type: T }>>]
+}
+type ValueOf<E> = E[Exclude<keyof E, 'type'>]
+/** Turns `A | B` into `A & B`. */
+type Intersection<U> = (U extends unknown ? (value: U) => void : never) extends (value: infer I) => void ? I : never
+
+/**
+ * Validates a node's options, and returns its settings and plugins. Opens nothing.
+ *
+ * @param hostOptions - The types of the further options that the caller's host reads.
+ * @throws {HearsayError} If an option is invalid.
+ * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
+ */
+export function planNode(
+  options: PortableNodeOptions,
+  defaultName: string,
+  hostOptions: OptionTypes<Record<string, unknown>> = {},
+): NodePlan {
+  const types = { ...BASE_OPTION_TYPES, ...DEFAULT_PLUGIN_OPTION_TYPES, plugins: ['array'] as const, ...hostOptions }
+  checkOptionTypes(options, types)
+  const settings = nodeSettings(options, defaultName)
+  const keys = settings.keys ?? (options.keyring === undefined ? undefined : []) // the keys plugin reads the file
+  const defaults = defaultPlugins(options)
+  return { settings: { ...settings, keys }, plugins: [...defaults, ...checkPlugins(options.plugins ?? [], defaults)] }
+}
+
+function checkPlugins(plugins: readonly AnyPlugin[], defaults: readonly AnyPlugin[]): readonly AnyPlugin[] {
+  const names = new Set<string>()
+  for (const [index, plugin] of (plugins as readonly (Partial<AnyPlugin> | undefined)[]).entries()) {
+    if (typeof plugin?.name !== 'string' || typeof plugin.setup !== 'function') {
+      const advice = typeof plugin === 'function' ? 'call it, as in plugins: [rumor()]' : 'it needs a name and setup()'
+      throw badOption(`plugins[${index}] is not a plugin: ${advice}`)
+    }
+    if (names.has(plugin.name)) throw badOption(`two plugins are named "${plugin.name}": remove or rename one of them`)
+    if (plugin.replacesDefault !== true && defaults.some(({ name }) => name === plugin.name)) {
+      const advice = 'remove it from "plugins", rename it, or set replacesDefault to use it instead'
+      throw badOption(`every node already has a plugin named "${plugin.name}": ${advice}`)
+    }
+    names.add(plugin.name)
+  }
+  return plugins
+}

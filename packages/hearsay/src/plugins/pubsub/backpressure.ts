@@ -1,0 +1,149 @@
+import { HearsayError } from '../../base/errors.ts'
+import type { Peers } from '../../core/ports.ts'
+import type { Host } from '../../host/host.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { FLOW_PROTOCOL, TopicFlowControl } from '../../protocols/dissemination/index.ts'
+import type { TopicSubscriber } from './topic-subscriber.ts'
+
+/** A publish that is waiting for slow subscribers. */
+interface QueuedPublish {
+  send(): void
+  fail(error: HearsayError): void
+}
+
+/** After a pause, queued messages are sent in batches so that subscribers can request the next pause in time. */
+const RESUME_BATCH_SIZE = 64
+const RESUME_INTERVAL_MS = 10
+
+/**
+ * Applies backpressure in both directions: pauses publishers for slow local subscribers, and queues local messages for
+ * slow remote subscribers.
+ */
+export class Backpressure {
+  readonly #context: PluginContext
+  readonly #flow: TopicFlowControl
+  readonly #peers: Peers
+  /** Slow local subscribers, by topic. */
+  readonly #slow = new Map<string, Set<TopicSubscriber>>()
+  readonly #queued = new Map<string, QueuedPublish[]>()
+  #blocked = 0
+
+  constructor(context: PluginContext) {
+    this.#context = context
+    const flow = context.mount(FLOW_PROTOCOL, (env) => new TopicFlowControl(env))
+    flow.on('resumed', ({ topic }) => this.#onResumed(topic))
+    this.#flow = flow.layer
+    this.#peers = flow.peers
+  }
+
+  /** The number of local subscribers that are currently blocking publishers. */
+  get blocking(): number {
+    return [...this.#slow.values()].reduce((sum, subscribers) => sum + subscribers.size, 0)
+  }
+
+  /** The total number of publishes that had to wait. */
+  get blocked(): number {
+    return this.#blocked
+  }
+
+  /** Pauses a publisher on a topic until the subscriber is released. */
+  hold(topic: string, subscriber: TopicSubscriber, publisher: string): void {
+    const slow = this.#slow.get(topic) ?? new Set()
+    this.#slow.set(topic, slow.add(subscriber))
+    const { settings, membership } = this.#context
+    const peer = publisher === settings.name ? membership.self : this.#peers.peerOf(publisher)
+    if (peer !== undefined) this.#context.run(() => this.#flow.hold(topic, peer))
+  }
+
+  release(topic: string, subscriber: TopicSubscriber): void {
+    const slow = this.#slow.get(topic)
+    if (slow?.delete(subscriber) !== true || slow.size > 0) return
+    this.#slow.delete(topic)
+    this.#context.run(() => this.#flow.release(topic))
+  }
+
+  /**
+   * Returns whether a new message must {@link wait}, because the topic is paused or earlier messages are still queued.
+   */
+  mustWait(topic: string): boolean {
+    return this.#queued.has(topic) || this.#flow.isPaused(topic)
+  }
+
+  /**
+   * Queues `send` until the topic resumes, in FIFO order.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`; `send` is then never called.
+   */
+  wait<T>(topic: string, send: () => T, signal: AbortSignal | undefined): Promise<T> {
+    this.#blocked++
+    return new Promise((resolve, reject) => {
+      const queue = this.#queued.get(topic) ?? []
+      const onAbort = (): void => {
+        queue.splice(queue.indexOf(queued), 1)
+        reject(new HearsayError('ERR_ABORTED', 'publish was aborted while waiting for slow subscribers'))
+      }
+      const queued: QueuedPublish = {
+        send: () => {
+          signal?.removeEventListener('abort', onAbort)
+          resolve(send())
+        },
+        fail: reject,
+      }
+      signal?.addEventListener('abort', onAbort, { once: true })
+      queue.push(queued)
+      this.#queued.set(topic, queue)
+    })
+  }
+
+  /** Sends the queued messages of a topic that is no longer paused. */
+  #onResumed(topic: string): void {
+    const queue = this.#queued.get(topic)
+    if (queue === undefined) return
+    for (let sent = 0; sent < RESUME_BATCH_SIZE && !this.#flow.isPaused(topic); sent++) queue.shift()?.send()
+    if (queue.length === 0) this.#queued.delete(topic)
+    else if (!this.#flow.isPaused(topic)) this.#context.host.schedule(RESUME_INTERVAL_MS, () => this.#onResumed(topic))
+  }
+
+  close(): void {
+    const waiting = [...this.#queued.values()].flat()
+    this.#queued.clear()
+    const error = new HearsayError('ERR_CLOSED', 'the node was closed while waiting for slow subscribers')
+    for (const queued of waiting) queued.fail(error)
+  }
+}
+
+/** How long a loop of awaited publishes may run before it lets the event loop handle I/O and timers. */
+const TURN_MS = 5
+/** The same limit as a count, because virtual time does not advance during the loop. */
+const PUBLISHES_PER_TURN = 4096
+
+/** Makes a publisher that never has to wait for the network yield to the event loop. */
+export class TurnBudget {
+  readonly #host: Host
+  #nextTurn: Promise<void> | undefined
+  #resolve: (() => void) | undefined
+  #startedAt = 0
+  #publishes = 0
+
+  constructor(host: Host) {
+    this.#host = host
+  }
+
+  /** Counts a publish. Returns a promise for the next turn of the event loop if this turn's budget is used up. */
+  spend(): Promise<void> | undefined {
+    if (this.#publishes++ === 0) {
+      this.#startedAt = this.#host.now()
+      this.#host.defer(() => this.reset())
+    } else if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.now() - this.#startedAt >= TURN_MS) {
+      this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
+    }
+    return this.#nextTurn
+  }
+
+  /** Starts a new turn, and resumes the publishers that wait for it. */
+  reset(): void {
+    this.#resolve?.()
+    this.#nextTurn = this.#resolve = undefined
+    this.#publishes = 0
+  }
+}

@@ -1,0 +1,108 @@
+import { BoundedStream, type BoundedStreamOptions } from '../../node/bounded-stream.ts'
+import type { TopicMessage } from './topic-api.ts'
+
+/** The topic operations that a subscriber depends on. */
+export interface SubscriberHost {
+  /** Returns monotonic time in milliseconds. */
+  now(): number
+  /** Schedules `action`. Returns a function that cancels it. */
+  schedule(delayMs: number, action: () => void): () => void
+  /** Called when a message is dropped because the subscriber is too slow. */
+  onMissed(): void
+  /** Pauses a publisher until this subscriber is released. */
+  hold(subscriber: TopicSubscriber, publisher: string): void
+  release(subscriber: TopicSubscriber): void
+}
+
+/** An async iterator over a topic that drops the oldest message on overflow and reports the drop. */
+export class TopicSubscriber extends BoundedStream<TopicMessage> {
+  protected readonly host: SubscriberHost
+
+  constructor(options: BoundedStreamOptions, host: SubscriberHost, onEnd: (subscriber: TopicSubscriber) => void) {
+    super(options, (ended) => onEnd(ended as TopicSubscriber))
+    this.host = host
+  }
+
+  protected override onDropped(_oldest: TopicMessage): void {
+    this.host.onMissed()
+  }
+}
+
+/** The limit on buffered bytes, which leaves room for messages that are in flight when publishers are paused. */
+const MAX_BYTES = 64 * 1024 * 1024
+/** The approximate memory used by a message in addition to its payload, in bytes. */
+const OVERHEAD = 256
+
+/**
+ * A subscriber that pauses publishers when its buffer reaches the limit, and resumes them when the buffer is half
+ * empty. If it reads nothing for the block timeout, it drops messages instead until it has caught up.
+ */
+export class BlockingSubscriber extends TopicSubscriber {
+  readonly #blockTimeoutMs: number
+  #bytes = 0
+  #lastReadAt = 0
+  #isBlocking = false
+  #hasTimedOut = false
+  #cancel: () => void = () => {}
+
+  constructor(
+    options: BoundedStreamOptions,
+    blockTimeoutMs: number,
+    host: SubscriberHost,
+    onEnd: (subscriber: TopicSubscriber) => void,
+  ) {
+    super(options, host, onEnd)
+    this.#blockTimeoutMs = blockTimeoutMs
+  }
+
+  override end(): void {
+    this.#release()
+    super.end()
+  }
+
+  protected override hasRoom(): boolean {
+    return this.#hasTimedOut ? super.hasRoom() : this.#bytes < MAX_BYTES
+  }
+
+  protected override onQueued({ payload, from }: TopicMessage): void {
+    this.#bytes += OVERHEAD + payload.length
+    if (this.length < this.limit || this.#hasTimedOut) return
+    if (!this.#isBlocking) this.#startBlocking()
+    this.host.hold(this, from)
+  }
+
+  protected override onConsumed({ payload }: TopicMessage): void {
+    this.#bytes -= OVERHEAD + payload.length
+    this.#lastReadAt = this.host.now()
+    if (this.length > this.limit / 2) return
+    this.#hasTimedOut = false
+    this.#release()
+  }
+
+  protected override onDropped(oldest: TopicMessage): void {
+    this.#bytes -= OVERHEAD + oldest.payload.length
+    super.onDropped(oldest)
+  }
+
+  #startBlocking(): void {
+    this.#isBlocking = true
+    this.#lastReadAt = this.host.now()
+    this.#watch(this.#blockTimeoutMs)
+  }
+
+  #watch(delayMs: number): void {
+    this.#cancel = this.host.schedule(delayMs, () => {
+      const remainingMs = this.#blockTimeoutMs - (this.host.now() - this.#lastReadAt)
+      if (remainingMs > 0) return this.#watch(remainingMs)
+      this.#hasTimedOut = true
+      this.#release()
+    })
+  }
+
+  #release(): void {
+    if (!this.#isBlocking) return
+    this.#isBlocking = false
+    this.#cancel()
+    this.host.release(this)
+  }
+}

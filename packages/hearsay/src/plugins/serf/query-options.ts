@@ -1,0 +1,61 @@
+import type { QueryFilter, TagFilter } from '../../protocols/membership/serf/messages.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
+import type { QueryOptions } from './query-api.ts'
+import { assertWithinStepLimit, matchesExpression } from './tag-expression.ts'
+
+/** The prefix of Serf's internal queries, which applications do not see. */
+const SERF_PREFIX = '_serf_'
+/** The prefix of hearsay's internal queries. Serf agents do not recognize it. */
+const HEARSAY_PREFIX = '_hearsay_'
+/** The only internal query that applications may send. Members acknowledge it and send no response. */
+export const PING: string = `${SERF_PREFIX}ping`
+/** One hour. */
+const MAX_TIMEOUT_MS = 3_600_000
+
+/** Returns whether a query name is reserved for internal use. */
+export function isInternal(name: string): boolean {
+  return name.startsWith(SERF_PREFIX) || name.startsWith(HEARSAY_PREFIX)
+}
+
+/**
+ * Validates an application query before it is sent.
+ * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_ABORTED`.
+ */
+export function validateQuery(
+  name: string,
+  payload: Uint8Array,
+  { relay = 0, timeoutMs = 1, signal }: QueryOptions,
+): void {
+  if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', `query "${name}" was aborted before it was sent`)
+  if (isInternal(name) && (name !== PING || payload.length > 0)) {
+    const reason = `query names that start with ${SERF_PREFIX} or ${HEARSAY_PREFIX} are reserved`
+    throw badOption(`${reason}; only ${PING} may be sent, without a payload`)
+  }
+  if (!Number.isInteger(relay) || relay < 0 || relay > 255) throw badOption(`relay is ${relay}, but must be 0 to 255`)
+  if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+    throw badOption(`timeoutMs is ${timeoutMs}, but must be above 0 and at most ${MAX_TIMEOUT_MS}`)
+  }
+}
+
+/**
+ * Converts query options to wire filters.
+ * @throws {HearsayError} `ERR_BAD_OPTION` for an invalid expression.
+ */
+export function toQueryFilters({ nodes, tags = {} }: QueryOptions): QueryFilter[] {
+  const byTag = Object.entries(tags).map(([tag, expression]): TagFilter => ({ kind: 'tag', tag, expression }))
+  validateOption('tags', () => assertWithinStepLimit(byTag))
+  for (const { tag, expression } of byTag) {
+    validateOption(`tags.${tag}: "${expression}" is not a valid RE2 expression`, () =>
+      matchesExpression(expression, ''),
+    )
+  }
+  return nodes === undefined ? byTag : [{ kind: 'nodes', nodes: [...nodes] }, ...byTag]
+}
+
+function validateOption(label: string, check: () => void): void {
+  try {
+    check()
+  } catch (error) {
+    throw badOption(`${label}: ${(error as Error).message}`)
+  }
+}

@@ -1,0 +1,39 @@
+import { badOption } from '../../base/errors.ts'
+import type { Plugin } from '../../node/plugin.ts'
+import { Snapshot } from './snapshot.ts'
+
+/** The options of `createNode()` that configure {@link snapshot}. */
+export interface SnapshotOptions {
+  /**
+   * The path of a file that records known members and event clocks, in the format of `serf agent -snapshot`. After a
+   * restart, the node uses it to rejoin without a seed and to skip events that it has already delivered. Each node
+   * needs its own file. Default: none.
+   */
+  readonly snapshot?: string | false
+  /**
+   * Whether to rejoin the cluster from the snapshot even after a graceful leave. Requires `snapshot`. Default: `false`.
+   */
+  readonly rejoin?: boolean
+}
+
+/**
+ * The default plugin that persists known members and event clocks across restarts. It does nothing without a path.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the path is empty, or if `rejoin` is set without a path.
+ */
+export function snapshot({ snapshot: path = false, rejoin = false }: SnapshotOptions = {}): Plugin {
+  if (path === '') {
+    const advice = 'omit it to disable snapshots'
+    throw badOption(`snapshot must be a file path, not an empty string; ${advice}`)
+  }
+  if (path === false && rejoin) {
+    throw badOption('rejoin requires the snapshot option, which records the members to rejoin')
+  }
+  return {
+    name: 'snapshot',
+    setup(context) {
+      if (path !== false) new Snapshot(context, path, rejoin).attach()
+      return {}
+    },
+  }
+}

@@ -1,0 +1,118 @@
+import { encodeUtf8 } from '../../base/utf8.ts'
+import type { FileHandle } from '../../host/file-system.ts'
+import type { Host } from '../../host/host.ts'
+
+/** The node functions that a {@link SnapshotFile} needs. */
+export interface SnapshotContext {
+  /** Returns the current state as a minimal set of lines. */
+  compactedText(): string
+  readonly host: Pick<Host, 'files' | 'schedule'>
+  readonly onFailure: (reason: unknown) => void
+}
+
+/**
+ * The file is compacted when it exceeds both this many bytes and twice its last compacted size. The threshold is
+ * Serf's.
+ */
+const MIN_COMPACTION_BYTES = 128 << 10
+/** How long writing is suspended after a failure, in milliseconds, as in Serf. */
+const RECOVERY_MS = 30_000
+
+/**
+ * An append-only file that is rewritten when it grows too large or after a write fails. One write is in flight at a
+ * time, and lines appended meanwhile are batched into the next, so a slow disk does not block the node.
+ */
+export class SnapshotFile {
+  readonly #path: string
+  readonly #context: SnapshotContext
+  #pending = ''
+  #handle: FileHandle | undefined
+  #size = 0
+  #limit = 0
+  #writing: Promise<void> | undefined
+  #isFailing = false
+  #stopRecovery: () => void = () => {}
+
+  constructor(path: string, context: SnapshotContext) {
+    this.#path = path
+    this.#context = context
+  }
+
+  append(line: string): void {
+    if (this.#isFailing) return // the rewrite after recovery includes this line
+    this.#pending += `${line}\n`
+    this.#startWriting()
+  }
+
+  /** Resolves once the pending lines have been written or have failed. */
+  async written(): Promise<void> {
+    await this.#writing
+  }
+
+  /** Resolves once pending lines have been flushed to disk or have failed. */
+  async close(): Promise<void> {
+    await this.written()
+    this.#stopRecovery()
+    await this.#handle?.sync().catch(this.#context.onFailure)
+    await this.#handle?.close().catch(this.#context.onFailure)
+    this.#handle = undefined
+  }
+
+  #startWriting(): void {
+    this.#writing ??= this.#writeAll()
+  }
+
+  async #writeAll(): Promise<void> {
+    try {
+      do await this.#write()
+      while (this.#pending !== '')
+    } catch (error) {
+      await this.#fail(error)
+    }
+    this.#writing = undefined
+  }
+
+  async #write(): Promise<void> {
+    await Promise.resolve() // batch the lines appended in the same tick
+    const text = this.#pending
+    this.#pending = ''
+    if (this.#handle === undefined || this.#size > this.#limit) return this.#rewrite()
+    const bytes = encodeUtf8(text)
+    await this.#handle.write(bytes)
+    this.#size += bytes.length
+  }
+
+  /** Replaces the file atomically with the compacted state. */
+  async #rewrite(): Promise<void> {
+    const { files } = this.#context.host
+    const bytes = encodeUtf8(this.#context.compactedText())
+    const temporary = `${this.#path}.compact`
+    const handle = await files.open(temporary, 'w', 0o644)
+    try {
+      await handle.write(bytes)
+      await handle.sync()
+      await files.rename(temporary, this.#path)
+    } catch (error) {
+      await handle.close()
+      throw error
+    }
+    await this.#handle?.close()
+    this.#handle = handle
+    this.#size = bytes.length
+    this.#limit = Math.max(MIN_COMPACTION_BYTES, 2 * this.#size)
+  }
+
+  /** Schedules a full rewrite, because the file may now end in a partial line. */
+  async #fail(reason: unknown): Promise<void> {
+    this.#isFailing = true
+    this.#pending = ''
+    const handle = this.#handle
+    this.#handle = undefined
+    await handle?.close().catch(() => {}) // report the original error instead
+    this.#context.onFailure(reason)
+    this.#stopRecovery = this.#context.host.schedule(RECOVERY_MS, () => {
+      this.#isFailing = false
+      this.#startWriting()
+    })
+  }
+}

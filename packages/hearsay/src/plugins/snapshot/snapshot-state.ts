@@ -1,0 +1,84 @@
+import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
+import { parseAddress } from '../../base/address.ts'
+
+/** The names of the Lamport clocks in Serf's snapshot format. */
+const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
+/** The name of a Lamport clock in a snapshot. */
+export type ClockName = (typeof CLOCKS)[number]
+
+/**
+ * The cluster state that results from replaying a snapshot's lines. The format is that of Serf 0.8 and 0.9, so hearsay
+ * and Serf can read each other's snapshots.
+ */
+export class SnapshotState {
+  /** The `host:port` addresses of live members, by name. */
+  readonly alive: Map<string, string> = new Map()
+  /** The latest observed time of each clock. */
+  readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
+  /** Whether the node has left the cluster. */
+  hasLeft = false
+  readonly #rejoins: boolean
+
+  /** @param rejoins - Whether the state is kept after a leave. */
+  constructor(rejoins: boolean) {
+    this.#rejoins = rejoins
+  }
+
+  /** Applies a line and returns whether it was valid. */
+  apply(line: string): boolean {
+    const colon = line.indexOf(': ')
+    const [kind, rest] = colon < 0 ? [line, ''] : [line.slice(0, colon), line.slice(colon + 2)]
+    const clock = CLOCKS.find((name) => name === kind)
+    if (clock !== undefined) return this.#setClock(clock, rest)
+    switch (kind) {
+      case 'alive':
+        return this.#addAlive(rest)
+      case 'not-alive':
+        this.alive.delete(rest)
+        return true
+      case 'leave':
+        this.#leave()
+        return true
+      default:
+        return kind === 'coordinate' || line.startsWith('#') // older Serf snapshots contain coordinates
+    }
+  }
+
+  /** Serializes the state as a minimal set of lines. */
+  toText(): string {
+    const members = [...this.alive].map(([name, address]) => `alive: ${name} ${address}\n`)
+    const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
+    return [...members, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
+  }
+
+  #addAlive(rest: string): boolean {
+    const space = rest.lastIndexOf(' ') // names may contain spaces
+    if (space < 1 || !isAddress(rest.slice(space + 1))) return false
+    this.alive.set(rest.slice(0, space), rest.slice(space + 1))
+    return true
+  }
+
+  #setClock(name: ClockName, text: string): boolean {
+    const time = /^\d+$/.test(text) ? Number(text) : Number.NaN
+    if (!(time <= MAX_WITNESSED_TIME)) return false
+    this.clocks[name] = time
+    return true
+  }
+
+  /** Also resets the clocks, because the node may next join a different cluster whose clocks are lower. */
+  #leave(): void {
+    this.hasLeft = true
+    if (this.#rejoins) return
+    this.alive.clear()
+    for (const name of CLOCKS) this.clocks[name] = 0
+  }
+}
+
+function isAddress(text: string): boolean {
+  try {
+    parseAddress(text)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,78 @@
+import type { NodeWarning } from '../../base/errors.ts'
+import { fileError } from '../../host/file-error.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { SerfMember } from '../../protocols/membership/serf/events.ts'
+import { FormerMembers } from './former-members.ts'
+import { readSnapshot } from './read-snapshot.ts'
+import { SnapshotFile } from './snapshot-file.ts'
+import { type ClockName, SnapshotState } from './snapshot-state.ts'
+
+/**
+ * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
+ * without seeds and to receive the events it missed without duplicates. Disk errors are reported as warnings.
+ */
+export class Snapshot {
+  readonly #context: PluginContext
+  readonly #state: SnapshotState
+  /** `undefined` if the existing file is unreadable or is not a snapshot. */
+  readonly #file: SnapshotFile | undefined
+
+  /** @param rejoins - Whether the node rejoins its cluster on restart even after a graceful leave. */
+  constructor(context: PluginContext, path: string, rejoins: boolean) {
+    const { host } = context
+    const onFailure = (error: unknown): void => context.warn(snapshotWarning(error, path))
+    this.#context = context
+    try {
+      this.#state = readSnapshot(host.files, path, rejoins)
+      this.#file = new SnapshotFile(path, { host, compactedText: () => this.#state.toText(), onFailure })
+    } catch (error) {
+      this.#state = new SnapshotState(rejoins)
+      host.schedule(0, () => onFailure(error)) // deferred until listeners are attached
+    }
+  }
+
+  /** Restores the node's clocks and former members, and starts recording changes. */
+  attach(): void {
+    const { node, host, membership } = this.#context
+    const { serf } = membership
+    const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
+    serf.layer.resume({ member: clock, event, query })
+    const addresses = [...this.#state.alive].filter(([name]) => name !== node.name).map(([, address]) => address)
+    const former = new FormerMembers(addresses, () => host.random())
+    if (!former.isEmpty) membership.addSeeds((live) => former.next(live))
+    for (const type of ['join', 'update'] as const) serf.on(type, ({ member }) => this.#onAlive(member))
+    for (const type of ['leave', 'fail', 'reap'] as const) serf.on(type, ({ member }) => this.#onGone(member))
+    serf.on('user-event', ({ ltime }) => this.#advance('event-clock', ltime))
+    serf.on('query', (received) => this.#advance('query-clock', received.query.ltime))
+    this.#context.hook('leave', () => this.#record('leave'))
+    this.#context.hook('close', () => this.#file?.close())
+  }
+
+  #onAlive({ node, peer }: SerfMember): void {
+    const address = this.#context.membership.addressOf(peer)
+    const isChanged = this.#state.alive.get(node) !== address
+    if (isChanged && !node.includes('\n')) this.#record(`alive: ${node} ${address}`) // a newline in a name could inject records
+    this.#advance('clock', this.#context.membership.serf.layer.clocks.member - 1)
+  }
+
+  #onGone({ node }: SerfMember): void {
+    if (this.#state.alive.has(node)) this.#record(`not-alive: ${node}`)
+    this.#advance('clock', this.#context.membership.serf.layer.clocks.member - 1)
+  }
+
+  #advance(clock: ClockName, seen: number): void {
+    if (seen > this.#state.clocks[clock]) this.#record(`${clock}: ${seen}`)
+  }
+
+  /** Appends a line. Changes observed after this node has left are ignored. */
+  #record(line: string): void {
+    if (this.#state.hasLeft) return
+    this.#state.apply(line)
+    this.#file?.append(line)
+  }
+}
+
+function snapshotWarning(error: unknown, path: string): NodeWarning {
+  const { message } = fileError(error, path)
+  return { code: 'ERR_SNAPSHOT', message: `cannot save the snapshot: ${message}` }
+}

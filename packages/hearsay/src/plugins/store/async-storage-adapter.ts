@@ -1,0 +1,27 @@
+import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+
+/** Wraps a storage so that its asynchronous `onDurable` callbacks run as inputs to the node, as timers do. */
+export class AsyncStorageAdapter implements RecordStorage {
+  readonly #storage: RecordStorage
+  readonly #context: Pick<PluginContext, 'run'>
+
+  constructor(storage: RecordStorage, context: Pick<PluginContext, 'run'>) {
+    this.#storage = storage
+    this.#context = context
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#storage.get(key)
+  }
+
+  keys(prefix: string): Iterable<string> {
+    return this.#storage.keys(prefix)
+  }
+
+  write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    let isWriting = true
+    this.#storage.write(batch, () => (isWriting ? onDurable() : this.#context.run(onDurable)))
+    isWriting = false
+  }
+}

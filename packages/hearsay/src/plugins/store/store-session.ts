@@ -1,0 +1,143 @@
+import { fromBase64, toBase64 } from '../shared/base64.ts'
+import { badOption } from '../../base/errors.ts'
+import type { CausalSession } from '../../protocols/state/index.ts'
+import type { StoredEntry, StoredWrite, StoredWriteOptions } from './store-api.ts'
+import { storedEntry } from './stored-entry.ts'
+import { validateSet } from './validate-options.ts'
+
+/** The store services that a {@link StoreSession} uses. */
+export interface SessionHost {
+  /** Returns the store's `syncedAt`. */
+  syncedAt(): number | undefined
+  /** Runs a read. Throws `ERR_CLOSED` if the store is closed, and converts protocol errors to HearsayError. */
+  read<T>(action: () => T): T
+  write(writes: readonly StoredWrite[]): Promise<void>
+  /** @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`. */
+  until(begin: () => Promise<void>, signal: AbortSignal | undefined): Promise<void>
+}
+
+/**
+ * A causally consistent view of a store for one client: it reads its own writes, its reads are monotonic, and it never
+ * sees a write before the writes that it depends on. A client that moves to another node passes its {@link token}
+ * along.
+ *
+ * Source: Lloyd, Freedman, Kaminsky, Andersen, "Don't settle for eventual" (COPS), SOSP 2011.
+ *
+ * @example
+ * const session = store.session(token)
+ * await session.ready()
+ * session.get('carts/7')
+ */
+export class StoreSession {
+  readonly #session: CausalSession
+  readonly #host: SessionHost
+
+  /** @internal Use `store.session`. */
+  constructor(session: CausalSession, host: SessionHost) {
+    this.#session = session
+    this.#host = host
+  }
+
+  /**
+   * The session's causal dependencies as a base64url string, suitable for a cookie or a header. Read it after the last
+   * write has resolved, and pass it to `store.session` to resume the session on any node.
+   *
+   * @throws {HearsayError} `ERR_TOO_MANY_DEPENDENCIES` or `ERR_CLOSED`.
+   * @example
+   * const response = new Response('saved', { headers: { 'x-session': session.token } })
+   */
+  get token(): string {
+    return encodeToken(this.#host.read(() => this.#session.token))
+  }
+
+  /**
+   * Resolves when this node has every write that the token depends on. Until then, reads and writes fail with
+   * `ERR_NOT_CAUGHT_UP`.
+   *
+   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @example
+   * await session.ready({ signal: AbortSignal.timeout(2000) })
+   */
+  async ready({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    let stop = (): void => {}
+    const caughtUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
+    await this.#host.until(caughtUp, signal).finally(() => stop())
+  }
+
+  /**
+   * Reads a key. The value becomes a dependency of the session's next write.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` before {@link ready}; `ERR_CORRUPT`; `ERR_CLOSED`.
+   * @example
+   * const cart = session.get('carts/7')?.text
+   */
+  get(key: string): StoredEntry | undefined {
+    const entry = this.#host.read(() => this.#session.get(key))
+    return entry && storedEntry(entry, this.#host.syncedAt())
+  }
+
+  /**
+   * Returns the entries whose keys start with `prefix`, in key order.
+   *
+   * @throws {HearsayError} `ERR_NOT_CAUGHT_UP` or `ERR_CLOSED`.
+   * @example
+   * const keys = session.entries('carts/').map(([key]) => key)
+   */
+  entries(prefix = ''): [key: string, entry: StoredEntry][] {
+    const entries = this.#host.read(() => [...this.#session.entries(prefix)])
+    return entries.map(([key, entry]) => [key, storedEntry(entry, this.#host.syncedAt())])
+  }
+
+  /**
+   * Writes a value. Resolves when it is durable on this node; the `replicas` and `signal` options are ignored.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.set('carts/7', 'tea')
+   */
+  async set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
+    validateSet(key, value, options)
+    await this.batch([{ ...options, key, value }])
+  }
+
+  /**
+   * Deletes a key. Resolves when the tombstone is durable on this node.
+   *
+   * @throws {HearsayError} See {@link batch}.
+   * @example
+   * await session.delete('carts/7')
+   */
+  delete(key: string): Promise<void> {
+    return this.batch([{ key, value: undefined }])
+  }
+
+  /**
+   * Applies several writes atomically: every session on every node sees all of them or none. Resolves when they are
+   * durable on this node.
+   *
+   * @throws {HearsayError} The errors of `ReplicatedStore.batch`; also `ERR_NOT_CAUGHT_UP` or
+   *   `ERR_TOO_MANY_DEPENDENCIES`, in which case nothing was written.
+   * @example
+   * await session.batch([
+   *   { key: 'orders/9', value: 'tea' },
+   *   { key: 'carts/7', value: undefined },
+   * ])
+   */
+  batch(writes: readonly StoredWrite[]): Promise<void> {
+    return this.#host.write(writes)
+  }
+}
+
+function encodeToken(bytes: Uint8Array): string {
+  return toBase64(bytes).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+}
+
+/**
+ * Decodes a session token from base64url.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
+ */
+export function decodeToken(token: string): Uint8Array {
+  const bytes = fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'))
+  if (bytes === undefined) throw badOption('invalid session token: it is not base64url')
+  return bytes
+}

@@ -1,0 +1,74 @@
+import { BoundedStream } from '../../node/bounded-stream.ts'
+import type { StoredChange } from './store-api.ts'
+
+/** The store services that a {@link StoreWatch} uses. */
+export interface WatchHost {
+  /**
+   * Returns the current state of a key, or undefined if it is unreadable. The key is reported again once it is
+   * repaired.
+   */
+  changeOf(key: string, version: number): StoredChange | undefined
+  onEnd(watch: StoreWatch): void
+}
+
+/**
+ * One watcher's queue of unread changes, oldest first. The queue holds each key at most once and reads the value on
+ * delivery, so a slow consumer skips intermediate values but never misses the current one.
+ */
+export class StoreWatch implements AsyncIterableIterator<StoredChange> {
+  readonly #host: WatchHost
+  /** The version of the latest unread change, by key. */
+  readonly #waiting = new Map<string, number>()
+  readonly #wakeups: BoundedStream<true>
+
+  constructor(signal: AbortSignal | undefined, host: WatchHost) {
+    this.#host = host
+    const onEnd = (): void => {
+      this.#waiting.clear()
+      host.onEnd(this)
+    }
+    this.#wakeups = new BoundedStream({ limit: 1, ...(signal === undefined ? {} : { signal }) }, onEnd)
+  }
+
+  get isEnded(): boolean {
+    return this.#wakeups.isEnded
+  }
+
+  /** Queues a change. A waiting consumer resumes in a microtask, so never while the store is being updated. */
+  add(key: string, version: number): void {
+    this.#waiting.delete(key) // moves the key to the end of the queue
+    this.#waiting.set(key, version)
+    if (this.#wakeups.length === 0) this.#wakeups.push(true)
+  }
+
+  end(): void {
+    this.#wakeups.end()
+  }
+
+  async next(): Promise<IteratorResult<StoredChange>> {
+    for (;;) {
+      const value = this.#take()
+      if (value !== undefined) return { done: false, value }
+      const { done = false } = await this.#wakeups.next()
+      if (done) return { done, value: undefined }
+    }
+  }
+
+  async return(): Promise<IteratorResult<StoredChange>> {
+    this.end()
+    return { done: true, value: undefined }
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  #take(): StoredChange | undefined {
+    for (const [key, version] of this.#waiting) {
+      this.#waiting.delete(key)
+      const change = this.#host.changeOf(key, version)
+      if (change !== undefined) return change
+    }
+    return undefined
+  }
+}

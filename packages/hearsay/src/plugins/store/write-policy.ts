@@ -1,0 +1,25 @@
+import { mayWrite, type PartitionPolicy } from '../../protocols/guard/index.ts'
+import { HearsayError } from '../../base/errors.ts'
+import type { Partition } from '../partition/partition.ts'
+
+/**
+ * Throws unless the store's partition policy allows writes. Any policy other than `'serve'` also requires that the node
+ * itself may write.
+ * @throws {HearsayError} `ERR_READ_ONLY_PARTITION`.
+ */
+export function assertMayWrite(
+  store: string,
+  policy: PartitionPolicy<string>,
+  partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
+): void {
+  if (policy === 'serve' || partition === undefined) return
+  const { view } = partition
+  if (partition.mayWrite && mayWrite(policy, view)) return
+  const where =
+    view.quorumStatus === 'forming'
+      ? 'the cluster has not agreed on its members'
+      : `quorum status: ${view.quorumStatus}`
+  const missing = view.missing.length > 0 ? `, missing: ${view.missing.toSorted().join(', ')}` : ''
+  const message = `store "${store}" is read-only on this node (${where}${missing})`
+  throw new HearsayError('ERR_READ_ONLY_PARTITION', message)
+}

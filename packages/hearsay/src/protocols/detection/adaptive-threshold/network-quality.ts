@@ -1,0 +1,61 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { LayerEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { ProbedEvent } from '../../../core/ports.ts'
+
+/** The weight of a new sample in both averages, as for the jitter in RFC 3550, section 6.4.1. */
+const GAIN = 1 / 16
+/** The number of members whose last round-trip time is kept. */
+const MAX_MEMBERS = 1024
+
+/** The live counts of a membership layer's probes, and of those whose direct ack did not arrive. */
+export interface ProbeCounters {
+  readonly probes: number
+  readonly missedPings: number
+}
+
+/** Measures the loss and the round-trip jitter of a node's direct probes, as moving averages. It sends nothing. */
+export class NetworkQuality implements Layer {
+  readonly eventTypes: readonly string[] = ['probed']
+  readonly #counters: ProbeCounters
+  readonly #lastRttMs = new BoundedMap<string, number>(MAX_MEMBERS)
+  #countedProbes = 0
+  #countedMisses = 0
+  #loss = 0
+  #jitterMs = 0
+
+  constructor(counters: ProbeCounters) {
+    this.#counters = counters
+  }
+
+  /** The fraction of recent probes without a timely direct ack, from 0 to 1. */
+  get loss(): number {
+    for (; this.#countedProbes < this.#counters.probes; this.#countedProbes++) {
+      const missed = this.#countedMisses < this.#counters.missedPings ? 1 : 0
+      this.#countedMisses += missed
+      this.#loss += GAIN * (missed - this.#loss)
+    }
+    return this.#loss
+  }
+
+  /** The mean difference between successive round-trip times to the same member, in milliseconds. */
+  get jitterMs(): number {
+    return this.#jitterMs
+  }
+
+  start(): void {}
+
+  onMessage(): void {}
+
+  onTimer(): void {}
+
+  onEvent(event: LayerEvent): void {
+    if (event.type === 'probed') this.#onProbed(event as ProbedEvent)
+  }
+
+  #onProbed({ member, rttMs }: ProbedEvent): void {
+    const lastRttMs = this.#lastRttMs.get(member.node)
+    if (lastRttMs !== undefined) this.#jitterMs += GAIN * (Math.abs(rttMs - lastRttMs) - this.#jitterMs)
+    this.#lastRttMs.set(member.node, rttMs)
+  }
+}

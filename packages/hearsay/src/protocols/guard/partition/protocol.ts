@@ -1,0 +1,37 @@
+import { FLAG, FLOAT, list, optional, PEER, record, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import type { PartitionGuardEvent } from './events.ts'
+import { PARTITION_TAGS, type PartitionMessage } from './messages.ts'
+
+/** The maximum number of ended instances, votes, links or proposals in one record or message. */
+const MAX_LIST_ITEMS = 8
+const NUMBERS = list(UINT, MAX_LIST_ITEMS)
+const ROW = record({
+  instanceId: UINT,
+  peer: PEER,
+  beat: UINT,
+  ended: NUMBERS,
+  agreed: UINT,
+  highest: UINT,
+  votes: NUMBERS,
+  links: list(record({ instanceId: UINT, isReachable: FLAG }), MAX_LIST_ITEMS),
+  data: optional(record({ unrepaired: UINT, digest: UINT })),
+})
+const SIGHTINGS = record({ from: UINT, sightings: list(record({ record: ROW, ageMs: FLOAT }), 16) })
+/** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */
+const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
+
+/** The wire protocol of `PartitionGuard`. */
+export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent> = {
+  name: 'partition',
+  id: 12,
+  version: 1,
+  tags: PARTITION_TAGS,
+  codecs: {
+    [PARTITION_TAGS.request]: SIGHTINGS,
+    [PARTITION_TAGS.response]: SIGHTINGS,
+    [PARTITION_TAGS.more]: SIGHTINGS,
+    [PARTITION_TAGS.configurations]: record({ agreed: CONFIGURATION, proposed: list(CONFIGURATION, MAX_LIST_ITEMS) }),
+  },
+  trafficClass: () => 'control',
+}

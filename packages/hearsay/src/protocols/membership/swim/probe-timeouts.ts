@@ -1,0 +1,50 @@
+import type { SwimOptions } from './options.ts'
+
+/** RFC 6298's α, β and K. */
+const RTT_GAIN = 1 / 8
+const VARIATION_GAIN = 1 / 4
+const VARIATIONS = 4
+/**
+ * The minimum margin above the smoothed round-trip time (RFC 6298's G), as a fraction of `probeTimeoutMs`. It covers
+ * short pauses of either process.
+ */
+const MIN_MARGIN_FRACTION = 0.1
+
+/**
+ * Computes a probe timeout for each member from its measured round trips, as TCP computes its retransmission timeout
+ * (Jacobson and Karels, "Congestion Avoidance and Control", 1988; RFC 6298, section 2). There is no backoff, because
+ * each ping has its own sequence number, so even a late ack is a valid sample.
+ */
+export class ProbeTimeouts {
+  readonly #options: Pick<SwimOptions, 'probeTimeoutMs' | 'probeIntervalMs'>
+  readonly #estimates = new Map<string, { smoothedMs: number; variationMs: number }>()
+
+  constructor(options: Pick<SwimOptions, 'probeTimeoutMs' | 'probeIntervalMs'>) {
+    this.#options = options
+  }
+
+  /** Returns a member's timeout in milliseconds, at most the probe interval, or `undefined` without a measurement. */
+  of(node: string): number | undefined {
+    const estimate = this.#estimates.get(node)
+    if (estimate === undefined) return undefined
+    const { probeTimeoutMs, probeIntervalMs } = this.#options
+    const marginMs = Math.max(MIN_MARGIN_FRACTION * probeTimeoutMs, VARIATIONS * estimate.variationMs)
+    return Math.min(probeIntervalMs, estimate.smoothedMs + marginMs)
+  }
+
+  /** Records the round-trip time of a direct probe. */
+  record(node: string, rttMs: number): void {
+    const estimate = this.#estimates.get(node)
+    if (estimate === undefined) {
+      this.#estimates.set(node, { smoothedMs: rttMs, variationMs: rttMs / 2 })
+      return
+    }
+    estimate.variationMs += VARIATION_GAIN * (Math.abs(estimate.smoothedMs - rttMs) - estimate.variationMs)
+    estimate.smoothedMs += RTT_GAIN * (rttMs - estimate.smoothedMs)
+  }
+
+  /** Forgets the members that are no longer known. */
+  retain(isKnown: (node: string) => boolean): void {
+    for (const node of this.#estimates.keys()) if (!isKnown(node)) this.#estimates.delete(node)
+  }
+}

@@ -1,0 +1,22 @@
+import { FLAG, FLOAT, INT, list, optional, record, TEXT, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import type { AggregatedEvent } from './aggregates.ts'
+import { AGGREGATION_TAGS, type AggregationMessage } from './messages.ts'
+
+/** The histogram buckets of one quantity. The limit is the total number of buckets. */
+const BUCKETS = list(record({ index: INT, weight: FLOAT }), 1281)
+const QUANTITIES = list(record({ name: TEXT, sum: FLOAT, min: FLOAT, max: FLOAT, buckets: BUCKETS }), 64)
+const SHARE = record({ weight: FLOAT, tokens: list(record({ rank: UINT, weight: FLOAT }), 9), quantities: QUANTITIES })
+
+/** The wire protocol of `Aggregation`. */
+export const AGGREGATION_PROTOCOL: Protocol<AggregationMessage, AggregatedEvent> = {
+  name: 'aggregation',
+  id: 11,
+  version: 1,
+  tags: AGGREGATION_TAGS,
+  codecs: {
+    [AGGREGATION_TAGS.push]: record({ epoch: UINT, ageMs: FLOAT, id: UINT, share: SHARE, wantsResponse: FLAG }),
+    [AGGREGATION_TAGS.response]: record({ epoch: UINT, ageMs: FLOAT, id: UINT, share: optional(SHARE) }),
+  },
+  trafficClass: () => 'control',
+}

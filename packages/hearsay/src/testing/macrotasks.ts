@@ -1,0 +1,47 @@
+import { Fifo } from '../base/fifo.ts'
+
+/** The part of Node's `process` that is used here. Browsers, and Node.js before 20.16, do not have it. */
+interface Globals {
+  readonly process?: { getBuiltinModule?(id: 'timers/promises'): { scheduler: { yield(): Promise<void> } } }
+}
+
+/** Node's `scheduler.yield()` is like `setImmediate`, but fake timers do not replace it. */
+const scheduler = (globalThis as Globals).process?.getBuiltinModule?.('timers/promises').scheduler
+
+/** Tasks are requested in batches, because a whole turn of the event loop costs much more than a task. */
+const BATCH_SIZE = 64
+
+/** Waits for macrotasks, even while a test framework's fake timers are installed. */
+export class Macrotasks {
+  readonly #waiters = new Fifo<() => void>()
+  #requested = 0
+
+  /** Resolves in a later macrotask, when all pending promise callbacks, and those that they cause, have run. */
+  next(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiters.push(resolve)
+      if (this.#waiters.length > this.#requested) this.#requestBatch()
+    })
+  }
+
+  readonly #onTask = (): void => {
+    this.#requested--
+    this.#waiters.shift()?.()
+  }
+
+  #requestBatch(): void {
+    this.#requested += BATCH_SIZE
+    if (scheduler !== undefined) {
+      for (let i = 0; i < BATCH_SIZE; i++) void scheduler.yield().then(this.#onTask)
+      return
+    }
+    const { port1, port2 } = new MessageChannel()
+    let left = BATCH_SIZE
+    port1.addEventListener('message', () => {
+      if (--left === 0) port1.close() // an open port would keep the process alive
+      this.#onTask()
+    })
+    port1.start()
+    for (let i = 0; i < BATCH_SIZE; i++) port2.postMessage(0)
+  }
+}

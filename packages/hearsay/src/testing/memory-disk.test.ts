@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest'
+import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
+import type { FileSystem } from '../host/file-system.ts'
+import { MemoryDisk } from './memory-disk.ts'
+
+function textOf(disk: MemoryDisk, path: string): string | undefined {
+  const bytes = disk.readFile(path)
+  return bytes && decodeUtf8(bytes, 0, bytes.length)
+}
+
+async function append(files: FileSystem, path: string, text: string, isSynced: boolean): Promise<void> {
+  const file = await files.open(path, 'a')
+  await file.write(encodeUtf8(text))
+  if (isSynced) await file.sync()
+  await file.close()
+}
+
+describe('MemoryDisk', () => {
+  it('reads, writes and truncates sparse files across pages', async () => {
+    const file = await new MemoryDisk().mount().files.open('sparse', 'w+')
+    await file.truncate(1_000_000)
+    await file.write(Uint8Array.of(1, 2, 3), 4095)
+    expect(await file.stat()).toMatchObject({ size: 1_000_000, allocatedBytes: 8192 })
+    await file.truncate(4097)
+    await file.truncate(4099)
+    const buffer = new Uint8Array(6).fill(9)
+    expect(await file.read(buffer, 4094)).toBe(5)
+    expect([...buffer]).toEqual([0, 1, 2, 0, 0, 9])
+  })
+
+  it('fails with the error codes of node:fs', async () => {
+    const disk = new MemoryDisk()
+    disk.writeFile('/data/a', 'a')
+    const mount = disk.mount()
+    const { files } = mount
+    await expect(files.open('/data/b', 'r')).rejects.toMatchObject({ code: 'ENOENT' })
+    await expect(files.open('data/x/../a', 'wx')).rejects.toMatchObject({ code: 'EEXIST' })
+    await expect(files.open('/data', 'w')).rejects.toMatchObject({ code: 'EISDIR' })
+    await expect((await files.open('/data/a', 'r')).write(Uint8Array.of(1))).rejects.toMatchObject({ code: 'EBADF' })
+    const free = disk.fill(1)
+    await expect(append(files, '/data/a', 'bc', false)).rejects.toMatchObject({ code: 'ENOSPC' })
+    free()
+    await append(files, '/data/a', 'bc', false)
+    mount.unmount()
+    await expect(files.remove('/data/a')).rejects.toMatchObject({ code: 'EIO' })
+    expect(textOf(disk, '/data/a')).toBe('abc')
+  })
+
+  it('loses unsynced data and renames in a power cut', async () => {
+    const disk = new MemoryDisk()
+    const { files } = disk.mount()
+    await append(files, '/log', 'synced', true)
+    await append(files, '/log', ', unsynced', false)
+    await append(files, '/new', 'unsynced', false)
+    for (const folder of ['/kept', '/lost']) {
+      await append(files, `${folder}/temporary`, 'synced', true)
+      await files.rename(`${folder}/temporary`, `${folder}/final`)
+    }
+    await files.syncFolderOf('/kept/final')
+    disk.cutPower()
+    expect(disk.list()).toEqual(['/kept/final', '/log', '/lost/temporary'])
+    expect(textOf(disk, '/log')).toBe('synced')
+  })
+
+  it('locks a storage folder, and keeps exactly the acknowledged writes', async () => {
+    const disk = new MemoryDisk()
+    const storage = await disk.mount().openStorage('db', () => {})
+    await expect(disk.mount().openStorage('/db', () => {})).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    await new Promise<void>((resolve) => storage.write([['a', Uint8Array.of(1)]], resolve))
+    storage.write([['b', Uint8Array.of(2)]], () => expect.unreachable())
+    disk.cutPower()
+    expect([...(await disk.mount().openStorage('db', () => {})).keys('')]).toEqual(['a'])
+  })
+})

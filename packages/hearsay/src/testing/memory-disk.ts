@@ -1,0 +1,434 @@
+import { HearsayError } from '../base/errors.ts'
+import { encodeUtf8 } from '../base/utf8.ts'
+import { fileError } from '../host/file-error.ts'
+import type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
+import type { ClosableStorage, Host } from '../host/host.ts'
+import { MemoryStorage, type StorageWrite } from '../protocols/state/store/storage.ts'
+import type { Undo } from '../sim/index.ts'
+
+/** One process's access to a {@link MemoryDisk}. */
+export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
+  /** Ends the access, as when the process is killed: later calls fail with `EIO`, and storage folders are unlocked. */
+  unmount(): void
+}
+
+/**
+ * The disk of a virtual machine. Get one with `net.disk(node)`, or create one to test a plugin without a cluster.
+ *
+ * Every folder exists, and relative paths start at `/`. Operations take no virtual time. A power cut reverts each file
+ * to its last `sync()`, and each rename or removal that no `syncFolderOf()` has followed.
+ *
+ * @example
+ * const disk = new MemoryDisk()
+ * disk.writeFile('/data/model.bin', 'weights')
+ * const { files } = disk.mount()
+ * console.log((await files.stat('/data/model.bin'))?.size)
+ */
+export class MemoryDisk {
+  readonly #volume: Volume
+  readonly #mounts = new Set<Mount>()
+
+  /** @param clock - Returns the modification time for files, in milliseconds. Default: always 0. */
+  constructor(clock: () => number = () => 0) {
+    this.#volume = new Volume(clock)
+  }
+
+  /** Creates or replaces a file, durably, even if the disk is full. A string is written as UTF-8. */
+  writeFile(path: string, contents: string | Uint8Array): void {
+    const name = absolute(path)
+    const file = this.#volume.files.get(name) ?? this.#volume.create(name)
+    file.truncate(0)
+    file.write(typeof contents === 'string' ? encodeUtf8(contents) : contents, 0)
+    file.sync()
+    this.#volume.syncedFiles.set(name, file)
+  }
+
+  /** Returns a copy of a file's contents, or `undefined` if there is no such file. */
+  readFile(path: string): Uint8Array | undefined {
+    return this.#volume.files.get(absolute(path))?.readAll()
+  }
+
+  /** Removes a file or a storage folder, durably, if it exists. */
+  remove(path: string): void {
+    const { files, syncedFiles, folders } = this.#volume
+    for (const entries of [files, syncedFiles, folders]) entries.delete(absolute(path))
+  }
+
+  /** Returns the absolute paths of all files, sorted. */
+  list(): string[] {
+    return [...this.#volume.files.keys()].sort()
+  }
+
+  /**
+   * Fills the disk, so that writes that need more space fail with `ENOSPC` and durable stores with `ERR_DISK_FULL`.
+   *
+   * @param freeBytes - The space to leave. Default: 0.
+   * @returns A function that frees the space again.
+   */
+  fill(freeBytes = 0): Undo {
+    this.#volume.capacityBytes = this.#volume.usedBytes + freeBytes
+    return () => {
+      this.#volume.capacityBytes = CAPACITY_BYTES
+    }
+  }
+
+  /** Discards everything that has not been synced, and ends all mounts. */
+  cutPower(): void {
+    for (const mount of this.#mounts) mount.unmount()
+    this.#volume.revert()
+  }
+
+  /** Returns the `files` and `openStorage` of a `Host` that uses this disk. */
+  mount(): DiskMount {
+    const mount = new Mount(this.#volume, () => this.#mounts.delete(mount))
+    this.#mounts.add(mount)
+    return {
+      files: mount,
+      openStorage: (path, onFailure) => attempt(() => mount.openStorage(path, onFailure)),
+      unmount: () => mount.unmount(),
+    }
+  }
+}
+
+/** 1 TiB. */
+const CAPACITY_BYTES = 0x10000000000
+const PAGE_BYTES = 4096
+
+/** The committed records in a storage folder. */
+interface StorageFolder {
+  readonly records: Map<string, Uint8Array>
+  bytes: number
+  /** The mount that has the folder open. */
+  lockedBy: Mount | undefined
+}
+
+/** The contents of a disk. */
+class Volume {
+  capacityBytes = CAPACITY_BYTES
+  files = new Map<string, File>()
+  /** The directory entries that survive a power cut. */
+  readonly syncedFiles = new Map<string, File>()
+  readonly folders = new Map<string, StorageFolder>()
+  readonly #clock: () => number
+  #lastId = 0
+
+  constructor(clock: () => number) {
+    this.#clock = clock
+  }
+
+  get usedBytes(): number {
+    let bytes = 0
+    for (const file of this.files.values()) bytes += file.allocatedBytes
+    for (const folder of this.folders.values()) bytes += folder.bytes
+    return bytes
+  }
+
+  get freeBytes(): number {
+    return Math.max(0, this.capacityBytes - this.usedBytes)
+  }
+
+  create(name: string): File {
+    const file = new File(`0:${++this.#lastId}`, this.#clock)
+    this.files.set(name, file)
+    return file
+  }
+
+  revert(): void {
+    this.files = new Map(this.syncedFiles)
+    for (const file of this.files.values()) file.revert()
+  }
+}
+
+/** A sparse file. Its current and synced contents share the pages that have not changed. */
+class File {
+  size = 0
+  readonly #id: string
+  readonly #clock: () => number
+  #pages = new Map<number, Uint8Array>()
+  #synced = { size: 0, pages: new Map<number, Uint8Array>() }
+  #modifiedAtMs: number
+
+  constructor(id: string, clock: () => number) {
+    this.#id = id
+    this.#clock = clock
+    this.#modifiedAtMs = clock()
+  }
+
+  get allocatedBytes(): number {
+    return Math.min(this.size, this.#pages.size * PAGE_BYTES)
+  }
+
+  get status(): FileStatus {
+    const { size, allocatedBytes } = this
+    return { isFile: true, size, allocatedBytes, modifiedAtMs: this.#modifiedAtMs, id: this.#id }
+  }
+
+  /** Returns the additional space that a write would need. */
+  growth(position: number, length: number): number {
+    let pages = this.#pages.size
+    for (const [index] of spans(position, length)) if (!this.#pages.has(index)) pages++
+    return Math.min(Math.max(this.size, position + length), pages * PAGE_BYTES) - this.allocatedBytes
+  }
+
+  read(buffer: Uint8Array, position: number): number {
+    const length = Math.max(0, Math.min(buffer.length, this.size - position))
+    buffer.fill(0, 0, length)
+    for (const [index, offset, from, to] of spans(position, length)) {
+      buffer.set(this.#pages.get(index)?.subarray(offset, offset + to - from) ?? [], from)
+    }
+    return length
+  }
+
+  readAll(): Uint8Array {
+    const bytes = new Uint8Array(this.size)
+    this.read(bytes, 0)
+    return bytes
+  }
+
+  write(bytes: Uint8Array, position: number): void {
+    for (const [index, offset, from, to] of spans(position, bytes.length)) {
+      this.#writablePage(index).set(bytes.subarray(from, to), offset)
+    }
+    this.#resize(Math.max(this.size, position + bytes.length))
+  }
+
+  truncate(size: number): void {
+    for (const index of this.#pages.keys()) {
+      const kept = size - index * PAGE_BYTES
+      if (kept <= 0) this.#pages.delete(index)
+      else if (kept < PAGE_BYTES) this.#writablePage(index).fill(0, kept)
+    }
+    this.#resize(size)
+  }
+
+  sync(): void {
+    this.#synced = { size: this.size, pages: new Map(this.#pages) }
+  }
+
+  revert(): void {
+    this.size = this.#synced.size
+    this.#pages = new Map(this.#synced.pages)
+  }
+
+  #resize(size: number): void {
+    this.size = size
+    // Each change gets a later time, because any number of them can happen at one virtual instant.
+    this.#modifiedAtMs = Math.max(this.#clock(), this.#modifiedAtMs + 0.001)
+  }
+
+  #writablePage(index: number): Uint8Array {
+    const page = this.#pages.get(index)
+    if (page !== undefined && page !== this.#synced.pages.get(index)) return page
+    const copy = page?.slice() ?? new Uint8Array(PAGE_BYTES)
+    this.#pages.set(index, copy)
+    return copy
+  }
+}
+
+/** Splits a range of a file at page boundaries. `from` and `to` are relative to the start of the range. */
+function* spans(position: number, length: number): Generator<[page: number, offset: number, from: number, to: number]> {
+  for (let from = 0; from < length; ) {
+    const offset = (position + from) % PAGE_BYTES
+    const to = Math.min(length, from + PAGE_BYTES - offset)
+    yield [Math.floor((position + from) / PAGE_BYTES), offset, from, to]
+    from = to
+  }
+}
+
+/** One process's view of a volume. */
+class Mount implements FileSystem {
+  #isMounted = true
+  readonly #target: Volume
+  readonly #onUnmount: () => void
+
+  constructor(volume: Volume, onUnmount: () => void) {
+    this.#target = volume
+    this.#onUnmount = onUnmount
+  }
+
+  get #volume(): Volume {
+    if (!this.#isMounted) throw errno('EIO', 'the process has ended')
+    return this.#target
+  }
+
+  unmount(): void {
+    this.#isMounted = false
+    for (const folder of this.#target.folders.values()) if (folder.lockedBy === this) folder.lockedBy = undefined
+    this.#onUnmount()
+  }
+
+  open(path: string, flags: Parameters<FileSystem['open']>[1]): Promise<FileHandle> {
+    return attempt(() => {
+      const name = absolute(path)
+      if (flags === 'wx' && this.#volume.files.has(name)) throw errno('EEXIST', `file already exists, '${path}'`)
+      const mustExist = flags.startsWith('r') || this.statSync(name) !== undefined
+      const file = mustExist ? this.#find(name) : this.#volume.create(name)
+      if (flags.startsWith('w')) file.truncate(0)
+      return this.#handle(file, name, flags)
+    })
+  }
+
+  stat(path: string): Promise<FileStatus | undefined> {
+    return attempt(() => this.statSync(path))
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return attempt(() => {
+      const file = this.#find(from)
+      this.#volume.files.delete(absolute(from))
+      this.#volume.files.set(absolute(to), file)
+    })
+  }
+
+  remove(path: string): Promise<void> {
+    return attempt(() => void this.#volume.files.delete(absolute(path)))
+  }
+
+  syncFolderOf(path: string): Promise<void> {
+    return attempt(() => {
+      const { files, syncedFiles } = this.#volume
+      const folder = absolute(`${path}/..`)
+      for (const name of syncedFiles.keys()) if (absolute(`${name}/..`) === folder) syncedFiles.delete(name)
+      for (const [name, file] of files) if (absolute(`${name}/..`) === folder) syncedFiles.set(name, file)
+    })
+  }
+
+  freeBytes(): Promise<number> {
+    return attempt(() => this.#volume.freeBytes)
+  }
+
+  statSync(path: string): FileStatus | undefined {
+    const name = absolute(path)
+    const { files, folders } = this.#volume
+    const isFolder = name === '/' || folders.has(name) || [...files.keys()].some((key) => key.startsWith(`${name}/`))
+    return isFolder ? { isFile: false, size: 0, allocatedBytes: 0, modifiedAtMs: 0, id: name } : files.get(name)?.status
+  }
+
+  readFileSync(path: string): Uint8Array {
+    return this.#find(path).readAll()
+  }
+
+  resolve(path: string): string {
+    return absolute(path)
+  }
+
+  openStorage(path: string, onFailure: (error: Error) => void): ClosableStorage {
+    const volume = this.#volume
+    const folder = volume.folders.get(absolute(path)) ?? { records: new Map(), bytes: 0, lockedBy: undefined }
+    if (folder.lockedBy !== undefined) throw new HearsayError('ERR_BUSY', `${path} is in use by another store`)
+    if (volume.freeBytes === 0) throw fileError(diskFull(), path)
+    volume.folders.set(absolute(path), folder)
+    folder.lockedBy = this
+    return new FolderStorage(volume, folder, (error) => onFailure(fileError(error, path)))
+  }
+
+  #find(path: string): File {
+    const file = this.#volume.files.get(absolute(path))
+    if (file !== undefined) return file
+    if (this.statSync(path) === undefined) throw errno('ENOENT', `no such file or directory, '${path}'`)
+    throw errno('EISDIR', `illegal operation on a directory, '${path}'`)
+  }
+
+  #handle(file: File, name: string, flags: string): FileHandle {
+    let isOpen = true
+    let next = 0
+    const use = <T>(isAllowed: boolean, action: (volume: Volume) => T): Promise<T> =>
+      attempt(() => {
+        if (!isOpen || !isAllowed) throw errno('EBADF', `bad file descriptor, '${name}'`)
+        return action(this.#volume)
+      })
+    return {
+      read: (buffer, position) => use(flags === 'r' || flags.endsWith('+'), () => file.read(buffer, position)),
+      write: (bytes, position) =>
+        use(flags !== 'r', ({ freeBytes }) => {
+          const at = flags === 'a' ? file.size : (position ?? next)
+          if (file.growth(at, bytes.length) > freeBytes) throw diskFull()
+          file.write(bytes, at)
+          next = at + bytes.length
+        }),
+      truncate: (size) => use(flags !== 'r', () => file.truncate(size)),
+      sync: () =>
+        use(true, ({ files, syncedFiles }) => {
+          file.sync()
+          // As on ext4, syncing a new file also makes its name durable.
+          if (files.get(name) === file && ![...syncedFiles.values()].includes(file)) syncedFiles.set(name, file)
+        }),
+      stat: () => use(true, () => file.status),
+      close: () => {
+        isOpen = false
+        return Promise.resolve()
+      },
+    }
+  }
+}
+
+/** An open storage folder. Each write is committed in a promise callback, so a crash can lose the latest ones. */
+class FolderStorage extends MemoryStorage implements ClosableStorage {
+  readonly #volume: Volume
+  readonly #folder: StorageFolder
+  readonly #owner: Mount | undefined
+  readonly #onFailure: (error: Error) => void
+  #committed = Promise.resolve()
+  #hasFailed = false
+  #isClosed = false
+
+  constructor(volume: Volume, folder: StorageFolder, onFailure: (error: Error) => void) {
+    super()
+    this.#volume = volume
+    this.#folder = folder
+    this.#owner = folder.lockedBy
+    this.#onFailure = onFailure
+    super.write([...folder.records], () => {})
+  }
+
+  override write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    if (this.#isClosed) throw new HearsayError('ERR_CLOSED', 'the store is closed')
+    super.write(batch, () => {})
+    const copies = new Map(batch.map(([key]) => [key, this.get(key)]))
+    this.#committed = Promise.resolve().then(() => this.#commit(copies, onDurable))
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    await this.#committed
+    if (this.#folder.lockedBy === this.#owner) this.#folder.lockedBy = undefined
+  }
+
+  #commit(batch: ReadonlyMap<string, Uint8Array | undefined>, onDurable: () => void): void {
+    const { records, lockedBy } = this.#folder
+    if (this.#hasFailed || lockedBy !== this.#owner) return
+    let growth = 0
+    for (const [key, record] of batch) growth += (record?.length ?? 0) - (records.get(key)?.length ?? 0)
+    this.#hasFailed = growth > this.#volume.freeBytes
+    if (this.#hasFailed) return this.#onFailure(diskFull())
+    for (const [key, record] of batch) {
+      if (record === undefined) records.delete(key)
+      else records.set(key, record)
+    }
+    this.#folder.bytes += growth
+    onDurable()
+  }
+}
+
+function absolute(path: string): string {
+  const parts: string[] = []
+  for (const part of path.split('/')) {
+    if (part === '..') parts.pop()
+    else if (part !== '' && part !== '.') parts.push(part)
+  }
+  return `/${parts.join('/')}`
+}
+
+/** Runs `action` at once, and converts an exception to a rejection. */
+function attempt<T>(action: () => T): Promise<T> {
+  return new Promise((resolve) => resolve(action()))
+}
+
+function errno(code: string, message: string): Error {
+  return Object.assign(new Error(`${code}: ${message}`), { code })
+}
+
+function diskFull(): Error {
+  return errno('ENOSPC', 'no space left on device')
+}

@@ -1,0 +1,124 @@
+import { HANDSHAKE_MESSAGE_BYTES, type Handshake, type HostCrypto, type RecordCipher } from '../host/host.ts'
+
+const NONCE_END = 13
+const TAG_BYTES = 16
+const EMPTY = new Uint8Array(0)
+
+/**
+ * A fast, deterministic stand-in for real cryptography. Its output has the real sizes, and a wrong key, a modified byte
+ * or a replayed record is rejected. It hides nothing and does not resist an attacker.
+ */
+export class VirtualCrypto implements HostCrypto {
+  readonly #random: () => number
+
+  /** @param random - A uint32 source. */
+  constructor(random: () => number) {
+    this.#random = random
+  }
+
+  randomBytes(length: number): Uint8Array {
+    const bytes = new Uint8Array(length)
+    for (let i = 0; i < length; i++) bytes[i] = this.#random()
+    return bytes
+  }
+
+  encrypt(key: Uint8Array, plain: Uint8Array, aad: Uint8Array): Uint8Array {
+    const encrypted = new Uint8Array(NONCE_END + plain.length + TAG_BYTES)
+    encrypted[0] = 1
+    for (let i = 1; i < NONCE_END; i++) encrypted[i] = this.#random()
+    encrypted.set(plain, NONCE_END)
+    return sign(key, aad, encrypted, 1)
+  }
+
+  decrypt(key: Uint8Array, encrypted: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+    if (encrypted.length < NONCE_END + TAG_BYTES || !verify(key, aad, encrypted, 1)) return undefined
+    return encrypted.slice(NONCE_END, -TAG_BYTES)
+  }
+
+  handshake(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array): Handshake {
+    /** A hash of the key and of all messages so far. */
+    let transcript = tagOf(psk, prologue, EMPTY, 0, 0).slice()
+    return {
+      write: () => {
+        const message = sign(transcript, EMPTY, this.randomBytes(HANDSHAKE_MESSAGE_BYTES), 0)
+        transcript = message.slice(-TAG_BYTES)
+        return message
+      },
+      read: (message) => {
+        if (message.length !== HANDSHAKE_MESSAGE_BYTES || !verify(transcript, EMPTY, message, 0)) return false
+        transcript = message.slice(-TAG_BYTES)
+        return true
+      },
+      split: () => recordCipher(transcript, role === 'initiator'),
+    }
+  }
+}
+
+/** The initiator's records have even numbers and the responder's have odd ones, so that none can be reflected. */
+function recordCipher(key: Uint8Array, isInitiator: boolean): RecordCipher {
+  let sent = isInitiator ? 0 : 1
+  let received = 1 - sent
+  return {
+    encrypt(plain, prefix = new Uint8Array(0)) {
+      const record = new Uint8Array(prefix.length + plain.length + TAG_BYTES)
+      record.set(prefix)
+      record.set(plain, prefix.length)
+      sent += 2
+      return sign(key, counterBytes(sent), record, prefix.length)
+    },
+    decrypt(record) {
+      if (record.length < TAG_BYTES || !verify(key, counterBytes(received + 2), record, 0)) return undefined
+      received += 2
+      return record.slice(0, -TAG_BYTES)
+    },
+  }
+}
+
+const counter = new Uint32Array(1)
+const counterView = new Uint8Array(counter.buffer)
+
+/** The result is valid until the next call. */
+function counterBytes(value: number): Uint8Array {
+  counter[0] = value
+  return counterView
+}
+
+/** Overwrites the end of `message` with the tag of its other bytes, from `start` on. */
+function sign(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: number): Uint8Array {
+  const end = message.length - TAG_BYTES
+  message.set(tagOf(key, aad, message, start, end), end)
+  return message
+}
+
+function verify(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: number): boolean {
+  const end = message.length - TAG_BYTES
+  const expected = tagOf(key, aad, message, start, end)
+  for (let i = 0; i < TAG_BYTES; i++) if (expected[i] !== message[end + i]) return false
+  return true
+}
+
+const state = new Int32Array(TAG_BYTES / 4)
+const stateView = new Uint8Array(state.buffer)
+
+/** The result is valid until the next call. */
+function tagOf(key: Uint8Array, aad: Uint8Array, message: Uint8Array, start: number, end: number): Uint8Array {
+  state.fill(0x2545f491)
+  absorb(key, 0, key.length)
+  absorb(aad, 0, aad.length)
+  absorb(message, start, end)
+  return stateView
+}
+
+/** Each step is invertible, so changing a single byte always changes the state. */
+function absorb(bytes: Uint8Array, start: number, end: number): void {
+  let a = (state[0] as number) ^ (end - start)
+  let b = state[1] as number
+  for (let i = start; i < end; i++) {
+    a = Math.imul(a ^ (bytes[i] as number), 0x9e3779b1)
+    b = (((b << 13) | (b >>> 19)) + a) | 0
+  }
+  state[0] = a ^ (b >>> 15)
+  state[1] = b
+  state[2] = Math.imul((state[2] as number) ^ a, 0x85ebca77)
+  state[3] = Math.imul((state[3] as number) ^ b, 0xc2b2ae3d)
+}

@@ -1,0 +1,124 @@
+import { parseAddress } from '../base/address.ts'
+import { HearsayError } from '../base/errors.ts'
+import { randomInt } from '../base/rng.ts'
+import { VIRTUAL_PORT, virtualAddress } from '../codec/index.ts'
+import { AddressBook } from '../core/address-book.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Message } from '../core/message.ts'
+import type { SimNode, Simulation, Wire } from '../sim/index.ts'
+import { MemoryDisk } from './memory-disk.ts'
+import type { TcpMachine, TcpProcess, VirtualTcp } from './virtual-tcp.ts'
+
+/** A UDP datagram, in the form of a simulator message. */
+export interface Datagram extends Message {
+  readonly bytes: Uint8Array
+}
+
+/** Wraps bytes for the simulator. The tag only labels trace entries. */
+export function datagram(bytes: Uint8Array): Datagram {
+  return { tag: 1, bytes }
+}
+
+/** Lets the simulator measure and corrupt {@link Datagram}s. */
+export const DATAGRAM_WIRE: Wire = {
+  encode: (message) => (message as Datagram).bytes,
+  decode: datagram,
+  decodeCorrupted(bytes, random) {
+    const copy = bytes.slice()
+    const bit = randomInt(random, copy.length * 8)
+    copy[bit >>> 3] = (copy[bit >>> 3] as number) ^ (1 << (bit & 7))
+    return datagram(copy)
+  },
+}
+
+/** A simulated machine: an address, a disk and a wall clock that outlast the processes that run on it. */
+export class VirtualMachine implements TcpMachine {
+  readonly simNode: SimNode
+  /** The address that the machine listens on. */
+  readonly address: PeerId
+  /** The address that its packets come from. */
+  source: PeerId
+  isOn = true
+  listening: TcpProcess | undefined
+  clockOffsetMs = 0
+  disk: MemoryDisk = new MemoryDisk(() => this.wallClock())
+
+  constructor(simNode: SimNode, address: PeerId) {
+    this.simNode = simNode
+    this.address = address
+    this.source = address
+  }
+
+  wallClock(): number {
+    return this.simNode.wallClockMs + this.clockOffsetMs
+  }
+}
+
+/** The machines of a virtual network, and the services that they share. */
+export class VirtualWorld {
+  readonly sim: Simulation
+  readonly tcp: VirtualTcp
+  /** The largest datagram that is delivered, in bytes. */
+  readonly maxDatagramBytes: number
+  /**
+   * One book for all nodes, which saves an entry for each pair of nodes. It keeps few unused addresses, because nodes
+   * have arrays that are indexed by peer id.
+   */
+  readonly book: AddressBook = new AddressBook(256)
+  /** The machines, by the index of their simulator node. */
+  readonly machines: VirtualMachine[] = []
+  /** Node names act as host names. */
+  readonly hostNames: Map<string, VirtualMachine> = new Map()
+  /** Settles when all external work that has been registered so far has settled. Undefined if there is none. */
+  external: Promise<unknown> | undefined
+  readonly #byAddress = new Map<PeerId, VirtualMachine>()
+
+  constructor(tcp: VirtualTcp, maxDatagramBytes: number) {
+    this.sim = tcp.sim
+    this.tcp = tcp
+    this.maxDatagramBytes = maxDatagramBytes
+  }
+
+  /** Adds a machine on which no process runs yet. */
+  addMachine(): VirtualMachine {
+    const simNode = this.sim.addIdleNode()
+    const machine = new VirtualMachine(simNode, this.book.intern(virtualAddress(simNode.index), VIRTUAL_PORT))
+    this.machines.push(machine)
+    this.route(machine.address, machine)
+    return machine
+  }
+
+  /** Returns the machine that receives what is sent to an address. */
+  machineAt(address: PeerId): VirtualMachine | undefined {
+    return this.#byAddress.get(address)
+  }
+
+  /** Delivers traffic for an address to a machine from now on. */
+  route(address: PeerId, machine: VirtualMachine): void {
+    if (!this.#byAddress.has(address)) this.book.pin(address)
+    this.#byAddress.set(address, machine)
+  }
+
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if the text is not a numeric address. */
+  parseSource(text: string): PeerId {
+    const { host, port } = parseAddress(text, VIRTUAL_PORT)
+    const address = this.book.internText(host, port)
+    if (address !== undefined) return address
+    throw new HearsayError(
+      'ERR_BAD_OPTION',
+      `sourceAddress is "${text}", but must be numeric, such as "192.0.2.1:4000"`,
+    )
+  }
+
+  /** Delivers the results of external work in the order in which it was started, which keeps runs deterministic. */
+  track<T>(work: Promise<T>): Promise<T> {
+    work.catch(() => {}) // it may reject before it is awaited
+    const ordered = (this.external ?? Promise.resolve()).then(() => work)
+    const onSettled = (): void => {
+      if (this.external === settled) this.external = undefined
+    }
+    const settled: Promise<unknown> = ordered.then(onSettled, onSettled)
+    this.external = settled
+    return ordered
+  }
+}

@@ -1,0 +1,227 @@
+import { BoundedMap } from '../base/bounded-map.ts'
+import { VarintReader, varintLength, writeVarint } from '../base/varint.ts'
+import type { PacketCodec } from '../codec/index.ts'
+import type { PeerId } from '../core/env.ts'
+import type { RuntimeEvent } from '../core/event.ts'
+import type { Message } from '../core/message.ts'
+import { isEnvelope } from '../core/protocol.ts'
+import { WireError } from '../core/wire-error.ts'
+import type { Socket, SocketListener } from '../host/network.ts'
+import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { Backpressure } from './backpressure.ts'
+import { Connection, type ConnectionListener, type Failure } from './connection.ts'
+import type { TransportContext } from './context.ts'
+import type { Outgoing } from './frames.ts'
+import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
+
+/** The limit on inbound persistent connections, and therefore on the size of a cluster without UDP. */
+const MAX_INBOUND = 1024
+/** The limit on inbound connections that have not sent a valid hello. The oldest makes room for a new one. */
+const MAX_HANDSHAKES = 256
+/** How long to wait before redialing a peer that does not support persistent connections. */
+const UNSUPPORTED_RETRY_MS = 60_000
+
+/** A node's persistent connections: one {@link Session} per peer, and the inbound connections that have none yet. */
+export class ConnectionPool implements SessionPool {
+  readonly context: TransportContext
+  readonly listener: PoolListener
+  readonly backpressure: Backpressure
+  readonly #codec: PacketCodec
+  readonly #sessions = new Map<PeerId, Session>()
+  /** Oldest first. */
+  readonly #handshakes = new Set<Connection>()
+  /** When each peer that is not a hearsay member last failed to answer a dial, by address. */
+  readonly #unsupportedAt = new BoundedMap<string, number>(4096)
+  readonly #flushAfterCallback: Session[] = []
+  readonly #flushNextTurn: Session[] = []
+  #inbound = 0
+  #cancelTick: (() => void) | undefined
+
+  readonly #handshakeListener: ConnectionListener = {
+    onHello: (connection, bytes) => this.#onInboundHello(connection, this.decodeHello(bytes)),
+    onClose: (connection) => this.#handshakes.delete(connection),
+  }
+
+  /** @param codec - Encodes memberlist's messages without a label or encryption. */
+  constructor(context: TransportContext, codec: PacketCodec, listener: PoolListener) {
+    this.context = context
+    this.listener = listener
+    this.backpressure = new Backpressure(context.host, context.timeoutMs, (peer) => this.#sessions.get(peer)?.ping())
+    this.#codec = codec
+    context.keyring?.onChange(() => {
+      for (const session of this.#sessions.values()) session.checkKey()
+    })
+  }
+
+  /** The number of peers with an open connection. */
+  get openCount(): number {
+    return [...this.#sessions.values()].filter(({ isOpen }) => isOpen).length
+  }
+
+  /**
+   * Sends a message to a peer, dialing it first if necessary.
+   * @param instance - The instance id of the live member at that address, if there is one.
+   */
+  send(to: PeerId, instance: number | undefined, outgoing: Outgoing): void {
+    const { message } = outgoing
+    let session = this.#sessions.get(to)
+    if (session === undefined) {
+      if (instance === undefined && this.#isUnsupported(to)) return this.#reportUnsupported(to, message)
+      session = this.#open(to, instance ?? 0)
+    }
+    if (session.instance === 0) session.instance = instance ?? 0
+    if (session.instance === instance) session.isMember = true
+    else if (isEnvelope(message)) {
+      session.expectProgress() // either the member list or the connection is out of date
+      return this.reject(to, message, 'ERR_NOT_A_MEMBER', 'another instance is running at this address')
+    }
+    if (!session.send(outgoing)) this.reject(to, message, 'ERR_QUEUE_FULL', 'the send queue is full')
+  }
+
+  /** Counts a message that is not sent, and reports it as undeliverable. */
+  reject(to: PeerId, message: Message, code: string, reason: string): void {
+    this.context.unsent.count(code)
+    this.emit({ type: 'undeliverable', to, message, reason, refused: false, isLocal: true })
+  }
+
+  /** Takes over an inbound socket whose first byte is the connection marker. */
+  accept(socket: Socket, host: string): SocketListener {
+    const [oldest] = this.#handshakes
+    if (oldest !== undefined && this.#handshakes.size >= MAX_HANDSHAKES)
+      this.#refuse(oldest, `more than ${MAX_HANDSHAKES} handshakes are unfinished`)
+    const connection = new Connection(this.context, this.#handshakeListener, { socket, host })
+    this.#handshakes.add(connection)
+    return connection
+  }
+
+  /** Ends the session with the member at an address. A session with its successor, which is not a member yet, stays. */
+  disconnect(peer: PeerId, hasLeft: boolean): void {
+    this.backpressure.reset(peer)
+    const session = this.#sessions.get(peer)
+    if (session?.isMember === true) session.disconnect(hasLeft)
+  }
+
+  close(): void {
+    for (const session of this.#sessions.values()) session.release()
+    for (const connection of this.#handshakes) connection.release()
+    this.#cancelTick?.()
+  }
+
+  // SessionPool implementation
+
+  encodeHello(expected: number): Uint8Array {
+    const record = this.#codec.encodeView(this.context.directory.ownRecord())
+    const hello = new Uint8Array(varintLength(expected) + record.length)
+    hello.set(record, writeVarint(expected, hello, 0))
+    return hello
+  }
+
+  /** @throws WireError */
+  decodeHello(bytes: Uint8Array): Hello {
+    const { directory } = this.context
+    const reader = new VarintReader(bytes)
+    const expected = reader.next()
+    const record = Number.isNaN(expected) ? undefined : (this.#codec.decode(reader.rest().slice()) as Alive)
+    const instance = record?.tag === SWIM_TAGS.alive ? directory.instanceIn(record) : undefined
+    if (record === undefined || instance === undefined) throw new WireError('ERR_BAD_STREAM', 'invalid hello')
+    return { expected, record, instance }
+  }
+
+  emit(event: RuntimeEvent): void {
+    this.listener.onEvent(event)
+  }
+
+  /** Flushes a session together with all others that are due at the same time. */
+  flushSoon(session: Session, isUrgent: boolean): void {
+    const sessions = isUrgent ? this.#flushAfterCallback : this.#flushNextTurn
+    if (sessions.push(session) > 1) return
+    const flush = (): void => {
+      for (const due of sessions.splice(0)) due.flush()
+    }
+    if (isUrgent) this.context.host.afterCallback(flush)
+    else this.context.host.defer(flush)
+  }
+
+  /** Counts the envelopes among dropped messages. With a failure, all messages are reported as undeliverable. */
+  onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void {
+    const { directory, unsent, host } = this.context
+    const count = messages.filter(isEnvelope).length
+    if (count > 0) unsent.count(code, count)
+    if (failure === undefined) return
+    const isUnsupported = failure.isUnanswered && directory.instanceAt(to) === undefined
+    if (isUnsupported) this.#unsupportedAt.set(host.network.book.describe(to), host.now())
+    for (const message of messages) {
+      if (isUnsupported) this.#reportUnsupported(to, message)
+      else this.emit({ type: 'undeliverable', to, message, reason: failure.message, refused: failure.refused })
+    }
+  }
+
+  onSessionConnectionClosed(connection: Connection): void {
+    if (!connection.isOutbound) this.#inbound--
+  }
+
+  remove({ peer }: Session): void {
+    this.#sessions.delete(peer)
+    this.context.host.network.book.unpin(peer)
+  }
+
+  /** Pins the peer, because the address book reuses unpinned ids. */
+  #open(peer: PeerId, instance: number): Session {
+    const session = new Session(this, peer, instance)
+    this.context.host.network.book.pin(peer)
+    this.#sessions.set(peer, session)
+    if (this.#cancelTick === undefined) this.#scheduleTick()
+    return session
+  }
+
+  /** One timer serves all sessions, and runs only while there are any. */
+  #scheduleTick(): void {
+    this.#cancelTick = this.context.host.schedule(this.context.timeoutMs / TICKS_PER_TIMEOUT, () => {
+      for (const session of this.#sessions.values()) session.tick()
+      if (this.#sessions.size > 0) this.#scheduleTick()
+      else this.#cancelTick = undefined
+    })
+  }
+
+  #onInboundHello(connection: Connection, { expected, record, instance }: Hello): void {
+    const { directory, listener } = this.context
+    const { peer } = record
+    // the dialer learns from this node's hello that it has reached another instance, and closes the connection
+    if (expected !== 0 && expected !== directory.instance) return connection.refuse(this.encodeHello(0))
+    if (instance === directory.instance) return connection.destroy('this node dialed itself')
+    if (this.#inbound >= MAX_INBOUND) return this.#refuse(connection, `${MAX_INBOUND} inbound connections are open`)
+    if (expected !== 0) listener.onMessage(peer, record)
+    if (!this.#handshakes.delete(connection)) return // the listener has closed the node
+    const previous = this.#sessions.get(peer)
+    if (previous !== undefined && previous.instance !== 0 && previous.instance !== instance)
+      previous.close('ERR_NOT_A_MEMBER', 'another instance is running at this address')
+    const session = this.#sessions.get(peer) ?? this.#open(peer, instance)
+    session.instance = instance
+    session.isMember ||= directory.instanceAt(peer) === instance
+    this.#inbound++
+    session.adopt(connection)
+  }
+
+  #refuse(connection: Connection, reason: string): void {
+    this.context.counters.streamsRejected++
+    this.context.drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a connection: ${reason}`, connection.remoteHost)
+    connection.destroy(reason)
+  }
+
+  #isUnsupported(peer: PeerId): boolean {
+    const { host } = this.context
+    const failedAt = this.#unsupportedAt.get(host.network.book.describe(peer))
+    return failedAt !== undefined && host.now() - failedAt < UNSUPPORTED_RETRY_MS
+  }
+
+  #reportUnsupported(to: PeerId, message: Message): void {
+    const { network } = this.context.host
+    if (!network.hasDatagrams) {
+      const advice =
+        'it rejected the connection or does not run hearsay, which transport "tcp" requires of every member'
+      this.context.drops.warn('ERR_NO_CONNECTION', `dropped packets to a peer: ${advice}`, network.book.hostOf(to))
+    }
+    const reason = 'the peer does not support persistent connections'
+    this.emit({ type: 'undeliverable', to, message, reason, refused: false, connectionsUnsupported: true })
+  }
+}

@@ -1,0 +1,370 @@
+import { Slab } from '../base/slab.ts'
+import { encodeUtf8 } from '../base/utf8.ts'
+import type { PeerId } from '../core/env.ts'
+import { WireError } from '../core/wire-error.ts'
+import { HANDSHAKE_MESSAGE_BYTES, type Handshake, type RecordCipher } from '../host/host.ts'
+import type { Socket, SocketError, SocketListener } from '../host/network.ts'
+import type { TransportContext } from './context.ts'
+import { deriveSecret } from './keyring.ts'
+import type { PartialMessages } from './receive-queues.ts'
+
+/**
+ * The first byte of a persistent connection (`h`). It distinguishes these from memberlist streams, which start with a
+ * message type below 14 or with 244.
+ */
+export const CONNECTION_MARKER = 0x68
+const WIRE_VERSION = 2
+/** Separates the pre-shared key of the handshake from other uses of the cluster key. */
+const PSK_PURPOSE = 'hearsay connection'
+/** The limit on a record until the peer's hello has been verified. */
+const MAX_HANDSHAKE_RECORD_BYTES = 4096
+
+/** Why an acceptor refuses a connection. It sends the index plus one; 0 means that it accepts. */
+const REFUSALS = [
+  ['ERR_FOREIGN_LABEL', 'the two nodes have different labels'],
+  ['ERR_NOT_ENCRYPTED', 'the dialing node has no key, but the accepting node requires encryption'],
+  ['ERR_ENCRYPTED', 'the dialing node uses encryption, but the accepting node has no key'],
+  ['ERR_WRONG_KEY', "the accepting node does not have the dialing node's key"],
+] as const
+
+const EMPTY: Uint8Array = new Uint8Array(0)
+const TAG_BYTES = 16
+
+// Scratch space, shared by all nodes in the process.
+const slab = new Slab()
+const prefix = new Uint8Array(2)
+/** Buffers in which large encrypted records are assembled. Allocating each one would cost more than decrypting it. */
+const spareBuffers: ArrayBufferLike[] = []
+const MAX_SPARE_BUFFERS = 32
+
+/**
+ * - `preamble`, `handshake`: waiting for the peer's marker and version, then for its handshake record.
+ * - `refused`: an acceptor has refused the connection, and waits for the dialer to close the socket.
+ * - `hello`: waiting for the peer's hello. A dialer has sent its own.
+ * - `identified`: the peer's hello has arrived.
+ * - `accepted`: an acceptor has sent its hello, and waits for the dialer to use the connection.
+ * - `closing`: this side has sent its last record, and reads until the peer has done the same.
+ */
+type State = 'preamble' | 'handshake' | 'refused' | 'hello' | 'identified' | 'accepted' | 'open' | 'closing' | 'closed'
+
+/** Why a connection closed, other than by agreement. */
+export interface Failure extends SocketError {
+  /** Whether the peer accepted the socket but did not answer as a hearsay node does. */
+  readonly isUnanswered: boolean
+}
+
+/** Receives the events of a {@link Connection}. Until the hello of an inbound connection, only two can occur. */
+export interface ConnectionListener {
+  /** Returns the hello that a dialer sends. */
+  hello?(): Uint8Array
+  /** @throws WireError if the hello is invalid */
+  onHello(connection: Connection, hello: Uint8Array): void
+  /** @throws WireError if the record is invalid */
+  onRecord?(connection: Connection, record: Uint8Array): void
+  onDrain?(): void
+  /** An orderly close has begun, so no more records may be written. */
+  onEnding?(connection: Connection): void
+  /** The last event. Without a failure, each side has received all records of the other. */
+  onClose(connection: Connection, failure: Failure | undefined): void
+}
+
+/**
+ * A TCP connection between two hearsay nodes: the handshake, followed by length-prefixed records, which are encrypted
+ * if the cluster has a key. An empty record announces an orderly close. See docs/reference/wire.md.
+ */
+export class Connection implements SocketListener {
+  readonly isOutbound: boolean
+  /** The peer's IP address, for warnings. */
+  readonly remoteHost: string
+  listener: ConnectionListener
+  state: State = 'preamble'
+  /** The cluster key that authenticates the connection. */
+  key: Uint8Array | undefined
+  /** False while the socket's send buffer is full. */
+  isWritable = true
+  /** Whether the connection has ever been in the state `open`. */
+  wasOpen = false
+  /** Whether the peer may have sent messages on the connection. */
+  wasAccepted = false
+  partials: PartialMessages | undefined
+  readonly #context: TransportContext
+  readonly #socket: Socket
+  #isConnected: boolean
+  #handshake: Handshake | undefined
+  #cipher: RecordCipher | undefined
+  #cancelDeadline: (() => void) | undefined
+  #hasPeerEnded = false
+  /** The first byte of a record's length, or -1. */
+  #highByte = -1
+  /** A record that spans chunks, and how much of it has arrived. */
+  #record: Uint8Array | undefined
+  #filled = 0
+
+  /** @param remote - The peer to dial and the key to use, or an accepted socket. */
+  constructor(
+    context: TransportContext,
+    listener: ConnectionListener,
+    remote: { readonly peer: PeerId; readonly key: Uint8Array | undefined } | { socket: Socket; host: string },
+  ) {
+    const { network } = context.host
+    this.#context = context
+    this.listener = listener
+    this.isOutbound = 'peer' in remote
+    this.#isConnected = !this.isOutbound
+    this.key = 'peer' in remote ? remote.key : undefined
+    this.remoteHost = 'peer' in remote ? network.book.hostOf(remote.peer) : remote.host
+    this.#socket = 'peer' in remote ? network.connect(remote.peer, this) : remote.socket
+    this.#setDeadline('no connection')
+  }
+
+  /** Sends the acceptor's hello. */
+  accept(hello: Uint8Array): void {
+    this.state = 'accepted'
+    this.wasAccepted = true
+    this.write(hello)
+  }
+
+  /** Sends the acceptor's hello as its last record. */
+  refuse(hello: Uint8Array): void {
+    this.state = 'refused'
+    this.write(hello)
+    this.#socket.end()
+  }
+
+  /** Marks the handshake as complete. */
+  open(): void {
+    this.state = 'open'
+    this.wasOpen = true
+    this.#clearDeadline()
+  }
+
+  /** Sends a record. The bytes are copied. */
+  write(plain: Uint8Array): void {
+    const length = plain.length + (this.#cipher === undefined ? 0 : TAG_BYTES)
+    prefix[0] = length >> 8
+    prefix[1] = length
+    if (this.#cipher !== undefined) return this.#send(this.#cipher.encrypt(plain, prefix))
+    const bytes = slab.allocate(prefix.length + length)
+    bytes.set(prefix)
+    bytes.set(plain, prefix.length)
+    this.#send(bytes)
+  }
+
+  /** Closes the connection without losing records in either direction. */
+  end(): void {
+    if (this.state !== 'open') return
+    this.state = 'closing'
+    this.write(EMPTY)
+    this.#socket.end()
+    this.#setDeadline('no orderly close')
+    this.listener.onEnding?.(this)
+  }
+
+  /** Closes the connection at once. */
+  destroy(message: string): void {
+    if (this.state === 'closed') return
+    this.#socket.destroy()
+    this.#finish({ message, refused: false })
+  }
+
+  /** Stops using the connection, but leaves the socket to send what has been written. For a node that closes. */
+  release(): void {
+    if (this.state !== 'open') return this.destroy('the node has closed')
+    this.#socket.end()
+    this.#finish(undefined)
+  }
+
+  onConnect(): void {
+    if (this.state === 'closed') return
+    this.#isConnected = true
+    const label = encodeUtf8(this.#context.label ?? '')
+    this.#handshake = this.key && this.#startHandshake('initiator', this.key, label)
+    this.#writeHandshake([label.length, ...label, ...(this.#handshake?.write() ?? EMPTY)])
+  }
+
+  onData(chunk: Uint8Array): void {
+    this.#context.counters.bytesReceived += chunk.length
+    try {
+      for (let at = 0; at < chunk.length && this.state !== 'closed'; ) at = this.#read(chunk, at)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#reject(error.message)
+    }
+    this.#context.loop.run()
+  }
+
+  onDrain(): void {
+    this.isWritable = true
+    if (this.state === 'open') this.listener.onDrain?.()
+  }
+
+  onEnd(): void {
+    if (this.#hasPeerEnded || this.state === 'closed') return
+    const isTruncated = this.#highByte >= 0 || this.#record !== undefined
+    if (isTruncated && !this.wasOpen) this.#reject('truncated input')
+    else this.destroy('the peer closed the connection')
+  }
+
+  onClose(error?: SocketError): void {
+    if (this.state === 'closed') return
+    this.#finish(error ?? (this.#hasPeerEnded ? undefined : { message: 'the connection closed', refused: false }))
+  }
+
+  /** Consumes some of a chunk and returns the new position. A record within one chunk is not copied. */
+  #read(chunk: Uint8Array, at: number): number {
+    if (this.state === 'refused') return chunk.length
+    const record = this.#record
+    if (record !== undefined) {
+      const end = Math.min(chunk.length, at + record.length - this.#filled)
+      record.set(chunk.subarray(at, end), this.#filled)
+      this.#filled += end - at
+      if (this.#filled < record.length) return end
+      this.#record = undefined
+      const isReusable = this.#usesSpareBuffer(record.length)
+      this.#onRecord(record)
+      if (isReusable && spareBuffers.length < MAX_SPARE_BUFFERS) spareBuffers.push(record.buffer)
+      return end
+    }
+    if (this.#highByte < 0) {
+      this.#highByte = chunk[at] as number
+      return at + 1
+    }
+    const length = 256 * this.#highByte + (chunk[at] as number)
+    const start = at + 1
+    this.#highByte = -1
+    if (this.state === 'preamble') {
+      if (length !== 256 * CONNECTION_MARKER + WIRE_VERSION) throw malformed('unsupported wire version')
+      this.state = 'handshake'
+      return start
+    }
+    if (length > MAX_HANDSHAKE_RECORD_BYTES && (this.state === 'handshake' || this.state === 'hello'))
+      throw malformed(`a handshake record of ${length} bytes is too large`)
+    if (start + length <= chunk.length) {
+      this.#onRecord(chunk.subarray(start, start + length))
+      return start + length
+    }
+    this.#record = this.#usesSpareBuffer(length)
+      ? new Uint8Array(spareBuffers.pop() ?? new ArrayBuffer(65_535), 0, length)
+      : new Uint8Array(length)
+    this.#filled = 0
+    return start
+  }
+
+  #usesSpareBuffer(length: number): boolean {
+    return this.#cipher !== undefined && length > MAX_HANDSHAKE_RECORD_BYTES
+  }
+
+  #onRecord(record: Uint8Array): void {
+    if (this.state === 'handshake') return this.isOutbound ? this.#onResponse(record) : this.#onRequest(record)
+    const plain = this.#cipher === undefined ? record : this.#cipher.decrypt(record)
+    if (plain === undefined) throw malformed('a record failed authentication')
+    if (this.state === 'identified' || this.#hasPeerEnded) throw malformed('unexpected record')
+    if (this.state === 'hello') {
+      this.state = 'identified'
+      this.listener.onHello(this, plain)
+    } else if (plain.length > 0) this.listener.onRecord?.(this, plain)
+    else {
+      this.#hasPeerEnded = true
+      this.end()
+    }
+  }
+
+  /** Handles the dialer's handshake record: its label, and a Noise message if it has a key. */
+  #onRequest(record: Uint8Array): void {
+    const { keyring } = this.#context
+    const label = encodeUtf8(this.#context.label ?? '')
+    const message = record.subarray(1 + (record[0] ?? 0))
+    if (record.length === 0 || (message.length > 0 && message.length !== HANDSHAKE_MESSAGE_BYTES))
+      throw malformed('invalid handshake')
+    if (record[0] !== label.length || label.some((byte, i) => byte !== record[1 + i]))
+      return this.#refuse('ERR_FOREIGN_LABEL')
+    if (keyring === undefined) return message.length > 0 ? this.#refuse('ERR_ENCRYPTED') : this.#respond(undefined)
+    if (message.length === 0) return this.#refuse('ERR_NOT_ENCRYPTED')
+    for (const key of keyring.decryptionKeys) {
+      const handshake = this.#startHandshake('responder', key, label)
+      if (!handshake.read(message)) continue
+      this.key = key
+      return this.#respond(handshake)
+    }
+    this.#refuse('ERR_WRONG_KEY')
+  }
+
+  #respond(handshake: Handshake | undefined): void {
+    this.#writeHandshake([0, ...(handshake?.write() ?? EMPTY)])
+    this.#cipher = handshake?.split()
+    this.state = 'hello'
+  }
+
+  /** Tells the dialer the reason, so that both operators get a warning. */
+  #refuse(code: (typeof REFUSALS)[number][0]): void {
+    const index = REFUSALS.findIndex(([other]) => other === code)
+    this.#writeHandshake([index + 1])
+    this.#socket.end()
+    this.#context.drops.warn(code, `refused a connection: ${REFUSALS[index]?.[1]}`, this.remoteHost)
+    this.state = 'refused'
+  }
+
+  /** Handles the acceptor's handshake record: a status, and a Noise message if the cluster has a key. */
+  #onResponse(record: Uint8Array): void {
+    const refusal = REFUSALS[(record[0] ?? 0) - 1]
+    if (refusal !== undefined) {
+      this.#context.drops.warn(refusal[0], `a connection was refused: ${refusal[1]}`, this.remoteHost)
+      return this.destroy(refusal[1])
+    }
+    const handshake = this.#handshake
+    const length = handshake === undefined ? 1 : 1 + HANDSHAKE_MESSAGE_BYTES
+    if (record[0] !== 0 || record.length !== length || handshake?.read(record.subarray(1)) === false)
+      throw malformed('invalid handshake')
+    this.#cipher = handshake?.split()
+    this.#handshake = undefined
+    this.state = 'hello'
+    this.write(this.listener.hello?.() ?? EMPTY)
+  }
+
+  #startHandshake(role: 'initiator' | 'responder', key: Uint8Array, label: Uint8Array): Handshake {
+    const prologue = Uint8Array.of(CONNECTION_MARKER, WIRE_VERSION, ...label)
+    return this.#context.host.crypto.handshake(role, deriveSecret(key, PSK_PURPOSE), prologue)
+  }
+
+  #writeHandshake(record: readonly number[]): void {
+    const header = [CONNECTION_MARKER, WIRE_VERSION, record.length >> 8, record.length & 255]
+    this.#send(slab.copy(Uint8Array.of(...header, ...record)))
+  }
+
+  #send(bytes: Uint8Array): void {
+    this.#context.counters.bytesSent += bytes.length
+    this.isWritable = this.#socket.write(bytes)
+  }
+
+  /** A dialer does not warn about a peer that sends no preamble: that peer merely does not run hearsay. */
+  #reject(reason: string): void {
+    if (!this.isOutbound || this.state !== 'preamble')
+      this.#context.drops.warn('ERR_BAD_CONNECTION', `closed a connection: ${reason}`, this.remoteHost)
+    this.destroy(reason)
+  }
+
+  #setDeadline(problem: string): void {
+    const { host, drops, timeoutMs } = this.#context
+    this.#cancelDeadline = host.schedule(timeoutMs, () => {
+      if (!this.isOutbound && !this.wasOpen) drops.count('ERR_TIMEOUT')
+      this.destroy(`${problem} within ${timeoutMs} ms`)
+    })
+  }
+
+  #clearDeadline(): void {
+    this.#cancelDeadline?.()
+    this.#cancelDeadline = undefined
+  }
+
+  #finish(error: SocketError | undefined): void {
+    const isUnanswered = this.#isConnected && this.state === 'preamble'
+    this.state = 'closed'
+    this.#record = undefined
+    this.#clearDeadline()
+    this.listener.onClose(this, error && { message: error.message, refused: error.refused, isUnanswered })
+  }
+}
+
+function malformed(reason: string): WireError {
+  return new WireError('ERR_BAD_STREAM', reason)
+}

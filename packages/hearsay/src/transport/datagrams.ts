@@ -1,0 +1,166 @@
+import { BoundedMap } from '../base/bounded-map.ts'
+import { Fifo } from '../base/fifo.ts'
+import { VarintReader } from '../base/varint.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Sink } from '../core/fields.ts'
+import type { Envelope, Protocol } from '../core/protocol.ts'
+import { WireError } from '../core/wire-error.ts'
+import type { TransportContext } from './context.ts'
+import { CLASSES, maxMessageBytes, type Outgoing, writeUint } from './frames.ts'
+import type { DeliveryQueue } from './scheduler.ts'
+
+/** The size of an instance id or a counter. */
+const NUMBER_BYTES = 6
+/** The sender's and the receiver's instance id, and the counter. */
+const HEADER_BYTES = 3 * NUMBER_BYTES
+/** What a datagram adds to an envelope: the checksum, the type byte and the header. */
+export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
+/** The limit on datagrams that wait while the delivery loop yields. */
+const MAX_WAITING = 4096
+/** A datagram can arrive before the news that its sender has joined. It is retried after these delays. */
+const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
+const MAX_HELD = 256
+/** How many datagrams may overtake another without it being taken for a replay. */
+const WINDOW = 1024
+
+/**
+ * Rejects datagrams whose counter has been seen before. Most senders cost one number, their highest counter. Only recent
+ * senders also have a bitmap, which lets their datagrams arrive out of order.
+ */
+export class ReplayFilter {
+  /** Entries outlive a member's failure, because the same instance can come back. */
+  readonly #highest = new BoundedMap<number, number>(16_384)
+  readonly #bitmaps = new BoundedMap<number, Int32Array>(64)
+
+  isFresh(sender: number, counter: number): boolean {
+    const highest = this.#highest.get(sender)
+    if (highest === undefined || counter > highest) return true
+    const word = this.#bitmaps.get(sender)?.[wordOf(counter)] ?? -1
+    return highest - counter < WINDOW && (word & bitOf(counter)) === 0
+  }
+
+  /** Records a counter that is fresh. */
+  add(sender: number, counter: number): void {
+    const highest = this.#highest.get(sender)
+    let bitmap = this.#bitmaps.get(sender)
+    if (bitmap === undefined) {
+      bitmap = new Int32Array(WINDOW / 32).fill(highest === undefined ? 0 : -1)
+      this.#bitmaps.set(sender, bitmap)
+      this.#highest.delete(sender) // moves the sender to the end of the eviction order
+    }
+    if (counter - (highest ?? counter) >= WINDOW) bitmap.fill(0)
+    else
+      for (let n = (highest ?? counter) + 1; n < counter; n++)
+        bitmap[wordOf(n)] = (bitmap[wordOf(n)] as number) & ~bitOf(n)
+    bitmap[wordOf(counter)] = (bitmap[wordOf(counter)] as number) | bitOf(counter)
+    this.#highest.set(sender, Math.max(counter, highest ?? 0))
+  }
+}
+
+interface Received {
+  readonly sender: number
+  readonly counter: number
+  readonly protocol: Protocol
+  readonly reader: VarintReader
+  retries: number
+}
+
+/** Envelopes in datagrams. Each is bound to its sender, its receiver and a counter, so a recording is of no use. */
+export class NativeDatagrams implements DeliveryQueue {
+  readonly #context: TransportContext
+  readonly #deliver: (from: PeerId, protocol: Protocol, reader: VarintReader) => void
+  readonly #replays = new ReplayFilter()
+  readonly #waiting = new Fifo<Received>()
+  /** The last counter sent to each recent receiver. Any other continues from `#sent`, which no counter exceeds. */
+  readonly #counters = new BoundedMap<number, number>(64)
+  #sent = 0
+  #held = 0
+
+  constructor(context: TransportContext, deliver: (from: PeerId, protocol: Protocol, reader: VarintReader) => void) {
+    this.#context = context
+    this.#deliver = deliver
+  }
+
+  /** Writes the header and an encoded envelope. */
+  write(sink: Sink, receiver: number, { message, bytes, size }: Outgoing): void {
+    const counter = (this.#counters.get(receiver) ?? this.#sent) + 1
+    this.#counters.set(receiver, counter)
+    this.#sent++
+    writeNumber(sink, this.#context.directory.instance)
+    writeNumber(sink, receiver)
+    writeNumber(sink, counter)
+    writeUint(sink, (message as Envelope).protocol.id)
+    sink.raw(bytes.subarray(bytes.length - size))
+  }
+
+  /**
+   * Queues a datagram for the delivery loop.
+   * @throws WireError if it is malformed
+   */
+  read(bytes: Uint8Array): void {
+    const { directory, protocols, drops } = this.#context
+    const reader = new VarintReader(bytes, HEADER_BYTES)
+    const id = reader.next()
+    if (Number.isNaN(id)) throw new WireError('ERR_TRUNCATED', 'the message is truncated')
+    if (readNumber(bytes, NUMBER_BYTES) !== directory.instance) return drops.count('ERR_WRONG_RECEIVER')
+    const protocol = protocols.get(id)
+    if (protocol === undefined) throw new WireError('ERR_UNKNOWN_MESSAGE', `protocol ${id} is not mounted on this node`)
+    if (bytes.length - reader.at > maxMessageBytes(protocol))
+      throw new WireError('ERR_TOO_LARGE', `the message exceeds the limit of protocol "${protocol.name}"`)
+    const sender = readNumber(bytes, 0)
+    this.#enqueue({ sender, counter: readNumber(bytes, 2 * NUMBER_BYTES), protocol, reader, retries: 0 })
+  }
+
+  deliverNext(): void {
+    const { directory, drops, loop } = this.#context
+    const received = this.#waiting.shift() as Received
+    const { sender, counter, protocol, reader } = received
+    if (this.#waiting.length > 0) loop.add(this, CLASSES.messages)
+    if (!this.#replays.isFresh(sender, counter)) return drops.count('ERR_REPLAYED')
+    const from = directory.senderOf(sender)
+    if (from === undefined) return this.#hold(received)
+    this.#replays.add(sender, counter)
+    if (directory.speaks(from, protocol)) this.#deliver(from, protocol, reader)
+    else drops.count('ERR_PROTOCOL_MISMATCH')
+  }
+
+  #enqueue(received: Received): void {
+    const { drops, loop } = this.#context
+    if (this.#waiting.length >= MAX_WAITING) return drops.count('ERR_OVERLOADED')
+    this.#waiting.push(received)
+    if (this.#waiting.length === 1) loop.add(this, CLASSES.messages)
+  }
+
+  #hold(received: Received): void {
+    const { drops, host, loop } = this.#context
+    const delayMs = RETRY_DELAYS_MS[received.retries++]
+    if (delayMs === undefined || this.#held >= MAX_HELD) return drops.count('ERR_UNKNOWN_SENDER')
+    this.#held++
+    host.schedule(delayMs, () => {
+      this.#held--
+      this.#enqueue(received)
+      loop.run()
+    })
+  }
+}
+
+function wordOf(counter: number): number {
+  return (counter % WINDOW) >> 5
+}
+
+function bitOf(counter: number): number {
+  return 1 << (counter % 32)
+}
+
+function writeNumber(sink: Sink, value: number): void {
+  const high = Math.floor(value / 2 ** 32)
+  sink.byte(high >>> 8)
+  sink.byte(high & 255)
+  for (let shift = 24; shift >= 0; shift -= 8) sink.byte((value >>> shift) & 255)
+}
+
+function readNumber(bytes: Uint8Array, at: number): number {
+  let value = 0
+  for (let i = 0; i < NUMBER_BYTES; i++) value = 256 * value + (bytes[at + i] as number)
+  return value
+}

@@ -1,0 +1,94 @@
+import type { NodeWarning } from '../base/errors.ts'
+import type { Finding } from './ports.ts'
+
+/** Drops with one code are persistent once they have continued for this long, without a pause of `MAX_PAUSE_MS`. */
+const PERSISTENT_MS = 60_000
+const MAX_PAUSE_MS = 20_000
+
+const SAME_KEYS = 'Give every member the same keys. If the sender is not a member, block it in the firewall.'
+const OVERLOAD = 'A member cannot keep up. Await each send, send less, or make its message handlers faster.'
+const FLAPPING = 'Members keep failing or disagree about the member list. Check their health and the network.'
+const ADVICE: Readonly<Record<string, string>> = {
+  ERR_WRONG_KEY: SAME_KEYS,
+  ERR_ENCRYPTED: SAME_KEYS,
+  ERR_NOT_ENCRYPTED: SAME_KEYS,
+  ERR_FOREIGN_LABEL: 'Give every member the same label, and remove this node from the seeds of other clusters.',
+  ERR_QUEUE_FULL: OVERLOAD,
+  ERR_OVERLOADED: OVERLOAD,
+  ERR_NOT_A_MEMBER: FLAPPING,
+  ERR_UNKNOWN_SENDER: FLAPPING,
+  ERR_UNREACHABLE: "Check that the members can open TCP connections to each other's advertised address.",
+  ERR_REPLAYED: 'The network duplicates datagrams, or recorded traffic is being replayed. The copies have no effect.',
+}
+
+interface Drops {
+  count: number
+  /** The start of the current series of drops, and the count before it. */
+  since: number
+  countBefore: number
+  lastAt: number
+  warnedAt: number
+}
+
+/** Counts dropped messages, packets and connections by error code, and diagnoses drops that persist. */
+export class DropLog {
+  readonly #drops = new Map<string, Drops>()
+  readonly #now: () => number
+  readonly #onWarning: (warning: NodeWarning) => void
+
+  constructor(now: () => number, onWarning: (warning: NodeWarning) => void) {
+    this.#now = now
+    this.#onWarning = onWarning
+  }
+
+  get counts(): Readonly<Record<string, number>> {
+    return Object.fromEntries([...this.#drops].map(([code, { count }]) => [code, count]))
+  }
+
+  /** One finding for each code whose drops are persistent and have not stopped. */
+  get findings(): Finding[] {
+    const now = this.#now()
+    return [...this.#drops]
+      .filter(([, { since, lastAt }]) => lastAt - since >= PERSISTENT_MS && now - lastAt <= MAX_PAUSE_MS)
+      .map(([code, drops]) => toFinding(code, drops))
+  }
+
+  /** Counts drops that also happen in a healthy cluster. They cause a warning only if they persist. */
+  count(code: string, count = 1): void {
+    const drops = this.#add(code, count)
+    if (drops.lastAt - drops.warnedAt < PERSISTENT_MS) return
+    drops.warnedAt = drops.lastAt
+    const { message, advice } = toFinding(code, drops)
+    this.#onWarning({ code, message: `${message}. ${advice}` })
+  }
+
+  /**
+   * Counts a drop and warns about it.
+   * @param peer - The peer's host, without a port.
+   */
+  warn(code: string, message: string, peer: string | undefined): void {
+    this.#add(code, 1)
+    this.#onWarning({ code, message, peer })
+  }
+
+  #add(code: string, count: number): Drops {
+    const now = this.#now()
+    let drops = this.#drops.get(code)
+    if (drops === undefined || now - drops.lastAt > MAX_PAUSE_MS) {
+      const countBefore = drops?.count ?? 0
+      drops = { count: countBefore, countBefore, since: now, lastAt: now, warnedAt: now }
+      this.#drops.set(code, drops)
+    }
+    drops.count += count
+    drops.lastAt = now
+    return drops
+  }
+}
+
+function toFinding(code: string, { count, countBefore, since, lastAt }: Drops): Finding {
+  return {
+    code,
+    message: `traffic has been dropped ${count - countBefore} times in ${Math.round((lastAt - since) / 1000)} s (${code})`,
+    advice: ADVICE[code] ?? 'The warnings with this code name the peer and the cause.',
+  }
+}

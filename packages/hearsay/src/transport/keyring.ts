@@ -1,0 +1,139 @@
+import { hmac } from '@noble/hashes/hmac.js'
+import { sha256 as sha256Hash } from '@noble/hashes/sha2.js'
+import { sameBytes } from '../base/bytes.ts'
+import { HearsayError } from '../base/errors.ts'
+import { toHex } from '../base/hex.ts'
+import { sha256 } from '../base/sha256.ts'
+import { encodeUtf8 } from '../base/utf8.ts'
+import { unpadPkcs7, type WireCipher } from '../codec/index.ts'
+import type { Host } from '../host/host.ts'
+
+/** memberlist's current encryption version, which has no padding. */
+const VERSION = 1
+/** The version byte, the nonce and the authentication tag. */
+const OVERHEAD = 1 + 12 + 16
+const KEY_LENGTHS = [16, 24, 32]
+
+/** How long a removed key still decrypts in-flight traffic. Chosen to cover a slow stream. */
+const LINGER_MS = 10_000
+
+/** An encryption key, as base64 or raw bytes. */
+export type KeyInput = string | Uint8Array
+
+/**
+ * The cluster's encryption keys. The first key encrypts and all keys decrypt, which allows rotation without downtime.
+ * Uses AES-GCM with a random nonce, as memberlist does.
+ */
+export class Keyring implements WireCipher {
+  readonly overhead: number = OVERHEAD
+  readonly #host: Pick<Host, 'crypto' | 'now'>
+  readonly #listeners: (() => void)[] = []
+  #keys: readonly Uint8Array[]
+  /** Recently removed keys, each with the time until which it still decrypts. */
+  #lingering: readonly { readonly key: Uint8Array; readonly until: number }[] = []
+  #lastDecryptionKey: Uint8Array | undefined
+
+  /** @param keys - Keys from {@link parseKey}, primary first. If there are none, call `replace` before encrypting. */
+  constructor(keys: readonly Uint8Array[], host: Pick<Host, 'crypto' | 'now'>) {
+    this.#keys = keys
+    this.#host = host
+  }
+
+  /** The secret keys, primary first. */
+  get keys(): readonly Uint8Array[] {
+    return this.#keys
+  }
+
+  /** The keys that decrypt: the installed ones, followed by those that were removed moments ago. */
+  get decryptionKeys(): readonly Uint8Array[] {
+    if (this.#lingering.length === 0) return this.#keys
+    const now = this.#host.now()
+    this.#lingering = this.#lingering.filter(({ until }) => until > now)
+    return [...this.#keys, ...this.#lingering.map(({ key }) => key)]
+  }
+
+  /** The key fingerprints, primary first. Safe to log. */
+  get fingerprints(): readonly string[] {
+    return this.#keys.map(fingerprint)
+  }
+
+  /** A cipher that encrypts with the key that decrypted the most recent message. */
+  get responseCipher(): WireCipher {
+    const key = this.#lastDecryptionKey
+    return key === undefined || key === this.#keys[0] ? this : new Keyring([key], this.#host)
+  }
+
+  /** Replaces the keys. Removed keys still decrypt for a short grace period. */
+  replace(keys: readonly Uint8Array[]): void {
+    const until = this.#host.now() + LINGER_MS
+    const removed = this.#keys.filter((key) => !hasKey(keys, key)).map((key) => ({ key, until }))
+    this.#lingering = [...this.#lingering.filter(({ key }) => !hasKey(keys, key)), ...removed]
+    this.#keys = keys
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** Calls `listener` after each {@link replace}. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** Returns {@link deriveSecret} of each key, primary first. */
+  secretsFor(purpose: string): Uint8Array[] {
+    return this.#keys.map((key) => deriveSecret(key, purpose))
+  }
+
+  encrypt(plain: Uint8Array, aad: Uint8Array): Uint8Array {
+    return this.#host.crypto.encrypt(this.#keys[0] as Uint8Array, plain, aad)
+  }
+
+  decrypt(ciphertext: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
+    const version = ciphertext[0] as number
+    if (version > VERSION || ciphertext.length < OVERHEAD) return undefined
+    for (const key of this.decryptionKeys) {
+      const plain = this.#host.crypto.decrypt(key, ciphertext, aad)
+      if (plain === undefined) continue
+      this.#lastDecryptionKey = key
+      return version === 0 ? unpadPkcs7(plain) : plain
+    }
+    return undefined
+  }
+}
+
+/** Derives a 32-byte secret for `purpose` from a key, with HMAC-SHA256. The secret does not reveal the key. */
+export function deriveSecret(key: Uint8Array, purpose: string): Uint8Array {
+  return hmac(sha256Hash, key, encodeUtf8(purpose))
+}
+
+/** Returns whether `keys` contains `key`. */
+export function hasKey(keys: readonly Uint8Array[], key: Uint8Array): boolean {
+  return keys.some((other) => sameBytes(other, key))
+}
+
+/** Returns a short identifier for a key that does not reveal the key. */
+export function fingerprint(key: Uint8Array): string {
+  return toHex(sha256(key).subarray(0, 4))
+}
+
+/**
+ * Returns the raw bytes of a key.
+ *
+ * @throws {HearsayError} `ERR_BAD_KEY` unless the key is 16, 24 or 32 bytes long.
+ */
+export function parseKey(input: KeyInput): Uint8Array {
+  const key = typeof input === 'string' ? parseBase64(input.trim()) : Uint8Array.from(input)
+  if (!KEY_LENGTHS.includes(key.length)) {
+    throw new HearsayError(
+      'ERR_BAD_KEY',
+      `key is ${key.length} bytes, but must be 16, 24 or 32 (before base64 encoding)`,
+    )
+  }
+  return key
+}
+
+function parseBase64(text: string): Uint8Array {
+  const digits = /^([A-Za-z0-9+/]+)={0,2}$/.exec(text)?.[1]
+  if (digits === undefined || digits.length % 4 === 1) {
+    throw new HearsayError('ERR_BAD_KEY', 'key is not valid base64; generate one with: openssl rand -base64 32')
+  }
+  return Uint8Array.from(atob(digits), (character) => character.charCodeAt(0))
+}

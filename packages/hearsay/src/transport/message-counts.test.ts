@@ -1,0 +1,23 @@
+import { describe, expect, it } from 'vitest'
+import { packet } from '../core/message.ts'
+import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
+import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { MessageCounts } from './message-counts.ts'
+
+describe('MessageCounts', () => {
+  it('counts each message in a packet by type and channel', () => {
+    const counts = new MessageCounts(new Map())
+    const [ping, indirect, event] = [
+      { tag: SWIM_TAGS.ping },
+      { tag: SWIM_TAGS.indirectPing },
+      { tag: SERF_TAGS.userEvent },
+    ]
+    counts.add(packet([ping, event, event]), 'datagram')
+    counts.add(indirect, 'datagram')
+    counts.add(ping, 'connection')
+    expect(counts.totals).toEqual({
+      datagram: { swim_ping: 1, serf_user_event: 2, swim_indirect_ping: 1 },
+      connection: { swim_ping: 1 },
+    })
+  })
+})

@@ -1,0 +1,80 @@
+import type { NodeWarning } from '../base/errors.ts'
+import type { Channel, PeerId } from '../core/env.ts'
+import type { RuntimeEvent } from '../core/event.ts'
+import type { Message } from '../core/message.ts'
+import type { Protocol } from '../core/protocol.ts'
+import type { NodeHost } from '../host/host.ts'
+import type { Alive } from '../protocols/membership/swim/messages.ts'
+import type { Keyring } from './keyring.ts'
+
+/** The settings and collaborators of a node's transport. */
+export interface TransportOptions {
+  readonly host: NodeHost
+  /** Undefined if the cluster is not encrypted. It may be empty until the transport starts. */
+  readonly keyring: Keyring | undefined
+  readonly label: string | undefined
+  readonly dialect: 'serf' | 'memberlist'
+  readonly compress: boolean
+  /** The deadline for dialing, for a handshake and for a stream exchange, in milliseconds. */
+  readonly timeoutMs: number
+  /** The mounted protocols by id. Complete once the transport starts. */
+  readonly protocols: ReadonlyMap<number, Protocol>
+  readonly directory: Directory
+  readonly listener: TransportListener
+}
+
+/**
+ * Tells the transport who the members are. An instance id is a random integer from 1 to 2^48 − 1 that a node picks each
+ * time it starts. A peer id is a member's advertised address.
+ */
+export interface Directory {
+  /** This node's instance id. */
+  readonly instance: number
+  /** Returns this node's member record. Its metadata holds the instance id and the protocols with their versions. */
+  ownRecord(): Alive
+  /** Returns the instance id in a member record, or `undefined` if the record is not that of a hearsay node. */
+  instanceIn(record: Alive): number | undefined
+  /** Returns the instance id of the live hearsay member at an address. */
+  instanceAt(peer: PeerId): number | undefined
+  /**
+   * Returns the address of a live instance that has just sent authenticated traffic. Returns `undefined` if the instance
+   * is unknown, has been replaced or has been declared failed; a failed member is told, so that it can refute that.
+   */
+  senderOf(instance: number): PeerId | undefined
+  /** Returns whether the live member at an address speaks a compatible version of a protocol. */
+  speaks(peer: PeerId, protocol: Protocol): boolean
+}
+
+/** Receives the output of a node's transport. The transport never calls it from inside `send` or `disconnect`. */
+export interface TransportListener {
+  /**
+   * Handles a received message. For an envelope, `from` is always a live member that speaks its protocol. A memberlist
+   * or Serf message that did not arrive over a connection comes with its source address.
+   */
+  onMessage(from: PeerId, message: Message): void
+  onEvent(event: RuntimeEvent): void
+  /** Returns the channel that is believed to reach a peer. May be called at any time. */
+  channelTo(peer: PeerId): Channel
+  /** May be called at any time, even for every packet of a flood. The listener limits the rate. */
+  onWarning(warning: NodeWarning): void
+}
+
+/** Selects the send queues to wait for. */
+export interface DrainOptions {
+  /** Waits only for this peer. Default: all peers that are making progress. */
+  readonly to?: PeerId
+  /** Waits only for the queue with this `queueKey`. Default: all of the protocol's queues. */
+  readonly key?: number
+  /** Ends the wait when aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A diagnosis of a lasting problem, as shown by `hearsay doctor`. */
+export interface Finding {
+  /** A machine-readable code, such as `ERR_PROTOCOL_MISMATCH`. */
+  readonly code: string
+  /** What is wrong. */
+  readonly message: string
+  /** What to do about it. */
+  readonly advice: string
+}

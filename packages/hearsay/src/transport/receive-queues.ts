@@ -1,0 +1,259 @@
+import { Fifo } from '../base/fifo.ts'
+import { VarintReader } from '../base/varint.ts'
+import type { MsgpackWriter } from '../codec/index.ts'
+import type { Protocol } from '../core/protocol.ts'
+import { WireError } from '../core/wire-error.ts'
+import {
+  classOf,
+  FRAME,
+  MAX_RECORD_BYTES,
+  MESSAGE_COST,
+  maxMessageBytes,
+  maxQueueBytes,
+  protocolOf,
+  WINDOW_BYTES,
+  writeUint,
+} from './frames.ts'
+import type { DeliveryLoop, DeliveryQueue } from './scheduler.ts'
+
+/** The limit on one peer's undelivered bytes. A sender that obeys flow control stays below it. */
+const MAX_BUFFERED_BYTES = 128 * 2 ** 20
+const MAX_QUEUES = 16_384
+const MAX_CREDIT_FRAME_BYTES = 11
+/** Small messages are copied out of a buffer of this size, because a handler that retains one would retain it all. */
+const LARGE_BUFFER_BYTES = 16_384
+
+/** The session that {@link ReceiveQueues} delivers to. */
+export interface Recipient {
+  /** Returns false if the peer's messages must be held back, until `resume` or `discard` is called. */
+  mayDeliver(): boolean
+  /** Handles a message, which fills the reader. */
+  deliver(protocol: Protocol, reader: VarintReader): void
+  /** A message was skipped, because its protocol is not mounted or it is too large. */
+  onSkipped(error: WireError): void
+  /** Enough has been delivered to be worth a credit frame. */
+  onCreditDue(): void
+}
+
+/** A message whose remaining fragments have not arrived yet. */
+interface PartialMessage {
+  /** Includes the length prefix. Undefined if the message is being skipped. */
+  readonly bytes: Uint8Array | undefined
+  readonly cost: number
+  missing: number
+}
+
+/** One connection's incomplete messages, by queue id. */
+export type PartialMessages = Map<number, PartialMessage>
+
+class ReceiveQueue implements DeliveryQueue {
+  readonly id: number
+  readonly protocol: Protocol | undefined
+  /** Each batch is a sequence of complete, length-prefixed messages. */
+  readonly batches: Fifo<Uint8Array> = new Fifo()
+  readonly #owner: ReceiveQueues
+  /** The position in the first batch. */
+  offset = 0
+  bufferedBytes = 0
+  /** Delivered bytes that the sender has not been told about. */
+  creditBytes = 0
+  isScheduled = false
+
+  constructor(id: number, protocol: Protocol | undefined, owner: ReceiveQueues) {
+    this.id = id
+    this.protocol = protocol
+    this.#owner = owner
+  }
+
+  deliverNext(): void {
+    this.#owner.deliverFrom(this)
+  }
+}
+
+/** The messages from one peer that wait to be delivered, with the receiving half of flow control. */
+export class ReceiveQueues {
+  readonly #recipient: Recipient
+  readonly #protocols: ReadonlyMap<number, Protocol>
+  readonly #loop: DeliveryLoop
+  readonly #queues = new Map<number, ReceiveQueue>()
+  #bufferedBytes = 0
+  #creditBytes = 0
+
+  constructor(recipient: Recipient, protocols: ReadonlyMap<number, Protocol>, loop: DeliveryLoop) {
+    this.#recipient = recipient
+    this.#protocols = protocols
+    this.#loop = loop
+  }
+
+  /** Whether everything has been delivered. */
+  get isEmpty(): boolean {
+    return this.#bufferedBytes === 0
+  }
+
+  /** Whether delivered bytes have not been credited yet. */
+  get owesCredit(): boolean {
+    return this.#creditBytes > 0
+  }
+
+  /**
+   * Takes the contents of a data frame: the rest of a message, complete messages, and the start of another.
+   * @throws WireError if the frame is malformed or the peer ignores flow control
+   */
+  add(id: number, data: Uint8Array, partials: PartialMessages): void {
+    const queue = this.#queues.get(id) ?? this.#open(id)
+    const start = this.#continue(queue, data, partials)
+    const reader = new VarintReader(data, start)
+    let end = start
+    let size = 0
+    let batchCost = 0
+    while (end < data.length) {
+      size = reader.next()
+      if (!(size > 0 && size < 2 ** 30)) throw new WireError('ERR_BAD_PACKET', 'invalid message length')
+      if (reader.at + size > data.length) break
+      batchCost += size + MESSAGE_COST
+      end = reader.at += size
+    }
+    if (end > start) {
+      this.#reserve(queue, batchCost)
+      this.#push(queue, compact(data.subarray(start, end)))
+    }
+    if (end === data.length) return
+    const length = reader.at - end + size
+    const isAccepted = this.#accepts(queue, size)
+    const cost = size + MESSAGE_COST
+    if (isAccepted) this.#reserve(queue, cost)
+    partials.set(id, { bytes: isAccepted ? new Uint8Array(length) : undefined, cost, missing: length })
+    this.#continue(queue, data.subarray(end), partials)
+  }
+
+  /** Frees the incomplete messages of a connection that has closed. */
+  abandon(partials: PartialMessages): void {
+    for (const [id, { bytes, cost }] of partials) {
+      const queue = this.#queues.get(id)
+      if (bytes !== undefined && queue !== undefined) this.#addBuffered(queue, -cost)
+    }
+  }
+
+  /** Appends credit frames to a record, as far as they fit. */
+  writeCredit(record: MsgpackWriter): void {
+    for (const queue of this.#queues.values()) {
+      if (record.length + MAX_CREDIT_FRAME_BYTES > MAX_RECORD_BYTES) return
+      if (queue.creditBytes === 0) continue
+      record.byte(FRAME.credit)
+      writeUint(record, queue.id)
+      writeUint(record, Math.min(queue.creditBytes, 2 ** 30))
+      this.#creditBytes -= queue.creditBytes
+      queue.creditBytes = 0
+    }
+  }
+
+  /** Continues delivery after the recipient has held messages back. */
+  resume(): void {
+    for (const queue of this.#queues.values()) this.#schedule(queue)
+  }
+
+  /** Drops all complete messages, and returns their number. */
+  discard(): number {
+    let count = 0
+    for (const queue of this.#queues.values()) for (; queue.batches.length > 0; count++) this.#take(queue)
+    return count
+  }
+
+  /** Frees the queues that are not in use. Returns whether there are none left. */
+  prune(): boolean {
+    for (const queue of this.#queues.values()) {
+      if (queue.bufferedBytes === 0 && queue.creditBytes === 0) this.#queues.delete(queue.id)
+    }
+    return this.#queues.size === 0
+  }
+
+  /** Delivers the first message of one of these queues. */
+  deliverFrom(queue: ReceiveQueue): void {
+    queue.isScheduled = false
+    if (queue.batches.length === 0 || !this.#recipient.mayDeliver()) return
+    const before = queue.bufferedBytes
+    const reader = this.#take(queue)
+    this.#schedule(queue)
+    const size = before - queue.bufferedBytes - MESSAGE_COST
+    if (this.#accepts(queue, size)) this.#recipient.deliver(queue.protocol as Protocol, reader)
+  }
+
+  #open(id: number): ReceiveQueue {
+    if (!(id < 2 ** 30) || this.#queues.size >= MAX_QUEUES) throw new WireError('ERR_TOO_LARGE', 'too many queues')
+    const queue = new ReceiveQueue(id, this.#protocols.get(protocolOf(id)), this)
+    this.#queues.set(id, queue)
+    return queue
+  }
+
+  #accepts({ id, protocol }: ReceiveQueue, size: number): boolean {
+    if (protocol !== undefined && size <= maxMessageBytes(protocol)) return true
+    this.#recipient.onSkipped(
+      protocol === undefined
+        ? new WireError('ERR_UNKNOWN_MESSAGE', `protocol ${protocolOf(id)} is not mounted on this node`)
+        : new WireError('ERR_TOO_LARGE', `${size} bytes exceeds the limit of protocol "${protocol.name}"`),
+    )
+    return false
+  }
+
+  /** Appends to the queue's incomplete message, if it has one. Returns the number of bytes that belong to it. */
+  #continue(queue: ReceiveQueue, data: Uint8Array, partials: PartialMessages): number {
+    const partial = partials.get(queue.id)
+    if (partial === undefined) return 0
+    const length = Math.min(partial.missing, data.length)
+    partial.bytes?.set(data.subarray(0, length), partial.bytes.length - partial.missing)
+    partial.missing -= length
+    if (partial.missing > 0) return length
+    partials.delete(queue.id)
+    if (partial.bytes === undefined) this.#addCredit(queue, partial.cost)
+    else this.#push(queue, partial.bytes)
+    return length
+  }
+
+  #push(queue: ReceiveQueue, batch: Uint8Array): void {
+    queue.batches.push(batch)
+    this.#schedule(queue)
+  }
+
+  #schedule(queue: ReceiveQueue): void {
+    if (queue.isScheduled || queue.batches.length === 0) return
+    queue.isScheduled = true
+    this.#loop.add(queue, classOf(queue.id))
+  }
+
+  /** Removes the first message and returns a reader for it. */
+  #take(queue: ReceiveQueue): VarintReader {
+    const batch = queue.batches.first as Uint8Array
+    const prefix = new VarintReader(batch, queue.offset)
+    const size = prefix.next()
+    const end = prefix.at + size
+    queue.offset = end < batch.length ? end : 0
+    if (queue.offset === 0) queue.batches.shift()
+    this.#addBuffered(queue, -size - MESSAGE_COST)
+    this.#addCredit(queue, size + MESSAGE_COST)
+    return new VarintReader(batch, prefix.at, end)
+  }
+
+  /** The limits leave room for the backlog of an earlier connection, and for the last write of a node that closes. */
+  #reserve(queue: ReceiveQueue, bytes: number): void {
+    const limit = queue.protocol === undefined ? 2 * WINDOW_BYTES : 2 * maxQueueBytes(queue.protocol)
+    if (queue.bufferedBytes > limit || this.#bufferedBytes > MAX_BUFFERED_BYTES)
+      throw new WireError('ERR_TOO_LARGE', 'the peer ignores flow control')
+    this.#addBuffered(queue, bytes)
+  }
+
+  #addBuffered(queue: ReceiveQueue, bytes: number): void {
+    queue.bufferedBytes += bytes
+    this.#bufferedBytes += bytes
+  }
+
+  #addCredit(queue: ReceiveQueue, bytes: number): void {
+    queue.creditBytes += bytes
+    this.#creditBytes += bytes
+    if (this.#creditBytes >= WINDOW_BYTES / 4) this.#recipient.onCreditDue()
+  }
+}
+
+function compact(view: Uint8Array): Uint8Array {
+  const { byteLength } = view.buffer
+  return byteLength >= LARGE_BUFFER_BYTES && 4 * view.length < byteLength ? view.slice() : view
+}

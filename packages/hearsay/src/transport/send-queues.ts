@@ -1,0 +1,219 @@
+import { Fifo } from '../base/fifo.ts'
+import type { MsgpackWriter } from '../codec/index.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Message } from '../core/message.ts'
+import type { Envelope } from '../core/protocol.ts'
+import type { Backpressure } from './backpressure.ts'
+import {
+  CLASSES,
+  classOf,
+  FRAME,
+  MAX_RECORD_BYTES,
+  MESSAGE_COST,
+  maxQueueBytes,
+  type Outgoing,
+  PACKET_QUEUE,
+  WINDOW_BYTES,
+  writeUint,
+} from './frames.ts'
+import { ClassScheduler } from './scheduler.ts'
+
+/** Senders wait while a queue holds more than this. */
+const HIGH_WATER_BYTES = 256 * 1024
+/** The limit on unsent bytes for one peer. Control messages are exempt. */
+const MAX_QUEUED_BYTES = 64 * 2 ** 20
+/** The limit on one peer's sent but undelivered bytes, and separately on the large messages that are being sent. */
+const MAX_IN_FLIGHT_BYTES = 32 * 2 ** 20
+const MAX_QUEUED_PACKETS = 1024
+/** How much one queue may write while others are waiting. */
+const MAX_FRAGMENT_BYTES = 16_384
+/** Smaller fragments are not worth a frame. This also keeps a message's length prefix in one piece. */
+const MIN_FRAGMENT_BYTES = 1024
+const MAX_FRAME_HEADER_BYTES = 8
+
+class SendQueue {
+  readonly id: number
+  readonly peer: PeerId
+  readonly messages = new Fifo<Outgoing>()
+  /** How many bytes of the first message have been written. */
+  offset = 0
+  queuedBytes = 0
+  inFlightBytes = 0
+  isScheduled = false
+
+  constructor(id: number, peer: PeerId) {
+    this.id = id
+    this.peer = peer
+  }
+}
+
+/** The messages that wait to be sent to one peer, with the sending half of flow control. */
+export class SendQueues {
+  readonly #peer: PeerId
+  readonly #backpressure: Backpressure
+  readonly #packets = new Fifo<Outgoing>()
+  readonly #queues = new Map<number, SendQueue>()
+  readonly #ready = new ClassScheduler<SendQueue>()
+  #queuedBytes = 0
+  #inFlightBytes = 0
+  /** The total size of the partly written messages that are larger than a window. */
+  #largeBytes = 0
+  #ignoresWindows = false
+
+  constructor(peer: PeerId, backpressure: Backpressure) {
+    this.#peer = peer
+    this.#backpressure = backpressure
+  }
+
+  /** Whether there is nothing to send. */
+  get isEmpty(): boolean {
+    return this.#queuedBytes === 0 && this.#packets.length === 0
+  }
+
+  /** Whether there is nothing to send, and the peer has confirmed all that was sent. */
+  get isIdle(): boolean {
+    return this.isEmpty && this.#inFlightBytes === 0
+  }
+
+  /** Queues a message. Returns false if its queue is full. */
+  add(outgoing: Outgoing): boolean {
+    const id = outgoing.queue
+    if (id === PACKET_QUEUE) {
+      if (this.#packets.length >= MAX_QUEUED_PACKETS) return false
+      this.#packets.push(outgoing)
+      return true
+    }
+    if (this.#queuedBytes > MAX_QUEUED_BYTES && classOf(id) !== CLASSES.control) return false
+    let queue = this.#queues.get(id)
+    if (queue === undefined) this.#queues.set(id, (queue = new SendQueue(id, this.#peer)))
+    if (queue.queuedBytes > maxQueueBytes((outgoing.message as Envelope).protocol)) return false
+    queue.messages.push(outgoing)
+    this.#addQueued(queue, outgoing.size + MESSAGE_COST)
+    this.#schedule(queue)
+    return true
+  }
+
+  /** Appends frames to a record until it is full or nothing more may be sent. */
+  fill(record: MsgpackWriter): void {
+    for (let packet = this.#packets.first; packet !== undefined; packet = this.#packets.first) {
+      if (packet.size > roomIn(record)) return
+      record.byte(FRAME.packet)
+      record.u16(packet.size)
+      record.raw(packet.bytes)
+      this.#packets.shift()
+    }
+    while (roomIn(record) >= MIN_FRAGMENT_BYTES) {
+      const queue = this.#ready.next()
+      if (queue === undefined) return
+      if (this.#canSend(queue)) this.#writeFrame(queue, record)
+      queue.isScheduled = false
+      this.#schedule(queue)
+    }
+  }
+
+  /** Returns delivered bytes to a queue's window. Call {@link resume} afterwards. */
+  credit(id: number, bytes: number): void {
+    const queue = this.#queues.get(id)
+    // the credit may include messages from an earlier connection
+    if (queue !== undefined) this.#addInFlight(queue, -Math.min(bytes, queue.inFlightBytes))
+  }
+
+  /** Schedules the queues that are no longer blocked by a limit. */
+  resume(): void {
+    for (const queue of this.#queues.values()) this.#schedule(queue)
+  }
+
+  /** Lifts flow control, for the last write before the node closes. */
+  ignoreWindows(): void {
+    this.#ignoresWindows = true
+    this.resume()
+  }
+
+  /** Prepares for another connection: windows are full again, and partly written messages start over. */
+  rewind(): void {
+    for (const queue of this.#queues.values()) queue.offset = queue.inFlightBytes = 0
+    this.#inFlightBytes = this.#largeBytes = 0
+    this.resume()
+  }
+
+  /** Frees the queues that are not in use. */
+  prune(): void {
+    for (const queue of this.#queues.values()) {
+      if (queue.queuedBytes === 0 && queue.inFlightBytes === 0) this.#queues.delete(queue.id)
+    }
+  }
+
+  /** Releases waiting senders and returns the unsent messages. The object must not be used afterwards. */
+  discard(): Message[] {
+    const queues = [...this.#queues.values()]
+    for (const queue of queues) this.#backpressure.set(queue, false)
+    return [...this.#packets, ...queues.flatMap(({ messages }) => [...messages])].map(({ message }) => message)
+  }
+
+  #schedule(queue: SendQueue): void {
+    if (queue.isScheduled || !this.#canSend(queue)) return
+    queue.isScheduled = true
+    this.#ready.add(queue, classOf(queue.id))
+  }
+
+  /** The limits apply only to starting a message, because the receiver returns no credit until it has all of it. */
+  #canSend(queue: SendQueue): boolean {
+    const size = queue.messages.first?.size
+    if (size === undefined) return false
+    if (queue.offset > 0 || this.#ignoresWindows) return true
+    if (queue.inFlightBytes >= WINDOW_BYTES || this.#inFlightBytes >= MAX_IN_FLIGHT_BYTES) return false
+    return size <= WINDOW_BYTES || this.#largeBytes === 0 || this.#largeBytes + size <= MAX_IN_FLIGHT_BYTES
+  }
+
+  #writeFrame(queue: SendQueue, record: MsgpackWriter): void {
+    let room = this.#ready.isEmpty ? roomIn(record) : Math.min(roomIn(record), MAX_FRAGMENT_BYTES)
+    record.byte(FRAME.data)
+    writeUint(record, queue.id)
+    record.u16(0)
+    const start = record.length
+    do room -= this.#writeFragment(queue, record, room)
+    while (room >= MIN_FRAGMENT_BYTES && this.#canSend(queue))
+    record.patchU16(start - 2, record.length - start)
+  }
+
+  /** Writes as much of a queue's first message as fits, and returns the number of bytes. */
+  #writeFragment(queue: SendQueue, record: MsgpackWriter, room: number): number {
+    const { bytes, size } = queue.messages.first as Outgoing
+    const { offset } = queue
+    const length = Math.min(room, bytes.length - offset)
+    // a large message joins the bytes in flight only when it is complete, so that it does not block other queues
+    const isLarge = size > WINDOW_BYTES
+    if (offset === 0 && isLarge) this.#largeBytes += size
+    else if (offset === 0) this.#addInFlight(queue, size + MESSAGE_COST)
+    record.raw(length === bytes.length ? bytes : bytes.subarray(offset, offset + length))
+    queue.offset += length
+    if (queue.offset < bytes.length) return length
+    queue.offset = 0
+    queue.messages.shift()
+    this.#addQueued(queue, -size - MESSAGE_COST)
+    if (isLarge) {
+      this.#largeBytes -= size
+      this.#addInFlight(queue, size + MESSAGE_COST)
+    }
+    return length
+  }
+
+  #addQueued(queue: SendQueue, bytes: number): void {
+    const wasCongested = queue.queuedBytes > HIGH_WATER_BYTES
+    queue.queuedBytes += bytes
+    this.#queuedBytes += bytes
+    if (wasCongested !== queue.queuedBytes > HIGH_WATER_BYTES) this.#backpressure.set(queue, !wasCongested)
+  }
+
+  #addInFlight(queue: SendQueue, bytes: number): void {
+    queue.inFlightBytes += bytes
+    this.#inFlightBytes += bytes
+  }
+}
+
+/** The largest memberlist packet that fits in a record. */
+export const MAX_PACKET_BYTES: number = MAX_RECORD_BYTES - MAX_FRAME_HEADER_BYTES
+
+function roomIn(record: MsgpackWriter): number {
+  return MAX_PACKET_BYTES - record.length
+}

@@ -1,0 +1,447 @@
+import { VarintReader } from '../base/varint.ts'
+import { MsgpackWriter } from '../codec/index.ts'
+import type { PeerId } from '../core/env.ts'
+import type { RuntimeEvent } from '../core/event.ts'
+import type { Message } from '../core/message.ts'
+import type { Protocol } from '../core/protocol.ts'
+import { WireError } from '../core/wire-error.ts'
+import type { Alive } from '../protocols/membership/swim/messages.ts'
+import type { Backpressure } from './backpressure.ts'
+import { Connection, type ConnectionListener, type Failure } from './connection.ts'
+import type { TransportContext } from './context.ts'
+import { FRAME, type Outgoing } from './frames.ts'
+import { hasKey } from './keyring.ts'
+import { ReceiveQueues, type Recipient } from './receive-queues.ts'
+import { SendQueues } from './send-queues.ts'
+
+/** How many times per `timeoutMs` the pool calls {@link Session.tick}. */
+export const TICKS_PER_TIMEOUT = 4
+/** The dialer closes a connection after this long without a message. The acceptor waits twice as long. */
+const IDLE_MS = 60_000
+/** A connection counts as quiet after this long without a write. */
+const QUIET_MS = 20
+/** How long the messages of an unknown or failed instance wait for it to become a live member. */
+const HOLD_MS = 5000
+const HOLD_POLL_MS = 50
+/** A receiver that has read this much, and has been silent for a while, reports its progress without being asked. */
+const PROGRESS_BYTES = 16_384
+
+/** The record that is being assembled. Shared by all nodes in the process. */
+const record = new MsgpackWriter()
+
+/** The first record that each side of a connection sends. */
+export interface Hello {
+  /** The instance id that the sender believes the receiver to have, or 0. */
+  readonly expected: number
+  readonly record: Alive
+  readonly instance: number
+}
+
+/** Receives the messages and events of a node's connections. */
+export interface PoolListener {
+  /** Handles an encoded memberlist packet. */
+  onPacket(from: PeerId, bytes: Uint8Array): void
+  /** Handles an encoded message of a protocol that `from` speaks. */
+  onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader): void
+  /** May be called from inside `send` and `disconnect`. */
+  onEvent(event: RuntimeEvent): void
+}
+
+/** The services that a session gets from the pool of its node. */
+export interface SessionPool {
+  readonly context: TransportContext
+  readonly listener: PoolListener
+  readonly backpressure: Backpressure
+  encodeHello(expected: number): Uint8Array
+  decodeHello(bytes: Uint8Array): Hello
+  emit(event: RuntimeEvent): void
+  flushSoon(session: Session, isUrgent: boolean): void
+  onUnsent(to: PeerId, messages: readonly Message[], code: string, failure: Failure | undefined): void
+  onSessionConnectionClosed(connection: Connection): void
+  remove(session: Session): void
+}
+
+/**
+ * The traffic with one instance over connections. A session owns the queues, so they outlive each connection, and
+ * decides which connection carries them. Its queues are allocated only while they are in use.
+ *
+ * Messages keep their order across connections, because a connection is neither dialed nor answered while an earlier one
+ * is closing, and its first record destroys any that remain.
+ */
+export class Session implements ConnectionListener, Recipient {
+  readonly peer: PeerId
+  /** The peer's instance id, or 0 while it is unknown. */
+  instance: number
+  /** Whether the instance has been seen as the live member at this address. */
+  isMember = false
+  readonly #pool: SessionPool
+  /** Oldest first. */
+  #connections: readonly Connection[] = []
+  /** The open connection. */
+  #current: Connection | undefined
+  #sending: SendQueues | undefined
+  #receiving: ReceiveQueues | undefined
+  /** The address that envelopes are delivered from. */
+  #sender: PeerId
+  #cancelHold: (() => void) | undefined
+  #isClosed = false
+  /** Whether the peer uses a connection that it dialed in place of datagrams. */
+  #isFallback = false
+  #isFlushScheduled = false
+  #flushedAt = Number.NEGATIVE_INFINITY
+  #bytesSinceFlush = 0
+  #mustPing = false
+  #mustPong = false
+  #mustCredit = false
+  /** The ticks since the peer last confirmed that it is reading, or -1 if there is nothing to confirm. */
+  #stalledTicks = -1
+  #idleTicks = 0
+  #ticks = 0
+
+  constructor(pool: SessionPool, peer: PeerId, instance: number) {
+    this.#pool = pool
+    this.peer = this.#sender = peer
+    this.instance = instance
+  }
+
+  get isOpen(): boolean {
+    return this.#current !== undefined
+  }
+
+  /** Queues a message, and dials if necessary. Returns false if its queue is full. */
+  send(outgoing: Outgoing): boolean {
+    this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure)
+    if (!this.#sending.add(outgoing)) return false
+    this.#idleTicks = 0
+    this.expectProgress()
+    if (this.#current === undefined) this.#connect()
+    else this.#flushSoon()
+    return true
+  }
+
+  /** Has the connection closed unless the peer shows within the timeout that it is reading. */
+  expectProgress(): void {
+    if (this.#stalledTicks < 0) this.#stalledTicks = 0
+  }
+
+  /** Asks the peer to confirm that it is reading. */
+  ping(): void {
+    this.#mustPing = true
+    this.#flushSoon()
+  }
+
+  /** Takes over an inbound connection whose hello has arrived. */
+  adopt(connection: Connection): void {
+    connection.listener = this
+    this.#connections = this.#connections.concat(connection)
+    this.#connect()
+  }
+
+  /** Writes the queued frames, as far as flow control and the socket allow. */
+  flush(isFinal = false): void {
+    const { counters, host } = this.#pool.context
+    const connection = this.#current
+    this.#isFlushScheduled = false
+    if (isFinal) this.#sending?.ignoreWindows()
+    if (connection === undefined) return
+    const mayWrite = (): boolean => connection.isWritable || isFinal
+    while (mayWrite() && this.#fillRecord()) {
+      counters.packetsSent++
+      counters.connectionPacketsSent++
+      connection.write(record.view())
+    }
+    this.#flushedAt = host.now()
+    this.#bytesSinceFlush = 0
+  }
+
+  /** Checks the deadlines and frees unused memory. */
+  tick(): void {
+    const { directory, timeoutMs } = this.#pool.context
+    const connection = this.#current
+    this.isMember ||= directory.instanceAt(this.peer) === this.instance
+    if (this.#sending?.isIdle === true) this.#sending = undefined
+    this.#sending?.prune()
+    if (this.#receiving?.prune() === true) this.#receiving = undefined
+    if (connection === undefined) return this.#closeIfUnused()
+    if (connection.partials?.size === 0) connection.partials = undefined
+    if (this.#stalledTicks >= 0) this.#stalledTicks++
+    if (this.#stalledTicks > TICKS_PER_TIMEOUT) return connection.destroy(`no progress within ${timeoutMs} ms`)
+    // credit at every second tick is usually in time to save the ping
+    if (++this.#ticks % 2 === 0 && this.#receiving?.owesCredit === true) this.onCreditDue()
+    if (this.#stalledTicks === TICKS_PER_TIMEOUT - 1) this.ping()
+    const idleMs = (this.#idleTicks++ * timeoutMs) / TICKS_PER_TIMEOUT
+    if (idleMs >= (connection.isOutbound ? IDLE_MS : 2 * IDLE_MS) && this.#stalledTicks < 0) connection.end()
+    else this.checkKey()
+  }
+
+  /** Retires the connection if its key has been removed. Queued messages move to a new connection. */
+  checkKey(): void {
+    const { keyring, peerKeys } = this.#pool.context
+    const key = this.#current?.key
+    if (key === undefined || keyring === undefined || key === keyring.keys[0]) return
+    if (key !== peerKeys.get(this.peer) && !hasKey(keyring.keys, key)) this.#current?.end()
+  }
+
+  /**
+   * Closes the connections and drops the unsent messages. Received messages are still delivered.
+   * @param reason - If given, the layers are told about the loss.
+   */
+  close(code: string, reason?: string): void {
+    this.#isClosed = true
+    this.#dropUnsent(code, reason === undefined ? undefined : { message: reason, refused: false, isUnanswered: false })
+    if (reason !== undefined && this.#current !== undefined) this.#reportLoss()
+    for (const connection of this.#connections) connection.destroy('the session has closed')
+    this.#pool.remove(this)
+  }
+
+  /** Closes the session of a member that is gone. If it has left, its connection is read to the end. */
+  disconnect(hasLeft: boolean): void {
+    this.#isClosed = true
+    if (hasLeft) {
+      this.#current?.end()
+      this.#connections = this.#connections.filter(({ state }) => state !== 'closing') // these have a deadline
+    }
+    this.close('ERR_NOT_A_MEMBER')
+  }
+
+  /** Hands the queued messages to the socket and closes the session, because the node is closing. */
+  release(): void {
+    this.#isClosed = true
+    this.flush(true)
+    this.#cancelHold?.()
+    for (const connection of this.#connections) connection.release()
+    this.close('ERR_CLOSED')
+  }
+
+  // ConnectionListener implementation
+
+  hello(): Uint8Array {
+    const isKnown = this.#pool.context.directory.instanceAt(this.peer) === this.instance
+    return this.#pool.encodeHello(isKnown ? this.instance : 0)
+  }
+
+  onHello(connection: Connection, bytes: Uint8Array): void {
+    const hello = this.#pool.decodeHello(bytes)
+    if (this.instance !== 0 && hello.instance !== this.instance)
+      return connection.destroy('another instance is running at this address')
+    this.instance = hello.instance
+    this.#mustPong = true // the acceptor waits for a first record, even if nothing is queued
+    this.#use(connection)
+    for (const other of this.#connections) if (other.state === 'identified') other.destroy('both nodes dialed')
+    this.flush()
+  }
+
+  onRecord(connection: Connection, bytes: Uint8Array): void {
+    const { counters, host } = this.#pool.context
+    const { backpressure } = this.#pool
+    counters.packetsReceived++
+    counters.connectionPacketsReceived++
+    if (connection.state === 'accepted') this.#use(connection)
+    const reader = new VarintReader(bytes)
+    let isConfirmed = false
+    while (!reader.isAtEnd && connection.state !== 'closed')
+      isConfirmed = this.#onFrame(connection, reader) || isConfirmed
+    if (connection !== this.#current) return
+    this.#bytesSinceFlush += bytes.length
+    // on a slow link, a ping would take too long to get here
+    if (this.#bytesSinceFlush >= PROGRESS_BYTES && host.now() - this.#flushedAt > backpressure.checkMs) this.#pong()
+    if (!isConfirmed) return
+    backpressure.onReading(this.peer)
+    this.#stalledTicks = this.#sending?.isIdle === false ? 0 : -1
+    this.#sending?.resume()
+    if (this.#sending?.isEmpty === false) this.#flushSoon()
+  }
+
+  onDrain(): void {
+    if (this.#stalledTicks > 0) this.#stalledTicks = 0
+    this.flush()
+  }
+
+  onEnding(connection: Connection): void {
+    if (connection !== this.#current) return
+    this.#current = undefined
+    this.#sending?.rewind()
+  }
+
+  onClose(connection: Connection, failure: Failure | undefined): void {
+    const isStalled = connection === this.#current && this.#stalledTicks > TICKS_PER_TIMEOUT
+    this.#connections = this.#connections.filter((other) => other !== connection)
+    this.#pool.onSessionConnectionClosed(connection)
+    if (connection.partials !== undefined) this.#receiving?.abandon(connection.partials)
+    if (this.#isFallback && this.#connections.every(({ isOutbound, wasOpen }) => isOutbound || !wasOpen))
+      this.#setFallback(false)
+    if (failure !== undefined && !this.#isClosed) {
+      // if another connection is open, an unused one is merely left over from dialing at the same time
+      if (connection.wasOpen || (connection.wasAccepted && this.#current === undefined)) this.#reportLoss()
+      const isDialFailed = connection.isOutbound && !connection.wasOpen && this.#connections.length === 0
+      if (isStalled || isDialFailed) this.#dropUnsent('ERR_UNREACHABLE', failure)
+    }
+    this.onEnding(connection)
+    this.#connect()
+    this.#closeIfUnused()
+  }
+
+  // Recipient implementation
+
+  mayDeliver(): boolean {
+    if (this.#cancelHold !== undefined) return false
+    const { directory } = this.#pool.context
+    if (this.#isClosed) {
+      // the member sent these messages before it went; if it is back, a new session may have delivered later ones
+      const isGone = this.isMember && directory.instanceAt(this.peer) === undefined
+      if (!isGone) this.#dropReceived()
+      return isGone
+    }
+    const isLive = directory.instanceAt(this.peer) === this.instance // the usual case, and cheaper to check
+    const sender = isLive ? this.peer : directory.senderOf(this.instance)
+    if (sender === undefined) this.#hold(HOLD_MS)
+    else this.#sender = sender
+    this.isMember ||= sender === this.peer
+    return sender !== undefined
+  }
+
+  deliver(protocol: Protocol, reader: VarintReader): void {
+    const { directory, drops } = this.#pool.context
+    if (this.#isClosed || directory.speaks(this.#sender, protocol))
+      this.#pool.listener.onEnvelope(this.#sender, protocol, reader)
+    else drops.count('ERR_PROTOCOL_MISMATCH')
+  }
+
+  onSkipped({ code, message }: WireError): void {
+    const { drops, host } = this.#pool.context
+    drops.warn(code, `dropped a message: ${message}`, host.network.book.hostOf(this.peer))
+  }
+
+  onCreditDue(): void {
+    this.#mustCredit = true
+    this.#flushSoon()
+  }
+
+  /** Handles a frame. Returns whether it confirms that the peer is reading. */
+  #onFrame(connection: Connection, reader: VarintReader): boolean {
+    const type = reader.next()
+    if (type === FRAME.data) {
+      const { protocols, loop } = this.#pool.context
+      this.#idleTicks = 0
+      this.#receiving ??= new ReceiveQueues(this, protocols, loop)
+      this.#receiving.add(reader.next(), takeBody(reader), (connection.partials ??= new Map()))
+    } else if (type === FRAME.packet) {
+      this.#idleTicks = 0
+      if (!connection.isOutbound && !this.#isFallback) this.#setFallback(true)
+      this.#pool.listener.onPacket(this.peer, takeBody(reader))
+    } else if (type === FRAME.credit) {
+      const queue = reader.next()
+      const bytes = reader.next()
+      if (Number.isNaN(bytes)) throw truncated()
+      if (connection !== this.#current) return false
+      this.#sending?.credit(queue, bytes)
+      this.#pool.backpressure.reset(this.peer)
+    } else if (type === FRAME.ping) this.#pong()
+    else if (type !== FRAME.pong) throw new WireError('ERR_BAD_STREAM', `unknown frame type ${type}`)
+    return type === FRAME.credit || type === FRAME.pong
+  }
+
+  #pong(): void {
+    this.#mustPong = true
+    this.onCreditDue()
+  }
+
+  /** Assembles the next record. Returns false if there is nothing to send. */
+  #fillRecord(): boolean {
+    record.truncate(0)
+    if (this.#mustPing) record.byte(FRAME.ping)
+    if (this.#mustPong) record.byte(FRAME.pong)
+    this.#mustPing = this.#mustPong = false
+    if (this.#mustCredit) {
+      this.#receiving?.writeCredit(record)
+      this.#mustCredit = this.#receiving?.owesCredit === true
+    }
+    this.#sending?.fill(record)
+    return record.length > 0
+  }
+
+  /** A busy connection waits for the next turn of the event loop, to batch more messages. A quiet one does not. */
+  #flushSoon(): void {
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
+    const isQuiet = this.#pool.context.host.now() - this.#flushedAt > QUIET_MS
+    this.#mustCredit ||= isQuiet // saves an occasional exchange a record of its own
+    this.#pool.flushSoon(this, isQuiet)
+  }
+
+  /** Makes a connection the current one. The peer has abandoned any older one, whose records must not arrive later. */
+  #use(connection: Connection): void {
+    connection.open()
+    for (const older of this.#connections.slice(0, this.#connections.indexOf(connection)))
+      older.destroy('the peer has opened a new connection')
+    this.#current = connection
+    this.#stalledTicks = this.#sending?.isEmpty === false ? 0 : -1
+    this.#idleTicks = 0
+    if (this.#stalledTicks === 0) this.#flushSoon()
+  }
+
+  /**
+   * Answers the peer's dial, or dials if there is something to send. If both nodes have dialed and sent their hello, the
+   * dial of the lower instance id wins. The other is not answered, so no message is ever sent on it.
+   */
+  #connect(): void {
+    const { context } = this.#pool
+    if (this.#isClosed || this.#connections.some(({ state }) => state === 'closing')) return
+    const dial = this.#connections.find(({ isOutbound, wasOpen }) => isOutbound && !wasOpen)
+    if (dial?.state === 'hello' && context.directory.instance < this.instance) return
+    const offered = this.#connections.filter(({ state }) => state === 'identified')
+    for (const connection of offered) connection.accept(this.hello())
+    if (offered.length > 0) dial?.destroy('the peer dialed at the same time')
+    if (this.#connections.length > 0 || this.#sending?.isEmpty !== false) return
+    const key = context.peerKeys.get(this.peer) ?? context.keyring?.keys[0]
+    this.#connections = [new Connection(context, this, { peer: this.peer, key })]
+  }
+
+  #reportLoss(): void {
+    this.#pool.emit({ type: 'connection-lost', peer: this.peer })
+  }
+
+  #dropReceived(): void {
+    this.#pool.context.drops.count('ERR_UNKNOWN_SENDER', this.#receiving?.discard())
+  }
+
+  #dropUnsent(code: string, failure: Failure | undefined): void {
+    const messages = this.#sending?.discard() ?? []
+    this.#sending = undefined
+    this.#pool.onUnsent(this.peer, messages, code, failure)
+  }
+
+  #closeIfUnused(): void {
+    if (this.#isClosed || this.#connections.length > 0 || this.#receiving?.isEmpty === false) return
+    this.close('ERR_UNREACHABLE')
+  }
+
+  #setFallback(isOpen: boolean): void {
+    this.#isFallback = isOpen
+    this.#pool.emit({ type: 'connection', peer: this.peer, isOpen })
+  }
+
+  /** Holds received messages until the instance is a live member, and drops them if that takes too long. */
+  #hold(remainingMs: number): void {
+    const { host, directory, loop } = this.#pool.context
+    this.#cancelHold = host.schedule(HOLD_POLL_MS, () => {
+      const isLive = directory.instanceAt(this.peer) === this.instance
+      if (!isLive && remainingMs > HOLD_POLL_MS) return this.#hold(remainingMs - HOLD_POLL_MS)
+      this.#cancelHold = undefined
+      if (!isLive) return this.#dropReceived()
+      this.#receiving?.resume()
+      loop.run()
+    })
+  }
+}
+
+/** Reads a frame's contents, which are preceded by their length (uint16, big-endian). */
+function takeBody(reader: VarintReader): Uint8Array {
+  const body = reader.take(256 * reader.byte() + reader.byte())
+  if (body === undefined) throw truncated()
+  return body
+}
+
+function truncated(): WireError {
+  return new WireError('ERR_TRUNCATED', 'a frame is truncated')
+}

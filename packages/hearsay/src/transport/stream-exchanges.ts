@@ -1,0 +1,326 @@
+import { DurationHistogram, type ExchangeStats } from '../base/duration-histogram.ts'
+import { type StreamCodec, type StreamReader, WireError } from '../codec/index.ts'
+import type { PeerId } from '../core/env.ts'
+import type { Message } from '../core/message.ts'
+import type { Host } from '../host/host.ts'
+import type { Socket, SocketError, SocketListener } from '../host/network.ts'
+import { type Refusal, type StreamAck, type StreamPing, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { CONNECTION_MARKER } from './connection.ts'
+import type { TransportContext } from './context.ts'
+
+/** memberlist's limit on concurrent inbound exchanges. It applies separately before and after the request arrives. */
+const MAX_INBOUND = 128
+/** The limit on the bytes of all incomplete requests, which cannot be authenticated yet. One request may have 40 MiB. */
+const MAX_UNVERIFIED_BYTES = 48 * 2 ** 20
+
+/** Receives the output of {@link StreamExchanges}. */
+export interface StreamListener {
+  onMessage(from: PeerId, message: Message): void
+  onUndeliverable(to: PeerId, message: Message, error: SocketError): void
+  /** A peer opened a persistent connection. Returns the socket's new listener. */
+  onConnection(socket: Socket, host: string): SocketListener
+}
+
+/** An inbound stream. */
+interface Inbound {
+  readonly socket: Socket
+  readonly from: PeerId
+  readonly reader: StreamReader
+  readonly deadline: Deadline
+  /** The size of the request so far. */
+  bytes: number
+}
+
+/**
+ * memberlist's TCP streams: one request and response per connection. The dialer sends a message and reads the response;
+ * the acceptor responds on the same connection and closes it.
+ */
+export class StreamExchanges {
+  readonly #context: TransportContext
+  readonly #codec: StreamCodec
+  readonly #listener: StreamListener
+  /** Inbound streams whose request is incomplete or invalid, oldest first. */
+  readonly #unverified = new Set<Inbound>()
+  /** Inbound streams whose request was valid, oldest first. */
+  readonly #verified = new Set<Inbound>()
+  /** Ends each outbound exchange. */
+  readonly #dials = new Set<() => void>()
+  readonly #durations = { answered: new DurationHistogram(), failed: new DurationHistogram() }
+  /** The stream whose request is being handled and has no response yet. */
+  #request: Inbound | undefined
+  #unverifiedBytes = 0
+
+  constructor(context: TransportContext, codec: StreamCodec, listener: StreamListener) {
+    this.#context = context
+    this.#codec = codec
+    this.#listener = listener
+  }
+
+  /** Durations of the push-pull exchanges that this node started. */
+  get exchanges(): ExchangeStats {
+    return { answered: this.#durations.answered.stats, failed: this.#durations.failed.stats }
+  }
+
+  /** Responds to the peer's pending request, or starts a new exchange. */
+  send(to: PeerId, message: Message): void {
+    const request = this.#request
+    if (request?.from !== to) return this.#dial(to, message)
+    this.#request = undefined
+    this.#write(request.socket, this.#codec.encode(message, 'acceptor', request.reader))
+  }
+
+  /** Accepts an inbound socket. Its first byte decides whether it is a stream or a persistent connection. */
+  accept(socket: Socket, ip: Uint8Array, port: number): SocketListener {
+    const { host, counters, timeoutMs } = this.#context
+    const from = host.network.book.intern(ip, port)
+    const deadline = new Deadline(host, timeoutMs, () => this.#destroy(inbound))
+    const inbound: Inbound = { socket, from, deadline, reader: this.#codec.reader('acceptor'), bytes: 0 }
+    host.network.book.pin(from)
+    counters.streamsAccepted++
+    this.#admit(this.#unverified, inbound)
+    let isReading = true
+    const forwarder: Forwarder = new Forwarder({
+      onConnect() {},
+      onDrain: () => deadline.extend(),
+      onClose: () => this.#forget(inbound),
+      onData: (chunk) => {
+        if (!isReading || !this.#unverified.has(inbound)) return
+        if (inbound.bytes > 0 || chunk[0] !== CONNECTION_MARKER) isReading = this.#onRequestData(inbound, chunk)
+        else {
+          forwarder.target = this.#listener.onConnection(socket, host.network.book.hostOf(from))
+          this.#forget(inbound)
+          forwarder.onData(chunk)
+        }
+      },
+      onEnd: () => {
+        if (!isReading || !this.#unverified.has(inbound)) return
+        // A connection without data is a port check, or a dial that was abandoned because both nodes dialed.
+        if (inbound.bytes > 0) this.#decode(from, () => inbound.reader.end())
+        socket.end()
+      },
+    })
+    return forwarder
+  }
+
+  close(): void {
+    for (const inbound of [...this.#unverified, ...this.#verified]) this.#destroy(inbound)
+    for (const abort of this.#dials) abort()
+  }
+
+  #dial(to: PeerId, message: Message): void {
+    const { host, counters, timeoutMs } = this.#context
+    const { book } = host.network
+    const reader = this.#codec.reader('dialer')
+    const startedAt = host.now()
+    const isOneWay = message.tag === SWIM_TAGS.userData
+    const abort = (): void => {
+      this.#dials.delete(abort)
+      deadline.cancel()
+      socket.destroy()
+      book.unpin(to)
+    }
+    const finish = (reason: string | undefined, refused = false, response?: Message): void => {
+      if (!this.#dials.has(abort)) return
+      abort()
+      if (message.tag === SWIM_TAGS.pushPull)
+        this.#durations[reason === undefined ? 'answered' : 'failed'].add(host.now() - startedAt)
+      if (reason !== undefined) this.#listener.onUndeliverable(to, message, { message: reason, refused })
+      else if (response !== undefined) this.#listener.onMessage(to, response)
+    }
+    const onEnd = (): void => finish(isOneWay ? undefined : 'the connection was closed without a response')
+    const deadline = new Deadline(host, timeoutMs, finish)
+    const socket = host.network.connect(to, {
+      onConnect: () => {
+        if (!this.#dials.has(abort)) return
+        deadline.extend()
+        this.#write(socket, this.#codec.encode(message, 'dialer'))
+        if (isOneWay) socket.end()
+      },
+      onData: (chunk) => {
+        if (!this.#dials.has(abort)) return
+        deadline.extend()
+        counters.bytesReceived += chunk.length
+        const response = this.#decode(to, () => reader.push(chunk))
+        if (response instanceof WireError) finish('the response could not be decoded')
+        else if (response !== undefined) finish(responseError(message, response), false, response)
+      },
+      onDrain: () => deadline.extend(),
+      onEnd,
+      onClose: (error) => (error === undefined ? onEnd() : finish(error.message, error.refused)),
+    })
+    counters.streamsOpened++
+    this.#dials.add(abort)
+    book.pin(to) // otherwise the id could be reused before the outcome is reported
+  }
+
+  /** Returns whether more of the request is expected. */
+  #onRequestData(inbound: Inbound, chunk: Uint8Array): boolean {
+    const { socket, from, reader } = inbound
+    this.#context.counters.bytesReceived += chunk.length
+    this.#unverifiedBytes += chunk.length
+    inbound.bytes += chunk.length
+    inbound.deadline.extend()
+    if (this.#unverifiedBytes > MAX_UNVERIFIED_BYTES) {
+      const largest = [...this.#unverified].reduce((a, b) => (b.bytes > a.bytes ? b : a))
+      this.#evict(largest, 'incomplete requests use too much memory')
+      if (largest === inbound) return false
+    }
+    const request = this.#decode(from, () => reader.push(chunk))
+    if (request === undefined) return true
+    if (request instanceof WireError) {
+      this.#reject(inbound, request)
+      return false
+    }
+    this.#unverified.delete(inbound)
+    this.#unverifiedBytes -= inbound.bytes
+    this.#admit(this.#verified, inbound)
+    this.#request = inbound
+    this.#listener.onMessage(from, request)
+    this.#request = undefined
+    if (this.#verified.has(inbound)) socket.end()
+    return false
+  }
+
+  /** Runs a step of a stream reader. Malformed input is counted and returned as an error. */
+  #decode<T>(peer: PeerId, step: () => T): T | WireError {
+    try {
+      return step()
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      const { drops, host } = this.#context
+      drops.warn(error.code, `dropped a stream: ${error.message}`, host.network.book.hostOf(peer))
+      return error
+    }
+  }
+
+  /** As in memberlist, only encryption errors get a response. Any other error closes the connection silently. */
+  #reject(inbound: Inbound, error: WireError): void {
+    const reason = REFUSALS[error.code]
+    if (reason === undefined) return this.#destroy(inbound)
+    const refusal: Refusal = { tag: SWIM_TAGS.refusal, reason }
+    this.#write(inbound.socket, this.#codec.encode(refusal, 'acceptor'))
+    inbound.socket.end()
+  }
+
+  #write(socket: Socket, bytes: Uint8Array): void {
+    this.#context.counters.bytesSent += bytes.length
+    socket.write(bytes)
+  }
+
+  /** The oldest stream makes room for a new one, so that idle sockets cannot lock members out. */
+  #admit(streams: Set<Inbound>, inbound: Inbound): void {
+    const [oldest] = streams
+    if (oldest !== undefined && streams.size >= MAX_INBOUND) this.#evict(oldest, `${MAX_INBOUND} streams are open`)
+    streams.add(inbound)
+  }
+
+  #evict(inbound: Inbound, reason: string): void {
+    const { counters, drops, host } = this.#context
+    counters.streamsRejected++
+    drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a stream: ${reason}`, host.network.book.hostOf(inbound.from))
+    this.#destroy(inbound)
+  }
+
+  #destroy(inbound: Inbound): void {
+    inbound.socket.destroy()
+    this.#forget(inbound)
+  }
+
+  #forget(inbound: Inbound): void {
+    if (this.#unverified.delete(inbound)) this.#unverifiedBytes -= inbound.bytes
+    else if (!this.#verified.delete(inbound)) return
+    inbound.deadline.cancel()
+    this.#context.host.network.book.unpin(inbound.from)
+  }
+}
+
+/** Applies the timeout to each idle period of an exchange, and twice the timeout to the whole exchange. */
+class Deadline {
+  readonly #host: Host
+  readonly #timeoutMs: number
+  readonly #onExpired: (reason: string) => void
+  readonly #endsAt: number
+  #cancel: (() => void) | undefined
+
+  constructor(host: Host, timeoutMs: number, onExpired: (reason: string) => void) {
+    this.#host = host
+    this.#timeoutMs = timeoutMs
+    this.#onExpired = onExpired
+    this.#endsAt = host.now() + 2 * timeoutMs
+    this.#start()
+  }
+
+  /** Starts a new idle period. */
+  extend(): void {
+    if (this.#cancel === undefined) return
+    this.#cancel()
+    this.#start()
+  }
+
+  cancel(): void {
+    this.#cancel?.()
+    this.#cancel = undefined
+  }
+
+  #start(): void {
+    const timeoutMs = this.#timeoutMs
+    const remainingMs = Math.max(0, this.#endsAt - this.#host.now())
+    this.#cancel = this.#host.schedule(Math.min(timeoutMs, remainingMs), () =>
+      this.#onExpired(
+        remainingMs < timeoutMs
+          ? `no complete response within ${2 * timeoutMs} ms`
+          : `no response within ${timeoutMs} ms`,
+      ),
+    )
+  }
+}
+
+/** Lets a socket change its listener, so that a persistent connection does not retain the state of a stream. */
+class Forwarder implements SocketListener {
+  target: SocketListener
+
+  constructor(target: SocketListener) {
+    this.target = target
+  }
+
+  onConnect(): void {}
+
+  onData(chunk: Uint8Array): void {
+    this.target.onData(chunk)
+  }
+
+  onDrain(): void {
+    this.target.onDrain()
+  }
+
+  onEnd(): void {
+    this.target.onEnd()
+  }
+
+  onClose(error?: SocketError): void {
+    this.target.onClose(error)
+  }
+}
+
+/**
+ * Returns why a response does not match its request, or undefined if it does. Every request must end in a valid
+ * response or a failure. A refusal is a valid response to a push-pull, whose caller reports the reason, but not to a
+ * ping.
+ */
+function responseError(request: Message, response: Message): string | undefined {
+  if (request.tag === SWIM_TAGS.pushPull) {
+    const matches = response.tag === SWIM_TAGS.pushPullReply || response.tag === SWIM_TAGS.refusal
+    return matches ? undefined : 'the response is not a member list'
+  }
+  if (response.tag === SWIM_TAGS.refusal) return `refused: ${(response as Refusal).reason}`
+  const matches =
+    response.tag === SWIM_TAGS.streamAck && (response as StreamAck).sequence === (request as StreamPing).sequence
+  return matches ? undefined : 'the response is not an ack for the ping'
+}
+
+/** memberlist's exact error messages, so that operators can search for them. */
+const REFUSALS: Readonly<Record<string, string>> = {
+  ERR_NOT_ENCRYPTED: 'Encryption is configured but remote state is not encrypted',
+  ERR_ENCRYPTED: 'Remote state is encrypted and encryption is not configured',
+  ERR_WRONG_KEY: 'No installed keys could decrypt the message',
+}

@@ -1,0 +1,347 @@
+import type { ExchangeStats } from '../base/duration-histogram.ts'
+import { Slab } from '../base/slab.ts'
+import { type VarintReader, varintLength, writeVarint } from '../base/varint.ts'
+import { Addresses, ByteCounter, MsgpackWriter, PacketCodec, StreamCodec, WireError } from '../codec/index.ts'
+import type { Channel, PeerId } from '../core/env.ts'
+import type { RuntimeEvent } from '../core/event.ts'
+import type { Message } from '../core/message.ts'
+import {
+  type Envelope,
+  envelope,
+  isEnvelope,
+  type Protocol,
+  readMessage,
+  writeEnvelope,
+  writeMessage,
+} from '../core/protocol.ts'
+import type { Network } from '../host/network.ts'
+import { ConnectionPool } from './connection-pool.ts'
+import type { TrafficCounters, TransportContext } from './context.ts'
+import { DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
+import { DropLog } from './drop-log.ts'
+import { maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } from './frames.ts'
+import { Keyring } from './keyring.ts'
+import { MessageCounts, type MessageTotals } from './message-counts.ts'
+import type { DrainOptions, Finding, TransportOptions } from './ports.ts'
+import { DeliveryLoop } from './scheduler.ts'
+import { MAX_PACKET_BYTES } from './send-queues.ts'
+import { StreamExchanges } from './stream-exchanges.ts'
+
+/** A node's traffic since it started. */
+export interface TransportStats extends Readonly<TrafficCounters> {
+  /** The number of peers to which a persistent connection is open now. */
+  readonly connections: number
+  /** Input that was discarded, by error code. */
+  readonly dropped: Readonly<Record<string, number>>
+  /** Messages that could not be sent, by error code. A few are normal whenever a member fails. */
+  readonly unsent: Readonly<Record<string, number>>
+  /** When the TLS certificate expires, in milliseconds since the Unix epoch. Only present with the `tls` option. */
+  readonly certificateExpiresAt?: number
+  /** Messages by channel and type. */
+  readonly messagesSent: MessageTotals
+  readonly messagesReceived: MessageTotals
+  /** Durations of the push-pull exchanges that this node started. */
+  readonly exchanges: ExchangeStats
+}
+
+// Scratch space, shared by all nodes in the process.
+const slab = new Slab()
+const counter = new ByteCounter()
+let scratch = new MsgpackWriter()
+
+/**
+ * Moves a node's messages over a host's network. memberlist's and Serf's messages use their own datagrams and streams.
+ * Envelopes go only to and from live members, in datagrams or over persistent connections.
+ */
+export class NodeTransport {
+  /** The largest `sizeOf` that fits in a datagram. */
+  readonly packetBudget: number
+  readonly #context: TransportContext
+  readonly #network: Network
+  readonly #addresses: Addresses
+  readonly #datagramCodec: PacketCodec
+  /** For packets on connections, which have their own label and encryption. */
+  readonly #connectionCodec: PacketCodec
+  readonly #datagrams: NativeDatagrams
+  readonly #streams: StreamExchanges
+  readonly #pool: ConnectionPool
+  readonly #sent: MessageCounts
+  readonly #received: MessageCounts
+  readonly #peerKeys = new Map<PeerId, Uint8Array>()
+  readonly #events: RuntimeEvent[] = []
+  /** A message that is sent to many peers is encoded once. */
+  #lastEncoded: Outgoing | undefined
+  /** The peer whose message, received over a connection, is being handled. Responses to it use the connection. */
+  #replyPeer: PeerId | undefined
+  #isClosed = false
+
+  constructor(options: TransportOptions) {
+    const { host, listener, protocols, dialect, compress, label, keyring } = options
+    const { network } = host
+    const plain = { book: network.book, bindPort: () => network.port, dialect, compress }
+    const wire = { ...plain, label, cipher: keyring }
+    const dropLog = (): DropLog =>
+      new DropLog(
+        () => host.now(),
+        (warning) => listener.onWarning(warning),
+      )
+    const context = {
+      ...options,
+      drops: dropLog(),
+      unsent: dropLog(),
+      counters: newCounters(),
+      loop: new DeliveryLoop(host),
+      peerKeys: this.#peerKeys,
+    }
+    this.#context = context
+    this.#network = network
+    this.#addresses = new Addresses(plain.book, plain.bindPort)
+    this.#datagramCodec = new PacketCodec(wire)
+    this.#connectionCodec = new PacketCodec(plain)
+    this.packetBudget = this.#datagramCodec.packetBudget
+    this.#sent = new MessageCounts(protocols)
+    this.#received = new MessageCounts(protocols)
+    this.#datagrams = new NativeDatagrams(context, (from, protocol, reader) =>
+      this.#onEnvelope(from, protocol, reader, 'datagram'),
+    )
+    this.#pool = new ConnectionPool(context, this.#connectionCodec, {
+      onPacket: (from, bytes) => this.#onPacket(from, bytes, 'connection'),
+      onEnvelope: (from, protocol, reader) => this.#onEnvelope(from, protocol, reader, 'connection'),
+      onEvent: (event) => this.#emitLater(event),
+    })
+    this.#streams = new StreamExchanges(context, new StreamCodec(wire), {
+      onMessage: (from, message) => this.#deliver(from, message, 'stream'),
+      onUndeliverable: (to, message, { message: reason, refused }) =>
+        listener.onEvent({ type: 'undeliverable', to, message, reason, refused }),
+      onConnection: (socket, remoteHost) => this.#pool.accept(socket, remoteHost),
+    })
+  }
+
+  /** Starts receiving. */
+  start(): void {
+    const { counters, drops, listener, loop } = this.#context
+    this.#network.book.pin(this.#network.self)
+    this.#network.listen({
+      onDatagram: (bytes, source) => {
+        if (this.#isClosed) return
+        counters.packetsReceived++
+        counters.bytesReceived += bytes.length
+        this.#onPacket(source, bytes, 'datagram')
+        loop.run()
+      },
+      onSocket: (socket, ip, port) => (this.#isClosed ? undefined : this.#streams.accept(socket, ip, port)),
+      onDrop: ({ code, message, peer }) => drops.warn(code, message, peer),
+      onWarning: (warning) => listener.onWarning(warning),
+    })
+  }
+
+  /** Returns the size of a message in a datagram, before compression, label and encryption. */
+  sizeOf(message: Message): number {
+    if (!isEnvelope(message)) return this.#datagramCodec.sizeOf(message)
+    counter.truncate(0)
+    writeEnvelope(counter, message, this.#addresses)
+    return DATAGRAM_OVERHEAD + counter.length
+  }
+
+  /**
+   * Sends a message. It is encoded before this returns. A failure is reported later, as `undeliverable`.
+   * @throws RangeError if the message cannot be encoded, or its queue key or traffic class is invalid
+   */
+  send(to: PeerId, message: Message, channel: Channel): void {
+    if (this.#isClosed) return
+    const needsConnection = channel === 'connection' || !this.#network.hasDatagrams || to === this.#replyPeer
+    if (isEnvelope(message)) return this.#sendEnvelope(to, message, needsConnection || channel === 'stream')
+    // SWIM picks the channel for its own packets, because some of them test whether UDP works
+    this.#sent.add(message, channel === 'datagram' && needsConnection ? 'connection' : channel)
+    if (channel === 'stream') this.#streams.send(to, message)
+    else if (needsConnection) this.#sendPacketOverConnection(to, message)
+    else this.#sendDatagram(to, this.#datagramCodec.encode(message, this.#cipherFor(to)))
+  }
+
+  /**
+   * Resolves when none of the selected send queues is above its high-water mark, when the signal is aborted, when the
+   * transport closes, or after `timeoutMs`. It never rejects. Without `to`, it ignores peers that make no progress.
+   */
+  drained(protocol: Protocol, options?: DrainOptions): Promise<void> {
+    return this.#pool.backpressure.drained(protocol.id, options)
+  }
+
+  /**
+   * Closes the connection to an instance that has failed, left or been replaced, and drops its unsent messages. What a
+   * member sent before it left is still read and delivered.
+   */
+  disconnect(peer: PeerId, hasLeft: boolean): void {
+    this.#pool.disconnect(peer, hasLeft)
+  }
+
+  /** Overrides the key for datagrams and dials to a peer that lacks the primary key. Undefined restores the default. */
+  setPeerKey(peer: PeerId, key: Uint8Array | undefined): void {
+    if (key === undefined) this.#peerKeys.delete(peer)
+    else this.#peerKeys.set(peer, key)
+  }
+
+  /** Counts a message that was dropped above the transport. */
+  countDrop(code: string): void {
+    this.#context.drops.count(code)
+  }
+
+  stats(): TransportStats {
+    const { certificateExpiresAt } = this.#network
+    return {
+      ...this.#context.counters,
+      connections: this.#pool.openCount,
+      dropped: this.#context.drops.counts,
+      unsent: this.#context.unsent.counts,
+      ...(certificateExpiresAt !== undefined && { certificateExpiresAt }),
+      messagesSent: this.#sent.totals,
+      messagesReceived: this.#received.totals,
+      exchanges: this.#streams.exchanges,
+    }
+  }
+
+  /** Returns a finding for each kind of drop that has continued for a minute. */
+  findings(): Finding[] {
+    return [...this.#context.drops.findings, ...this.#context.unsent.findings]
+  }
+
+  /** Hands the queued messages to the open sockets and stops. The host closes the sockets. */
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#context.loop.close()
+    this.#pool.close()
+    this.#streams.close()
+  }
+
+  #sendEnvelope(to: PeerId, message: Envelope, needsConnection: boolean): void {
+    const { directory, listener, unsent } = this.#context
+    const { protocol } = message
+    const instance = directory.instanceAt(to)
+    if (instance === undefined || !directory.speaks(to, protocol))
+      return this.#pool.reject(
+        to,
+        message,
+        'ERR_NOT_A_MEMBER',
+        `no live member at this address speaks "${protocol.name}"`,
+      )
+    const outgoing = this.#lastEncoded?.message === message ? this.#lastEncoded : this.#encode(message)
+    if (outgoing.size > maxMessageBytes(protocol)) {
+      const reason = `${outgoing.size} bytes exceeds the limit of protocol "${protocol.name}"`
+      unsent.warn('ERR_TOO_LARGE', `dropped a message: ${reason}`, this.#network.book.hostOf(to))
+      return this.#emitLater({ type: 'undeliverable', to, message, reason, refused: false, isLocal: true })
+    }
+    const isDatagram =
+      !needsConnection &&
+      DATAGRAM_OVERHEAD + varintLength(protocol.id) + outgoing.size <= this.packetBudget &&
+      listener.channelTo(to) !== 'connection'
+    this.#sent.add(message, isDatagram ? 'datagram' : 'connection')
+    if (!isDatagram) return this.#pool.send(to, instance, outgoing)
+    const write = (sink: MsgpackWriter): void => this.#datagrams.write(sink, instance, outgoing)
+    this.#sendDatagram(to, this.#datagramCodec.encodeNative(write, this.#cipherFor(to)))
+  }
+
+  #encode(message: Envelope): Outgoing {
+    scratch.truncate(0)
+    writeMessage(scratch, message.protocol, message.message, this.#addresses)
+    const size = scratch.length
+    const bytes = slab.allocate(varintLength(size) + size)
+    bytes.set(scratch.view(), writeVarint(size, bytes, 0))
+    const outgoing = { message, queue: queueOf(message), size, bytes }
+    // a large message must not stay in memory
+    if (size > WINDOW_BYTES) scratch = new MsgpackWriter()
+    else this.#lastEncoded = outgoing
+    return outgoing
+  }
+
+  #sendPacketOverConnection(to: PeerId, message: Message): void {
+    const { directory, unsent, host } = this.#context
+    const bytes = this.#connectionCodec.encode(message)
+    if (to === this.#network.self) host.defer(() => this.#onPacket(to, bytes, 'connection'))
+    else if (bytes.length <= MAX_PACKET_BYTES)
+      this.#pool.send(to, directory.instanceAt(to), { message, queue: PACKET_QUEUE, size: bytes.length, bytes })
+    else unsent.warn('ERR_TOO_LARGE', `dropped a packet of ${bytes.length} bytes`, this.#network.book.hostOf(to))
+  }
+
+  #sendDatagram(to: PeerId, bytes: Uint8Array): void {
+    const { counters } = this.#context
+    counters.packetsSent++
+    counters.bytesSent += bytes.length
+    this.#network.send(bytes, to)
+  }
+
+  #cipherFor(peer: PeerId): Keyring | undefined {
+    const { keyring, host } = this.#context
+    const key = this.#peerKeys.get(peer)
+    return key === undefined || keyring === undefined ? keyring : new Keyring([key], host)
+  }
+
+  readonly #readNative = (bytes: Uint8Array): undefined => {
+    this.#datagrams.read(bytes)
+  }
+
+  #onPacket(from: PeerId, bytes: Uint8Array, channel: Channel): void {
+    const codec = channel === 'datagram' ? this.#datagramCodec : this.#connectionCodec
+    let message: Message | undefined
+    try {
+      message = codec.decode(bytes, channel === 'datagram' ? this.#readNative : undefined)
+    } catch (error) {
+      return this.#onMalformed('a packet', error, from)
+    }
+    if (message === undefined) return
+    if (codec.partError !== undefined) this.#onMalformed('part of a packet', codec.partError, from)
+    this.#deliver(from, message, channel)
+  }
+
+  #onEnvelope(from: PeerId, protocol: Protocol, reader: VarintReader, channel: Channel): void {
+    let message: Message
+    try {
+      message = readMessage(reader, protocol, this.#addresses)
+    } catch (error) {
+      // a plugin's codec may throw any error
+      const cause = error instanceof WireError ? error : new WireError('ERR_BAD_PACKET', String(error))
+      return this.#onMalformed(`a ${protocol.name} message`, cause, from)
+    }
+    this.#deliver(from, envelope(protocol, message), channel)
+  }
+
+  #onMalformed(what: string, error: unknown, from: PeerId): void {
+    if (!(error instanceof WireError)) throw error
+    this.#context.drops.warn(error.code, `dropped ${what}: ${error.message}`, this.#network.book.hostOf(from))
+  }
+
+  #deliver(from: PeerId, message: Message, channel: Channel): void {
+    if (this.#events.length > 0 && isEnvelope(message)) this.#emitDue() // a loss is reported before later messages
+    if (this.#isClosed) return
+    this.#received.add(message, channel)
+    this.#replyPeer = channel === 'connection' ? from : undefined
+    try {
+      this.#context.listener.onMessage(from, message)
+    } finally {
+      this.#replyPeer = undefined
+    }
+  }
+
+  /** Events wait for the next turn, because the stack may be inside a handler. */
+  #emitLater(event: RuntimeEvent): void {
+    if (this.#isClosed || this.#events.push(event) > 1) return
+    this.#context.host.defer(() => this.#emitDue())
+  }
+
+  #emitDue(): void {
+    for (const due of this.#events.splice(0)) if (!this.#isClosed) this.#context.listener.onEvent(due)
+  }
+}
+
+function newCounters(): TrafficCounters {
+  return {
+    packetsSent: 0,
+    packetsReceived: 0,
+    bytesSent: 0,
+    bytesReceived: 0,
+    streamsOpened: 0,
+    streamsAccepted: 0,
+    streamsRejected: 0,
+    connectionPacketsSent: 0,
+    connectionPacketsReceived: 0,
+  }
+}

@@ -1,0 +1,98 @@
+import { HearsayError, type HearsayNode } from 'hearsay'
+import type { BaseNode, Plugin } from 'hearsay/plugins'
+import type { Simulation } from 'hearsay/sim'
+import {
+  type VirtualNetwork,
+  virtualNetwork,
+  type VirtualNetworkOptions,
+  type VirtualNodeOptions,
+} from 'hearsay/testing'
+import type { SerfEvent } from 'hearsay/protocols'
+import { type MembershipLayers, nodeName } from '../../layers/membership.ts'
+
+/** The options that all nodes of a cluster share. */
+export type SharedNodeOptions = Omit<VirtualNodeOptions, 'name' | 'join' | 'plugins'>
+
+/** Receives one of the Serf events that a {@link NodeCluster} reports, and the index of the node that emitted it. */
+export type SerfListener = (index: number, event: SerfEvent) => void
+
+const SEED_COUNT = 3
+const SERF_EVENTS = ['join', 'fail', 'user-event'] as const
+
+/** Default nodes named `n0`, `n1` and so on in the virtual cluster, with read access to their membership layers. */
+export class NodeCluster {
+  readonly net: VirtualNetwork
+  readonly sim: Simulation
+  /** The layers of the latest process on each machine. */
+  readonly layers: MembershipLayers[] = []
+  readonly #options: SharedNodeOptions
+  readonly #onSerfEvent: SerfListener | undefined
+  /** The latest node on each machine, even if it has closed. */
+  readonly #nodes: BaseNode[] = []
+
+  constructor(network: VirtualNetworkOptions, options: SharedNodeOptions = {}, onSerfEvent?: SerfListener) {
+    this.net = virtualNetwork(network)
+    this.sim = this.net.simulation
+    this.#options = options
+    this.#onSerfEvent = onSerfEvent
+  }
+
+  /** Starts `count` nodes without advancing time. They join through the first three. */
+  async start(count: number): Promise<void> {
+    const seeds = Array.from({ length: Math.min(count, SEED_COUNT) }, (_, i) => nodeName(i))
+    for (let i = 0; i < count; i++) await this.add(seeds.filter((seed) => seed !== nodeName(i)))
+  }
+
+  /** Starts the first `count` nodes, which know each other from the start. */
+  async preform(count: number): Promise<void> {
+    await this.net.createCluster(count, (index) => this.#optionsAt(index))
+  }
+
+  /** Starts a node on a new machine. */
+  add(join: readonly string[]): Promise<HearsayNode> {
+    return this.net.createNode({ ...this.#optionsAt(this.sim.nodes.length), join })
+  }
+
+  /** Returns the latest node on a machine, even if it has closed. */
+  latest(index: number): BaseNode {
+    return this.#nodes[index] as BaseNode
+  }
+
+  /** Like `Simulation.runUntil()`. */
+  async runUntil(predicate: () => boolean, timeoutMs: number, everyMs: number): Promise<boolean> {
+    const deadline = this.sim.now + timeoutMs
+    while (!predicate()) {
+      if (this.sim.now >= deadline) return false
+      await this.net.advance(Math.min(everyMs, Math.ceil(deadline - this.sim.now)))
+    }
+    return true
+  }
+
+  /** Lets a task run in the background. Unless it fails because its node closed, its error ends the run. */
+  background(task: Promise<unknown>): void {
+    task.catch((error: unknown) => {
+      if (error instanceof HearsayError && error.code === 'ERR_CLOSED') return
+      this.sim.at(this.sim.now, () => {
+        throw error
+      })
+    })
+  }
+
+  #optionsAt(index: number): VirtualNodeOptions<[Plugin]> {
+    return { ...this.#options, name: nodeName(index), plugins: [this.#observer(index)] }
+  }
+
+  #observer(index: number): Plugin {
+    return {
+      name: 'lab-observer',
+      isInternal: true,
+      setup: ({ node, membership: { swim, serf } }) => {
+        this.#nodes[index] = node
+        this.layers[index] = { swim: swim.layer, serf: serf.layer }
+        const listener = this.#onSerfEvent
+        if (listener !== undefined) for (const type of SERF_EVENTS) serf.on(type, (event) => listener(index, event))
+        return {}
+      },
+    }
+  }
+}

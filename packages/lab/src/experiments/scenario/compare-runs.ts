@@ -1,0 +1,31 @@
+import type { Comparison, Difference, TraceMode } from 'hearsay/sim'
+import type { ScenarioRun } from './scenario-run.ts'
+
+/**
+ * Runs a scenario twice to detect nondeterminism. If the runs differ, two more advance in step until they diverge.
+ *
+ * @param start - Starts a run of the scenario.
+ */
+export async function compareScenarioRuns(start: (trace: TraceMode) => Promise<ScenarioRun>): Promise<Comparison> {
+  const runToEnd = async (): Promise<Pick<Comparison, 'traceHash' | 'events'>> => {
+    const { sim } = await (await start('hash')).finish()
+    return { traceHash: sim.traceHash, events: sim.counters.events }
+  }
+  const [first, second] = [await runToEnd(), await runToEnd()]
+  if (first.traceHash === second.traceHash && first.events === second.events) return { isEqual: true, ...first }
+  const difference = await findDifference(await start('full'), await start('full'))
+  return { isEqual: false, ...first, ...(difference && { difference }) }
+}
+
+async function findDifference(first: ScenarioRun, second: ScenarioRun): Promise<Difference | undefined> {
+  for (let [event, entries, isOver] = [0, 0, false]; !isOver; ) {
+    isOver = (await first.advance(1, Number.POSITIVE_INFINITY)) === 0
+    await second.advance(1, Number.POSITIVE_INFINITY)
+    if (first.sim.traceHash !== second.sim.traceHash) {
+      return { event, first: first.sim.trace.slice(entries), second: second.sim.trace.slice(entries) }
+    }
+    event = first.sim.counters.events
+    entries = first.sim.trace.length
+  }
+  return undefined
+}

@@ -1,0 +1,79 @@
+import type { SimNode } from 'hearsay/sim'
+
+/** The distribution of a delay, over all pairs of an item and a node that should learn of it. */
+export interface Delays {
+  /** The number of pairs in which the node learned of the item. */
+  readonly count: number
+  /** The number of pairs in which it has not, although its process is still running. */
+  readonly missed: number
+  /** Rounded to a tenth of a millisecond, and `null` if `count` is 0. */
+  readonly medianMs: number | null
+  readonly p99Ms: number | null
+  readonly maxMs: number | null
+}
+
+interface PendingItem {
+  readonly at: number
+  /** 1 at the index of each node that has yet to learn of the item. */
+  readonly isWaiting: Uint8Array
+  waiting: number
+}
+
+const STEPS_PER_MS = 10
+
+/** Measures how long nodes take to learn of items, such as messages or failures. */
+export class DelayTracker<K> {
+  readonly #pending = new Map<K, PendingItem>()
+  /** Counts by delay, which bounds the memory of a long run. */
+  readonly #histogram = new Map<number, number>()
+  #count = 0
+
+  /** Starts waiting for the nodes that have a 1 in `isWaiting`, and takes ownership of that array. */
+  expect(key: K, at: number, isWaiting: Uint8Array): void {
+    const waiting = isWaiting.reduce((sum, flag) => sum + flag, 0)
+    if (waiting > 0) this.#pending.set(key, { at, isWaiting, waiting })
+  }
+
+  /** Records that a node has learned of an item, unless it was not expected to. */
+  arrive(key: K, node: number, at: number): void {
+    const item = this.#pending.get(key)
+    if (item === undefined || !this.#remove(key, item, node)) return
+    const steps = Math.round((at - item.at) * STEPS_PER_MS)
+    this.#histogram.set(steps, (this.#histogram.get(steps) ?? 0) + 1)
+    this.#count++
+  }
+
+  /** Stops waiting for an item. */
+  cancel(key: K): void {
+    this.#pending.delete(key)
+  }
+
+  /** Stops waiting for a node whose process has ended. */
+  forget(node: number): void {
+    for (const [key, item] of this.#pending) this.#remove(key, item, node)
+  }
+
+  /** @param obsolete - Items that do not count as missed, such as the failure of a member that has restarted. */
+  summary(obsolete: ReadonlySet<K> = new Set()): Delays {
+    const sorted = [...this.#histogram].sort(([a], [b]) => a - b)
+    const quantile = (fraction: number): number | null => {
+      let left = Math.ceil(fraction * this.#count)
+      const found = sorted.find(([, count]) => (left -= count) <= 0)
+      return found === undefined ? null : found[0] / STEPS_PER_MS
+    }
+    const missed = [...this.#pending].reduce((sum, [key, { waiting }]) => sum + (obsolete.has(key) ? 0 : waiting), 0)
+    return { count: this.#count, missed, medianMs: quantile(0.5), p99Ms: quantile(0.99), maxMs: quantile(1) }
+  }
+
+  #remove(key: K, item: PendingItem, node: number): boolean {
+    if (item.isWaiting[node] !== 1) return false
+    item.isWaiting[node] = 0
+    if (--item.waiting === 0) this.#pending.delete(key)
+    return true
+  }
+}
+
+/** Returns a 1 for each node whose process is running, other than `except`. */
+export function runningExcept(nodes: readonly SimNode[], except: number): Uint8Array {
+  return Uint8Array.from(nodes, ({ index, state }) => (index !== except && state !== 'crashed' ? 1 : 0))
+}

@@ -1,0 +1,91 @@
+import { type Env, isEnvelope, type Layer, type Message, type Protocol, simWire, Stack } from 'hearsay/protocols'
+import { type LayerFactory, type SimOptions, Simulation, type Wire } from 'hearsay/sim'
+
+/** Options for {@link createSimulation}. */
+export interface LayerSimOptions extends Omit<SimOptions, 'sizeOf' | 'wire'> {
+  /** The number of nodes. Their peer ids are their indexes. */
+  readonly nodes: number
+  /**
+   * Gives messages and packets the sizes that they have on a real network. `'compressed'` also compresses push/pull
+   * streams, which is slow. By default, every message counts as 50 bytes.
+   */
+  readonly sizes?: 'real' | 'compressed'
+  /** Returns the size of a protocol's message in bytes, in place of `sizes`. */
+  sizeOf?(this: void, message: Message, protocol: Protocol): number
+  /** Whether every message is encoded and decoded. Implies real sizes. Default: false. */
+  readonly encodes?: boolean
+  /** Wraps the codec of `encodes`, for example to corrupt a message. */
+  readonly wrapWire?: (wire: Wire) => Wire
+}
+
+/** Options for {@link LayerCluster}. */
+export interface LayerClusterOptions extends LayerSimOptions {
+  /** Puts a layer between each node's stack and the simulator, for example to block the node. */
+  readonly wrap?: (env: Env, createStack: LayerFactory) => Layer
+}
+
+/** Mounts the layers of a node that starts or restarts, and returns those that the experiment needs. */
+export type MountLayers<L> = (stack: Stack, env: Env, sim: Simulation) => L
+
+/**
+ * A simulated cluster whose nodes consist of protocol layers only. It scales to 10^5 nodes, and can run protocols that
+ * no plugin offers. To simulate the nodes that applications run, use `virtualNetwork()` from `hearsay/testing`.
+ */
+export class LayerCluster<L> {
+  readonly sim: Simulation
+  /** What `mount` returned for the latest process of each node. */
+  readonly layers: L[] = []
+  /** Creates a node's stack. Pass it to `restart()` and `applySchedule()`. */
+  readonly createLayer: LayerFactory
+  readonly #nodes: number
+
+  constructor({ wrap, ...options }: LayerClusterOptions, mount: MountLayers<L>) {
+    this.sim = createSimulation(options)
+    this.#nodes = options.nodes
+    const create = (env: Env): Stack => {
+      const stack = createStack(env)
+      this.layers[env.self] = mount(stack, env, this.sim)
+      return stack
+    }
+    this.createLayer = wrap === undefined ? create : (env) => wrap(env, create)
+  }
+
+  /** The indexes of the nodes that are up. */
+  get live(): number[] {
+    return this.sim.nodes.filter(({ state }) => state === 'up').map(({ index }) => index)
+  }
+
+  /**
+   * Starts all nodes. Add event listeners first.
+   *
+   * @param startsAt - Returns a node's start time in virtual milliseconds. Default: now.
+   */
+  start(startsAt?: (node: number) => number): this {
+    for (let i = 0; i < this.#nodes; i++) this.sim.addNode(this.createLayer, startsAt?.(i))
+    return this
+  }
+}
+
+/** Creates a simulation without nodes, for processes that bring their own stack or have none. */
+export function createSimulation(options: LayerSimOptions): Simulation {
+  const { nodes, sizes, sizeOf: ownSizeOf, encodes = false, wrapWire = (wire) => wire, ...simOptions } = options
+  const real = sizes !== undefined || encodes ? simWire(nodes, sizes === 'compressed') : undefined
+  const sizeOf = (message: Message): number =>
+    (isEnvelope(message) ? ownSizeOf?.(message.message, message.protocol) : undefined) ??
+    real?.sizeOf(message) ??
+    NOMINAL_BYTES
+  return new Simulation({
+    ...(real && { sizeOf: real.sizeOf, packetBudget: real.packetBudget }),
+    ...(real && encodes && { wire: wrapWire(real.wire) }),
+    ...(ownSizeOf && { sizeOf }),
+    ...simOptions,
+  })
+}
+
+/** Creates an empty stack, for a process that is not part of a {@link LayerCluster}. */
+export function createStack(env: Env): Stack {
+  return new Stack(env)
+}
+
+/** The simulator's default message size. */
+const NOMINAL_BYTES = 50

@@ -1,0 +1,72 @@
+import type { AccrualOptions, SwimOptions } from 'hearsay'
+import {
+  accrualOptions,
+  addAccrual,
+  type PeerId,
+  Serf,
+  SERF_DEFAULTS,
+  SERF_TAGS,
+  SERF_VERSIONS,
+  type Stack,
+  Swim,
+  SWIM_TAGS,
+  swimOptions,
+  type Versions,
+} from 'hearsay/protocols'
+import { SeedJoiner, type SeedJoinOptions } from '../protocols/seed-joiner.ts'
+
+/** A node's membership layers. */
+export interface MembershipLayers {
+  readonly swim: Swim
+  readonly serf: Serf
+}
+
+/** Options for {@link mountSwim}. */
+export interface SwimSetup {
+  /** Default: memberlist's LAN profile. */
+  readonly swim?: SwimOptions
+  /** Enables heartbeats in addition to probes. Disabled by default. */
+  readonly accrual?: Partial<AccrualOptions> | undefined
+  /** The protocol versions to advertise. Default: Serf's. */
+  readonly versions?: Versions
+}
+
+/** Options for {@link mountMembership}. */
+export interface MembershipSetup extends SwimSetup {
+  /** How the node joins, or `'manual'` if the caller joins it. Default: through the first three nodes. */
+  readonly joining?: SeedJoinOptions | 'manual'
+}
+
+const LAN = swimOptions('lan')
+/** The retry delays, in milliseconds, approximate those of a real node. */
+const JOINING: SeedJoinOptions = {
+  seeds: [0, 1, 2].map((peer) => peer as PeerId),
+  alone: [1500, 2500],
+  later: [22_500, 37_500],
+}
+
+/** Returns the name of a simulated node. */
+export function nodeName(index: number): string {
+  return `n${index}`
+}
+
+/** Returns the index in a simulated node's name, ignoring any suffix. */
+export function nodeIndex(name: string): number {
+  return Number.parseInt(name.slice(1), 10)
+}
+
+/** Mounts the failure detector. */
+export function mountSwim(stack: Stack, { swim: options = LAN, accrual, versions = SERF_VERSIONS }: SwimSetup): Swim {
+  const swim = stack.add(SWIM_TAGS, (env) => new Swim(env, options, { node: nodeName(env.self), versions }))
+  if (accrual !== undefined) addAccrual(stack, swim, accrualOptions(accrual))
+  return swim
+}
+
+/** Mounts SWIM, Serf and a layer that joins the cluster. */
+export function mountMembership(stack: Stack, setup: MembershipSetup = {}): MembershipLayers {
+  const { joining = JOINING } = setup
+  const swim = mountSwim(stack, setup)
+  const serf = stack.add(SERF_TAGS, (env) => new Serf(env, swim, SERF_DEFAULTS))
+  if (joining !== 'manual') stack.add({}, (env) => new SeedJoiner(env, swim, serf, joining, nodeName))
+  return { swim, serf }
+}

@@ -1,0 +1,50 @@
+import type { Message, PeerId } from 'hearsay/protocols'
+
+/** The tags of the Cyclon messages. */
+export const CYCLON_TAGS = {
+  join: 0,
+  walk: 1,
+  place: 2,
+  shuffle: 3,
+  shuffleReply: 4,
+} as const
+
+/** A peer and its age: the number of shuffles since the peer itself created this entry. */
+export interface AgedPeer {
+  readonly peer: PeerId
+  readonly age: number
+}
+
+/** A new node's request to join, sent to its contact. */
+export interface CyclonJoin extends Message {
+  readonly tag: typeof CYCLON_TAGS.join
+}
+
+/** A random walk that finds a view slot for a new node. */
+export interface CyclonWalk extends Message {
+  readonly tag: typeof CYCLON_TAGS.walk
+  readonly newcomer: PeerId
+  /** The number of hops remaining. */
+  readonly hops: number
+}
+
+/** Sends the new node the peer that it replaced, so that the replaced peer's in-degree stays the same. */
+export interface CyclonPlace extends Message {
+  readonly tag: typeof CYCLON_TAGS.place
+  readonly peers: readonly AgedPeer[]
+}
+
+/** Offers a set of peers, including the sender, in exchange for others. */
+export interface CyclonShuffle extends Message {
+  readonly tag: typeof CYCLON_TAGS.shuffle
+  readonly peers: readonly AgedPeer[]
+}
+
+/** The peers returned in exchange for a shuffle request. */
+export interface CyclonShuffleReply extends Message {
+  readonly tag: typeof CYCLON_TAGS.shuffleReply
+  readonly peers: readonly AgedPeer[]
+}
+
+/** Any Cyclon message. */
+export type CyclonMessage = CyclonJoin | CyclonWalk | CyclonPlace | CyclonShuffle | CyclonShuffleReply

@@ -1,0 +1,24 @@
+import { randomInt } from 'hearsay/internal/base'
+
+/** Instance ids per generation, so that two processes with the same generation rarely collide. */
+const PER_GENERATION = 0x100000
+/** Instance ids from here up are rejected, so that a later id always exists. */
+const ID_LIMIT = 0x10000000000000
+
+/** The largest valid generation. */
+export const MAX_GENERATION: number = ID_LIMIT / PER_GENERATION - 1
+
+/** Returns a random instance id within a generation. */
+export function instanceId(generation: number, random: () => number): number {
+  return generation * PER_GENERATION + randomInt(random, PER_GENERATION)
+}
+
+/** Returns a random instance id in the generation after that of `instance`. */
+export function nextInstanceId(instance: number, random: () => number): number {
+  return instanceId(Math.floor(instance / PER_GENERATION) + 1, random)
+}
+
+/** Returns whether a received number is a valid instance id. */
+export function isInstanceId(instance: number): boolean {
+  return Number.isSafeInteger(instance) && instance >= 0 && instance < ID_LIMIT
+}

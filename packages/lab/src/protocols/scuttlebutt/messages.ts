@@ -1,0 +1,69 @@
+import type { Message, PeerId } from 'hearsay/protocols'
+
+/** The tags of the Scuttlebutt messages. */
+export const SCUTTLEBUTT_TAGS = {
+  digest: 0,
+  digestReply: 1,
+  deltas: 2,
+} as const
+
+/** One key-value pair of a participant. The version is the participant's own update counter, starting at 1. */
+export interface Update {
+  readonly key: string
+  readonly value: Uint8Array
+  readonly version: number
+}
+
+/** One digest entry: the sender has all updates of a participant's instance up to a version. */
+export interface DigestEntry {
+  readonly peer: PeerId
+  /** The participant's instance id. A later instance has a larger id. */
+  readonly instance: number
+  /** The highest version held, or 0. */
+  readonly version: number
+  /** A 32-bit checksum of the versions held. It detects different contents at the same version. */
+  readonly checksum: number
+}
+
+/** Updates of one participant in version order, with no gap after `base`. */
+export interface DeltaGroup {
+  readonly peer: PeerId
+  readonly instance: number
+  /** The version that the receiver must already have, taken from its digest. */
+  readonly base: number
+  readonly updates: readonly Update[]
+}
+
+/** A participant's allowed rate and its demand, in updates per second. */
+export interface Rates {
+  readonly rate: number
+  readonly desiredRate: number
+}
+
+/** Starts an exchange with the sender's digest. */
+export interface ScuttlebuttDigest extends Message {
+  readonly tag: typeof SCUTTLEBUTT_TAGS.digest
+  readonly lines: readonly DigestEntry[]
+  readonly rates: Rates
+}
+
+/** The responder's digest. */
+export interface ScuttlebuttDigestReply extends Message {
+  readonly tag: typeof SCUTTLEBUTT_TAGS.digestReply
+  readonly lines: readonly DigestEntry[]
+  readonly rates: Rates
+}
+
+/** The updates that the receiver lacks. */
+export interface ScuttlebuttDeltas extends Message {
+  readonly tag: typeof SCUTTLEBUTT_TAGS.deltas
+  readonly groups: readonly DeltaGroup[]
+  /**
+   * The change to the receiver's rate in updates per second, which may be negative. The sender applies the opposite
+   * change.
+   */
+  readonly gain: number
+}
+
+/** Any Scuttlebutt message. */
+export type ScuttlebuttMessage = ScuttlebuttDigest | ScuttlebuttDigestReply | ScuttlebuttDeltas

@@ -1,0 +1,67 @@
+import { randomFloat } from 'hearsay/internal/base'
+import type { Env, Layer, Membership, PeerId, Serf } from 'hearsay/protocols'
+
+/** The range of the delay between attempts, in milliseconds. Each delay is sampled uniformly. */
+export type DelayRange = readonly [min: number, max: number]
+
+/** The seeds of a node and its retry delays. */
+export interface SeedJoinOptions {
+  /** Well-known peers, which may include this node. */
+  readonly seeds: readonly PeerId[]
+  /** The delay between attempts while no other live member is known. */
+  readonly alone: DelayRange
+  /** The delay between checks after joining. If omitted, seeds are not checked again. */
+  readonly later?: DelayRange
+}
+
+/**
+ * Joins seeds that are not live members, repeatedly while alone and occasionally afterwards, so that separately formed
+ * clusters merge. It is the simulator's stand-in for the real node's rejoin logic, and needs no address resolution.
+ */
+export class SeedJoiner implements Layer {
+  readonly #env: Env
+  readonly #membership: Membership
+  readonly #serf: Pick<Serf, 'join'>
+  readonly #joining: SeedJoinOptions
+  /** The seeds other than this node. */
+  readonly #others: readonly PeerId[]
+  readonly #nameOf: (peer: PeerId) => string
+
+  /** @param nameOf - Returns the member name of a seed. */
+  constructor(
+    env: Env,
+    membership: Membership,
+    serf: Pick<Serf, 'join'>,
+    joining: SeedJoinOptions,
+    nameOf: (peer: PeerId) => string,
+  ) {
+    this.#env = env
+    this.#membership = membership
+    this.#serf = serf
+    this.#joining = joining
+    this.#others = joining.seeds.filter((seed) => seed !== env.self)
+    this.#nameOf = nameOf
+  }
+
+  /** A sole seed does nothing and waits for others to join it. */
+  start(): void {
+    if (this.#others.length > 0) this.onTimer()
+  }
+
+  onTimer(): void {
+    const { alone, later } = this.#joining
+    const delay = this.#membership.liveCount <= 1 ? alone : later
+    if (delay === undefined) return
+    for (const seed of this.#others) if (!this.#isLive(seed)) this.#serf.join(seed)
+    const [min, max] = delay
+    this.#env.setTimer(min + (max - min) * randomFloat(() => this.#env.random()), 0, 0)
+  }
+
+  onMessage(): void {}
+  onEvent(): void {}
+
+  #isLive(seed: PeerId): boolean {
+    const state = this.#membership.find(this.#nameOf(seed))?.state
+    return state === 'alive' || state === 'suspect'
+  }
+}

@@ -1,0 +1,40 @@
+import { type NumberRange, resolveNumericOptions } from 'hearsay/internal/base'
+
+/** Options for the star overlay. The defaults are not from a paper; they assume a latency of 100 ms. */
+export interface StarOptions {
+  /**
+   * How long the hub may stay silent after a message was sent to it before it is pinged, in milliseconds. Default 1000.
+   */
+  readonly silentMs: number
+  /**
+   * How long to wait for the hub's response before abandoning it, in milliseconds. Allow several round trips. Default
+   * 1000.
+   */
+  readonly replyTimeoutMs: number
+  /** How often a node without the top-ranked hub pings the better candidates, in milliseconds. Default 1000. */
+  readonly searchIntervalMs: number
+  /**
+   * How long a hub keeps a neighbor that does not renew, in milliseconds. Neighbors renew three times per lease.
+   * Default 15000.
+   */
+  readonly leaseMs: number
+}
+
+/** The defaults of {@link StarOptions}. */
+const STAR_DEFAULTS: StarOptions = {
+  silentMs: 1000,
+  replyTimeoutMs: 1000,
+  searchIntervalMs: 1000,
+  leaseMs: 15_000,
+}
+
+const MS: NumberRange = { min: 1, max: 2_147_483_647 }
+const LIMITS = { silentMs: MS, replyTimeoutMs: MS, searchIntervalMs: MS, leaseMs: MS }
+
+/**
+ * Merges `overrides` with the defaults and validates the result.
+ * @throws OptionError for the first invalid or unknown option
+ */
+export function starOptions(overrides: Partial<StarOptions> = {}): StarOptions {
+  return resolveNumericOptions('star', STAR_DEFAULTS, LIMITS, overrides)
+}

@@ -1,0 +1,208 @@
+import fc from 'fast-check'
+import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
+import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
+import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
+import {
+  AGGREGATION_PROTOCOL,
+  AGGREGATION_TAGS,
+  BULK_PROTOCOL,
+  BULK_TAGS,
+  type Envelope,
+  envelope,
+  FLOW_PROTOCOL,
+  FLOW_TAGS,
+  HEARTBEAT_PROTOCOL,
+  HEARTBEAT_TAGS,
+  HYPARVIEW_PROTOCOL,
+  HYPARVIEW_TAGS,
+  type Message,
+  PARTITION_PROTOCOL,
+  PARTITION_TAGS,
+  type PartitionMessage,
+  PLUMTREE_PROTOCOL,
+  PLUMTREE_TAGS,
+  type Protocol,
+  RENDEZVOUS_PROTOCOL,
+  RENDEZVOUS_TAGS,
+  REPAIR_PROTOCOL,
+  REPAIR_TAGS,
+  STORE_PROTOCOL,
+  STORE_TAGS,
+  STORES_TAGS,
+  TRACE_PROTOCOL,
+  TRACE_TAGS,
+  VALUES_PROTOCOL,
+  VALUES_TAGS,
+  readEnvelope,
+  writeEnvelope,
+} from '../../packages/hearsay/src/protocols/index.ts'
+import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts'
+import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
+import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'
+import { EAGER_PUSH_PROTOCOL } from '../../packages/lab/src/protocols/eager-push/protocol.ts'
+import { SCUTTLEBUTT_TAGS } from '../../packages/lab/src/protocols/scuttlebutt/messages.ts'
+import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebutt/protocol.ts'
+import { STAR_TAGS } from '../../packages/lab/src/protocols/star/messages.ts'
+import { STAR_PROTOCOL } from '../../packages/lab/src/protocols/star/protocol.ts'
+import { ARBITRARY_BOOK, ARBITRARY_PEERS } from './arbitrary-messages.ts'
+
+/** The protocols of `hearsay/protocols`, the plugins and the lab. */
+export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
+  ...Object.entries(protocols)
+    .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')
+    .map(([, protocol]) => protocol as Protocol),
+  CYCLON_PROTOCOL,
+  STAR_PROTOCOL,
+  EAGER_PUSH_PROTOCOL,
+  SCUTTLEBUTT_PROTOCOL,
+]
+
+const BY_ID = new Map(BUILT_IN_PROTOCOLS.map((protocol) => [protocol.id, protocol]))
+const addresses = new Addresses(ARBITRARY_BOOK, () => 7946)
+
+/** Encodes an envelope whose peers are in the address book of the generated messages. */
+export function encodeEnvelope(message: Envelope): Uint8Array {
+  const writer = new MsgpackWriter()
+  writeEnvelope(writer, message, addresses)
+  return writer.copy()
+}
+
+/** Decodes an envelope of a built-in protocol. @throws WireError */
+export function decodeEnvelope(bytes: Uint8Array): Envelope {
+  return readEnvelope(bytes, BY_ID, addresses)
+}
+
+type Row = Tagged<PartitionMessage, typeof PARTITION_TAGS.request>['sightings'][number]['record']
+type Tagged<M, T> = M extends { readonly tag: infer U } ? (T extends U ? M : never) : never
+
+function of<M extends Message, T extends M['tag']>(
+  protocol: Protocol<M>,
+  tag: T,
+  fields: { [K in keyof Tagged<M, T>]?: fc.Arbitrary<Tagged<M, T>[K]> },
+): fc.Arbitrary<Envelope> {
+  const messages = fc.record({ ...fields, tag: fc.constant(tag) }) as fc.Arbitrary<Message>
+  return messages.map((message) => envelope(protocol, message as M))
+}
+
+/** The decoder rejects larger values, which would leave no room to increment. */
+const uint = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 0x100000 })
+const flag = fc.boolean()
+const topic = fc.string({ unit: 'binary', maxLength: 20 })
+const bytes = fc.uint8Array({ maxLength: 60 })
+const hash = fc.uint8Array({ minLength: 32, maxLength: 32 })
+const parts = fc.array(uint, { maxLength: 9 })
+const peer = fc.constantFrom(...ARBITRARY_PEERS)
+const float = fc.double()
+const sender = { store: uint, isCatchingUp: flag }
+const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 8 })
+const configuration = fc.record({ id: uint, number: uint, members: few(uint) })
+const bucket = fc.record({ index: fc.integer({ min: -(2 ** 51), max: 2 ** 51 }), weight: float })
+const share = fc.record({
+  weight: float,
+  tokens: few(fc.record({ rank: uint, weight: float })),
+  quantities: few(fc.record({ name: topic, sum: float, min: float, max: float, buckets: few(bucket) })),
+})
+const logState = fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint })
+const range = fc.record({ origin: uint, first: uint, last: uint })
+const peers = few(peer)
+const row = {
+  ...{ instanceId: uint, peer, beat: uint, ended: few(uint), agreed: uint, highest: uint, votes: few(uint) },
+  links: few(fc.record({ instanceId: uint, isReachable: flag })),
+}
+const data = fc.record({ unrepaired: uint, digest: uint })
+const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
+const sightings = { from: uint, sightings: few(fc.record({ record: rows, ageMs: float })) }
+const agedPeers = few(fc.record({ peer, age: uint }))
+const digest = {
+  lines: few(fc.record({ peer, instance: uint, version: uint, checksum: uint })),
+  rates: fc.record({ rate: float, desiredRate: float }),
+}
+const deltaGroup = fc.record({
+  peer,
+  instance: uint,
+  base: uint,
+  updates: few(fc.record({ key: topic, value: bytes, version: uint })),
+})
+
+/** Generates every kind of message of the default plugins' protocols, Cyclon, the star, eager push and Scuttlebutt. */
+export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
+  of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.push, { epoch: uint, ageMs: float, id: uint, share, wantsResponse: flag }),
+  of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.response, { epoch: uint, ageMs: float, id: uint, share }),
+  of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.response, { epoch: uint, ageMs: float, id: uint }),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.request, sightings),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.response, sightings),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, { agreed: configuration, proposed: few(configuration) }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.join, {}),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.forwardJoin, { newcomer: peer, hops: uint }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.neighbor, { isUrgent: flag }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.neighborReply, { isAccepted: flag }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.disconnect, { isLeaving: flag }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.shuffle, { origin: peer, hops: uint, peers }),
+  of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.shuffleReply, { peers }),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.gossip, { id: uint, hops: uint, payload: bytes }),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.ihave, {
+    messages: fc.array(fc.record({ id: uint, hops: uint }), { maxLength: 9 }),
+  }),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.graft, { id: uint }),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.graft, {}),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.prune, {}),
+  of(REPAIR_PROTOCOL, REPAIR_TAGS.digest, {
+    isAnswer: flag,
+    hasMore: flag,
+    logs: fc.array(logState, { maxLength: 5 }),
+  }),
+  of(REPAIR_PROTOCOL, REPAIR_TAGS.request, { ranges: fc.array(range, { maxLength: 5 }) }),
+  of(REPAIR_PROTOCOL, REPAIR_TAGS.publications, { publications: fc.array(bytes, { maxLength: 5 }) }),
+  of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.lookup, { interest: hash, isInterested: flag }),
+  of(RENDEZVOUS_PROTOCOL, RENDEZVOUS_TAGS.peers, { interest: hash, peers }),
+  of(BULK_PROTOCOL, BULK_TAGS.request, { id: hash }),
+  of(BULK_PROTOCOL, BULK_TAGS.manifest, { bytes }),
+  of(BULK_PROTOCOL, BULK_TAGS.have, { id: hash, first: uint, bits: bytes, wantsReply: flag }),
+  of(BULK_PROTOCOL, BULK_TAGS.received, { id: hash, parts }),
+  of(BULK_PROTOCOL, BULK_TAGS.want, { id: hash, parts }),
+  of(BULK_PROTOCOL, BULK_TAGS.part, { id: hash, part: uint, bytes }),
+  of(BULK_PROTOCOL, BULK_TAGS.end, { id: hash }),
+  of(TRACE_PROTOCOL, TRACE_TAGS.request, { number: uint, origin: uint, sequence: uint }),
+  of(TRACE_PROTOCOL, TRACE_TAGS.response, {
+    number: uint,
+    arrival: fc.record({ agoUs: uint, from: peer, duplicates: uint, hops: uint }),
+  }),
+  of(TRACE_PROTOCOL, TRACE_TAGS.response, {
+    number: uint,
+    arrival: fc.record({ agoUs: uint, from: peer, duplicates: uint }),
+  }),
+  of(TRACE_PROTOCOL, TRACE_TAGS.response, { number: uint }),
+  of(FLOW_PROTOCOL, FLOW_TAGS.pause, { topic, forMs: uint }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.digest, { name: topic, hash: uint, isReply: flag }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.part, { id: uint, size: uint, at: uint, bytes }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.more, { id: uint, at: uint }),
+  of(STORE_PROTOCOL, STORE_TAGS.updates, { ...sender, requestId: uint, isDirect: flag, records: few(bytes) }),
+  of(STORE_PROTOCOL, STORE_TAGS.writeAck, { ...sender, requestId: uint }),
+  of(STORE_PROTOCOL, STORE_TAGS.request, {
+    ...sender,
+    requestId: uint,
+    syncedUntilMs: uint,
+    secret: uint,
+    body: bytes,
+  }),
+  of(STORE_PROTOCOL, STORE_TAGS.response, { ...sender, requestId: uint, syncedUntilMs: uint, body: bytes }),
+  of(STORE_PROTOCOL, STORE_TAGS.want, { ...sender, requestId: uint, ids: few(hash) }),
+  of(STORE_PROTOCOL, STORE_TAGS.batch, { ...sender, requestId: uint, records: few(bytes), number: uint, isLast: flag }),
+  of(STORE_PROTOCOL, STORES_TAGS.closed, { store: uint }),
+  of(STORE_PROTOCOL, STORES_TAGS.part, { id: uint, size: uint, at: uint, bytes }),
+  of(STORE_PROTOCOL, STORES_TAGS.more, { id: uint, at: uint }),
+  of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
+  of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
+  of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),
+  of(CYCLON_PROTOCOL, CYCLON_TAGS.place, { peers: agedPeers }),
+  of(CYCLON_PROTOCOL, CYCLON_TAGS.shuffle, { peers: agedPeers }),
+  of(CYCLON_PROTOCOL, CYCLON_TAGS.shuffleReply, { peers: agedPeers }),
+  of(STAR_PROTOCOL, STAR_TAGS.request, { isHub: flag }),
+  of(STAR_PROTOCOL, STAR_TAGS.response, {}),
+  of(STAR_PROTOCOL, STAR_TAGS.detach, {}),
+  of(EAGER_PUSH_PROTOCOL, EAGER_PUSH_TAGS.gossip, { id: uint, hops: uint, payload: bytes }),
+  of(SCUTTLEBUTT_PROTOCOL, SCUTTLEBUTT_TAGS.digest, digest),
+  of(SCUTTLEBUTT_PROTOCOL, SCUTTLEBUTT_TAGS.digestReply, digest),
+  of(SCUTTLEBUTT_PROTOCOL, SCUTTLEBUTT_TAGS.deltas, { groups: few(deltaGroup), gain: float }),
+)
