@@ -52,6 +52,13 @@ export type { KeyInput } from './transport/keyring.ts'
 export type { MessageTotals } from './transport/message-counts.ts'
 export type { NodeKeys } from './plugins/keys/node-keys.ts'
 export type { Finding } from './transport/ports.ts'
+export {
+  RemoteError,
+  type RequestContext,
+  type RequestHandler,
+  type RequestOptions,
+  type RpcStats,
+} from './plugins/rpc/index.ts'
 export type { JoinOptions } from './node/joiner.ts'
 export type { FetchOptions, PayloadProgress, PayloadStats, ShareOptions } from './plugins/blobs/payload-api.ts'
 export type { SharedPayload } from './plugins/blobs/shared-payload.ts'

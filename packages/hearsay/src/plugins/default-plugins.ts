@@ -7,6 +7,7 @@ import { diagnostics } from './diagnostics/index.ts'
 import { keys, type KeysOptions } from './keys/index.ts'
 import { partition, type PartitionPluginOptions } from './partition/index.ts'
 import { pubsub } from './pubsub/index.ts'
+import { rpc } from './rpc/index.ts'
 import { serf } from './serf/index.ts'
 import { snapshot, type SnapshotOptions } from './snapshot/index.ts'
 import { store } from './store/index.ts'
@@ -52,6 +53,7 @@ export type DefaultPlugin = ReturnType<
   | typeof aggregate
   | typeof store
   | typeof blobs
+  | typeof rpc
 >
 
 /** Returns the plugins that every node has. Each validates its options. */
@@ -70,5 +72,6 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     aggregate(),
     store(),
     blobs(),
+    rpc(),
   ]
 }

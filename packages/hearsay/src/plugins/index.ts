@@ -52,6 +52,7 @@ export { blobs, type BlobsApi } from './blobs/index.ts'
 export { crdt, type CrdtApi } from './crdt/index.ts'
 export { partition, type PartitionApi } from './partition/index.ts'
 export { pubsub, type PubSubApi } from './pubsub/index.ts'
+export { RemoteError, rpc, type RpcApi } from './rpc/index.ts'
 export { serf, type SerfApi } from './serf/index.ts'
 export { store, type StoreApi } from './store/index.ts'
 

@@ -1,0 +1,48 @@
+import type { PeerId } from '../../core/env.ts'
+import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
+import { isLarge, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
+
+/** Hands messages to the transport no faster than it sends them, so that a burst of requests waits instead of failing. */
+export class Outbox {
+  readonly #context: Pick<PluginContext, 'run'>
+  readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
+  /** The waiting messages of each send queue that is in use, in order. A peer has two queues: small and large. */
+  readonly #queues = new Map<number, Set<RpcMessage>>()
+
+  constructor(context: Pick<PluginContext, 'run'>, mounted: MountedProtocol<RpcLayer, RpcEvent>) {
+    this.#context = context
+    this.#mounted = mounted
+  }
+
+  send(to: PeerId, message: RpcMessage): void {
+    const waiting = this.#queues.get(queueOf(to, message))
+    if (waiting === undefined) void this.#drain(to, message)
+    else waiting.add(message)
+  }
+
+  /** Removes a message that is still waiting. Returns false if it has been sent. */
+  withdraw(to: PeerId, message: RpcMessage): boolean {
+    return this.#queues.get(queueOf(to, message))?.delete(message) === true
+  }
+
+  /** Discards the messages that are waiting for a peer. */
+  clear(to: PeerId): void {
+    this.#queues.get(2 * to)?.clear()
+    this.#queues.get(2 * to + 1)?.clear()
+  }
+
+  async #drain(to: PeerId, first: RpcMessage): Promise<void> {
+    const waiting = new Set<RpcMessage>().add(first)
+    this.#queues.set(queueOf(to, first), waiting)
+    for (const message of waiting) {
+      waiting.delete(message)
+      this.#context.run(() => this.#mounted.layer.send(to, message))
+      await this.#mounted.drained({ to, key: Number(isLarge(first)) })
+    }
+    this.#queues.delete(queueOf(to, first))
+  }
+}
+
+function queueOf(to: PeerId, message: RpcMessage): number {
+  return 2 * to + Number(isLarge(message))
+}

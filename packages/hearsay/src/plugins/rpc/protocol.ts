@@ -1,0 +1,98 @@
+import type { Env, PeerId, TimerId } from '../../core/env.ts'
+import type { RuntimeEvent } from '../../core/event.ts'
+import { BYTES, FLAG, record, TEXT, UINT } from '../../core/fields.ts'
+import type { Layer } from '../../core/layer.ts'
+import type { Protocol } from '../../core/protocol.ts'
+
+/** The largest request or response payload, in bytes. */
+export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
+/** A larger payload uses the bulk queue, so that it does not delay small ones. */
+const LARGE_PAYLOAD_BYTES = 65_536
+
+/** The tags of the rpc messages. */
+export const RPC_TAGS = { request: 0, response: 1, failure: 2, cancel: 3 } as const
+
+/** The reasons for which a member declines to run a request. */
+export const REFUSALS = ['ERR_NO_HANDLER', 'ERR_BUSY', 'ERR_UNAVAILABLE'] as const
+
+/** An rpc message. The caller picks the `id`, which is unique among its pending requests. */
+export type RpcMessage = { readonly id: number } & (
+  | { readonly tag: typeof RPC_TAGS.request; readonly method: string; readonly payload: Uint8Array }
+  | { readonly tag: typeof RPC_TAGS.response; readonly payload: Uint8Array }
+  | {
+      readonly tag: typeof RPC_TAGS.failure
+      readonly code: string
+      readonly message: string
+      /** Whether the handler threw the error, rather than the rpc plugin. */
+      readonly isFromHandler: boolean
+    }
+  /** `isLarge` puts it in the same queue as its request, so that it cannot overtake it. */
+  | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
+)
+
+/** The events of the {@link RpcLayer}. */
+export type RpcEvent =
+  | { readonly type: 'received'; readonly from: PeerId; readonly message: RpcMessage }
+  | { readonly type: 'unsent'; readonly to: PeerId; readonly message: RpcMessage; readonly reason: string }
+  | { readonly type: 'timeout'; readonly id: number }
+
+/** Returns whether a message belongs in the bulk queue. */
+export function isLarge(message: RpcMessage): boolean {
+  if (message.tag === RPC_TAGS.cancel) return message.isLarge
+  return message.tag !== RPC_TAGS.failure && message.payload.length > LARGE_PAYLOAD_BYTES
+}
+
+/** Requests and responses between two members, over their connection. */
+export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
+  name: 'rpc',
+  id: 14,
+  version: 1,
+  tags: RPC_TAGS,
+  codecs: {
+    [RPC_TAGS.request]: record({ id: UINT, method: TEXT, payload: BYTES }),
+    [RPC_TAGS.response]: record({ id: UINT, payload: BYTES }),
+    [RPC_TAGS.failure]: record({ id: UINT, code: TEXT, message: TEXT, isFromHandler: FLAG }),
+    [RPC_TAGS.cancel]: record({ id: UINT, isLarge: FLAG }),
+  },
+  maxMessageBytes: MAX_PAYLOAD_BYTES + 1024,
+  trafficClass: (message) => (isLarge(message) ? 'bulk' : 'messages'),
+  queueKey: (message) => Number(isLarge(message)),
+}
+
+/** Carries rpc messages and times requests. The plugin keeps the promises and handlers. */
+export class RpcLayer implements Layer<RpcMessage> {
+  readonly eventTypes: readonly string[] = []
+  readonly #env: Env<RpcMessage, RpcEvent>
+
+  constructor(env: Env<RpcMessage, RpcEvent>) {
+    this.#env = env
+  }
+
+  send(to: PeerId, message: RpcMessage): void {
+    if (to === this.#env.self) this.onMessage(to, message)
+    else this.#env.send(to, message, 'connection')
+  }
+
+  startTimer(id: number, timeoutMs: number): TimerId {
+    return this.#env.setTimer(timeoutMs, 0, id)
+  }
+
+  clearTimer(timer: TimerId): void {
+    this.#env.clearTimer(timer)
+  }
+
+  start(): void {}
+
+  onMessage(from: PeerId, message: RpcMessage): void {
+    this.#env.emit({ type: 'received', from, message })
+  }
+
+  onTimer(_kind: number, id: number): void {
+    this.#env.emit({ type: 'timeout', id })
+  }
+
+  onEvent(event: RuntimeEvent<RpcMessage>): void {
+    if (event.type !== 'undeliverable') return
+    this.#env.emit({ type: 'unsent', to: event.to, message: event.message, reason: event.reason })
+  }
+}
