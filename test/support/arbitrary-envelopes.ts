@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { Addresses } from '../../packages/hearsay/src/codec/memberlist/addresses.ts'
 import { MsgpackWriter } from '../../packages/hearsay/src/codec/msgpack/writer.ts'
+import { RPC_PROTOCOL } from '../../packages/hearsay/src/plugins/rpc/protocol.ts'
 import * as protocols from '../../packages/hearsay/src/protocols/index.ts'
 import {
   AGGREGATION_PROTOCOL,
@@ -51,6 +52,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   ...Object.entries(protocols)
     .filter(([name, value]) => name.endsWith('_PROTOCOL') && typeof value === 'object')
     .map(([, protocol]) => protocol as Protocol),
+  RPC_PROTOCOL,
   CYCLON_PROTOCOL,
   STAR_PROTOCOL,
   EAGER_PUSH_PROTOCOL,

@@ -1,0 +1,73 @@
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { Agent, createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { createNode } from '../../packages/hearsay/src/index.ts'
+import { serveParent } from '../support/forked-process.ts'
+
+/** The way that two processes talk. `node:http` is not encrypted. */
+export type Contestant = 'node:http' | 'hearsay' | 'hearsay, encrypted'
+
+/** A command for one of the two processes. Each responds with a string. */
+export type Command =
+  | { readonly type: 'serve'; readonly contestant: Contestant }
+  | { readonly type: 'connect'; readonly contestant: Contestant; readonly address: string }
+  | { readonly type: 'call'; readonly requests: number; readonly concurrency: number; readonly bytes: number }
+  | { readonly type: 'cpu' }
+
+const KEY = new Uint8Array(32).fill(1)
+let call: (payload: Uint8Array) => Promise<Uint8Array>
+
+serveParent<Command, string>(async (command) => {
+  if (command.type === 'serve') return serve(command.contestant)
+  if (command.type === 'connect') call = await connect(command.contestant, command.address)
+  if (command.type === 'call') await callRepeatedly(command)
+  const { user, system } = process.cpuUsage()
+  return String(user + system)
+})
+
+async function serve(contestant: Contestant): Promise<string> {
+  if (contestant === 'node:http') {
+    const server = createServer({ keepAliveTimeout: 0 }, (incoming, response) =>
+      readBody(incoming, (body) => response.end(body)),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    return String((server.address() as AddressInfo).port)
+  }
+  const node = await createNode({ name: 'server', bind: '127.0.0.1:0', ...keyOf(contestant) })
+  node.handle('echo', (payload) => payload)
+  return node.address
+}
+
+async function connect(contestant: Contestant, address: string): Promise<typeof call> {
+  if (contestant === 'node:http') {
+    const options = { host: '127.0.0.1', port: Number(address), method: 'POST', agent: new Agent({ keepAlive: true }) }
+    return (payload) =>
+      new Promise((resolve, reject) =>
+        request(options, (response) => readBody(response, resolve))
+          .on('error', reject)
+          .end(payload),
+      )
+  }
+  const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, ...keyOf(contestant) })
+  await node.ready
+  return (payload) => node.request('server', 'echo', payload)
+}
+
+async function callRepeatedly({ requests, concurrency, bytes }: Extract<Command, { type: 'call' }>): Promise<void> {
+  const payload = randomBytes(bytes)
+  const caller = async (): Promise<void> => {
+    for (let i = 0; i < requests / concurrency; i++)
+      if ((await call(payload)).length !== bytes) throw new Error('the response has the wrong length')
+  }
+  await Promise.all(Array.from({ length: concurrency }, caller))
+}
+
+function readBody(stream: NodeJS.ReadableStream, onEnd: (body: Buffer) => void): void {
+  const chunks: Buffer[] = []
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk)).on('end', () => onEnd(Buffer.concat(chunks)))
+}
+
+function keyOf(contestant: Contestant): { key?: Uint8Array } {
+  return contestant === 'hearsay, encrypted' ? { key: KEY } : {}
+}
