@@ -44,6 +44,9 @@ export interface TransportStats extends Readonly<TrafficCounters> {
   readonly exchanges: ExchangeStats
 }
 
+/** Room for the varint that precedes an encoded message. */
+const LENGTH_PLACEHOLDER = new Uint8Array(5)
+
 // Scratch space, shared by all nodes in the process.
 const slab = new Slab()
 const counter = new ByteCounter()
@@ -242,13 +245,15 @@ export class NodeTransport {
 
   #encode(message: Envelope): Outgoing {
     scratch.truncate(0)
+    scratch.raw(LENGTH_PLACEHOLDER)
     writeMessage(scratch, message.protocol, message.message, this.#addresses)
-    const size = scratch.length
-    const bytes = slab.allocate(varintLength(size) + size)
-    bytes.set(scratch.view(), writeVarint(size, bytes, 0))
-    const outgoing = { message, queue: queueOf(message), size, bytes }
-    // a large message must not stay in memory
-    if (size > WINDOW_BYTES) scratch = new MsgpackWriter()
+    const size = scratch.length - LENGTH_PLACEHOLDER.length
+    const encoded = scratch.view(LENGTH_PLACEHOLDER.length - varintLength(size))
+    writeVarint(size, encoded, 0)
+    // a large message takes over the scratch buffer, which saves a copy and keeps that buffer small
+    const isLarge = size > WINDOW_BYTES
+    const outgoing = { message, queue: queueOf(message), size, bytes: isLarge ? encoded : slab.copy(encoded) }
+    if (isLarge) scratch = new MsgpackWriter()
     else this.#lastEncoded = outgoing
     return outgoing
   }

@@ -4,18 +4,21 @@ import { isLarge, type RpcEvent, type RpcLayer, type RpcMessage } from './protoc
 
 /** Hands messages to the transport no faster than it sends them, so that a burst of requests waits instead of failing. */
 export class Outbox {
-  readonly #context: Pick<PluginContext, 'run'>
+  readonly #context: Pick<PluginContext, 'run' | 'membership'>
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   /** The waiting messages of each send queue that is in use, in order. A peer has two queues: small and large. */
   readonly #queues = new Map<number, Set<RpcMessage>>()
 
-  constructor(context: Pick<PluginContext, 'run'>, mounted: MountedProtocol<RpcLayer, RpcEvent>) {
+  constructor(context: Pick<PluginContext, 'run' | 'membership'>, mounted: MountedProtocol<RpcLayer, RpcEvent>) {
     this.#context = context
     this.#mounted = mounted
   }
 
+  /** Sends a message. The caller may reuse its payload afterwards. */
   send(to: PeerId, message: RpcMessage): void {
     const waiting = this.#queues.get(queueOf(to, message))
+    const isEncodedAtOnce = waiting === undefined && to !== this.#context.membership.self
+    if (!isEncodedAtOnce && 'payload' in message) message.payload = new Uint8Array(message.payload)
     if (waiting === undefined) void this.#drain(to, message)
     else waiting.add(message)
   }

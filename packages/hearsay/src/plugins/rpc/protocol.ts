@@ -17,8 +17,8 @@ export const REFUSALS = ['ERR_NO_HANDLER', 'ERR_BUSY', 'ERR_UNAVAILABLE'] as con
 
 /** An rpc message. The caller picks the `id`, which is unique among its pending requests. */
 export type RpcMessage = { readonly id: number } & (
-  | { readonly tag: typeof RPC_TAGS.request; readonly method: string; readonly payload: Uint8Array }
-  | { readonly tag: typeof RPC_TAGS.response; readonly payload: Uint8Array }
+  | { readonly tag: typeof RPC_TAGS.request; readonly method: string; payload: Uint8Array }
+  | { readonly tag: typeof RPC_TAGS.response; payload: Uint8Array }
   | {
       readonly tag: typeof RPC_TAGS.failure
       readonly code: string

@@ -52,8 +52,9 @@ describe('rpc', () => {
   it('sends the payload as it was at the time of the call', async () => {
     const [net, a] = await pair()
     const buffer = new Uint8Array(1)
-    const requests = [1, 2, 3].map((value) => a.request('b', 'echo', buffer.fill(value)))
-    expect((await net.settle(Promise.all(requests))).map(([value]) => value)).toEqual([1, 2, 3])
+    a.handle('echo', async (payload) => (await net.sleep(1), payload))
+    const requests = ['b', 'b', 'a', 'a'].map((member, i) => a.request(member, 'echo', buffer.fill(i)))
+    expect((await net.settle(Promise.all(requests))).map(([value]) => value)).toEqual([0, 1, 2, 3])
   })
 
   it('carries 16 MiB in each direction without delaying a small request', async () => {

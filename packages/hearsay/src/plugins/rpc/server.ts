@@ -142,12 +142,12 @@ export class RpcServer {
 }
 
 /**
- * Returns a private copy of a payload.
+ * Returns a payload as bytes.
  * @throws {HearsayError} `ERR_TOO_LARGE`, or `ERR_BAD_OPTION` if it is neither a string nor bytes.
  */
 export function checkedPayload(payload: string | Uint8Array, kind: 'request' | 'response'): Uint8Array {
   const bytes = payloadBytes(payload)
-  if (bytes.length <= MAX_PAYLOAD_BYTES) return bytes === payload ? new Uint8Array(bytes) : bytes
+  if (bytes.length <= MAX_PAYLOAD_BYTES) return bytes
   const message = `${kind} of ${bytes.length} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}: use node.share() instead`
   throw new HearsayError('ERR_TOO_LARGE', message)
 }
