@@ -1,9 +1,14 @@
 // A vitest setup file. It turns the check file that vitest is about to run into a test of the check's small size.
+import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { replayedSeed } from '../support/seed.ts'
 import { CollectingReport } from './report.ts'
 import { listChecks, loadCheck } from './suites.ts'
 
 const DEFAULT_TIMEOUT_MS = 240_000
+
+// Property tests are repeatable. Set HEARSAY_SEED to try other inputs.
+fc.configureGlobal({ seed: replayedSeed() ?? 1 })
 
 const path = expect.getState().testPath?.replaceAll('\\', '/')
 const file = listChecks().find(({ suite, name }) => path?.endsWith(`/test/verify/${suite}/${name}.ts`))

@@ -38,6 +38,11 @@ describe('SnapshotState', () => {
     expect([...known, ...unknown].filter((line) => state.apply(line))).toEqual(known)
   })
 
+  it('keeps the lines that follow a leave', () => {
+    const text = stateOf(['leave', ...LINES]).toText()
+    expect(text).toBe([...LINES, ''].join('\n'))
+  })
+
   it('never throws, and round-trips through toText()', () => {
     const word = fc.oneof(
       fc.constantFrom('alive: ', 'not-alive: ', 'clock: ', 'leave', ' ', '10.0.0.1:7946', '7'),

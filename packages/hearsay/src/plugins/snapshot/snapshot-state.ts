@@ -15,7 +15,7 @@ export class SnapshotState {
   readonly alive: Map<string, string> = new Map()
   /** The latest observed time of each clock. */
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
-  /** Whether the node has left the cluster. */
+  /** Whether the node has left the cluster, and has recorded no member or clock since. */
   hasLeft = false
   readonly #rejoins: boolean
 
@@ -55,6 +55,7 @@ export class SnapshotState {
     const space = rest.lastIndexOf(' ') // names may contain spaces
     if (space < 1 || !isAddress(rest.slice(space + 1))) return false
     this.alive.set(rest.slice(0, space), rest.slice(space + 1))
+    this.hasLeft = false
     return true
   }
 
@@ -62,6 +63,7 @@ export class SnapshotState {
     const time = /^\d+$/.test(text) ? Number(text) : Number.NaN
     if (!(time <= MAX_WITNESSED_TIME)) return false
     this.clocks[name] = time
+    this.hasLeft = false
     return true
   }
 
