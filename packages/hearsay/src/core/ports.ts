@@ -34,6 +34,17 @@ export interface Membership {
   randomLive(): PeerId | undefined
   /** Exchanges member tables with a peer. The result is a {@link JoinedEvent} or a {@link JoinFailedEvent}. */
   join(peer: PeerId): void
+  /**
+   * Fetches a peer's member table without revealing this node's. If `shouldMerge` accepts it, the two nodes merge their
+   * tables.
+   */
+  pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void
+  /** Sends one ping to whichever node is at an address. `onAck` is called if that node answers. */
+  ping(peer: PeerId, onAck: () => void): void
+  /** Reports that a member is responding. If it is suspected or dead locally, it is notified so that it can refute. */
+  reportActive(peer: PeerId): void
+  /** Sets a listener for probes from nodes that list this node, but that this node does not list. */
+  onUnknownProber(listener: (prober: PeerId) => void): void
   /** Announces that this node is leaving. Emits `left` once the announcement has been sent or the timeout expires. */
   leave(timeoutMs: number): void
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */

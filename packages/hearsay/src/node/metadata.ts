@@ -68,6 +68,11 @@ export function readTrailer(meta: Uint8Array): Trailer | undefined {
   return instance === 0 ? undefined : { instance, protocols: meta.subarray(start + INSTANCE_BYTES, -FOOTER_BYTES) }
 }
 
+/** Returns the instance id in a member's metadata, or `undefined` if the member is not a hearsay node. */
+export function instanceIn(meta: Uint8Array): number | undefined {
+  return readTrailer(meta)?.instance
+}
+
 /** Returns the metadata without its trailer. */
 export function withoutTrailer(meta: Uint8Array): Uint8Array {
   return meta.subarray(0, trailerStart(meta))

@@ -24,7 +24,7 @@ import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
 import { Members } from './members.ts'
-import { formatInstance, readTrailer, writeTrailer } from './metadata.ts'
+import { formatInstance, instanceIn, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
 import { Rejoiner } from './rejoiner.ts'
@@ -116,7 +116,9 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     const identity = { node: name, versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS }
     this.#swim = this.#layers.add(SWIM_TAGS, (env) => new Swim(env, settings.swim, identity))
     const swim = this.#swim.layer
-    this.#serf = this.#layers.add(SERF_TAGS, (env) => new Serf(env, swim, settings.serf), { listensTo: [this.#swim] })
+    this.#serf = this.#layers.add(SERF_TAGS, (env) => new Serf(env, swim, settings.serf, instanceIn), {
+      listensTo: [this.#swim],
+    })
     this.#directory = this.#createDirectory()
     this.#members = new Members(
       { swim: this.#swim, serf: this.#serf },
@@ -319,7 +321,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
         const { node, peer, meta, incarnation, versions } = this.#swim.layer.find(this.name) as MemberView
         return { tag: SWIM_TAGS.alive, incarnation, node, peer, meta, versions }
       },
-      instanceIn: ({ meta }) => readTrailer(meta)?.instance,
+      instanceIn: ({ meta }) => instanceIn(meta),
       instanceAt: (peer) => this.#directory.instanceAt(peer),
       senderOf: (instance) =>
         this.#directory.knownSender(instance) ?? this.#layers.run(() => this.#findSender(instance)),

@@ -62,5 +62,18 @@ export interface LeaveDoneEvent extends LayerEvent {
   readonly type: 'leave-done'
 }
 
+/** The layer has started or stopped using the address of a member that it no longer lists. */
+export interface SerfAddressEvent extends LayerEvent {
+  readonly type: 'address-retained' | 'address-released'
+  readonly peer: PeerId
+}
+
 /** The events that the Serf layer emits. */
-export type SerfEvent = SerfMemberEvent | SerfUserEvent | QueryEvent | QueryAnswerEvent | QueryEndEvent | LeaveDoneEvent
+export type SerfEvent =
+  | SerfAddressEvent
+  | SerfMemberEvent
+  | SerfUserEvent
+  | QueryEvent
+  | QueryAnswerEvent
+  | QueryEndEvent
+  | LeaveDoneEvent

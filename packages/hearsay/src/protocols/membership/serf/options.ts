@@ -2,12 +2,14 @@
 export interface SerfOptions {
   /** How often failed and left members are checked for reaping, in milliseconds. */
   readonly reapIntervalMs: number
-  /** How long a failed member is kept and retried, in milliseconds. */
+  /** How long a failed member is listed, in milliseconds. After that, only a node in the minority retries it. */
   readonly reconnectTimeoutMs: number
   /** How long a member that left is kept, in milliseconds. */
   readonly tombstoneTimeoutMs: number
-  /** The interval between attempts to reconnect to a random failed member, in milliseconds. */
+  /** The interval between attempts to reconnect to a random failed member over TCP, in milliseconds. */
   readonly reconnectIntervalMs: number
+  /** The interval between pings to suspected and failed members, in milliseconds. An answer heals a partition. */
+  readonly reconnectPingIntervalMs: number
   /** How long a join or leave intent for an unknown member is kept, in milliseconds. */
   readonly recentIntentMs: number
   /** The number of slots in the buffer of recent user events. Serf peers expect 512. */
@@ -41,6 +43,7 @@ export const SERF_DEFAULTS: SerfOptions = {
   reconnectTimeoutMs: 86_400_000,
   tombstoneTimeoutMs: 86_400_000,
   reconnectIntervalMs: 10_000, // Serf uses 30 s; a shorter interval heals partitions sooner
+  reconnectPingIntervalMs: 1000,
   recentIntentMs: 300_000,
   eventBuffer: 512,
   userEventLimit: 512,

@@ -3,7 +3,6 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Membership, MembershipEvent, MemberView } from '../../../core/ports.ts'
-import { randomInt, randomFloat } from '../../../base/rng.ts'
 import { PART_OVERHEAD } from '../swim/gossiper.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
 import { LamportClock, MAX_WITNESSED_TIME } from '../../../base/lamport-clock.ts'
@@ -21,9 +20,10 @@ import type { SerfOptions } from './options.ts'
 import { Queries } from './queries.ts'
 import { PrunedNames } from './pruned-names.ts'
 import { RecentRing } from './recent-ring.ts'
+import { type InstanceOf, Reconnector } from './reconnector.ts'
 import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'
 
-const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4 } as const
+const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4, reconnectPing: 5 } as const
 /**
  * A leave completes within 11 seconds. A member that is still alive after this many milliseconds is no longer
  * considered leaving.
@@ -64,15 +64,18 @@ export class Serf implements Layer<SerfMessage> {
   readonly #recentEvents: RecentRing<SeenEvent>
   /** Pending joins by peer, and whether each should replay past events. */
   readonly #joins = new Map<PeerId, { readonly replay: boolean }>()
+  readonly #reconnector: Reconnector
   readonly #pruned = new PrunedNames()
   #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
 
-  constructor(env: Env, membership: Membership, options: SerfOptions) {
+  /** @param instanceOf - Tells the runs of a member apart. By default, a name and an address identify a member. */
+  constructor(env: Env, membership: Membership, options: SerfOptions, instanceOf: InstanceOf = () => undefined) {
     this.#env = env
     this.#membership = membership
     this.#options = options
     this.#recentEvents = new RecentRing(options.eventBuffer, sameEvent, sizeOfEvent)
+    this.#reconnector = new Reconnector(env, membership, this.#members, options, TIMER, instanceOf)
     this.queries = new Queries(env, membership, options, TIMER.query)
     if (options.enabled) membership.provideState(() => this.#state())
   }
@@ -81,9 +84,7 @@ export class Serf implements Layer<SerfMessage> {
     const self = this.#membership.find(this.#membership.node)
     if (self !== undefined) this.#onJoined(self)
     this.#env.setTimer(this.#options.reapIntervalMs, TIMER.reap, 0)
-    // A random phase keeps nodes that start together from reconnecting in lockstep.
-    const phase = randomFloat(() => this.#env.random())
-    this.#env.setTimer(phase * this.#options.reconnectIntervalMs, TIMER.reconnect, 0)
+    this.#reconnector.start()
   }
 
   /** Yields all members, including this node. */
@@ -124,6 +125,7 @@ export class Serf implements Layer<SerfMessage> {
   leave(): void {
     if (this.#leaving !== 'no') return
     this.#leaving = 'intent'
+    this.#reconnector.stop()
     const intent: LeaveIntent = {
       tag: SERF_TAGS.leaveIntent,
       ltime: this.#memberClock.tick(),
@@ -188,7 +190,8 @@ export class Serf implements Layer<SerfMessage> {
 
   onTimer(kind: number, key: number): void {
     if (kind === TIMER.reap) this.#reap()
-    else if (kind === TIMER.reconnect) this.#reconnect()
+    else if (kind === TIMER.reconnect) this.#reconnector.onReconnectTimer()
+    else if (kind === TIMER.reconnectPing) this.#reconnector.onPingTimer()
     else if (kind === TIMER.leaveIntentSent) this.#leaveMembership()
     else if (kind === TIMER.query) this.queries.onTimer(key)
     else if (this.#leaving === 'membership') {
@@ -204,6 +207,8 @@ export class Serf implements Layer<SerfMessage> {
         return this.#onJoined(membershipEvent.member)
       case 'member-gone':
         return this.#onGone(membershipEvent.member)
+      case 'member-suspected':
+        return this.#reconnector.add(membershipEvent.member, 'suspect')
       case 'member-updated':
       case 'member-refuted':
         return this.#onUpdated(membershipEvent.member, membershipEvent.type === 'member-updated')
@@ -225,6 +230,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #onJoined(view: MemberView): void {
+    this.#reconnector.onJoined(view.node)
     const known = this.#members.get(view.node)
     if (known === undefined && this.#pruned.isStale(view)) return // ignored until it proves to be alive
     const previousPeer = known?.peer
@@ -237,17 +243,20 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #onGone(view: MemberView): void {
+    this.#reconnector.delete(view.node)
     const entry = this.#members.get(view.node)
     if (entry === undefined || (entry.status !== 'alive' && entry.status !== 'leaving')) return
     update(entry, view)
     // Serf checks only the intent. Here, SWIM's `left` state also counts as a graceful leave.
     entry.status = entry.status === 'leaving' || view.state === 'left' ? 'left' : 'failed'
     entry.goneAt = this.#env.now()
+    if (entry.status === 'failed' && !this.#pruned.has(view.node)) this.#reconnector.add(view, 'failed')
     this.#emit({ type: entry.status === 'left' ? 'leave' : 'fail', member: snapshot(entry) })
     if (this.#pruned.has(view.node)) this.#forget(entry)
   }
 
   #onUpdated(view: MemberView, isUpdate: boolean): void {
+    this.#reconnector.delete(view.node)
     const entry = this.#members.get(view.node)
     if (entry === undefined) return this.#onJoined(view) // it was ignored as pruned, and may now have a higher incarnation
     if (!isUpdate) return
@@ -305,6 +314,7 @@ export class Serf implements Layer<SerfMessage> {
       this.#emit({ type: 'leaving', member: snapshot(entry) })
     } else if (entry.status === 'failed') {
       entry.status = 'left'
+      this.#reconnector.delete(entry.node)
       this.#emit({ type: 'leave', member: snapshot(entry) })
     }
   }
@@ -421,26 +431,16 @@ export class Serf implements Layer<SerfMessage> {
       if (entry.status === 'alive') continue
       const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
-      if (isGone && now - entry.goneAt > retentionMs) this.#forget(entry)
+      if (isGone && now - entry.goneAt > retentionMs) {
+        this.#reconnector.retain(entry.node)
+        this.#forget(entry)
+      }
       if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
     }
+    this.#reconnector.prune()
     this.#pruned.expire(now - Math.max(this.#options.reconnectTimeoutMs, this.#options.tombstoneTimeoutMs))
     this.#members.expireIntents(now - this.#options.recentIntentMs)
     this.#env.setTimer(this.#options.reapIntervalMs, TIMER.reap, 0)
-  }
-
-  /**
-   * Retries a random failed member, so that the sides of a healed partition find each other. With probability
-   * failed/alive per node, the cluster makes about one attempt per failed member per interval, regardless of its size.
-   */
-  #reconnect(): void {
-    this.#env.setTimer(this.#options.reconnectIntervalMs, TIMER.reconnect, 0)
-    const failed = [...this.#members.entries()].filter((entry) => entry.status === 'failed')
-    if (failed.length === 0 || this.#leaving !== 'no') return
-    const random = (): number => this.#env.random()
-    const probability = failed.length / Math.max(1, this.#membership.liveCount)
-    const chosen = failed[randomInt(random, failed.length)] as SerfMemberEntry
-    if (randomFloat(random) < probability) this.#membership.join(chosen.peer)
   }
 
   #leaveMembership(): void {

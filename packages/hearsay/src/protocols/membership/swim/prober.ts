@@ -2,6 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import { PACKET, packet } from '../../../core/message.ts'
 import type { TransportKind } from '../../../core/ports.ts'
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import { adjustHealth, type SwimContext, TIMER, emit } from './context.ts'
 import type { ProbeFailedEvent } from './detection-events.ts'
@@ -42,6 +43,8 @@ export class Prober {
   readonly #latest = new Probe()
   /** A datagram ping whose probe completed over a connection first. Its own ack may still arrive. */
   #unanswered: PingTarget | undefined
+  /** The callbacks of the latest pings that are not probes, by sequence number. */
+  #extraPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
 
   constructor(context: SwimContext, gossip: Gossiper, suspect: (suspect: Suspect) => void, removeDead: () => void) {
@@ -86,10 +89,24 @@ export class Prober {
     this.#preferred.add(table.node(row))
   }
 
+  /**
+   * Sends a ping that is not a probe: it carries no gossip, and a missing ack has no effect.
+   * @param node - The receiver's name, or an empty string for any node.
+   */
+  ping(peer: PeerId, node: string, onAck: () => void): void {
+    const { env, node: sourceNode } = this.#context
+    const ping: Ping = { tag: SWIM_TAGS.ping, sequence: this.nextSequence(), node, source: env.self, sourceNode }
+    this.#extraPings ??= new BoundedMap(MAX_EXTRA_PINGS)
+    this.#extraPings.set(ping.sequence, onAck)
+    env.send(peer, ping, 'datagram')
+  }
+
   onPing(from: PeerId, ping: Ping): void {
     if (!this.#isAddressedToSelf(ping.node)) return
     const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#ackPayload?.() ?? NO_PAYLOAD }
-    this.#gossip.sendWithPiggyback(ping.source ?? from, ping.sourceNode, ack, 'datagram') // reply on the transport being probed
+    // A ping without a name may come from another cluster, which must not receive this one's gossip.
+    if (ping.node === '') this.#context.env.send(ping.source ?? from, ack, 'datagram')
+    else this.#gossip.sendWithPiggyback(ping.source ?? from, ping.sourceNode, ack, 'datagram') // the transport being probed
   }
 
   onStreamPing(from: PeerId, ping: StreamPing): void {
@@ -116,6 +133,9 @@ export class Prober {
       return
     }
     this.#relays.onAck(ack)
+    const onAck = this.#extraPings?.get(ack.sequence)
+    this.#extraPings?.delete(ack.sequence)
+    onAck?.()
   }
 
   /** Samples the target's own ack, even after the probe has ended: otherwise a short timeout could never grow. */
@@ -432,4 +452,6 @@ const LATE_ACK_FRACTION = 0.4
  * since the timeout is their 99th percentile.
  */
 const REFUSAL_GRACE = 0.2
+/** The number of unanswered pings, other than probes, whose acks are still recognized. */
+const MAX_EXTRA_PINGS = 32
 const NO_PAYLOAD = new Uint8Array(0)

@@ -12,6 +12,9 @@ import { findIncompatible } from './versions.ts'
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
+/** Decides whether a peer's member table is merged. */
+type MergeFilter = (members: readonly MemberRecord[]) => boolean
+
 /**
  * Exchanges full member tables over a stream. This is how a node joins, and it repairs whatever gossip missed
  * (anti-entropy; Demers et al., 1987).
@@ -20,6 +23,8 @@ export class PushPullExchange {
   readonly #context: SwimContext
   readonly #rules: StateRules
   #joining: Set<PeerId> | undefined
+  /** The pulls that await a response, by peer. */
+  #pulls: Map<PeerId, { readonly shouldMerge: MergeFilter; readonly pending: number }> | undefined
   #provideState: StateProvider | undefined
 
   constructor(context: SwimContext, rules: StateRules) {
@@ -53,6 +58,23 @@ export class PushPullExchange {
     this.#push(peer, true)
   }
 
+  /**
+   * Fetches a peer's table by pushing an empty one. It does not wait for an earlier pull, whose connection attempt may have
+   * been backing off since before the network healed.
+   */
+  pull(peer: PeerId, shouldMerge: MergeFilter): void {
+    this.#pulls ??= new Map()
+    this.#pulls.set(peer, { shouldMerge, pending: (this.#pulls.get(peer)?.pending ?? 0) + 1 })
+    const message: PushPull = {
+      tag: SWIM_TAGS.pushPull,
+      join: false,
+      members: [],
+      state: undefined,
+      expectsReply: true,
+    }
+    this.#context.env.send(peer, message, 'stream')
+  }
+
   /** Replies with the local table, then merges the peer's. */
   onPushPull(from: PeerId, theirs: PushPull): void {
     const { env } = this.#context
@@ -63,6 +85,12 @@ export class PushPullExchange {
 
   onReply(from: PeerId, theirs: PushPullReply): void {
     this.#context.transports.observe(from, 'stream', true)
+    const shouldMerge = theirs.join ? undefined : this.#endPull(from)
+    if (shouldMerge !== undefined) {
+      if (shouldMerge(theirs.members) && this.#merge(from, { ...theirs, state: undefined }) === undefined)
+        this.#push(from, true)
+      return
+    }
     const rejection = this.#merge(from, theirs)
     if (!this.#joining?.delete(from)) return
     if (rejection === undefined) emit(this.#context, { type: 'joined', peer: from })
@@ -70,13 +98,22 @@ export class PushPullExchange {
   }
 
   onRefusal(from: PeerId, refusal: Refusal): void {
+    this.#endPull(from)
     this.#failJoin(from, `refused: ${refusal.reason}`)
   }
 
   onUndeliverable(event: UndeliverableEvent): void {
     if (event.message.tag !== SWIM_TAGS.pushPull) return
-    this.#failJoin(event.to, event.reason)
+    if ((event.message as PushPull).members.length === 0) this.#endPull(event.to)
+    else this.#failJoin(event.to, event.reason)
     this.#context.transports.onStreamFailure(event.to)
+  }
+
+  #endPull(peer: PeerId): MergeFilter | undefined {
+    const pull = this.#pulls?.get(peer)
+    if (pull !== undefined && pull.pending > 1) this.#pulls?.set(peer, { ...pull, pending: pull.pending - 1 })
+    else this.#pulls?.delete(peer)
+    return pull?.shouldMerge
   }
 
   #failJoin(peer: PeerId, reason: string): void {

@@ -65,7 +65,7 @@ export class StateRules {
     const { table, selfRow } = this.#context
     const row = table.find(node)
     if (state !== 'alive' || row === NO_ROW || row === selfRow) return false
-    return incarnation <= table.incarnation(row) && table.peer(row) === peer
+    return incarnation <= table.incarnation(row) && table.peer(row) === peer && table.state(row) !== 'dead'
   }
 
   onAlive(alive: Alive): void {
@@ -85,6 +85,7 @@ export class StateRules {
     }
     if (isSelf) this.#onAliveSelf(alive)
     else if (alive.incarnation > table.incarnation(known) || moved) this.#accept(known, alive)
+    else if (table.state(known) === 'dead') this.#notifier.onActive(known) // it may be back, and unaware of its death
   }
 
   /** Adds an unknown member without gossiping it. */

@@ -18,7 +18,15 @@ import { RefusalEvidence } from './refusal-evidence.ts'
 import { SuspectNotifier } from './suspect-notifier.ts'
 import { MemberTable } from './member-table.ts'
 import { type Members, NO_ROW, type Row } from './members.ts'
-import { type Alive, type Dead, type Suspect, SWIM_TAGS, type SwimMessage, type Versions } from './messages.ts'
+import {
+  type Alive,
+  type Dead,
+  type Ping,
+  type Suspect,
+  SWIM_TAGS,
+  type SwimMessage,
+  type Versions,
+} from './messages.ts'
 import type { SwimOptions } from './options.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
@@ -58,6 +66,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   #meta: Uint8Array
   #left = false
   #onProbedAlone: ((prober: PeerId) => void) | undefined
+  #onUnknownProber: ((prober: PeerId) => void) | undefined
 
   constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
     this.#meta = identity.meta ?? NO_META
@@ -156,6 +165,10 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#onProbedAlone = listener
   }
 
+  onUnknownProber(listener: (prober: PeerId) => void): void {
+    this.#onUnknownProber = listener
+  }
+
   /** Returns the channel to use for packets to a peer. */
   channelTo(peer: PeerId): Extract<Channel, 'datagram' | 'connection'> {
     return this.#context.transports.channelTo(peer)
@@ -174,6 +187,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   join(peer: PeerId): void {
     this.#exchange.join(peer)
+  }
+
+  pull(peer: PeerId, shouldMerge: (members: readonly MemberView[]) => boolean): void {
+    this.#exchange.pull(peer, shouldMerge)
+  }
+
+  ping(peer: PeerId, onAck: () => void): void {
+    this.#prober.ping(peer, '', onAck)
   }
 
   leave(timeoutMs: number): void {
@@ -242,7 +263,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
         this.#notifier.onPing(from, message)
-        if (this.#context.table.size === 1 && message.node === this.node) this.#onProbedAlone?.(message.source ?? from)
+        this.#checkProber(from, message)
         return this.#prober.onPing(from, message)
       case SWIM_TAGS.ack:
         return this.#prober.onAck(from, message)
@@ -297,9 +318,23 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)
   }
 
-  /** Raises the health score after a local pause, since any missed acks were this node's fault. */
+  #checkProber(from: PeerId, { node, source = from, sourceNode }: Ping): void {
+    const { table } = this.#context
+    if (node !== this.node) return
+    if (table.size === 1) this.#onProbedAlone?.(source)
+    else if (this.#onUnknownProber && sourceNode && table.find(sourceNode) === NO_ROW) this.#onUnknownProber(source)
+  }
+
+  /**
+   * Raises the health score after a local pause, since any missed acks were this node's fault. After a pause that was long
+   * enough to be declared dead, pings a few members, which then tell this node so.
+   */
   #onLag(ms: number): void {
-    const { options } = this.#context
+    const { options, table, random, selfRow } = this.#context
+    if (options.notifySuspects && ms >= options.suspicionMult * options.probeIntervalMs) {
+      for (const row of table.sample(options.gossipNodes, random, (other) => other !== selfRow && table.isLive(other)))
+        this.#prober.ping(table.peer(row), table.node(row), () => {})
+    }
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
   }
 

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest'
+import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+import type { BaseNode } from './base-node.ts'
+
+const HEAL_MS = 2000
+/** Stands in for the day after which failed members are reaped. */
+const REAP_SOON = { serf: { reconnectTimeoutMs: 60_000 } }
+
+function isWhole(nodes: readonly BaseNode[]): boolean {
+  return nodes.every((node) => nodes.every(({ name }) => node.member(name)?.status === 'alive'))
+}
+
+function names(node: BaseNode): string[] {
+  return node.members().flatMap(({ name, status }) => (status === 'alive' ? [name] : []))
+}
+
+async function datagramsPerSecond(net: VirtualNetwork, nodes: readonly BaseNode[]): Promise<number> {
+  const sent = (): number => nodes.reduce((sum, node) => sum + node.stats().packetsSent, 0)
+  const before = sent()
+  await net.advance(60_000)
+  return (sent() - before) / 60
+}
+
+describe('a cluster without seeds', () => {
+  const absences = [10_000, 25_000, 45_000, 200_000]
+  const splits = [
+    [2, 1],
+    [5, 1],
+    [12, 6],
+  ] as const
+
+  describe.each(splits)('of %i members, %i of them absent,', (size, absent) => {
+    it.each(absences)('heals within 2 s after a partition of %i ms', async (ms) => {
+      const net = virtualNetwork({ seed: ms + size })
+      const nodes = await net.createCluster(size, REAP_SOON)
+      net.partition(nodes.slice(0, absent), nodes.slice(absent))
+      await net.advance(ms)
+      if (ms === 200_000) expect(nodes[0]?.members()).toHaveLength(absent)
+      net.heal()
+      expect(await net.until(() => isWhole(nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
+    })
+
+    it.each(absences)('heals within 2 s after a pause of %i ms', async (ms) => {
+      const net = virtualNetwork({ seed: ms + size })
+      const nodes = await net.createCluster(size, REAP_SOON)
+      const paused = nodes.slice(0, absent)
+      net.partition(paused, nodes.slice(absent)) // like a suspended machine, which queues no packets
+      for (const node of paused) net.pause(node)
+      await net.advance(ms)
+      net.heal()
+      for (const node of paused) net.resume(node)
+      expect(await net.until(() => isWhole(nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
+    })
+  })
+
+  it('heals as fast when many members are gone for good', async () => {
+    const net = virtualNetwork()
+    const all = await net.createCluster(24)
+    const nodes = all.slice(0, 3)
+    for (const node of all.slice(3)) net.cutPower(node)
+    await net.until(() => nodes.every((node) => names(node).length === 3), 600_000, 1000)
+    await net.advance(60_000)
+    expect(await datagramsPerSecond(net, nodes)).toBeLessThan(2 * 3 + 9.5)
+    net.partition(nodes.slice(0, 1), nodes.slice(1))
+    await net.advance(100_000)
+    net.heal()
+    expect(await net.until(() => isWhole(nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
+  })
+
+  it('pings a failed member about three times per second in total, until it is reaped', async () => {
+    const net = virtualNetwork()
+    const [gone, ...nodes] = await net.createCluster(13, { serf: { reconnectTimeoutMs: 120_000 } })
+    net.cutPower(gone as BaseNode)
+    await net.advance(50_000)
+    expect((await datagramsPerSecond(net, nodes)) - 2 * 12).toBeCloseTo(3, 0)
+    await net.advance(50_000)
+    expect(await datagramsPerSecond(net, nodes)).toBeCloseTo(2 * 12, 0)
+  })
+
+  it('takes back a member that restarts alone', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await net.createCluster(3, { join: [] })) as BaseNode[] as [BaseNode, BaseNode, BaseNode]
+    net.crash(a)
+    await net.advance(100_000)
+    const restarted = await net.restart(a)
+    expect(await net.until(() => isWhole([restarted, b, c]))).toBeLessThanOrEqual(HEAL_MS)
+  })
+
+  it.each(['old', 'other'])(
+    'does not merge with a cluster whose member %s has the address of a failed one',
+    async (name) => {
+      const net = virtualNetwork()
+      const [a, , old] = (await net.createCluster(3, (i) => ({ name: ['a', 'b', 'old'][i] as string }))) as BaseNode[]
+      const stranger = await net.createNode({ name: 'stranger' })
+      net.crash(old as BaseNode)
+      await net.advance(10_000)
+      const undo = net.partition(net.nodes.slice(0, 2), [old as BaseNode])
+      const successor = await net.restart(old as BaseNode, { name, join: 'stranger' })
+      await net.settle(successor.ready)
+      undo()
+      for (let i = 0; i < 100; i++) {
+        successor.setTags({ i: String(i) }) // keeps gossip queued
+        await net.advance(500)
+      }
+      expect([names(a as BaseNode), names(stranger)]).toEqual([
+        ['a', 'b'],
+        [name, 'stranger'],
+      ])
+    },
+  )
+
+  it('does not take back a member that left and runs alone at its old address', async () => {
+    const net = virtualNetwork()
+    const [a, , c] = (await net.createCluster(3, { join: [] })) as BaseNode[]
+    await net.settle((c as BaseNode).leave())
+    const alone = await net.restart(c as BaseNode)
+    await net.advance(100_000)
+    expect([names(a as BaseNode).length, names(alone).length]).toEqual([2, 1])
+  })
+})
