@@ -37,7 +37,6 @@ metadata:
   labels: { app.kubernetes.io/name: hearsay }
 spec:
   serviceName: hearsay
-  # At least two: a pod becomes ready once another pod has responded to its join.
   replicas: 3
   podManagementPolicy: Parallel
   selector:

@@ -285,6 +285,8 @@ export interface JoinFailedEvent extends LayerEvent {
   readonly type: 'join-failed'
   readonly peer: PeerId
   readonly reason: string
+  /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
+  readonly refused: boolean
 }
 
 /** A peer's member table cannot be merged because of incompatible protocol versions. */

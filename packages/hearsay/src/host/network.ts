@@ -24,7 +24,10 @@ export interface Network {
   send(bytes: Uint8Array, to: PeerId): void
   /** Opens a TCP connection. There is no timeout: the caller must destroy a socket that takes too long. */
   connect(to: PeerId, listener: SocketListener): Socket
-  /** Resolves a host name or numeric address to peers. Rejects if the lookup fails. */
+  /**
+   * Resolves a host name or numeric address to peers. Rejects if the lookup fails: with the code `ENOTFOUND` if the
+   * name does not exist.
+   */
   resolve(host: string, port: number): Promise<readonly PeerId[]>
 }
 

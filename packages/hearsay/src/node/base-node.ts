@@ -7,8 +7,14 @@ import type { JoinOptions } from './joiner.ts'
 /** The part of a node that does not come from a plugin: its identity, its member list and its lifecycle. */
 export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable {
   /**
-   * Resolves when a seed has responded, another member has joined this node, or the node has closed. Without seeds, it
-   * resolves once any members in the snapshot have been tried. Never rejects.
+   * Resolves when this node is in a cluster, or has closed. Never rejects.
+   *
+   * A node is in a cluster once it has joined another member, or another member has joined it. A node that is one of its
+   * own seeds starts the cluster after two probe intervals (2 s), if each other seed refuses the connection or has a name
+   * that does not exist. While a seed might be running but is unreachable, the node keeps waiting, and emits the warning
+   * `ERR_NO_SEED`. Without seeds, the promise resolves once any members in the snapshot have been tried.
+   *
+   * Being ready does not imply a quorum; see the `partition` option.
    *
    * @example
    * const node = await createNode({ bind: '127.0.0.1:0', join: '127.0.0.1:7946' })
@@ -16,8 +22,8 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   readonly ready: Promise<void>
   /**
-   * Resolves after the first attempt to join the seeds, even if it failed. Members known by then were in the cluster
-   * before this node.
+   * Resolves when this node has joined a cluster, or has tried each seed once. Members known by then were in the
+   * cluster before this node.
    */
   readonly seedsTried: Promise<void>
   /** This node's name, unique in the cluster. */

@@ -10,21 +10,32 @@ const JOIN_TIMEOUT_MS = 15_000
 export interface JoinOptions {
   /** Rejects the join with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal
-  /** How long to wait for each address to respond, in milliseconds. Default: 15000. */
+  /** How long to wait for each name to resolve, and for each address to respond, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number
   /** Whether to also receive recent user events that were sent before the join. Default: `false`. */
   readonly replay?: boolean
 }
 
-/** Receives the outcome of a push-pull exchange: the reason for the failure, or undefined on success. */
-type Waiter = (failure: string | undefined) => void
+/** Why a push-pull exchange failed. */
+export interface JoinFailure {
+  readonly reason: string
+  /** Whether the connection was refused: the machine is reachable, but nothing listens on the port. */
+  readonly refused: boolean
+}
+
+/** Receives the outcome of a push-pull exchange: undefined on success. */
+type Waiter = (failure: JoinFailure | undefined) => void
+
+const CLOSED: JoinFailure = { reason: 'the node was closed', refused: false }
 
 /** Wraps joins in promises. The protocol stack reports their outcome as events. */
 export class Joiner {
   readonly #host: NodeHost
   readonly #startExchange: (peer: PeerId, replay: boolean) => void
-  readonly #waiters = new Map<PeerId, Waiter[]>()
-  #closeReason: string | undefined
+  readonly #waiters = new Map<PeerId, Set<Waiter>>()
+  /** Each ends one pending lookup or exchange. */
+  readonly #pending = new Set<(failure: JoinFailure) => void>()
+  #isClosed = false
 
   /** @param startExchange - Starts a push-pull exchange, whose outcome must be passed to {@link settle}. */
   constructor(host: NodeHost, startExchange: (peer: PeerId, replay: boolean) => void) {
@@ -37,78 +48,76 @@ export class Joiner {
     return mergeResults(await Promise.all(hosts.map((host) => this.#joinHost(host, options))))
   }
 
-  async joinPeers(peers: readonly PeerId[], options: JoinOptions): Promise<JoinResult> {
-    return mergeResults(await Promise.all(peers.map((peer) => this.#joinPeer(peer, options))))
-  }
-
-  /** Resolves hosts to peers. Skips this node and hosts that fail to resolve. */
-  async resolveAll(hosts: readonly HostPort[]): Promise<PeerId[]> {
-    const found = await Promise.all(
-      hosts.map(({ host, port }) => this.#host.network.resolve(host, port).catch(() => [] as readonly PeerId[])),
-    )
-    return [...new Set(found.flat())].filter((peer) => peer !== this.#host.network.self)
+  /** Exchanges member lists with a peer. Resolves with undefined on success. */
+  async joinPeer(peer: PeerId, options: JoinOptions): Promise<JoinFailure | undefined> {
+    const waiters = this.#waiters.get(peer) ?? new Set()
+    let waiter: Waiter = () => {}
+    try {
+      return await this.#wait<undefined>(options, (resolve) => {
+        waiter = resolve
+        this.#waiters.set(peer, waiters.add(waiter))
+        this.#startExchange(peer, options.replay ?? false)
+      })
+    } finally {
+      if (waiters.delete(waiter) && waiters.size === 0) this.#waiters.delete(peer)
+    }
   }
 
   /** Completes the pending joins to a peer. */
-  settle(peer: PeerId, failure: string | undefined): void {
+  settle(peer: PeerId, failure: JoinFailure | undefined): void {
     for (const waiter of this.#waiters.get(peer) ?? []) waiter(failure)
   }
 
   /** Fails all pending and future joins. */
-  settleAll(failure: string): void {
-    this.#closeReason = failure
-    for (const peer of [...this.#waiters.keys()]) this.settle(peer, failure)
+  close(): void {
+    this.#isClosed = true
+    for (const end of this.#pending) end(CLOSED)
   }
 
-  async #joinHost(target: HostPort, options: JoinOptions): Promise<JoinResult> {
-    const address = `${target.host}:${target.port}`
-    let peers: readonly PeerId[]
-    try {
-      peers = await this.#host.network.resolve(target.host, target.port)
-    } catch (error) {
-      return failed(address, `cannot be resolved: ${errorMessage(error)}`)
-    }
-    return peers.length === 0 ? failed(address, 'resolves to no address') : this.joinPeers(peers, options)
+  async #joinHost({ host, port }: HostPort, options: JoinOptions): Promise<JoinResult> {
+    const address = `${host}:${port}`
+    const peers = await this.#wait<readonly PeerId[]>(options, (resolve) => {
+      const onError = (error: unknown): void => resolve({ reason: errorMessage(error), refused: false })
+      this.#host.network.resolve(host, port).then(resolve, onError)
+    })
+    if ('reason' in peers)
+      return failed(address, peers === CLOSED ? peers.reason : `cannot be resolved: ${peers.reason}`)
+    if (peers.length === 0) return failed(address, 'resolves to no address')
+    return mergeResults(await Promise.all(peers.map((peer) => this.#joinAddress(peer, options))))
   }
 
-  async #joinPeer(peer: PeerId, options: JoinOptions): Promise<JoinResult> {
+  async #joinAddress(peer: PeerId, options: JoinOptions): Promise<JoinResult> {
     const address = this.#host.network.book.describe(peer)
     if (peer === this.#host.network.self) return failed(address, 'is the address of this node')
-    const failure = await this.#exchange(peer, options)
-    return failure === undefined ? { joined: [address], failed: [] } : failed(address, failure)
+    const failure = await this.joinPeer(peer, options)
+    return failure === undefined ? { joined: [address], failed: [] } : failed(address, failure.reason)
   }
 
-  #exchange(
-    peer: PeerId,
-    { signal, timeoutMs = JOIN_TIMEOUT_MS, replay = false }: JoinOptions,
-  ): Promise<string | undefined> {
-    if (this.#closeReason !== undefined) return Promise.resolve(this.#closeReason)
+  /** Waits for the result of `start` until the timeout elapses, the signal is aborted or the node closes. */
+  #wait<T>(
+    { signal, timeoutMs = JOIN_TIMEOUT_MS }: JoinOptions,
+    start: (resolve: (result: T | JoinFailure) => void) => void,
+  ): Promise<T | JoinFailure> {
+    if (this.#isClosed) return Promise.resolve(CLOSED)
     if (signal?.aborted === true) return Promise.reject(aborted(signal))
     return new Promise((resolve, reject) => {
-      const end = (): void => {
+      const end = (result: T | JoinFailure): void => {
         cancelTimeout()
         signal?.removeEventListener('abort', onAbort)
-        this.#drop(peer, waiter)
+        this.#pending.delete(end)
+        resolve(result)
       }
       const onAbort = (): void => {
-        end()
         reject(aborted(signal))
+        end(CLOSED)
       }
-      const waiter: Waiter = (failure) => {
-        end()
-        resolve(failure)
-      }
-      const cancelTimeout = this.#host.schedule(timeoutMs, () => waiter(`no response within ${timeoutMs} ms`))
+      const cancelTimeout = this.#host.schedule(timeoutMs, () =>
+        end({ reason: `no response within ${timeoutMs} ms`, refused: false }),
+      )
       signal?.addEventListener('abort', onAbort, { once: true })
-      this.#waiters.set(peer, [...(this.#waiters.get(peer) ?? []), waiter])
-      this.#startExchange(peer, replay)
+      this.#pending.add(end)
+      start(end)
     })
-  }
-
-  #drop(peer: PeerId, waiter: Waiter): void {
-    const remaining = (this.#waiters.get(peer) ?? []).filter((other) => other !== waiter)
-    if (remaining.length > 0) this.#waiters.set(peer, remaining)
-    else this.#waiters.delete(peer)
   }
 }
 

@@ -5,9 +5,6 @@ import { Rejoiner } from './rejoiner.ts'
 class Harness {
   now = 0
   readonly joinedAt: number[] = []
-  /** The seeds that respond to each attempt. */
-  joined: readonly string[] = ['seed']
-  joins = 0
   readonly rejoiner: Rejoiner
   #timers: { readonly dueAt: number; readonly action: () => void }[] = []
 
@@ -16,7 +13,7 @@ class Harness {
       isAlone: () => false,
       joinSeeds: () => {
         this.joinedAt.push(this.now)
-        return Promise.resolve({ joined: this.joined, failed: [] })
+        return Promise.resolve()
       },
       schedule: (delayMs: number, action: () => void) => {
         const timer = { dueAt: this.now + delayMs, action }
@@ -27,7 +24,7 @@ class Harness {
       },
       jitter: () => 0.5,
     }
-    this.rejoiner = new Rejoiner(target, () => this.joins++)
+    this.rejoiner = new Rejoiner(target)
   }
 
   async advance(ms: number): Promise<void> {
@@ -42,32 +39,24 @@ class Harness {
 }
 
 describe('Rejoiner', () => {
-  it('checks its seeds every 30 seconds', async () => {
+  it('backs off until it checks its seeds every 30 seconds', async () => {
     const harness = new Harness()
-    void harness.rejoiner.start()
-    await harness.advance(65_000)
-    expect(harness.joinedAt).toEqual([0, 30_000, 60_000])
+    harness.rejoiner.start()
+    await harness.advance(95_000)
+    expect(harness.joinedAt).toEqual([0, 500, 1500, 3500, 7500, 15_500, 31_500, 61_500, 91_500])
     harness.rejoiner.stop()
     await harness.advance(60_000)
-    expect(harness.joinedAt).toHaveLength(3)
-  })
-
-  it('counts as joined once other members exist, even if no seed responded', async () => {
-    const harness = new Harness()
-    harness.joined = []
-    await harness.rejoiner.start()
-    expect(harness.joins).toBe(1)
-    harness.rejoiner.stop()
+    expect(harness.joinedAt).toHaveLength(9)
   })
 
   it('retries after 5 seconds even if retrySoon() is called repeatedly', async () => {
     const harness = new Harness()
-    void harness.rejoiner.start()
+    harness.rejoiner.start()
     await harness.advance(1000)
-    for (let i = 0; i < 7; i++) {
+    for (let i = 0; i < 6; i++) {
       harness.rejoiner.retrySoon()
       await harness.advance(1000)
     }
-    expect(harness.joinedAt).toEqual([0, 6000])
+    expect(harness.joinedAt).toEqual([0, 500, 6000, 6500])
   })
 })

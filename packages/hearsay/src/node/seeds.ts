@@ -1,13 +1,13 @@
 import { type HostPort, parseAddress } from '../base/address.ts'
-import { HearsayError, type NodeWarning } from '../base/errors.ts'
+import { errorMessage, type NodeWarning } from '../base/errors.ts'
 import { formatHostPort } from '../base/ip.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Membership } from '../core/ports.ts'
 import type { NodeHost } from '../host/host.ts'
 import type { SeedSource } from '../host/seed-source.ts'
-import type { JoinResult } from './api.ts'
 import type { Joiner } from './joiner.ts'
 import type { PluginMembership } from './plugin.ts'
+import type { Readiness, SeedOutcome } from './readiness.ts'
 import type { RejoinTarget } from './rejoiner.ts'
 import { DEFAULT_PORT } from './settings.ts'
 
@@ -17,34 +17,42 @@ const MAX_SEEDS = 100
 /** Limits the joins that a flood of probes can cause. */
 const PROBER_JOIN_INTERVAL_MS = 1000
 
+/** A lookup that takes longer causes a warning. It is not canceled, because the resolver has its own timeout. */
+const SLOW_LOOKUP_MS = 5000
+
 type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
 
-/** Resolves and joins a node's seeds, including those that plugins add. */
+/** What {@link Seeds} needs from its node. */
+export interface SeedsContext {
+  readonly host: NodeHost
+  readonly membership: Membership
+  readonly joiner: Joiner
+  readonly readiness: Readiness
+  readonly warn: (warning: NodeWarning) => void
+}
+
+/** Joins one address, as part of an attempt to join all seeds. */
+type JoinPeer = (peer: PeerId) => Promise<SeedOutcome>
+
+/** Resolves and joins a node's seeds, including those that plugins add. No seed waits for another. */
 export class Seeds implements RejoinTarget {
   /** The configured seeds. A plain address is a source that always finds itself. */
   readonly sources: readonly SeedSource[]
+  readonly #context: SeedsContext
   readonly #host: NodeHost
-  readonly #membership: Membership
-  readonly #joiner: Joiner
-  readonly #warn: (warning: NodeWarning) => void
   readonly #extras: ExtraSeeds[] = []
+  /** The lookups in progress, which overlapping attempts share. */
+  readonly #lookups = new Map<string, Promise<unknown>>()
   /** Set for a node that has been a member before, which replays the user events that it missed. */
   #shouldReplay = false
   #nextProberJoinAt = 0
+  #isClosed = false
 
   /** @throws {HearsayError} If a seed is malformed. */
-  constructor(
-    seeds: readonly string[],
-    host: NodeHost,
-    membership: Membership,
-    joiner: Joiner,
-    warn: (warning: NodeWarning) => void,
-  ) {
-    this.sources = seeds.map((seed) => host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
-    this.#host = host
-    this.#membership = membership
-    this.#joiner = joiner
-    this.#warn = warn
+  constructor(seeds: readonly string[], context: SeedsContext) {
+    this.sources = seeds.map((seed) => context.host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
+    this.#context = context
+    this.#host = context.host
   }
 
   get isEmpty(): boolean {
@@ -68,23 +76,23 @@ export class Seeds implements RejoinTarget {
   }
 
   close(): void {
+    this.#isClosed = true
     for (const source of this.sources) source.close?.()
   }
 
   isAlone(): boolean {
-    return this.#membership.liveCount <= 1
+    return this.#context.membership.liveCount <= 1
   }
 
-  async joinSeeds(force: boolean): Promise<JoinResult> {
-    const found = await this.#host.track(findSeeds(this.sources, this.#warn))
-    const peers = await this.#joiner.resolveAll([...found, ...this.#extraHosts()])
+  async joinSeeds(force: boolean): Promise<void> {
     const live = this.#livePeers()
-    const result = await this.#joiner.joinPeers(
-      peers.filter((peer) => force || !live.has(peer)),
-      { replay: this.#shouldReplay },
-    )
-    if (result.joined.length > 0) this.#shouldReplay = false
-    return result
+    const replay = this.#shouldReplay
+    const join: JoinPeer = (peer) => this.#joinPeer(peer, !force && live.has(peer), replay)
+    const [outcomes] = await Promise.all([
+      Promise.all(this.sources.map((source, index) => this.#joinSource(source, index, join))),
+      Promise.all(this.#extraHosts(live).map((host) => this.#joinHost(host, join))),
+    ])
+    if (!this.#isClosed) this.#context.readiness.onSeedsTried(outcomes.flat())
   }
 
   /**
@@ -95,7 +103,7 @@ export class Seeds implements RejoinTarget {
     const now = this.#host.now()
     if (now < this.#nextProberJoinAt) return
     this.#nextProberJoinAt = now + PROBER_JOIN_INTERVAL_MS
-    this.#host.defer(() => void this.#joiner.joinPeers([prober], { replay: this.#shouldReplay }))
+    this.#host.defer(() => void this.#context.joiner.joinPeer(prober, { replay: this.#shouldReplay }))
   }
 
   schedule(delayMs: number, action: () => void): () => void {
@@ -106,34 +114,75 @@ export class Seeds implements RejoinTarget {
     return this.#host.random() / 0x100000000
   }
 
-  #extraHosts(): readonly HostPort[] {
+  async #joinSource(source: SeedSource, index: number, join: JoinPeer): Promise<SeedOutcome[]> {
+    const seed = source.text
+    let hosts: readonly HostPort[]
+    try {
+      hosts = await this.#lookUp(`source ${index}`, seed, () => this.#host.track(source.find()))
+    } catch (error) {
+      this.#warn(seed, errorMessage(error))
+      return [{ seed, status: 'unreachable', reason: 'discovery failed' }]
+    }
+    const outcomes = (await Promise.all(hosts.slice(0, MAX_SEEDS).map((host) => this.#joinHost(host, join)))).flat()
+    if (source.announce !== undefined) return [...outcomes, { seed, status: 'self' }]
+    return outcomes.length > 0 ? outcomes : [{ seed, status: 'absent', reason: 'found no address' }]
+  }
+
+  async #joinHost({ host, port }: HostPort, join: JoinPeer): Promise<SeedOutcome[]> {
+    const seed = formatHostPort(host, port)
+    let peers: readonly PeerId[]
+    try {
+      peers = await this.#lookUp(seed, seed, () => this.#host.network.resolve(host, port))
+    } catch (error) {
+      this.#warn(seed, `the seed ${seed} cannot be resolved: ${errorMessage(error)}; check the name and the DNS server`)
+      const isUnknownName = (error as { readonly code?: unknown }).code === 'ENOTFOUND'
+      return [{ seed, status: isUnknownName ? 'absent' : 'unreachable', reason: 'cannot be resolved' }]
+    }
+    return Promise.all(peers.slice(0, MAX_SEEDS).map(join))
+  }
+
+  async #joinPeer(peer: PeerId, isMember: boolean, replay: boolean): Promise<SeedOutcome> {
+    const { book, self } = this.#host.network
+    const seed = book.describe(peer)
+    if (peer === self) return { seed, status: 'self' }
+    if (isMember) return { seed, status: 'member' }
+    const failure = await this.#context.joiner.joinPeer(peer, { replay })
+    if (failure !== undefined)
+      return { seed, status: failure.refused ? 'absent' : 'unreachable', reason: failure.reason }
+    if (this.isAlone()) return { seed, status: 'self' } // another address of this node, or a load balancer that chose it
+    this.#shouldReplay = false
+    return { seed, status: 'member' }
+  }
+
+  #lookUp<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {
+    const pending = this.#lookups.get(key) as Promise<T> | undefined
+    if (pending !== undefined) return pending
+    const cancelWarning = this.#host.schedule(SLOW_LOOKUP_MS, () =>
+      this.#warn(seed, `the seed ${seed} has not been resolved after ${SLOW_LOOKUP_MS} ms; check the DNS server`),
+    )
+    const lookup = start().finally(() => {
+      cancelWarning()
+      this.#lookups.delete(key)
+    })
+    this.#lookups.set(key, lookup)
+    return lookup
+  }
+
+  #warn(seed: string, message: string): void {
+    if (!this.#isClosed) this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: seed })
+  }
+
+  #extraHosts(livePeers: ReadonlySet<PeerId>): readonly HostPort[] {
     if (this.#extras.length === 0) return []
     const { book } = this.#host.network
-    const live = this.isAlone() ? undefined : new Set([...this.#livePeers()].map((peer) => book.describe(peer)))
+    const live = this.isAlone() ? undefined : new Set([...livePeers].map((peer) => book.describe(peer)))
     return this.#extras.flatMap((next) => next(live)).map((address) => parseAddress(address))
   }
 
   #livePeers(): ReadonlySet<PeerId> {
-    const live = [...this.#membership.members()].filter(({ state }) => state === 'alive' || state === 'suspect')
+    const live = [...this.#context.membership.members()].filter(({ state }) => state === 'alive' || state === 'suspect')
     return new Set(live.map(({ peer }) => peer))
   }
-}
-
-/** Returns the addresses from all sources. A source that fails produces a warning and no addresses. */
-export async function findSeeds(
-  sources: readonly SeedSource[],
-  warn: (warning: NodeWarning) => void,
-): Promise<readonly HostPort[]> {
-  const found = sources.map(async (source) => {
-    try {
-      return (await source.find()).slice(0, MAX_SEEDS)
-    } catch (error) {
-      if (!(error instanceof HearsayError)) throw error
-      warn({ code: error.code, message: error.message, peer: source.text })
-      return []
-    }
-  })
-  return (await Promise.all(found)).flat()
 }
 
 function fixedSeed(text: string): SeedSource {

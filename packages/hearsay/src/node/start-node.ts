@@ -1,6 +1,6 @@
 import { EventEmitter } from 'events'
 import { parseAddress } from '../base/address.ts'
-import { assertNotAborted, badOption, HearsayError } from '../base/errors.ts'
+import { assertNotAborted, badOption, HearsayError, type NodeWarning } from '../base/errors.ts'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -27,12 +27,16 @@ import { Members } from './members.ts'
 import { formatInstance, instanceIn, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
+import { Readiness } from './readiness.ts'
 import { Rejoiner } from './rejoiner.ts'
 import { Seeds } from './seeds.ts'
 import { DEFAULT_PORT, type NodeSettings, packTags } from './settings.ts'
 
 /** The time limit for gossiping a graceful leave: two broadcasts and their propagation, plus a margin. */
 const LEAVE_TIMEOUT_MS = 15_000
+
+/** The probe intervals for which a first node waits to be found by an existing cluster before it is ready alone. */
+const FIRST_NODE_GRACE_PROBES = 2
 
 /** Everything that determines a node, apart from its host. */
 export interface NodePlan {
@@ -51,7 +55,6 @@ export function startNode(host: NodeHost, plan: NodePlan): Promise<BaseNode> {
 
 /** The kernel: a node's lifecycle and membership. Plugins add everything else. */
 class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
-  readonly ready: Promise<void>
   readonly #host: NodeHost
   readonly #settings: NodeSettings
   readonly #instance: number
@@ -66,6 +69,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   readonly #members: Members
   readonly #events: EventDispatcher
   readonly #joiner: Joiner
+  readonly #readiness: Readiness
   readonly #seeds: Seeds
   readonly #rejoiner: Rejoiner
   readonly #plugins: PluginRegistry
@@ -73,8 +77,6 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   #tags: Readonly<Record<string, string>>
   /** Set once the plugins are installed, because it lists their protocols. */
   #trailer: Uint8Array | undefined
-  #seedsTried: Promise<void> = Promise.resolve()
-  #resolveReady: () => void = () => {}
   #resolveLeft: () => void = () => {}
   #leaving: Promise<void> | undefined
   #closing: Promise<void> | undefined
@@ -127,14 +129,20 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       this.#events,
     )
     this.#joiner = new Joiner(host, (peer, replay) => this.#layers.run(() => this.#serf.layer.join(peer, replay)))
-    this.#seeds = new Seeds(settings.join, host, swim, this.#joiner, (warning) => this.#events.warn(warning))
-    this.#rejoiner = new Rejoiner(this.#seeds, () => this.#resolveReady())
+    const warn = (warning: NodeWarning): void => this.#events.warn(warning)
+    const readiness = new Readiness(host, FIRST_NODE_GRACE_PROBES * settings.swim.probeIntervalMs, warn)
+    this.#readiness = readiness
+    this.#seeds = new Seeds(settings.join, { host, membership: swim, joiner: this.#joiner, readiness, warn })
+    this.#rejoiner = new Rejoiner(this.#seeds)
     this.#plugins = new PluginRegistry(this.#pluginContext(), plugins)
-    this.ready = new Promise((resolve) => {
-      this.#resolveReady = resolve
+    this.#swim.on('joined', ({ peer }) => {
+      this.#joiner.settle(peer, undefined)
+      if (!this.#seeds.isAlone()) readiness.resolve()
     })
-    this.#swim.on('joined', ({ peer }) => this.#joiner.settle(peer, undefined))
-    this.#swim.on('join-failed', ({ peer, reason }) => this.#joiner.settle(peer, reason))
+    this.#swim.on('join-failed', (failure) => this.#joiner.settle(failure.peer, failure))
+    this.#swim.on('member-joined', ({ member }) => {
+      if (member.node !== name) readiness.onMember()
+    })
     this.#swim.on('name-conflict', ({ member }) => {
       if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
     })
@@ -167,8 +175,12 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     return this.#closing !== undefined
   }
 
+  get ready(): Promise<void> {
+    return this.#readiness.ready
+  }
+
   get seedsTried(): Promise<void> {
-    return this.#seedsTried
+    return this.#readiness.seedsTried
   }
 
   get tags(): Readonly<Record<string, string>> {
@@ -230,7 +242,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   async #start(): Promise<void> {
-    const { signal, join } = this.#settings
+    const { signal } = this.#settings
     const { stack } = this.#layers
     this.#plugins.installAll()
     this.#trailer = writeTrailer(this.#instance, [...this.#protocols.values()])
@@ -249,8 +261,8 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     assertNotAborted(signal) // it may have been aborted in the meantime
     signal?.addEventListener('abort', this.#onAbort, { once: true })
     this.#seeds.announce()
-    if (!this.#seeds.isEmpty) this.#seedsTried = this.#rejoiner.start()
-    if (join.length === 0) void this.#seedsTried.then(this.#resolveReady)
+    if (this.#seeds.isEmpty) this.#readiness.resolve()
+    else this.#rejoiner.start()
   }
 
   async #leave(): Promise<void> {
@@ -273,11 +285,11 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#settings.signal?.removeEventListener('abort', this.#onAbort)
     this.#transport.close()
     await this.#host.stop()
-    this.#joiner.settleAll('the node was closed')
+    this.#joiner.close()
     await this.#plugins.stop('close')
     this.#events.endStreams()
     this.#host.close()
-    this.#resolveReady()
+    this.#readiness.resolve()
     this.#resolveLeft()
   }
 

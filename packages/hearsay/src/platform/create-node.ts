@@ -5,6 +5,7 @@ import { setCrc32 } from '../codec/index.ts'
 import type { AnyPlugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
+import { defaultAdvertiseAddress } from './advertise-address.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkOptions, type NodeOptions } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
@@ -15,11 +16,11 @@ import { SocketHost } from './socket-host.ts'
  *
  * The node detects failures with SWIM (Das et al., 2002) and Lifeguard (Dadgar et al., 2018), and is wire-compatible
  * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. Seeds are joined in the background; `await
- * node.ready` waits for the first one to respond.
+ * node.ready` waits until the node is in a cluster.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
  *   `ERR_TAGS_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;
- *   `ERR_NO_ADVERTISE` if there is no address to advertise; `ERR_PORT_IN_USE`;
+ *   `ERR_NO_ADVERTISE` if it is unclear which address to advertise; `ERR_PORT_IN_USE`;
  *   `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`,
  *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible.
  * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
@@ -41,7 +42,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   packetFilter?: PacketFilter,
 ): Promise<HearsayNode<P>> {
   assertNotAborted(options.signal)
-  const { plan, ...sockets } = checkOptions(options)
+  const { plan, seeds, ...checked } = checkOptions(options)
+  const sockets = { ...checked, advertise: checked.advertise ?? (await defaultAdvertiseAddress(checked.bind, seeds)) }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)

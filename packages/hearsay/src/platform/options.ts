@@ -1,4 +1,4 @@
-import { hostname, networkInterfaces } from 'node:os'
+import { hostname } from 'node:os'
 import { type HostPort, parseAddress } from '../base/address.ts'
 import { badOption, HearsayError } from '../base/errors.ts'
 import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
@@ -24,8 +24,9 @@ export interface SocketOptions {
    */
   readonly bind?: string
   /**
-   * The address at which other members reach this node. Default: `bind`, or the first external interface if `bind` is
-   * `0.0.0.0` or `[::]`. Set it explicitly in that case, and behind NAT.
+   * The address at which other members reach this node. Default: `bind`. If that is `0.0.0.0` or `[::]`, the
+   * default is the address of the interface that leads to the seeds, or else of the one with the default route. Set it
+   * explicitly behind NAT or a port mapping.
    */
   readonly advertise?: string
   /**
@@ -60,8 +61,12 @@ export interface SocketSettings {
 }
 
 /** Validated {@link NodeOptions}. */
-export interface CheckedOptions extends SocketSettings {
+export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
   readonly plan: NodePlan
+  /** Undefined if the node must find out its address. */
+  readonly advertise: HostPort | undefined
+  /** The seeds that are addresses or host names, rather than discovery sources. */
+  readonly seeds: readonly HostPort[]
 }
 
 const SOCKET_OPTION_TYPES: OptionTypes<SocketOptions> = {
@@ -85,10 +90,12 @@ export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): Checke
   const tls = options.tls && checkTls(options.tls)
   const isEncrypted = plan.settings.keys !== undefined || (tls !== undefined && transport !== 'udp+tcp')
   assertSecureBind(bind, isEncrypted, options.insecure ?? false)
-  for (const seed of plan.settings.join) {
-    if (parseSeedSource(seed, DEFAULT_PORT) === undefined) parseAddress(seed, DEFAULT_PORT)
-  }
-  return { plan, bind, advertise: resolveAdvertise(bind, options.advertise), transport, tls }
+  const seeds = plan.settings.join
+    .filter((seed) => parseSeedSource(seed, DEFAULT_PORT) === undefined)
+    .map((seed) => parseAddress(seed, DEFAULT_PORT))
+  const advertise =
+    options.advertise === undefined ? undefined : checkAdvertise(parseAddress(options.advertise, bind.port))
+  return { plan, bind, advertise, seeds, transport, tls }
 }
 
 function checkTransport({ transport = 'udp+tcp', tls }: SocketOptions): Transport {
@@ -116,20 +123,6 @@ function assertSecureBind(bind: HostPort, isEncrypted: boolean, insecure: boolea
   throw new HearsayError(
     'ERR_INSECURE_BIND',
     `binding to ${bind.host} without encryption lets anyone who can reach it join and forge members: set key, or set insecure: true`,
-  )
-}
-
-function resolveAdvertise(bind: HostPort, advertise: string | undefined): HostPort {
-  if (advertise !== undefined) return checkAdvertise(parseAddress(advertise, bind.port))
-  const ip = parseIp(bind.host)
-  if (ip === undefined || !isUnspecified(ip)) return bind
-  const family = ip.length === 4 ? 'IPv4' : 'IPv6'
-  const candidates = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
-  const found = candidates.find((candidate) => !candidate.internal && candidate.family === family)
-  if (found !== undefined) return { host: found.address, port: bind.port }
-  throw new HearsayError(
-    'ERR_NO_ADVERTISE',
-    `other members cannot reach this node at ${bind.host}: set the advertise option`,
   )
 }
 

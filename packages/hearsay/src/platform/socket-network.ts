@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import { connect, createServer, type Server, type Socket as NetSocket } from 'node:net'
 import type { HostPort } from '../base/address.ts'
 import { HearsayError } from '../base/errors.ts'
@@ -7,6 +6,7 @@ import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Network, NetworkListener, SocketListener } from '../host/network.ts'
 import { bindError, errorCode } from './bind-error.ts'
+import { lookUpHost } from './discovery/look-up-host.ts'
 import type { SocketSettings } from './options.ts'
 import { TcpSocket } from './tcp-socket.ts'
 import type { TimerDriver } from './timer-driver.ts'
@@ -108,8 +108,8 @@ export class SocketNetwork implements Network {
   async resolve(host: string, port: number): Promise<readonly PeerId[]> {
     const numeric = parseIp(host)
     if (numeric !== undefined) return [this.book.intern(numeric, port)]
-    const found = await lookup(host, { all: true })
-    return found.map(({ address }) => this.book.internText(address, port)).filter((peer) => peer !== undefined)
+    const found = await lookUpHost(host)
+    return found.map((address) => this.book.internText(address, port)).filter((peer) => peer !== undefined)
   }
 
   /** Destroys all connections and releases the port. */

@@ -263,8 +263,8 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
 
   resolve(host: string, port: number): Promise<readonly PeerId[]> {
     const peer = this.book.internText(host, port) ?? this.#world.hostNames.get(host)?.address
-    if (peer === undefined) return Promise.reject(new Error(`this network has no node named ${host}`))
-    return Promise.resolve([peer])
+    if (peer !== undefined) return Promise.resolve([peer])
+    return Promise.reject(Object.assign(new Error(`this network has no node named ${host}`), { code: 'ENOTFOUND' }))
   }
 
   // TcpProcess

@@ -3,9 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { type HostPort, parseAddress } from '../../base/address.ts'
-import type { NodeWarning } from '../../base/errors.ts'
-import { findSeeds } from '../../node/seeds.ts'
+import type { HostPort } from '../../base/address.ts'
 import { createNode } from '../create-node.ts'
 import { checkOptions } from '../options.ts'
 import { parseSeedSource } from './parse-seed.ts'
@@ -15,13 +13,10 @@ const folder = mkdtempSync(join(tmpdir(), 'hearsay-discovery-'))
 const path = join(folder, 'seeds')
 afterAll(() => rmSync(folder, { recursive: true }))
 
-async function find(...seeds: string[]): Promise<{ found: readonly HostPort[]; warnings: string[] }> {
-  const warnings: string[] = []
-  const warn = ({ message }: NodeWarning): void => void warnings.push(message.replaceAll(folder, ''))
-  const parsed = seeds.map(
-    (text) => parseSeedSource(text, 7946) ?? { text, find: () => Promise.resolve([parseAddress(text, 7946)]) },
-  )
-  return { found: await findSeeds(parsed, warn), warnings }
+const local = { bind: '127.0.0.1:0', serf: { leavePropagateMs: 1 } }
+
+async function find(source: string): Promise<readonly HostPort[] | undefined> {
+  return parseSeedSource(source, 7946)?.find()
 }
 
 describe('seed discovery', () => {
@@ -34,24 +29,22 @@ describe('seed discovery', () => {
 
   it('reads a seed file on every lookup', async () => {
     writeFileSync(path, '# ours\n10.0.0.1\n\n  web-2:7000 # the other one\n')
-    const { found } = await find('10.0.0.9', `file:${path}`)
-    expect(found).toEqual([
-      { host: '10.0.0.9', port: 7946 },
+    expect(await find(`file:${path}`)).toEqual([
       { host: '10.0.0.1', port: 7946 },
       { host: 'web-2', port: 7000 },
     ])
     writeFileSync(path, '')
-    expect((await find(`file:${path}`)).found).toEqual([])
+    expect(await find(`file:${path}`)).toEqual([])
   })
 
   it('reads seeds from the output of a program', async () => {
-    expect((await find(`exec:printf '10.0.0.1\\n10.0.0.2:%s\\n' 80`)).found).toEqual([
+    expect(await find(`exec:printf '10.0.0.1\\n10.0.0.2:%s\\n' 80`)).toEqual([
       { host: '10.0.0.1', port: 7946 },
       { host: '10.0.0.2', port: 80 },
     ])
   })
 
-  it('warns about failed sources and still returns the other seeds', async () => {
+  it('warns about failed sources and still joins the other seeds', async () => {
     writeFileSync(path, '10.0.0.1\nnot an address')
     const bad = [
       `file:${path}`,
@@ -60,8 +53,11 @@ describe('seed discovery', () => {
       'exec:/no/such',
       `exec:sh -c "echo why >&2; exit 3"`,
     ]
-    const { found, warnings } = await find(...bad, '10.0.0.9')
-    expect(found).toEqual([{ host: '10.0.0.9', port: 7946 }])
+    await using first = await createNode({ ...local, name: 'first' })
+    await using node = await createNode({ ...local, name: 'node', join: [...bad, first.address] })
+    const warnings: string[] = []
+    node.on('warning', ({ message }) => warnings.push(message.replaceAll(folder, '')))
+    await waitUntil('every source has failed', () => warnings.length === bad.length && node.members().length === 2)
     expect(warnings.toSorted()).toEqual([
       expect.stringMatching(
         /^discovery from exec:\/no\/such failed: spawn-failed.*ENOENT.*; the program must print one HOST:PORT/,
@@ -74,8 +70,15 @@ describe('seed discovery', () => {
     await expect(new ProgramSeedSource('sleep 60', 1, 50).find()).rejects.toThrow('timed out after 50 ms')
   })
 
+  // regression: slow-dns-holds-up-all-seeds
+  it('joins a seed while another source has not responded', async () => {
+    await using first = await createNode({ ...local, name: 'first' })
+    await using node = await createNode({ ...local, name: 'node', join: ['exec:sleep 8', first.address] })
+    const slowLookupWarning = new Promise((resolve) => node.once('warning', resolve))
+    expect(await Promise.race([slowLookupWarning, node.ready.then(() => node.members().length)])).toBe(2)
+  })
+
   it('retries until a source returns a seed', async () => {
-    const local = { bind: '127.0.0.1:0', serf: { leavePropagateMs: 1 } }
     await using first = await createNode({ ...local, name: 'first' })
     await using node = await createNode({ ...local, name: 'node', join: `file:${path}.later` })
     const codes: string[] = []

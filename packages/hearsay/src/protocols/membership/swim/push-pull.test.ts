@@ -42,8 +42,8 @@ describe('push-pull', () => {
     swim.onMessage(3 as PeerId, { tag: SWIM_TAGS.refusal, reason: 'no key' })
     expect(env.takeEvents().filter((e) => e.type.startsWith('join'))).toEqual([
       { type: 'joined', peer: 1 },
-      { type: 'join-failed', peer: 2, reason: 'refused' },
-      { type: 'join-failed', peer: 3, reason: 'refused: no key' },
+      { type: 'join-failed', peer: 2, reason: 'refused', refused: true },
+      { type: 'join-failed', peer: 3, reason: 'refused: no key', refused: false },
     ])
   })
 

@@ -94,7 +94,7 @@ export class PushPullExchange {
     const rejection = this.#merge(from, theirs)
     if (!this.#joining?.delete(from)) return
     if (rejection === undefined) emit(this.#context, { type: 'joined', peer: from })
-    else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection })
+    else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection, refused: false })
   }
 
   onRefusal(from: PeerId, refusal: Refusal): void {
@@ -105,7 +105,7 @@ export class PushPullExchange {
   onUndeliverable(event: UndeliverableEvent): void {
     if (event.message.tag !== SWIM_TAGS.pushPull) return
     if ((event.message as PushPull).members.length === 0) this.#endPull(event.to)
-    else this.#failJoin(event.to, event.reason)
+    else this.#failJoin(event.to, event.reason, event.refused)
     this.#context.transports.onStreamFailure(event.to)
   }
 
@@ -116,8 +116,8 @@ export class PushPullExchange {
     return pull?.shouldMerge
   }
 
-  #failJoin(peer: PeerId, reason: string): void {
-    if (this.#joining?.delete(peer)) emit(this.#context, { type: 'join-failed', peer, reason })
+  #failJoin(peer: PeerId, reason: string, refused = false): void {
+    if (this.#joining?.delete(peer)) emit(this.#context, { type: 'join-failed', peer, reason, refused })
   }
 
   #push(peer: PeerId, join: boolean): void {

@@ -1,0 +1,155 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../plugins/plan-node.ts'
+import { GCounter } from '../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
+
+const aliveCount = (node: HearsayNode): number => node.members().filter(({ status }) => status === 'alive').length
+
+function watch(node: HearsayNode): { isReady: boolean; readonly warnings: string[] } {
+  const seen = { isReady: false, warnings: [] as string[] }
+  void node.ready.then(() => (seen.isReady = true))
+  node.on('warning', ({ code, message }) => seen.warnings.push(`${code}: ${message}`))
+  return seen
+}
+
+/** Creates a machine on which no node runs. If it is on, it refuses connections. */
+async function createIdleMachine(net: VirtualNetwork, name: string, isOn: boolean): Promise<HearsayNode> {
+  const node = await net.createNode({ name })
+  if (isOn) net.crash(node)
+  else net.cutPower(node)
+  return node
+}
+
+describe('a first node', () => {
+  // regression: ready-never-alone
+  it('is ready after two seconds if it is its own only seed, and so are its stores and CRDTs', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode({ name: 'only', join: 'only' })
+    const seen = watch(node)
+    const replicas = [(await node.store('flags')).ready(), node.crdt('hits', GCounter).ready()]
+    await net.settle(node.ready)
+    expect(net.now).toBeCloseTo(2000, -1)
+    await net.settle(Promise.all(replicas), 3000)
+    await net.advance(120_000)
+    expect(seen.warnings).toEqual([])
+  })
+
+  it('is ready, and says why, if its other seeds refuse connections or do not exist yet', async () => {
+    const net = virtualNetwork()
+    const b = await createIdleMachine(net, 'b', true)
+    const a = await net.createNode({ name: 'a', join: ['a', 'b', 'c'] })
+    const seen = watch(a)
+    await net.settle(a.ready, 2100)
+    await net.advance(5000)
+    expect(seen.warnings.at(-1)).toMatch(
+      `ERR_NO_SEED: no seed could be joined: ${b.address} (connect ECONNREFUSED), c:`,
+    )
+  })
+
+  it('has no quorum by being ready', async () => {
+    const net = virtualNetwork()
+    const partition = { expected: 3, policy: 'read-only-minority' } as const
+    const node = await net.createNode({ name: 'a', join: ['a', 'b', 'c'], partition })
+    await net.settle(node.ready)
+    await net.advance(120_000)
+    expect([node.partition?.view.quorumStatus, node.partition?.mayWrite]).toEqual(['forming', false])
+  })
+
+  it('does not start a cluster while another seed is behind a partition', async () => {
+    const net = virtualNetwork()
+    const b = await net.createNode({ name: 'b' })
+    const a = await net.createNode({ name: 'a', join: ['a', 'b'] })
+    const heal = net.partition([a], [b])
+    const seen = watch(a)
+    await net.advance(300_000)
+    expect(seen.isReady).toBe(false)
+    expect(seen.warnings[0]).toMatch(/^ERR_NO_SEED: .*check that a seed is running/)
+    heal()
+    await net.settle(a.ready)
+    expect(aliveCount(a)).toBe(2)
+  })
+
+  it('does not start a cluster if it is not one of its seeds', async () => {
+    const net = virtualNetwork()
+    await createIdleMachine(net, 'seed', true)
+    const seen = watch(await net.createNode({ join: ['seed', 'misspelled'] }))
+    await net.advance(300_000)
+    expect(seen.isReady).toBe(false)
+    expect(new Set(seen.warnings.map((warning) => warning.split(':')[0]))).toEqual(
+      new Set(['ERR_DISCOVERY', 'ERR_NO_SEED']),
+    )
+  })
+
+  it('does not start a cluster if another seed has a different key', async () => {
+    const net = virtualNetwork()
+    await net.createNode({ name: 'b', key: new Uint8Array(16) })
+    const seen = watch(await net.createNode({ name: 'a', join: ['a', 'b'], key: new Uint8Array(16).fill(1) }))
+    await net.advance(60_000)
+    expect(seen.isReady).toBe(false)
+  })
+
+  it('finds its cluster before it is ready, when the only seed restarts', async () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const net = virtualNetwork({ seed })
+      const [first] = await net.createCluster(3, (i) => ({ name: `n${i}`, join: 'n0' }))
+      await net.advance(40_000)
+      net.crash(first as HearsayNode)
+      const restarted = await net.restart(first as HearsayNode)
+      await net.settle(restarted.ready)
+      expect(aliveCount(restarted), `seed ${seed}`).toBe(3)
+    }
+  })
+})
+
+describe('replicas with the same seeds', () => {
+  it('all become ready and form one cluster, whenever each starts', async () => {
+    const names = ['a', 'b', 'c', 'd', 'e']
+    for (const spacingMs of [0, 1, 300, 1999, 5000]) {
+      const net = virtualNetwork({ seed: spacingMs + 1, loss: 0.05 })
+      for (const name of names) {
+        await net.createNode({ name, join: names })
+        if (spacingMs > 0) await net.advance(spacingMs)
+      }
+      await net.settle(Promise.all(net.nodes.map(({ ready }) => ready)), 2000)
+      await net.until(() => net.nodes.every((node) => aliveCount(node) === 5), 2000)
+    }
+  })
+
+  it('merge within seconds if they formed two clusters at first', async () => {
+    const net = virtualNetwork()
+    await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: ['a', 'c'] })
+    await net.advance(1000)
+    await net.createNode({ name: 'c' })
+    await net.createNode({ name: 'd', join: 'c' })
+    await net.until(() => aliveCount(b) === 4, 4000)
+  })
+})
+
+describe('a seed that does not respond', () => {
+  it('does not delay the seeds that do', async () => {
+    const net = virtualNetwork()
+    await createIdleMachine(net, 'off', false)
+    await net.createNode({ name: 'a' })
+    const b = await net.createNode({ join: ['off', 'a'] })
+    await net.settle(Promise.all([b.ready, b.seedsTried]), 100)
+  })
+
+  it('does not delay the retries of a seed that starts later', async () => {
+    const net = virtualNetwork()
+    await createIdleMachine(net, 'off', false)
+    const a = await createIdleMachine(net, 'a', true)
+    const b = await net.createNode({ join: ['off', 'a'] })
+    await net.advance(1000)
+    await net.restart(a)
+    await net.settle(b.ready, 1000)
+  })
+
+  it('does not delay a node that another member joins', async () => {
+    const net = virtualNetwork()
+    await createIdleMachine(net, 'off', false)
+    const a = await net.createNode({ name: 'a', join: 'off' })
+    await net.createNode({ join: 'a' })
+    await net.settle(a.ready, 600)
+  })
+})

@@ -1,0 +1,70 @@
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { isIP, isIPv6 } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { HostPort } from '../base/address.ts'
+import { HearsayError } from '../base/errors.ts'
+import { isUnspecified, parseIp } from '../base/ip.ts'
+import { lookUpHost } from './discovery/look-up-host.ts'
+
+/** Addresses that are reserved for documentation (RFC 3849, RFC 5737), so that only a default route leads to them. */
+const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
+/** fe80::/10 and 169.254.0.0/16, which are valid only on one link. */
+const LINK_LOCAL = /^(?:fe[89ab].:|169\.254\.)/i
+/** How long the start of a node may wait for the name of a seed to resolve. */
+const LOOKUP_TIMEOUT_MS = 1000
+
+/**
+ * Returns the address that a node advertises by default. For a wildcard `bind`, that is the address from which the
+ * machine reaches a seed, or else the one with the default route.
+ *
+ * @throws {HearsayError} `ERR_NO_ADVERTISE` if the machine has no usable address, or several and no route to choose by.
+ */
+export async function defaultAdvertiseAddress(bind: HostPort, seeds: readonly HostPort[]): Promise<HostPort> {
+  const ip = parseIp(bind.host)
+  if (ip === undefined || !isUnspecified(ip)) return bind
+  const candidates = Object.values(networkInterfaces())
+    .flatMap((addresses) => addresses ?? [])
+    .filter(({ internal, family }) => !internal && (family === 'IPv4' || ip.length === 16)) // :: accepts both families
+    .map(({ address }) => address)
+    .filter((address) => !LINK_LOCAL.test(address))
+  const host = candidates.length > 1 ? await chooseByRoute(candidates, seeds) : candidates[0]
+  if (host !== undefined) return { host, port: bind.port }
+  const problem = candidates.length === 0 ? 'has no external address' : `has the addresses ${candidates.join(', ')}`
+  const advice = 'set the advertise option to the address at which other members reach this node'
+  throw new HearsayError('ERR_NO_ADVERTISE', `bind is ${bind.host}, and this machine ${problem}: ${advice}`)
+}
+
+async function chooseByRoute(candidates: readonly string[], seeds: readonly HostPort[]): Promise<string | undefined> {
+  const firstRouted = async (targets: readonly string[]): Promise<string | undefined> => {
+    const sources = await Promise.all(targets.map(sourceAddressTo))
+    return sources.find((source) => source !== undefined && candidates.includes(source))
+  }
+  const hosts = seeds.map(({ host }) => host)
+  return (
+    (await firstRouted(hosts.filter((host) => isIP(host) !== 0))) ??
+    (await firstRouted(await lookUpBriefly(hosts.filter((host) => isIP(host) === 0)))) ??
+    (await firstRouted(BEYOND_DEFAULT_ROUTE))
+  )
+}
+
+async function lookUpBriefly(names: readonly string[]): Promise<string[]> {
+  const timeout = sleep(LOOKUP_TIMEOUT_MS, [], { ref: false })
+  return (await Promise.all(names.map((name) => Promise.race([lookUpHost(name).catch(() => []), timeout])))).flat()
+}
+
+/** Asks the routing table. Connecting a UDP socket sends nothing. */
+async function sourceAddressTo(target: string): Promise<string | undefined> {
+  const socket = createSocket(isIPv6(target) ? 'udp6' : 'udp4')
+  try {
+    socket.bind({ port: 0, exclusive: true }) // otherwise a node:cluster worker would get the primary's socket
+    socket.connect(9, target)
+    await once(socket, 'connect')
+    return socket.address().address
+  } catch {
+    return undefined // there is no route
+  } finally {
+    socket.close()
+  }
+}

@@ -1,0 +1,36 @@
+import { lookup, Resolver } from 'node:dns/promises'
+import { readFile } from 'node:fs/promises'
+import { isIP } from 'node:net'
+
+/** How long the system's resolver may take before the name is also looked up without it. */
+const FALLBACK_AFTER_MS = 500
+/** The DNS timeout of the fallback in milliseconds, and its number of attempts. */
+const RESOLVER_OPTIONS = { timeout: 2000, tries: 1 }
+
+/**
+ * Returns the IP addresses of a host, or rejects with the error of the system's resolver.
+ *
+ * Node.js runs only two `getaddrinfo` calls at a time, so two names whose server is silent hold up all others for ten
+ * seconds. A slow lookup therefore races against the hosts file and a direct DNS query.
+ */
+export function lookUpHost(host: string): Promise<readonly string[]> {
+  return new Promise((resolve, reject) => {
+    const fallback = setTimeout(() => {
+      void lookUpDirectly(host).then((addresses) => addresses.length > 0 && resolve(addresses))
+    }, FALLBACK_AFTER_MS)
+    lookup(host, { all: true })
+      .finally(() => clearTimeout(fallback))
+      .then((found) => resolve(found.map(({ address }) => address)), reject)
+  })
+}
+
+async function lookUpDirectly(host: string): Promise<readonly string[]> {
+  const listed = (await readFile('/etc/hosts', 'utf8').catch(() => ''))
+    .split('\n')
+    .map((line) => line.replace(/#.*/, '').trim().toLowerCase().split(/\s+/))
+    .flatMap(([address = '', ...names]) => (isIP(address) !== 0 && names.includes(host.toLowerCase()) ? address : []))
+  if (listed.length > 0) return listed
+  const resolver = new Resolver(RESOLVER_OPTIONS)
+  const queries = [resolver.resolve4(host), resolver.resolve6(host)]
+  return (await Promise.all(queries.map((query) => query.catch(() => [])))).flat()
+}
