@@ -1,3 +1,6 @@
+import { pathToFileURL } from 'node:url'
+import { WorkerPool } from '../../packages/lab/src/sweep/run/worker-pool.ts'
+import { builtScript } from '../support/project.ts'
 import { replayedSeed, type RunOutcome } from '../support/seed.ts'
 import type { Check, CheckSize, Report } from './check.ts'
 
@@ -9,6 +12,8 @@ export interface SeedProperty<Outcome extends RunOutcome> extends Omit<Check, 'r
   readonly isCheap?: (seed: number) => boolean
   /** Runs one seed. Must be deterministic. */
   readonly runSeed: (seed: number) => Outcome | Promise<Outcome>
+  /** A script whose default export is `runSeed` as a worker task, such as `test/x/worker.js`. The full size then uses all cores. */
+  readonly worker?: string
   /** Reports the figures that are specific to this check. */
   readonly summarize: (report: Report, outcomes: readonly Outcome[]) => void | Promise<void>
 }
@@ -23,7 +28,14 @@ export function seedCheck<Outcome extends RunOutcome>(property: SeedProperty<Out
     async run(size, report, signal) {
       const only = replayedSeed()
       const seeds = only === undefined ? seedsFor(size, property) : [only]
-      const outcomes = await runAll(property, seeds, report, signal)
+      const worker = size === 'full' && only === undefined ? property.worker : undefined
+      const outcomes = await (worker === undefined
+        ? runInTurn(runSeed, seeds, report, signal)
+        : runInWorkers<Outcome>(worker, seeds, report, signal))
+      for (const [i, { failure }] of outcomes.entries()) {
+        const command = `HEARSAY_SEED=${seeds[i]} npm run verify -- ${name}`
+        report.expect(failure === undefined, `seed ${seeds[i]}: ${failure}\n${command}`)
+      }
       reportCommon(report, outcomes)
       await property.summarize(report, outcomes)
       report.figure('failed seeds', outcomes.filter(({ failure }) => failure !== undefined).length)
@@ -44,8 +56,8 @@ export function seedsFor(
   return found
 }
 
-async function runAll<Outcome extends RunOutcome>(
-  { name, runSeed }: SeedProperty<Outcome>,
+async function runInTurn<Outcome extends RunOutcome>(
+  runSeed: SeedProperty<Outcome>['runSeed'],
   seeds: readonly number[],
   report: Report,
   signal: AbortSignal,
@@ -53,14 +65,33 @@ async function runAll<Outcome extends RunOutcome>(
   const outcomes: Outcome[] = []
   for (const seed of seeds) {
     signal.throwIfAborted()
-    if (outcomes.length % 25 === 24) report.progress(`seed ${outcomes.length + 1} of ${seeds.length}`)
-    const outcome = await runSeed(seed)
-    outcomes.push(outcome)
-    const { failure } = outcome
-    report.expect(failure === undefined, `seed ${seed}: ${failure}\nHEARSAY_SEED=${seed} npm run verify -- ${name}`)
+    outcomes.push(await runSeed(seed))
+    reportProgress(report, outcomes.length, seeds.length)
     await new Promise((resolve) => setImmediate(resolve)) // yields so that signal handlers can run
   }
   return outcomes
+}
+
+async function runInWorkers<Outcome>(
+  script: string,
+  seeds: readonly number[],
+  report: Report,
+  signal: AbortSignal,
+): Promise<Outcome[]> {
+  await using pool = new WorkerPool<number, Outcome>(pathToFileURL(builtScript(script)), { signal })
+  let done = 0
+  const runs = seeds.map(async (seed) => {
+    const outcome = await pool.run(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed} did not finish: ${String(cause)}`, { cause })
+    })
+    reportProgress(report, ++done, seeds.length)
+    return outcome
+  })
+  return await Promise.all(runs)
+}
+
+function reportProgress(report: Report, done: number, all: number): void {
+  if (done % 25 === 0) report.progress(`seed ${done} of ${all}`)
 }
 
 function reportCommon(report: Report, outcomes: readonly RunOutcome[]): void {

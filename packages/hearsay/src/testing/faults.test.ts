@@ -261,6 +261,22 @@ describe('machines in the virtual cluster', () => {
     expect(store.get('key')?.writtenAt).toBe(2000 + 5000 + 100 - 2000 + 30)
   })
 
+  it('count fast-forwarded time in their timeouts, without lag, and stay paused through it', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await net.createCluster(3)) as [HearsayNode, HearsayNode, HearsayNode]
+    net.crash(b)
+    await net.until(() => [a, c].every((node) => node.member(b.name)?.status === 'failed'))
+    net.pause(c)
+    const { events } = net.counters
+    await net.fastForward(23 * 3_600_000)
+    expect(net.counters.events - events).toBeLessThan(100)
+    await net.advance(20_000)
+    expect([a.member(b.name)?.status, a.stats().eventLoopLagMs]).toEqual(['failed', 0])
+    await net.fastForward(2 * 3_600_000)
+    await net.advance(20_000)
+    expect([a.member(b.name), c.member(b.name)?.status]).toEqual([undefined, 'failed'])
+  })
+
   it('keep acknowledged writes through a power cut, and lose them with the machine', async () => {
     const net = virtualNetwork()
     const node = await net.createNode()

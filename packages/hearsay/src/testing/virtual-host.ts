@@ -43,7 +43,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     start: () => {},
     onMessage: (from, { bytes }) => this.#onDatagram(from, bytes),
     onTimer: () => this.#onSimTimer(),
-    onEvent: (event) => this.#onLag((event as LagEvent).ms),
+    onEvent: (event) => this.#onResumed((event as LagEvent).ms),
   }
   readonly #world: VirtualWorld
   readonly #sim: Simulation
@@ -69,6 +69,8 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   /** The blocked time that `now` excludes, and the part of it that has not been reported as lag yet. */
   #skippedMs = 0
   #unreportedMs = 0
+  /** The part of the simulator's next lag report that is fast-forwarded time, and therefore no lag. */
+  #excusedMs = 0
   #peakLagMs = 0
   #lastNow = 0
   #isInCallback = false
@@ -107,6 +109,14 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     if (this.#isBlocked) return
     this.#isBlocked = true
     this.#wakeAfter(ms, () => this.#unblock())
+  }
+
+  /** Resumes a paused process with its clock set forward, as if it had been running for the `ms` of the pause. */
+  resumeAfterSkip(ms: number): void {
+    this.#skippedMs -= ms
+    this.#excusedMs += ms
+    this.machine.simNode.resume()
+    this.#arm()
   }
 
   /** Reports an event to the simulator's trace, listeners, invariants and fault triggers. */
@@ -317,6 +327,12 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #onSimTimer(): void {
     this.#armedAt = Number.POSITIVE_INFINITY
     if (!this.#isBlocked) this.#fireTimers()
+  }
+
+  #onResumed(pausedMs: number): void {
+    const lagMs = pausedMs - this.#excusedMs
+    this.#excusedMs = 0
+    this.#onLag(lagMs)
   }
 
   #onLag(ms: number): void {

@@ -254,6 +254,27 @@ export class VirtualNetwork {
   }
 
   /**
+   * Jumps `ms` milliseconds ahead without running the nodes in between, which makes days as cheap as seconds. Unlike after
+   * a {@link pause}, all their clocks and timeouts count that time. Each timer that became due fires once, when time
+   * next advances, so a probe that was in flight can time out. Your own timers fire on time.
+   *
+   * @throws {RangeError} If `ms` is negative.
+   * @example
+   * net.crash(b)
+   * await net.until(() => a.member('b')?.status === 'failed')
+   * await net.fastForward(25 * 3_600_000)
+   * await net.until(() => a.member('b') === undefined)
+   */
+  async fastForward(ms: number): Promise<void> {
+    atLeast(finite(ms, 'ms'), 0, 'ms')
+    await this.#flush()
+    const hosts = this.#processes.map(({ host }) => host).filter(({ machine }) => machine.simNode.state === 'up')
+    for (const { machine } of hosts) machine.simNode.pause()
+    await this.#runTo(this.now + ms)
+    for (const host of hosts) if (host.isRunning) host.resumeAfterSkip(ms)
+  }
+
+  /**
    * Advances virtual time until a promise settles, and returns its value or rethrows its error. Use it for every call
    * that waits for the network, because a plain `await` does not advance time.
    *

@@ -1,0 +1,89 @@
+import type { Check, CheckSize, Report } from '../verify/check.ts'
+import { reportTotals, seedCheck } from '../verify/seed-check.ts'
+import { replayedSeed } from '../support/seed.ts'
+import { CHECKERS } from './checkers.ts'
+import { FAULT_KINDS, type Fault, HOUR, MINUTE, planOf, SECOND } from './plan.ts'
+import { PLANTED_BUGS } from './planted-bugs.ts'
+import { type Outcome, runPlan } from './run.ts'
+import { shrink } from './shrink.ts'
+
+/** The number of failing seeds to shrink. */
+const MAX_SHRUNK = 2
+/** The limits that some partition must fall between: suspicion, gossip to the dead, retention, intents and reaping. */
+const LIMITS_MS = [0, 4 * SECOND, 30 * SECOND, MINUTE, 5 * MINUTE, 24 * HOUR, Number.POSITIVE_INFINITY]
+
+/** Returns the whole-node check with a number of seeds for its full size. */
+export function wholeNodeCheck(name: string, fullSeeds: number): Check {
+  const create = (size: CheckSize): Check =>
+    seedCheck({
+      name,
+      title:
+        'default nodes keep every documented guarantee under random faults, and each checker catches a planted bug',
+      seeds: { small: 4, full: fullSeeds },
+      isCheap: (seed) => planOf(seed).nodes <= 4 && !planOf(seed).hasReplicas,
+      runSeed: (seed) => runPlan(planOf(seed)),
+      worker: 'test/whole-node/seed-worker.js',
+      async summarize(report, outcomes) {
+        const failed = outcomes.filter(({ failure }) => failure !== undefined)
+        for (const outcome of failed.slice(0, MAX_SHRUNK)) reportShrunk(report, await shrink(outcome))
+        if (replayedSeed() !== undefined) return
+        if (size === 'full') reportCoverage(report, outcomes)
+        await catchPlantedBugs(report)
+      },
+    })
+  return { ...create('small'), run: (size, report, signal) => create(size).run(size, report, signal) }
+}
+
+function reportShrunk(report: Report, { plan, failure }: Outcome): void {
+  const faults = plan.faults.map((fault) => JSON.stringify(fault)).join('\n')
+  report.note(`seed ${plan.seed} also fails with ${plan.nodes} nodes and these faults:\n${faults}\n${failure}`)
+}
+
+/** Fails unless every kind of fault, every range of partition lengths and every kind of gap occurred. */
+function reportCoverage(report: Report, outcomes: readonly Outcome[]): void {
+  const expectSome = (name: string, { length }: readonly unknown[]): void => {
+    report.figure(name, length)
+    report.expect(length > 0, `no run had any ${name}, so this case was not tested`)
+  }
+  const applied = outcomes.flatMap((outcome) => outcome.applied)
+  const ofKind = (kind: Fault['kind']): Fault[] => applied.filter((fault) => fault.kind === kind)
+  for (const kind of FAULT_KINDS) expectSome(kind, ofKind(kind))
+  for (const [i, fromMs] of LIMITS_MS.slice(0, -1).entries()) {
+    const toMs = LIMITS_MS[i + 1] as number
+    const inRange = ofKind('partition').filter(({ durationMs }) => durationMs >= fromMs && durationMs < toMs)
+    expectSome(`partitions of ${fromMs / SECOND} to ${toMs / SECOND} s`, inRange)
+  }
+  expectSome(
+    'day-long faults without fast-forwarding',
+    applied.filter(({ durationMs, isFastForwarded }) => durationMs > 24 * HOUR && !isFastForwarded),
+  )
+  expectSome(
+    'runs with a small MTU',
+    outcomes.filter(({ plan }) => plan.mtu !== undefined),
+  )
+  reportTotals(report, outcomes, {
+    deliveries: 'deliveries',
+    lostGaps: 'lost gaps',
+    unconfirmedGaps: 'unconfirmed gaps',
+    slowGaps: 'slow gaps',
+  })
+  for (const { name, withinMs } of CHECKERS) {
+    if (withinMs === undefined) continue
+    const worstMs = Math.max(...outcomes.map(({ recoveryMs }) => recoveryMs[name] ?? 0))
+    report.figure(`${name}, worst`, worstMs / SECOND, `of ${withinMs / SECOND} virtual s`)
+  }
+}
+
+async function catchPlantedBugs(report: Report): Promise<void> {
+  for (const plan of new Set(PLANTED_BUGS.map((bug) => bug.plan))) {
+    const { failure } = await runPlan(plan)
+    report.expect(failure === undefined, `the run for a planted bug fails without the bug: ${failure}`)
+  }
+  const caught = new Set<string>()
+  for (const bug of PLANTED_BUGS) {
+    const { violations } = await runPlan(bug.plan, bug)
+    if (violations.some(({ checker }) => checker === bug.checker)) caught.add(bug.checker)
+  }
+  for (const { name } of CHECKERS) report.expect(caught.has(name), `the checker "${name}" caught no planted bug`)
+  report.figure('checkers that caught their planted bug', caught.size, `of ${CHECKERS.length}`)
+}

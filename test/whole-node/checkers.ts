@@ -1,0 +1,410 @@
+import { isDeepStrictEqual } from 'node:util'
+import {
+  type Arrival,
+  type Gap,
+  type History,
+  type MemberEvent,
+  type Process,
+  type Published,
+  type Round,
+  seconds,
+  type Subscription,
+} from './history.ts'
+import { ABSENCES, type FaultKind, MINUTE, SECOND } from './plan.ts'
+
+/** Judges one documented guarantee, from the history alone. */
+export interface Checker {
+  readonly name: string
+  /** For a guarantee that holds eventually, the time allowed after the faults have ended. */
+  readonly withinMs?: number
+  violations(history: History): Iterable<string>
+}
+
+/** The limits that the documentation states. They are not imported, so that a changed default is noticed. */
+const RETENTION_MS = 60 * SECOND
+const PROMPT_MS = 3 * SECOND
+const EVENT_BUFFER = 512
+/** A generous reading of "one network delay", and of the "most recent" events that a snapshot can lack after a crash. */
+const MOMENT_MS = SECOND
+
+/** The faults during which every node stays reachable. */
+const HARMLESS: ReadonlySet<FaultKind> = new Set([
+  'graceful leave',
+  'late joiner',
+  'late subscriber',
+  'quiet publishers',
+  'slow subscriber',
+  'cold connections',
+  'clock jump',
+])
+
+/** All checkers. */
+export const CHECKERS: readonly Checker[] = [
+  { name: 'member lists converge', withinMs: 2 * MINUTE, violations: divergentMembers },
+  { name: 'one member event per change', violations: wrongMemberEvents },
+  { name: 'a graceful leave is no failure', violations: failedLeaves },
+  { name: 'user events arrive at most once', violations: (history) => repeats(history, 'userEvents') },
+  { name: 'user events arrive after a heal', withinMs: 5 * MINUTE, violations: missingUserEvents },
+  { name: 'queries run at most once', violations: wrongQueries },
+  { name: 'messages arrive at most once', violations: duplicateMessages },
+  { name: 'publisher order', violations: reorderedMessages },
+  { name: 'causal order', violations: effectsBeforeCauses },
+  { name: 'a message or a gap', withinMs: 2 * MINUTE, violations: silentLosses },
+  { name: 'gap counts are exact', violations: wrongGapCounts },
+  { name: 'every gap has a cause', violations: needlessGaps },
+  { name: 'prompt delivery after an absence', violations: lateMessages },
+  { name: 'no history for a late subscriber', violations: oldMessages },
+  { name: 'stores converge', withinMs: 2 * MINUTE, violations: divergentStores },
+  { name: 'CRDTs converge', withinMs: 2 * MINUTE, violations: divergentCrdts },
+  { name: 'no errors', violations: errors },
+  { name: 'every promise settles', withinMs: 2 * MINUTE, violations: pendingCalls },
+]
+
+// Membership
+
+function isListedLive(status: string): boolean {
+  return status !== 'failed' && status !== 'left'
+}
+
+function* divergentMembers({ live }: History): Iterable<string> {
+  const expected = live.map(
+    ({ name, instance, address, version }) => `${name} ${instance} ${address} v${version} alive`,
+  )
+  for (const { name, view } of live) {
+    const listed = (view?.members ?? [])
+      .filter(({ status }) => isListedLive(status))
+      .map(
+        (member) => `${member.name} ${member.instance} ${member.address} v${member.tags['version']} ${member.status}`,
+      )
+    for (const row of listed) if (!expected.includes(row)) yield `${name} lists "${row}"`
+    for (const row of expected) if (!listed.includes(row)) yield `${name} does not list "${row}"`
+  }
+}
+
+/** The events that can follow each event about a member. A failed member can turn out to have left. */
+const NEXT_EVENTS: Readonly<Record<MemberEvent['type'], readonly MemberEvent['type'][]>> = {
+  join: ['update', 'leave', 'fail'],
+  update: ['update', 'leave', 'fail'],
+  fail: ['join', 'leave', 'reap'],
+  leave: ['join', 'reap'],
+  reap: ['join'],
+}
+
+function* wrongMemberEvents({ processes }: History): Iterable<string> {
+  for (const { name, memberEvents, view, end } of processes) {
+    const latest = new Map<string, MemberEvent>()
+    for (const event of memberEvents) {
+      const previous = latest.get(event.member.name)
+      const problem = problemOf(event, previous)
+      if (problem !== undefined)
+        yield `${name} emitted ${event.type} for ${event.member.name} at ${seconds(event.at)} ${problem}`
+      latest.set(event.member.name, event)
+    }
+    if (end !== undefined || view?.isClosed !== false) continue
+    const byEvents = [...latest.values()].filter(({ type }) => type === 'join' || type === 'update')
+    const byList = view.members.filter((member) => member.name !== name && isListedLive(member.status))
+    const [told, listed] = [byEvents.map(({ member }) => member), byList].map((members) =>
+      members.map((member) => `${member.name} ${member.instance} v${member.tags['version']}`).sort(),
+    )
+    if (!isDeepStrictEqual(told, listed)) yield `${name} lists [${listed}], but its events add up to [${told}]`
+  }
+}
+
+function problemOf({ type, member }: MemberEvent, previous: MemberEvent | undefined): string | undefined {
+  if (!NEXT_EVENTS[previous?.type ?? 'reap'].includes(type)) return `after ${previous?.type ?? 'no event'}`
+  if (previous === undefined || previous.member.instance !== member.instance) return undefined
+  const change = Number(member.tags['version']) - Number(previous.member.tags['version'])
+  if (change < 0) return 'with older tags than before'
+  return type === 'update' && change === 0 ? 'without a change' : undefined
+}
+
+function isHarmless({ faults }: Round): boolean {
+  return faults.every(({ kind }) => HARMLESS.has(kind))
+}
+
+function* failedLeaves(history: History): Iterable<string> {
+  for (const { name, instance, end } of history.processes) {
+    if (end?.how !== 'leave' || !isHarmless(history.roundAt(end.at))) continue
+    for (const observer of history.processes) {
+      const isFailure = ({ type, member, at }: MemberEvent): boolean =>
+        type === 'fail' && member.instance === instance && at >= end.at
+      if (observer.startedAt < end.at && observer.memberEvents.some(isFailure)) {
+        yield `${observer.name} emitted fail for ${name}, which left at ${seconds(end.at)}`
+      }
+    }
+  }
+}
+
+// User events and queries
+
+/** Returns the arrivals that a process's snapshot is sure to reflect. A power cut loses whatever was not synced. */
+function remembered({ predecessor }: Process, kind: 'userEvents' | 'queries'): Arrival[] {
+  if (predecessor?.end === undefined || predecessor.end.how === 'power cut') return []
+  const { how, at: endedAt } = predecessor.end
+  const own = predecessor[kind].filter(({ at }) => how === 'leave' || at < endedAt - MOMENT_MS)
+  return [...remembered(predecessor, kind), ...own]
+}
+
+function* repeats({ processes }: History, kind: 'userEvents' | 'queries'): Iterable<string> {
+  for (const process of processes) {
+    const seen = new Map(remembered(process, kind).map(({ id, at }) => [id, at]))
+    for (const { id, at } of process[kind]) {
+      const first = seen.get(id)
+      if (first !== undefined) yield `${process.name} got number ${id} at ${seconds(first)} and at ${seconds(at)}`
+      seen.set(id, at)
+    }
+  }
+}
+
+/** An event is owed if a live member has it, it is newer than all from before the node's join, and it is still buffered. */
+function* missingUserEvents({ live, userEvents }: History): Iterable<string> {
+  const known = new Set(live.flatMap((process) => process.userEvents.map(({ id }) => id)))
+  const latestBefore = (time: number): number =>
+    Math.max(0, ...userEvents.filter(({ at }) => at <= time).map(({ ltime }) => ltime))
+  const expired = latestBefore(Number.POSITIVE_INFINITY) - EVENT_BUFFER + 1
+  for (const { name, settledAt, userEvents: arrivals } of live) {
+    if (settledAt === undefined) continue
+    const floor = Math.max(expired, latestBefore(settledAt))
+    const got = new Set(arrivals.map(({ id }) => id))
+    for (const [id, { ltime, at }] of userEvents.entries()) {
+      if (known.has(id) && ltime > floor && !got.has(id)) yield `${name} lacks event ${id}, sent at ${seconds(at)}`
+    }
+  }
+}
+
+function* wrongQueries(history: History): Iterable<string> {
+  yield* repeats(history, 'queries')
+  for (const { name, queries } of history.processes) {
+    for (const { id } of queries) {
+      if ((history.queries[id]?.only ?? name) !== name) yield `${name} ran query ${id}, which was for another member`
+    }
+  }
+  for (const [id, { responders }] of history.queries.entries()) {
+    if (new Set(responders).size < responders.length) yield `query ${id} got responses from [${responders}]`
+  }
+}
+
+// Topics and broadcasts
+
+function subscriber({ process, topic }: Subscription): string {
+  return `${process.name} on "${topic}"`
+}
+
+function label({ process, sequence, at }: Published): string {
+  return `message ${sequence} of ${process.name} (published at ${seconds(at)})`
+}
+
+function deliveries({ received }: Subscription): { message: Published; at: number }[] {
+  return received.flatMap(({ message, at }) => (message === undefined ? [] : [{ message, at }]))
+}
+
+function gaps({ received }: Subscription): (Gap & { at: number })[] {
+  return received.flatMap(({ gap, at }) => (gap === undefined ? [] : [{ ...gap, at }]))
+}
+
+function isInRange({ sequence: first, missed = 0 }: Gap, { sequence = 0 }: Published): boolean {
+  return first !== undefined && sequence >= first && sequence < first + missed
+}
+
+/** Returns whether a gap tells the subscriber that it may have missed a message. Slow gaps only give a count. */
+function covers(gap: Gap & { at: number }, message: Published): boolean {
+  if (gap.reason === 'slow' || gap.at < message.at) return false
+  if (gap.from !== undefined && gap.from !== message.process.name) return false
+  return gap.sequence === undefined || isInRange(gap, message)
+}
+
+function* duplicateMessages({ subscriptions }: History): Iterable<string> {
+  for (const subscription of subscriptions) {
+    const seen = new Set<Published>()
+    for (const { message, at } of deliveries(subscription)) {
+      if (seen.has(message)) yield `${subscriber(subscription)} got ${label(message)} again at ${seconds(at)}`
+      seen.add(message)
+    }
+  }
+}
+
+function* reorderedMessages({ subscriptions }: History): Iterable<string> {
+  for (const subscription of subscriptions.filter(({ order }) => order !== 'none')) {
+    const latest = new Map<Process, Published>()
+    for (const { message } of deliveries(subscription)) {
+      const previous = latest.get(message.process)
+      if (previous !== undefined && previous.id > message.id) {
+        yield `${subscriber(subscription)} got ${label(message)} after ${label(previous)}`
+      }
+      latest.set(message.process, message)
+    }
+  }
+}
+
+/** A cause may come late only if a gap had announced that it might be missing. */
+function* effectsBeforeCauses({ subscriptions }: History): Iterable<string> {
+  const causal = subscriptions.filter(({ order }) => order === 'causal')
+  const sources = new Map(causal.map(({ process, received }) => [process, received]))
+  for (const subscription of causal) {
+    const delivered = deliveries(subscription)
+    const positions = new Map(delivered.map(({ message }, position) => [message, position]))
+    const reported = gaps(subscription)
+    /** How much of what each publisher had received is known to precede its later messages here. */
+    const checked = new Map<Process, number>()
+    for (const [position, { message, at }] of delivered.entries()) {
+      const causes = sources.get(message.process)?.slice(checked.get(message.process) ?? 0, message.seen) ?? []
+      checked.set(message.process, message.seen)
+      for (const { message: cause } of causes) {
+        if (cause === undefined || (positions.get(cause) ?? -1) < position) continue
+        if (reported.some((gap) => gap.at <= at && covers(gap, cause))) continue
+        yield `${subscriber(subscription)} got ${label(message)} at ${seconds(at)}, before its cause, ${label(cause)}`
+      }
+    }
+  }
+}
+
+/** Returns the messages that were published after a subscription began, and that it has not got. */
+function undelivered({ published }: History, subscription: Subscription): Published[] {
+  const got = new Set(subscription.received.map(({ message }) => message))
+  return published.filter(
+    (message) => message.topic === subscription.topic && message.id >= subscription.firstId && !got.has(message),
+  )
+}
+
+function slowCount(subscription: Subscription): number {
+  return gaps(subscription).reduce((sum, { reason, missed = 0 }) => sum + (reason === 'slow' ? missed : 0), 0)
+}
+
+/** The documented exception is a publisher that is gone before any surviving member has heard from it on the topic. */
+function* silentLosses(history: History): Iterable<string> {
+  const live = history.subscriptions.filter(({ process }) => process.end === undefined)
+  const isKnown = ({ process, topic }: Published): boolean =>
+    process.end === undefined ||
+    live.some((other) => other.topic === topic && other.received.some(({ message }) => message?.process === process))
+  for (const subscription of live) {
+    const reported = gaps(subscription)
+    const lost = undelivered(history, subscription).filter(
+      (message) =>
+        message.resolvedAt !== undefined && !reported.some((gap) => covers(gap, message)) && isKnown(message),
+    )
+    if (lost.length <= slowCount(subscription)) continue
+    yield `${subscriber(subscription)} has no gap for ${lost.length} missing, such as ${label(lost[0] as Published)}`
+  }
+}
+
+function* wrongGapCounts(history: History): Iterable<string> {
+  for (const subscription of history.subscriptions) {
+    const reported = gaps(subscription)
+    if (reported.length === 0) continue
+    const got = new Set(subscription.received.map(({ message }) => message))
+    const missing = new Set(history.published.filter((m) => m.topic === subscription.topic && !got.has(m)))
+    for (const gap of reported.filter(({ sequence }) => sequence !== undefined)) {
+      // A gap names its publisher, so it can be about any process that had the name.
+      const ranges = history.processes
+        .filter(({ name }) => name === gap.from)
+        .map((process) => [...missing].filter((m) => m.process === process && m.at <= gap.at && isInRange(gap, m)))
+      const range = ranges.findLast(({ length }) => length > 0 && length === gap.missed)
+      if (range === undefined) yield `${subscriber(subscription)} did not miss exactly ${JSON.stringify(gap)}`
+      for (const message of range ?? []) missing.delete(message)
+    }
+    const dropped = slowCount(subscription)
+    if (dropped > missing.size) yield `${subscriber(subscription)} missed ${missing.size}, not ${dropped}`
+  }
+}
+
+function* needlessGaps(history: History): Iterable<string> {
+  for (const subscription of history.subscriptions) {
+    for (const gap of gaps(subscription)) {
+      if (!hasCause(history, subscription, gap)) yield `${subscriber(subscription)} got ${JSON.stringify(gap)}`
+    }
+  }
+}
+
+/** Only an overflow, a publisher's unclean end, or an absence that outlasts the retention can cause a gap. */
+function hasCause(history: History, { topic, overflow }: Subscription, gap: Gap & { at: number }): boolean {
+  if (gap.reason === 'slow') return overflow === 'drop'
+  if (gap.reason !== 'lost' && gap.reason !== 'unconfirmed') return false
+  const hadLongFault = history.rounds.some((round) => {
+    const { startedAt, healedAt = gap.at } = round
+    const endedAt = Math.min(healedAt + PROMPT_MS, gap.at)
+    return !isHarmless(round) && endedAt - startedAt >= RETENTION_MS && gap.at - healedAt < 2 * RETENTION_MS
+  })
+  return history.published.some((message) => {
+    const { end } = message.process
+    if (message.topic !== topic || !covers(gap, message)) return false
+    if (end !== undefined && end.at <= gap.at && (end.how !== 'leave' || !isHarmless(history.roundAt(end.at))))
+      return true
+    return hadLongFault && gap.at - message.at >= RETENTION_MS - MOMENT_MS
+  })
+}
+
+/** Applies to rounds in which nodes were only unreachable. Earlier messages must be delivered or covered by a gap. */
+function* lateMessages(history: History): Iterable<string> {
+  const { faults, startedAt, healedAt = 0, neededOperator } = history.rounds.at(-1) as Round
+  const isAbsence = (kind: FaultKind): boolean => ABSENCES.some((absence) => absence === kind)
+  if (neededOperator || !faults.every(({ kind }) => isAbsence(kind) || kind === 'quiet publishers')) return
+  for (const subscription of history.subscriptions) {
+    if (subscription.process.end !== undefined || subscription.overflow !== undefined) continue
+    const arrivals = new Map(deliveries(subscription).map(({ message, at }) => [message, at]))
+    const reported = gaps(subscription)
+    for (const message of history.published.slice(subscription.firstId)) {
+      if (message.topic !== subscription.topic || message.at < startedAt) continue
+      const dueAt = Math.max(message.at, healedAt) + PROMPT_MS
+      const arrivedAt = arrivals.get(message) ?? Number.POSITIVE_INFINITY
+      if (arrivedAt <= dueAt) continue
+      if (message.at < healedAt && reported.some((gap) => gap.at <= dueAt && covers(gap, message))) continue
+      yield `${subscriber(subscription)} got ${label(message)} ${seconds(arrivedAt - healedAt)} after the heal`
+    }
+  }
+}
+
+function* oldMessages({ subscriptions }: History): Iterable<string> {
+  for (const subscription of subscriptions) {
+    for (const { message } of deliveries(subscription)) {
+      if ((message.resolvedAt ?? subscription.at) >= subscription.at - MOMENT_MS) continue
+      yield `${subscriber(subscription)} subscribed at ${seconds(subscription.at)}, and got ${label(message)}`
+    }
+  }
+}
+
+// Stores and CRDTs
+
+function* divergentStores({ live, writes }: History): Iterable<string> {
+  const [first] = live
+  for (const { name, view } of live) {
+    const [own = {}, other = {}] = [view?.replicas?.store, first?.view?.replicas?.store]
+    for (const key of new Set([...Object.keys(own), ...Object.keys(other)])) {
+      const value = own[key]
+      if (value !== other[key]) yield `${key} is ${value} on ${name}, and ${other[key]} on ${first?.name}`
+      if (value !== undefined && writes.get(key)?.has(value) !== true) yield `nobody wrote ${value} to ${key}`
+    }
+  }
+}
+
+/** The updates of a process that has ended may be lost, but not those of a live one. */
+function* divergentCrdts({ live, processes }: History): Iterable<string> {
+  const [first] = live
+  const certain = live.flatMap(({ added }) => added)
+  const possible = new Set(processes.flatMap(({ added }) => added))
+  for (const { name, view } of live) {
+    if (view?.replicas === undefined) continue
+    const { counter, set } = view.replicas
+    const other = first?.view?.replicas
+    if (counter !== other?.counter)
+      yield `the counter is ${counter} on ${name}, and ${other?.counter} on ${first?.name}`
+    if (counter < certain.length || counter > possible.size) {
+      yield `the counter is ${counter} on ${name}, not from ${certain.length} to ${possible.size}`
+    }
+    if (!isDeepStrictEqual(set, other?.set)) yield `the sets of ${name} and ${first?.name} differ`
+    for (const item of certain) if (!set.includes(item)) yield `the set of ${name} lacks ${item}`
+    for (const item of set) if (!possible.has(item)) yield `nobody added ${item} to the set of ${name}`
+  }
+}
+
+// The node as a whole
+
+function* errors(history: History): Iterable<string> {
+  for (const { process, text } of history.errors) yield `${process.name}: ${text}`
+  for (const { name, view } of history.live) if (view?.isClosed === true) yield `${name} closed by itself`
+}
+
+function* pendingCalls({ calls }: History): Iterable<string> {
+  for (const { process, name, at, isSettled } of calls) {
+    if (!isSettled) yield `${name}, called on ${process.name} at ${seconds(at)}, is still pending`
+  }
+}

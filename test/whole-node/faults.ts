@@ -1,0 +1,169 @@
+import { randomInt, sampleItems } from '../../packages/hearsay/src/base/rng.ts'
+import { type Application, JOBS, TOPICS } from './application.ts'
+import type { Cluster } from './cluster.ts'
+import { BROADCASTS } from './history.ts'
+import { type FaultKind, HOUR, MINUTE, pick, SECOND } from './plan.ts'
+
+/** What a fault works with. */
+export interface FaultContext {
+  readonly cluster: Cluster
+  readonly random: () => number
+  /** Waits for the duration of the fault. */
+  readonly wait: () => Promise<void>
+  /** Stops the workload until the returned function is called, or the round ends. */
+  readonly silence: () => () => void
+}
+
+/** Applies a fault and undoes it. Resolves to false if there was no node to apply it to. */
+type Injector = (context: FaultContext) => Promise<boolean>
+
+const ENDINGS = ['crash', 'power cut', 'leave'] as const
+/** Longer than connections stay open while idle. */
+const IDLE_MS = 75 * SECOND
+const BURST = 40
+
+/** How each kind of fault is applied. */
+export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
+  partition: (context) => split(context, 'partition'),
+  'one-way partition': (context) => split(context, 'partitionOneWay'),
+
+  pause: ({ cluster, random, wait }) =>
+    cluster.withVictims(pick([1, 1, 2], random), random, async (victims) => {
+      for (const victim of victims) setPaused(cluster, victim, true)
+      await wait()
+      for (const victim of victims) setPaused(cluster, victim, false)
+    }),
+
+  async 'packet loss'({ cluster, random, wait }) {
+    const undo = cluster.net.addLoss(pick([0.05, 0.2, 0.4], random))
+    await wait()
+    undo()
+    return true
+  },
+
+  crash: (context) => restart(context, 'crash'),
+  'power cut': (context) => restart(context, 'power cut'),
+  'graceful leave': (context) => restart(context, 'leave'),
+  'name reuse': (context) => replace(context, 'name'),
+  'address reuse': (context) => replace(context, 'address'),
+
+  async 'rolling replacement'({ cluster, random }) {
+    const keep = pick(['name', 'address', 'nothing'] as const, random)
+    const stepMs = pick([0, SECOND, 4 * SECOND], random)
+    const old = cluster.running
+    const batchSize = Math.ceil(old.length / 6)
+    let isComplete = true
+    while (old.length > 0) {
+      const batch = old.splice(0, batchSize).filter((application) => cluster.running.includes(application))
+      const replaced = await cluster.reserving(batch, async () => {
+        await Promise.all(batch.map((victim) => cluster.stop(victim, 'leave')))
+        for (const victim of batch) await cluster.replace(victim, keep, random)
+      })
+      isComplete &&= replaced
+      await cluster.net.sleep(stepMs)
+    }
+    return isComplete
+  },
+
+  'mass scale-down'({ cluster, random }) {
+    const how = pick(ENDINGS, random)
+    return cluster.withVictims(cluster.live.length - pick([2, 3], random), random, (victims) =>
+      Promise.all(victims.map((victim) => cluster.stop(victim, how))),
+    )
+  },
+
+  /** The newcomer publishes at once, before any other node has heard of it. */
+  async 'late joiner'({ cluster, random }) {
+    const newcomer = await cluster.add(random)
+    for (const topic of [...TOPICS, BROADCASTS]) void newcomer.publish(topic)
+    return true
+  },
+
+  async 'late subscriber'({ cluster, wait }) {
+    await wait()
+    const before = cluster.history.subscriptions.length
+    for (const application of cluster.running) for (const topic of TOPICS) application.subscribe(topic)
+    return cluster.history.subscriptions.length > before
+  },
+
+  /** No later message reveals that the last ones were missed. */
+  async 'quiet publishers'({ cluster, random, silence }) {
+    for (const publisher of sampleItems(cluster.running, 3, random)) {
+      for (const topic of [...TOPICS, BROADCASTS]) void publisher.publish(topic)
+    }
+    silence()
+    return true
+  },
+
+  async 'slow subscriber'({ cluster, random }) {
+    if (cluster.running.length === 0) return false
+    pick(cluster.running, random).subscribeSlowly(pick(['drop', 'block'] as const, random))
+    const publisher = pick(cluster.running, random)
+    for (let i = 0; i < BURST && cluster.running.includes(publisher); i++) await publisher.publish(JOBS)
+    return true
+  },
+
+  /** A burst follows a silence in which idle connections close, or a reset of the publisher's connections. */
+  async 'cold connections'({ cluster, random, silence }) {
+    const resume = silence()
+    const isReset = randomInt(random, 2) === 0
+    if (!isReset) await cluster.net.sleep(IDLE_MS)
+    resume()
+    if (cluster.running.length === 0) return false
+    const publisher = pick(cluster.running, random)
+    if (isReset) cluster.net.resetConnections(publisher.node)
+    const topic = pick(TOPICS, random)
+    for (let i = 0; i < BURST; i++) void publisher.publish(topic, 8000)
+    return true
+  },
+
+  'clock jump': ({ cluster, random, wait }) =>
+    cluster.withVictims(1, random, async (victims) => {
+      const victim = victims[0] as Application
+      const ms = pick([-1, 1], random) * pick([20 * SECOND, 5 * MINUTE, 26 * HOUR], random)
+      cluster.net.jumpClock(victim.node, ms)
+      victim.isClockAhead = ms > MINUTE
+      await wait()
+      cluster.net.jumpClock(victim.node, -ms)
+      victim.isClockAhead = false
+    }),
+}
+
+/** A node that starts on a new machine meanwhile can reach both sides. */
+async function split({ cluster, random, wait }: FaultContext, how: 'partition' | 'partitionOneWay'): Promise<boolean> {
+  const nodes = cluster.live.map(({ node }) => node)
+  if (nodes.length < 2) return false
+  const side = sampleItems(nodes, pick([1, nodes.length - 1, nodes.length >> 1], random), random)
+  const rest = nodes.filter((node) => !side.includes(node))
+  const heal = cluster.net[how](side, rest)
+  await wait()
+  heal()
+  return true
+}
+
+function setPaused({ net }: Cluster, application: Application, isPaused: boolean): void {
+  application.isPaused = isPaused
+  if (isPaused) net.pause(application.node)
+  else net.resume(application.node)
+}
+
+/** Ends a node just after it has published, and usually starts it again. */
+function restart({ cluster, random, wait }: FaultContext, how: (typeof ENDINGS)[number]): Promise<boolean> {
+  return cluster.withVictims(1, random, async (victims) => {
+    const victim = victims[0] as Application
+    await Promise.race([victim.publish(pick([...TOPICS, BROADCASTS], random)), cluster.net.sleep(1)])
+    await cluster.stop(victim, how)
+    if (cluster.live.length > 2 && randomInt(random, 4) === 0) return
+    await wait()
+    await cluster.restart(victim, random)
+  })
+}
+
+function replace({ cluster, random, wait }: FaultContext, keep: 'name' | 'address'): Promise<boolean> {
+  return cluster.withVictims(1, random, async (victims) => {
+    const victim = victims[0] as Application
+    await cluster.stop(victim, pick(ENDINGS, random))
+    if (randomInt(random, 2) === 0) await wait()
+    await cluster.replace(victim, keep, random)
+  })
+}

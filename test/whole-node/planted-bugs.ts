@@ -1,0 +1,151 @@
+import type { EventEmitter } from 'node:events'
+import type { HearsayNode, TopicMessage } from '../../packages/hearsay/src/index.ts'
+import type { VirtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import type { Sabotage } from './cluster.ts'
+import type { Gap } from './history.ts'
+import { type FaultKind, type Plan, SECOND } from './plan.ts'
+
+/** A bug that one checker must catch, in a run that passes without the bug. */
+export interface PlantedBug extends Sabotage {
+  readonly checker: string
+  readonly plan: Plan
+}
+
+function planWith(kind: FaultKind, seconds: number, hasReplicas = false): Plan {
+  const fault = { kind, round: 0, afterMs: SECOND, durationMs: seconds * SECOND, isFastForwarded: false, seed: 1 }
+  return { seed: 1, nodes: 3, latencyMs: 1, mtu: undefined, isEncrypted: false, hasReplicas, faults: [fault] }
+}
+
+const SHORT_PARTITION = planWith('partition', 40)
+const LONG_PARTITION = planWith('partition', 100)
+const RESTART = planWith('graceful leave', 5)
+const LATE_SUBSCRIBER = planWith('late subscriber', 10)
+const REPLICAS = planWith('partition', 10, true)
+
+type Listener<T> = (value: T) => void
+type Wrapper<T> = (listener: Listener<T>) => Listener<T>
+
+/** Wraps each listener that is added for an event from now on. */
+function intercept<T>(target: object, type: string, wrap: Wrapper<T>): void {
+  const emitter = target as EventEmitter
+  const on = emitter.on.bind(emitter)
+  emitter.on = (added: string, listener: Listener<T>) => on(added, added === type ? wrap(listener) : listener)
+}
+
+/** Wraps the listeners of each topic that is opened from now on. */
+function interceptTopics<T>(node: HearsayNode, type: 'message' | 'gap', wrap: Wrapper<T>): void {
+  const open = node.topic.bind(node) as (...args: unknown[]) => object
+  Object.assign(node, {
+    topic(...args: unknown[]) {
+      const topic = open(...args)
+      intercept(topic, type, wrap)
+      return topic
+    },
+  })
+}
+
+/** Passes on every fifth value twice. */
+function stutter<T>(listener: Listener<T>): Listener<T> {
+  let count = 0
+  return (value) => {
+    if (count++ % 5 === 0) listener(value)
+    listener(value)
+  }
+}
+
+/** Delays the messages that match. */
+function delay(net: VirtualNetwork, ms: number, matches: (message: TopicMessage) => boolean): Wrapper<TopicMessage> {
+  return (listener) => (message) => (matches(message) ? net.setTimeout(() => listener(message), ms) : listener(message))
+}
+
+/** Gives each node its own store or CRDT, which no other node opens. */
+function isolate(node: HearsayNode, method: 'store' | 'crdt'): void {
+  const open = node[method].bind(node) as (name: string, ...rest: unknown[]) => unknown
+  Object.assign(node, { [method]: (name: string, ...rest: unknown[]) => open(`${name}-${node.name}`, ...rest) })
+}
+
+/** One bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
+export const PLANTED_BUGS: readonly PlantedBug[] = [
+  { checker: 'member lists converge', plan: SHORT_PARTITION, options: { swim: { refute: false } } },
+  { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
+  {
+    checker: 'a graceful leave is no failure',
+    plan: planWith('graceful leave', 30),
+    tamper: (node) => Object.assign(node, { leave: () => node.close() }),
+  },
+  {
+    checker: 'user events arrive at most once',
+    plan: RESTART,
+    // A restarted node replays old events, but has lost its snapshot.
+    tamper: (node, net) => {
+      if (net.now > 0) void node.join('n1', { replay: true })
+      else {
+        const leave = node.leave.bind(node)
+        Object.assign(node, { leave: () => leave().then(() => net.disk(node).writeFile('snapshot', '')) })
+      }
+    },
+  },
+  { checker: 'user events arrive after a heal', plan: LONG_PARTITION, options: { serf: { eventBuffer: 2 } } },
+  { checker: 'queries run at most once', plan: SHORT_PARTITION, tamper: (node) => intercept(node, 'query', stutter) },
+  {
+    checker: 'messages arrive at most once',
+    plan: RESTART,
+    tamper: (node) => interceptTopics(node, 'message', stutter),
+  },
+  {
+    checker: 'publisher order',
+    plan: SHORT_PARTITION,
+    tamper: (node, net) => {
+      const isOdd = ({ sequence }: TopicMessage): boolean => sequence % 2 === 1
+      interceptTopics(node, 'message', delay(net, 10, isOdd))
+    },
+  },
+  {
+    checker: 'causal order',
+    plan: SHORT_PARTITION,
+    tamper: (node, net) => {
+      const isDistant = ({ from }: TopicMessage): boolean => from === 'n1' && node.name === 'n2'
+      interceptTopics(node, 'message', delay(net, 2 * SECOND, isDistant))
+    },
+  },
+  {
+    checker: 'a message or a gap',
+    plan: LONG_PARTITION,
+    tamper: (node) => interceptTopics(node, 'gap', () => () => {}),
+  },
+  {
+    checker: 'gap counts are exact',
+    plan: LONG_PARTITION,
+    tamper: (node) =>
+      interceptTopics<Gap>(node, 'gap', (listener) => (gap) => listener({ ...gap, missed: (gap.missed ?? 0) + 1 })),
+  },
+  { checker: 'every gap has a cause', plan: SHORT_PARTITION, options: { broadcasts: { retentionMs: 10 * SECOND } } },
+  {
+    checker: 'prompt delivery after an absence',
+    plan: SHORT_PARTITION,
+    tamper: (node, net) => {
+      const isRemote = ({ from }: TopicMessage): boolean => from !== node.name
+      interceptTopics(node, 'message', delay(net, 4 * SECOND, isRemote))
+    },
+  },
+  {
+    checker: 'no history for a late subscriber',
+    plan: LATE_SUBSCRIBER,
+    tamper: (node) => {
+      const backlog: TopicMessage[] = []
+      for (const name of ['sender', 'none']) node.topic(name).on('message', (message) => backlog.push(message))
+      interceptTopics<TopicMessage>(node, 'message', (listener) => {
+        for (const message of backlog) listener(message)
+        return listener
+      })
+    },
+  },
+  { checker: 'stores converge', plan: REPLICAS, tamper: (node) => isolate(node, 'store') },
+  { checker: 'CRDTs converge', plan: REPLICAS, tamper: (node) => isolate(node, 'crdt') },
+  { checker: 'no errors', plan: SHORT_PARTITION, tamper: (node) => node.once('fail', () => void node.close()) },
+  {
+    checker: 'every promise settles',
+    plan: RESTART,
+    tamper: (node) => Object.assign(node, { broadcast: () => new Promise(() => {}) }),
+  },
+]
