@@ -91,6 +91,11 @@ export class Members {
     }
   }
 
+  /** Releases the members' addresses. The nodes of a virtual network share an address book, which outlives them. */
+  close(): void {
+    for (const { peer } of this.#layers.serf.layer.members()) this.#book.unpin(peer)
+  }
+
   #onChange({ type, member: row, previousPeer }: SerfMemberEvent): void {
     if (type === 'reap') this.#release(row.node, row.peer)
     else if (type === 'join' && previousPeer !== row.peer) {

@@ -288,6 +288,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#joiner.close()
     await this.#plugins.stop('close')
     this.#events.endStreams()
+    this.#members.close()
     this.#host.close()
     this.#readiness.resolve()
     this.#resolveLeft()

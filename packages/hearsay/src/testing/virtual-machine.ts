@@ -41,6 +41,8 @@ export class VirtualMachine implements TcpMachine {
   isOn = true
   listening: TcpProcess | undefined
   clockOffsetMs = 0
+  /** The host name that was last assigned to the machine. */
+  name = ''
   disk: MemoryDisk = new MemoryDisk(() => this.wallClock())
 
   constructor(simNode: SimNode, address: PeerId) {
@@ -97,6 +99,13 @@ export class VirtualWorld {
   route(address: PeerId, machine: VirtualMachine): void {
     if (!this.#byAddress.has(address)) this.book.pin(address)
     this.#byAddress.set(address, machine)
+  }
+
+  /** Makes a name resolve to the machine. The machine's previous name no longer does. */
+  setHostName(machine: VirtualMachine, name: string): void {
+    if (this.hostNames.get(machine.name) === machine) this.hostNames.delete(machine.name)
+    machine.name = name
+    this.hostNames.set(name, machine)
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` if the text is not a numeric address. */

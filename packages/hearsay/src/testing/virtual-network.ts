@@ -135,7 +135,8 @@ export class VirtualNetwork {
     const maxPacketBytes = mtu === undefined ? Number.POSITIVE_INFINITY : integer(mtu, HEADER_BYTES, 'mtu')
     this.#world = new VirtualWorld(tcp, maxPacketBytes - HEADER_BYTES)
     this.#sim.onCrash(({ index }) => {
-      const { host, node } = this.#processes[index] as Process
+      const { host, node, options } = this.#processes[index] as Process
+      this.#processes[index] = { host, options, node: undefined } // releases the node
       host.onExit()
       node?.close().catch(() => {}) // only ends the node's promises and streams: its network and disk are gone
     })
@@ -667,7 +668,7 @@ export class VirtualNetwork {
     const { host } = process
     const { hostNames } = this.#world
     const holder = this.nodeAt(hostNames.get(settings.name)?.simNode.index ?? -1)
-    if (holder?.name !== settings.name) hostNames.set(settings.name, host.machine)
+    if (holder?.name !== settings.name) this.#world.setHostName(host.machine, settings.name)
     const node = (await startNode(host, { settings, plugins: [...plugins, this.#observer(process)] })) as HearsayNode
     process.node = node
     if (!host.isRunning) await node.close()

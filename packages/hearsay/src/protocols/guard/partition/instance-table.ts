@@ -37,7 +37,7 @@ export class InstanceTable {
   /** Stores a record if it is newer than the known one and the table has room. */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     const known = this.#entries.get(record.instanceId)
-    if (known === undefined) this.#add(record, now - ageMs)
+    if (known === undefined) this.#add(record, now - ageMs, now)
     else if (record.beat > known.record.beat) {
       known.record = record
       known.writtenAt = Math.max(known.writtenAt, now - ageMs)
@@ -106,8 +106,8 @@ export class InstanceTable {
     return returned
   }
 
-  #add(record: InstanceRecord, writtenAt: number): void {
-    if (this.#entries.size >= this.#limits.maxMembers) return
+  #add(record: InstanceRecord, writtenAt: number, now: number): void {
+    if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now))) return
     this.#entries.set(record.instanceId, {
       record,
       writtenAt,
@@ -116,7 +116,13 @@ export class InstanceTable {
     })
   }
 
-  #isFresh({ writtenAt }: Entry, now: number): boolean {
+  /** Makes room by forgetting an instance that has ended, or else one that is missing. Returns whether there was one. */
+  #evict(now: number): boolean {
+    const instanceId = [...this.#entries.keys()].find((id) => this.hasEnded(id)) ?? this.missing(now)[0]?.instanceId
+    return instanceId !== undefined && this.#entries.delete(instanceId)
+  }
+
+  #isFresh({ writtenAt }: Pick<Entry, 'writtenAt'>, now: number): boolean {
     return now - writtenAt < this.#limits.missingAfterMs
   }
 

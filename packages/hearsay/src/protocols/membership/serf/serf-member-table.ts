@@ -69,6 +69,17 @@ export class SerfMemberTable {
     return names
   }
 
+  /** Returns the failed members and the left members that exceed {@link MAX_GONE}: those that have been gone longest. */
+  excessGone(): SerfMemberEntry[] {
+    if (this.#entries.size <= MAX_GONE) return []
+    return (['failed', 'left'] as const).flatMap((status) =>
+      [...this.#entries.values()]
+        .filter((entry) => entry.status === status)
+        .sort((a, b) => a.goneAt - b.goneAt)
+        .slice(0, -MAX_GONE),
+    )
+  }
+
   /** Buffers an intent for an unknown member. Returns whether it was stored. */
   rememberIntent(node: string, leaving: boolean, ltime: number, now: number): boolean {
     const known = this.#intents.get(node)
@@ -100,3 +111,9 @@ export function snapshot(entry: SerfMemberEntry): SerfMember {
 
 /** Bounds memory against a flood of invented names. */
 const MAX_INTENTS = 4096
+
+/**
+ * The number of failed members that are kept, and separately the number of left members. Serf limits only their age,
+ * so a cluster of short-lived members would list a whole day of them, and send their names in every push-pull.
+ */
+const MAX_GONE = 1000

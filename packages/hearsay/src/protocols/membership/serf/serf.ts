@@ -431,16 +431,19 @@ export class Serf implements Layer<SerfMessage> {
       if (entry.status === 'alive') continue
       const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
-      if (isGone && now - entry.goneAt > retentionMs) {
-        this.#reconnector.retain(entry.node)
-        this.#forget(entry)
-      }
+      if (isGone && now - entry.goneAt > retentionMs) this.#expire(entry)
       if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
     }
+    for (const entry of this.#members.excessGone()) this.#expire(entry)
     this.#reconnector.prune()
     this.#pruned.expire(now - Math.max(this.#options.reconnectTimeoutMs, this.#options.tombstoneTimeoutMs))
     this.#members.expireIntents(now - this.#options.recentIntentMs)
     this.#env.setTimer(this.#options.reapIntervalMs, TIMER.reap, 0)
+  }
+
+  #expire(entry: SerfMemberEntry): void {
+    this.#reconnector.retain(entry.node)
+    this.#forget(entry)
   }
 
   #leaveMembership(): void {

@@ -1,0 +1,130 @@
+import { setImmediate } from 'node:timers/promises'
+import type { HearsayNode, Member } from '../../packages/hearsay/src/index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import { heapInUse } from '../support/heap.ts'
+import { respondToParent } from '../support/run-in-child.ts'
+import { announcer } from './announcer.ts'
+
+/** The size of a run. */
+export interface ChurnPlan {
+  readonly names: number
+  /** One in this many names is a whole node. The others are announced. */
+  readonly realEvery: number
+  /** The number of names after which every table should have reached its bound. */
+  readonly warmUpNames: number
+}
+
+/** The measurements of a run. Heap sizes are in bytes, after garbage collection. */
+export interface ChurnResult {
+  readonly virtualMs: number
+  readonly realNodes: number
+  /** The number of names that a long-lived node saw joining, leaving and failing. */
+  readonly seen: Readonly<Record<'join' | 'leave' | 'fail', number>>
+  /** The messages of short-lived nodes that a long-lived subscriber received. */
+  readonly messages: number
+  readonly warmHeap: number
+  readonly finalHeap: number
+  /** The final heap, before the planted leak was released. */
+  readonly leakyHeap: number
+  /** The largest member list of a long-lived node at the end. */
+  readonly listed: number
+  /** Whether all long-lived nodes and a last newcomer list exactly each other as alive, and have a majority. */
+  readonly isHealthy: boolean
+}
+
+const NAMES_PER_SECOND = 50
+const TOPIC = 'jobs'
+const PARTITION = { expected: 2 }
+/** One in this many whole nodes gets a new machine, which the virtual network keeps so that it can be restarted. */
+const NEW_MACHINE_EVERY = 10
+
+async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<ChurnResult> {
+  const net = virtualNetwork({ seed: 1 })
+  const plain = await net.createNode({ name: 'plain' })
+  const join = plain.address
+  const equipped = await net.createNode({ name: 'equipped', join, partition: PARTITION, snapshot: 'snapshot' })
+  const source = await net.createNode({ name: 'source', join, partition: PARTITION, plugins: [announcer(['plain', 'equipped', 'source'])] })
+  const longLived = [plain, equipped, source]
+  const seen = { join: 0, leave: 0, fail: 0 }
+  let messages = 0
+  for (const type of ['join', 'leave', 'fail'] as const) plain.on(type, () => seen[type]++)
+  plain.topic(TOPIC).on('message', () => messages++)
+  equipped.topic(TOPIC).on('message', () => {})
+  await net.advance(15_000)
+
+  const jobs = new Jobs(net, join)
+  const leaked: Member[] = []
+  let warmHeap = 0
+  for (let i = 1; i <= plan.names; i++) {
+    if (i % plan.realEvery === 0) await jobs.start(`job-${i}`)
+    else source.announce(`announced-${i}`, i)
+    if (i % 10 === 0) await net.advance(10_000 / NAMES_PER_SECOND)
+    if (i % 10_000 === 0) progress(`${i} names, ${(heapInUse() / 2 ** 20).toFixed(1)} MiB`)
+    if (i !== plan.warmUpNames) continue
+    warmHeap = await settledHeap(net)
+    plain.on('join', (member) => leaked.push(member))
+  }
+  const leakyHeap = await settledHeap(net)
+  leaked.length = 0
+  const finalHeap = await collectedHeap()
+  const listed = Math.max(...longLived.map((node) => node.members().length))
+
+  const newcomer = await net.createNode({ name: 'newcomer', join, partition: PARTITION })
+  await net.advance(30_000)
+  const isHealthy = [...longLived, newcomer].every(
+    (node) =>
+      node.members().filter(({ status }) => status === 'alive').length === longLived.length + 1 &&
+      (node.partition === undefined || (node.partition.view.quorumStatus === 'majority' && node.partition.view.members === 3)),
+  )
+  return { virtualMs: net.now, realNodes: jobs.started, seen, messages, warmHeap, finalHeap, leakyHeap, listed, isHealthy }
+}
+
+/** Whole nodes that join, subscribe, publish one message, and then leave or crash. */
+class Jobs {
+  started = 0
+  readonly #net: VirtualNetwork
+  readonly #join: string
+  /** Recently stopped nodes, whose addresses are reused. */
+  readonly #stopped: HearsayNode[] = []
+
+  constructor(net: VirtualNetwork, join: string) {
+    this.#net = net
+    this.#join = join
+  }
+
+  async start(name: string): Promise<void> {
+    const net = this.#net
+    const number = this.started++
+    const crashes = number % 3 === 0
+    const options = { name, join: this.#join, ...(!crashes && { partition: PARTITION }) }
+    const previous = this.#stopped.shift()
+    const node =
+      previous === undefined || number % NEW_MACHINE_EVERY === 0
+        ? await net.createNode(options)
+        : await net.replace(previous, { partition: undefined as never, ...options, keepAddress: true })
+    void (async () => {
+      await node.ready
+      const topic = node.topic(TOPIC).on('message', () => {})
+      await net.sleep(500)
+      await topic.publish(name)
+      await net.sleep(500)
+      if (crashes) net.crash(node)
+      else await node.leave()
+      this.#stopped.push(node)
+    })()
+  }
+}
+
+/** Measures the heap once the last short-lived members have gone. That takes minutes; reaping takes a day. */
+async function settledHeap(net: VirtualNetwork): Promise<number> {
+  await net.advance(180_000)
+  return collectedHeap()
+}
+
+async function collectedHeap(): Promise<number> {
+  heapInUse()
+  await setImmediate() // array buffers are released asynchronously
+  return heapInUse()
+}
+
+await respondToParent(run)
