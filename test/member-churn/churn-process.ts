@@ -8,8 +8,8 @@ import { announcer } from './announcer.ts'
 /** The size of a run. */
 export interface ChurnPlan {
   readonly names: number
-  /** One in this many names is a whole node. The others are announced. */
-  readonly realEvery: number
+  /** The number of whole nodes in each wave of 2,000 names. The others are announced. */
+  readonly realPerWave: number
   /** The number of names after which every table should have reached its bound. */
   readonly warmUpNames: number
 }
@@ -26,13 +26,18 @@ export interface ChurnResult {
   readonly finalHeap: number
   /** The final heap, before the planted leak was released. */
   readonly leakyHeap: number
+  /** The longest gossip queue of a long-lived node during the churn. It has drained by the time the heap is measured. */
+  readonly maxQueued: number
   /** The largest member list of a long-lived node at the end. */
   readonly listed: number
   /** Whether all long-lived nodes and a last newcomer list exactly each other as alive, and have a majority. */
   readonly isHealthy: boolean
 }
 
-const NAMES_PER_SECOND = 50
+const WAVE_NAMES = 2000
+const ANNOUNCED_PER_SECOND = 400
+/** Lets SWIM forget the announced members, which would otherwise make every join slow to simulate. */
+const WAVE_PAUSE_MS = 35_000
 const TOPIC = 'jobs'
 const PARTITION = { expected: 2 }
 /** One in this many whole nodes gets a new machine, which the virtual network keeps so that it can be restarted. */
@@ -43,7 +48,12 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
   const plain = await net.createNode({ name: 'plain' })
   const join = plain.address
   const equipped = await net.createNode({ name: 'equipped', join, partition: PARTITION, snapshot: 'snapshot' })
-  const source = await net.createNode({ name: 'source', join, partition: PARTITION, plugins: [announcer(['plain', 'equipped', 'source'])] })
+  const source = await net.createNode({
+    name: 'source',
+    join,
+    partition: PARTITION,
+    plugins: [announcer(['plain', 'equipped', 'source'])],
+  })
   const longLived = [plain, equipped, source]
   const seen = { join: 0, leave: 0, fail: 0 }
   let messages = 0
@@ -55,12 +65,20 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
   const jobs = new Jobs(net, join)
   const leaked: Member[] = []
   let warmHeap = 0
-  for (let i = 1; i <= plan.names; i++) {
-    if (i % plan.realEvery === 0) await jobs.start(`job-${i}`)
-    else source.announce(`announced-${i}`, i)
-    if (i % 10 === 0) await net.advance(10_000 / NAMES_PER_SECOND)
-    if (i % 10_000 === 0) progress(`${i} names, ${(heapInUse() / 2 ** 20).toFixed(1)} MiB`)
-    if (i !== plan.warmUpNames) continue
+  let maxQueued = 0
+  for (let names = 0; names < plan.names; ) {
+    for (let i = plan.realPerWave; i < WAVE_NAMES; i++) {
+      source.announce(`announced-${++names}`, names)
+      if (i % 10 === 0) await net.advance(10_000 / ANNOUNCED_PER_SECOND)
+    }
+    maxQueued = Math.max(maxQueued, ...longLived.map((node) => node.stats().queuedBroadcasts))
+    await net.advance(WAVE_PAUSE_MS)
+    for (let i = 0; i < plan.realPerWave; i++) {
+      await jobs.start(`job-${++names}`)
+      await net.advance(500)
+    }
+    if (names % 10_000 === 0) progress(`${names} names, ${(heapInUse() / 2 ** 20).toFixed(1)} MiB`)
+    if (names !== plan.warmUpNames) continue
     warmHeap = await settledHeap(net)
     plain.on('join', (member) => leaked.push(member))
   }
@@ -74,9 +92,21 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
   const isHealthy = [...longLived, newcomer].every(
     (node) =>
       node.members().filter(({ status }) => status === 'alive').length === longLived.length + 1 &&
-      (node.partition === undefined || (node.partition.view.quorumStatus === 'majority' && node.partition.view.members === 3)),
+      (node.partition === undefined ||
+        (node.partition.view.quorumStatus === 'majority' && node.partition.view.members === 3)),
   )
-  return { virtualMs: net.now, realNodes: jobs.started, seen, messages, warmHeap, finalHeap, leakyHeap, listed, isHealthy }
+  return {
+    virtualMs: net.now,
+    realNodes: jobs.started,
+    seen,
+    messages,
+    warmHeap,
+    finalHeap,
+    leakyHeap,
+    maxQueued,
+    listed,
+    isHealthy,
+  }
 }
 
 /** Whole nodes that join, subscribe, publish one message, and then leave or crash. */
@@ -96,12 +126,12 @@ class Jobs {
     const net = this.#net
     const number = this.started++
     const crashes = number % 3 === 0
-    const options = { name, join: this.#join, ...(!crashes && { partition: PARTITION }) }
+    const options = { name, join: this.#join, partition: PARTITION }
     const previous = this.#stopped.shift()
     const node =
       previous === undefined || number % NEW_MACHINE_EVERY === 0
         ? await net.createNode(options)
-        : await net.replace(previous, { partition: undefined as never, ...options, keepAddress: true })
+        : await net.replace(previous, { ...options, keepAddress: true })
     void (async () => {
       await node.ready
       const topic = node.topic(TOPIC).on('message', () => {})

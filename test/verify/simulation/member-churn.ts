@@ -3,14 +3,15 @@ import { runInChild } from '../../support/run-in-child.ts'
 import type { Check, CheckSize } from '../check.ts'
 
 const PLANS: Readonly<Record<CheckSize, ChurnPlan>> = {
-  small: { names: 11_000, warmUpNames: 7000, realEvery: 500 },
-  full: { names: 100_000, warmUpNames: 50_000, realEvery: 50 },
+  small: { names: 8000, warmUpNames: 4000, realPerWave: 4 },
+  full: { names: 100_000, warmUpNames: 50_000, realPerWave: 40 },
 }
 const MIB = 2 ** 20
 /** Allows for compiled code and the varying capacity of hash tables. */
 const NOISE_BYTES = MIB
 /** Less than one table entry per name on one of the three long-lived nodes. */
 const MAX_BYTES_PER_NAME = 16
+const MAX_QUEUED = 1500
 
 /** Members that come and go must not use up the memory of those that stay, even within the 24 hours before reaping. */
 export const check: Check = {
@@ -36,8 +37,12 @@ export const check: Check = {
     report.expect(seen.join >= plan.names, `only ${seen.join} names joined`)
     report.expect(Math.min(seen.leave, seen.fail) > plan.names / 3, 'too few members left, or too few failed')
     report.expect(messages >= 0.9 * realNodes, `only ${messages} of ${realNodes} messages arrived`)
-    report.expect(finalHeap - warmHeap <= allowed, `the heap grew by ${finalHeap - warmHeap} bytes; ${allowed} are allowed`)
+    report.expect(
+      finalHeap - warmHeap <= allowed,
+      `the heap grew by ${finalHeap - warmHeap} bytes; ${allowed} are allowed`,
+    )
     report.expect(leakyHeap - warmHeap > allowed, 'the planted leak was not detected')
+    report.expect(result.maxQueued <= MAX_QUEUED, `a gossip queue grew to ${result.maxQueued} messages`)
     report.expect(result.isHealthy, 'the cluster is not healthy after the churn')
   },
 }

@@ -14,9 +14,14 @@ export const PART_OVERHEAD = 2
 const MAX_PARTS = 127
 /**
  * The queue limit of each application lane. Beyond it, the most transmitted messages are dropped, as in Serf, which
- * checks only every 30 seconds. The membership lane is bounded by the member count.
+ * checks only every 30 seconds.
  */
 const MAX_QUEUED = 4096
+/**
+ * The queue limit of the membership lane, unless more members than this are live. Updates about members that are gone
+ * would otherwise pile up for as long as members come and go faster than gossip can spread it.
+ */
+const MAX_QUEUED_UPDATES = 1024
 /** Shared by all idle nodes, so that it stays in the CPU cache. */
 const NO_LANES: readonly BroadcastQueue[] = []
 /** As in memberlist, application messages are added only if more than this many bytes remain. */
@@ -67,7 +72,7 @@ export class Gossiper {
     }
     const queue = this.#queue(lane)
     queue.add(message, size, name, onSent)
-    if (lane !== 0 && queue.size > MAX_QUEUED) queue.prune(MAX_QUEUED)
+    queue.prune(lane === 0 ? Math.max(MAX_QUEUED_UPDATES, this.#context.table.live) : MAX_QUEUED)
     this.wake()
   }
 
