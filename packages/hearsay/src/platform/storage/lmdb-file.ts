@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { access, link, mkdir, rm, statfs } from 'node:fs/promises'
+import { assertIntact, inUseError } from './lmdb-integrity.ts'
+import { access, constants, link, mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import { HearsayError } from '../../base/errors.ts'
@@ -47,6 +48,9 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
     await createFolder(resolve(folder))
     await assertFreeSpace(folder)
     if (!(await exists(path))) await create(lmdb, path)
+    await assertWritableFile(path)
+    if (await exists(`${path}-lock`)) await assertWritableFile(`${path}-lock`)
+    assertIntact(path)
     await flushFolder(folder)
     return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
       lockAndCheckLayout(database, path)
@@ -89,6 +93,12 @@ export async function createFolder(folder: string): Promise<void> {
     if (error.code !== 'EEXIST') throw error
   })
   await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
+}
+
+/** The lmdb package can crash the process when it fails to open a file. */
+async function assertWritableFile(path: string): Promise<void> {
+  if (!(await stat(path)).isFile()) throw new HearsayError('ERR_FILE', `${path} is not a regular file: move it away`)
+  await access(path, constants.R_OK | constants.W_OK)
 }
 
 function exists(path: string): Promise<boolean> {
@@ -151,5 +161,5 @@ function readLayout(database: LmdbDatabase, path: string): number | undefined {
   } catch (error) {
     if ((error as { readonly code?: unknown }).code !== READERS_FULL) throw error
   }
-  throw new HearsayError('ERR_BUSY', `${path} is in use by another node: give each node its own folder`)
+  throw inUseError(path)
 }

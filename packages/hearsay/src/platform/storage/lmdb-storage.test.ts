@@ -1,8 +1,10 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { open } from 'lmdb'
 import { describe, expect, it } from 'vitest'
+import type { DamageOutcomes, DamagePlan } from '../../../../../test/durability/damaged-file-process.ts'
+import { runInChild } from '../../../../../test/support/run-in-child.ts'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
 import { describeStorage, written } from '../../../../../test/support/storage-contract.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -116,6 +118,26 @@ describe('LmdbStorage', () => {
         const rejection = expect.objectContaining({ code, message: expect.stringContaining(text) })
         await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(rejection)
       }
+    }))
+
+  // regression: damaged-file-kills-process
+  it('reports a truncated or damaged file with ERR_CORRUPT, and never crashes', { timeout: 120_000 }, () =>
+    withFolder(async (folder) => {
+      const plan: DamagePlan = { folder, flips: 100 }
+      const script = 'test/durability/damaged-file-process.js'
+      const { flipped, ...pages } = await runInChild<DamageOutcomes>(script, plan, { progress: () => {} })
+      // The file is still intact if the damaged page is free, or holds only a value, which has its own checksum.
+      for (const outcomes of Object.values(pages)) {
+        expect(Object.keys(outcomes).filter((outcome) => outcome !== 'intact')).toEqual(['ERR_CORRUPT'])
+      }
+      expect(flipped['ERR_CORRUPT']).toBeGreaterThan(0)
+    }),
+  )
+
+  it('reports a lock file that is not a regular file', () =>
+    withFolder(async (folder) => {
+      await mkdir(join(folder, 'records.mdb-lock'))
+      await expect(LmdbStorage.open(folder, { onFailure })).rejects.toMatchObject({ code: 'ERR_FILE' })
     }))
 
   it('reports an invalid path with an error code', () =>

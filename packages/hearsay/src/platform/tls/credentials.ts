@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { HearsayError } from '../../base/errors.ts'
 
 /** The paths of a node's TLS files, all in PEM format. */
@@ -76,12 +76,17 @@ function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey
   }
 }
 
+/** Enough for a system's bundle of authorities, while a wrong path cannot exhaust memory. */
+const MAX_PEM_BYTES = 4 << 20
+
 function readPem(file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    const stats = statSync(file)
+    if (stats.isFile() && stats.size <= MAX_PEM_BYTES) return readFileSync(file, 'utf8')
   } catch (error) {
     throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
   }
+  throw badCertificate(file, `is not a regular file of at most ${MAX_PEM_BYTES} bytes`)
 }
 
 function badCertificate(file: string, problem: string, cause?: unknown): HearsayError {

@@ -2,7 +2,7 @@ import type { FileHandle, FileSystem } from '../../host/file-system.ts'
 import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Content } from './content.ts'
-import { fileError } from '../../host/file-error.ts'
+import { assertRegularFile, fileError } from '../../host/file-error.ts'
 
 /** Payload content in a file, either complete or still being written. */
 export class PayloadFile implements Content {
@@ -28,7 +28,6 @@ export class PayloadFile implements Content {
   static open(files: FileSystem, path: string): Promise<PayloadFile> {
     return withFile(files, path, 'r', async (handle) => {
       const status = await handle.stat()
-      if (!status.isFile) throw new HearsayError('ERR_FILE', `${path} is not a regular file`)
       const file = new PayloadFile(files, path, status.size, handle)
       file.#finalMtime = status.modifiedAtMs
       return file
@@ -108,6 +107,7 @@ async function withFile<T>(
 ): Promise<T> {
   let handle: FileHandle | undefined
   try {
+    assertRegularFile(await files.stat(path), path)
     handle = await files.open(path, flags)
     return await use(handle)
   } catch (error) {

@@ -161,6 +161,37 @@ describe('large payloads', () => {
     expect(last?.fetched).toBe(2 * CHUNK)
   })
 
+  // regression: payload-stale-local-copy
+  it.each([0, 50])('downloads a payload again if its copy was damaged %i ms after the fetch', async (delayMs) => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const bytes = payload(3 * CHUNK)
+    const { id } = await net.settle(a.share(bytes))
+    await net.settle(b.fetch(id, '/copy'))
+    for (const path of ['/copy', '/other']) {
+      await net.advance(delayMs)
+      net.disk(b).writeFile('/copy', Buffer.from(bytes).fill(0, CHUNK, CHUNK + 6))
+      await net.settle(b.fetch(id, path))
+      expect(hasFile(net, b, path, bytes)).toBe(true)
+    }
+  })
+
+  // regression: payload-stale-local-copy
+  it('shares a copy of a payload whose first file was overwritten', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]
+    const bytes = payload(3 * CHUNK)
+    net.disk(a).writeFile('/latest', bytes)
+    const first = await net.settle(a.share('/latest'))
+    await net.advance(50)
+    net.disk(a).writeFile('/latest', payload(3 * CHUNK, 2))
+    net.disk(a).writeFile('/archive', bytes)
+    const { id } = await net.settle(a.share('/archive'))
+    await net.settle(first.close())
+    await net.settle(b.fetch(id, '/copy', { idleTimeoutMs: 5000 }))
+    expect(hasFile(net, b, '/copy', bytes)).toBe(true)
+  })
+
   it('stops when its signal aborts or its node closes', async () => {
     const net = virtualNetwork()
     const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]

@@ -125,6 +125,7 @@ export class Payloads {
     const hashes = await operation.race(hashChunks(this.#context.host, content, onStep))
     const manifest = createManifest(size, hashes, sha256)
     const id = payloadId(manifest, sha256)
+    await this.#dropIfDamaged(id, operation)
     while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
     const existing = this.#local.get(id)
     if (existing !== undefined) {
@@ -139,6 +140,7 @@ export class Payloads {
   }
 
   async #fetchInto(id: string, path: string, operation: Operation, options: FetchOptions): Promise<SharedPayload> {
+    await this.#dropIfDamaged(id, operation)
     while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
     const existing = this.#local.get(id)
     const payload = this.#local.open(existing ?? (await this.#download(id, path, operation, options)), options.signal)
@@ -148,6 +150,20 @@ export class Payloads {
     } catch (error) {
       await payload.close()
       throw error
+    }
+  }
+
+  /** Hashes the local copy of a payload again, because its file may have been damaged or overwritten since. */
+  async #dropIfDamaged(id: string, operation: Operation): Promise<void> {
+    const content = this.#local.get(id)?.content
+    if (content === undefined) return
+    try {
+      const hashes = await operation.race(hashChunks(this.#context.host, content, () => operation.throwIfFailed()))
+      if (payloadId(createManifest(content.size, hashes, sha256), sha256) !== id)
+        throw new HearsayError('ERR_CORRUPT', `the local copy of payload ${id} has changed`)
+    } catch (error) {
+      operation.throwIfFailed()
+      this.#local.onError(content, error as HearsayError)
     }
   }
 

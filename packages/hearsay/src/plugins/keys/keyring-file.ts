@@ -1,13 +1,15 @@
 import { toBase64 } from '../shared/base64.ts'
 import { HearsayError } from '../../base/errors.ts'
 import { hasKey, parseKey } from '../../transport/keyring.ts'
-import { fileError } from '../../host/file-error.ts'
+import { assertRegularFile, fileError } from '../../host/file-error.ts'
 import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import type { FileSystem } from '../../host/file-system.ts'
 import type { RetiringKeys } from './key-api.ts'
 
 /** Enough for a thousand keys, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 65_536
+/** Enough for the names of 100,000 awaited members. */
+const MAX_RETIRING_BYTES = 16 << 20
 /** Read and write access for the owner only. */
 const MODE = 0o600
 
@@ -38,7 +40,7 @@ export function writeKeyringFile(files: FileSystem, path: string, keys: readonly
  */
 export function readRetiring(files: FileSystem, keyringPath: string): RetiringKeys | undefined {
   const path = `${keyringPath}.retiring`
-  const text = readText(files, path)
+  const text = readText(files, path, MAX_RETIRING_BYTES)
   if (text === undefined) return undefined
   const value = tryParseJson(text)
   if (isRetiring(value)) return value
@@ -82,9 +84,11 @@ async function writeSecretJson(files: FileSystem, path: string, value: unknown):
   }
 }
 
-function readText(files: FileSystem, path: string, maxBytes = Number.POSITIVE_INFINITY): string | undefined {
+function readText(files: FileSystem, path: string, maxBytes: number): string | undefined {
   try {
-    const size = files.statSync(path)?.size
+    const status = files.statSync(path)
+    assertRegularFile(status, path)
+    const size = status?.size
     if (size === undefined) return undefined
     if (size > maxBytes) throw new HearsayError('ERR_BAD_KEY', `${path} is ${size} bytes, too large for a keyring`)
     return decodeUtf8(files.readFileSync(path))

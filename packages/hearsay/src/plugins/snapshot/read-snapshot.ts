@@ -1,4 +1,5 @@
 import { HearsayError } from '../../base/errors.ts'
+import { assertRegularFile } from '../../host/file-error.ts'
 import type { FileSystem } from '../../host/file-system.ts'
 import { SnapshotState } from './snapshot-state.ts'
 
@@ -23,7 +24,9 @@ export function readSnapshot(files: FileSystem, path: string, rejoins: boolean):
 }
 
 function readText(files: FileSystem, path: string): string {
-  const size = files.statSync(path)?.size
+  const status = files.statSync(path)
+  assertRegularFile(status, path)
+  const size = status?.size
   if (size === undefined) return ''
   if (size > MAX_BYTES) throw notASnapshot(path, `it is ${size} bytes, the limit is ${MAX_BYTES}`)
   return new TextDecoder().decode(files.readFileSync(path))

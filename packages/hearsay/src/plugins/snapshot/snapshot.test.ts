@@ -55,6 +55,15 @@ describe('a node with a snapshot', () => {
     expect([alone.node.members().length, back.node.members().length]).toEqual([1, 2])
   })
 
+  it('keeps only the 1,000 latest members from earlier runs that it has not seen again', async () => {
+    const network = virtualNetwork()
+    disk.writeFile(path, Array.from({ length: 1500 }, (_, i) => `alive: job-${i} 192.0.2.1:${1000 + i}\n`).join(''))
+    await network.createNode({ name: 'b', snapshot: path, disk })
+    await network.advance(10)
+    const names = readText().match(/(?<=^alive: )job-\d+/gm)
+    expect([names?.length, names?.[0]]).toEqual([1000, 'job-500'])
+  })
+
   it('warns and keeps running if the file is unwritable or not a snapshot', async () => {
     const network = virtualNetwork()
     const warnings: string[] = []

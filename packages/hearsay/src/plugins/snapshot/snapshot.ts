@@ -7,6 +7,9 @@ import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
 import { type ClockName, SnapshotState } from './snapshot-state.ts'
 
+/** The number of members from earlier runs that stay in the file although this instance has not seen them. */
+const MAX_UNCONFIRMED = 1000
+
 /**
  * Persists a node's known members and Lamport clocks across restarts. A restarted node uses the snapshot to rejoin
  * without seeds and to receive the events it missed without duplicates. Disk errors are reported as warnings.
@@ -16,6 +19,8 @@ export class Snapshot {
   readonly #state: SnapshotState
   /** `undefined` if the existing file is unreadable or is not a snapshot. */
   readonly #file: SnapshotFile | undefined
+  /** The members from the file that this instance has not seen, oldest first. */
+  readonly #unconfirmed = new Set<string>()
 
   /** @param rejoins - Whether the node rejoins its cluster on restart even after a graceful leave. */
   constructor(context: PluginContext, path: string, rejoins: boolean) {
@@ -38,6 +43,7 @@ export class Snapshot {
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.layer.resume({ member: clock, event, query })
     const addresses = [...this.#state.alive].filter(([name]) => name !== node.name).map(([, address]) => address)
+    for (const name of this.#state.alive.keys()) this.#unconfirmed.add(name)
     const former = new FormerMembers(addresses, () => host.random())
     if (!former.isEmpty) membership.addSeeds((live) => former.next(live))
     for (const type of ['join', 'update'] as const) serf.on(type, ({ member }) => this.#onAlive(member))
@@ -51,8 +57,19 @@ export class Snapshot {
   #onAlive({ node, peer }: SerfMember): void {
     const address = this.#context.membership.addressOf(peer)
     const isChanged = this.#state.alive.get(node) !== address
+    this.#unconfirmed.delete(node)
+    this.#limitUnconfirmed()
     if (isChanged && !node.includes('\n')) this.#record(`alive: ${node} ${address}`) // a newline in a name could inject records
     this.#advance('clock', this.#context.membership.serf.layer.clocks.member - 1)
+  }
+
+  /** No event reports the end of a member that vanished while this node was down, so each restart could add some. */
+  #limitUnconfirmed(): void {
+    for (const node of this.#unconfirmed) {
+      if (this.#unconfirmed.size <= MAX_UNCONFIRMED) return
+      this.#unconfirmed.delete(node)
+      this.#record(`not-alive: ${node}`)
+    }
   }
 
   #onGone({ node }: SerfMember): void {

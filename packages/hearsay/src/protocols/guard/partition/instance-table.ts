@@ -34,7 +34,7 @@ export class InstanceTable {
     this.#ended = new BoundedMap(4 * limits.maxMembers)
   }
 
-  /** Stores a record if it is newer than the known one and the table has room. */
+  /** Stores a record if it is newer than the known one. In a full table, only an instance that is present displaces another. */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     const known = this.#entries.get(record.instanceId)
     if (known === undefined) this.#add(record, now - ageMs, now)
@@ -107,7 +107,8 @@ export class InstanceTable {
   }
 
   #add(record: InstanceRecord, writtenAt: number, now: number): void {
-    if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now))) return
+    if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now)))
+      return
     this.#entries.set(record.instanceId, {
       record,
       writtenAt,

@@ -102,7 +102,9 @@ export class RecordTable {
   read(key: string): EncodedRecord | undefined {
     const bytes = this.#damaged.has(key) ? undefined : this.#storage.get(key)
     try {
-      return bytes === undefined ? undefined : decodeRecord(bytes)
+      const record = bytes && decodeRecord(bytes)
+      if (record !== undefined && record.key !== key) throw new DecodeError('the record belongs to another key', 0)
+      return record
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       this.#onDamage(key, error.message)
