@@ -39,7 +39,8 @@ const ANNOUNCED_PER_SECOND = 400
 /** Lets SWIM forget the announced members, which would otherwise make every join slow to simulate. */
 const WAVE_PAUSE_MS = 35_000
 const TOPIC = 'jobs'
-const PARTITION = { expected: 2 }
+/** With a small table of instances, which the run overflows many times. */
+const PARTITION = { expected: 2, maxMembers: 32 }
 /** One in this many whole nodes gets a new machine, which the virtual network keeps so that it can be restarted. */
 const NEW_MACHINE_EVERY = 10
 
