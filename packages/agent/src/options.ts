@@ -12,7 +12,7 @@ export interface ReloadResult {
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
-export interface AgentOptions extends NodeOptions {
+export interface AgentOptions extends Omit<NodeOptions, 'portCount'> {
   /**
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
@@ -60,5 +60,5 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     reload: _reload,
     ...nodeOptions
   } = options
-  return nodeOptions
+  return { ...nodeOptions, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

@@ -30,7 +30,12 @@ export interface Setting {
  * All settings of `hearsay agent`. The flags, environment variables, file keys and `--help` are derived from this list.
  */
 export const SETTINGS: readonly Setting[] = [
-  { key: 'name', kind: 'text', placeholder: 'NAME', help: 'node name, unique in the cluster (default: the hostname)' },
+  {
+    key: 'name',
+    kind: 'text',
+    placeholder: 'NAME',
+    help: 'node name, unique in the cluster (default: HOSTNAME, or HOSTNAME-PORT)',
+  },
   { key: 'bind', kind: 'text', placeholder: 'HOST:PORT', help: 'gossip address, UDP and TCP (default 127.0.0.1:7946)' },
   {
     key: 'advertise',

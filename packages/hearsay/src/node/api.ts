@@ -105,7 +105,10 @@ export type Dialect = 'serf' | 'memberlist' | 'alertmanager'
 
 /** The options of `createNode()` that concern membership. */
 export interface BaseNodeOptions {
-  /** The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name. */
+  /**
+   * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name, followed by the advertised port unless
+   * that is 7946, as in `web-1-7947`.
+   */
   readonly name?: string
   /**
    * The seeds to join in the background, retried until one responds.

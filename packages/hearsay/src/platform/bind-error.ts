@@ -7,12 +7,13 @@ export function errorCode(error: unknown): string | undefined {
 }
 
 /** Converts a failure to bind a socket into an actionable error. */
-export function bindError(error: unknown, bind: HostPort): Error {
+export function bindError(error: unknown, bind: HostPort, portCount = 1): Error {
   const address = `${bind.host}:${bind.port}`
   const code = errorCode(error)
   if (code === 'EADDRINUSE') {
-    const advice = 'stop the process that listens there, or bind to another port (0 picks a free one)'
-    return new HearsayError('ERR_PORT_IN_USE', `${address} is in use: ${advice}`, { cause: error })
+    const problem = portCount === 1 ? `${address} is in use` : `all ${portCount} ports from ${address} on are in use`
+    const advice = 'stop the process that listens there, bind to another port (0 picks a free one), or raise portCount'
+    return new HearsayError('ERR_PORT_IN_USE', `${problem}: ${advice}`, { cause: error })
   }
   if (code === 'EADDRNOTAVAIL' || code === 'EINVAL' || code === 'ENOTFOUND') {
     return new HearsayError('ERR_BAD_ADDRESS', `${address} is not an address of this machine`, { cause: error })

@@ -7,8 +7,9 @@ import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../plugins/plan-node.ts'
 import { defaultAdvertiseAddress } from './advertise-address.ts'
 import { nativeSha256 } from './node-crypto.ts'
-import { checkOptions, type NodeOptions } from './options.ts'
+import { checkOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
+import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
 /**
@@ -47,5 +48,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter)
-  return (await startNode(host, plan)) as HearsayNode<P>
+  const address = host.network.book.describe(host.network.self)
+  const firstPort = sockets.advertise.port || sockets.bind.port
+  const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address) : options
+  return (await startNode(host, planSocketNode(own, defaultName(address)))) as HearsayNode<P>
 }

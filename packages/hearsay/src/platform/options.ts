@@ -1,3 +1,4 @@
+import cluster from 'node:cluster'
 import { hostname } from 'node:os'
 import { type HostPort, parseAddress } from '../base/address.ts'
 import { badOption, HearsayError } from '../base/errors.ts'
@@ -23,6 +24,15 @@ export interface SocketOptions {
    * `'127.0.0.1:7946'`.
    */
   readonly bind?: string
+  /**
+   * How many consecutive ports to try, starting with the port of `bind`. The node takes the first free one, and joins the
+   * node that holds the first port, so several processes on a host can share one configuration. The port of `advertise`
+   * is shifted by the same amount.
+   *
+   * Default: 64 in a `node:cluster` worker, under pm2, or if the node has no `name` and a seed has the port of `bind`.
+   * Otherwise 1.
+   */
+  readonly portCount?: number
   /**
    * The address at which other members reach this node. Default: `bind`. If that is `0.0.0.0` or `[::]`, the
    * default is the address of the interface that leads to the seeds, or else of the one with the default route. Set it
@@ -54,7 +64,9 @@ export type NodeOptions<P extends readonly AnyPlugin[] = readonly []> = Portable
 export interface SocketSettings {
   /** The address to listen on. Port 0 picks a free port. */
   readonly bind: HostPort
-  /** The address announced to other members. Port 0 means the bound port. */
+  /** How many consecutive ports to try. */
+  readonly portCount: number
+  /** The address announced to other members, if the first port is free. Port 0 means the bound port. */
   readonly advertise: HostPort
   readonly transport: Transport
   readonly tls: TlsFiles | undefined
@@ -69,8 +81,13 @@ export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
   readonly seeds: readonly HostPort[]
 }
 
+/** The default of `portCount` for a configuration that several processes share. */
+const SHARED_PORT_COUNT = 64
+const MAX_PORT = 65_535
+
 const SOCKET_OPTION_TYPES: OptionTypes<SocketOptions> = {
   bind: ['string'],
+  portCount: ['number'],
   advertise: ['string'],
   transport: ['string'],
   tls: ['object'],
@@ -84,7 +101,7 @@ const SOCKET_OPTION_TYPES: OptionTypes<SocketOptions> = {
  * @throws {OptionError} If a protocol setting, such as one in `swim`, is invalid.
  */
 export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): CheckedOptions {
-  const plan = planNode(options, hostname(), SOCKET_OPTION_TYPES)
+  const plan = planSocketNode(options, hostname())
   const bind = parseAddress(options.bind ?? `127.0.0.1:${DEFAULT_PORT}`, DEFAULT_PORT)
   const transport = checkTransport(options)
   const tls = options.tls && checkTls(options.tls)
@@ -95,7 +112,28 @@ export function checkOptions(options: NodeOptions<readonly AnyPlugin[]>): Checke
     .map((seed) => parseAddress(seed, DEFAULT_PORT))
   const advertise =
     options.advertise === undefined ? undefined : checkAdvertise(parseAddress(options.advertise, bind.port))
-  return { plan, bind, advertise, seeds, transport, tls }
+  return { plan, bind, portCount: checkPortCount(options, bind, advertise, seeds), advertise, seeds, transport, tls }
+}
+
+/** Like `planNode()`, for options that include {@link SocketOptions}. */
+export function planSocketNode(options: NodeOptions<readonly AnyPlugin[]>, defaultName: string): NodePlan {
+  return planNode(options, defaultName, SOCKET_OPTION_TYPES)
+}
+
+function checkPortCount(
+  { portCount, name }: NodeOptions<readonly AnyPlugin[]>,
+  bind: HostPort,
+  advertise: HostPort | undefined,
+  seeds: readonly HostPort[],
+): number {
+  const max = bind.port === 0 ? 1 : MAX_PORT - Math.max(bind.port, advertise?.port ?? 0) + 1
+  if (portCount === undefined) {
+    const isWorker = cluster.isWorker || process.env['NODE_APP_INSTANCE'] !== undefined
+    const isReplica = name === undefined && seeds.some(({ port }) => port === bind.port)
+    return isWorker || isReplica ? Math.min(SHARED_PORT_COUNT, max) : 1
+  }
+  if (Number.isInteger(portCount) && portCount >= 1 && portCount <= max) return portCount
+  throw badOption(`portCount is ${portCount}, but must be an integer from 1 to ${max} if the port is ${bind.port}`)
 }
 
 function checkTransport({ transport = 'udp+tcp', tls }: SocketOptions): Transport {

@@ -19,7 +19,11 @@ afterEach(async () => {
 
 async function openHost(filter?: PacketFilter): Promise<SocketHost> {
   const bind = { host: '127.0.0.1', port: 0 }
-  const host = await SocketHost.open({ bind, advertise: bind, transport: 'udp+tcp', tls: undefined }, 1000, filter)
+  const host = await SocketHost.open(
+    { bind, portCount: 1, advertise: bind, transport: 'udp+tcp', tls: undefined },
+    1000,
+    filter,
+  )
   hosts.push(host)
   return host
 }

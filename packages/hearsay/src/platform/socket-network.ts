@@ -1,5 +1,4 @@
 import { connect, createServer, type Server, type Socket as NetSocket } from 'node:net'
-import type { HostPort } from '../base/address.ts'
 import { HearsayError } from '../base/errors.ts'
 import { isLoopback, isUnspecified, parseIp } from '../base/ip.ts'
 import { AddressBook } from '../core/address-book.ts'
@@ -40,7 +39,7 @@ export class SocketNetwork implements Network {
   private constructor(settings: SocketSettings, timeoutMs: number, driver: TimerDriver, udp: UdpSocket) {
     this.book = udp.book
     this.port = udp.port
-    this.self = internSelf(this.book, settings.advertise, this.port)
+    this.self = internSelf(this.book, settings, this.port)
     this.hasDatagrams = settings.transport !== 'tcp'
     this.#driver = driver
     this.#bindHost = settings.bind.host
@@ -64,19 +63,20 @@ export class SocketNetwork implements Network {
    * @throws {HearsayError} `ERR_PORT_IN_USE`, `ERR_BAD_ADDRESS` or `ERR_BAD_CERTIFICATE`.
    */
   static async open(settings: SocketSettings, timeoutMs: number, driver: TimerDriver): Promise<SocketNetwork> {
-    const { bind, transport } = settings
-    for (let tries = bind.port === 0 ? BIND_TRIES : 1; ; tries--) {
+    const { bind, portCount, transport } = settings
+    const maxTries = bind.port === 0 ? BIND_TRIES : portCount
+    for (let tries = 1; ; tries++) {
       const udp = new UdpSocket(new AddressBook(), bind.host.includes(':'))
       let network: SocketNetwork | undefined
       try {
-        await udp.bind(bind.host, bind.port)
+        await udp.bind(bind.host, bind.port === 0 ? 0 : bind.port + tries - 1)
         network = new SocketNetwork(settings, timeoutMs, driver, udp)
         await network.#bindServer()
         if (transport !== 'udp+tcp') await udp.close() // it was only needed to pick the port
         return network
       } catch (error) {
         await Promise.all([network?.close(), udp.close()])
-        if (tries <= 1 || errorCode(error) !== 'EADDRINUSE') throw bindError(error, bind)
+        if (tries >= maxTries || errorCode(error) !== 'EADDRINUSE') throw bindError(error, bind, portCount)
       }
     }
   }
@@ -202,8 +202,9 @@ export function sourceAddress(bindHost: string, target: Uint8Array): string | un
   return bound.length === target.length && isLoopback(bound) === isLoopback(target) ? bindHost : undefined
 }
 
-function internSelf(book: AddressBook, advertise: HostPort, boundPort: number): PeerId {
-  const self = book.internText(advertise.host, advertise.port === 0 ? boundPort : advertise.port)
+function internSelf(book: AddressBook, { bind, advertise }: SocketSettings, boundPort: number): PeerId {
+  const shift = bind.port === 0 ? 0 : boundPort - bind.port
+  const self = book.internText(advertise.host, advertise.port === 0 ? boundPort : advertise.port + shift)
   if (self === undefined) {
     throw new HearsayError('ERR_BAD_ADDRESS', `advertise "${advertise.host}" is not a numeric IP address`)
   }

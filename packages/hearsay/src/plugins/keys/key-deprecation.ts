@@ -202,8 +202,8 @@ export class KeyDeprecation {
   }
 
   async #save(state: RetiringKeys | undefined): Promise<void> {
-    const { path } = this.#keyringManager
-    if (path !== undefined) await writeRetiring(this.#context.host.files, path, state)
+    const { path, writer } = this.#keyringManager
+    if (path !== undefined) await writeRetiring(writer, path, state)
     this.#state = state
     if (state === undefined) this.#notBefore.clear()
   }

@@ -60,8 +60,10 @@ describe('keyring file', () => {
 
   it('leaves no temporary file behind when a write fails', async () => {
     const path = join(folder, 'taken')
-    await writeKeyringFile(NODE_FILES, join(folder, 'whole'), [A])
-    await expect(writeKeyringFile(NODE_FILES, join(path, 'ring'), [B])).rejects.toThrow(/no such file or directory/)
+    await writeKeyringFile({ files: NODE_FILES, port: 1 }, join(folder, 'whole'), [A])
+    await expect(writeKeyringFile({ files: NODE_FILES, port: 1 }, join(path, 'ring'), [B])).rejects.toThrow(
+      /no such file or directory/,
+    )
     expect(readdirSync(folder).filter((name) => name.endsWith('.new'))).toEqual([])
   })
 })

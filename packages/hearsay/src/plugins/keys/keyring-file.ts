@@ -6,6 +6,12 @@ import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import type { FileSystem } from '../../host/file-system.ts'
 import type { RetiringKeys } from './key-api.ts'
 
+/** A node that writes a keyring file. Replicas on one host may share the file, so each has its own temporary file. */
+export interface FileWriter {
+  readonly files: FileSystem
+  readonly port: number
+}
+
 /** Enough for a thousand keys, while a wrong path cannot exhaust memory. */
 const MAX_BYTES = 65_536
 /** Enough for the names of 100,000 awaited members. */
@@ -29,8 +35,8 @@ export function readKeyringFile(files: FileSystem, path: string): readonly Uint8
  * Writes a keyring file atomically.
  * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
  */
-export function writeKeyringFile(files: FileSystem, path: string, keys: readonly Uint8Array[]): Promise<void> {
-  return writeSecretJson(files, path, keys.map(toBase64))
+export function writeKeyringFile(writer: FileWriter, path: string, keys: readonly Uint8Array[]): Promise<void> {
+  return writeSecretJson(writer, path, keys.map(toBase64))
 }
 
 /**
@@ -53,20 +59,20 @@ export function readRetiring(files: FileSystem, keyringPath: string): RetiringKe
  * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
  */
 export async function writeRetiring(
-  files: FileSystem,
+  writer: FileWriter,
   keyringPath: string,
   state: RetiringKeys | undefined,
 ): Promise<void> {
   const path = `${keyringPath}.retiring`
-  if (state !== undefined) return writeSecretJson(files, path, state)
-  await files.remove(path).catch((error: unknown) => {
+  if (state !== undefined) return writeSecretJson(writer, path, state)
+  await writer.files.remove(path).catch((error: unknown) => {
     throw fileError(error, path)
   })
 }
 
 /** Atomically writes a file that only its owner can read. */
-async function writeSecretJson(files: FileSystem, path: string, value: unknown): Promise<void> {
-  const tempPath = `${path}.new`
+async function writeSecretJson({ files, port }: FileWriter, path: string, value: unknown): Promise<void> {
+  const tempPath = `${path}.${port}.new`
   try {
     await files.remove(tempPath) // a leftover from a previous run may have a different mode
     const file = await files.open(tempPath, 'wx', MODE)

@@ -1,9 +1,9 @@
+import { parseAddress } from '../../base/address.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
-import type { FileSystem } from '../../host/file-system.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { hasKey, type Keyring } from '../../transport/keyring.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
-import { readKeyringFile, writeKeyringFile } from './keyring-file.ts'
+import { type FileWriter, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
 
 /**
  * Fills a node's keyring from its file or, if the file does not exist, creates the file when the node starts.
@@ -13,7 +13,8 @@ import { readKeyringFile, writeKeyringFile } from './keyring-file.ts'
  */
 export function loadKeyring(context: PluginContext, path: string | undefined): KeyringManager | undefined {
   const { keyring, host } = context
-  if (path === undefined) return keyring && new KeyringManager(keyring, host.files, undefined)
+  const writer = { files: host.files, port: parseAddress(context.node.address).port }
+  if (path === undefined) return keyring && new KeyringManager(keyring, writer, undefined)
   if (keyring === undefined) {
     throw badOption(`the node is not encrypted: pass ${path} as its "keyring" option`)
   }
@@ -27,7 +28,7 @@ export function loadKeyring(context: PluginContext, path: string | undefined): K
     const advice = 'copy the keyring of another member, or set "key" to create it'
     throw new HearsayError('ERR_NO_SUCH_FILE', `the keyring ${path} does not exist: ${advice}`)
   }
-  const manager = new KeyringManager(keyring, host.files, path)
+  const manager = new KeyringManager(keyring, writer, path)
   if (fromFile === undefined) context.hook('start', () => manager.save())
   else keyring.replace(fromFile)
   return manager
@@ -38,12 +39,12 @@ export class KeyringManager {
   readonly keyring: Keyring
   /** The path of the keyring file, or `undefined` if the keys are only in memory. */
   readonly path: string | undefined
-  readonly #files: FileSystem
+  readonly writer: FileWriter
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(keyring: Keyring, files: FileSystem, path: string | undefined) {
+  constructor(keyring: Keyring, writer: FileWriter, path: string | undefined) {
     this.keyring = keyring
-    this.#files = files
+    this.writer = writer
     this.path = path
   }
 
@@ -75,7 +76,7 @@ export class KeyringManager {
   }
 
   async #write(keys: readonly Uint8Array[]): Promise<void> {
-    if (this.path !== undefined) await writeKeyringFile(this.#files, this.path, keys)
+    if (this.path !== undefined) await writeKeyringFile(this.writer, this.path, keys)
   }
 }
 

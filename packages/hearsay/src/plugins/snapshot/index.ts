@@ -7,7 +7,8 @@ export interface SnapshotOptions {
   /**
    * The path of a file that records known members and event clocks, in the format of `serf agent -snapshot`. After a
    * restart, the node uses it to rejoin without a seed and to skip events that it has already delivered. Each node
-   * needs its own file. Default: none.
+   * needs its own file; with `portCount`, a node that does not get the first port appends its port to the path.
+   * Default: none.
    */
   readonly snapshot?: string | false
   /**

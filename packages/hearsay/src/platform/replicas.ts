@@ -1,0 +1,59 @@
+import { hostname } from 'node:os'
+import { parseAddress } from '../base/address.ts'
+import { formatHostPort } from '../base/ip.ts'
+import type { AnyPlugin, Plugin } from '../node/plugin.ts'
+import { DEFAULT_PORT } from '../node/settings.ts'
+import type { NodeOptions } from './options.ts'
+
+type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
+
+/** Shorter than the time after which a node at the first port starts a cluster by itself. */
+const FIRST_PORT_CHECK_MS = 500
+
+/** Returns the default name of the node that advertises an address. Each port of a host has its own. */
+export function defaultName(address: string): string {
+  const { port } = parseAddress(address)
+  return port === DEFAULT_PORT ? hostname() : `${hostname()}-${port}`
+}
+
+/**
+ * Adapts shared options to one of the replicas on a host. The replicas meet at the first port: a replica either holds
+ * that port or has just found it in use.
+ *
+ * @param firstPort - The port that the replica at the first port advertises.
+ * @param address - The address that this replica advertises.
+ */
+export function replicaOptions(options: AnyNodeOptions, firstPort: number, address: string): AnyNodeOptions {
+  const { host, port } = parseAddress(address)
+  const seeds = [options.join ?? []].flat()
+  if (port === firstPort) return seeds.length > 0 ? options : { ...options, join: address }
+  const firstAddress = formatHostPort(host, firstPort)
+  return {
+    ...options,
+    join: [...new Set([...seeds, firstAddress])],
+    ...(typeof options.snapshot === 'string' && { snapshot: `${options.snapshot}.${port}` }),
+    plugins: [...(options.plugins ?? []), firstPortWatcher(firstAddress)],
+  }
+}
+
+/** Joins the replica that takes over the first port, which has no way to find the other replicas. */
+function firstPortWatcher(firstAddress: string): Plugin {
+  return {
+    name: 'first-port-watcher',
+    setup(context) {
+      const { node, host } = context
+      let isLeaving = false
+      const check = async (): Promise<void> => {
+        if (isLeaving || node.isClosed) return
+        const isMember = node.members().some(({ address, status }) => address === firstAddress && status === 'alive')
+        if (!isMember) await node.join(firstAddress, { replay: true })
+        host.schedule(FIRST_PORT_CHECK_MS, () => void check())
+      }
+      context.hook('start', () => void node.ready.then(check))
+      context.hook('leave', () => {
+        isLeaving = true
+      })
+      return {}
+    },
+  }
+}
