@@ -82,4 +82,6 @@ export interface NodeWarning {
   readonly message: string
   /** The host or address of the peer involved, if any. */
   readonly peer?: string | undefined
+  /** For `ERR_INTERNAL`: the exception that a protocol or a plugin threw. */
+  readonly cause?: unknown
 }

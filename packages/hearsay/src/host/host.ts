@@ -68,11 +68,13 @@ export interface NodeHost extends Host {
   close(): void
 }
 
-/** Receives a host's protocol timers. */
+/** Receives a host's protocol timers, and the exceptions of its callbacks. */
 export interface TimerTarget {
   onTimer(kind: number, key: number): void
   /** The process was unable to run for `ms` milliseconds. */
   onLag(ms: number): void
+  /** A timer, a deferred action or a network listener has thrown an exception. The host keeps running. */
+  onError(error: unknown): void
 }
 
 /** Cryptographic primitives. The virtual cluster checks that keys match, but does not hide any data. */

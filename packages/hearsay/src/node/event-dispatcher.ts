@@ -16,14 +16,20 @@ export class EventDispatcher {
   readonly #streams = new Set<EventStream<BaseNodeEvent>>()
   /** Defers a call until the protocol layers have returned, because it runs the application's code. */
   readonly #later: (action: () => void) => void
+  readonly #onError: (error: unknown) => void
 
-  /** @param clock - Returns milliseconds since the Unix epoch. */
+  /**
+   * @param clock - Returns milliseconds since the Unix epoch.
+   * @param onError - Receives the exceptions of plugins. Those of the application's listeners are rethrown.
+   */
   constructor(
     emitter: EventEmitter,
     clock: () => number,
     logger: Logger | undefined,
     later: (action: () => void) => void,
+    onError: (error: unknown) => void,
   ) {
+    this.#onError = onError
     this.#emitter = emitter
     this.#clock = clock
     this.#logger = logger
@@ -39,7 +45,13 @@ export class EventDispatcher {
   /** Emits an event. Its properties other than `type` are the listener's arguments, in order. */
   dispatch<E extends PluginEvent>({ type, ...fields }: E): void {
     const event = { type, at: this.#clock(), ...fields } as unknown as BaseNodeEvent
-    for (const listener of this.#plugins) safely(() => listener(event))
+    for (const listener of this.#plugins) {
+      try {
+        listener(event)
+      } catch (error) {
+        this.#onError(error)
+      }
+    }
     for (const stream of this.#streams) stream.push(event)
     safely(() => this.#emitter.emit(type, ...Object.values(fields)))
   }
@@ -48,7 +60,7 @@ export class EventDispatcher {
   warn(warning: NodeWarning): void {
     if (!this.#warnings.allows(warning)) return
     this.#later(() => {
-      this.#logger?.warn({ ...warning }, warning.message)
+      safely(() => this.#logger?.warn({ ...warning }, warning.message))
       this.dispatch({ type: 'warning', warning })
     })
   }

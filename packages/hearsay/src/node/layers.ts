@@ -8,7 +8,6 @@ import { Stack } from '../core/stack.ts'
 import type { NodeHost } from '../host/host.ts'
 import type { NodeTransport } from '../transport/transport.ts'
 import type { Mounted, MountOptions } from './plugin.ts'
-import { rethrowLater } from './safely.ts'
 
 type Handler = (event: LayerEvent) => void
 
@@ -23,13 +22,16 @@ export class Layers implements Env {
   readonly stack: Stack = new Stack(this)
   readonly #host: NodeHost
   readonly #transport: NodeTransport
+  readonly #onError: (error: unknown) => void
   /** Undelivered events, each preceded by its handlers. */
   readonly #queue = new Fifo<readonly Handler[] | LayerEvent>()
   #isDelivering = false
   /** The time of the input that is being handled. */
   #inputTime: number | undefined
 
-  constructor(host: NodeHost, transport: NodeTransport) {
+  /** @param onError - Receives the exceptions of layers and of their event handlers. */
+  constructor(host: NodeHost, transport: NodeTransport, onError: (error: unknown) => void) {
+    this.#onError = onError
     this.self = host.network.self
     this.#host = host
     this.#transport = transport
@@ -66,7 +68,7 @@ export class Layers implements Env {
     try {
       this.run(action)
     } catch (error) {
-      rethrowLater(error)
+      this.#onError(error)
     }
   }
 
@@ -127,7 +129,7 @@ export class Layers implements Env {
         try {
           handler(event)
         } catch (error) {
-          rethrowLater(error)
+          this.#onError(error)
         }
       }
     }

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'events'
 import { parseAddress } from '../base/address.ts'
-import { assertNotAborted, badOption, HearsayError, type NodeWarning } from '../base/errors.ts'
+import { assertNotAborted, badOption, errorMessage, HearsayError, isError, type NodeWarning } from '../base/errors.ts'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -106,6 +106,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       () => host.wallClock(),
       settings.logger,
       (action) => this.#layers.enqueue([action], { type: 'warning' }),
+      (error) => this.#onInternalError(error),
     )
     this.#transport = new NodeTransport({
       ...{ host, keyring: this.#keyring, label, compress, protocols: this.#protocols },
@@ -114,7 +115,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       directory: this.#transportDirectory(),
       listener: this.#transportListener(),
     })
-    this.#layers = new Layers(host, this.#transport)
+    this.#layers = new Layers(host, this.#transport, (error) => this.#onInternalError(error))
     const identity = { node: name, versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS }
     this.#swim = this.#layers.add(SWIM_TAGS, (env) => new Swim(env, settings.swim, identity))
     const swim = this.#swim.layer
@@ -252,6 +253,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#host.start({
       onTimer: (kind, key) => this.#layers.handle(() => stack.onTimer(kind, key)),
       onLag: (ms) => this.#onRuntimeEvent({ type: 'lag', ms }),
+      onError: (error) => this.#onInternalError(error),
     })
     this.#layers.run(() => {
       this.#transport.start()
@@ -309,6 +311,13 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       this.#layers.stack.onEvent(event)
       if (event.type === 'connection-lost') for (const mounted of this.#mounted) mounted.report(event)
     })
+  }
+
+  /** Input from the network must not be able to end the process, even through a bug. */
+  #onInternalError(cause: unknown): void {
+    const details = (isError(cause) ? cause.stack : undefined) ?? errorMessage(cause)
+    this.#transport.countDrop('ERR_INTERNAL')
+    this.#events.warn({ code: 'ERR_INTERNAL', message: `a protocol or plugin threw an exception: ${details}`, cause })
   }
 
   #createDirectory(): MemberDirectory {

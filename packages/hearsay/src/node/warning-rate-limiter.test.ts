@@ -18,4 +18,11 @@ describe('WarningRateLimiter', () => {
     now = 60_000
     expect([allows('a', 'x'), allows('a', 'x')]).toEqual([true, false])
   })
+
+  it('bounds the warnings of a flood from many addresses, and still allows other codes', () => {
+    const limiter = new WarningRateLimiter(() => 0)
+    const flood = Array.from({ length: 5000 }, (_, i) => ({ code: 'a', message: '', peer: `host-${i}` }))
+    expect(flood.filter((warning) => limiter.allows(warning))).toHaveLength(64)
+    expect(limiter.allows({ code: 'b', message: '' })).toBe(true)
+  })
 })

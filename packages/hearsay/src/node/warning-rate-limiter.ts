@@ -1,13 +1,16 @@
+import { BoundedMap } from '../base/bounded-map.ts'
 import type { NodeWarning } from '../base/errors.ts'
 
 /** The minimum interval between warnings with the same peer and code. */
 const INTERVAL_MS = 60_000
-/** Bounds memory use during a flood from spoofed addresses. */
-const MAX_ENTRIES = 1024
+/** Bounds the memory and the log during a flood from spoofed addresses. */
+const MAX_PEERS_PER_CODE = 64
+const MAX_CODES = 256
 
-/** Allows one warning a minute per peer and code. */
+/** Allows one warning a minute per peer and code, for a limited number of peers per code. */
 export class WarningRateLimiter {
-  readonly #lastAt = new Map<string, number>()
+  /** By code and peer, oldest first. */
+  readonly #lastAt = new BoundedMap<string, Map<string, number>>(MAX_CODES)
   readonly #now: () => number
 
   /** @param now - Returns the time in milliseconds. */
@@ -17,12 +20,15 @@ export class WarningRateLimiter {
 
   /** Returns whether to emit the warning. If `peer` is a host, all its ports share one limit. */
   allows({ code, peer = '' }: NodeWarning): boolean {
-    const key = `${code} ${peer}`
     const now = this.#now()
-    const last = this.#lastAt.get(key)
-    if (last !== undefined && now - last < INTERVAL_MS) return false
-    if (this.#lastAt.size >= MAX_ENTRIES) this.#lastAt.clear()
-    this.#lastAt.set(key, now)
+    let peers = this.#lastAt.get(code)
+    if (peers === undefined) this.#lastAt.set(code, (peers = new Map()))
+    for (const [other, at] of peers) {
+      if (Math.abs(now - at) < INTERVAL_MS) break // the clock may have been set back
+      peers.delete(other)
+    }
+    if (peers.has(peer) || peers.size >= MAX_PEERS_PER_CODE) return false
+    peers.set(peer, now)
     return true
   }
 }

@@ -33,21 +33,16 @@ export interface KeyPair {
  */
 export class NoiseHandshake implements Handshake {
   readonly #isInitiator: boolean
-  readonly #e: KeyPair
+  #keyPair: KeyPair | undefined
   #re: Uint8Array = EMPTY
   #h: Uint8Array = Buffer.from(PROTOCOL_NAME)
   #ck: Uint8Array = this.#h
   #cipher: CipherState
 
   /** @param e - The ephemeral key pair. Only test vectors supply one. */
-  constructor(
-    role: 'initiator' | 'responder',
-    psk: Uint8Array,
-    prologue: Uint8Array,
-    e: KeyPair = generateKeyPairSync('x25519'),
-  ) {
+  constructor(role: 'initiator' | 'responder', psk: Uint8Array, prologue: Uint8Array, e?: KeyPair) {
     this.#isInitiator = role === 'initiator'
-    this.#e = e
+    this.#keyPair = e
     this.#mixHash(prologue)
     const [ck, tempH, tempK] = hkdf(this.#ck, psk) // the token "psk": MixKeyAndHash
     this.#ck = ck
@@ -83,6 +78,12 @@ export class NoiseHandshake implements Handshake {
       encrypt: (plain, prefix) => sending.encryptWithAd(EMPTY, plain, prefix),
       decrypt: (record) => receiving.decryptWithAd(EMPTY, record),
     }
+  }
+
+  /** Generated on first use, so that a dialer without the key costs the responder only hashes. */
+  get #e(): KeyPair {
+    this.#keyPair ??= generateKeyPairSync('x25519')
+    return this.#keyPair
   }
 
   /** The token "e", which also calls MixKey in a handshake with a pre-shared key (section 9.2). */

@@ -5,7 +5,6 @@ import type { FileSystem } from '../host/file-system.ts'
 import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network } from '../host/network.ts'
 import type { SeedSource } from '../host/seed-source.ts'
-import { safely } from '../node/safely.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
 import { NodeCrypto } from './node-crypto.ts'
 import { NODE_FILES } from './node-files.ts'
@@ -123,6 +122,6 @@ export class SocketHost implements NodeHost {
   }
 
   readonly #runAfterCallback = (): void => {
-    for (const action of this.#afterCallback.splice(0)) safely(action)
+    for (const action of this.#afterCallback.splice(0)) this.#driver.handleInput(action)
   }
 }

@@ -15,8 +15,10 @@ import { UdpSocket } from './udp-socket.ts'
 
 /** With port 0, the OS picks a free UDP port. The same TCP port may be taken, so binding is retried. */
 const BIND_TRIES = 16
-/** Bounds the inbound sockets that the transport, whose own limits are lower, has not seen, such as TLS handshakes. */
-const MAX_INBOUND_SOCKETS = 2048
+/** A last resort, above the sum of the limits on each kind of inbound socket, which evict rather than refuse. */
+const MAX_INBOUND_SOCKETS = 10_240
+/** A name server can return thousands of addresses for one name, and a few seeds are enough. */
+const MAX_ADDRESSES_PER_NAME = 100
 
 /** A node's UDP socket and TCP server, on one port. */
 export class SocketNetwork implements Network {
@@ -98,7 +100,10 @@ export class SocketNetwork implements Network {
   connect(to: PeerId, listener: SocketListener): TcpSocket {
     const raw = this.#dial(to, () => {
       this.#alertmanager?.beginStream(raw)
-      this.#driver.handleInput(() => listener.onConnect())
+      this.#driver.handleInput(
+        () => listener.onConnect(),
+        () => raw.destroy(),
+      )
     })
     const socket = new TcpSocket(raw)
     socket.listen(listener, this.#driver)
@@ -108,7 +113,7 @@ export class SocketNetwork implements Network {
   async resolve(host: string, port: number): Promise<readonly PeerId[]> {
     const numeric = parseIp(host)
     if (numeric !== undefined) return [this.book.intern(numeric, port)]
-    const found = await lookUpHost(host)
+    const found = (await lookUpHost(host)).slice(0, MAX_ADDRESSES_PER_NAME)
     return found.map((address) => this.book.internText(address, port)).filter((peer) => peer !== undefined)
   }
 
@@ -135,8 +140,8 @@ export class SocketNetwork implements Network {
     return new TlsStreams(files, timeoutMs, {
       onBadFiles: ({ code, message }) =>
         this.#listener?.onWarning({ code, message: `${message}; keeping the previous certificate` }),
-      onRejected: (reason, peer) =>
-        this.#listener?.onDrop({ code: 'ERR_BAD_CERTIFICATE', message: `rejected a TLS connection: ${reason}`, peer }),
+      onRejected: (code, reason, peer) =>
+        this.#listener?.onDrop({ code, message: `rejected a TLS connection: ${reason}`, peer }),
     })
   }
 
@@ -177,11 +182,14 @@ export class SocketNetwork implements Network {
   #offer(raw: NetSocket): void {
     const ip = parseIp((raw.remoteAddress ?? '').split('%')[0] as string)
     const socket = new TcpSocket(raw)
-    this.#driver.handleInput(() => {
-      const listener = ip && this.#listener?.onSocket(socket, ip, raw.remotePort ?? 0)
-      if (listener === undefined) raw.destroy()
-      else socket.listen(listener, this.#driver)
-    })
+    this.#driver.handleInput(
+      () => {
+        const listener = ip && this.#listener?.onSocket(socket, ip, raw.remotePort ?? 0)
+        if (listener === undefined) raw.destroy()
+        else socket.listen(listener, this.#driver)
+      },
+      () => raw.destroy(),
+    )
   }
 
   #track(socket: NetSocket): void {

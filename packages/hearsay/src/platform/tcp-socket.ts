@@ -22,11 +22,13 @@ export class TcpSocket implements Socket {
     let failure: SocketError | undefined
     socket.allowHalfOpen = true
     socket.setNoDelay(true)
+    // after an exception, the state of the listener is unknown
+    const destroy = (): void => this.destroy()
     socket.on('data', (chunk: Buffer) => {
-      if (!socket.destroyed) driver.handleInput(() => listener.onData(plainView(chunk)))
+      if (!socket.destroyed) driver.handleInput(() => listener.onData(plainView(chunk)), destroy)
     })
-    socket.on('drain', () => driver.handleInput(() => listener.onDrain()))
-    socket.on('end', () => driver.handleInput(() => listener.onEnd()))
+    socket.on('drain', () => driver.handleInput(() => listener.onDrain(), destroy))
+    socket.on('end', () => driver.handleInput(() => listener.onEnd(), destroy))
     socket.on('error', ({ message, code }: NodeJS.ErrnoException) => {
       failure ??= { message, refused: code === 'ECONNREFUSED' }
       socket.destroy()

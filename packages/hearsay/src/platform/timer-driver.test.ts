@@ -23,7 +23,7 @@ function driver(): { driver: TimerDriver; seen: Seen } {
     onLag: (ms: number) => seen.lags.push(ms),
   }
   const timers = new TimerDriver()
-  timers.start(target)
+  timers.start({ ...target, onError: (error) => expect.unreachable(String(error)) })
   return { driver: timers, seen }
 }
 

@@ -1,6 +1,7 @@
 import { TimerHeap } from '../base/timer-heap.ts'
 import type { TimerId } from '../core/env.ts'
 import type { TimerTarget } from '../host/host.ts'
+import { rethrowLater } from '../node/safely.ts'
 import { PausableClock } from './pausable-clock.ts'
 
 /** A timer that fires later than this indicates a blocked event loop. Smaller delays are normal jitter. */
@@ -22,6 +23,8 @@ export class TimerDriver {
   readonly #timers = new TimerHeap()
   readonly #clock: PausableClock
   #target: TimerTarget | undefined
+  /** Outlives the target, because callbacks still run while a node closes. */
+  #onError: (error: unknown) => void = rethrowLater
   #osTimer: NodeJS.Timeout | undefined
   #immediate: NodeJS.Immediate | undefined
   #armedAt = Number.POSITIVE_INFINITY
@@ -42,6 +45,7 @@ export class TimerDriver {
   /** Starts firing timers, including those that were set earlier. */
   start(target: TimerTarget): void {
     this.#target = target
+    this.#onError = (error) => target.onError(error)
     this.#arm(Math.max(this.#clock.now(), this.#timers.nextAt()))
   }
 
@@ -74,14 +78,20 @@ export class TimerDriver {
     this.#timers.cancel(timer)
   }
 
-  /** Runs the handler of an input, after reporting a stall that the OS timer has not detected yet. */
-  handleInput(handler: () => void): void {
+  /**
+   * Runs the handler of an input, after reporting a stall that the OS timer has not detected yet.
+   * @param onError - Called if the handler throws, before the exception is reported to the target.
+   */
+  handleInput(handler: () => void, onError?: () => void): void {
     if (this.#isHandling) return handler()
     this.now()
     this.#isHandling = true
     try {
       this.#reportLag()
       handler()
+    } catch (error) {
+      onError?.()
+      this.#onError(error)
     } finally {
       this.#isHandling = false
     }

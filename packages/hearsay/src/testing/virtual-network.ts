@@ -124,7 +124,7 @@ export class VirtualNetwork {
   readonly #hosts = new WeakMap<object, VirtualHost>()
   readonly #nodeListeners: ((node: HearsayNode, index: number) => void)[] = []
   #namesUsed = 0
-  /** The errors of nodes that a fault schedule could not restart. */
+  /** Errors that reject the call that advances time: bugs in protocols, and failed restarts of a fault schedule. */
   readonly #failures: unknown[] = []
 
   constructor(options: VirtualNetworkOptions) {
@@ -686,7 +686,11 @@ export class VirtualNetwork {
         process.context = context
         this.#hosts.set(context.node, host)
         for (const type of TRIGGER_EVENTS) context.membership.swim.on(type, (event) => host.emit(event))
-        context.onEvent((event) => host.emit(event))
+        context.onEvent((event) => {
+          if (event.type === 'warning' && event.warning.code === 'ERR_INTERNAL')
+            this.#failures.push(event.warning.cause)
+          host.emit(event)
+        })
         return {}
       },
     }

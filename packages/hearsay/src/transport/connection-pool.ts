@@ -10,14 +10,22 @@ import type { Socket, SocketListener } from '../host/network.ts'
 import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { Backpressure } from './backpressure.ts'
 import { Connection, type ConnectionListener, type Failure } from './connection.ts'
-import type { TransportContext } from './context.ts'
+import { reportEviction, type TransportContext } from './context.ts'
 import type { Outgoing } from './frames.ts'
 import { type Hello, type PoolListener, Session, type SessionPool, TICKS_PER_TIMEOUT } from './session.ts'
+import { SocketBudget, type SocketLimits } from './socket-budget.ts'
 
 /** The limit on inbound persistent connections, and therefore on the size of a cluster without UDP. */
-const MAX_INBOUND = 1024
-/** The limit on inbound connections that have not sent a valid hello. The oldest makes room for a new one. */
-const MAX_HANDSHAKES = 256
+const MAX_INBOUND = 2048
+/** The limits on inbound connections between a valid handshake record and the hello. Many members can share a host. */
+const HANDSHAKE_LIMITS: SocketLimits = {
+  name: 'unfinished handshakes',
+  maxSockets: MAX_INBOUND,
+  maxSocketsPerHost: MAX_INBOUND,
+  maxBytes: 0,
+}
+/** How many handshake records are remembered, so that a recording does not cost a key exchange each time. */
+const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
 
@@ -28,8 +36,10 @@ export class ConnectionPool implements SessionPool {
   readonly backpressure: Backpressure
   readonly #codec: PacketCodec
   readonly #sessions = new Map<PeerId, Session>()
-  /** Oldest first. */
-  readonly #handshakes = new Set<Connection>()
+  /** The inbound connections without a session, each with a function that releases its slot. */
+  readonly #pending = new Map<Connection, () => void>()
+  readonly #handshakes: SocketBudget
+  readonly #seenHandshakes = new BoundedMap<string, true>(MAX_SEEN_HANDSHAKES)
   /** When each peer that is not a hearsay member last failed to answer a dial, by address. */
   readonly #unsupportedAt = new BoundedMap<string, number>(4096)
   readonly #flushAfterCallback: Session[] = []
@@ -37,17 +47,13 @@ export class ConnectionPool implements SessionPool {
   #inbound = 0
   #cancelTick: (() => void) | undefined
 
-  readonly #handshakeListener: ConnectionListener = {
-    onHello: (connection, bytes) => this.#onInboundHello(connection, this.decodeHello(bytes)),
-    onClose: (connection) => this.#handshakes.delete(connection),
-  }
-
   /** @param codec - Encodes memberlist's messages without a label or encryption. */
   constructor(context: TransportContext, codec: PacketCodec, listener: PoolListener) {
     this.context = context
     this.listener = listener
     this.backpressure = new Backpressure(context.host, context.timeoutMs, (peer) => this.#sessions.get(peer)?.ping())
     this.#codec = codec
+    this.#handshakes = new SocketBudget(HANDSHAKE_LIMITS, () => context.host.now())
     context.keyring?.onChange(() => {
       for (const session of this.#sessions.values()) session.checkKey()
     })
@@ -86,11 +92,16 @@ export class ConnectionPool implements SessionPool {
 
   /** Takes over an inbound socket whose first byte is the connection marker. */
   accept(socket: Socket, host: string): SocketListener {
-    const [oldest] = this.#handshakes
-    if (oldest !== undefined && this.#handshakes.size >= MAX_HANDSHAKES)
-      this.#refuse(oldest, `more than ${MAX_HANDSHAKES} handshakes are unfinished`)
-    const connection = new Connection(this.context, this.#handshakeListener, { socket, host })
-    this.#handshakes.add(connection)
+    const listener: ConnectionListener = {
+      onHandshake: (message) => {
+        if (message.length > 0) this.#rememberHandshake(message)
+        this.#addPending(connection, this.#handshakes)
+      },
+      onHello: (_, bytes) => this.#onInboundHello(connection, this.decodeHello(bytes)),
+      onClose: () => this.#removePending(connection),
+    }
+    const connection = new Connection(this.context, listener, { socket, host })
+    this.#addPending(connection, this.context.unauthenticated)
     return connection
   }
 
@@ -103,7 +114,7 @@ export class ConnectionPool implements SessionPool {
 
   close(): void {
     for (const session of this.#sessions.values()) session.release()
-    for (const connection of this.#handshakes) connection.release()
+    for (const connection of this.#pending.keys()) connection.release()
     this.#cancelTick?.()
   }
 
@@ -183,6 +194,25 @@ export class ConnectionPool implements SessionPool {
     })
   }
 
+  /** Moves a connection to a budget. */
+  #addPending(connection: Connection, budget: SocketBudget): void {
+    this.#removePending(connection)
+    const slot = budget.add(connection.remoteHost, (reason) => this.#refuse(connection, reason))
+    this.#pending.set(connection, () => budget.release(slot))
+  }
+
+  #removePending(connection: Connection): boolean {
+    this.#pending.get(connection)?.()
+    return this.#pending.delete(connection)
+  }
+
+  /** @throws WireError if the message has been seen before */
+  #rememberHandshake(message: Uint8Array): void {
+    const tag = String.fromCharCode(...message.subarray(-16))
+    if (this.#seenHandshakes.has(tag)) throw new WireError('ERR_BAD_STREAM', 'the handshake is a replay')
+    this.#seenHandshakes.set(tag, true)
+  }
+
   #onInboundHello(connection: Connection, { expected, record, instance }: Hello): void {
     const { directory, listener } = this.context
     const { peer } = record
@@ -191,7 +221,7 @@ export class ConnectionPool implements SessionPool {
     if (instance === directory.instance) return connection.destroy('this node dialed itself')
     if (this.#inbound >= MAX_INBOUND) return this.#refuse(connection, `${MAX_INBOUND} inbound connections are open`)
     if (expected !== 0) listener.onMessage(peer, record)
-    if (!this.#handshakes.delete(connection)) return // the listener has closed the node
+    if (!this.#removePending(connection)) return // the listener has closed the node
     const previous = this.#sessions.get(peer)
     if (previous !== undefined && previous.instance !== 0 && previous.instance !== instance)
       previous.close('ERR_NOT_A_MEMBER', 'another instance is running at this address')
@@ -199,12 +229,12 @@ export class ConnectionPool implements SessionPool {
     session.instance = instance
     session.isMember ||= directory.instanceAt(peer) === instance
     this.#inbound++
+    this.context.unauthenticated.trust(connection.remoteHost)
     session.adopt(connection)
   }
 
   #refuse(connection: Connection, reason: string): void {
-    this.context.counters.streamsRejected++
-    this.context.drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a connection: ${reason}`, connection.remoteHost)
+    reportEviction(this.context, connection.remoteHost, reason)
     connection.destroy(reason)
   }
 

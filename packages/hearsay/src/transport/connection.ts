@@ -53,8 +53,14 @@ export interface Failure extends SocketError {
   readonly isUnanswered: boolean
 }
 
-/** Receives the events of a {@link Connection}. Until the hello of an inbound connection, only two can occur. */
+/** Receives the events of a {@link Connection}. Until the hello of an inbound connection, only three can occur. */
 export interface ConnectionListener {
+  /**
+   * A dialer's handshake record is valid, though it may be a recording.
+   * @param message - The Noise message, which is empty without a key.
+   * @throws WireError to close the connection before any key exchange is computed
+   */
+  onHandshake?(message: Uint8Array): void
   /** Returns the hello that a dialer sends. */
   hello?(): Uint8Array
   /** @throws WireError if the hello is invalid */
@@ -158,6 +164,15 @@ export class Connection implements SocketListener {
     this.#socket.end()
     this.#setDeadline('no orderly close')
     this.listener.onEnding?.(this)
+  }
+
+  /** Stops reading. The records of a chunk that has been read are still reported. */
+  pause(): void {
+    this.#socket.pause()
+  }
+
+  resume(): void {
+    this.#socket.resume()
   }
 
   /** Closes the connection at once. */
@@ -278,18 +293,20 @@ export class Connection implements SocketListener {
       throw malformed('invalid handshake')
     if (record[0] !== label.length || label.some((byte, i) => byte !== record[1 + i]))
       return this.#refuse('ERR_FOREIGN_LABEL')
-    if (keyring === undefined) return message.length > 0 ? this.#refuse('ERR_ENCRYPTED') : this.#respond(undefined)
+    if (keyring === undefined)
+      return message.length > 0 ? this.#refuse('ERR_ENCRYPTED') : this.#respond(undefined, message)
     if (message.length === 0) return this.#refuse('ERR_NOT_ENCRYPTED')
     for (const key of keyring.decryptionKeys) {
       const handshake = this.#startHandshake('responder', key, label)
       if (!handshake.read(message)) continue
       this.key = key
-      return this.#respond(handshake)
+      return this.#respond(handshake, message)
     }
     this.#refuse('ERR_WRONG_KEY')
   }
 
-  #respond(handshake: Handshake | undefined): void {
+  #respond(handshake: Handshake | undefined, message: Uint8Array): void {
+    this.listener.onHandshake?.(message)
     this.#writeHandshake([0, ...(handshake?.write() ?? EMPTY)])
     this.#cipher = handshake?.split()
     this.state = 'hello'
@@ -345,6 +362,7 @@ export class Connection implements SocketListener {
 
   #setDeadline(problem: string): void {
     const { host, drops, timeoutMs } = this.#context
+    this.#clearDeadline()
     this.#cancelDeadline = host.schedule(timeoutMs, () => {
       if (!this.isOutbound && !this.wasOpen) drops.count('ERR_TIMEOUT')
       this.destroy(`${problem} within ${timeoutMs} ms`)

@@ -1,7 +1,9 @@
 import type { PeerId } from '../core/env.ts'
 import type { DropLog } from './drop-log.ts'
+import type { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import type { TransportOptions } from './ports.ts'
 import type { DeliveryLoop } from './scheduler.ts'
+import type { SocketBudget } from './socket-budget.ts'
 
 /** The counters of `TransportStats` that the parts of the transport update. */
 export interface TrafficCounters {
@@ -15,10 +17,7 @@ export interface TrafficCounters {
   streamsOpened: number
   /** Inbound TCP connections of any kind. */
   streamsAccepted: number
-  /**
-   * Inbound TCP connections that were closed because a limit was reached: 128 request-response streams, 256 unfinished
-   * handshakes or 1024 persistent connections.
-   */
+  /** TCP connections that were closed because a limit on their number or their memory was reached. */
   streamsRejected: number
   /** The part of `packetsSent` that used a persistent TCP connection instead of UDP. */
   connectionPacketsSent: number
@@ -32,6 +31,16 @@ export interface TransportContext extends TransportOptions {
   readonly drops: DropLog
   readonly unsent: DropLog
   readonly loop: DeliveryLoop
+  /** Inbound streams and connections whose peer has not shown that it has the key. */
+  readonly unauthenticated: SocketBudget
+  readonly sendBudget: SendBudget
+  readonly receiveBudget: ReceiveBudget
   /** The keys to use for peers that do not have the primary key. */
   readonly peerKeys: ReadonlyMap<PeerId, Uint8Array>
+}
+
+/** Counts a socket that is closed because of a limit, and warns about it. */
+export function reportEviction({ counters, drops }: TransportContext, host: string, reason: string): void {
+  counters.streamsRejected++
+  drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a connection: ${reason}`, host)
 }

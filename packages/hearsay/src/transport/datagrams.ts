@@ -17,6 +17,7 @@ const HEADER_BYTES = 3 * NUMBER_BYTES
 export const DATAGRAM_OVERHEAD: number = 5 + 1 + HEADER_BYTES
 /** The limit on datagrams that wait while the delivery loop yields. */
 const MAX_WAITING = 4096
+const MAX_WAITING_BYTES = 16 * 2 ** 20
 /** A datagram can arrive before the news that its sender has joined. It is retried after these delays. */
 const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
@@ -62,6 +63,7 @@ interface Received {
   readonly counter: number
   readonly protocol: Protocol
   readonly reader: VarintReader
+  readonly size: number
   retries: number
 }
 
@@ -75,6 +77,7 @@ export class NativeDatagrams implements DeliveryQueue {
   readonly #counters = new BoundedMap<number, number>(64)
   #sent = 0
   #held = 0
+  #waitingBytes = 0
 
   constructor(context: TransportContext, deliver: (from: PeerId, protocol: Protocol, reader: VarintReader) => void) {
     this.#context = context
@@ -108,13 +111,21 @@ export class NativeDatagrams implements DeliveryQueue {
     if (bytes.length - reader.at > maxMessageBytes(protocol))
       throw new WireError('ERR_TOO_LARGE', `the message exceeds the limit of protocol "${protocol.name}"`)
     const sender = readNumber(bytes, 0)
-    this.#enqueue({ sender, counter: readNumber(bytes, 2 * NUMBER_BYTES), protocol, reader, retries: 0 })
+    this.#enqueue({
+      sender,
+      counter: readNumber(bytes, 2 * NUMBER_BYTES),
+      protocol,
+      reader,
+      size: bytes.length,
+      retries: 0,
+    })
   }
 
   deliverNext(): void {
     const { directory, drops, loop } = this.#context
     const received = this.#waiting.shift() as Received
-    const { sender, counter, protocol, reader } = received
+    const { sender, counter, protocol, reader, size } = received
+    this.#waitingBytes -= size
     if (this.#waiting.length > 0) loop.add(this, CLASSES.messages)
     if (!this.#replays.isFresh(sender, counter)) return drops.count('ERR_REPLAYED')
     const from = directory.senderOf(sender)
@@ -126,7 +137,9 @@ export class NativeDatagrams implements DeliveryQueue {
 
   #enqueue(received: Received): void {
     const { drops, loop } = this.#context
-    if (this.#waiting.length >= MAX_WAITING) return drops.count('ERR_OVERLOADED')
+    if (this.#waiting.length >= MAX_WAITING || this.#waitingBytes >= MAX_WAITING_BYTES)
+      return drops.count('ERR_OVERLOADED')
+    this.#waitingBytes += received.size
     this.#waiting.push(received)
     if (this.#waiting.length === 1) loop.add(this, CLASSES.messages)
   }

@@ -8,7 +8,11 @@ const MAX_PAUSE_MS = 20_000
 const SAME_KEYS = 'Give every member the same keys. If the sender is not a member, block it in the firewall.'
 const OVERLOAD = 'A member cannot keep up. Await each send, send less, or make its message handlers faster.'
 const FLAPPING = 'Members keep failing or disagree about the member list. Check their health and the network.'
+const OUTSIDER = 'If the warnings name a host that is not a member, block it in the firewall.'
 const ADVICE: Readonly<Record<string, string>> = {
+  ERR_INTERNAL: 'This is a bug in hearsay or in a plugin. Report it with the stack trace from the warning.',
+  ERR_TOO_MANY_CONNECTIONS: OUTSIDER,
+  ERR_TIMEOUT: 'Clients connect but do not finish a request. Restrict the gossip port to members with a firewall.',
   ERR_WRONG_KEY: SAME_KEYS,
   ERR_ENCRYPTED: SAME_KEYS,
   ERR_NOT_ENCRYPTED: SAME_KEYS,

@@ -28,6 +28,8 @@ export interface Outgoing {
   readonly size: number
   /** The encoded message. For an envelope, its size comes first, as a varint. */
   readonly bytes: Uint8Array
+  /** The number of send queues that hold the message. */
+  queues: number
 }
 
 /**

@@ -14,12 +14,14 @@ import {
   WINDOW_BYTES,
   writeUint,
 } from './frames.ts'
+import type { ReceiveAccount, ReceiveBudget } from './memory-budgets.ts'
 import type { DeliveryLoop, DeliveryQueue } from './scheduler.ts'
 
 /** The limit on one peer's undelivered bytes. A sender that obeys flow control stays below it. */
 const MAX_BUFFERED_BYTES = 128 * 2 ** 20
 const MAX_QUEUES = 16_384
 const MAX_CREDIT_FRAME_BYTES = 11
+const NO_BYTES = new Uint8Array(0)
 /** Small messages are copied out of a buffer of this size, because a handler that retains one would retain it all. */
 const LARGE_BUFFER_BYTES = 16_384
 
@@ -33,14 +35,18 @@ export interface Recipient {
   onSkipped(error: WireError): void
   /** Enough has been delivered to be worth a credit frame. */
   onCreditDue(): void
+  /** {@link ReceiveQueues.isWaiting} has become false. */
+  onMemoryGranted(): void
 }
 
 /** A message whose remaining fragments have not arrived yet. */
 interface PartialMessage {
-  /** Includes the length prefix. Undefined if the message is being skipped. */
-  readonly bytes: Uint8Array | undefined
+  /** Shorter than `length` until the memory has been granted. Undefined if the message is being skipped. */
+  bytes: Uint8Array | undefined
+  /** Includes the length prefix. */
+  readonly length: number
   readonly cost: number
-  missing: number
+  filled: number
 }
 
 /** One connection's incomplete messages, by queue id. */
@@ -71,18 +77,32 @@ class ReceiveQueue implements DeliveryQueue {
 }
 
 /** The messages from one peer that wait to be delivered, with the receiving half of flow control. */
-export class ReceiveQueues {
+export class ReceiveQueues implements ReceiveAccount {
+  needed = 0
+  granted = 0
   readonly #recipient: Recipient
   readonly #protocols: ReadonlyMap<number, Protocol>
   readonly #loop: DeliveryLoop
+  readonly #budget: ReceiveBudget
   readonly #queues = new Map<number, ReceiveQueue>()
   #bufferedBytes = 0
   #creditBytes = 0
 
-  constructor(recipient: Recipient, protocols: ReadonlyMap<number, Protocol>, loop: DeliveryLoop) {
+  constructor(
+    recipient: Recipient,
+    protocols: ReadonlyMap<number, Protocol>,
+    loop: DeliveryLoop,
+    budget: ReceiveBudget,
+  ) {
     this.#recipient = recipient
     this.#protocols = protocols
     this.#loop = loop
+    this.#budget = budget
+  }
+
+  /** Whether the peer must not be read, because the node has no memory for its messages yet. */
+  get isWaiting(): boolean {
+    return this.needed > this.granted
   }
 
   /** Whether everything has been delivered. */
@@ -121,8 +141,8 @@ export class ReceiveQueues {
     const length = reader.at - end + size
     const isAccepted = this.#accepts(queue, size)
     const cost = size + MESSAGE_COST
-    if (isAccepted) this.#reserve(queue, cost)
-    partials.set(id, { bytes: isAccepted ? new Uint8Array(length) : undefined, cost, missing: length })
+    this.#reserve(queue, isAccepted ? cost : MESSAGE_COST)
+    partials.set(id, { bytes: isAccepted ? NO_BYTES : undefined, length, cost, filled: 0 })
     this.#continue(queue, data.subarray(end), partials)
   }
 
@@ -130,8 +150,13 @@ export class ReceiveQueues {
   abandon(partials: PartialMessages): void {
     for (const [id, { bytes, cost }] of partials) {
       const queue = this.#queues.get(id)
-      if (bytes !== undefined && queue !== undefined) this.#addBuffered(queue, -cost)
+      if (queue !== undefined) this.#addBuffered(queue, bytes === undefined ? -MESSAGE_COST : -cost)
     }
+    partials.clear()
+  }
+
+  onGranted(): void {
+    this.#recipient.onMemoryGranted()
   }
 
   /** Appends credit frames to a record, as far as they fit. */
@@ -199,13 +224,21 @@ export class ReceiveQueues {
   #continue(queue: ReceiveQueue, data: Uint8Array, partials: PartialMessages): number {
     const partial = partials.get(queue.id)
     if (partial === undefined) return 0
-    const length = Math.min(partial.missing, data.length)
-    partial.bytes?.set(data.subarray(0, length), partial.bytes.length - partial.missing)
-    partial.missing -= length
-    if (partial.missing > 0) return length
+    const length = Math.min(partial.length - partial.filled, data.length)
+    const filled = partial.filled + length
+    if (partial.bytes !== undefined && filled > partial.bytes.length) {
+      const grown = new Uint8Array(this.isWaiting ? Math.min(partial.length, 2 * filled) : partial.length)
+      grown.set(partial.bytes)
+      partial.bytes = grown
+    }
+    partial.bytes?.set(data.subarray(0, length), partial.filled)
+    partial.filled = filled
+    if (filled < partial.length) return length
     partials.delete(queue.id)
-    if (partial.bytes === undefined) this.#addCredit(queue, partial.cost)
-    else this.#push(queue, partial.bytes)
+    if (partial.bytes === undefined) {
+      this.#addBuffered(queue, -MESSAGE_COST)
+      this.#addCredit(queue, partial.cost)
+    } else this.#push(queue, partial.bytes)
     return length
   }
 
@@ -244,6 +277,7 @@ export class ReceiveQueues {
   #addBuffered(queue: ReceiveQueue, bytes: number): void {
     queue.bufferedBytes += bytes
     this.#bufferedBytes += bytes
+    this.#budget.request(this, this.#bufferedBytes)
   }
 
   #addCredit(queue: ReceiveQueue, bytes: number): void {

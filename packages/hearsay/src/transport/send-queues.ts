@@ -16,6 +16,7 @@ import {
   WINDOW_BYTES,
   writeUint,
 } from './frames.ts'
+import type { SendBudget } from './memory-budgets.ts'
 import { ClassScheduler } from './scheduler.ts'
 
 /** Senders wait while a queue holds more than this. */
@@ -51,16 +52,19 @@ class SendQueue {
 export class SendQueues {
   readonly #peer: PeerId
   readonly #backpressure: Backpressure
+  readonly #budget: SendBudget
   readonly #packets = new Fifo<Outgoing>()
   readonly #queues = new Map<number, SendQueue>()
   readonly #ready = new ClassScheduler<SendQueue>()
+  #packetBytes = 0
   #queuedBytes = 0
   #inFlightBytes = 0
   /** The total size of the partly written messages that are larger than a window. */
   #largeBytes = 0
   #ignoresWindows = false
 
-  constructor(peer: PeerId, backpressure: Backpressure) {
+  constructor(peer: PeerId, backpressure: Backpressure, budget: SendBudget) {
+    this.#budget = budget
     this.#peer = peer
     this.#backpressure = backpressure
   }
@@ -79,15 +83,20 @@ export class SendQueues {
   add(outgoing: Outgoing): boolean {
     const id = outgoing.queue
     if (id === PACKET_QUEUE) {
-      if (this.#packets.length >= MAX_QUEUED_PACKETS) return false
+      if (this.#packets.length >= MAX_QUEUED_PACKETS || !this.#budget.admits(outgoing, this.#packetBytes)) return false
       this.#packets.push(outgoing)
+      this.#packetBytes += outgoing.size
+      this.#budget.add(outgoing)
       return true
     }
-    if (this.#queuedBytes > MAX_QUEUED_BYTES && classOf(id) !== CLASSES.control) return false
+    const isControl = classOf(id) === CLASSES.control
+    if (this.#queuedBytes > MAX_QUEUED_BYTES && !isControl) return false
     let queue = this.#queues.get(id)
+    if (!this.#budget.admits(outgoing, isControl ? (queue?.queuedBytes ?? 0) : this.#queuedBytes)) return false
     if (queue === undefined) this.#queues.set(id, (queue = new SendQueue(id, this.#peer)))
     if (queue.queuedBytes > maxQueueBytes((outgoing.message as Envelope).protocol)) return false
     queue.messages.push(outgoing)
+    this.#budget.add(outgoing)
     this.#addQueued(queue, outgoing.size + MESSAGE_COST)
     this.#schedule(queue)
     return true
@@ -101,6 +110,8 @@ export class SendQueues {
       record.u16(packet.size)
       record.raw(packet.bytes)
       this.#packets.shift()
+      this.#packetBytes -= packet.size
+      this.#budget.remove(packet)
     }
     while (roomIn(record) >= MIN_FRAGMENT_BYTES) {
       const queue = this.#ready.next()
@@ -147,7 +158,9 @@ export class SendQueues {
   discard(): Message[] {
     const queues = [...this.#queues.values()]
     for (const queue of queues) this.#backpressure.set(queue, false)
-    return [...this.#packets, ...queues.flatMap(({ messages }) => [...messages])].map(({ message }) => message)
+    const unsent = [...this.#packets, ...queues.flatMap(({ messages }) => [...messages])]
+    for (const outgoing of unsent) this.#budget.remove(outgoing)
+    return unsent.map(({ message }) => message)
   }
 
   #schedule(queue: SendQueue): void {
@@ -189,7 +202,7 @@ export class SendQueues {
     queue.offset += length
     if (queue.offset < bytes.length) return length
     queue.offset = 0
-    queue.messages.shift()
+    this.#budget.remove(queue.messages.shift() as Outgoing)
     this.#addQueued(queue, -size - MESSAGE_COST)
     if (isLarge) {
       this.#largeBytes -= size

@@ -79,6 +79,8 @@ export class Session implements ConnectionListener, Recipient {
   #connections: readonly Connection[] = []
   /** The open connection. */
   #current: Connection | undefined
+  /** The connections that are not read until the node has memory for their messages. */
+  #paused: Set<Connection> | undefined
   #sending: SendQueues | undefined
   #receiving: ReceiveQueues | undefined
   /** The address that envelopes are delivered from. */
@@ -96,6 +98,8 @@ export class Session implements ConnectionListener, Recipient {
   /** The ticks since the peer last confirmed that it is reading, or -1 if there is nothing to confirm. */
   #stalledTicks = -1
   #idleTicks = 0
+  /** The ticks for which the peer has held memory that others wait for, without completing a message. */
+  #hoardingTicks = 0
   #ticks = 0
 
   constructor(pool: SessionPool, peer: PeerId, instance: number) {
@@ -110,7 +114,7 @@ export class Session implements ConnectionListener, Recipient {
 
   /** Queues a message, and dials if necessary. Returns false if its queue is full. */
   send(outgoing: Outgoing): boolean {
-    this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure)
+    this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure, this.#pool.context.sendBudget)
     if (!this.#sending.add(outgoing)) return false
     this.#idleTicks = 0
     this.expectProgress()
@@ -164,6 +168,9 @@ export class Session implements ConnectionListener, Recipient {
     if (this.#receiving?.prune() === true) this.#receiving = undefined
     if (connection === undefined) return this.#closeIfUnused()
     if (connection.partials?.size === 0) connection.partials = undefined
+    // the peer's confirmations are not being read, and it must learn that this node is still there
+    if (this.#receiving?.isWaiting === true) return this.#pong()
+    if (this.#isHoarding()) return this.#evictHoarder(connection)
     if (this.#stalledTicks >= 0) this.#stalledTicks++
     if (this.#stalledTicks > TICKS_PER_TIMEOUT) return connection.destroy(`no progress within ${timeoutMs} ms`)
     // credit at every second tick is usually in time to save the ping
@@ -241,6 +248,10 @@ export class Session implements ConnectionListener, Recipient {
     let isConfirmed = false
     while (!reader.isAtEnd && connection.state !== 'closed')
       isConfirmed = this.#onFrame(connection, reader) || isConfirmed
+    if (this.#receiving?.isWaiting === true) {
+      this.#paused = (this.#paused ?? new Set()).add(connection)
+      connection.pause()
+    }
     if (connection !== this.#current) return
     this.#bytesSinceFlush += bytes.length
     // on a slow link, a ping would take too long to get here
@@ -302,6 +313,7 @@ export class Session implements ConnectionListener, Recipient {
 
   deliver(protocol: Protocol, reader: VarintReader): void {
     const { directory, drops } = this.#pool.context
+    this.#hoardingTicks = 0
     if (this.#isClosed || directory.speaks(this.#sender, protocol))
       this.#pool.listener.onEnvelope(this.#sender, protocol, reader)
     else drops.count('ERR_PROTOCOL_MISMATCH')
@@ -317,13 +329,33 @@ export class Session implements ConnectionListener, Recipient {
     this.#flushSoon()
   }
 
+  onMemoryGranted(): void {
+    for (const connection of this.#paused ?? []) connection.resume()
+    this.#paused = undefined
+  }
+
+  /** Counts a tick, and returns whether the peer has kept others waiting for too long. */
+  #isHoarding(): boolean {
+    const isInTheWay = this.#pool.context.receiveBudget.isContended && (this.#receiving?.granted ?? 0) > 0
+    this.#hoardingTicks = isInTheWay ? this.#hoardingTicks + 1 : 0
+    return this.#hoardingTicks > TICKS_PER_TIMEOUT
+  }
+
+  #evictHoarder(connection: Connection): void {
+    const { drops, timeoutMs } = this.#pool.context
+    const reason = `the peer has not finished a message for ${timeoutMs} ms while others wait for memory`
+    this.#hoardingTicks = 0
+    drops.warn('ERR_OVERLOADED', `closed a connection: ${reason}`, connection.remoteHost)
+    connection.destroy(reason)
+  }
+
   /** Handles a frame. Returns whether it confirms that the peer is reading. */
   #onFrame(connection: Connection, reader: VarintReader): boolean {
     const type = reader.next()
     if (type === FRAME.data) {
-      const { protocols, loop } = this.#pool.context
+      const { protocols, loop, receiveBudget } = this.#pool.context
       this.#idleTicks = 0
-      this.#receiving ??= new ReceiveQueues(this, protocols, loop)
+      this.#receiving ??= new ReceiveQueues(this, protocols, loop, receiveBudget)
       this.#receiving.add(reader.next(), takeBody(reader), (connection.partials ??= new Map()))
     } else if (type === FRAME.packet) {
       this.#idleTicks = 0

@@ -8,6 +8,7 @@ import type { Socket, SocketListener } from '../host/network.ts'
 import { SWIM_TAGS, type UserData } from '../protocols/membership/swim/messages.ts'
 import type { TransportContext } from './context.ts'
 import { DropLog } from './drop-log.ts'
+import { SocketBudget, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 import { StreamExchanges } from './stream-exchanges.ts'
 
 const PING = { tag: SWIM_TAGS.streamPing, sequence: 7, node: 'b' } as Message
@@ -54,7 +55,8 @@ function setUp() {
   }
   const drops = new DropLog(Date.now, () => {})
   const host = { network: { book, connect }, now: () => Date.now(), schedule }
-  const context = { host, drops, timeoutMs: 300, counters: {} } as unknown as TransportContext
+  const unauthenticated = new SocketBudget(UNAUTHENTICATED_LIMITS, Date.now)
+  const context = { host, drops, unauthenticated, timeoutMs: 300, counters: {} } as unknown as TransportContext
   const exchanges = new StreamExchanges(context, codec, {
     onMessage(from, message) {
       const text = message.tag === SWIM_TAGS.userData ? decodeUtf8((message as UserData).payload) : message.tag

@@ -6,12 +6,18 @@ import type { Host } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import { type Refusal, type StreamAck, type StreamPing, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { CONNECTION_MARKER } from './connection.ts'
-import type { TransportContext } from './context.ts'
+import { reportEviction, type TransportContext } from './context.ts'
+import { type Slot, SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 
-/** memberlist's limit on concurrent inbound exchanges. It applies separately before and after the request arrives. */
-const MAX_INBOUND = 128
-/** The limit on the bytes of all incomplete requests, which cannot be authenticated yet. One request may have 40 MiB. */
-const MAX_UNVERIFIED_BYTES = 48 * 2 ** 20
+/** A recorded request is valid too, so the streams that are being answered have limits of their own. */
+const ANSWERING_LIMITS: SocketLimits = { ...UNAUTHENTICATED_LIMITS, name: 'unread responses', maxSockets: 1024 }
+/** A response is authenticated only once it is complete, and discovery can make a node dial anybody. */
+const DIAL_LIMITS: SocketLimits = {
+  ...UNAUTHENTICATED_LIMITS,
+  name: 'incomplete responses',
+  maxSockets: Number.POSITIVE_INFINITY,
+  maxSocketsPerHost: Number.POSITIVE_INFINITY,
+}
 
 /** Receives the output of {@link StreamExchanges}. */
 export interface StreamListener {
@@ -25,10 +31,11 @@ export interface StreamListener {
 interface Inbound {
   readonly socket: Socket
   readonly from: PeerId
-  readonly reader: StreamReader
   readonly deadline: Deadline
-  /** The size of the request so far. */
-  bytes: number
+  /** Undefined once the request has been handled or rejected, which frees its bytes. */
+  reader: StreamReader | undefined
+  budget: SocketBudget
+  slot: Slot
 }
 
 /**
@@ -39,21 +46,21 @@ export class StreamExchanges {
   readonly #context: TransportContext
   readonly #codec: StreamCodec
   readonly #listener: StreamListener
-  /** Inbound streams whose request is incomplete or invalid, oldest first. */
-  readonly #unverified = new Set<Inbound>()
-  /** Inbound streams whose request was valid, oldest first. */
-  readonly #verified = new Set<Inbound>()
+  readonly #inbound = new Set<Inbound>()
+  readonly #answering: SocketBudget
+  readonly #dialing: SocketBudget
   /** Ends each outbound exchange. */
   readonly #dials = new Set<() => void>()
   readonly #durations = { answered: new DurationHistogram(), failed: new DurationHistogram() }
   /** The stream whose request is being handled and has no response yet. */
   #request: Inbound | undefined
-  #unverifiedBytes = 0
 
   constructor(context: TransportContext, codec: StreamCodec, listener: StreamListener) {
     this.#context = context
     this.#codec = codec
     this.#listener = listener
+    this.#answering = new SocketBudget(ANSWERING_LIMITS, () => context.host.now())
+    this.#dialing = new SocketBudget(DIAL_LIMITS, () => context.host.now())
   }
 
   /** Durations of the push-pull exchanges that this node started. */
@@ -66,36 +73,42 @@ export class StreamExchanges {
     const request = this.#request
     if (request?.from !== to) return this.#dial(to, message)
     this.#request = undefined
-    this.#write(request.socket, this.#codec.encode(message, 'acceptor', request.reader))
+    this.#respond(request, this.#codec.encode(message, 'acceptor', request.reader))
   }
 
   /** Accepts an inbound socket. Its first byte decides whether it is a stream or a persistent connection. */
   accept(socket: Socket, ip: Uint8Array, port: number): SocketListener {
-    const { host, counters, timeoutMs } = this.#context
+    const { host, counters, drops, timeoutMs, unauthenticated: budget } = this.#context
     const from = host.network.book.intern(ip, port)
-    const deadline = new Deadline(host, timeoutMs, () => this.#destroy(inbound))
-    const inbound: Inbound = { socket, from, deadline, reader: this.#codec.reader('acceptor'), bytes: 0 }
+    const remoteHost = host.network.book.hostOf(from)
     host.network.book.pin(from)
     counters.streamsAccepted++
-    this.#admit(this.#unverified, inbound)
-    let isReading = true
+    const deadline = new Deadline(host, timeoutMs, () => {
+      if (inbound.reader !== undefined) drops.count('ERR_TIMEOUT')
+      this.#destroy(inbound)
+    })
+    const slot = budget.add(remoteHost, (reason) => this.#evict(inbound, reason))
+    const inbound: Inbound = { socket, from, deadline, reader: this.#codec.reader('acceptor'), budget, slot }
+    this.#inbound.add(inbound)
     const forwarder: Forwarder = new Forwarder({
       onConnect() {},
-      onDrain: () => deadline.extend(),
+      onDrain: () => {
+        deadline.extend()
+        inbound.budget.charge(inbound.slot, 0)
+      },
       onClose: () => this.#forget(inbound),
       onData: (chunk) => {
-        if (!isReading || !this.#unverified.has(inbound)) return
-        if (inbound.bytes > 0 || chunk[0] !== CONNECTION_MARKER) isReading = this.#onRequestData(inbound, chunk)
-        else {
-          forwarder.target = this.#listener.onConnection(socket, host.network.book.hostOf(from))
-          this.#forget(inbound)
-          forwarder.onData(chunk)
-        }
+        if (inbound.reader === undefined) return
+        if (slot.bytes > 0 || chunk[0] !== CONNECTION_MARKER) return this.#onRequestData(inbound, inbound.reader, chunk)
+        this.#forget(inbound)
+        forwarder.target = this.#listener.onConnection(socket, remoteHost)
+        forwarder.onData(chunk)
       },
       onEnd: () => {
-        if (!isReading || !this.#unverified.has(inbound)) return
+        const { reader } = inbound
+        if (reader === undefined) return
         // A connection without data is a port check, or a dial that was abandoned because both nodes dialed.
-        if (inbound.bytes > 0) this.#decode(from, () => inbound.reader.end())
+        if (slot.bytes > 0) this.#decode(from, () => reader.end())
         socket.end()
       },
     })
@@ -103,7 +116,7 @@ export class StreamExchanges {
   }
 
   close(): void {
-    for (const inbound of [...this.#unverified, ...this.#verified]) this.#destroy(inbound)
+    for (const inbound of this.#inbound) this.#destroy(inbound)
     for (const abort of this.#dials) abort()
   }
 
@@ -115,6 +128,7 @@ export class StreamExchanges {
     const isOneWay = message.tag === SWIM_TAGS.userData
     const abort = (): void => {
       this.#dials.delete(abort)
+      this.#dialing.release(slot)
       deadline.cancel()
       socket.destroy()
       book.unpin(to)
@@ -129,6 +143,10 @@ export class StreamExchanges {
     }
     const onEnd = (): void => finish(isOneWay ? undefined : 'the connection was closed without a response')
     const deadline = new Deadline(host, timeoutMs, finish)
+    const slot = this.#dialing.add(book.hostOf(to), (reason) => {
+      reportEviction(this.#context, slot.host, reason)
+      finish(reason)
+    })
     const socket = host.network.connect(to, {
       onConnect: () => {
         if (!this.#dials.has(abort)) return
@@ -141,8 +159,11 @@ export class StreamExchanges {
         deadline.extend()
         counters.bytesReceived += chunk.length
         const response = this.#decode(to, () => reader.push(chunk))
-        if (response instanceof WireError) finish('the response could not be decoded')
-        else if (response !== undefined) finish(responseError(message, response), false, response)
+        if (response === undefined) return this.#dialing.charge(slot, slot.bytes + chunk.length)
+        if (response instanceof WireError) return finish('the response could not be decoded')
+        this.#dialing.trust(slot.host)
+        this.#context.unauthenticated.trust(slot.host)
+        finish(responseError(message, response), false, response)
       },
       onDrain: () => deadline.extend(),
       onEnd,
@@ -153,32 +174,24 @@ export class StreamExchanges {
     book.pin(to) // otherwise the id could be reused before the outcome is reported
   }
 
-  /** Returns whether more of the request is expected. */
-  #onRequestData(inbound: Inbound, chunk: Uint8Array): boolean {
-    const { socket, from, reader } = inbound
+  #onRequestData(inbound: Inbound, reader: StreamReader, chunk: Uint8Array): void {
+    const { socket, from, budget, slot } = inbound
     this.#context.counters.bytesReceived += chunk.length
-    this.#unverifiedBytes += chunk.length
-    inbound.bytes += chunk.length
     inbound.deadline.extend()
-    if (this.#unverifiedBytes > MAX_UNVERIFIED_BYTES) {
-      const largest = [...this.#unverified].reduce((a, b) => (b.bytes > a.bytes ? b : a))
-      this.#evict(largest, 'incomplete requests use too much memory')
-      if (largest === inbound) return false
-    }
     const request = this.#decode(from, () => reader.push(chunk))
-    if (request === undefined) return true
-    if (request instanceof WireError) {
-      this.#reject(inbound, request)
-      return false
-    }
-    this.#unverified.delete(inbound)
-    this.#unverifiedBytes -= inbound.bytes
-    this.#admit(this.#verified, inbound)
+    if (request === undefined) return budget.charge(slot, slot.bytes + chunk.length)
+    if (request instanceof WireError) return this.#reject(inbound, request)
+    budget.release(slot)
+    budget.trust(slot.host)
+    inbound.budget = this.#answering
+    inbound.slot = this.#answering.add(slot.host, slot.evict)
     this.#request = inbound
-    this.#listener.onMessage(from, request)
-    this.#request = undefined
-    if (this.#verified.has(inbound)) socket.end()
-    return false
+    try {
+      this.#listener.onMessage(from, request)
+    } finally {
+      this.#request = inbound.reader = undefined
+    }
+    if (this.#inbound.has(inbound)) socket.end()
   }
 
   /** Runs a step of a stream reader. Malformed input is counted and returned as an error. */
@@ -198,26 +211,22 @@ export class StreamExchanges {
     const reason = REFUSALS[error.code]
     if (reason === undefined) return this.#destroy(inbound)
     const refusal: Refusal = { tag: SWIM_TAGS.refusal, reason }
-    this.#write(inbound.socket, this.#codec.encode(refusal, 'acceptor'))
+    inbound.reader = undefined
+    this.#respond(inbound, this.#codec.encode(refusal, 'acceptor'))
     inbound.socket.end()
   }
 
-  #write(socket: Socket, bytes: Uint8Array): void {
-    this.#context.counters.bytesSent += bytes.length
-    socket.write(bytes)
+  #respond({ socket, budget, slot }: Inbound, bytes: Uint8Array): void {
+    budget.charge(slot, this.#write(socket, bytes) ? 0 : bytes.length)
   }
 
-  /** The oldest stream makes room for a new one, so that idle sockets cannot lock members out. */
-  #admit(streams: Set<Inbound>, inbound: Inbound): void {
-    const [oldest] = streams
-    if (oldest !== undefined && streams.size >= MAX_INBOUND) this.#evict(oldest, `${MAX_INBOUND} streams are open`)
-    streams.add(inbound)
+  #write(socket: Socket, bytes: Uint8Array): boolean {
+    this.#context.counters.bytesSent += bytes.length
+    return socket.write(bytes)
   }
 
   #evict(inbound: Inbound, reason: string): void {
-    const { counters, drops, host } = this.#context
-    counters.streamsRejected++
-    drops.warn('ERR_TOO_MANY_CONNECTIONS', `closed a stream: ${reason}`, host.network.book.hostOf(inbound.from))
+    reportEviction(this.#context, inbound.slot.host, reason)
     this.#destroy(inbound)
   }
 
@@ -227,8 +236,9 @@ export class StreamExchanges {
   }
 
   #forget(inbound: Inbound): void {
-    if (this.#unverified.delete(inbound)) this.#unverifiedBytes -= inbound.bytes
-    else if (!this.#verified.delete(inbound)) return
+    if (!this.#inbound.delete(inbound)) return
+    inbound.reader = undefined
+    inbound.budget.release(inbound.slot)
     inbound.deadline.cancel()
     this.#context.host.network.book.unpin(inbound.from)
   }

@@ -21,10 +21,12 @@ import { DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
 import { DropLog } from './drop-log.ts'
 import { maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } from './frames.ts'
 import { Keyring } from './keyring.ts'
+import { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import { MessageCounts, type MessageTotals } from './message-counts.ts'
 import type { DrainOptions, Finding, TransportOptions } from './ports.ts'
 import { DeliveryLoop } from './scheduler.ts'
 import { MAX_PACKET_BYTES } from './send-queues.ts'
+import { SocketBudget, UNAUTHENTICATED_LIMITS } from './socket-budget.ts'
 import { StreamExchanges } from './stream-exchanges.ts'
 
 /** A node's traffic since it started. */
@@ -94,6 +96,9 @@ export class NodeTransport {
       unsent: dropLog(),
       counters: newCounters(),
       loop: new DeliveryLoop(host),
+      unauthenticated: new SocketBudget(UNAUTHENTICATED_LIMITS, () => host.now()),
+      sendBudget: new SendBudget(),
+      receiveBudget: new ReceiveBudget(),
       peerKeys: this.#peerKeys,
     }
     this.#context = context
@@ -252,10 +257,13 @@ export class NodeTransport {
     writeVarint(size, encoded, 0)
     // a large message takes over the scratch buffer, which saves a copy and keeps that buffer small
     const isLarge = size > WINDOW_BYTES
-    const outgoing = { message, queue: queueOf(message), size, bytes: isLarge ? encoded : slab.copy(encoded) }
-    if (isLarge) scratch = new MsgpackWriter()
-    else this.#lastEncoded = outgoing
-    return outgoing
+    const bytes = isLarge ? encoded : slab.copy(encoded)
+    if (isLarge) {
+      scratch = new MsgpackWriter()
+      this.#context.host.afterCallback(() => (this.#lastEncoded = undefined)) // the cache must not keep it alive
+    }
+    this.#lastEncoded = { message, queue: queueOf(message), size, bytes, queues: 0 }
+    return this.#lastEncoded
   }
 
   #sendPacketOverConnection(to: PeerId, message: Message): void {
@@ -263,7 +271,13 @@ export class NodeTransport {
     const bytes = this.#connectionCodec.encode(message)
     if (to === this.#network.self) host.defer(() => this.#onPacket(to, bytes, 'connection'))
     else if (bytes.length <= MAX_PACKET_BYTES)
-      this.#pool.send(to, directory.instanceAt(to), { message, queue: PACKET_QUEUE, size: bytes.length, bytes })
+      this.#pool.send(to, directory.instanceAt(to), {
+        message,
+        queue: PACKET_QUEUE,
+        size: bytes.length,
+        bytes,
+        queues: 0,
+      })
     else unsent.warn('ERR_TOO_LARGE', `dropped a packet of ${bytes.length} bytes`, this.#network.book.hostOf(to))
   }
 

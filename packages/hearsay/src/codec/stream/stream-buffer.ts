@@ -22,7 +22,7 @@ export class StreamBuffer {
     const needed = this.length + chunk.length
     if (needed > MAX_STREAM) throw new WireError('ERR_TOO_LARGE', `stream exceeds the limit of ${MAX_STREAM} bytes`)
     if (needed > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2, 256))
+      const grown = new Uint8Array(Math.min(MAX_STREAM, Math.max(needed, this.bytes.length * 2, 256)))
       grown.set(this.bytes.subarray(0, this.length))
       this.bytes = grown
     }

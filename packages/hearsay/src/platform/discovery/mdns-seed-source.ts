@@ -1,6 +1,7 @@
+import type { RemoteInfo } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Answer, SrvAnswer } from 'dns-packet'
+import type { Answer, SrvAnswer, StringAnswer } from 'dns-packet'
 import type multicastDns from 'multicast-dns'
 import type { MulticastDNS, ResponsePacket } from 'multicast-dns'
 import type { HostPort } from '../../base/address.ts'
@@ -13,6 +14,11 @@ import type { SeedSource } from '../../host/seed-source.ts'
 const RESPONSE_WINDOW_MS = 700
 /** The record TTL in seconds, as RFC 6762 recommends for host records. */
 const TTL_S = 120
+/** Anybody on the network can respond, so the responses to one query are limited. */
+const MAX_SENDERS = 256
+const MAX_SEEDS_PER_SENDER = 32
+/** Queries within this time share one response, so that a flood of queries is not multiplied by every node. */
+const RESPONSE_DELAY_MS = 100
 const WILDCARD_HOSTS = ['0.0.0.0', '::']
 
 /**
@@ -24,6 +30,7 @@ export class MdnsSeedSource implements SeedSource {
   readonly #name: string
   #self: HostPort | undefined
   #socket: Promise<MulticastDNS> | undefined
+  #responseTimer: NodeJS.Timeout | undefined
   #isClosed = false
 
   /** @throws {HearsayError} `ERR_BAD_ADDRESS` if the name is not a valid DNS label. */
@@ -54,15 +61,23 @@ export class MdnsSeedSource implements SeedSource {
   async find(): Promise<readonly HostPort[]> {
     try {
       const socket = await this.#getSocket()
-      const found = new Map<string, HostPort>()
-      const onResponse = (response: ResponsePacket): void => {
-        for (const host of this.#hostsIn(response)) found.set(`${host.host} ${host.port}`, host)
+      const bySender = new Map<string, Map<string, HostPort>>()
+      const onResponse = (response: ResponsePacket, { address }: RemoteInfo): void => {
+        const seed = this.#seedIn(response)
+        const seeds = bySender.get(address) ?? new Map<string, HostPort>()
+        if (seed === undefined || seeds.size >= MAX_SEEDS_PER_SENDER) return
+        seeds.set(`${seed.host} ${seed.port}`, seed)
+        if (bySender.size < MAX_SENDERS) bySender.set(address, seeds)
       }
       socket.on('response', onResponse)
       socket.query({ questions: [{ name: this.#name, type: 'SRV' }] })
       await sleep(RESPONSE_WINDOW_MS)
       socket.off('response', onResponse)
-      return [...found.values()]
+      // the senders take turns, so that one of them cannot fill the part of the list that is used
+      const ranked = [...bySender.values()].flatMap((seeds) =>
+        [...seeds.values()].map((seed, rank) => ({ seed, rank })),
+      )
+      return ranked.toSorted((a, b) => a.rank - b.rank).map(({ seed }) => seed)
     } catch (error) {
       if (error instanceof HearsayError) throw error
       throw discoveryError(this.text, error, 'check whether another program has bound UDP port 5353 exclusively')
@@ -71,6 +86,7 @@ export class MdnsSeedSource implements SeedSource {
 
   close(): void {
     this.#isClosed = true
+    clearTimeout(this.#responseTimer)
     void this.#socket?.then(
       (socket) => socket.destroy(),
       () => {},
@@ -90,7 +106,7 @@ export class MdnsSeedSource implements SeedSource {
     const socket = openSocket({ ...socketOptions, bind: '0.0.0.0' })
     socket.on('query', ({ questions = [] }) => {
       if (questions.some(({ name, type }) => name === this.#name && ['SRV', 'ANY'].includes(type)))
-        this.#respond(socket)
+        this.#responseTimer ??= setTimeout(() => this.#respond(socket), RESPONSE_DELAY_MS)
     })
     socket.on('warning', () => {}) // malformed packets from other hosts
     await new Promise<void>((resolve, reject) => {
@@ -102,7 +118,8 @@ export class MdnsSeedSource implements SeedSource {
   }
 
   #respond(socket: MulticastDNS): void {
-    if (this.#self === undefined) return
+    this.#responseTimer = undefined
+    if (this.#self === undefined || this.#isClosed) return
     const { host, port } = this.#self
     const target = `${host.replaceAll(/[.:]/g, '-')}.local`
     const address = { name: target, type: isIPv6(host) ? 'AAAA' : 'A', ttl: TTL_S, data: host } as const
@@ -110,18 +127,15 @@ export class MdnsSeedSource implements SeedSource {
     socket.respond({ answers: [...answers], additionals: [address] })
   }
 
-  /** Returns the advertised addresses, excluding this node's own. */
-  #hostsIn({ answers = [], additionals = [] }: ResponsePacket): HostPort[] {
+  /** Returns the advertised address, unless it is this node's own. A node advertises only one. */
+  #seedIn({ answers = [], additionals = [] }: ResponsePacket): HostPort | undefined {
     const records: readonly Answer[] = [...answers, ...additionals]
-    return records
-      .filter((answer): answer is SrvAnswer => answer.type === 'SRV' && answer.name === this.#name)
-      .flatMap(({ data: { port, target } }) =>
-        records
-          .flatMap((record) =>
-            (record.type === 'A' || record.type === 'AAAA') && record.name === target ? record.data : [],
-          )
-          .map((host) => ({ host, port })),
-      )
-      .filter(({ host, port }) => host !== this.#self?.host || port !== this.#self.port)
+    const service = records.find((record): record is SrvAnswer => record.type === 'SRV' && record.name === this.#name)
+    if (service === undefined) return undefined
+    const { port, target } = service.data
+    const host = records.find(
+      (record): record is StringAnswer => (record.type === 'A' || record.type === 'AAAA') && record.name === target,
+    )?.data
+    return host === undefined || (host === this.#self?.host && port === this.#self.port) ? undefined : { host, port }
   }
 }

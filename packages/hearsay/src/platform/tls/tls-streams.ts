@@ -1,5 +1,5 @@
 import { unwatchFile, watchFile } from 'node:fs'
-import type { Server, Socket, TcpNetConnectOpts } from 'node:net'
+import { createServer as createTcpServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
 import {
   connect,
   createSecureContext,
@@ -10,6 +10,7 @@ import {
 } from 'node:tls'
 import type { HearsayError } from '../../base/errors.ts'
 import { type Credentials, readCredentials, type TlsFiles } from './credentials.ts'
+import { HandshakeGate } from './handshake-gate.ts'
 
 /** The poll interval for file changes, in milliseconds. */
 const POLL_INTERVAL_MS = 2000
@@ -24,7 +25,7 @@ export interface TlsListener {
   /** Called when changed files are invalid. The previous credentials stay in use. */
   onBadFiles(error: HearsayError): void
   /** Called when an inbound handshake fails, for example because the peer has no valid certificate. */
-  onRejected(reason: string, host: string): void
+  onRejected(code: string, reason: string, host: string): void
 }
 
 /**
@@ -66,12 +67,22 @@ export class TlsStreams {
   createServer(onConnection: (socket: Socket) => void): Server {
     const { cert, key, ca } = this.#credentials
     const clientAuth = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: this.#handshakeTimeoutMs }
-    this.#server = createServer({ cert, key, ca, ...clientAuth }, onConnection)
-    this.#server.on('tlsClientError', ({ message }: Error, socket: TLSSocket) => {
-      this.#listener.onRejected(message, socket.remoteAddress ?? 'unknown')
+    const tls = createServer({ cert, key, ca, ...clientAuth })
+    const gate = new HandshakeGate((reason, host) =>
+      this.#listener.onRejected('ERR_TOO_MANY_CONNECTIONS', reason, host),
+    )
+    tls.on('secureConnection', (socket) => {
+      gate.onAuthenticated(socket)
+      onConnection(socket)
+    })
+    tls.on('tlsClientError', ({ message }: Error, socket: TLSSocket) => {
+      this.#listener.onRejected('ERR_BAD_CERTIFICATE', message, socket.remoteAddress ?? 'unknown')
       socket.destroy()
     })
-    return this.#server
+    this.#server = tls
+    return createTcpServer((socket) => {
+      if (gate.admit(socket)) tls.emit('connection', socket)
+    })
   }
 
   /** Stops watching the files. */

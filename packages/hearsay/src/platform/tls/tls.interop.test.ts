@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs'
+import { connect, type Socket } from 'node:net'
 import { afterAll, afterEach, describe, expect, it, type TestContext } from 'vitest'
 import { CertificateAuthority, replaceFiles } from '../../../../../test/support/certificates.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
@@ -75,6 +76,31 @@ describe('mutual TLS', () => {
       expect(a.stats().dropped['ERR_BAD_CERTIFICATE']).toBeGreaterThan(0)
     })
   }
+
+  // regression: idle-connections
+  it('lets a member join while another host holds silent connections and fails handshakes', async (context) => {
+    const ours = await authority(context)
+    const a = await start('a', { tls: await ours.issue('a') })
+    const warnings: NodeWarning[] = []
+    a.on('warning', (warning) => warnings.push(warning))
+    let closed = 0
+    const dial = (): Socket =>
+      connect({ host: '127.0.0.1', port: a.member('a')?.port ?? 0, localAddress: '127.0.0.9' })
+        .on('error', () => {})
+        .on('close', () => closed++)
+        .resume()
+    const sockets = Array.from({ length: 200 }, dial)
+    await waitUntil('the silent connections are limited', () => closed === 200 - 128)
+    expect(warnings[0]).toMatchObject({ code: 'ERR_TOO_MANY_CONNECTIONS', peer: '127.0.0.9' })
+    for (const socket of sockets) socket.destroy()
+    const rejected = (): number => a.stats().dropped['ERR_TOO_MANY_CONNECTIONS'] ?? 0
+    await waitUntil('the host is refused before its handshake', () => {
+      for (let i = 0; i < 20; i++) sockets.push(dial().end('no TLS'))
+      return rejected() > 200 - 128
+    })
+    const b = await start('b', { tls: await ours.issue('b') })
+    expect((await b.join(a.address)).joined).toEqual([a.address])
+  })
 
   it('reloads a renewed certificate, and keeps the current one if the replacement is invalid', async (context) => {
     const ours = await authority(context)

@@ -47,6 +47,9 @@ async function serve(workload: WorkloadName, options: Partial<NodeOptions>): Pro
     options,
   )
   driver.start({
+    onError: (error) => {
+      throw error
+    },
     onTimer: (kind, key) => server.onTimer(kind, key),
     onLag: (ms) => server.onEvent({ type: 'lag', ms } as LagEvent),
   })

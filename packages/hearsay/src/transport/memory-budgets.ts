@@ -1,0 +1,91 @@
+/** The limits on the queues of all of a node's connections together. See docs/reference/wire.md. */
+import { MESSAGE_COST, type Outgoing } from './frames.ts'
+
+/** What each peer may have queued in each direction regardless of the budgets, so that small messages keep flowing. */
+const ALLOWANCE_BYTES = 128 * 1024
+const MAX_RECEIVED_BYTES = 256 * 2 ** 20
+const MAX_UNSENT_BYTES = 512 * 2 ** 20
+
+/** One peer's share of a {@link ReceiveBudget}. */
+export interface ReceiveAccount {
+  /** The bytes that the peer needs beyond its allowance, and how many of those it may use. */
+  needed: number
+  granted: number
+  /** A peer that had to wait may be read again. */
+  onGranted(): void
+}
+
+/**
+ * Bounds the memory of undelivered and partly received messages. A peer whose message does not fit waits for its turn,
+ * and is not read meanwhile, so a burst of large messages from many peers is slowed down rather than lost.
+ */
+export class ReceiveBudget {
+  /** Longest wait first. */
+  readonly #waiting = new Set<ReceiveAccount>()
+  #granted = 0
+
+  /** Whether any peer is waiting for memory. */
+  get isContended(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  /** Sets the bytes that a peer needs. It must wait if `account.granted` stays below `account.needed`. */
+  request(account: ReceiveAccount, bytes: number): void {
+    account.needed = Math.max(0, bytes - ALLOWANCE_BYTES)
+    if (account.needed === 0 && account.granted === 0 && !this.#waiting.has(account)) return
+    if (account.needed <= account.granted || (!this.isContended && this.#fits(account))) this.#grant(account)
+    else this.#waiting.add(account)
+    if (this.isContended) this.#serveWaiting()
+  }
+
+  #serveWaiting(): void {
+    for (const account of this.#waiting) {
+      if (!this.#fits(account)) break
+      this.#grant(account)
+    }
+    // If only waiting peers hold memory, none would ever free any. The one that holds the most may exceed the limit.
+    let held = 0
+    let largest: ReceiveAccount | undefined
+    for (const account of this.#waiting) {
+      held += account.granted
+      if (largest === undefined || account.granted > largest.granted) largest = account
+    }
+    if (largest !== undefined && held === this.#granted) this.#grant(largest)
+  }
+
+  #fits({ needed, granted }: ReceiveAccount): boolean {
+    return this.#granted + needed - granted <= MAX_RECEIVED_BYTES
+  }
+
+  #grant(account: ReceiveAccount): void {
+    this.#granted += account.needed - account.granted
+    account.granted = account.needed
+    if (this.#waiting.delete(account)) account.onGranted()
+  }
+}
+
+/** Bounds the memory of unsent messages. The bytes of a message that is queued for many peers count once. */
+export class SendBudget {
+  #bytes = 0
+
+  /** Returns whether a message may be added for a peer that has `queuedBytes` waiting already. */
+  admits(outgoing: Outgoing, queuedBytes: number): boolean {
+    const bytes = costOf(outgoing)
+    return this.#bytes + bytes <= MAX_UNSENT_BYTES || queuedBytes + bytes <= ALLOWANCE_BYTES
+  }
+
+  add(outgoing: Outgoing): void {
+    this.#bytes += costOf(outgoing)
+    outgoing.queues++
+  }
+
+  remove(outgoing: Outgoing): void {
+    outgoing.queues--
+    this.#bytes -= costOf(outgoing)
+  }
+}
+
+/** Returns what adding a message to one more queue costs. */
+function costOf({ size, queues }: Outgoing): number {
+  return MESSAGE_COST + (queues === 0 ? size : 0)
+}
