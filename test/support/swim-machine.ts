@@ -31,6 +31,8 @@ export class SwimMachine {
       options: swimOptions('lan', { deadNodeReclaimMs }),
       node: 'self',
       versions: BARE_VERSIONS,
+      wallClock: () => 0,
+      metaSize: (meta) => meta.length,
       table: new MemberTable(),
       transports: new TransportHealth(() => {}),
     })

@@ -1,12 +1,26 @@
-/**
- * The highest remote time that a clock adopts: 2^52. A forged time at the top of the wire range (2^53 - 1) would leave
- * no later time to send. This limit leaves room for more events than any cluster will produce.
- */
+/** The highest time that a clock ever adopts: 2^52, half of the range in which numbers are exact. */
 export const MAX_WITNESSED_TIME = 0x10000000000000
+/** How far unsolicited input may advance a clock: 2^20. */
+export const MAX_TIME_STEP = 0x100000
+
+/**
+ * Returns the highest time that is accepted from any source: 2^50, plus one per microsecond since 1970. A clock that was
+ * pushed to a fixed ceiling could never advance again. This one is the same on all nodes, and rises faster than any
+ * cluster sends.
+ */
+export function maxLamportTime(wallMs: number): number {
+  return Math.min(0x4000000000000 + 1000 * Math.floor(Math.max(0, wallMs)), MAX_WITNESSED_TIME)
+}
 
 /** A Lamport clock (Lamport, CACM 1978) with Serf's conventions: it starts at 1 and holds the next time to use. */
 export class LamportClock {
+  readonly #wallClock: () => number
   #time = 1
+
+  /** @param wallClock - Returns the milliseconds since the Unix epoch, for {@link maxLamportTime}. */
+  constructor(wallClock: () => number) {
+    this.#wallClock = wallClock
+  }
 
   /** The time that this node's next event will get. */
   get time(): number {
@@ -18,8 +32,16 @@ export class LamportClock {
     return this.#time++
   }
 
-  /** Advances the clock past an observed time. Times above {@link MAX_WITNESSED_TIME} are ignored. */
-  witness(time: number): void {
-    if (time >= this.#time && time <= MAX_WITNESSED_TIME) this.#time = time + 1
+  /**
+   * Advances the clock past an observed time, unless the time is implausible.
+   * @param mayJump - Whether the source may advance the clock by more than {@link MAX_TIME_STEP}.
+   * @returns The reason if the time was rejected. The input that carried it must then be discarded.
+   */
+  witness(time: number, mayJump = false): 'ERR_OUT_OF_RANGE' | 'ERR_TOO_FAR_AHEAD' | undefined {
+    if (time < this.#time) return undefined
+    if (time > maxLamportTime(this.#wallClock())) return 'ERR_OUT_OF_RANGE'
+    if (time - this.#time > MAX_TIME_STEP && !mayJump) return 'ERR_TOO_FAR_AHEAD'
+    this.#time = time + 1
+    return undefined
   }
 }

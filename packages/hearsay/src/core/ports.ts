@@ -49,6 +49,13 @@ export interface Membership {
   leave(timeoutMs: number): void
   /** Announces new metadata for this node. The caller must check the limit of 512 encoded bytes. */
   setMeta(meta: Uint8Array): void
+  /**
+   * Counts input that was discarded. For `ERR_TOO_FAR_AHEAD`, also exchanges state with the sender, or with another member,
+   * in case it is this node that is behind.
+   */
+  reject(from: PeerId, code: RejectionCode): void
+  /** Returns the milliseconds since the Unix epoch. Use it only for the ceilings of counters. */
+  wallClock(): number
   /** The Lifeguard local health score. 0 is healthy; at higher scores the node trusts its own probe results less. */
   readonly health: number
   /**
@@ -306,7 +313,33 @@ export interface StateEvent extends LayerEvent {
   readonly type: 'state'
   readonly from: PeerId
   readonly join: boolean
+  /** Whether this node started the exchange, and so chose the peer. */
+  readonly isSolicited: boolean
   readonly state: Message
+}
+
+/**
+ * The reason that a membership layer discarded well-formed input.
+ *
+ * - `ERR_TOO_LARGE`: a name, metadata, an event, a query or a response exceeds the limit that applies to sending it.
+ * - `ERR_OUT_OF_RANGE`: an incarnation or a Lamport time is above its ceiling.
+ * - `ERR_TOO_FAR_AHEAD`: unsolicited input would advance an incarnation or a Lamport clock by more than one step.
+ * - `ERR_TOO_OLD`: an event or a query predates this node's join, or its buffer of recent ones.
+ * - `ERR_TABLE_FULL`: the table that would hold the input is full.
+ * - `ERR_BAD_RELAY`: the destination of a relayed response is not a member.
+ */
+export type RejectionCode =
+  | 'ERR_TOO_LARGE'
+  | 'ERR_OUT_OF_RANGE'
+  | 'ERR_TOO_FAR_AHEAD'
+  | 'ERR_TOO_OLD'
+  | 'ERR_TABLE_FULL'
+  | 'ERR_BAD_RELAY'
+
+/** Input from the network exceeded a limit and was discarded. */
+export interface InputRejectedEvent extends LayerEvent {
+  readonly type: 'input-rejected'
+  readonly code: RejectionCode
 }
 
 /** A user message arrived that no layer handles. */
@@ -349,4 +382,5 @@ export type MembershipEvent =
   | StateEvent
   | UserDataEvent
   | StateRejectedEvent
+  | InputRejectedEvent
   | ProbedEvent

@@ -2,13 +2,12 @@ import { badOption, HearsayError } from '../base/errors.ts'
 import { utf8Length } from '../base/utf8.ts'
 import { encodeTags } from '../codec/index.ts'
 import { SERF_DEFAULTS, type SerfOptions } from '../protocols/membership/serf/options.ts'
+import { MAX_META_BYTES, MAX_NAME_BYTES } from '../protocols/membership/swim/limits.ts'
 import { swimOptions, type SwimOptions } from '../protocols/membership/swim/options.ts'
 import { type KeyInput, parseKey } from '../transport/keyring.ts'
 import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type OptionTypes, unknownNameMessage } from './option-types.ts'
 
-/** memberlist's limit on a node's metadata, in bytes. */
-const MAX_TAG_BYTES = 512
 /** Every push-pull exchange carries the whole event buffer, at one byte per empty slot. Serf uses 512 slots. */
 const MAX_EVENT_BUFFER = 65_536
 /** The default port of memberlist and Serf. */
@@ -86,11 +85,11 @@ export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
     if (typeof value !== 'string') throw badOption(`tag "${key}" must be a string, got ${typeof value}`)
   }
   const meta = encodeTags(tags)
-  if (meta.length > MAX_TAG_BYTES) {
+  if (meta.length > MAX_META_BYTES) {
     const advice = 'shorten them, or keep large data elsewhere'
     throw new HearsayError(
       'ERR_TAGS_TOO_LARGE',
-      `tags are ${meta.length} bytes, the limit is ${MAX_TAG_BYTES}: ${advice}`,
+      `tags are ${meta.length} bytes, the limit is ${MAX_META_BYTES}: ${advice}`,
     )
   }
   return meta
@@ -98,7 +97,7 @@ export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
 
 function checkName(name: string): string {
   const length = utf8Length(name)
-  if (length < 1 || length > 128) throw badOption(`name is ${length} bytes, but must be 1 to 128`)
+  if (length < 1 || length > MAX_NAME_BYTES) throw badOption(`name is ${length} bytes, but must be 1 to ${MAX_NAME_BYTES}`)
   return name
 }
 

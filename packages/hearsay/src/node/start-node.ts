@@ -24,7 +24,7 @@ import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
 import { Members } from './members.ts'
-import { formatInstance, instanceIn, writeTrailer } from './metadata.ts'
+import { formatInstance, instanceIn, withoutTrailer, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
 import type { AnyPlugin, MountedProtocol, MountOptions, PluginMembership, ProtocolPeers } from './plugin.ts'
 import { Readiness } from './readiness.ts'
@@ -116,7 +116,12 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       listener: this.#transportListener(),
     })
     this.#layers = new Layers(host, this.#transport, (error) => this.#onInternalError(error))
-    const identity = { node: name, versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS }
+    const identity = {
+      node: name,
+      versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS,
+      wallClock: () => host.wallClock(),
+      metaSize: (meta: Uint8Array) => withoutTrailer(meta).length,
+    }
     this.#swim = this.#layers.add(SWIM_TAGS, (env) => new Swim(env, settings.swim, identity))
     const swim = this.#swim.layer
     this.#serf = this.#layers.add(SERF_TAGS, (env) => new Serf(env, swim, settings.serf, instanceIn), {
@@ -144,6 +149,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#swim.on('member-joined', ({ member }) => {
       if (member.node !== name) readiness.onMember()
     })
+    this.#swim.on('input-rejected', ({ code }) => this.#transport.countDrop(code))
     this.#swim.on('name-conflict', ({ member }) => {
       if (member.node === name && !this.#seeds.isEmpty) this.#rejoiner.retrySoon()
     })

@@ -26,6 +26,9 @@ import { ACCUSATION, ACK, ALIVE, ERR, INDIRECT_PING, NACK, PING, type PushPullNo
 import { WIRE_IDS } from './message-ids.ts'
 import { VersionsReader } from './versions.ts'
 
+/** A refusal's reason ends up in logs and join results. */
+const MAX_REASON_LENGTH = 1024
+
 /**
  * Decodes memberlist's structs into messages. Results do not share memory with the input. Every method
  * throws `WireError` on invalid input.
@@ -174,7 +177,7 @@ export function readStreamAck(reader: MsgpackReader): StreamAck {
 
 /** Reads a stream error response, after its type byte. */
 export function readRefusal(reader: MsgpackReader): Refusal {
-  return { tag: SWIM_TAGS.refusal, reason: ERR.read(reader).Error }
+  return { tag: SWIM_TAGS.refusal, reason: ERR.read(reader).Error.slice(0, MAX_REASON_LENGTH) }
 }
 
 function toAck(reader: MsgpackReader): Ack {

@@ -15,7 +15,7 @@ export const NO_ITEMS: readonly never[] = Object.freeze([])
 export const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>()
 
 /**
- * The maximum number of items in a list, equal to memberlist's limit on push/pull rows. A byte limit alone is not
+ * The maximum number of items in all the lists of a message, equal to memberlist's limit on push/pull rows. A byte limit alone is not
  * enough, because an item can take one byte on the wire and a hundred in memory.
  */
 export const MAX_ITEMS = 1_048_576
@@ -84,5 +84,7 @@ function readMap<T>(reader: MsgpackReader, codec: GoCodec<T>): ReadonlyMap<strin
 function checkCount(reader: MsgpackReader, count: number): number {
   if (count > MAX_ITEMS) throw new WireError('ERR_TOO_LARGE', `list of ${count} items exceeds the limit`)
   if (count > reader.remaining) throw truncated()
+  reader.items += count
+  if (reader.items > MAX_ITEMS) throw new WireError('ERR_TOO_LARGE', `nested lists exceed the limit of ${MAX_ITEMS} items`)
   return count
 }

@@ -28,12 +28,15 @@ export class MsgpackReader {
   at = 0
   /** The offset at which the input ends. */
   end = 0
+  /** The number of items in all lists and maps since the last {@link reset}. */
+  items = 0
 
   /** Starts reading new input. */
   reset(bytes: Uint8Array, at = 0, end: number = bytes.length): this {
     this.bytes = bytes
     this.at = at
     this.end = end
+    this.items = 0
     return this
   }
 

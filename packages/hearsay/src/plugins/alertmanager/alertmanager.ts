@@ -37,6 +37,7 @@ export class Alertmanager {
       { listensTo: [membership.swim] },
     )
     mounted.on('state-refused', ({ from, reason }) => {
+      context.countDrop('ERR_BAD_STATE')
       context.warn({
         code: 'ERR_BAD_STATE',
         message: `ignored remote state: ${reason}`,

@@ -6,6 +6,7 @@ import { copyPayload } from '../shared/payload.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import { type CoordinateRejectedEvent, Coordinates } from '../../protocols/membership/coordinates/coordinates.ts'
 import { SERF_TAGS, type UserEvent } from '../../protocols/membership/serf/messages.ts'
+import { deliveryLog } from './delivery-log.ts'
 import { NameConflicts } from './name-conflicts.ts'
 import { queryEngine } from './query-engine.ts'
 import type { RemoveOptions, SendOptions, SendResult, SerfApi, SerfPluginEvent, SerfStats } from './serf-api.ts'
@@ -29,12 +30,13 @@ export function serf(): Plugin<SerfApi, SerfPluginEvent, SerfStats> {
 function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
   const { node, membership } = context
   const queries = context.use(queryEngine())
+  const log = context.use(deliveryLog())
   const coordinates = mountCoordinates(context)
   const pendingRemovals = new Set<() => void>()
   new NameConflicts(context, queries).listen()
   queries.onQuery((query) => context.emit({ type: 'query', query }))
   membership.serf.on('user-event', ({ name, payload, ltime, coalesce }) => {
-    context.emit({ type: 'event', event: { name, payload, ltime, coalesce } })
+    log.record(ltime, () => context.emit({ type: 'event', event: { name, payload, ltime, coalesce } }))
   })
   context.stats(() => ({ coordinateResets: coordinates?.resets ?? 0 }))
   context.hook('close', () => {

@@ -1,4 +1,5 @@
 import type { QueryFilter, TagFilter } from '../../protocols/membership/serf/messages.ts'
+import { MAX_QUERY_TIMEOUT_MS } from '../../protocols/membership/serf/queries.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
 import type { QueryOptions } from './query-api.ts'
 import { assertWithinStepLimit, matchesExpression } from './tag-expression.ts'
@@ -9,8 +10,6 @@ const SERF_PREFIX = '_serf_'
 const HEARSAY_PREFIX = '_hearsay_'
 /** The only internal query that applications may send. Members acknowledge it and send no response. */
 export const PING: string = `${SERF_PREFIX}ping`
-/** One hour. */
-const MAX_TIMEOUT_MS = 3_600_000
 
 /** Returns whether a query name is reserved for internal use. */
 export function isInternal(name: string): boolean {
@@ -32,8 +31,8 @@ export function validateQuery(
     throw badOption(`${reason}; only ${PING} may be sent, without a payload`)
   }
   if (!Number.isInteger(relay) || relay < 0 || relay > 255) throw badOption(`relay is ${relay}, but must be 0 to 255`)
-  if (!(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-    throw badOption(`timeoutMs is ${timeoutMs}, but must be above 0 and at most ${MAX_TIMEOUT_MS}`)
+  if (!(timeoutMs > 0 && timeoutMs <= MAX_QUERY_TIMEOUT_MS)) {
+    throw badOption(`timeoutMs is ${timeoutMs}, but must be above 0 and at most ${MAX_QUERY_TIMEOUT_MS}`)
   }
 }
 

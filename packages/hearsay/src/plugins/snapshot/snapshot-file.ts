@@ -17,6 +17,8 @@ export interface SnapshotContext {
 const MIN_COMPACTION_BYTES = 128 << 10
 /** How long writing is suspended after a failure, in milliseconds, as in Serf. */
 const RECOVERY_MS = 30_000
+/** How long {@link SnapshotFile.afterWrite} waits for a slow disk, in milliseconds. */
+const MAX_WAIT_MS = 1000
 
 /**
  * An append-only file that is rewritten when it grows too large or after a write fails. One write is in flight at a
@@ -31,6 +33,11 @@ export class SnapshotFile {
   #limit = 0
   #writing: Promise<void> | undefined
   #isFailing = false
+  /** The number of lines that have been appended, and the number of those that have been written or have failed. */
+  #appended = 0
+  #settled = 0
+  #waiters: { readonly line: number; readonly callback: () => void }[] = []
+  #cancelWait: (() => void) | undefined
   #stopRecovery: () => void = () => {}
 
   constructor(path: string, context: SnapshotContext) {
@@ -41,7 +48,15 @@ export class SnapshotFile {
   append(line: string): void {
     if (this.#isFailing) return // the rewrite after recovery includes this line
     this.#pending += `${line}\n`
+    this.#appended++
     this.#startWriting()
+  }
+
+  /** Calls back, in order, once the lines so far have been written or have failed, or the disk has stalled for a second. */
+  afterWrite(callback: () => void): void {
+    if (this.#settled === this.#appended) return callback()
+    this.#waiters.push({ line: this.#appended, callback })
+    this.#cancelWait ??= this.#context.host.schedule(MAX_WAIT_MS, () => this.#settle(this.#appended))
   }
 
   /** Resolves once the pending lines have been written or have failed. */
@@ -68,18 +83,31 @@ export class SnapshotFile {
       while (this.#pending !== '')
     } catch (error) {
       await this.#fail(error)
+      this.#settle(this.#appended)
     }
     this.#writing = undefined
   }
 
+  #settle(lines: number): void {
+    this.#settled = Math.max(this.#settled, lines)
+    const due = this.#waiters.filter(({ line }) => line <= this.#settled)
+    this.#waiters = this.#waiters.slice(due.length)
+    this.#cancelWait?.()
+    const expire = (): void => this.#settle(this.#appended)
+    this.#cancelWait = this.#waiters.length === 0 ? undefined : this.#context.host.schedule(MAX_WAIT_MS, expire)
+    for (const { callback } of due) callback()
+  }
+
   async #write(): Promise<void> {
     await Promise.resolve() // batch the lines appended in the same tick
-    const text = this.#pending
+    const [bytes, lines] = [encodeUtf8(this.#pending), this.#appended]
     this.#pending = ''
-    if (this.#handle === undefined || this.#size > this.#limit) return this.#rewrite()
-    const bytes = encodeUtf8(text)
-    await this.#handle.write(bytes)
-    this.#size += bytes.length
+    if (this.#handle === undefined || this.#size > this.#limit) await this.#rewrite()
+    else {
+      await this.#handle.write(bytes)
+      this.#size += bytes.length
+    }
+    this.#settle(lines)
   }
 
   /** Replaces the file atomically with the compacted state. */

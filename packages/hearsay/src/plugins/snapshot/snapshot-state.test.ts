@@ -17,8 +17,8 @@ describe('SnapshotState', () => {
     expect(state.clocks).toEqual({ clock: 4, 'event-clock': 10, 'query-clock': 2 })
   })
 
-  it('is cleared by a leave unless rejoins is set', () => {
-    expect(stateOf([...LINES, 'leave']).toText()).toBe('clock: 0\nevent-clock: 0\nquery-clock: 0\nleave\n')
+  it('forgets the members at a leave unless rejoins is set, but keeps the clocks', () => {
+    expect(stateOf([...LINES, 'leave']).toText()).toBe('clock: 4\nevent-clock: 9\nquery-clock: 2\nleave\n')
     expect(stateOf([...LINES, 'leave'], true).toText()).toBe([...LINES, 'leave', ''].join('\n'))
   })
 

@@ -2,7 +2,7 @@ import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
 import { parseAddress } from '../../base/address.ts'
 
 /** The names of the Lamport clocks in Serf's snapshot format. */
-const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
+export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
 /** The name of a Lamport clock in a snapshot. */
 export type ClockName = (typeof CLOCKS)[number]
 
@@ -19,7 +19,7 @@ export class SnapshotState {
   hasLeft = false
   readonly #rejoins: boolean
 
-  /** @param rejoins - Whether the state is kept after a leave. */
+  /** @param rejoins - Whether the members are kept after a leave. */
   constructor(rejoins: boolean) {
     this.#rejoins = rejoins
   }
@@ -67,12 +67,10 @@ export class SnapshotState {
     return true
   }
 
-  /** Also resets the clocks, because the node may next join a different cluster whose clocks are lower. */
+  /** Unlike Serf, keeps the clocks: a node that returns to the same cluster must not deliver its events again. */
   #leave(): void {
     this.hasLeft = true
-    if (this.#rejoins) return
-    this.alive.clear()
-    for (const name of CLOCKS) this.clocks[name] = 0
+    if (!this.#rejoins) this.alive.clear()
   }
 }
 

@@ -1,11 +1,13 @@
 import type { NodeWarning } from '../../base/errors.ts'
+import { maxLamportTime } from '../../base/lamport-clock.ts'
 import { fileError } from '../../host/file-error.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { SerfMember } from '../../protocols/membership/serf/events.ts'
+import { deliveryLog } from '../serf/delivery-log.ts'
 import { FormerMembers } from './former-members.ts'
 import { readSnapshot } from './read-snapshot.ts'
 import { SnapshotFile } from './snapshot-file.ts'
-import { type ClockName, SnapshotState } from './snapshot-state.ts'
+import { CLOCKS, type ClockName, SnapshotState } from './snapshot-state.ts'
 
 /** The number of members from earlier runs that stay in the file although this instance has not seen them. */
 const MAX_UNCONFIRMED = 1000
@@ -40,6 +42,11 @@ export class Snapshot {
   attach(): void {
     const { node, host, membership } = this.#context
     const { serf } = membership
+    for (const name of CLOCKS) {
+      if (this.#state.clocks[name] <= maxLamportTime(host.wallClock())) continue
+      this.#context.countDrop('ERR_OUT_OF_RANGE')
+      this.#record(`${name}: 0`)
+    }
     const { clock, 'event-clock': event, 'query-clock': query } = this.#state.clocks
     serf.layer.resume({ member: clock, event, query })
     const addresses = [...this.#state.alive].filter(([name]) => name !== node.name).map(([, address]) => address)
@@ -48,8 +55,13 @@ export class Snapshot {
     if (!former.isEmpty) membership.addSeeds((live) => former.next(live))
     for (const type of ['join', 'update'] as const) serf.on(type, ({ member }) => this.#onAlive(member))
     for (const type of ['leave', 'fail', 'reap'] as const) serf.on(type, ({ member }) => this.#onGone(member))
-    serf.on('user-event', ({ ltime }) => this.#advance('event-clock', ltime))
+    serf.on('events-skipped', ({ ltime }) => this.#advance('event-clock', ltime))
     serf.on('query', (received) => this.#advance('query-clock', received.query.ltime))
+    this.#context.use(deliveryLog()).record = (ltime, deliver) => {
+      this.#advance('event-clock', ltime)
+      if (this.#file === undefined) deliver()
+      else this.#file.afterWrite(deliver)
+    }
     this.#context.hook('leave', () => this.#record('leave'))
     this.#context.hook('close', () => this.#file?.close())
   }
@@ -78,12 +90,19 @@ export class Snapshot {
   }
 
   #advance(clock: ClockName, seen: number): void {
-    if (seen > this.#state.clocks[clock]) this.#record(`${clock}: ${seen}`)
+    if (seen <= this.#state.clocks[clock]) return
+    const { hasLeft } = this.#state
+    if (hasLeft && clock === 'clock') return
+    this.#write(`${clock}: ${seen}`) // a node still delivers events and queries while it leaves
+    if (hasLeft) this.#write('leave')
   }
 
   /** Appends a line. Changes observed after this node has left are ignored. */
   #record(line: string): void {
-    if (this.#state.hasLeft) return
+    if (!this.#state.hasLeft) this.#write(line)
+  }
+
+  #write(line: string): void {
     this.#state.apply(line)
     this.#file?.append(line)
   }

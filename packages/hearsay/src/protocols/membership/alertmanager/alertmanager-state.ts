@@ -4,13 +4,15 @@ import type { Layer } from '../../../core/layer.ts'
 import type { Membership, MembershipEvent } from '../../../core/ports.ts'
 import { type ForeignState, SWIM_TAGS, type UserData } from '../swim/messages.ts'
 import { EntryTable } from './entry-table.ts'
-import type { PartFormat, StateEntry, StatePart } from './state-entry.ts'
+import { type PartFormat, type StateEntry, type StatePart, toMs } from './state-entry.ts'
 import { OpaqueParts } from './opaque-parts.ts'
 
 /** Alertmanager's limit, half of a 1400-byte packet. Larger state is sent to each member over a stream. */
 const MAX_GOSSIPED_BYTES = 700
 /** Keeps the state below the 20 MiB push-pull limit, above which peers could not receive it. */
 const MAX_BYTES = 15 * 1024 * 1024
+/** How far an update may be ahead of this node's wall clock. One from the far future could never be replaced. */
+const MAX_AHEAD_MS = 3_600_000
 /** How often expired entries are removed, in milliseconds. This is Alertmanager's maintenance interval. */
 const MAINTENANCE_INTERVAL_MS = 15 * 60_000
 /** Application broadcasts have lower priority than membership updates. */
@@ -92,6 +94,7 @@ export class AlertmanagerState implements Layer {
   #onPart(from: PeerId, part: StatePart): void {
     const update = this.#merge(part, from)
     if (update === undefined) return
+    if ('data' in update && this.#opaque.hasEvicted) return // evicted parts would circulate forever
     const message = this.#toMessage(update)
     if (message.payload.length <= MAX_GOSSIPED_BYTES) this.#membership.broadcast(message, LANE)
   }
@@ -103,9 +106,11 @@ export class AlertmanagerState implements Layer {
     const table = this.#tables.get(key) ?? new EntryTable()
     this.#tables.set(key, table)
     const now = this.#wallMs()
-    const merged = part.entries.map((entry) => table.merge(entry, now, this.#freeBytes()))
+    const timely = part.entries.filter(({ updatedAt }) => toMs(updatedAt) <= now + MAX_AHEAD_MS)
+    if (timely.length < part.entries.length) this.#reject(from, `an update for "${key}" is more than an hour ahead of this node's clock`)
+    const merged = timely.map((entry) => table.merge(entry, now, this.#freeBytes()))
     if (merged.includes(undefined)) this.#reject(from, `the state for "${key}" exceeds the limit of ${MAX_BYTES} bytes`)
-    const entries = part.entries.filter((_entry, i) => merged[i] === true)
+    const entries = timely.filter((_entry, i) => merged[i] === true)
     return entries.length === 0 ? undefined : { key, entries }
   }
 

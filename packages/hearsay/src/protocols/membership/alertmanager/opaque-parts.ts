@@ -1,4 +1,5 @@
 import { sameBytes } from '../../../base/bytes.ts'
+import { utf8Length } from '../../../base/utf8.ts'
 
 /** Limits on the number and total size of stored parts. No known Alertmanager version sends unknown keys. */
 const MAX_PARTS = 256
@@ -17,6 +18,8 @@ export interface OpaquePart {
 export class OpaqueParts {
   #parts: OpaquePart[] = []
   #bytes = 0
+  /** Whether a part has been evicted, so that a part that seems new may have been seen before. */
+  hasEvicted = false
 
   get all(): readonly OpaquePart[] {
     return this.#parts
@@ -24,15 +27,19 @@ export class OpaqueParts {
 
   /** Returns whether the part was new and has been stored. */
   add(part: OpaquePart): boolean {
-    const { length } = part.data
-    if (length === 0 || length > MAX_BYTES || this.#parts.some((known) => isSame(known, part))) return false
+    if (part.data.length === 0 || sizeOf(part) > MAX_BYTES || this.#parts.some((known) => isSame(known, part))) return false
     this.#parts.push(part)
-    this.#bytes += length
+    this.#bytes += sizeOf(part)
     while (this.#parts.length > MAX_PARTS || this.#bytes > MAX_BYTES) {
-      this.#bytes -= this.#parts.shift()?.data.length ?? 0
+      this.#bytes -= sizeOf(this.#parts.shift() as OpaquePart)
+      this.hasEvicted = true
     }
     return true
   }
+}
+
+function sizeOf({ key, data }: OpaquePart): number {
+  return utf8Length(key) + data.length
 }
 
 function isSame(a: OpaquePart, b: OpaquePart): boolean {

@@ -39,7 +39,8 @@ export function isValidCoordinate(
   dimensions: number = DIMENSIONS,
 ): boolean {
   const isInRange = (seconds: number): boolean => Math.abs(seconds) <= MAX_COMPONENT_S // false for NaN
-  return vec.length === dimensions && vec.every(isInRange) && [height, adjustment, error].every(isInRange) && error >= 0
+  const isBounded = vec.length === dimensions && vec.every(isInRange) && [height, adjustment].every(isInRange)
+  return isBounded && height >= 0 && error >= 0 && error <= ERROR_MAX
 }
 
 /** Returns the estimated round-trip time between two nodes, in seconds, truncated to nanoseconds as in Serf. */

@@ -34,6 +34,13 @@ export interface SerfUserEvent extends LayerEvent {
   readonly coalesce: boolean
 }
 
+/** Emitted when a first join skips the cluster's past user events. */
+export interface EventsSkippedEvent extends LayerEvent {
+  readonly type: 'events-skipped'
+  /** The Lamport time of the last skipped event. */
+  readonly ltime: number
+}
+
 /** Emitted for a query that matches this node, including its own queries. */
 export interface QueryEvent extends LayerEvent {
   readonly type: 'query'
@@ -73,6 +80,7 @@ export type SerfEvent =
   | SerfAddressEvent
   | SerfMemberEvent
   | SerfUserEvent
+  | EventsSkippedEvent
   | QueryEvent
   | QueryAnswerEvent
   | QueryEndEvent

@@ -3,6 +3,7 @@ import { ceilLog10 } from '../../../base/logarithm.ts'
 import { sampleItems } from '../../../base/rng.ts'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { Membership } from '../../../core/ports.ts'
+import { isNameTooLong } from '../swim/limits.ts'
 import type { SerfEvent } from './events.ts'
 import { LANES } from './lanes.ts'
 import {
@@ -24,6 +25,10 @@ const DIRECT_FANOUT = 16
 const RELAY_VERSION = 5
 /** The allowance for responses from unknown names, which may be new members or forged. */
 const MAX_UNKNOWN_RESPONDERS = 1024
+/** The longest query timeout: one hour. */
+export const MAX_QUERY_TIMEOUT_MS = 3_600_000
+/** How long a query that a peer has seen may still be on its way to this node, in milliseconds. */
+const IN_FLIGHT_MS = 60_000
 const EMPTY_PAYLOAD = new Uint8Array(0)
 
 /** The parameters of an outgoing query. */
@@ -51,18 +56,23 @@ export function defaultQueryTimeoutMs(gossipIntervalMs: number, { queryTimeoutMu
 /** Serf's query protocol. Queries are gossiped, and each member may respond once, directly to the sender. */
 export class Queries {
   /** The Lamport clock for queries, synchronized by push-pull. */
-  readonly clock: LamportClock = new LamportClock()
+  readonly clock: LamportClock
   readonly #env: Env
   readonly #membership: Membership
+  readonly #options: SerfOptions
   readonly #timerKind: number
   readonly #recent: RecentRing<number>
   readonly #pending = new Map<number, PendingQuery>()
+  /** Queries before `ltime` that this node has missed, and the time from which they count as over. */
+  #missed: { readonly ltime: number; readonly overAt: number }[] = []
   #matchesTags: TagMatcher = () => false
 
   constructor(env: Env, membership: Membership, options: SerfOptions, timerKind: number) {
     this.#env = env
     this.#membership = membership
+    this.#options = options
     this.#timerKind = timerKind
+    this.clock = new LamportClock(() => membership.wallClock())
     this.#recent = new RecentRing(
       options.eventBuffer,
       (a, b) => a === b,
@@ -75,10 +85,16 @@ export class Queries {
     this.#matchesTags = matchesTags
   }
 
-  /** Ignores queries up to Lamport time `seen`, which a previous instance has handled. */
+  /** Ignores queries up to Lamport time `seen`, which predate this instance or its join. */
   resume(seen: number): void {
-    this.clock.witness(seen)
-    this.#recent.ignoreBefore(seen + 1)
+    if (this.clock.witness(seen, true) === undefined) this.#recent.ignoreBefore(seen + 1)
+  }
+
+  /** Notes that a peer has seen queries up to the current time that this node has not. They must not run much later. */
+  noteMissed(): void {
+    this.#expireMissed()
+    const overAt = (Math.floor(this.#env.now() / IN_FLIGHT_MS) + 2) * IN_FLIGHT_MS // rounded to bound the list
+    this.#missed = [...this.#missed.filter((missed) => missed.overAt < overAt), { ltime: this.clock.time, overAt }]
   }
 
   /** Builds a query message at the current Lamport time. */
@@ -92,7 +108,8 @@ export class Queries {
   send(query: Query): void {
     const timer = this.#env.setTimer(query.timeoutMs, this.#timerKind, query.id)
     this.#pending.set(query.id, { query, timer, acks: new Set(), responses: new Set() })
-    this.#onQuery(query)
+    this.clock.tick()
+    this.#onQuery(this.#env.self, query)
     this.#sendDirectly(query)
   }
 
@@ -118,10 +135,14 @@ export class Queries {
     for (const peer of this.#pickRelays(query.relayFactor, query.source)) this.#membership.sendTo(peer, relay)
   }
 
-  onMessage(message: QueryMessage): void {
-    if (message.tag === SERF_TAGS.query) this.#onQuery(message)
-    else if (message.tag === SERF_TAGS.queryResponse) this.#onResponse(message)
-    else this.#onRelay(message)
+  onMessage(from: PeerId, message: QueryMessage): void {
+    const { queryLimit, queryResponseLimit } = this.#options
+    const { wire } = message.tag === SERF_TAGS.relay ? message.response : message
+    const limit = message.tag === SERF_TAGS.query ? queryLimit : queryResponseLimit
+    if ((wire?.length ?? 0) > limit) this.#membership.reject(from, 'ERR_TOO_LARGE')
+    else if (message.tag === SERF_TAGS.query) this.#onQuery(from, message)
+    else if (message.tag === SERF_TAGS.queryResponse) this.#onResponse(from, message)
+    else this.#onRelay(from, message)
   }
 
   /** Ends a query that has timed out. */
@@ -142,34 +163,47 @@ export class Queries {
     }
   }
 
-  #onQuery(query: Query): void {
-    this.clock.witness(query.ltime)
-    if (!this.#recent.admit(query.ltime, query.id, this.clock.time)) return
+  #expireMissed(): void {
+    const now = this.#env.now()
+    for (const { ltime, overAt } of this.#missed) if (overAt <= now) this.#recent.ignoreBefore(ltime)
+    this.#missed = this.#missed.filter(({ overAt }) => overAt > now)
+  }
+
+  #onQuery(from: PeerId, query: Query): void {
+    this.#expireMissed()
+    const outcome = this.clock.witness(query.ltime) ?? this.#recent.admit(query.ltime, query.id, this.clock.time)
+    if (outcome === 'duplicate') return
+    if (outcome !== 'new') return this.#membership.reject(from, outcome)
     if ((query.flags & QUERY_FLAGS.noBroadcast) === 0) this.#membership.broadcast(query, LANES.queries)
     if (!matchesFilters(query.filters, this.#membership.node, this.#matchesTags)) return
     if ((query.flags & QUERY_FLAGS.wantsAck) !== 0) {
       this.respond(query, this.composeResponse(query, EMPTY_PAYLOAD, RESPONSE_FLAGS.isAck))
     }
-    this.#emit({ type: 'query', query, deadline: this.#env.now() + query.timeoutMs })
+    const timeoutMs = Math.min(Math.max(0, query.timeoutMs), MAX_QUERY_TIMEOUT_MS)
+    this.#emit({ type: 'query', query, deadline: this.#env.now() + timeoutMs })
   }
 
-  #onResponse({ ltime, id, from, flags, payload }: QueryResponse): void {
+  #onResponse(sender: PeerId, { ltime, id, from, flags, payload }: QueryResponse): void {
     const pending = this.#pending.get(id)
     if (pending === undefined || pending.query.ltime !== ltime) return
     const isAck = (flags & RESPONSE_FLAGS.isAck) !== 0
     const responders = isAck ? pending.acks : pending.responses
-    if (responders.has(from) || responders.size >= this.#membership.memberCount + MAX_UNKNOWN_RESPONDERS) return
+    if (responders.has(from)) return
+    if (isNameTooLong(from)) return this.#membership.reject(sender, 'ERR_TOO_LARGE')
+    if (responders.size >= this.#membership.memberCount + MAX_UNKNOWN_RESPONDERS)
+      return this.#membership.reject(sender, 'ERR_TABLE_FULL')
     responders.add(from)
     this.#emit({ type: 'query-answer', query: pending.query, from, isAck, payload })
   }
 
   /** Relays only to known members, so that this node cannot be used to send traffic to arbitrary addresses. */
-  #onRelay({ destination, node, response }: Relay): void {
+  #onRelay(from: PeerId, { destination, node, response }: Relay): void {
     if (this.#membership.find(node)?.peer === destination) this.#deliver(destination, response)
+    else this.#membership.reject(from, 'ERR_BAD_RELAY')
   }
 
   #deliver(to: PeerId, response: QueryResponse): void {
-    if (to === this.#env.self) this.#onResponse(response)
+    if (to === this.#env.self) this.#onResponse(to, response)
     else this.#membership.sendTo(to, response)
   }
 

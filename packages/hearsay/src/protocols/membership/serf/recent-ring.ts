@@ -4,6 +4,9 @@ export interface Slot<T> {
   readonly items: T[]
 }
 
+/** What became of an item that was offered to a {@link RecentRing}. */
+export type Admission = 'new' | 'duplicate' | 'ERR_TOO_OLD' | 'ERR_TABLE_FULL'
+
 /**
  * Deduplicates items over the last `size` Lamport times. Older items count as already seen. Memory is bounded by the
  * ring size, the number of items per time, and total bytes.
@@ -33,20 +36,19 @@ export class RecentRing<T> {
   }
 
   /**
-   * Records an item.
+   * Records an item, if it is new and fits.
    * @param clock - The node's clock after witnessing `ltime`.
-   * @returns Whether the item is new and fits in the ring.
    */
-  admit(ltime: number, item: T, clock: number): boolean {
+  admit(ltime: number, item: T, clock: number): Admission {
     const size = this.#slots.length
-    if (ltime < this.#minTime || (clock > size && ltime < clock - size)) return false
+    if (ltime < this.#minTime || ltime < clock - size) return 'ERR_TOO_OLD'
     const slot = this.#slotOf(ltime)
     const bytes = this.#sizeOf(item)
-    if (slot.items.length >= MAX_PER_TIME || this.#bytes + bytes > MAX_BYTES) return false
-    if (slot.items.some((seen) => this.#equals(seen, item))) return false
+    if (slot.items.some((seen) => this.#equals(seen, item))) return 'duplicate'
+    if (slot.items.length >= MAX_PER_TIME || this.#bytes + bytes > MAX_BYTES) return 'ERR_TABLE_FULL'
     slot.items.push(item)
     this.#bytes += bytes
-    return true
+    return 'new'
   }
 
   /** Returns the slot for a time, clearing it if it holds an older time. */
@@ -54,10 +56,25 @@ export class RecentRing<T> {
     const index = ltime % this.#slots.length
     const known = this.#slots[index]
     if (known?.ltime === ltime) return known
-    for (const item of known?.items ?? []) this.#bytes -= this.#sizeOf(item)
+    if (known !== undefined) this.#evict(known)
+    if (this.#bytes > MAX_BYTES - RESERVED_BYTES) this.#makeRoom(ltime)
     const slot: Slot<T> = { ltime, items: [] }
     this.#slots[index] = slot
     return slot
+  }
+
+  /** Evicts the oldest times before `ltime`, so that a past flood cannot keep new items out. */
+  #makeRoom(ltime: number): void {
+    const older = this.#slots.filter((slot): slot is Slot<T> => slot !== undefined && slot.ltime < ltime)
+    for (const slot of older.sort((a, b) => a.ltime - b.ltime)) {
+      if (this.#bytes > MAX_BYTES - RESERVED_BYTES) this.#evict(slot)
+    }
+  }
+
+  #evict({ ltime, items }: Slot<T>): void {
+    for (const item of items) this.#bytes -= this.#sizeOf(item)
+    this.#slots[ltime % this.#slots.length] = undefined
+    this.ignoreBefore(ltime + 1)
   }
 }
 
@@ -68,3 +85,5 @@ const MAX_PER_TIME = 1024
  * would exhaust memory and make push-pull states too large for peers to accept.
  */
 const MAX_BYTES = 8 << 20
+/** The room that each new Lamport time starts with. */
+const RESERVED_BYTES = 1 << 20

@@ -80,11 +80,16 @@ export class SerfMemberTable {
     )
   }
 
+  /** Returns whether an intent for this unknown member can be buffered. */
+  hasRoomForIntent(node: string): boolean {
+    return this.#intents.size < MAX_INTENTS || this.#intents.has(node)
+  }
+
   /** Buffers an intent for an unknown member. Returns whether it was stored. */
   rememberIntent(node: string, leaving: boolean, ltime: number, now: number): boolean {
     const known = this.#intents.get(node)
     if (known !== undefined && known.ltime >= ltime) return false
-    if (known === undefined && this.#intents.size >= MAX_INTENTS) return false
+    if (!this.hasRoomForIntent(node)) return false
     this.#intents.set(node, { leaving, ltime, receivedAt: now })
     return true
   }

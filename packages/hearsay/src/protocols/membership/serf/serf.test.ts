@@ -175,7 +175,7 @@ describe('a forged maximum Lamport time', () => {
     userEvent(n, Number.MAX_SAFE_INTEGER, 'forged')
     expect(n.serf.sendEvent('mine', NOTHING, false)).toBe(1)
     userEvent(n, 2, 'theirs')
-    expect(delivered(n)).toEqual(['forged', 'mine', 'theirs'])
+    expect(delivered(n)).toEqual(['mine', 'theirs'])
   })
 })
 

@@ -1,16 +1,19 @@
 import { sameBytes } from '../../../base/bytes.ts'
+import { utf8Length } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { Membership, MembershipEvent, MemberView } from '../../../core/ports.ts'
+import type { Membership, MembershipEvent, MemberView, RejectionCode, StateEvent } from '../../../core/ports.ts'
 import { PART_OVERHEAD } from '../swim/gossiper.ts'
+import { isNameTooLong } from '../swim/limits.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
-import { LamportClock, MAX_WITNESSED_TIME } from '../../../base/lamport-clock.ts'
+import { LamportClock } from '../../../base/lamport-clock.ts'
 import { LANES } from './lanes.ts'
 import {
   type EventSlot,
   type JoinIntent,
   type LeaveIntent,
+  type Query,
   SERF_TAGS,
   type SerfMessage,
   type SerfState,
@@ -19,7 +22,7 @@ import {
 import type { SerfOptions } from './options.ts'
 import { Queries } from './queries.ts'
 import { PrunedNames } from './pruned-names.ts'
-import { RecentRing } from './recent-ring.ts'
+import { type Admission, RecentRing } from './recent-ring.ts'
 import { type InstanceOf, Reconnector } from './reconnector.ts'
 import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'
 
@@ -39,6 +42,24 @@ const DIRECT_FANOUT = 16
 const DIRECT_SEND_GAP_MS = 20
 /** The size of memberlist's type byte, which precedes a Serf message. */
 const USER_BYTE = 1
+/** The number of events and queries that may wait for the response to a node's first join. */
+const MAX_HELD = 256
+
+/** A join that this node has started. */
+interface PendingJoin {
+  /** Whether to deliver the cluster's past events. */
+  readonly replay: boolean
+  /** Whether this node had never known another member when it started the join. */
+  readonly isFirst: boolean
+}
+
+interface HeldMessage {
+  readonly from: PeerId
+  readonly message: UserEvent | Query
+}
+
+/** The circumstances of a push-pull. */
+type Exchange = Pick<StateEvent, 'from' | 'join' | 'isSolicited'>
 
 interface SeenEvent {
   readonly name: string
@@ -59,13 +80,22 @@ export class Serf implements Layer<SerfMessage> {
   readonly #membership: Membership
   readonly #options: SerfOptions
   readonly #members = new SerfMemberTable()
-  readonly #memberClock = new LamportClock()
-  readonly #eventClock = new LamportClock()
+  readonly #memberClock = new LamportClock(() => this.#membership.wallClock())
+  readonly #eventClock = new LamportClock(() => this.#membership.wallClock())
   readonly #recentEvents: RecentRing<SeenEvent>
-  /** Pending joins by peer, and whether each should replay past events. */
-  readonly #joins = new Map<PeerId, { readonly replay: boolean }>()
+  readonly #joins = new Map<PeerId, PendingJoin>()
   readonly #reconnector: Reconnector
   readonly #pruned = new PrunedNames()
+  /**
+   * The events and queries that overtook the response to the first join. Only a peer's clocks tell whether they are new or
+   * replayed.
+   */
+  #held: HeldMessage[] | undefined
+  #hasKnownMember = false
+  #hasReapedFailed = false
+  #hasMergedState = false
+  /** The clocks of the previous instance, until the first exchange. */
+  #resumed: { readonly event: number; readonly query: number } | undefined
   #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
 
@@ -114,10 +144,12 @@ export class Serf implements Layer<SerfMessage> {
 
   /**
    * Joins a peer's cluster.
-   * @param replay - Whether to deliver events from before the join.
+   * @param replay - Whether to deliver events from before the join. A node that returns to its cluster always does.
    */
   join(peer: PeerId, replay = false): void {
-    this.#joins.set(peer, { replay })
+    const isFirst = !this.#hasKnownMember
+    if (isFirst && !this.#hasMergedState) this.#held ??= []
+    this.#joins.set(peer, { replay, isFirst })
     this.#membership.join(peer)
   }
 
@@ -155,9 +187,9 @@ export class Serf implements Layer<SerfMessage> {
 
   /** Restores the clocks of a previous instance. Events and queries up to those times count as delivered. */
   resume(seen: { readonly member: number; readonly event: number; readonly query: number }): void {
-    this.#memberClock.witness(seen.member)
-    this.#eventClock.witness(seen.event)
-    this.#recentEvents.ignoreBefore(seen.event + 1)
+    this.#resumed = seen
+    this.#memberClock.witness(seen.member, true)
+    if (this.#eventClock.witness(seen.event, true) === undefined) this.#recentEvents.ignoreBefore(seen.event + 1)
     this.queries.resume(seen.query)
   }
 
@@ -165,7 +197,7 @@ export class Serf implements Layer<SerfMessage> {
   sendEvent(name: string, payload: Uint8Array, coalesce: boolean): number {
     const ltime = this.#eventClock.tick()
     const event: UserEvent = { tag: SERF_TAGS.userEvent, ltime, name, payload, coalesce }
-    this.#onUserEvent(event)
+    this.#admitEvent(event)
     this.#sendEventDirectly(event)
     return ltime
   }
@@ -174,17 +206,15 @@ export class Serf implements Layer<SerfMessage> {
     if (!this.#options.enabled) return
     switch (message.tag) {
       case SERF_TAGS.joinIntent:
-        if (this.#applyJoin(message)) this.#broadcast(message, LANES.intents)
-        return
       case SERF_TAGS.leaveIntent:
-        if (this.#applyLeave(message)) this.#broadcast(message, LANES.intents)
-        return
+        return this.#onIntent(from, message)
       case SERF_TAGS.userEvent:
-        return this.#onUserEvent(message)
+      case SERF_TAGS.query:
+        return this.#onEventOrQuery(from, message)
       case SERF_TAGS.state:
-        return this.#onState(from, message, false)
+        return this.#onState({ from, join: false, isSolicited: false }, message)
       default:
-        return this.queries.onMessage(message)
+        return this.queries.onMessage(from, message)
     }
   }
 
@@ -216,7 +246,7 @@ export class Serf implements Layer<SerfMessage> {
         return this.#onAck(membershipEvent.member)
       case 'state':
         if (membershipEvent.state.tag === SERF_TAGS.state)
-          this.#onState(membershipEvent.from, membershipEvent.state as SerfState, membershipEvent.join)
+          this.#onState(membershipEvent, membershipEvent.state as SerfState)
         return
       case 'joined':
         return this.#onJoinedCluster(membershipEvent.peer)
@@ -233,6 +263,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#reconnector.onJoined(view.node)
     const known = this.#members.get(view.node)
     if (known === undefined && this.#pruned.isStale(view)) return // ignored until it proves to be alive
+    this.#hasKnownMember ||= view.node !== this.#membership.node
     const previousPeer = known?.peer
     const entry = known ?? this.#members.add(view)
     if (known !== undefined) {
@@ -270,9 +301,26 @@ export class Serf implements Layer<SerfMessage> {
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
   }
 
+  #onIntent(from: PeerId, intent: JoinIntent | LeaveIntent): void {
+    if (!this.#witnessIntent(from, intent)) return
+    const hasRoom = this.#members.get(intent.node) !== undefined || this.#members.hasRoomForIntent(intent.node)
+    if (!hasRoom) this.#membership.reject(from, 'ERR_TABLE_FULL')
+    if (this.#applyIntent(intent)) this.#broadcast(intent, LANES.intents)
+  }
+
+  /** Advances the member clock past a received intent. Returns `false` if the intent exceeds a limit. */
+  #witnessIntent(from: PeerId, { node, ltime }: JoinIntent | LeaveIntent): boolean {
+    const code = isNameTooLong(node) ? 'ERR_TOO_LARGE' : this.#memberClock.witness(ltime)
+    if (code !== undefined) this.#membership.reject(from, code)
+    return code === undefined
+  }
+
+  #applyIntent(intent: JoinIntent | LeaveIntent): boolean {
+    return intent.tag === SERF_TAGS.joinIntent ? this.#applyJoin(intent) : this.#applyLeave(intent)
+  }
+
   /** Returns whether the intent is new and should be rebroadcast. */
   #applyJoin(intent: JoinIntent): boolean {
-    this.#memberClock.witness(intent.ltime)
     const entry = this.#members.get(intent.node)
     const hasRejoined = this.#pruned.clearIfLater(intent.node, intent.ltime)
     if (entry === undefined) {
@@ -289,7 +337,6 @@ export class Serf implements Layer<SerfMessage> {
 
   /** Returns whether the intent is new and should be rebroadcast. */
   #applyLeave(intent: LeaveIntent): boolean {
-    this.#memberClock.witness(intent.ltime)
     const entry = this.#members.get(intent.node)
     if (entry === undefined) {
       const isNew = this.#members.rememberIntent(intent.node, true, intent.ltime, this.#env.now())
@@ -334,6 +381,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #forget(entry: SerfMemberEntry): void {
+    this.#hasReapedFailed ||= entry.status === 'failed'
     this.#members.delete(entry.node)
     this.#emit({ type: 'reap', member: snapshot(entry) })
   }
@@ -347,12 +395,34 @@ export class Serf implements Layer<SerfMessage> {
     this.#membership.sendToAll(event, DIRECT_FANOUT)
   }
 
-  #onUserEvent(event: UserEvent): void {
-    this.#eventClock.witness(event.ltime)
-    if (!this.#recentEvents.admit(event.ltime, event, this.#eventClock.time)) return
+  #onEventOrQuery(from: PeerId, message: UserEvent | Query): void {
+    if (this.#held !== undefined) return this.#hold(this.#held, from, message)
+    if (message.tag === SERF_TAGS.query) return this.queries.onMessage(from, message)
+    const outcome = this.#receiveEvent(message)
+    if (outcome !== 'new' && outcome !== 'duplicate') this.#membership.reject(from, outcome)
+  }
+
+  #hold(held: HeldMessage[], from: PeerId, message: UserEvent | Query): void {
+    if ((message.wire?.length ?? 0) > this.#env.packetBudget) return this.#membership.reject(from, 'ERR_TOO_LARGE')
+    held.push({ from, message })
+    if (held.length <= MAX_HELD) return
+    held.shift()
+    this.#membership.reject(from, 'ERR_TABLE_FULL')
+  }
+
+  #receiveEvent(event: UserEvent): Admission | RejectionCode {
+    if (utf8Length(event.name) + event.payload.length > this.#options.userEventLimit) return 'ERR_TOO_LARGE'
+    return this.#eventClock.witness(event.ltime) ?? this.#admitEvent(event)
+  }
+
+  /** Delivers and gossips an event if it is new. */
+  #admitEvent(event: UserEvent): Admission {
     const { ltime, name, payload, coalesce } = event
+    const admission = this.#recentEvents.admit(ltime, { name, payload }, this.#eventClock.time)
+    if (admission !== 'new') return admission
     this.#emit({ type: 'user-event', ltime, name, payload, coalesce })
     this.#broadcast(event, LANES.events)
+    return admission
   }
 
   #onJoinedCluster(peer: PeerId): void {
@@ -360,7 +430,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   #announceJoin(): void {
-    const ltime = this.#memberClock.time
+    const ltime = this.#memberClock.tick()
     const intent: JoinIntent = { tag: SERF_TAGS.joinIntent, ltime, node: this.#membership.node }
     this.#applyJoin(intent)
     this.#broadcast(intent, LANES.intents)
@@ -392,23 +462,74 @@ export class Serf implements Layer<SerfMessage> {
     return this.#leaving === 'no' ? left : [...left, this.#membership.node]
   }
 
-  #onState(from: PeerId, state: SerfState, join: boolean): void {
-    if (state.ltime > 0) this.#memberClock.witness(state.ltime - 1)
-    if (state.eventLtime > 0) this.#eventClock.witness(state.eventLtime - 1)
-    if (state.queryLtime > 0) this.queries.clock.witness(state.queryLtime - 1)
-    const left = new Set(state.leftMembers)
-    for (const node of left) {
-      const ltime = (state.statusLtimes.get(node) ?? 0) + 1
-      this.#applyLeave({ tag: SERF_TAGS.leaveIntent, ltime, node, prune: false })
-    }
-    for (const [node, ltime] of state.statusLtimes) {
-      if (!left.has(node)) this.#applyJoin({ tag: SERF_TAGS.joinIntent, ltime, node })
-    }
-    const isValidTime = state.eventLtime <= MAX_WITNESSED_TIME
-    if (join && isValidTime && this.#joins.get(from)?.replay === false)
-      this.#recentEvents.ignoreBefore(state.eventLtime)
-    for (const slot of state.events) if (slot !== undefined) this.#replay(slot)
+  #onState(exchange: Exchange, state: SerfState): void {
+    const { from, isSolicited } = exchange
+    const join = isSolicited ? this.#joins.get(from) : undefined
+    const queryTime = this.queries.clock.time
+    if (this.#witnessClock(exchange, this.#memberClock, state.ltime)) this.#mergeIntents(from, state)
+    const hasQueryTime = this.#witnessClock(exchange, this.queries.clock, state.queryLtime)
+    const isFirstContact = join?.isFirst === true || (exchange.join && !this.#hasMergedState)
+    if (hasQueryTime && isFirstContact) this.queries.resume(state.queryLtime - 1)
+    else if (this.queries.clock.time > queryTime) this.queries.noteMissed()
+    const hasEventTime = this.#witnessClock(exchange, this.#eventClock, state.eventLtime)
+    if (hasEventTime && join?.replay === false && !this.#isReturning(join, state)) this.#skipEvents(state.eventLtime)
+    if (hasEventTime && (join !== undefined || !this.#isAboutToSkip())) this.#recoverEvents(from, state.events)
     this.#sendMissedPrunes(from, state)
+    this.#shareResumedClocks(state)
+    if (isSolicited || hasQueryTime) this.#releaseHeld()
+  }
+
+  /** Advances a clock to a peer's. Returns `false` if the peer's is implausible. */
+  #witnessClock({ from, isSolicited }: Exchange, clock: LamportClock, time: number): boolean {
+    const code = clock.witness(time - 1, isSolicited)
+    if (code !== undefined) this.#membership.reject(from, code)
+    return code === undefined
+  }
+
+  #mergeIntents(from: PeerId, { leftMembers, statusLtimes }: SerfState): void {
+    const merge = (intent: JoinIntent | LeaveIntent): void => {
+      if (this.#witnessIntent(from, intent)) this.#applyIntent(intent)
+    }
+    const left = new Set(leftMembers)
+    for (const node of left) merge({ tag: SERF_TAGS.leaveIntent, ltime: (statusLtimes.get(node) ?? 0) + 1, node, prune: false })
+    for (const [node, ltime] of statusLtimes) if (!left.has(node)) merge({ tag: SERF_TAGS.joinIntent, ltime, node })
+  }
+
+  /**
+   * Returns whether a join leads back to this node's own cluster. After a long partition, the two sides may have reaped
+   * each other.
+   */
+  #isReturning({ isFirst }: PendingJoin, { statusLtimes }: SerfState): boolean {
+    return !isFirst && (statusLtimes.has(this.#membership.node) || this.#hasReapedFailed)
+  }
+
+  /** Returns whether a first join that will skip the cluster's past events still awaits its response. */
+  #isAboutToSkip(): boolean {
+    return !this.#hasMergedState && [...this.#joins.values()].some(({ isFirst, replay }) => isFirst && !replay)
+  }
+
+  #skipEvents(before: number): void {
+    this.#recentEvents.ignoreBefore(before)
+    this.#emit({ type: 'events-skipped', ltime: before - 1 })
+  }
+
+  /**
+   * If the cluster has restarted with lower clocks than this node's previous instance saw, this node would take its new
+   * events and queries for old ones. An exchange advances a member's clocks.
+   */
+  #shareResumedClocks({ eventLtime, queryLtime }: SerfState): void {
+    const resumed = this.#resumed
+    this.#resumed = undefined
+    if (resumed === undefined || (eventLtime > resumed.event && queryLtime > resumed.query)) return
+    const others = [...this.#membership.members()].filter((view) => isLive(view) && view.peer !== this.#env.self)
+    for (const { peer } of others.slice(0, DIRECT_FANOUT)) this.#membership.join(peer)
+  }
+
+  #releaseHeld(): void {
+    const held = this.#held ?? []
+    this.#held = undefined
+    this.#hasMergedState = true
+    for (const { from, message } of held) this.#onEventOrQuery(from, message)
   }
 
   /** Sends a peer the prunes that it missed while it was unreachable. */
@@ -419,9 +540,14 @@ export class Serf implements Layer<SerfMessage> {
     }
   }
 
-  #replay(slot: EventSlot): void {
-    for (const { name, payload } of slot.events) {
-      this.#onUserEvent({ tag: SERF_TAGS.userEvent, ltime: slot.ltime, name, payload, coalesce: false })
+  /** Delivers the events in a peer's buffer that this node has missed, oldest first. */
+  #recoverEvents(from: PeerId, slots: readonly (EventSlot | undefined)[]): void {
+    for (const { ltime, events } of slots.filter((slot) => slot !== undefined).sort((a, b) => a.ltime - b.ltime)) {
+      for (const { name, payload } of events) {
+        const outcome = this.#receiveEvent({ tag: SERF_TAGS.userEvent, ltime, name, payload, coalesce: false })
+        if (outcome === 'ERR_TOO_OLD') break // every exchange repeats the events that a join skipped
+        if (outcome !== 'new' && outcome !== 'duplicate') this.#membership.reject(from, outcome)
+      }
     }
   }
 

@@ -30,8 +30,10 @@ export class SwimContext {
   /** The node's random source, as a function for the sampling helpers. */
   readonly random = (): number => this.env.random()
   readonly versions: Versions
+  readonly wallClock: () => number
+  readonly metaSize: (meta: Uint8Array) => number
 
-  constructor(init: Pick<SwimContext, 'env' | 'options' | 'table' | 'node' | 'transports' | 'versions'>) {
+  constructor(init: Pick<SwimContext, 'env' | 'options' | 'table' | 'node' | 'transports' | 'versions' | 'wallClock' | 'metaSize'>) {
     this.env = init.env
     this.options = init.options
     this.table = init.table
@@ -39,6 +41,8 @@ export class SwimContext {
     this.awareness = new Awareness(init.options.awarenessMaxMultiplier)
     this.transports = init.transports
     this.versions = init.versions
+    this.wallClock = init.wallClock
+    this.metaSize = init.metaSize
   }
 }
 

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import { type SwimContext, TIMER } from './context.ts'
+import { emit, type SwimContext, TIMER } from './context.ts'
 import type { Gossiper } from './gossiper.ts'
 import { type Ack, type IndirectPing, type Nack, type Ping, SWIM_TAGS } from './messages.ts'
 import type { ProbeTimeouts } from './probe-timeouts.ts'
@@ -29,7 +29,7 @@ export class IndirectProber {
   begin(from: PeerId, request: IndirectPing, sequence: number): void {
     const { env, node, options } = this.#context
     this.#open ??= new Map()
-    if (this.#open.size >= MAX_RELAYS) return // flood protection; the requester has other helpers
+    if (this.#open.size >= MAX_RELAYS) return emit(this.#context, { type: 'input-rejected', code: 'ERR_TABLE_FULL' })
     const { source: requester = from, sourceNode: requesterNode } = request
     this.#open.set(sequence, { requester, requesterNode, sequence: request.sequence })
     const timeoutMs = Math.max(options.probeTimeoutMs, (this.#timeouts?.of(request.node) ?? 0) / NACK_FRACTION)
@@ -68,6 +68,6 @@ export class IndirectProber {
  * timeout, so with its LAN settings the nack arrives just after the requester's period ends and counts as missing.
  */
 const NACK_FRACTION = 0.8
-/** The limit on concurrent indirect pings. */
+/** The limit on concurrent indirect pings. A requester that is turned away has other helpers. */
 const MAX_RELAYS = 1024
 const NO_PAYLOAD = new Uint8Array(0)

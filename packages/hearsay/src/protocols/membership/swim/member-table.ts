@@ -38,6 +38,10 @@ export class MemberTable implements Members {
     return this.#alive
   }
 
+  get isFull(): boolean {
+    return this.size >= MAX_MEMBERS
+  }
+
   find(node: string): Row {
     return this.#rows.get(node) ?? NO_ROW
   }
@@ -248,6 +252,8 @@ export class MemberTable implements Members {
   }
 }
 
+/** Bounds memory against a flood of invented names. */
+const MAX_MEMBERS = 65_536
 const ALIVE = MEMBER_STATES.indexOf('alive')
 const DEAD = MEMBER_STATES.indexOf('dead')
 const EMPTY_META = new Uint8Array(0)

@@ -20,6 +20,8 @@ export interface Members {
   readonly live: number
   /** The number of members that are alive and not suspect. */
   readonly alive: number
+  /** Whether no member may be added until some are removed. */
+  readonly isFull: boolean
   find(node: string): Row
   /** Returns the first row with this peer. Takes linear time. */
   findPeer(peer: PeerId): Row

@@ -1,13 +1,19 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { UndeliverableEvent } from '../../../core/event.ts'
 import type { Message } from '../../../core/message.ts'
+import type { RejectionCode } from '../../../core/ports.ts'
 import { randomFloat } from '../../../base/rng.ts'
 import { type SwimContext, TIMER, emit } from './context.ts'
 import { pushPullIntervalMs } from './formulas.ts'
+import { checkUpdate } from './limits.ts'
+import { NO_ROW } from './members.ts'
 import { type MemberRecord, type PushPull, type PushPullReply, type Refusal, SWIM_TAGS } from './messages.ts'
 import type { StateRules } from './rules.ts'
 import { differingIndexes, haveVersionsOfBase } from './shared-views.ts'
 import { findIncompatible } from './versions.ts'
+
+/** Limits the exchanges that implausible input can cause. */
+const CATCH_UP_INTERVAL_MS = 1000
 
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
@@ -26,6 +32,7 @@ export class PushPullExchange {
   /** The pulls that await a response, by peer. */
   #pulls: Map<PeerId, { readonly shouldMerge: MergeFilter; readonly pending: number }> | undefined
   #provideState: StateProvider | undefined
+  #nextCatchUpAt = 0
 
   constructor(context: SwimContext, rules: StateRules) {
     this.#context = context
@@ -97,6 +104,23 @@ export class PushPullExchange {
     else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection, refused: false })
   }
 
+  /**
+   * Counts discarded input. A counter that is too far ahead is either forged, or this node has missed many updates. The
+   * response to an exchange with the sender, or with any member if the sender is not one, tells which.
+   */
+  reject(from: PeerId, code: RejectionCode): void {
+    const { env, table, random, selfRow, leaving } = this.#context
+    emit(this.#context, { type: 'input-rejected', code })
+    if (code !== 'ERR_TOO_FAR_AHEAD' || leaving || env.now() < this.#nextCatchUpAt) return
+    this.#nextCatchUpAt = env.now() + CATCH_UP_INTERVAL_MS
+    const sender = table.findPeer(from)
+    const [row] =
+      sender !== NO_ROW && sender !== selfRow
+        ? [sender]
+        : table.sample(1, random, (candidate) => candidate !== selfRow && table.isLive(candidate))
+    if (row !== undefined) this.#push(table.peer(row), false)
+  }
+
   onRefusal(from: PeerId, refusal: Refusal): void {
     this.#endPull(from)
     this.#failJoin(from, `refused: ${refusal.reason}`)
@@ -140,30 +164,33 @@ export class PushPullExchange {
     theirs: PushPull | PushPullReply,
     ours: readonly MemberRecord[] = this.#members(),
   ): string | undefined {
-    const rejection = this.#mergeMembers(theirs.members, ours)
+    const isSolicited = theirs.tag === SWIM_TAGS.pushPullReply
+    const rejection = this.#mergeMembers(from, theirs.members, ours, isSolicited)
     if (rejection !== undefined) {
       emit(this.#context, { type: 'incompatible', peer: from, reason: rejection })
       return rejection
     }
     if (theirs.state !== undefined) {
-      emit(this.#context, { type: 'state', from, join: theirs.join, state: theirs.state })
+      emit(this.#context, { type: 'state', from, join: theirs.join, isSolicited, state: theirs.state })
     }
     return undefined
   }
 
   /** Skips records that are the same object, as they often are in simulations with a shared table. */
-  #mergeMembers(theirs: readonly MemberRecord[], ours: readonly MemberRecord[]): string | undefined {
+  #mergeMembers(from: PeerId, theirs: readonly MemberRecord[], ours: readonly MemberRecord[], isSolicited: boolean): string | undefined {
     const rejection = haveVersionsOfBase(ours, theirs) ? undefined : findIncompatible(ours, theirs)
     if (rejection !== undefined) return rejection
-    for (const index of differingIndexes(theirs, ours)) this.#mergeMember(theirs[index] as MemberRecord)
+    for (const index of differingIndexes(theirs, ours)) this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited)
     return undefined
   }
 
   /** A peer's record of a dead member counts only as a suspicion, since the member may have refuted it. */
-  #mergeMember(member: MemberRecord): void {
+  #mergeMember(from: PeerId, member: MemberRecord, isSolicited: boolean): void {
     const { node, incarnation } = member
     if (this.#rules.isRedundant(member)) return
-    if (member.state === 'alive') this.#rules.onAlive({ ...member, tag: SWIM_TAGS.alive })
+    const code = checkUpdate(this.#context, member, isSolicited)
+    if (code !== undefined) this.reject(from, code)
+    else if (member.state === 'alive') this.#rules.onAlive({ ...member, tag: SWIM_TAGS.alive })
     else if (member.state === 'left') this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from: node })
     else this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from: this.#context.node })
   }

@@ -75,7 +75,8 @@ export class StateRules {
     if (alive.node === '' || areInvalidVersions(alive.versions)) return // any node would ack a ping for an empty name
     const known = table.find(alive.node)
     if (known === NO_ROW) {
-      if (alive.incarnation > 0) this.#accept(table.add(alive.node, alive.peer, this.#context.random), alive)
+      if (table.isFull) emit(this.#context, { type: 'input-rejected', code: 'ERR_TABLE_FULL' })
+      else if (alive.incarnation > 0) this.#accept(table.add(alive.node, alive.peer, this.#context.random), alive)
       return
     }
     const moved = table.peer(known) !== alive.peer

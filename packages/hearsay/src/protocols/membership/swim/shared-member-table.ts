@@ -50,6 +50,11 @@ export class SharedMemberTable implements Members {
     return this.#size
   }
 
+  /** Simulations may exceed the limit of a real node. */
+  get isFull(): boolean {
+    return false
+  }
+
   get live(): number {
     return this.#live
   }

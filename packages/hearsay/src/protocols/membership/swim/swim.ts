@@ -7,6 +7,7 @@ import type {
   Lane,
   Membership,
   MemberView,
+  RejectionCode,
   TransportKind,
   TransportStates,
   AckPayloads,
@@ -14,6 +15,7 @@ import type {
 import { adjustHealth, SwimContext, type SwimCounters, TIMER, emit } from './context.ts'
 import type { DetectionEvent } from './detection-events.ts'
 import { Gossiper } from './gossiper.ts'
+import { checkUpdate, isNameTooLong } from './limits.ts'
 import { RefusalEvidence } from './refusal-evidence.ts'
 import { SuspectNotifier } from './suspect-notifier.ts'
 import { MemberTable } from './member-table.ts'
@@ -35,6 +37,8 @@ import { StateRules } from './rules.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 const NO_META = new Uint8Array(0)
+const EPOCH = (): number => 0
+const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
 
 /** The identity and initial state of a SWIM node. */
 export interface SwimIdentity {
@@ -45,6 +49,10 @@ export interface SwimIdentity {
   readonly versions?: Versions
   /** The initial member table. If it includes this node, the node does not announce itself. Default: empty. */
   readonly members?: Members
+  /** Returns the milliseconds since the Unix epoch, with which the ceilings of counters rise. Default: always 0. */
+  readonly wallClock?: () => number
+  /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
+  readonly metaSize?: (meta: Uint8Array) => number
 }
 
 /**
@@ -75,6 +83,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       options,
       node: identity.node,
       versions: identity.versions ?? SERF_VERSIONS,
+      wallClock: identity.wallClock ?? EPOCH,
+      metaSize: identity.metaSize ?? BYTE_LENGTH,
       table: identity.members ?? new MemberTable(),
       transports: new TransportHealth((peer, transport, isUp) => this.#onTransportChange(peer, transport, isUp)),
     })
@@ -209,6 +219,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (this.#context.selfRow !== NO_ROW) this.#rules.announceSelf(meta)
   }
 
+  reject(from: PeerId, code: RejectionCode): void {
+    this.#exchange.reject(from, code)
+  }
+
+  wallClock(): number {
+    return this.#context.wallClock()
+  }
+
   suspect(peer: PeerId): void {
     const { table, selfRow, node: from } = this.#context
     const row = table.findPeer(peer)
@@ -259,7 +277,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         if (!this.#context.table.hasSeen(message) || this.#context.onDetection) this.#onAccusation(from, message)
         return
       case SWIM_TAGS.alive:
-        this.#rules.onAlive(message)
+        if (this.#isWithinLimits(from, message)) this.#rules.onAlive(message)
         return this.#gossip.wake() // a new member may be able to receive queued broadcasts
       case SWIM_TAGS.ping:
         this.#notifier.onPing(from, message)
@@ -268,6 +286,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       case SWIM_TAGS.ack:
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
+        if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? '')) return this.reject(from, 'ERR_TOO_LARGE')
         return this.#prober.onIndirectPing(from, message)
       case SWIM_TAGS.nack:
         return this.#prober.onNack(message)
@@ -309,7 +328,14 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#evidence.onUndeliverable(runtimeEvent)
   }
 
+  #isWithinLimits(from: PeerId, message: Alive | Suspect | Dead): boolean {
+    const code = checkUpdate(this.#context, message, false)
+    if (code !== undefined) this.reject(from, code)
+    return code === undefined
+  }
+
   #onAccusation(from: PeerId, message: Suspect | Dead): void {
+    if (!this.#isWithinLimits(from, message)) return
     const { table, selfRow } = this.#context
     const row = table.find(message.node)
     if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
