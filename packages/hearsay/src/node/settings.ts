@@ -97,7 +97,8 @@ export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
 
 function checkName(name: string): string {
   const length = utf8Length(name)
-  if (length < 1 || length > MAX_NAME_BYTES) throw badOption(`name is ${length} bytes, but must be 1 to ${MAX_NAME_BYTES}`)
+  if (length < 1 || length > MAX_NAME_BYTES)
+    throw badOption(`name is ${length} bytes, but must be 1 to ${MAX_NAME_BYTES}`)
   return name
 }
 

@@ -23,9 +23,11 @@ const ADVICE: Readonly<Record<string, string>> = {
   ERR_UNKNOWN_SENDER: FLAPPING,
   ERR_UNREACHABLE: "Check that the members can open TCP connections to each other's advertised address.",
   ERR_TOO_LARGE: 'A member sends more than this node allows. Give every member the same size limits.',
-  ERR_OUT_OF_RANGE: "A member sends corrupt counters, or this node's wall clock is wrong. Restart that member without its snapshot.",
+  ERR_OUT_OF_RANGE:
+    "A member sends corrupt counters, or this node's wall clock is wrong. Restart that member without its snapshot.",
   ERR_TOO_FAR_AHEAD: 'A sender keeps reporting counters that no member confirms. Find it, and stop it.',
-  ERR_TOO_OLD: 'Recorded traffic is being replayed, or events are sent faster than they spread. Raise serf.eventBuffer for bursts.',
+  ERR_TOO_OLD:
+    'Recorded traffic is being replayed, or events are sent faster than they spread. Raise serf.eventBuffer for bursts.',
   ERR_TABLE_FULL: 'A sender is flooding the cluster with names, events or probes. Find it, and stop it.',
   ERR_BAD_RELAY: FLAPPING,
   ERR_REPLAYED: 'The network duplicates datagrams, or recorded traffic is being replayed. The copies have no effect.',

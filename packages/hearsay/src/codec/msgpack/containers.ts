@@ -85,6 +85,7 @@ function checkCount(reader: MsgpackReader, count: number): number {
   if (count > MAX_ITEMS) throw new WireError('ERR_TOO_LARGE', `list of ${count} items exceeds the limit`)
   if (count > reader.remaining) throw truncated()
   reader.items += count
-  if (reader.items > MAX_ITEMS) throw new WireError('ERR_TOO_LARGE', `nested lists exceed the limit of ${MAX_ITEMS} items`)
+  if (reader.items > MAX_ITEMS)
+    throw new WireError('ERR_TOO_LARGE', `nested lists exceed the limit of ${MAX_ITEMS} items`)
   return count
 }

@@ -27,7 +27,8 @@ export class OpaqueParts {
 
   /** Returns whether the part was new and has been stored. */
   add(part: OpaquePart): boolean {
-    if (part.data.length === 0 || sizeOf(part) > MAX_BYTES || this.#parts.some((known) => isSame(known, part))) return false
+    if (part.data.length === 0 || sizeOf(part) > MAX_BYTES || this.#parts.some((known) => isSame(known, part)))
+      return false
     this.#parts.push(part)
     this.#bytes += sizeOf(part)
     while (this.#parts.length > MAX_PARTS || this.#bytes > MAX_BYTES) {

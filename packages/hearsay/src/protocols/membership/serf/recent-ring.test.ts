@@ -43,7 +43,10 @@ describe('RecentRing', () => {
   it('evicts a flood for later times, and does not admit the evicted items again', () => {
     const ring = ringOf(512)
     for (let id = 0; id < 8; id++) ring.admit(1, { id, bytes: MEBIBYTE }, 2)
-    expect([ring.admit(2, { id: 8, bytes: 1 }, 3), ring.admit(1, { id: 0, bytes: 1 }, 3)]).toEqual(['new', 'ERR_TOO_OLD'])
+    expect([ring.admit(2, { id: 8, bytes: 1 }, 3), ring.admit(1, { id: 0, bytes: 1 }, 3)]).toEqual([
+      'new',
+      'ERR_TOO_OLD',
+    ])
   })
 
   it('holds at most 1,024 items per time', () => {

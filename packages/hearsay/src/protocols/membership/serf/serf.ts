@@ -491,7 +491,8 @@ export class Serf implements Layer<SerfMessage> {
       if (this.#witnessIntent(from, intent)) this.#applyIntent(intent)
     }
     const left = new Set(leftMembers)
-    for (const node of left) merge({ tag: SERF_TAGS.leaveIntent, ltime: (statusLtimes.get(node) ?? 0) + 1, node, prune: false })
+    for (const node of left)
+      merge({ tag: SERF_TAGS.leaveIntent, ltime: (statusLtimes.get(node) ?? 0) + 1, node, prune: false })
     for (const [node, ltime] of statusLtimes) if (!left.has(node)) merge({ tag: SERF_TAGS.joinIntent, ltime, node })
   }
 

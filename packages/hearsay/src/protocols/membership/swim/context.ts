@@ -33,7 +33,12 @@ export class SwimContext {
   readonly wallClock: () => number
   readonly metaSize: (meta: Uint8Array) => number
 
-  constructor(init: Pick<SwimContext, 'env' | 'options' | 'table' | 'node' | 'transports' | 'versions' | 'wallClock' | 'metaSize'>) {
+  constructor(
+    init: Pick<
+      SwimContext,
+      'env' | 'options' | 'table' | 'node' | 'transports' | 'versions' | 'wallClock' | 'metaSize'
+    >,
+  ) {
     this.env = init.env
     this.options = init.options
     this.table = init.table

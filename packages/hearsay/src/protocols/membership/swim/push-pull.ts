@@ -177,10 +177,16 @@ export class PushPullExchange {
   }
 
   /** Skips records that are the same object, as they often are in simulations with a shared table. */
-  #mergeMembers(from: PeerId, theirs: readonly MemberRecord[], ours: readonly MemberRecord[], isSolicited: boolean): string | undefined {
+  #mergeMembers(
+    from: PeerId,
+    theirs: readonly MemberRecord[],
+    ours: readonly MemberRecord[],
+    isSolicited: boolean,
+  ): string | undefined {
     const rejection = haveVersionsOfBase(ours, theirs) ? undefined : findIncompatible(ours, theirs)
     if (rejection !== undefined) return rejection
-    for (const index of differingIndexes(theirs, ours)) this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited)
+    for (const index of differingIndexes(theirs, ours))
+      this.#mergeMember(from, theirs[index] as MemberRecord, isSolicited)
     return undefined
   }
 

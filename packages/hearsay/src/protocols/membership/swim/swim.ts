@@ -286,7 +286,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       case SWIM_TAGS.ack:
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
-        if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? '')) return this.reject(from, 'ERR_TOO_LARGE')
+        if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? ''))
+          return this.reject(from, 'ERR_TOO_LARGE')
         return this.#prober.onIndirectPing(from, message)
       case SWIM_TAGS.nack:
         return this.#prober.onNack(message)

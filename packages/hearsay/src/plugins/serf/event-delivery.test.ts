@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../../index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+
+function record(node: HearsayNode, seen: string[] = []): string[] {
+  node.on('event', ({ name }) => seen.push(name))
+  return seen
+}
+
+describe('a member that returns from a partition', () => {
+  /** Returns the events that a partitioned member has delivered some time after it returns. */
+  async function run(seed: number, partitionMs: number, serf = {}, isManual = false): Promise<string[]> {
+    const net = virtualNetwork({ seed })
+    const a = await net.createNode({ name: 'a', serf })
+    const b = await net.createNode({ name: 'b', join: 'a', serf })
+    a.sendEvent('before the first join')
+    await net.advance(3000)
+    const c = await net.createNode({ name: 'c', join: ['a', 'b'], serf })
+    const seen = record(c)
+    await net.advance(3000)
+    const heal = net.partition([a, b], [c])
+    await net.advance(20_000)
+    a.sendEvent('deploy')
+    await net.advance(partitionMs - 20_000)
+    heal()
+    if (isManual) await net.settle(c.join(a.address))
+    await net.advance(45_000)
+    return seen
+  }
+
+  // regression: event-lost-after-partition
+  it('delivers the events that it missed', async () => {
+    for (let seed = 1; seed <= 12; seed++) expect(await run(seed, 40_000 + 2100 * seed)).toEqual(['deploy'])
+  })
+
+  it('delivers them after an explicit join, even if the two sides have reaped each other', async () => {
+    expect(await run(1, 60_000, {}, true)).toEqual(['deploy'])
+    expect(await run(1, 120_000, { reconnectTimeoutMs: 10_000 }, true)).toEqual(['deploy'])
+  })
+})
+
+describe('a node that restarts with a snapshot', () => {
+  async function pair() {
+    const net = virtualNetwork()
+    const first = await net.createNode({ name: 'first', snapshot: '/snapshot' })
+    const other = await net.createNode({ name: 'other', join: 'first' })
+    await net.advance(1000)
+    return { net, first, other, seen: record(first) }
+  }
+
+  // regression: old-events-run-again
+  it('does not repeat events after a graceful leave, including those that arrived while it was leaving', async () => {
+    const { net, first, other, seen } = await pair()
+    other.sendEvent('v1')
+    await net.advance(1000)
+    const leaving = first.leave()
+    await net.advance(1)
+    other.sendEvent('v2')
+    await net.settle(leaving)
+    expect(seen).toEqual(['v1', 'v2'])
+    const restarted = await net.restart(first)
+    record(restarted, seen)
+    expect(restarted.members()).toHaveLength(1)
+    await net.until(() => restarted.member('other')?.status === 'alive')
+    other.sendEvent('v3')
+    await net.advance(35_000)
+    expect(seen).toEqual(['v1', 'v2', 'v3'])
+  })
+
+  it('does not repeat an event whose listener crashed the process', async () => {
+    const { net, first, other, seen } = await pair()
+    first.on('event', () => net.crash(first))
+    other.sendEvent('fatal')
+    await net.advance(1000)
+    record(await net.restart(first), seen)
+    await net.advance(35_000)
+    expect(seen).toEqual(['fatal'])
+  })
+
+  it('does not deliver the events that its first join skipped', async () => {
+    const { net, other } = await pair()
+    other.sendEvent('old')
+    await net.advance(3000)
+    const late = await net.createNode({ name: 'late', join: 'other', snapshot: '/snapshot' })
+    await net.advance(1000)
+    net.crash(late)
+    const seen = record(await net.restart(late))
+    await net.advance(35_000)
+    expect(seen).toEqual([])
+  })
+
+  it('delivers the events of a cluster that has restarted with lower clocks', async () => {
+    const { net, first, other, seen } = await pair()
+    for (const name of ['v1', 'v2']) {
+      other.sendEvent(name)
+      await net.advance(500)
+    }
+    await net.settle(Promise.all([first.leave(), other.leave()]))
+    await net.createNode({ name: 'x' })
+    const y = await net.createNode({ name: 'y', join: 'x' })
+    await net.advance(1000)
+    record(await net.restart(first, { join: 'x' }), seen)
+    await net.advance(200)
+    y.sendEvent('v3')
+    await net.advance(1000)
+    expect(seen).toEqual(['v1', 'v2', 'v3'])
+  })
+})
