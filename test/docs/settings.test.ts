@@ -6,7 +6,7 @@ import {
   ACCRUAL_DEFAULTS,
   adaptiveSettings,
 } from '../../packages/hearsay/src/protocols/detection/phi/evidence/options.ts'
-import { REPAIR_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
+import { RETENTION_DEFAULTS } from '../../packages/hearsay/src/protocols/dissemination/index.ts'
 import { PARTITION_DEFAULTS } from '../../packages/hearsay/src/protocols/guard/index.ts'
 import { SERF_DEFAULTS } from '../../packages/hearsay/src/protocols/membership/serf/options.ts'
 import { PROFILES } from '../../packages/hearsay/src/protocols/membership/swim/options.ts'
@@ -56,7 +56,7 @@ describe('the settings reference', () => {
     expect(documented).toEqual([show(targetIntervalMs), ...bounds, show(step)])
   })
 
-  for (const [setting, value] of Object.entries(REPAIR_DEFAULTS)) {
+  for (const [setting, value] of Object.entries(RETENTION_DEFAULTS)) {
     it(`has the correct default for broadcasts.${setting}`, () => {
       expect(defaultsOf('broadcasts', setting, 1)).toEqual([show(value)])
     })
@@ -80,7 +80,7 @@ describe('the settings reference', () => {
       SERF_DEFAULTS,
       ACCRUAL_DEFAULTS,
       ADAPTIVE_DEFAULTS,
-      REPAIR_DEFAULTS,
+      RETENTION_DEFAULTS,
       PARTITION_DEFAULTS,
       storeOptions({}),
     ]

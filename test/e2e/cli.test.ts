@@ -108,7 +108,7 @@ describe('hearsay publish, subscribe and trace', () => {
     const [port, httpPort] = (await freePorts(2)) as [number, number]
     const paused = await new HearsayAgent({ name: 'paused', port, httpPort }).start(a.address)
     try {
-      await waitUntil('all are neighbors', async () => (await a.stats()).broadcasts?.neighbors === 2)
+      await waitUntil('all are neighbors', async () => (await a.stats()).broadcasts?.peers === 2)
       const [id = ''] = (await ask('publish orders x')).stdout.split('\t')
       paused.process.signal('SIGSTOP')
       const { code, stdout } = await ask(`trace ${id} --timeout 1`)

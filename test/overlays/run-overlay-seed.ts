@@ -1,11 +1,9 @@
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import type { DeliveredEvent } from '../../packages/hearsay/src/core/ports.ts'
 import {
+  BroadcastRepair,
   Plumtree,
   type PublicationEvent,
-  BroadcastRepair,
-} from '../../packages/hearsay/src/protocols/dissemination/index.ts'
-import {
   HYPARVIEW_PROTOCOL,
   PLUMTREE_PROTOCOL,
   REPAIR_PROTOCOL,

@@ -8,6 +8,6 @@ export async function createConnectedCluster(net: VirtualNetwork, size: number):
     nodes.push(await net.createNode({ name: `n${i}`, ...(i === 0 ? {} : { join: 'n0' }) }))
   }
   await net.until(() => nodes.every((node) => node.members().length === size))
-  await net.settle(Promise.all(nodes.map((node) => node.topic('any').ready())))
+  await net.until(() => size === 1 || nodes.every((node) => node.stats().connections > 0))
   return nodes
 }

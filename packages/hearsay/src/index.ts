@@ -77,6 +77,8 @@ export type { TlsFiles } from './platform/tls/credentials.ts'
 export type { Topic } from './plugins/pubsub/topic.ts'
 export type {
   BroadcastStats,
+  Codec,
+  OrderName,
   Delivery,
   PublishResult,
   PublishOptions,
@@ -130,7 +132,7 @@ export {
   type EscrowResult,
 } from './protocols/state/index.ts'
 export { type Causality, VersionVector } from './protocols/state/index.ts'
-export { type OrderName, REPAIR_DEFAULTS, type RepairOptions } from './protocols/dissemination/index.ts'
+export { RETENTION_DEFAULTS, type RetentionOptions } from './protocols/dissemination/index.ts'
 export type {
   Aggregate,
   ByteReader,

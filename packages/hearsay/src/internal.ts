@@ -21,7 +21,7 @@ export { DIALECTS } from './node/settings.ts'
 export { TRANSPORTS, checkOptions } from './platform/options.ts'
 export { planNode } from './plugins/plan-node.ts'
 export { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from './plugins/pubsub/topic-api.ts'
-export { PAYLOAD_LIMIT } from './plugins/pubsub/topic-registry.ts'
+export { MAX_PAYLOAD_BYTES } from './protocols/dissemination/index.ts'
 export { validateStoreOptions } from './plugins/store/validate-options.ts'
 export { formatValue, integerInRange, list, object } from './sim/check.ts'
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import type { Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
-import { DELIVERIES, ORDERS, OVERFLOW_POLICIES } from 'hearsay/internal'
+import { DELIVERIES, MAX_PAYLOAD_BYTES, ORDERS, OVERFLOW_POLICIES } from 'hearsay/internal'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 import { RequestError } from './request-error.ts'
 
@@ -102,12 +102,15 @@ export const respondBody: v.GenericSchema<unknown, PayloadBody & { id: string }>
 
 const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
 
+/** The size limit of `POST publish`: the largest message in base64, and the other fields. */
+export const PUBLISH_BODY_BYTES: number = Math.ceil(MAX_PAYLOAD_BYTES / 3) * 4 + 16_384
+
 /** `POST publish`. */
 export const publishBody: v.GenericSchema<unknown, PayloadBody & { topic: string; delivery: Delivery }> = v.pipe(
   v.strictObject({
     topic: topicName,
     delivery: v.optional(v.picklist(DELIVERIES), 'repaired'),
-    ...payloadFields(MAX_PAYLOAD_TEXT),
+    ...payloadFields(PUBLISH_BODY_BYTES),
   }),
   v.check((body) => hasAtMostOnePayload(body), BOTH_PAYLOADS_MESSAGE),
 )

@@ -192,7 +192,7 @@ describe('the HTTP API', () => {
     while (seen + missed < published) {
       const line = (await stream.next()).value as TopicLine
       if (line.type === 'message') seen++
-      else missed += line.gap.missed
+      else missed += line.gap.missed ?? Number.NaN
     }
     expect(seen + missed).toBe(published)
     expect(missed).toBeGreaterThan(0)

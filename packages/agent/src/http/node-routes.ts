@@ -59,6 +59,7 @@ const EVENT_TYPES: readonly NodeEvent['type'][] = [
   'event',
   'query',
   'broadcast',
+  'broadcast-gap',
   'conflict',
   'transport',
   'partition',

@@ -23,7 +23,18 @@ describe('toEventLine', () => {
   })
 
   it('includes the sender of a broadcast', () => {
-    const message = { id: 'a-1', topic: '', payload: Uint8Array.of(104, 105), from: 'n1', sequence: 1, hops: 2, at: 5 }
+    const payload = Uint8Array.of(104, 105)
+    const message = {
+      id: 'a-1',
+      topic: '',
+      payload,
+      value: payload,
+      text: 'hi',
+      from: 'n1',
+      sequence: 1,
+      hops: 2,
+      at: 5,
+    }
     expect(toEventLine({ type: 'broadcast', at: 5, message })).toEqual({
       type: 'broadcast',
       at: 5,

@@ -140,8 +140,9 @@ export interface ErrorResponse extends Versioned {
 
 /** One line of `GET events`: a node event, with any payload as base64 and, if valid UTF-8, as text. */
 export type EventLine =
-  | Exclude<NodeEvent, { readonly type: 'broadcast' | 'event' | 'query' }>
+  | Exclude<NodeEvent, { readonly type: 'broadcast' | 'broadcast-gap' | 'event' | 'query' }>
   | { readonly type: 'broadcast'; readonly at: number; readonly message: BroadcastLine }
+  | { readonly type: 'broadcast-gap'; readonly at: number; readonly gap: TopicGapLine }
   | { readonly type: 'event'; readonly at: number; readonly event: UserEventLine }
   | { readonly type: 'query'; readonly at: number; readonly query: QueryLine }
 
@@ -198,9 +199,16 @@ export interface TopicMessageLine extends BroadcastLine {
 }
 
 /** Messages that a subscriber missed. */
-export interface TopicGapLine extends Pick<TopicGap, 'missed' | 'reason'> {
-  /** The publisher. Null if the subscriber was too slow, which can affect messages from any publisher. */
+export interface TopicGapLine extends Pick<TopicGap, 'reason'> {
+  /** The publisher. Null if it is unknown, or if there may be several. */
   readonly from: string | null
+  /** The number of messages. Null if it is unknown. */
+  readonly missed: number | null
+}
+
+/** Converts a gap to JSON form. */
+export function toGapLine({ from, missed, reason }: TopicGap): TopicGapLine {
+  return { from: from ?? null, missed: missed ?? null, reason }
 }
 
 /** Converts a node event to JSON form. */
@@ -209,6 +217,7 @@ export function toEventLine(event: NodeEvent): EventLine {
     const { id, from, payload } = event.message
     return { type: 'broadcast', at: event.at, message: { id, from, ...payloadLine(payload) } }
   }
+  if (event.type === 'broadcast-gap') return { type: 'broadcast-gap', at: event.at, gap: toGapLine(event.gap) }
   if (event.type === 'query') return { type: 'query', at: event.at, query: toQueryLine(event.query) }
   if (event.type !== 'event') return event
   return { type: 'event', at: event.at, event: toUserEventLine(event.event) }

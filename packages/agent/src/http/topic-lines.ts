@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Topic, TopicGap } from 'hearsay'
 import { LineStream } from './line-stream.ts'
-import { toMessageLine, type TopicLine } from './responses.ts'
+import { toGapLine, toMessageLine, type TopicLine } from './responses.ts'
 
 /** Streams a topic's messages and gaps, and closes the topic when the client disconnects. */
 export async function sendTopic(topic: Topic, reply: FastifyReply): Promise<FastifyReply> {
@@ -26,15 +26,16 @@ class PendingGaps {
 
   add(gap: TopicGap): void {
     const key = `${gap.reason} ${gap.from}`
-    this.#gaps.set(key, { ...gap, missed: gap.missed + (this.#gaps.get(key)?.missed ?? 0) })
+    const { missed } = this.#gaps.get(key) ?? { missed: 0 }
+    this.#gaps.set(key, { ...gap, missed: missed === undefined ? undefined : gap.missed && gap.missed + missed })
   }
 
   async flush(lines: LineStream): Promise<void> {
     if (this.#gaps.size === 0) return
     const gaps = [...this.#gaps.values()]
     this.#gaps.clear()
-    for (const { from = null, missed, reason } of gaps) {
-      const line: TopicLine = { type: 'gap', at: Date.now(), gap: { from, missed, reason } }
+    for (const gap of gaps) {
+      const line: TopicLine = { type: 'gap', at: Date.now(), gap: toGapLine(gap) }
       await lines.write(line)
     }
   }

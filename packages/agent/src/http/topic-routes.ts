@@ -1,12 +1,12 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { validate, decodePayload, publishBody, subscribeQuery, traceQuery } from './bodies.ts'
+import { validate, decodePayload, PUBLISH_BODY_BYTES, publishBody, subscribeQuery, traceQuery } from './bodies.ts'
 import { type PublishResponse, SCHEMA, toTraceResponse, type TraceResponse } from './responses.ts'
 import { sendTopic } from './topic-lines.ts'
 
 /** Adds the routes for publishing, subscribing and tracing. */
 export function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
-  http.post('/v1/hearsay/publish', (request, reply): Promise<PublishResponse> => {
+  http.post('/v1/hearsay/publish', { bodyLimit: PUBLISH_BODY_BYTES }, (request, reply): Promise<PublishResponse> => {
     const { topic: name, delivery, ...payload } = validate(publishBody, request.body)
     const disconnected = new AbortController()
     reply.raw.once('close', () => disconnected.abort()) // stop waiting for slow subscribers if the client disconnects

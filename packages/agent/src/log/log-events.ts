@@ -41,6 +41,8 @@ function logEvent(event: NodeEvent, logger: Logger): void {
       return logger.warn({ incarnation: event.incarnation }, 'refuted a suspicion about this node')
     case 'gap':
       return logger.warn({ missed: event.missed }, 'events arrived faster than they could be logged')
+    case 'broadcast-gap':
+      return logger.warn({ ...event.gap }, 'broadcasts may have been missed')
     case 'suspect':
       return logger.warn({ member: event.member.name, from: event.from }, MESSAGES.suspect)
     case 'transport': {

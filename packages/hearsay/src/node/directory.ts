@@ -281,6 +281,10 @@ class ProtocolView implements ProtocolPeers {
     return this.#directory.versionOf(peer, this.#protocol)
   }
 
+  instanceOf(peer: PeerId): number | undefined {
+    return this.includes(peer) ? this.#directory.instanceAt(peer) : undefined
+  }
+
   randomLive(): PeerId | undefined {
     const peers = this.neighbors
     return peers.length === 0 ? undefined : peers[randomInt(this.#random, peers.length)]

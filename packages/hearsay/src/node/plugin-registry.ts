@@ -51,6 +51,14 @@ export class PluginRegistry {
     for (const { phase, action } of this.#hooks) if (phase === 'start') await action()
   }
 
+  /** Runs the `closing` hooks in reverse order, synchronously. */
+  closing(): void {
+    for (const hook of this.#hooks.filter(({ phase }) => phase === 'closing').reverse()) {
+      const run = async (): Promise<void> => hook.action()
+      run().catch((error: unknown) => this.#shared.warn(hookWarning(hook, error)))
+    }
+  }
+
   /** Runs the hooks of a phase in reverse order. A hook that fails or is too slow causes a warning. */
   async stop(phase: 'leave' | 'close'): Promise<void> {
     const { host, warn } = this.#shared
@@ -92,8 +100,8 @@ export class PluginRegistry {
       use: (other) => this.#use(other) as never,
       hook: (phase, action) => {
         if (this.#installed.get(name) !== undefined) throw badPlugin(name, 'must register its hooks during setup')
-        if (phase !== 'start' && !Object.hasOwn(HOOK_TIMEOUTS_MS, phase))
-          throw badPlugin(name, `has a hook for "${phase}", but the phases are "start", "leave" and "close"`)
+        if (phase !== 'start' && phase !== 'closing' && !Object.hasOwn(HOOK_TIMEOUTS_MS, phase))
+          throw badPlugin(name, `has a hook for "${phase}", but the phases are "start", "leave", "closing" and "close"`)
         hooks.push({ plugin: name, phase, action })
       },
       stats: (collect) => void this.#stats.push(collect),

@@ -109,11 +109,13 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    *
    * - `start`: the layers have started, and `createNode` has not resolved yet. A rejection makes it fail.
    * - `leave`: `leave()` was called, and the cluster has not been told yet. The node waits at most 5 seconds.
+   * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
+   *   wait for a promise.
    * - `close`: the network is closed. Release resources and reject pending promises.
    *
    * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
    */
-  hook(phase: 'start' | 'leave' | 'close', action: () => void | Promise<void>): void
+  hook(phase: 'start' | 'leave' | 'closing' | 'close', action: () => void | Promise<void>): void
   /** Emits an event on the node. An exception in a listener does not reach the caller. */
   emit(event: E): void
   /** Adds a listener for all of the node's events, as `node.events()` yields them. Applications cannot remove it. */
@@ -176,6 +178,8 @@ export interface MountedProtocol<L, E extends LayerEvent>
 export interface ProtocolPeers extends Peers {
   /** Returns the highest version that both this node and a peer speak, or `undefined` if there is none. */
   versionOf(peer: PeerId): number | undefined
+  /** Returns a peer's instance id, which is random and changes at each start, or `undefined` if it is not one of these. */
+  instanceOf(peer: PeerId): number | undefined
 }
 
 /** The node's membership protocols, and the mapping between member names and the peer ids that layers use. */

@@ -291,6 +291,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#rejoiner.stop()
     this.#seeds.close()
     this.#settings.signal?.removeEventListener('abort', this.#onAbort)
+    this.#plugins.closing()
     this.#transport.close()
     await this.#host.stop()
     this.#joiner.close()

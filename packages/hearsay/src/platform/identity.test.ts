@@ -80,7 +80,7 @@ describe('recorded traffic', () => {
     b.topic('orders').on('message', () => delivered++)
     for (let i = 0; i < 100; i++) await topic.publish(randomBytes(10_000))
     await waitUntil('the member has all messages', () => delivered === 100)
-    expect([a.stats().broadcasts?.neighbors, a.raw.received.length, dials]).toEqual([1, 2, 0])
+    expect([a.stats().broadcasts?.peers, a.raw.received.length, dials]).toEqual([1, 2, 0])
     expect(received).toBeLessThanOrEqual(53 * connections.length) // the acceptor's handshake record
   })
 

@@ -14,7 +14,7 @@ import { store } from './store/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
 import type { OptionTypes } from '../node/option-types.ts'
 import type { AnyPlugin } from '../node/plugin.ts'
-import type { RepairOptions } from '../protocols/dissemination/index.ts'
+import type { RetentionOptions } from '../protocols/dissemination/index.ts'
 
 /** The options of `createNode()` that configure the default plugins. */
 export interface DefaultPluginOptions
@@ -23,11 +23,11 @@ export interface DefaultPluginOptions
     PartitionPluginOptions,
     SnapshotOptions {
   /**
-   * Enables topics, broadcasts and CRDTs. An object also overrides the settings for message repair. This traffic flows only
+   * Enables topics, broadcasts and CRDTs. An object also sets how long messages are retained. This traffic flows only
    * between members that enable the option, never to memberlist or Serf. Default: `true` in the `serf` dialect,
    * otherwise `false`.
    */
-  readonly broadcasts?: boolean | Partial<RepairOptions>
+  readonly broadcasts?: boolean | Partial<RetentionOptions>
 }
 
 /** The JavaScript types of those options. */

@@ -75,6 +75,7 @@ describe('TCP in the virtual cluster', () => {
   it('resets a half-open connection once the machine is back', async () => {
     const net = virtualNetwork()
     const [a, b] = await pair(net)
+    await net.settle(a.topic('t').ready())
     net.cutPower(b)
     await net.restart(b, { join: [] })
     expect(a.stats().connections).toBe(1)

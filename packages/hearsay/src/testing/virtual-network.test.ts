@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { describe, expect, it } from 'vitest'
 import { statuses } from '../../../../test/support/statuses.ts'
 import { HearsayError } from '../base/errors.ts'
@@ -174,7 +175,7 @@ describe('VirtualNetwork', () => {
     expect(before.packetsSent).toBeGreaterThan(10)
     expect(before.packetsSent).toBeLessThanOrEqual(b.stats().packetsReceived)
     expect(before.bytesSent / b.stats().bytesReceived).toBeCloseTo(1, 1)
-    await net.settle(a.broadcast(new Uint8Array(20_000)))
+    await net.settle(Promise.all([once(b, 'broadcast'), a.broadcast(new Uint8Array(20_000))]))
     expect(a.stats().bytesSent - before.bytesSent).toBeGreaterThan(20_000)
     expect(b.stats().bytesSent).toBeLessThan(20_000)
   })

@@ -27,6 +27,7 @@ describe('one slow peer does not hurt the others', () => {
     const net = virtualNetwork()
     const [a, b] = (await net.createCluster(2, { key: KEY })) as [HearsayNode, HearsayNode]
     const topic = a.topic('orders')
+    b.topic('orders').on('message', () => {})
     await net.settle(topic.ready())
     await net.advance(1000)
     net.pause(b)
@@ -102,7 +103,7 @@ describe('one slow peer does not hurt the others', () => {
     }
     await net.settle(publish(), 30_000)
     await net.until(() => received === 4000, 30_000, 100)
-    expect(lead).toBeLessThan(3000) // the send queue, the window, and what repair fetches early
+    expect(lead).toBeLessThan(3000) // the window
     expect([a.stats().dropped, slow.stats().broadcasts?.lost]).toEqual([{}, 0])
   })
 

@@ -1,4 +1,3 @@
-import type { RepairOptions } from 'hearsay'
 import { shuffle } from 'hearsay/internal/base'
 import {
   BroadcastRepair,
@@ -13,6 +12,7 @@ import {
   PLUMTREE_PROTOCOL,
   REPAIR_PROTOCOL,
   REPAIR_TAGS,
+  type RepairOptions,
   type Stack,
 } from 'hearsay/protocols'
 import { createStack } from '../layers/layer-cluster.ts'

@@ -20,9 +20,9 @@ async function run(options: ClientOptions): Promise<void> {
 
 function topicRows(stats: BroadcastStats | undefined): string[][] {
   if (stats === undefined) return [['topics', 'disabled']]
-  const { neighbors, delivered, repaired, lost, buffered, missed, blockingSubscribers, blockedPublishes } = stats
+  const { subscriptions, delivered, repaired, lost, buffered, missed, blockingSubscribers, blockedPublishes } = stats
   return [
-    ['topics', `${neighbors} neighbors, ${delivered} messages delivered, ${repaired} repaired, ${lost} lost`],
+    ['topics', `${subscriptions} subscribed, ${delivered} messages delivered, ${repaired} repaired, ${lost} lost`],
     [
       'slow local subscribers',
       `${buffered} messages queued, ${missed} missed, ${blockingSubscribers} subscribers blocking`,

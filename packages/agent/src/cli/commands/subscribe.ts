@@ -9,6 +9,7 @@ import { examples } from '../help.ts'
 import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { timeOfDay } from '../output/describe.ts'
 import type { Output } from '../output/output.ts'
+import { describeGap } from '../output/describe.ts'
 
 interface SubscribeOptions extends ClientOptions {
   readonly order: OrderName
@@ -61,9 +62,4 @@ function print(output: Output, line: TopicLine): void {
     const cells = [id, from, text ?? `(${payload})`].map(escapeForTerminal)
     output.line(output.mode === 'tsv' ? cells.join('\t') : `${pc.dim(timeOfDay(line.at))} ${cells[1]}: ${cells[2]}`)
   }
-}
-
-function describeGap({ from, missed, reason }: Extract<TopicLine, { readonly type: 'gap' }>['gap']): string {
-  const origin = from === null || from === '' ? '' : ` from ${escapeForTerminal(from)}`
-  return `missed ${missed} messages${origin}: ${reason === 'slow' ? 'the subscriber was too slow' : 'no peer retains them'}`
 }

@@ -1,7 +1,7 @@
 import pc from 'picocolors'
 import type { Member, MemberStatus } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
-import type { AggregateInfo, EventLine } from '../../index.ts'
+import type { AggregateInfo, EventLine, TopicGapLine } from '../../index.ts'
 import { describePartition } from './describe-partition.ts'
 
 /** Formats tags sorted by key: "role=web, zone=a". */
@@ -42,6 +42,8 @@ export function describeEvent(event: EventLine): string {
       const { from, payload, text } = event.message
       return `bcast    ${escapeForTerminal(from)}: ${escapeForTerminal(text ?? `(${payload})`)}`
     }
+    case 'broadcast-gap':
+      return `bcast    ${describeGap(event.gap)}`
     case 'suspect':
       return `suspect  ${describeMember(event.member)}, reported by ${escapeForTerminal(event.from)}`
     case 'transport':
@@ -64,6 +66,19 @@ export function describeEvent(event: EventLine): string {
     default:
       return `${event.type.padEnd(8)} ${describeOptionalMember(event)}`.trimEnd()
   }
+}
+
+const GAP_REASONS: Readonly<Record<TopicGapLine['reason'], string>> = {
+  lost: 'they are no longer retained',
+  unconfirmed: 'the publisher is gone, and did not confirm its last messages',
+  slow: 'the subscriber was too slow',
+  undecodable: 'they could not be decoded',
+}
+
+/** Describes the messages that a subscriber has missed. */
+export function describeGap({ from, missed, reason }: TopicGapLine): string {
+  const what = reason === 'unconfirmed' ? 'may have missed messages' : `missed ${missed ?? 'some'} messages`
+  return `${what}${from === null ? '' : ` from ${escapeForTerminal(from)}`}: ${GAP_REASONS[reason]}`
 }
 
 /** A newer agent may send event types that this CLI does not know. */

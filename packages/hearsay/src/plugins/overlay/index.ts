@@ -9,7 +9,7 @@ const OPTIONS: Partial<HyParViewOptions> = { activeSize: 24, passiveSize: 48, ma
 export type Overlay = MountedProtocol<HyParView, NeighborEvent>
 
 /**
- * Maintains the HyParView overlay (Leitão, Pereira, Rodrigues, DSN 2007) that topics and CRDTs share: a connected graph
+ * Maintains the HyParView overlay (Leitão, Pereira, Rodrigues, DSN 2007) that carries CRDT updates: a connected graph
  * in which each node has at most 24 neighbors.
  */
 export function overlay(): Plugin<Overlay> {

@@ -2,7 +2,7 @@ import type { Env } from '../../core/env.ts'
 import type { DeliveredEvent, MemberJoinedEvent, NeighborEvent, Peers, PeerSampler } from '../../core/ports.ts'
 import type { Protocol } from '../../core/protocol.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
-import { Plumtree, type PlumtreeOptions, type Tracer } from '../../protocols/dissemination/index.ts'
+import { Plumtree, type PlumtreeOptions } from '../../protocols/dissemination/index.ts'
 import type { PlumtreeMessage } from '../../protocols/dissemination/plumtree/messages.ts'
 import { overlay } from './index.ts'
 
@@ -25,12 +25,11 @@ export function mountTree(
   context: Pick<PluginContext, 'mount' | 'use'>,
   protocol: Protocol<PlumtreeMessage, TreeEvent>,
   options: Partial<PlumtreeOptions> = {},
-  tracer?: Tracer,
 ): MountedProtocol<OverlayTree, TreeEvent> {
   const shared = context.use(overlay())
   return context.mount(
     protocol,
-    (env, peers) => new OverlayTree(env, shared.layer, { ...OPTIONS, ...options }, tracer, peers),
+    (env, peers) => new OverlayTree(env, shared.layer, { ...OPTIONS, ...options }, peers),
     { listensTo: [shared] },
   )
 }
@@ -45,10 +44,9 @@ export class OverlayTree extends Plumtree {
     env: Env<PlumtreeMessage, TreeEvent>,
     sampler: PeerSampler,
     options: Partial<PlumtreeOptions>,
-    tracer: Tracer | undefined,
     peers: Peers,
   ) {
-    super(env, sampler, options, tracer, peers)
+    super(env, sampler, options, peers)
     this.#env = env
     this.#overlay = sampler
     this.#peers = peers

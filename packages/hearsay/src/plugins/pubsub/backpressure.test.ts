@@ -40,7 +40,8 @@ describe('publish() on a congested connection', () => {
 
   it('stops waiting when the signal aborts', async () => {
     const net = virtualNetwork({ latency: { kind: 'uniform', minMs: 20, maxMs: 21 } })
-    const [a] = (await createConnectedCluster(net, 2)) as Pair
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    b.topic('t').on('message', () => {})
     const abort = new AbortController()
     const burst = publishAll(a.topic('t'), 1000, { sent: 0 }, abort.signal)
     await net.advance(100)

@@ -21,6 +21,7 @@ const RESUME_INTERVAL_MS = 10
  */
 export class Backpressure {
   readonly #context: PluginContext
+  readonly #onEmpty: () => void
   readonly #flow: TopicFlowControl
   readonly #peers: Peers
   /** Slow local subscribers, by topic. */
@@ -28,8 +29,10 @@ export class Backpressure {
   readonly #queued = new Map<string, QueuedPublish[]>()
   #blocked = 0
 
-  constructor(context: PluginContext) {
+  /** @param onEmpty - Called when a topic's last waiting publish has been sent. */
+  constructor(context: PluginContext, onEmpty: () => void) {
     this.#context = context
+    this.#onEmpty = onEmpty
     const flow = context.mount(FLOW_PROTOCOL, (env) => new TopicFlowControl(env))
     flow.on('resumed', ({ topic }) => this.#onResumed(topic))
     this.#flow = flow.layer
@@ -39,6 +42,11 @@ export class Backpressure {
   /** The number of local subscribers that are currently blocking publishers. */
   get blocking(): number {
     return [...this.#slow.values()].reduce((sum, subscribers) => sum + subscribers.size, 0)
+  }
+
+  /** Whether no publish is waiting. */
+  get isEmpty(): boolean {
+    return this.#queued.size === 0
   }
 
   /** The total number of publishes that had to wait. */
@@ -87,7 +95,10 @@ export class Backpressure {
           signal?.removeEventListener('abort', onAbort)
           resolve(send())
         },
-        fail: reject,
+        fail(error) {
+          signal?.removeEventListener('abort', onAbort)
+          reject(error)
+        },
       }
       signal?.addEventListener('abort', onAbort, { once: true })
       queue.push(queued)
@@ -100,10 +111,14 @@ export class Backpressure {
     const queue = this.#queued.get(topic)
     if (queue === undefined) return
     for (let sent = 0; sent < RESUME_BATCH_SIZE && !this.#flow.isPaused(topic); sent++) queue.shift()?.send()
-    if (queue.length === 0) this.#queued.delete(topic)
-    else if (!this.#flow.isPaused(topic)) this.#context.host.schedule(RESUME_INTERVAL_MS, () => this.#onResumed(topic))
+    if (queue.length === 0) {
+      this.#queued.delete(topic)
+      this.#onEmpty()
+    } else if (!this.#flow.isPaused(topic))
+      this.#context.host.schedule(RESUME_INTERVAL_MS, () => this.#onResumed(topic))
   }
 
+  /** Rejects the waiting publishes. */
   close(): void {
     const waiting = [...this.#queued.values()].flat()
     this.#queued.clear()
@@ -117,33 +132,43 @@ const TURN_MS = 5
 /** The same limit as a count, because virtual time does not advance during the loop. */
 const PUBLISHES_PER_TURN = 4096
 
-/** Makes a publisher that never has to wait for the network yield to the event loop. */
-export class TurnBudget {
+/** Tracks the publishes in one turn of the event loop, so that they can be batched, and cannot starve other work. */
+export class Turn {
   readonly #host: Host
+  readonly #onEnd: () => void
   #nextTurn: Promise<void> | undefined
   #resolve: (() => void) | undefined
   #startedAt = 0
   #publishes = 0
 
-  constructor(host: Host) {
+  /** @param onEnd - Called after each turn in which something was published. */
+  constructor(host: Host, onEnd: () => void) {
     this.#host = host
+    this.#onEnd = onEnd
   }
 
-  /** Counts a publish. Returns a promise for the next turn of the event loop if this turn's budget is used up. */
-  spend(): Promise<void> | undefined {
-    if (this.#publishes++ === 0) {
-      this.#startedAt = this.#host.now()
-      this.#host.defer(() => this.reset())
-    } else if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.now() - this.#startedAt >= TURN_MS) {
-      this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
-    }
+  /** A promise for the next turn, if this turn's budget is used up. */
+  get next(): Promise<void> | undefined {
     return this.#nextTurn
   }
 
-  /** Starts a new turn, and resumes the publishers that wait for it. */
-  reset(): void {
+  /** Counts a publish, and returns whether it is the first of this turn. */
+  count(): boolean {
+    if (this.#publishes++ === 0) {
+      this.#startedAt = this.#host.elapsed()
+      this.#host.defer(() => this.end())
+      return true
+    }
+    if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.elapsed() - this.#startedAt >= TURN_MS)
+      this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
+    return false
+  }
+
+  /** Ends the turn, and resumes the publishers that wait for the next one. */
+  end(): void {
     this.#resolve?.()
     this.#nextTurn = this.#resolve = undefined
     this.#publishes = 0
+    this.#onEnd()
   }
 }

@@ -3,11 +3,11 @@ import { GCounter } from '../../index.ts'
 import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import type { HearsayNode } from '../../index.ts'
-import { PAYLOAD_LIMIT } from './topic-registry.ts'
+import { MAX_PAYLOAD_BYTES } from '../../protocols/dissemination/index.ts'
 import type { TopicGap, TopicMessage } from './topic-api.ts'
 
-function text({ payload }: TopicMessage): string {
-  return Buffer.from(payload).toString()
+function text(message: TopicMessage): string {
+  return message.text
 }
 
 describe('node.broadcast', () => {
@@ -17,10 +17,10 @@ describe('node.broadcast', () => {
     const received: string[] = []
     for (const node of nodes)
       node.on('broadcast', (message) => received.push(`${node.name} ${message.from} ${text(message)}`))
-    const published = await net.settle(nodes[3]?.broadcast('hello') as Promise<{ id: string; sentTo: number }>)
+    await net.settle(nodes[3]?.broadcast('hello') as Promise<unknown>)
     await net.advance(3000)
-    expect(published.sentTo).toBeGreaterThan(0)
     expect(received.toSorted()).toEqual(nodes.map(({ name }) => `${name} n3 hello`).toSorted())
+    expect(await nodes[3]?.broadcast('again')).toMatchObject({ sentTo: 11 })
   })
 
   it('rejects a payload that is neither text nor bytes, like every other way to send, and keeps working', async () => {
@@ -53,8 +53,8 @@ describe('node.broadcast', () => {
   it('rejects an oversized payload, a node without broadcasts and a closed node', async () => {
     const net = virtualNetwork()
     const node = await net.createNode({ name: 'x' })
-    await expect(node.broadcast(new Uint8Array(PAYLOAD_LIMIT + 1))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
-    await expect(node.broadcast(new Uint8Array(PAYLOAD_LIMIT))).resolves.toMatchObject({ sentTo: 0 })
+    await expect(node.broadcast(new Uint8Array(MAX_PAYLOAD_BYTES + 1))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
+    await expect(node.broadcast(new Uint8Array(MAX_PAYLOAD_BYTES))).resolves.toMatchObject({ sentTo: 0 })
     await node.close()
     await expect(node.broadcast('x')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     const bystander = await net.createNode({ name: 'y', broadcasts: false })
@@ -86,7 +86,7 @@ describe('node.broadcast', () => {
     await nodes[0]?.broadcast('x')
     await net.advance(2000)
     expect(received.toSorted()).toEqual(['n0', 'n2', 'n4'])
-    expect(nodes.map((node) => node.stats().broadcasts?.neighbors)).toEqual([2, undefined, 2, undefined, 2, undefined])
+    expect(nodes.map((node) => node.stats().broadcasts?.peers)).toEqual([2, undefined, 2, undefined, 2, undefined])
   })
 })
 
@@ -147,7 +147,7 @@ describe('Topic', () => {
     expect(() => a.topic('t', { signal: AbortSignal.abort() })).toThrow('aborted')
   })
 
-  it('delivers a message that was published before the first neighbor connected', async () => {
+  it('delivers a message that was published before the subscriber joined', async () => {
     const net = virtualNetwork()
     const a = await net.createNode({ name: 'n0' })
     const b = await net.createNode({ name: 'n1' })
@@ -192,7 +192,8 @@ describe('Topic', () => {
     await prices.publish('one')
     await net.advance(20_000)
     heal()
-    await net.until(() => [a, b, c].every((node) => node.stats().broadcasts?.neighbors === 2))
+    await net.until(() => [a, b, c].every((node) => node.stats().broadcasts?.peers === 2))
+    await net.advance(100) // the publisher learns of the subscription again
     const { id } = await prices.publish('two')
     await net.advance(1000)
     await b.topic('prices', { order: 'causal' }).publish('repaired')
@@ -219,7 +220,7 @@ describe('Topic', () => {
     await net.advance(500)
     const [first, second] = [await reader.next(), await reader.next()]
     expect([text(first.value as TopicMessage), text(second.value as TopicMessage)]).toEqual(['3', '4'])
-    expect(gaps).toEqual([1, 2, 3].map(() => ({ topic: 't', from: undefined, missed: 1, reason: 'slow' })))
+    expect(gaps).toEqual([1, 2, 3].map((sequence) => ({ topic: 't', from: 'n0', sequence, missed: 1, reason: 'slow' })))
   })
 
   it('delivers a reply after its cause on every node in causal order', async () => {

@@ -1,8 +1,16 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Plugin } from '../../node/plugin.ts'
-import { type RepairOptions, repairOptions } from '../../protocols/dissemination/index.ts'
+import { type RetentionOptions, retentionOptions } from '../../protocols/dissemination/index.ts'
 import type { Topic } from './topic.ts'
-import type { BroadcastStats, PublishResult, TopicMessage, TopicOptions } from './topic-api.ts'
+import type {
+  BroadcastStats,
+  Codec,
+  PublishOptions,
+  PublishResult,
+  TopicGap,
+  TopicMessage,
+  TopicOptions,
+} from './topic-api.ts'
 import { checkTopic } from './topic-options.ts'
 import { TopicRegistry } from './topic-registry.ts'
 import type { MessageTrace, TraceOptions } from './tracing.ts'
@@ -14,38 +22,56 @@ export type { MessageTrace, TraceOptions } from './tracing.ts'
 /** The methods that {@link pubsub} adds to a node. */
 export interface PubSubApi {
   /**
-   * Subscribes to a pub/sub topic and returns a handle for publishing and receiving. You can publish immediately;
-   * messages are retained for a limited time until a neighbor connects.
+   * Returns a handle for publishing and subscribing to a pub/sub topic. It subscribes when you add a listener or start
+   * iterating. From then on, it gets every message that any member publishes, or a `gap` event.
    *
-   * Messages spread along a Plumtree broadcast tree over a HyParView overlay (both Leitão et al., 2007).
+   * Messages go only to the members that subscribe. Publishers retain them for a minute, and retransmit what a
+   * subscriber has missed.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const orders = node.topic('orders')
-   * orders.on('message', ({ payload }) => console.log(Buffer.from(payload).toString()))
+   * orders.on('message', ({ text }) => console.log(text))
    * await orders.publish('order 42')
    */
-  topic(name: string, options?: TopicOptions): Topic
+  topic(name: string, options?: TopicOptions & { readonly codec?: 'bytes' }): Topic
+  /**
+   * Returns a handle for a topic whose values are strings.
+   *
+   * @example
+   * node.topic('log', { codec: 'text' }).on('message', ({ value }) => console.log(value.toUpperCase()))
+   */
+  topic(name: string, options: TopicOptions<string> & { readonly codec: 'text' }): Topic<string>
+  /**
+   * Returns a handle for a topic whose values have the type `T`.
+   *
+   * @example
+   * const prices = node.topic<{ symbol: string; cents: number }>('prices', { codec: 'json' })
+   * prices.on('message', ({ value }) => console.log(value.symbol, value.cents))
+   * await prices.publish({ symbol: 'ACME', cents: 4200 })
+   */
+  topic<T = unknown>(name: string, options: TopicOptions<T> & { readonly codec: 'json' | Codec<T> }): Topic<T>
 
   /**
    * Sends a message to every member that has broadcasts enabled, including this node. Members receive it as
    * `broadcast`.
    *
-   * Messages are deduplicated, delivered in the order in which this node sent them, and recovered from peers if they
-   * are lost. Resolves once the message has been handed to the network, not when it has been delivered.
+   * Broadcasts have the same guarantees as a topic that every member subscribes to from its start. Members report missed
+   * ones as `broadcast-gap`. Resolves once the message is queued for sending, not when it has been delivered.
    *
-   * @param payload - A string (sent as UTF-8) or bytes, at most 60 KiB.
-   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_UNSUPPORTED` if broadcasts are disabled; `ERR_CLOSED`.
+   * @param payload - A string (sent as UTF-8) or bytes, at most 16 MiB.
+   * @throws {HearsayError} `ERR_TOO_LARGE`; `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if broadcasts are disabled;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
-   * node.on('broadcast', ({ from, payload }) => console.log(from, Buffer.from(payload).toString()))
+   * node.on('broadcast', ({ from, text }) => console.log(from, text))
    * await node.broadcast('reload')
    */
-  broadcast(payload: string | Uint8Array): Promise<PublishResult>
+  broadcast(payload: string | Uint8Array, options?: PublishOptions): Promise<PublishResult>
 
   /**
    * Asks every member that has broadcasts enabled when, and from which peer, it received a message. Each member
-   * remembers its last 10,000 messages.
+   * remembers at least its last 10,000 messages.
    *
    * @param id - The id of a message published by any member.
    * @throws {HearsayError} `ERR_BAD_OPTION` for a malformed id or timeout; `ERR_UNSUPPORTED` if broadcasts are
@@ -58,11 +84,10 @@ export interface PubSubApi {
   trace(id: string, options?: TraceOptions): Promise<MessageTrace>
 }
 
-/** The event that {@link pubsub} adds to a node: a broadcast arrived. Also emitted for this node's own broadcasts. */
-export interface PubSubEvent {
-  readonly type: 'broadcast'
-  readonly message: TopicMessage
-}
+/** The events that {@link pubsub} adds to a node: a broadcast from any member arrived, or some were missed. */
+export type PubSubEvent =
+  | { readonly type: 'broadcast'; readonly message: TopicMessage }
+  | { readonly type: 'broadcast-gap'; readonly gap: TopicGap }
 
 /** The fields that {@link pubsub} adds to `node.stats()`. */
 export interface PubSubStats {
@@ -76,7 +101,7 @@ const BROADCAST_TOPIC = ''
 /**
  * Adds pub/sub topics, broadcasts and message tracing. It is a default plugin, configured by the `broadcasts` option.
  *
- * @param options - Settings for the repair of lost messages. With `false`, the node receives no topic messages, and the
+ * @param options - How long messages are retained. With `false`, the node receives no topic messages, and the
  *   plugin's methods throw `ERR_UNSUPPORTED`. Default: `true`, which uses the default settings.
  * @throws {OptionError} If a setting is invalid.
  * @example
@@ -84,24 +109,27 @@ const BROADCAST_TOPIC = ''
  *   context.use(pubsub()).topic('orders').on('message', console.log)
  * }
  */
-export function pubsub(options: boolean | Partial<RepairOptions> = true): Plugin<PubSubApi, PubSubEvent, PubSubStats> {
+export function pubsub(
+  options: boolean | Partial<RetentionOptions> = true,
+): Plugin<PubSubApi, PubSubEvent, PubSubStats> {
   if (options === false) return { name: 'pubsub', setup: () => DISABLED }
-  const repair = repairOptions(options === true ? {} : options)
+  const retention = retentionOptions(options === true ? {} : options)
   return {
     name: 'pubsub',
     setup(context) {
-      const topics = new TopicRegistry(context, repair)
-      const broadcasts = topics.open(BROADCAST_TOPIC, {})
+      const topics = new TopicRegistry(context, retention)
+      const broadcasts = topics.open<Uint8Array>(BROADCAST_TOPIC, {})
       broadcasts.on('message', (message) => context.emit({ type: 'broadcast', message }))
+      broadcasts.on('gap', (gap) => context.emit({ type: 'broadcast-gap', gap }))
       context.stats(() => ({ broadcasts: topics.stats() }))
-      context.hook('close', () => topics.close())
+      const topic = (name: string, topicOptions: TopicOptions<unknown> = {}): Topic<unknown> => {
+        context.assertOpen()
+        checkTopic(name, topicOptions)
+        return topics.open(name, topicOptions)
+      }
       return {
-        topic(name, topicOptions = {}) {
-          context.assertOpen()
-          checkTopic(name, topicOptions)
-          return topics.open(name, topicOptions)
-        },
-        broadcast: (payload) => broadcasts.publish(payload),
+        topic: topic as PubSubApi['topic'],
+        broadcast: (payload, publishOptions) => broadcasts.publish(payload, publishOptions),
         trace: (id, traceOptions = {}) => topics.tracing.trace(id, traceOptions),
       }
     },

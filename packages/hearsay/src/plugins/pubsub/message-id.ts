@@ -1,18 +1,18 @@
 import { BoundedMap } from '../../base/bounded-map.ts'
-import type { PublicationRef } from '../../protocols/dissemination/index.ts'
+import type { MessageId } from '../../protocols/dissemination/index.ts'
 import { badOption } from '../../base/errors.ts'
 
 /** Caches the hexadecimal origin, which is the slowest part of formatting an id. */
 const prefixes = new BoundedMap<number, string>(10_000)
 
-/** Formats a message id as `<origin in hex>-<sequence>`. */
-export function formatMessageId({ origin, sequence }: PublicationRef): string {
+/** Returns the start of a stream's message ids, which have the form `<origin in hex>-<sequence>`. */
+export function messageIdPrefix(origin: number): string {
   let prefix = prefixes.get(origin)
   if (prefix === undefined) {
     prefix = `${origin.toString(16).padStart(12, '0')}-`
     prefixes.set(origin, prefix)
   }
-  return prefix + sequence
+  return prefix
 }
 
 /**
@@ -20,9 +20,9 @@ export function formatMessageId({ origin, sequence }: PublicationRef): string {
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
  */
-export function parseMessageId(id: string): PublicationRef {
-  const [, origin = '', sequence = ''] = /^([0-9a-f]{12})-([1-9]\d{0,14})$/.exec(id) ?? []
+export function parseMessageId(id: string): MessageId {
+  const [, origin = '', sequence = ''] = /^([0-9a-f]{12})-([1-9]\d{0,14})$/.exec(String(id)) ?? []
   if (origin !== '') return { origin: Number.parseInt(origin, 16), sequence: Number(sequence) }
   const example = 'expected an id returned by publish(), such as 0123456789ab-7'
-  throw badOption(`invalid message id ${JSON.stringify(id.slice(0, 64))}: ${example}`)
+  throw badOption(`invalid message id ${JSON.stringify(String(id).slice(0, 64))}: ${example}`)
 }

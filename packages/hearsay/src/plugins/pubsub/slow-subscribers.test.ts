@@ -85,7 +85,9 @@ describe('a slow subscriber with overflow: block', () => {
     expect(sent()).toBeLessThan(20)
     await net.advance(3000)
     expect(sent()).toBe(100)
-    expect(gaps).toEqual(range(2, 90).map(() => ({ topic: 't', from: undefined, missed: 1, reason: 'slow' })))
+    expect(gaps).toEqual(
+      range(2, 90).map((sequence) => ({ topic: 't', from: 'n0', sequence, missed: 1, reason: 'slow' })),
+    )
     expect(b.stats().broadcasts).toMatchObject({ blockingSubscribers: 0, missed: 89 })
     expect(await read(net, subscriber, 10)).toEqual(range(91, 100))
     const again = await publish(net, a.topic('t'), 50)

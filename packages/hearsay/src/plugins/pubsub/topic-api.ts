@@ -1,11 +1,10 @@
-import type { OrderName } from '../../protocols/dissemination/index.ts'
-
-export type { OrderName }
+/** The delivery order of a topic. See {@link TopicOptions.order}. */
+export type OrderName = 'none' | 'sender' | 'causal'
 
 /** All values of the `order` option. */
 export const ORDERS: readonly OrderName[] = ['none', 'sender', 'causal']
 
-/** The delivery mode of a topic: `repaired` recovers lost messages from peers, and `best-effort` does not. */
+/** The delivery mode of a topic: `repaired` recovers lost messages, and `best-effort` does not. */
 export type Delivery = 'repaired' | 'best-effort'
 
 /** All values of {@link Delivery}. */
@@ -17,13 +16,37 @@ export type OverflowPolicy = 'drop' | 'block'
 /** All values of {@link OverflowPolicy}. */
 export const OVERFLOW_POLICIES: readonly OverflowPolicy[] = ['drop', 'block']
 
+/**
+ * Converts a topic's values to and from payloads.
+ *
+ * @example
+ * const dates: Codec<Date> = {
+ *   encode: (date) => date.toISOString(),
+ *   decode: (payload) => new Date(new TextDecoder().decode(payload)),
+ * }
+ */
+export interface Codec<T> {
+  /** Returns bytes, or a string to send as UTF-8. If it throws, `publish()` rejects and nothing is sent. */
+  encode(value: T): Uint8Array | string
+  /** If it throws, the subscriber gets a `gap` with the reason `undecodable` instead of the message. */
+  decode(payload: Uint8Array): T
+}
+
+/** The built-in codecs. */
+export type CodecName = 'bytes' | 'text' | 'json'
+
 /** A message received on a topic or as a broadcast. */
-export interface TopicMessage {
+export interface TopicMessage<T = Uint8Array> {
   /** An id that is unique in the cluster. Pass it to `node.trace()` to see how the message spread. */
   readonly id: string
   /** The topic name. Empty for `node.broadcast()`. */
   readonly topic: string
+  /** The bytes that were published. All subscribers on this node share them. */
   readonly payload: Uint8Array
+  /** The payload as UTF-8 text. It is decoded each time that it is read. */
+  readonly text: string
+  /** The payload as decoded by the topic's codec. */
+  readonly value: T
   /** The name of the publishing member. */
   readonly from: string
   /**
@@ -37,19 +60,35 @@ export interface TopicMessage {
   readonly at: number
 }
 
-/** A report of messages that a subscriber will never receive. */
+/** A report of messages that a subscriber has missed, or may have missed. */
 export interface TopicGap {
+  /** The topic name. Empty for broadcasts. */
   readonly topic: string
-  /** The publisher of the missed messages. Undefined if `reason` is `slow`. */
+  /**
+   * - `lost`: the messages are no longer retained.
+   * - `unconfirmed`: a publisher is gone without having confirmed that this node has its last messages. Often, none is
+   *   missing.
+   * - `slow`: an iterator's buffer overflowed.
+   * - `undecodable`: the codec threw `error`.
+   */
+  readonly reason: 'lost' | 'unconfirmed' | 'slow' | 'undecodable'
+  /** The name of the publisher. Undefined if it is unknown, or if there may be several. */
   readonly from: string | undefined
-  /** The number of missed messages. */
-  readonly missed: number
-  /** `lost`: the messages could not be recovered from any peer. `slow`: the subscriber's buffer overflowed. */
-  readonly reason: 'lost' | 'slow'
+  /** The sequence number of the first missed message. Undefined if it is unknown. */
+  readonly sequence: number | undefined
+  /** The number of missed messages. Undefined if it is unknown. */
+  readonly missed: number | undefined
+  /** The codec's error, if `reason` is `undecodable`. */
+  readonly error?: unknown
 }
 
 /** Options for `node.topic()`. */
-export interface TopicOptions {
+export interface TopicOptions<T = Uint8Array> {
+  /**
+   * Converts the values that you publish to payloads, and payloads to `message.value`: `'bytes'` (default), `'text'`,
+   * `'json'`, or your own {@link Codec}. The type of a `'json'` topic is not checked at run time.
+   */
+  readonly codec?: CodecName | Codec<T>
   /**
    * The delivery order.
    *
@@ -59,8 +98,8 @@ export interface TopicOptions {
    */
   readonly order?: OrderName
   /**
-   * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost messages from
-   * peers. `'best-effort'` messages are not retained, recovered or waited for, which suits values that the next message
+   * The delivery mode for messages published through this handle. `'repaired'` (default) recovers lost
+   * messages. `'best-effort'` messages are not retained, recovered or waited for, which suits values that the next message
    * replaces.
    */
   readonly delivery?: Delivery
@@ -99,33 +138,33 @@ export interface PublishResult {
   /** The per-publisher sequence number. */
   readonly sequence: number
   /**
-   * The number of neighbors that the message was sent to immediately. If it is 0, the first neighbor to connect gets
-   * it.
+   * The number of other members that this node knew to subscribe. Subscribers that it learns of later also get the
+   * message, so this is 0 for a node's first message unless you have awaited `topic.ready()`.
    */
   readonly sentTo: number
 }
 
 /** The events that a topic emits: `message` for each message, and `gap` for messages that will not be delivered. */
-export interface TopicEvents {
-  message: [message: TopicMessage]
+export interface TopicEvents<T = Uint8Array> {
+  message: [message: TopicMessage<T>]
   gap: [gap: TopicGap]
 }
 
 /** Pub/sub statistics: counters since the node started, and current values. */
 export interface BroadcastStats {
-  /** The current number of neighbors in the overlay. */
-  readonly neighbors: number
-  /** Messages sent to neighbors, counted once per recipient. Excludes repair traffic. */
+  /** The other live members that have broadcasts enabled. */
+  readonly peers: number
+  /** The topics that this node subscribes to. */
+  readonly subscriptions: number
+  /** Messages sent to other members, counted once per recipient. Includes forwarded and retransmitted ones. */
   readonly sent: number
   /** Distinct messages received or published by this node. */
   readonly delivered: number
   /** Redundant copies received. */
   readonly duplicates: number
-  /** Announcements (Plumtree's IHAVE) sent, counted once per message and recipient. */
-  readonly announced: number
   /** Messages recovered by repair. */
   readonly repaired: number
-  /** Messages that could not be recovered. */
+  /** Messages that could not be recovered. A loss of unknown size counts as one. */
   readonly lost: number
   /** Bytes currently retained for retransmission. */
   readonly retainedBytes: number
@@ -141,7 +180,7 @@ export interface BroadcastStats {
 
 /** Options for `topic.ready()`. */
 export interface ReadyOptions {
-  /** The number of overlay neighbors to wait for. Default: 1. */
+  /** Also waits until this many other members with broadcasts enabled are alive. Default: 0. */
   readonly minPeers?: number
   /** Rejects the wait with `ERR_ABORTED` when aborted. */
   readonly signal?: AbortSignal

@@ -1,12 +1,21 @@
 import { badOption } from '../../base/errors.ts'
+import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
 import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { checkName } from '../shared/validation.ts'
-import { DELIVERIES, ORDERS, OVERFLOW_POLICIES, type TopicOptions } from './topic-api.ts'
+import {
+  DELIVERIES,
+  ORDERS,
+  OVERFLOW_POLICIES,
+  type PublishOptions,
+  type ReadyOptions,
+  type TopicOptions,
+} from './topic-api.ts'
 
 /** The longest delay that a timer supports. */
 const MAX_TIMEOUT_MS = 2_147_483_647
 
 const OPTION_TYPES: OptionTypes<TopicOptions> = {
+  codec: ['string', 'object'],
   order: ['string'],
   delivery: ['string'],
   overflow: ['string'],
@@ -21,17 +30,47 @@ const OPTION_TYPES: OptionTypes<TopicOptions> = {
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  */
-export function checkTopic(name: string, options: TopicOptions): void {
+export function checkTopic(name: string, options: TopicOptions<unknown>): void {
   checkName('topic', name)
   checkOptionTypes(options, OPTION_TYPES)
-  const { order = 'sender', overflow = 'drop', delivery = 'repaired', limit = 1, blockTimeoutMs = 0 } = options
+  const { order = 'sender', overflow = 'drop', delivery = 'repaired', blockTimeoutMs = 0 } = options
   checkChoice('order', order, ORDERS)
   checkChoice('overflow', overflow, OVERFLOW_POLICIES)
   checkChoice('delivery', delivery, DELIVERIES)
-  if (!(limit >= 1)) throw badOption(`limit is ${limit}, but must be at least 1`)
+  checkIteratorOptions({ limit: options.limit, signal: options.signal })
   if (!(blockTimeoutMs >= 0 && blockTimeoutMs <= MAX_TIMEOUT_MS)) {
     throw badOption(`blockTimeoutMs is ${blockTimeoutMs}, but must be 0 to ${MAX_TIMEOUT_MS}`)
   }
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if the options of `topic.messages()` are invalid. */
+export function checkIteratorOptions(
+  options: { [K in keyof BoundedStreamOptions]: BoundedStreamOptions[K] | undefined },
+): void {
+  checkOptionTypes(options, { limit: ['number'], signal: ['object'] })
+  const { limit = 1, signal } = options
+  if (!(limit >= 1)) throw badOption(`limit is ${limit}, but must be at least 1`)
+  checkSignal(signal)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if the options of `topic.publish()` are invalid. */
+export function checkPublishOptions(options: PublishOptions): void {
+  checkOptionTypes(options, { signal: ['object'] })
+  checkSignal(options.signal)
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` if the options of `topic.ready()` are invalid. */
+export function checkReadyOptions(options: ReadyOptions): void {
+  checkOptionTypes(options, { minPeers: ['number'], signal: ['object'] })
+  const { minPeers = 0, signal } = options
+  if (!(Number.isInteger(minPeers) && minPeers >= 0))
+    throw badOption(`minPeers is ${minPeers}, but must be an integer of at least 0`)
+  checkSignal(signal)
+}
+
+function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal !== undefined && typeof signal.addEventListener !== 'function')
+    throw badOption('signal must be an AbortSignal')
 }
 
 function checkChoice(option: string, value: string, choices: readonly string[]): void {

@@ -1,211 +1,240 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
-import { copyPayload } from '../shared/payload.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import {
-  BroadcastRepair,
-  DeliveryOrder,
-  PLUMTREE_PROTOCOL,
-  PLUMTREE_TAGS,
-  type PublicationRef,
-  REPAIR_PROTOCOL,
-  REPAIR_TAGS,
-  type RepairOptions,
+  hashTopic,
+  MAX_PAYLOAD_BYTES,
+  MAX_SUBSCRIPTIONS,
+  type PublishMode,
+  type RetentionOptions,
+  TOPIC_PROTOCOL,
+  type TopicBatchEvent,
+  type TopicEvent,
+  Topics,
 } from '../../protocols/dissemination/index.ts'
-import { hashTopicOf } from '../../protocols/dissemination/repair/publication.ts'
-import { mountTree, type OverlayTree, type TreeEvent } from '../overlay/tree.ts'
-import { Backpressure, TurnBudget } from './backpressure.ts'
-import { formatMessageId } from './message-id.ts'
-import { Topic, type TopicHost } from './topic.ts'
-import type { BroadcastStats, PublishOptions, PublishResult, ReadyOptions, TopicOptions } from './topic-api.ts'
+import { copyPayload } from '../shared/payload.ts'
+import { Backpressure, Turn } from './backpressure.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { messageIdPrefix } from './message-id.ts'
+import { type Subscription, Topic, type TopicHost } from './topic.ts'
+import type { BroadcastStats, PublishResult, ReadyOptions, TopicOptions } from './topic-api.ts'
 import { Tracing } from './tracing.ts'
 
-/** The maximum payload size in bytes, chosen so that a message and its headers fit in one record on a connection. */
-export const PAYLOAD_LIMIT = 61_440
+/** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
+const LINGER_MS = 5000
+/** How long `leave()` waits for subscribers. The other plugins share the rest of the kernel's five seconds. */
+const LEAVE_TIMEOUT_MS = 3000
 
-/** Each topic has its own send queue on every hop, so that a busy topic does not delay the others. */
-const TOPIC_TREE: typeof PLUMTREE_PROTOCOL = {
-  ...PLUMTREE_PROTOCOL,
-  queueKey: (message) => (message.tag === PLUMTREE_TAGS.gossip ? hashTopicOf(message.payload) : 0),
-}
-/** A retransmission uses the queue of its first publication. Most contain only one topic. */
-const TOPIC_REPAIR: typeof REPAIR_PROTOCOL = {
-  ...REPAIR_PROTOCOL,
-  queueKey(message) {
-    const first = message.tag === REPAIR_TAGS.publications ? message.publications[0] : undefined
-    return first === undefined ? 0 : hashTopicOf(first)
-  },
-}
-
-/** A node's open topics, and the layers that carry them: a Plumtree broadcast tree, and repair for lost messages. */
+/** A node's topics: connects the handles to the topic layer. */
 export class TopicRegistry implements TopicHost {
   readonly clock: Host
   readonly backpressure: Backpressure
   readonly tracing: Tracing
   readonly #context: PluginContext
-  readonly #tree: MountedProtocol<OverlayTree, TreeEvent>
-  readonly #repair: BroadcastRepair
-  readonly #turn: TurnBudget
-  readonly #topics = new Map<string, Set<Topic>>()
-  /** Wakes the pending calls of `ready`. */
+  readonly #mounted: MountedProtocol<Topics, TopicEvent>
+  readonly #layer: Topics
+  readonly #turn: Turn
+  readonly #dispatchers = new Map<string, Dispatcher>()
+  /** Each checks the condition of a pending call. */
   readonly #waiting = new Set<() => void>()
+  #isNodeReady = false
+  #hasLeft = false
   #missed = 0
 
-  constructor(context: PluginContext, options: RepairOptions) {
+  constructor(context: PluginContext, options: RetentionOptions) {
+    const { host, node } = context
     this.#context = context
-    this.clock = context.host
-    this.#turn = new TurnBudget(context.host)
+    this.clock = host
     this.tracing = new Tracing(context)
-    const { tracer } = this.tracing
-    const tree = mountTree(context, TOPIC_TREE, {}, tracer)
-    const repair = context.mount(
-      TOPIC_REPAIR,
-      (env, peers) => new BroadcastRepair(env, context.settings.name, tree.layer, peers, options, tracer),
-      { listensTo: [tree] },
+    const local = { name: node.name, instance: Number.parseInt(node.instance, 16), clock: () => host.elapsed() }
+    const mounted = context.mount(
+      TOPIC_PROTOCOL,
+      (env, peers) => new Topics(env, { ...local, peers, tracer: this.tracing.tracer }, options),
     )
-    this.#tree = tree
-    this.#repair = repair.layer
-    this.backpressure = new Backpressure(context)
-    tree.on('neighbor', () => this.#wake())
-    repair.on('repair-ready', () => this.#wake())
-    repair.on('publication', (event) => {
-      for (const topic of this.#topics.get(event.publication.topic) ?? []) topic.receive(event)
+    this.#mounted = mounted
+    this.#layer = mounted.layer
+    this.#turn = new Turn(host, () => context.run(() => this.#layer.publisher.flush()))
+    this.backpressure = new Backpressure(context, () => this.#wake())
+    mounted.on('batch', (event) => this.#onBatch(event))
+    mounted.on('gap', ({ type: _type, ...gap }) => this.#dispatchers.get(gap.topic)?.addGap(gap))
+    mounted.on('drop', ({ code }) => context.countDrop(code))
+    mounted.on('progress', () => this.#wake())
+    mounted.on('member-joined', () => this.#wake())
+    context.hook('start', () => {
+      const onReady = (): void => {
+        this.#isNodeReady = true
+        this.#wake()
+      }
+      node.ready.then(onReady, onReady)
     })
-    repair.on('publication-gap', (event) => {
-      for (const topic of this.#topics.get(event.topic) ?? []) topic.receive(event)
-    })
+    context.hook('leave', () => this.#leave())
+    context.hook('closing', () => this.#turn.end())
+    context.hook('close', () => this.#close())
+  }
+
+  get isClosed(): boolean {
+    return this.#context.node.isClosed
   }
 
   stats(): BroadcastStats {
-    const { payloads, duplicates, announcements } = this.#tree.layer.counters
-    const { delivered, repaired, duplicates: repairDuplicates, lost } = this.#repair.counters
+    const subscriptions = [...this.#dispatchers.values()].flatMap((dispatcher) => dispatcher.subscriptions)
     return {
-      neighbors: this.#tree.layer.neighborCount,
-      sent: payloads,
-      delivered,
-      duplicates: duplicates + repairDuplicates,
-      announced: announcements,
-      repaired,
-      lost,
-      retainedBytes: this.#repair.retainedBytes,
-      buffered: this.#all().reduce((sum, { waiting }) => sum + waiting, 0),
+      peers: this.#mounted.peers.neighbors.length,
+      subscriptions: Math.max(0, this.#dispatchers.size - 1), // without broadcasts
+      ...this.#layer.counters,
+      retainedBytes: this.#layer.retainedBytes,
+      buffered: subscriptions.reduce((sum, subscription) => sum + subscription.waiting(), 0),
       missed: this.#missed,
       blockingSubscribers: this.backpressure.blocking,
       blockedPublishes: this.backpressure.blocked,
     }
   }
 
-  /** @throws {HearsayError} `ERR_ABORTED`. */
-  open(name: string, options: TopicOptions): Topic {
-    const { order = 'sender', signal } = options
-    if (signal?.aborted === true)
+  /** @throws {HearsayError} `ERR_ABORTED` or `ERR_BAD_OPTION`. */
+  open<T>(name: string, options: TopicOptions<T>): Topic<T> {
+    if (options.signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', `cannot open topic "${name}": the signal is already aborted`)
-    const ordering = order === 'none' ? undefined : new DeliveryOrder(order, this.#repair.begin(name))
-    const topic = new Topic(this, name, options, ordering)
-    const open = this.#topics.get(name) ?? new Set()
-    this.#topics.set(name, open.add(topic))
-    return topic
+    return new Topic(this, name, options)
   }
 
-  async publish(
-    topic: Topic,
-    payload: Uint8Array,
-    dependencies: (() => readonly PublicationRef[]) | undefined,
-    { signal }: PublishOptions,
-  ): Promise<PublishResult> {
-    const { name, isClosed, queueKey } = topic
+  subscribe(subscription: Subscription): void {
+    const { name } = subscription
+    let dispatcher = this.#dispatchers.get(name)
+    if (dispatcher === undefined) {
+      if (this.#dispatchers.size >= MAX_SUBSCRIPTIONS) {
+        const message = `cannot subscribe to "${name}": the limit is ${MAX_SUBSCRIPTIONS} topics; close those that you no longer need`
+        throw new HearsayError('ERR_BUSY', message)
+      }
+      dispatcher = new Dispatcher(this.clock, this.#onConsumed)
+      this.#dispatchers.set(name, dispatcher)
+    }
+    this.#update(name, dispatcher, [...dispatcher.subscriptions, subscription])
+  }
+
+  unsubscribe(subscription: Subscription): void {
+    const { name } = subscription
+    const dispatcher = this.#dispatchers.get(name) as Dispatcher
+    const others = dispatcher.subscriptions.filter((other) => other !== subscription)
+    this.#update(name, dispatcher, others)
+  }
+
+  async publish(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult> {
     this.#context.assertOpen()
-    if (isClosed) throw new HearsayError('ERR_CLOSED', `topic "${name}" is closed: open it again with node.topic()`)
+    if (this.#hasLeft) throw new HearsayError('ERR_CLOSED', 'cannot publish, because the node is leaving')
     if (signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', 'publish was aborted before the message was sent')
-    if (payload.length > PAYLOAD_LIMIT) {
-      const advice = 'send a reference to the data, or split it'
-      const message = `message of ${payload.length} bytes exceeds the limit of ${PAYLOAD_LIMIT}: ${advice}`
+    if (payload.length > MAX_PAYLOAD_BYTES) {
+      const advice = 'share the data with node.share() and publish its id, or split it'
+      const message = `message of ${payload.length} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}: ${advice}`
       throw new HearsayError('ERR_TOO_LARGE', message)
     }
-    const published = this.backpressure.mustWait(name)
-      ? await this.#sendLater(name, payload, dependencies, signal)
-      : this.#send(name, payload, dependencies)
-    await this.#tree.drained({ key: queueKey, signal })
-    const nextTurn = this.#turn.spend()
-    if (nextTurn !== undefined) await nextTurn
+    const published = this.backpressure.mustWait(topic)
+      ? await this.#sendLater(topic, copyPayload(payload), mode, signal)
+      : this.#send(topic, payload, mode)
+    const { publisher } = this.#layer
+    if (publisher.isCongested(topic))
+      await this.#until(() => !publisher.isCongested(topic), signal, this.#context.settings.swim.streamTimeoutMs)
+    // the window does not cover best-effort messages, nor a large message that is still being sent
+    if (mode === 'best-effort' || payload.length > 65_536)
+      await this.#mounted.drained({ key: hashTopic(topic), signal })
+    if (this.#turn.next !== undefined) await this.#turn.next
     return published
   }
 
-  async ready({ minPeers = 1, signal }: ReadyOptions): Promise<void> {
-    while (!(this.#repair.isReady && this.#tree.layer.neighborCount >= minPeers)) {
-      if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for peers was aborted')
-      this.#context.assertOpen()
-      await this.#nextChange(signal)
-    }
-  }
-
-  closeTopic(topic: Topic): void {
-    const open = this.#topics.get(topic.name)
-    open?.delete(topic)
-    if (open?.size === 0) this.#topics.delete(topic.name)
-  }
-
-  onBacklog({ name }: Topic): void {
-    const open = [...(this.#topics.get(name) ?? [])]
-    this.#repair.setPaused(
-      name,
-      open.some(({ hasBacklog }) => hasBacklog),
-    )
+  async ready(isSubscribed: boolean, { minPeers = 0, signal }: ReadyOptions): Promise<void> {
+    const { publisher, subscriber } = this.#layer
+    await this.#until(() => this.#isNodeReady && this.#mounted.peers.neighbors.length >= minPeers, signal)
+    if (!isSubscribed && !this.isClosed) this.#context.run(() => publisher.discover())
+    await this.#until(() => (isSubscribed ? subscriber.announcer.isAnnounced : !publisher.isDiscovering), signal)
+    if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for the topic was aborted')
+    this.#context.assertOpen()
   }
 
   onMissed(): void {
     this.#missed++
   }
 
-  /** Closes all topics and settles all pending calls. */
-  close(): void {
+  #update(name: string, dispatcher: Dispatcher, subscriptions: readonly Subscription[]): void {
+    const { subscriber } = this.#layer
+    dispatcher.subscriptions = subscriptions
+    dispatcher.cancelLinger?.()
+    dispatcher.cancelLinger = undefined
+    if (this.isClosed) return
+    const isCausal = subscriptions.some(({ order }) => order === 'causal')
+    if (subscriptions.length > 0) return this.#context.run(() => subscriber.subscribe(name, isCausal))
+    dispatcher.cancelLinger = this.clock.schedule(LINGER_MS, () => {
+      this.#dispatchers.delete(name)
+      this.#context.run(() => subscriber.unsubscribe(name))
+    })
+  }
+
+  #onBatch(event: TopicBatchEvent): void {
+    const dispatcher = this.#dispatchers.get(event.stream.topic)
+    if (dispatcher !== undefined) dispatcher.addBatch(event)
+    else if (event.isInOrder) this.#onConsumed(event, event.batch.count)
+  }
+
+  readonly #onConsumed = ({ stream, batch }: TopicBatchEvent, count: number): void =>
+    this.#context.run(() => this.#layer.subscriber.onConsumed(stream, batch, count))
+
+  #sendLater(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult> {
+    return this.backpressure.wait(topic, () => this.#send(topic, payload, mode), signal)
+  }
+
+  /** The first message of a turn is sent at once, for latency. The others follow in batches when the turn ends. */
+  #send(topic: string, payload: Uint8Array, mode: PublishMode): PublishResult {
+    const { publisher } = this.#layer
+    const isFirst = this.#turn.count()
+    return this.#context.run(() => {
+      const { id, sequence } = publisher.publish(topic, payload, mode, this.#dispatchers.has(topic))
+      if (isFirst) publisher.flush()
+      return { id: messageIdPrefix(id) + sequence, sequence, sentTo: publisher.subscriberCount(topic) }
+    })
+  }
+
+  /** Waits for the subscribers to acknowledge this node's messages, and warns about those that do not. */
+  async #leave(): Promise<void> {
+    const { publisher } = this.#layer
+    const endsAt = this.clock.now() + LEAVE_TIMEOUT_MS
+    if (!this.backpressure.isEmpty) await this.#until(() => this.backpressure.isEmpty, undefined, LEAVE_TIMEOUT_MS / 2)
+    this.#hasLeft = true
+    this.backpressure.close()
+    this.#context.run(() => publisher.leave())
+    await this.#until(() => publisher.unconfirmed.length === 0, undefined, endsAt - this.clock.now())
+    const names = publisher.unconfirmed.map((peer) => this.#context.membership.nameOf(peer))
+    if (names.length === 0 || this.isClosed) return
+    const message = `left before ${names.slice(0, 10).join(', ')} confirmed the last messages; subscribers there get a gap`
+    this.#context.warn({ code: 'ERR_UNCONFIRMED', message })
+  }
+
+  /** Closes all handles and settles all pending calls. */
+  #close(): void {
     this.tracing.close()
     this.backpressure.close()
-    this.#turn.reset()
-    for (const topic of this.#all()) topic.close()
+    for (const { subscriptions } of this.#dispatchers.values()) for (const { close } of subscriptions) close()
     this.#wake()
   }
 
-  #all(): Topic[] {
-    return [...this.#topics.values()].flatMap((open) => [...open])
-  }
-
-  /** Copies the payload, because the caller may modify it while the message is queued. */
-  #sendLater(
-    name: string,
-    payload: Uint8Array,
-    dependencies: (() => readonly PublicationRef[]) | undefined,
-    signal: AbortSignal | undefined,
-  ): Promise<PublishResult> {
-    const copy = copyPayload(payload)
-    return this.backpressure.wait(name, () => this.#send(name, copy, dependencies), signal)
-  }
-
-  #send(name: string, payload: Uint8Array, dependencies: (() => readonly PublicationRef[]) | undefined): PublishResult {
-    const sentTo = this.#tree.layer.eager.size
-    const ref = this.#context.run(() =>
-      dependencies === undefined
-        ? this.#repair.publishBestEffort(name, payload)
-        : this.#repair.publish(name, payload, dependencies()),
-    )
-    return { id: formatMessageId(ref), sequence: ref.sequence, sentTo }
-  }
-
-  /** Resolves when the readiness condition may have changed, or the signal is aborted. */
-  #nextChange(signal: AbortSignal | undefined): Promise<void> {
+  /** Resolves when a condition holds, the signal is aborted, the timeout expires or the node closes. */
+  #until(isMet: () => boolean, signal: AbortSignal | undefined, timeoutMs?: number): Promise<void> {
     return new Promise((resolve) => {
-      const wake = (): void => {
-        signal?.removeEventListener('abort', wake)
-        this.#waiting.delete(wake)
+      const finish = (): void => {
+        this.#waiting.delete(check)
+        signal?.removeEventListener('abort', finish)
+        cancel?.()
         resolve()
       }
-      this.#waiting.add(wake)
-      signal?.addEventListener('abort', wake, { once: true })
+      const check = (): void => {
+        if (this.isClosed || signal?.aborted === true || isMet()) finish()
+      }
+      const cancel = timeoutMs === undefined ? undefined : this.clock.schedule(Math.max(0, timeoutMs), finish)
+      this.#waiting.add(check)
+      signal?.addEventListener('abort', finish)
+      check()
     })
   }
 
   #wake(): void {
-    for (const wake of [...this.#waiting]) wake()
+    for (const check of this.#waiting) check()
   }
 }

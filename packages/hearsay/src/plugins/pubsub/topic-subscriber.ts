@@ -1,6 +1,8 @@
 import { BoundedStream, type BoundedStreamOptions } from '../../node/bounded-stream.ts'
 import type { TopicMessage } from './topic-api.ts'
 
+type Message = TopicMessage<unknown>
+
 /** The topic operations that a subscriber depends on. */
 export interface SubscriberHost {
   /** Returns monotonic time in milliseconds. */
@@ -8,14 +10,14 @@ export interface SubscriberHost {
   /** Schedules `action`. Returns a function that cancels it. */
   schedule(delayMs: number, action: () => void): () => void
   /** Called when a message is dropped because the subscriber is too slow. */
-  onMissed(): void
+  onMissed(message: Message): void
   /** Pauses a publisher until this subscriber is released. */
   hold(subscriber: TopicSubscriber, publisher: string): void
   release(subscriber: TopicSubscriber): void
 }
 
 /** An async iterator over a topic that drops the oldest message on overflow and reports the drop. */
-export class TopicSubscriber extends BoundedStream<TopicMessage> {
+export class TopicSubscriber extends BoundedStream<Message> {
   protected readonly host: SubscriberHost
 
   constructor(options: BoundedStreamOptions, host: SubscriberHost, onEnd: (subscriber: TopicSubscriber) => void) {
@@ -23,8 +25,8 @@ export class TopicSubscriber extends BoundedStream<TopicMessage> {
     this.host = host
   }
 
-  protected override onDropped(_oldest: TopicMessage): void {
-    this.host.onMissed()
+  protected override onDropped(oldest: Message): void {
+    this.host.onMissed(oldest)
   }
 }
 
@@ -64,14 +66,14 @@ export class BlockingSubscriber extends TopicSubscriber {
     return this.#hasTimedOut ? super.hasRoom() : this.#bytes < MAX_BYTES
   }
 
-  protected override onQueued({ payload, from }: TopicMessage): void {
+  protected override onQueued({ payload, from }: Message): void {
     this.#bytes += OVERHEAD + payload.length
     if (this.length < this.limit || this.#hasTimedOut) return
     if (!this.#isBlocking) this.#startBlocking()
     this.host.hold(this, from)
   }
 
-  protected override onConsumed({ payload }: TopicMessage): void {
+  protected override onConsumed({ payload }: Message): void {
     this.#bytes -= OVERHEAD + payload.length
     this.#lastReadAt = this.host.now()
     if (this.length > this.limit / 2) return
@@ -79,7 +81,7 @@ export class BlockingSubscriber extends TopicSubscriber {
     this.#release()
   }
 
-  protected override onDropped(oldest: TopicMessage): void {
+  protected override onDropped(oldest: Message): void {
     this.#bytes -= OVERHEAD + oldest.payload.length
     super.onDropped(oldest)
   }

@@ -1,137 +1,175 @@
 import { EventEmitter } from 'events'
-import { Fifo } from '../../base/fifo.ts'
-import { payloadBytes } from '../shared/payload.ts'
-import type {
-  DeliveryOrder,
-  PublicationEvent,
-  PublicationGapEvent,
-  PublicationRef,
-} from '../../protocols/dissemination/index.ts'
-import { hashTopic } from '../../protocols/dissemination/repair/publication.ts'
+import { HearsayError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
-import type { Backpressure } from './backpressure.ts'
 import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
-import { formatMessageId } from './message-id.ts'
 import { safely } from '../../node/safely.ts'
+import type { PublishMode } from '../../protocols/dissemination/index.ts'
+import type { Backpressure } from './backpressure.ts'
+import { decodeText, encodeValue, resolveCodec } from './codec.ts'
 import type {
-  PublishResult,
+  Codec,
+  OrderName,
   PublishOptions,
+  PublishResult,
   ReadyOptions,
   TopicEvents,
   TopicGap,
   TopicMessage,
   TopicOptions,
 } from './topic-api.ts'
+import { checkIteratorOptions, checkPublishOptions, checkReadyOptions } from './topic-options.ts'
 import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
 
+/** A message before its payload is decoded. */
+export type RawMessage = Omit<TopicMessage, 'text' | 'value'>
+
+/** A topic handle, as its node sees it. */
+export interface Subscription {
+  readonly name: string
+  readonly order: OrderName
+  /** Returns the number of messages buffered in its iterators. */
+  waiting(): number
+  deliver(message: RawMessage): void
+  emitGap(gap: TopicGap): void
+  close(): void
+}
+
 /** The node operations that a topic depends on. */
-export interface TopicHost extends Pick<SubscriberHost, 'onMissed'> {
-  readonly clock: Pick<Host, 'now' | 'elapsed' | 'defer' | 'schedule' | 'wallClock'>
+export interface TopicHost {
+  readonly clock: Pick<Host, 'now' | 'schedule'>
   readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
-  /**
-   * @param dependencies - Returns the message's causal dependencies at the time of sending. Undefined for best-effort
-   *   delivery.
-   */
-  publish(
-    topic: Topic,
-    payload: Uint8Array,
-    dependencies: (() => readonly PublicationRef[]) | undefined,
-    options: PublishOptions,
-  ): Promise<PublishResult>
-  ready(options: ReadyOptions): Promise<void>
-  closeTopic(topic: Topic): void
-  /** The topic's `hasBacklog` has changed. */
-  onBacklog(topic: Topic): void
+  readonly isClosed: boolean
+  onMissed(): void
+  publish(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult>
+  ready(isSubscribed: boolean, options: ReadyOptions): Promise<void>
+  subscribe(subscription: Subscription): void
+  unsubscribe(subscription: Subscription): void
 }
 
 /** The default of `blockTimeoutMs`. */
 const BLOCK_TIMEOUT_MS = 30_000
-/** How long a backlog is delivered before the event loop gets a turn. */
-const BACKLOG_TURN_MS = 4
+
+/** A class, so that `text` is decoded only if it is read. */
+class Message<T> implements TopicMessage<T> {
+  readonly id: string
+  readonly topic: string
+  readonly payload: Uint8Array
+  readonly value: T
+  readonly from: string
+  readonly sequence: number
+  readonly hops: number | undefined
+  readonly at: number
+
+  constructor(raw: RawMessage, value: T) {
+    this.id = raw.id
+    this.topic = raw.topic
+    this.payload = raw.payload
+    this.value = value
+    this.from = raw.from
+    this.sequence = raw.sequence
+    this.hops = raw.hops
+    this.at = raw.at
+  }
+
+  get text(): string {
+    return decodeText(this.payload)
+  }
+}
 
 /**
  * A handle for publishing and subscribing to a pub/sub topic. Create one with `node.topic()`.
  *
- * Every async iterator and every `message` listener receives each message once. The `gap` event reports messages that
- * will not be delivered.
+ * The handle subscribes when it gets its first listener or iterator, and stays subscribed until it is closed. Each message
+ * that is published from then on reaches every listener and iterator once, or is reported by a `gap` event.
  *
+ * @typeParam T - The type of the values, as determined by the `codec` option.
  * @example
  * const orders = node.topic('orders')
- * orders.on('gap', ({ missed }) => console.warn(`missed ${missed} orders`))
- * for await (const { from, payload } of orders) console.log(from, Buffer.from(payload).toString())
+ * orders.on('gap', ({ from }) => console.warn(`missed orders from ${from}`))
+ * for await (const { from, text } of orders) console.log(from, text)
  */
-export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<TopicMessage>, Disposable {
+export class Topic<T = Uint8Array>
+  extends EventEmitter<TopicEvents<T>>
+  implements AsyncIterable<TopicMessage<T>>, Disposable
+{
   readonly name: string
-  /** @internal Selects this topic's send queues. */
-  readonly queueKey: number
   readonly #host: TopicHost
-  readonly #options: TopicOptions
-  readonly #order: DeliveryOrder | undefined
+  readonly #options: TopicOptions<T>
+  readonly #codec: Codec<T>
+  readonly #mode: PublishMode
   readonly #subscribers = new Set<TopicSubscriber>()
-  /** For causal order: the last sequence number delivered from each publisher since this handle last published. */
-  readonly #dependencies = new Map<number, number>()
   readonly #close = (): void => this.close()
-  /** Messages that became deliverable all at once. Slow listeners would block the event loop for all of them. */
-  #backlog: Fifo<PublicationEvent | PublicationGapEvent> | undefined
+  #subscription: Subscription | undefined
   #isClosed = false
 
   /** @internal Use `node.topic()`. */
-  constructor(host: TopicHost, name: string, options: TopicOptions, order: DeliveryOrder | undefined) {
+  constructor(host: TopicHost, name: string, options: TopicOptions<T>) {
     super()
     this.#host = host
     this.name = name
-    this.queueKey = hashTopic(name)
-    this.#options = options
-    this.#order = order
+    this.#options = { ...options }
+    this.#codec = resolveCodec(options.codec) as Codec<T>
+    this.#mode = options.delivery === 'best-effort' ? 'best-effort' : options.order === 'causal' ? 'causal' : 'reliable'
+    this.#subscribeOnListener()
     options.signal?.addEventListener('abort', this.#close, { once: true })
   }
 
-  /** Whether the subscription has been closed. */
+  /** Whether this handle, or its node, has been closed. */
   get isClosed(): boolean {
-    return this.#isClosed
+    return this.#isClosed || this.#host.isClosed
   }
 
-  /** The number of messages buffered in this topic's iterators. */
+  /** The number of messages buffered in this handle's iterators. */
   get waiting(): number {
-    return [...this.#subscribers].reduce((sum, { length }) => sum + length, 0)
+    let waiting = 0
+    for (const { length } of this.#subscribers) waiting += length
+    return waiting
   }
 
   /**
    * Publishes a message to every subscriber of this topic.
    *
-   * Resolves once the message has been handed to the network, not when it has been delivered. It waits while this
-   * topic's send queue to a neighbor is congested, or a subscriber with `overflow: 'block'` is full. Other topics do
-   * not delay it. Await each call when you publish a burst, because a send queue that overflows drops messages.
+   * Resolves once the message is queued for sending, not when it has been delivered. Subscribers that miss it recover it
+   * from this node, or receive a `gap` event if it is no longer retained. End a process with `node.leave()`, which waits
+   * for the subscribers.
    *
-   * A neighbor that has read nothing for about a second (three with the `wan` profile) is not waited for until it handles
-   * messages again. It then recovers what it missed by repair, or reports a `gap`.
+   * It waits while a subscriber is about 1 MiB behind on this topic, or a subscriber with `overflow: 'block'` is full.
+   * It does not wait for a subscriber that has made no progress for about a second. Other topics do not delay it. Await
+   * each call when you publish a burst.
    *
-   * @param payload - A string (sent as UTF-8) or bytes, at most 60 KiB.
+   * @param value - A value for the topic's codec. By default, a string (sent as UTF-8) or bytes. At most 16 MiB when
+   *   encoded.
    * @returns The message id and its per-publisher sequence number.
-   * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_ABORTED`; `ERR_CLOSED` if the topic
-   *   or the node is closed.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the payload exceeds the limit; `ERR_BAD_OPTION` if the codec rejects the
+   *   value; `ERR_ABORTED`; `ERR_CLOSED` if the topic or the node is closed. Nothing is sent in these cases.
    * @example
    * await node.topic('orders').publish('order 42')
    */
-  async publish(payload: string | Uint8Array, options: PublishOptions = {}): Promise<PublishResult> {
-    const bytes = payloadBytes(payload)
-    const dependencies = this.#options.delivery === 'best-effort' ? undefined : () => this.#takeDependencies()
-    return this.#host.publish(this, bytes, dependencies, options)
+  async publish(value: [T] extends [Uint8Array] ? T | string : T, options?: PublishOptions): Promise<PublishResult> {
+    if (options !== undefined) checkPublishOptions(options)
+    const payload = encodeValue(this.#codec, value)
+    if (this.#isClosed && !this.#host.isClosed)
+      throw new HearsayError('ERR_CLOSED', `topic "${this.name}" is closed: open it again with node.topic()`)
+    return this.#host.publish(this.name, payload, this.#mode, options?.signal)
   }
 
   /**
-   * Resolves once this node has at least `minPeers` overlay neighbors and has started tracking missed messages.
+   * Resolves once the node is ready and has exchanged subscriptions: the publishers know of this handle if it has
+   * subscribed, and otherwise this node knows the subscribers. Members that do not respond are waited for two seconds.
    *
-   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * Only best-effort messages need this. The others are delivered or reported without it.
+   *
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_ABORTED` or `ERR_CLOSED`.
    * @example
    * await topic.ready({ signal: AbortSignal.timeout(5000) })
    */
-  ready(options: ReadyOptions = {}): Promise<void> {
-    return this.#host.ready(options)
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkReadyOptions(options)
+    return this.#host.ready(this.#subscription !== undefined, options)
   }
 
   /** Returns {@link messages} with its default options. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<TopicMessage> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<TopicMessage<T>> {
     return this.messages()
   }
 
@@ -139,14 +177,17 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
    * Returns an async iterator of future messages, with its own buffer. It ends when the topic closes or the signal is
    * aborted.
    *
+   * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_BUSY` if the node already subscribes to 100,000 other topics.
    * @example
    * for await (const message of topic.messages({ limit: 100 })) console.log(message.id)
    */
-  messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage> {
-    const subscriber = this.#subscribe({ ...this.#options, ...options })
-    if (this.#isClosed) subscriber.end()
+  messages(options: BoundedStreamOptions = {}): AsyncIterableIterator<TopicMessage<T>> {
+    checkIteratorOptions(options)
+    this.#subscribe()
+    const subscriber = this.#createIterator({ ...this.#options, ...options })
+    if (this.isClosed) subscriber.end()
     else if (!subscriber.isEnded) this.#subscribers.add(subscriber)
-    return subscriber
+    return subscriber as AsyncIterableIterator<TopicMessage<T>>
   }
 
   /**
@@ -160,7 +201,7 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     this.#isClosed = true
     this.#options.signal?.removeEventListener('abort', this.#close)
     for (const subscriber of [...this.#subscribers]) subscriber.end()
-    this.#host.closeTopic(this)
+    if (this.#subscription !== undefined) this.#host.unsubscribe(this.#subscription)
   }
 
   /** Calls {@link close} at the end of a `using` block. */
@@ -168,40 +209,41 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     this.close()
   }
 
-  /** @internal Handles a publication on this topic, or a report that some were lost. */
-  receive(arrival: PublicationEvent | PublicationGapEvent): void {
-    const released = this.#order === undefined ? [arrival] : this.#order.take(arrival)
-    // a broadcast is one message to the transport, which has its own time budget; a repair carries many publications
-    const isBroadcast = arrival.type === 'publication' && arrival.hops !== undefined
-    if (this.#backlog === undefined) {
-      if (released.length === 0) return
-      if (isBroadcast && released.length === 1) return this.#dispatch(released[0])
-      this.#backlog = new Fifo()
-      this.#host.onBacklog(this)
-      this.#host.clock.defer(() => this.#drain())
+  /** Removes listeners, like the method of `EventEmitter`. It does not unsubscribe: use {@link close}. */
+  override removeAllListeners(...event: [event?: keyof TopicEvents<T>]): this {
+    super.removeAllListeners(...event)
+    if (event.length === 0) this.#subscribeOnListener()
+    return this
+  }
+
+  #subscribeOnListener(): void {
+    ;(this as EventEmitter).on('newListener', (event) => {
+      if (event === 'message' || event === 'gap') this.#subscribe()
+    })
+  }
+
+  #subscribe(): void {
+    if (this.#subscription !== undefined || this.isClosed) return
+    const subscription: Subscription = {
+      name: this.name,
+      order: this.#options.order ?? 'sender',
+      waiting: () => this.waiting,
+      deliver: (message) => this.#deliver(message),
+      emitGap: (gap) => this.#emitGap(gap),
+      close: this.#close,
     }
-    for (const next of released) this.#backlog.push(next)
-    if (isBroadcast) this.#dispatch(this.#backlog.shift()) // so the publisher is still slowed down
+    this.#host.subscribe(subscription)
+    this.#subscription = subscription
   }
 
-  /** @internal Whether messages are waiting for the listeners. */
-  get hasBacklog(): boolean {
-    return this.#backlog !== undefined
-  }
-
-  /** @internal Emits `gap`. */
-  emitGap(gap: TopicGap): void {
-    safely(() => this.emit('gap', gap))
-  }
-
-  #subscribe({ limit, signal, overflow, blockTimeoutMs = BLOCK_TIMEOUT_MS }: TopicOptions): TopicSubscriber {
+  #createIterator({ limit, signal, overflow, blockTimeoutMs = BLOCK_TIMEOUT_MS }: TopicOptions<T>): TopicSubscriber {
     const [host, { name }] = [this.#host, this]
     const subscriberHost: SubscriberHost = {
       now: () => host.clock.now(),
       schedule: (delayMs, action) => host.clock.schedule(delayMs, action),
-      onMissed: () => {
+      onMissed: ({ from, sequence }) => {
         host.onMissed()
-        this.emitGap({ topic: name, from: undefined, missed: 1, reason: 'slow' })
+        this.#emitGap({ topic: name, reason: 'slow', from, sequence, missed: 1 })
       },
       hold: (subscriber, publisher) => host.backpressure.hold(name, subscriber, publisher),
       release: (subscriber) => host.backpressure.release(name, subscriber),
@@ -212,51 +254,20 @@ export class Topic extends EventEmitter<TopicEvents> implements AsyncIterable<To
     return new TopicSubscriber(options, subscriberHost, onEnd)
   }
 
-  #drain(): void {
-    const { clock } = this.#host
-    const endsAt = clock.elapsed() + BACKLOG_TURN_MS
-    while (this.#backlog?.first !== undefined && !this.#isClosed) {
-      if (clock.elapsed() >= endsAt) return clock.defer(() => this.#drain())
-      this.#dispatch(this.#backlog.shift())
-    }
-    this.#backlog = undefined
-    this.#host.onBacklog(this)
-  }
-
-  #dispatch(next: PublicationEvent | PublicationGapEvent | undefined): void {
-    if (next?.type === 'publication') this.#deliver(next)
-    else if (next !== undefined)
-      this.emitGap({ topic: this.name, from: next.publisher, missed: next.last - next.first + 1, reason: 'lost' })
-  }
-
-  #deliver({ publication, hops }: PublicationEvent): void {
-    const { sequence, publisher, body, floor } = publication
-    const isOwn = hops === 0
-    if (!isOwn && floor > 0 && this.#options.order === 'causal') this.#recordDependency(publication)
-    if (isOwn && this.#options.includeOwn === false) return
-    const message: TopicMessage = {
-      id: formatMessageId(publication),
-      topic: this.name,
-      payload: body,
-      from: publisher,
-      sequence,
-      hops,
-      at: this.#host.clock.wallClock(),
+  #deliver(raw: RawMessage): void {
+    if (raw.hops === 0 && this.#options.includeOwn === false) return
+    let message: Message<T>
+    try {
+      message = new Message(raw, this.#codec.decode(raw.payload))
+    } catch (error) {
+      const { topic, from, sequence } = raw
+      return this.#emitGap({ topic, reason: 'undecodable', from, sequence, missed: 1, error })
     }
     for (const subscriber of this.#subscribers) subscriber.push(message)
     if (this.listenerCount('message') > 0) safely(() => this.emit('message', message))
   }
 
-  /** Keeps the map in order of recency, because the oldest dependencies are omitted if there are too many. */
-  #recordDependency({ origin, sequence }: PublicationRef): void {
-    this.#dependencies.delete(origin)
-    this.#dependencies.set(origin, sequence)
-  }
-
-  #takeDependencies(): PublicationRef[] {
-    if (this.#dependencies.size === 0) return []
-    const dependencies = [...this.#dependencies].map(([origin, sequence]) => ({ origin, sequence }))
-    this.#dependencies.clear()
-    return dependencies
+  #emitGap(gap: TopicGap): void {
+    safely(() => this.emit('gap', gap))
   }
 }

@@ -6,6 +6,13 @@ import type { MessageTrace } from './tracing.ts'
 
 type NodeTriple = [HearsayNode, HearsayNode, HearsayNode]
 
+/** Creates three nodes that subscribe to the traced topic. */
+async function subscribers(net: VirtualNetwork): Promise<NodeTriple> {
+  const nodes = await createConnectedCluster(net, 3)
+  for (const node of nodes) node.topic('orders').on('message', () => {})
+  return nodes as NodeTriple
+}
+
 /** Publishes a message, lets it spread, and returns its id. */
 async function published(net: VirtualNetwork, publisher: HearsayNode): Promise<string> {
   const { id } = await publisher.topic('orders').publish('x')
@@ -20,13 +27,12 @@ function trace(net: VirtualNetwork, node: HearsayNode, id: string): Promise<Mess
 describe('node.trace', () => {
   it('reports the arrival time, hop count and forwarder for each member, within the stated error', async () => {
     const net = virtualNetwork({ seed: 5, latency: { kind: 'uniform', minMs: 1, maxMs: 30 } })
-    const nodes = await createConnectedCluster(net, 25)
+    const nodes = await createConnectedCluster(net, 30)
     const receivedAt = new Map<string, number>()
     for (const node of nodes) node.topic('orders').on('message', ({ at }) => receivedAt.set(node.name, at))
-    await net.advance(5000) // the tree may miss a member while its connections are new
+    await net.settle((nodes[7] as HearsayNode).topic('orders').ready())
     const publishedAt = net.now
-    // best-effort, because repair has no hop count and would sometimes overtake the tree
-    const { id } = await (nodes[7] as HearsayNode).topic('orders', { delivery: 'best-effort' }).publish('x')
+    const { id } = await (nodes[7] as HearsayNode).topic('orders').publish('x')
     await net.advance(2000)
     const { arrivals, ...rest } = await trace(net, nodes[3] as HearsayNode, id)
     expect(rest).toMatchObject({ id, publisher: 'n7', noRecord: [], silent: [] })
@@ -41,19 +47,22 @@ describe('node.trace', () => {
     }
   })
 
-  it('counts duplicates from connections that have not been pruned yet', async () => {
+  it('counts the copy that was held up on a broken path', async () => {
     const net = virtualNetwork()
-    const [a] = (await createConnectedCluster(net, 3)) as NodeTriple
-    await net.advance(10_000)
-    const late = await net.createNode({ name: 'late', join: 'n0' })
-    await net.until(() => late.stats().broadcasts?.neighbors === 3)
-    const { arrivals } = await trace(net, a, await published(net, a))
-    expect(arrivals.reduce((sum, { duplicates }) => sum + duplicates, 0)).toBeGreaterThan(0)
+    const [a, b] = await subscribers(net)
+    await published(net, a)
+    const heal = net.partition([a], [b])
+    const { id } = await a.topic('orders').publish('x')
+    await net.until(() => b.stats().broadcasts?.delivered === 2)
+    heal()
+    await net.advance(5000)
+    const { arrivals } = await trace(net, a, id)
+    expect(arrivals.find(({ member }) => member === 'n1')).toMatchObject({ hops: undefined, duplicates: 1 })
   })
 
   it('accounts for the time during which a member was paused', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b, c] = await subscribers(net)
     const id = await published(net, a)
     net.pause(b)
     await net.advance(2500)
@@ -66,7 +75,7 @@ describe('node.trace', () => {
 
   it('reports repaired arrivals, members without the message and unresponsive members', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b, c] = await subscribers(net)
     const heal = net.partition([a, b], [c])
     const cut = await trace(net, a, await published(net, a))
     expect([cut.arrivals.map(({ member }) => member), cut.silent]).toEqual([['n0', 'n1'], ['n2']])
@@ -88,7 +97,7 @@ describe('node.trace', () => {
 
   it('measures from the earliest arrival if the publisher has left', async () => {
     const net = virtualNetwork()
-    const [a, b, c] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b, c] = await subscribers(net)
     const id = await published(net, a)
     await net.settle(a.leave())
     await net.until(() => b.member('n0')?.status === 'left')
@@ -98,7 +107,7 @@ describe('node.trace', () => {
 
   it('rejects on abort, on close, and for an invalid id or timeout', async () => {
     const net = virtualNetwork()
-    const [a, b] = (await createConnectedCluster(net, 3)) as NodeTriple
+    const [a, b] = await subscribers(net)
     const id = await published(net, a)
     const abort = new AbortController()
     const aborted = expect(b.trace(id, { signal: abort.signal })).rejects.toMatchObject({ code: 'ERR_ABORTED' })

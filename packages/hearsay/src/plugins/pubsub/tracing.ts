@@ -1,6 +1,6 @@
 import type { PeerId } from '../../core/env.ts'
 import {
-  type PublicationRef,
+  type MessageId,
   TRACE_PROTOCOL,
   type TracedArrival,
   type TracedEvent,
@@ -51,7 +51,7 @@ export interface MessageTrace {
   readonly publishedAt: number | undefined
   /** The arrivals, earliest first. */
   readonly arrivals: readonly MessageArrival[]
-  /** Members that have not received the message, or no longer remember it. Each remembers its last 10,000 messages. */
+  /** Members that do not subscribe, have not received the message, or no longer remember it. */
   readonly noRecord: readonly string[]
   /** Members that did not respond in time. */
   readonly silent: readonly string[]
@@ -92,7 +92,7 @@ export class Tracing {
   }
 
   /** Resolves to undefined if the signal is aborted or the node closes. */
-  #request(ref: PublicationRef, timeoutMs: number, signal: AbortSignal | undefined): Promise<TracedEvent | undefined> {
+  #request(ref: MessageId, timeoutMs: number, signal: AbortSignal | undefined): Promise<TracedEvent | undefined> {
     if (signal?.aborted === true) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       const requestId = this.#context.run(() => this.tracer.trace(ref, timeoutMs))

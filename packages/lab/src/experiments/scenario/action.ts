@@ -1,4 +1,4 @@
-import { integerInRange, list, object, PAYLOAD_LIMIT } from 'hearsay/internal'
+import { integerInRange, list, object, MAX_PAYLOAD_BYTES } from 'hearsay/internal'
 import { STORE_DEFAULTS } from 'hearsay/protocols'
 import { oneOf, rejectUnknownFields } from './reject-unknown-fields.ts'
 
@@ -46,7 +46,7 @@ export type ScenarioAction = PublishAction | WriteAction | RestartAction | Leave
 export const ID_BYTES = 4
 const DEFAULT_BYTES = 64
 /** The largest payloads that a node accepts. */
-const MAX_BYTES = { publish: PAYLOAD_LIMIT, write: STORE_DEFAULTS.maxValueBytes }
+const MAX_BYTES = { publish: MAX_PAYLOAD_BYTES, write: STORE_DEFAULTS.maxValueBytes }
 const MAX_NAME_LENGTH = 64
 const FIELDS = {
   publish: ['topic', 'bytes'],

@@ -1,6 +1,6 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
-import { MAX_TOPIC_BYTES } from '../repair/publication.ts'
+import { MAX_TOPIC_BYTES } from '../topics/messages.ts'
 import type { ResumedEvent } from './events.ts'
 import { FLOW_TAGS, type Pause } from './messages.ts'
 

@@ -206,7 +206,7 @@ describe('a message that took three hops', () => {
   const built = (neighbors: number, liveCount: number): number => {
     const env = new RecordingEnv()
     const peers = Array.from({ length: neighbors }, (_, i) => (i + 1) as PeerId)
-    const layer = new Plumtree(env, { neighbors: peers, sample: () => [] }, {}, undefined, { liveCount })
+    const layer = new Plumtree(env, { neighbors: peers, sample: () => [] }, {}, { liveCount })
     layer.start()
     layer.onMessage(1 as PeerId, gossip(5, 2))
     env.advance(layer, 10_000)

@@ -10,7 +10,6 @@ import { RebuildBackoff } from './rebuild-backoff.ts'
 import { PruneScheduler } from './prune-scheduler.ts'
 import { ReceivedIds, MessageIds, precedes } from '../message-ids.ts'
 import { MessageHistory } from '../message-history.ts'
-import type { Tracer } from '../tracing/tracer.ts'
 
 const TIMER = { announce: 0, missing: 1, prune: 2, rebuild: 3 } as const
 
@@ -49,7 +48,6 @@ export interface PlumtreeCounters {
 export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
   readonly #env: Env<PlumtreeMessage>
   readonly #sampler: PeerSampler
-  readonly #tracer: Pick<Tracer, 'onDuplicateBroadcast'> | undefined
   readonly #options: PlumtreeOptions
   readonly #eager = new Set<PeerId>()
   readonly #lazy = new Set<PeerId>()
@@ -78,7 +76,6 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
 
   /**
    * @param sampler - Must provide symmetric neighbors and report changes as events.
-   * @param tracer - Notified of duplicates.
    * @param participants - The overlay's size. While all members are neighbors, a tree with long paths is rebuilt.
    * @throws {OptionError} If an option is invalid.
    */
@@ -86,12 +83,10 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     env: Env<PlumtreeMessage>,
     sampler: PeerSampler,
     options: Partial<PlumtreeOptions> = {},
-    tracer?: Pick<Tracer, 'onDuplicateBroadcast'>,
     participants?: { readonly liveCount: number },
   ) {
     this.#env = env
     this.#sampler = sampler
-    this.#tracer = tracer
     this.#participants = participants
     this.#options = plumtreeOptions(options)
     const { seenTtlMs, retentionMs, maxSeenIds, maxRetainedBytes } = this.#options
@@ -208,7 +203,6 @@ export class Plumtree implements Layer<PlumtreeMessage>, Dissemination {
     const now = this.#env.now()
     if (!this.#received.add(id, now)) {
       this.#counters.duplicates++
-      if (payload.length > 0) this.#tracer?.onDuplicateBroadcast(id)
       if (this.#options.settleMs === 0) this.#prune(from)
       else this.#pruneScheduler.addDuplicate(rankOf(id, payload), from)
       return

@@ -5,7 +5,6 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
 import type { DeliveredEvent, Dissemination, NeighborEvent, PeerSampler } from '../../../core/ports.ts'
-import type { Tracer } from '../tracing/tracer.ts'
 import type { PublicationEvent, PublicationGapEvent, RepairReadyEvent } from './events.ts'
 import { RetransmitBuffer } from './retransmit-buffer.ts'
 import {
@@ -66,7 +65,6 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #below: Dissemination
   readonly #sampler: PeerSampler
   readonly #options: RepairOptions
-  readonly #tracer: Pick<Tracer, 'onArrival' | 'onDuplicatePublication'> | undefined
   readonly #publisher: string
   readonly #retained: RetransmitBuffer
   readonly #logs: PublisherLogs
@@ -90,7 +88,6 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   /**
    * @param publisher - The local node's name.
    * @param below - The best-effort broadcast layer that carries publications.
-   * @param tracer - Notified of how each publication arrived.
    * @throws {OptionError} If an option is invalid.
    */
   constructor(
@@ -99,14 +96,12 @@ export class BroadcastRepair implements Layer<RepairMessage> {
     below: Dissemination,
     sampler: PeerSampler,
     options: Partial<RepairOptions> = {},
-    tracer?: Pick<Tracer, 'onArrival' | 'onDuplicatePublication'>,
   ) {
     this.#env = env
     this.#publisher = publisher
     this.#below = below
     this.#sampler = sampler
     this.#options = repairOptions(options)
-    this.#tracer = tracer
     this.#retained = new RetransmitBuffer(this.#options.retentionMs, this.#options.maxRetainedBytes)
     this.#logs = new PublisherLogs(this.#options.maxPublishers, this.#retained)
     this.#published = new BoundedMap(this.#options.maxPublishers)
@@ -185,8 +180,7 @@ export class BroadcastRepair implements Layer<RepairMessage> {
 
   onEvent(event: LayerEvent): void {
     const layerEvent = event as DeliveredEvent | NeighborEvent
-    if (layerEvent.type === 'delivered')
-      this.#receive(layerEvent.from, layerEvent.payload, layerEvent.hops, layerEvent.id)
+    if (layerEvent.type === 'delivered') this.#receive(layerEvent.from, layerEvent.payload, layerEvent.hops)
     else if (layerEvent.type === 'neighbor' && layerEvent.isUp) this.#sendDigest(layerEvent.peer, this.#recent(), true) // the neighbor sends its own
   }
 
@@ -308,24 +302,22 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /**
-   * `hops` and `broadcastId` describe the broadcast that carried the publication, and are omitted for a retransmission.
+   * `hops` is omitted for a retransmission.
    */
-  #receive(from: PeerId, bytes: Uint8Array, hops?: number, broadcastId?: number): void {
+  #receive(from: PeerId, bytes: Uint8Array, hops?: number): void {
     const publication = decodePublication(bytes, this.#knownOrigin)
     if (publication === undefined) {
       this.#counters.unreadable++
       return
     }
     const { topic, origin, sequence, floor } = publication
-    if (floor === 0) return this.#receiveBestEffort(publication, from, hops, broadcastId)
+    if (floor === 0) return this.#receiveBestEffort(publication, from, hops)
     const now = this.#env.now()
     const log = this.#logs.find(origin) ?? this.#logs.open(topic, origin, this.#initialSequence(publication), now)
     if (hops === undefined) this.#counters[log.has(sequence) ? 'duplicates' : 'repaired']++
     if (log.has(sequence) && (hops === undefined || !log.acceptEarly(sequence))) {
-      this.#tracer?.onDuplicatePublication(publication, broadcastId)
       return
     }
-    this.#tracer?.onArrival(publication, broadcastId, from, hops)
     log.add(sequence, now)
     log.publisher = publication.publisher
     if (floor > log.floor) log.floor = floor
@@ -341,15 +333,9 @@ export class BroadcastRepair implements Layer<RepairMessage> {
   }
 
   /** Best-effort publications arrive only by broadcast, which already deduplicates them. */
-  #receiveBestEffort(
-    publication: Publication,
-    from: PeerId,
-    hops: number | undefined,
-    broadcastId: number | undefined,
-  ): void {
+  #receiveBestEffort(publication: Publication, from: PeerId, hops: number | undefined): void {
     if (hops === undefined) return
     this.#counters.delivered++
-    this.#tracer?.onArrival(publication, broadcastId, from, hops)
     const event: PublicationEvent = { type: 'publication', publication, from, hops, through: publication.sequence }
     this.#env.emit(event)
   }

@@ -4,32 +4,27 @@ import { ArrivalLog, MAX_ARRIVALS } from './arrival-log.ts'
 
 const PEER = 7 as PeerId
 
-/** Returns a log of `count` publications, one per millisecond. Publication n arrived in broadcast n. */
+/** Returns a log of `count` batches of one message, one per millisecond. */
 function arrivals(count: number): ArrivalLog {
   const arrived = new ArrivalLog()
-  for (let i = 1; i <= count; i++) arrived.add({ origin: 1, sequence: i }, i, PEER, 2, i)
+  for (let i = 1; i <= count; i++) arrived.add(1, { first: i, count: 1 }, { at: i, from: PEER, hops: 2 })
   return arrived
 }
 
 describe('ArrivalLog', () => {
-  it('counts duplicates from broadcasts and from repair', () => {
+  it('counts duplicates', () => {
     const arrived = arrivals(10)
-    arrived.addDuplicateBroadcast(4)
-    arrived.addDuplicateBroadcast(4)
-    arrived.addDuplicateBroadcast(99)
-    arrived.addDuplicatePublication({ origin: 1, sequence: 4 }, undefined)
+    for (const sequence of [4, 4, 99, 4]) arrived.addDuplicate({ origin: 1, sequence })
     expect(arrived.find({ origin: 1, sequence: 4 })).toEqual({ at: 4, from: PEER, hops: 2, duplicates: 3 })
     expect(arrived.find({ origin: 1, sequence: 5 })?.duplicates).toBe(0)
     expect(arrived.find({ origin: 2, sequence: 4 })).toBeUndefined()
   })
 
-  it('finds a repaired publication by broadcast id once the broadcast has arrived', () => {
+  it('finds each message of a retransmitted batch', () => {
     const arrived = arrivals(1)
-    const publication = { origin: 1, sequence: 2 }
-    arrived.add(publication, undefined, PEER, undefined, 5)
-    arrived.addDuplicatePublication(publication, 50)
-    arrived.addDuplicateBroadcast(50)
-    expect(arrived.find(publication)).toEqual({ at: 5, from: PEER, hops: undefined, duplicates: 2 })
+    arrived.add(1, { first: 2, count: 3 }, { at: 5, from: PEER, hops: undefined })
+    const arrival = { at: 5, from: PEER, hops: undefined, duplicates: 0 }
+    expect([2, 4, 5].map((sequence) => arrived.find({ origin: 1, sequence }))).toEqual([arrival, arrival, undefined])
   })
 
   it('evicts the oldest entries when full', () => {

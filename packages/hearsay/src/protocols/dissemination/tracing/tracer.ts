@@ -2,8 +2,7 @@ import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { PeerSampler } from '../../../core/ports.ts'
-import type { PublicationRef } from '../repair/publication.ts'
-import { ArrivalLog } from './arrival-log.ts'
+import { ArrivalLog, type MessageId, type SequenceRange } from './arrival-log.ts'
 import type { TracedArrival, TracedEvent } from './events.ts'
 import { TRACE_TAGS, type TraceMessage, type TraceRequest, type TraceResponse } from './messages.ts'
 
@@ -11,7 +10,7 @@ const TIMER = { ask: 0, end: 1 } as const
 
 /** A trace in progress. */
 interface Trace {
-  readonly publication: PublicationRef
+  readonly publication: MessageId
   /** Peers that have not responded. */
   readonly silent: Set<PeerId>
   /** Peers still to be asked in this round. */
@@ -48,34 +47,24 @@ export class Tracer implements Layer<TraceMessage> {
   /** Total time this node was paused. `Env.now` excludes it, but it has passed for other nodes. */
   #lagMs = 0
 
-  /** @param peers - A sampler whose neighbors are all nodes in the overlay. */
+  /** @param peers - A sampler whose neighbors are all nodes that may subscribe. */
   constructor(env: Env<TraceMessage>, peers: PeerSampler) {
     this.#env = env
     this.#peers = peers
   }
 
-  /** Records the first arrival of a publication. `broadcastId` is `undefined` if it was recovered by repair. */
-  onArrival(
-    publication: PublicationRef,
-    broadcastId: number | undefined,
-    from: PeerId,
-    hops: number | undefined,
-  ): void {
-    this.#arrivals.add(publication, broadcastId, from, hops, this.#now())
+  /** Records the first arrival of a stream's messages. `hops` is `undefined` for a retransmission. */
+  onArrival(origin: number, range: SequenceRange, from: PeerId, hops: number | undefined): void {
+    this.#arrivals.add(origin, range, { at: this.#now(), from, hops })
   }
 
-  /** Records a duplicate of a broadcast. */
-  onDuplicateBroadcast(broadcastId: number): void {
-    this.#arrivals.addDuplicateBroadcast(broadcastId)
-  }
-
-  /** Records a duplicate of a publication, where one of the copies came through repair. */
-  onDuplicatePublication(publication: PublicationRef, broadcastId: number | undefined): void {
-    this.#arrivals.addDuplicatePublication(publication, broadcastId)
+  /** Records that a stream's messages have arrived again. */
+  onDuplicate(origin: number, { first }: SequenceRange): void {
+    this.#arrivals.addDuplicate({ origin, sequence: first })
   }
 
   /** Asks all nodes, including this one, about a publication. Returns the id of the resulting {@link TracedEvent}. */
-  trace(publication: PublicationRef, timeoutMs: number): number {
+  trace(publication: MessageId, timeoutMs: number): number {
     const id = ++this.#lastNumber
     const { self } = this.#env
     const others = this.#peers.neighbors

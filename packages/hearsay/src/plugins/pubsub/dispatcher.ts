@@ -1,0 +1,103 @@
+import { Fifo } from '../../base/fifo.ts'
+import { VarintReader } from '../../base/varint.ts'
+import type { Host } from '../../host/host.ts'
+import type { TopicBatchEvent } from '../../protocols/dissemination/index.ts'
+import { messageIdPrefix } from './message-id.ts'
+import type { Subscription } from './topic.ts'
+import type { TopicGap } from './topic-api.ts'
+
+/** How long listeners run before the event loop gets a turn, in milliseconds. */
+const SLICE_MS = 4
+/** How many messages are pushed to iterators before their consumers get a turn. */
+const SLICE_MESSAGES = 256
+
+/** A batch that is being delivered. */
+interface Delivery {
+  readonly event: TopicBatchEvent
+  readonly reader: VarintReader
+  /** The number of its messages that have been delivered. */
+  count: number
+}
+
+/**
+ * Delivers one topic's messages and gaps to the node's handles, in order. It spreads a backlog over turns of the event
+ * loop, so that slow listeners do not starve failure detection or other topics.
+ */
+export class Dispatcher {
+  /** Replaced on each change, because a listener may close its handle. */
+  subscriptions: readonly Subscription[] = []
+  /** Cancels the pending removal of a dispatcher that has no subscriptions. */
+  cancelLinger: (() => void) | undefined
+  readonly #host: Host
+  readonly #onConsumed: (event: TopicBatchEvent, count: number) => void
+  readonly #backlog = new Fifo<Delivery | TopicGap>()
+  #isRunning = false
+  #isScheduled = false
+  #sinceYield = 0
+
+  /** @param onConsumed - Called when some, or all, of a batch's messages have been delivered. */
+  constructor(host: Host, onConsumed: (event: TopicBatchEvent, count: number) => void) {
+    this.#host = host
+    this.#onConsumed = onConsumed
+  }
+
+  addBatch(event: TopicBatchEvent): void {
+    this.#backlog.push({ event, reader: new VarintReader(event.batch.payloads), count: 0 })
+    // a local publisher has no window, so it is slowed down by delivering one message for each that it adds
+    if (!this.#isScheduled) this.#run(SLICE_MS)
+    else if (event.hops === 0) this.#run(0)
+  }
+
+  addGap(gap: TopicGap): void {
+    this.#backlog.push(gap)
+    if (!this.#isScheduled) this.#run(SLICE_MS)
+  }
+
+  /** Delivers at least one message, and then continues for up to `budgetMs`. */
+  #run(budgetMs: number): void {
+    if (this.#isRunning) return
+    this.#isRunning = true
+    const endsAt = this.#host.elapsed() + budgetMs
+    for (let next = this.#backlog.first; next !== undefined; next = this.#backlog.first) {
+      if (!('event' in next)) for (const subscription of this.subscriptions) subscription.emitGap(next)
+      else if (!this.#deliver(next, endsAt)) break
+      this.#backlog.shift()
+      if (this.#backlog.length > 0 && this.#mustYield(endsAt)) break
+    }
+    this.#isRunning = false
+    if (this.#backlog.length === 0 || this.#isScheduled) return
+    this.#isScheduled = true
+    this.#host.defer(() => {
+      this.#isScheduled = false
+      this.#sinceYield = 0
+      this.#run(SLICE_MS)
+    })
+  }
+
+  /** Returns whether the whole batch has been delivered. */
+  #deliver(delivery: Delivery, endsAt: number): boolean {
+    const { event, reader } = delivery
+    const { stream, batch, hops, isNew, isInOrder } = event
+    const { topic, name: from } = stream
+    const prefix = messageIdPrefix(stream.id)
+    const at = this.#host.wallClock()
+    do {
+      const sequence = batch.first + delivery.count++
+      const payload = reader.take(reader.next()) as Uint8Array
+      const message = { id: prefix + sequence, topic, payload, from, sequence, hops, at }
+      for (const subscription of this.subscriptions) {
+        if (subscription.order === 'none' ? isNew : isInOrder) subscription.deliver(message)
+      }
+      this.#sinceYield++
+    } while (delivery.count < batch.count && !this.#mustYield(endsAt))
+    if (isInOrder && hops !== 0) this.#onConsumed(event, delivery.count)
+    return delivery.count === batch.count
+  }
+
+  #mustYield(endsAt: number): boolean {
+    if (this.#host.elapsed() >= endsAt) return true
+    if (this.#sinceYield < SLICE_MESSAGES) return false
+    this.#sinceYield = 0
+    return this.subscriptions.some((subscription) => subscription.waiting() > 0)
+  }
+}

@@ -1,0 +1,47 @@
+import type { Slab } from '../../../base/slab.ts'
+import { hashText } from '../../../base/text-hash.ts'
+import { VarintReader, varintLength, writeVarint } from '../../../base/varint.ts'
+import type { Batch } from './messages.ts'
+
+/** A publisher waits while a subscriber has not acknowledged this much, as measured by {@link costOf}. */
+export const WINDOW: number = 1024 * 1024
+/** Counted for each message in addition to its size, so that the window also limits the number of messages. */
+export const MESSAGE_COST = 256
+
+/** Returns the work that a batch represents for a subscriber, in bytes. */
+export function costOf({ payloads, count }: Batch): number {
+  return payloads.length + MESSAGE_COST * count
+}
+
+/** Returns the sequence number of a batch's last message. */
+export function lastOf({ first, count }: Batch): number {
+  return first + count - 1
+}
+
+/** Encodes the `payloads` of a batch, in a buffer of its own unless a slab is given. */
+export function joinPayloads(payloads: readonly Uint8Array[], slab?: Slab): Uint8Array {
+  let size = 0
+  for (const { length } of payloads) size += varintLength(length) + length
+  const joined = slab?.allocate(size) ?? new Uint8Array(size)
+  let at = 0
+  for (const payload of payloads) {
+    at = writeVarint(payload.length, joined, at)
+    joined.set(payload, at)
+    at += payload.length
+  }
+  return joined
+}
+
+/** Returns whether a batch holds exactly `count` payloads, and at least one. */
+export function isWellFormed({ first, count, payloads }: Batch): boolean {
+  if (first < 1 || count < 1 || count > payloads.length) return false
+  const reader = new VarintReader(payloads)
+  for (let i = 0; i < count; i++) reader.skip(reader.next())
+  return reader.isAtEnd
+}
+
+/** Returns a 48-bit id for a publisher's stream on a topic. Best-effort messages form a stream of their own. */
+export function streamId(publisher: number, topic: string, isBestEffort: boolean): number {
+  const key = `${publisher} ${isBestEffort} ${topic}`
+  return (hashText(key) >>> 0) * 0x10000 + (hashText(`${topic} ${key}`) >>> 16)
+}

@@ -1,0 +1,53 @@
+import type { Batch } from './messages.ts'
+
+/** Identifies the messages of one publisher on one topic. */
+export interface StreamInfo {
+  readonly topic: string
+  /** The publisher's instance id. */
+  readonly publisher: number
+  /** The publisher's name. */
+  readonly name: string
+  /** The first part of the messages' ids. */
+  readonly id: number
+}
+
+/**
+ * A batch is ready for the application. A batch that arrives out of order causes two events: one with `isNew`, and later
+ * one with `isInOrder`.
+ */
+export interface BatchEvent {
+  readonly type: 'batch'
+  readonly stream: StreamInfo
+  readonly batch: Batch
+  /** 0 for this node's own message, and undefined for a retransmission. */
+  readonly hops: number | undefined
+  readonly isNew: boolean
+  /** Whether every message that must precede the batch has been emitted or reported as a gap. */
+  readonly isInOrder: boolean
+}
+
+/** Messages will not, or may not, be delivered. */
+export interface GapEvent {
+  readonly type: 'gap'
+  readonly topic: string
+  readonly reason: 'lost' | 'unconfirmed'
+  /** The publisher's name, if it is known. */
+  readonly from: string | undefined
+  /** The first lost message and the number of lost messages, if they are known. */
+  readonly sequence: number | undefined
+  readonly missed: number | undefined
+}
+
+/** Peers have confirmed something, so `isCongested`, `isDiscovering`, `isAnnounced` or `unconfirmed` may have changed. */
+export interface ProgressEvent {
+  readonly type: 'progress'
+}
+
+/** A received message was discarded. */
+export interface DropEvent {
+  readonly type: 'drop'
+  readonly code: 'ERR_BAD_PACKET' | 'ERR_OUT_OF_RANGE' | 'ERR_OVERLOADED'
+}
+
+/** The events of `Topics`. */
+export type TopicEvent = BatchEvent | GapEvent | ProgressEvent | DropEvent

@@ -1,0 +1,168 @@
+import type { PeerId } from '../../../core/env.ts'
+
+/** The tags of the topic messages. */
+export const TOPIC_TAGS = {
+  hello: 0,
+  subscriptions: 1,
+  data: 2,
+  ack: 3,
+  status: 4,
+  request: 5,
+  departures: 6,
+  relay: 7,
+} as const
+
+/** The largest payload, in bytes. */
+export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
+/** The longest topic name, in bytes. */
+export const MAX_TOPIC_BYTES = 128
+/** The most topics that one node can subscribe to. */
+export const MAX_SUBSCRIPTIONS = 100_000
+/** The most causal dependencies of one batch. */
+export const MAX_DEPENDENCIES = 512
+/** The most streams in one acknowledgment. */
+export const MAX_ACKS = 1024
+/** The most hashes in a {@link TopicFilter}. */
+export const MAX_FILTER_HASHES = 32
+/** The most entries in a {@link Departures} message. */
+export const MAX_DEPARTURES = 64
+
+/** The hashes of the topics that a node has published on. `undefined` stands for all topics. */
+export type TopicFilter = readonly number[] | undefined
+
+/** A position in a publisher's stream on some topic. A publisher is identified by its instance id. */
+export interface Dependency {
+  readonly publisher: number
+  readonly sequence: number
+}
+
+/** Tells a member that the sender is a publisher, and which version of the member's subscriptions it has. */
+export interface Hello {
+  readonly tag: typeof TOPIC_TAGS.hello
+  readonly publisher: number
+  /** Increases whenever `topics` or `idleMs` changes. */
+  readonly version: number
+  readonly topics?: TopicFilter
+  /** The version of the receiver's subscriptions, or 0 for none. */
+  readonly known: number
+  /** Whether this acknowledges a {@link Subscriptions} message, and so needs no response. */
+  readonly isResponse: boolean
+  /** Set if the sender is leaving and the receiver has acknowledged everything: the time since its last message. */
+  readonly idleMs?: number | undefined
+}
+
+/** The changes to a node's subscriptions since version `base`, for one publisher. */
+export interface Subscriptions {
+  readonly tag: typeof TOPIC_TAGS.subscriptions
+  readonly publisher: number
+  /** Acknowledges this {@link Hello} version. */
+  readonly hello: number
+  readonly base: number
+  readonly version: number
+  /** Whether `added` lists all subscriptions. */
+  readonly isSnapshot: boolean
+  readonly added: readonly string[]
+  readonly removed: readonly string[]
+}
+
+/** Consecutive messages of one publisher on one topic. A batch is the unit of transmission and retention. */
+export interface Batch {
+  /** The sequence number of the first message. */
+  readonly first: number
+  readonly count: number
+  /** The messages that must be delivered before these, for causal order. */
+  readonly after: readonly Dependency[]
+  /** The payloads, each preceded by its length as a varint. */
+  readonly payloads: Uint8Array
+}
+
+/** A batch on its way to a subscriber. */
+export interface Data extends Batch {
+  readonly tag: typeof TOPIC_TAGS.data
+  readonly publisher: number
+  readonly topic: string
+  readonly isBestEffort: boolean
+  /** The number of hops including this one, or 0 for a retransmission. */
+  readonly hops: number
+  /** For a retransmission, the time since the batch was published. */
+  readonly ageMs: number
+  /** The subscribers to which the receiver must pass the batch on. */
+  readonly forward: readonly PeerId[]
+}
+
+/** Tells a publisher up to which message the application has received, or been told about the loss of, each topic. */
+export interface Ack {
+  readonly tag: typeof TOPIC_TAGS.ack
+  readonly publisher: number
+  readonly streams: readonly { readonly topic: string; readonly sequence: number }[]
+}
+
+/** Describes what the sender, who is the publisher or another subscriber, has of a stream. */
+export interface Status {
+  readonly tag: typeof TOPIC_TAGS.status
+  readonly publisher: number
+  readonly name: string
+  readonly topic: string
+  /** The last sequence number. */
+  readonly head: number
+  /** The first sequence number that the sender still retains, or `head + 1`. */
+  readonly first: number
+  /** The sender's clock, so that a request can name a time. */
+  readonly clock: number
+  /** Whether this ends the response to a request for messages. */
+  readonly isResponse: boolean
+  /** In response to `since`: the last message that was published before that time, if the sender can tell. */
+  readonly start?: number | undefined
+  /** In response to `since`: the sender cannot tell, because it has dropped messages from around that time. */
+  readonly isStartLost: boolean
+}
+
+/** Asks for messages of a stream, followed by its status. Without `range` or `since`, it asks only for the status. */
+export interface Request {
+  readonly tag: typeof TOPIC_TAGS.request
+  readonly publisher: number
+  /** Omitted to ask for the status of all of the publisher's streams that the receiver retains. */
+  readonly topic?: string | undefined
+  readonly range?: { readonly first: number; readonly last: number } | undefined
+  /** The time at which the sender subscribed, on the receiver's clock. */
+  readonly since?: number | undefined
+}
+
+/** A publisher that is no longer a member. */
+export interface Departure {
+  readonly publisher: number
+  readonly name: string
+  readonly topics?: TopicFilter
+  /** The publisher has published nothing for at least this long. */
+  readonly idleMs: number
+  /** Whether `idleMs` comes from the publisher itself, rather than from the time at which it was found missing. */
+  readonly isExact: boolean
+  /** Whether the publisher has left or restarted, so that it cannot return. */
+  readonly isFinal: boolean
+}
+
+/** Spreads departures, so that a subscriber learns about publishers that came and went while it was away. */
+export interface Departures {
+  readonly tag: typeof TOPIC_TAGS.departures
+  /** Newest first. */
+  readonly departures: readonly Departure[]
+  /** A `pull` asks for the receiver's newest departures. A `truncated` response omits older ones. */
+  readonly kind: 'rumor' | 'pull' | 'complete' | 'truncated'
+}
+
+/** The messages between two nodes. */
+export type DirectMessage = Hello | Subscriptions | Data | Ack | Status | Request | Departures
+
+/** A message that travels through a third member. */
+export interface Relay {
+  readonly tag: typeof TOPIC_TAGS.relay
+  /** The destination on the first hop, and the source on the second. */
+  readonly peer: PeerId
+  readonly isSecondHop: boolean
+  /** How long the destination should respond through the same member. */
+  readonly routeMs: number
+  readonly message: DirectMessage
+}
+
+/** The messages of the topic protocol. */
+export type TopicProtocolMessage = DirectMessage | Relay

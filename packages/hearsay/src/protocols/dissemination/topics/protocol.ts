@@ -1,0 +1,159 @@
+import { hashText } from '../../../base/text-hash.ts'
+import {
+  BYTES,
+  type Field,
+  FLAG,
+  list,
+  optional,
+  PEER,
+  record,
+  repeatedText,
+  TEXT,
+  UINT,
+} from '../../../core/fields.ts'
+import type { Codecs, Protocol } from '../../../core/protocol.ts'
+import { WireError } from '../../../core/wire-error.ts'
+import type { TopicEvent } from './events.ts'
+import {
+  type Departures,
+  type DirectMessage,
+  MAX_ACKS,
+  MAX_DEPARTURES,
+  MAX_DEPENDENCIES,
+  MAX_FILTER_HASHES,
+  MAX_PAYLOAD_BYTES,
+  MAX_SUBSCRIPTIONS,
+  MAX_TOPIC_BYTES,
+  TOPIC_TAGS,
+  type TopicProtocolMessage,
+} from './messages.ts'
+
+/** The most subscribers that one batch can name for forwarding. */
+const MAX_FORWARD = 4096
+const MAX_NAME_BYTES = 512
+const KINDS: readonly Departures['kind'][] = ['rumor', 'pull', 'complete', 'truncated']
+
+const TOPIC = shortText(repeatedText(), MAX_TOPIC_BYTES)
+const NAME = shortText(TEXT, MAX_NAME_BYTES)
+const TOPICS = list(TOPIC, MAX_SUBSCRIPTIONS)
+const FILTER = optional(list(UINT, MAX_FILTER_HASHES))
+
+const KIND: Field<Departures['kind']> = {
+  write: (sink, kind) => sink.byte(KINDS.indexOf(kind)),
+  read: (reader) => KINDS[reader.byte()] ?? invalid('unknown kind of departures'),
+}
+
+const DIRECT_CODECS: Codecs<DirectMessage> = {
+  [TOPIC_TAGS.hello]: record({
+    publisher: UINT,
+    version: UINT,
+    topics: FILTER,
+    known: UINT,
+    isResponse: FLAG,
+    idleMs: optional(UINT),
+  }),
+  [TOPIC_TAGS.subscriptions]: record({
+    publisher: UINT,
+    hello: UINT,
+    base: UINT,
+    version: UINT,
+    isSnapshot: FLAG,
+    added: TOPICS,
+    removed: TOPICS,
+  }),
+  [TOPIC_TAGS.data]: record({
+    publisher: UINT,
+    topic: TOPIC,
+    isBestEffort: FLAG,
+    hops: UINT,
+    ageMs: UINT,
+    forward: list(PEER, MAX_FORWARD),
+    first: UINT,
+    count: UINT,
+    after: list(record({ publisher: UINT, sequence: UINT }), MAX_DEPENDENCIES),
+    payloads: BYTES,
+  }),
+  [TOPIC_TAGS.ack]: record({ publisher: UINT, streams: list(record({ topic: TOPIC, sequence: UINT }), MAX_ACKS) }),
+  [TOPIC_TAGS.status]: record({
+    publisher: UINT,
+    name: NAME,
+    topic: TOPIC,
+    head: UINT,
+    first: UINT,
+    clock: UINT,
+    isResponse: FLAG,
+    start: optional(UINT),
+    isStartLost: FLAG,
+  }),
+  [TOPIC_TAGS.request]: record({
+    publisher: UINT,
+    topic: optional(TOPIC),
+    range: optional(record({ first: UINT, last: UINT })),
+    since: optional(UINT),
+  }),
+  [TOPIC_TAGS.departures]: record({
+    kind: KIND,
+    departures: list(
+      record({ publisher: UINT, name: NAME, topics: FILTER, idleMs: UINT, isExact: FLAG, isFinal: FLAG }),
+      MAX_DEPARTURES,
+    ),
+  }),
+}
+
+/** Any message but a relayed one, preceded by its tag. */
+const DIRECT: Field<DirectMessage> = {
+  write(sink, message, addresses) {
+    sink.byte(message.tag)
+    codecOf(message.tag).write(sink, message, addresses)
+  },
+  read(reader, addresses) {
+    const tag = reader.byte()
+    return { ...codecOf(tag).read(reader, addresses), tag } as DirectMessage
+  },
+}
+
+/** The wire protocol of `Topics`. */
+export const TOPIC_PROTOCOL: Protocol<TopicProtocolMessage, TopicEvent> = {
+  name: 'topics',
+  id: 15,
+  version: 1,
+  tags: TOPIC_TAGS,
+  codecs: {
+    ...DIRECT_CODECS,
+    [TOPIC_TAGS.relay]: record({ peer: PEER, isSecondHop: FLAG, routeMs: UINT, message: DIRECT }),
+  },
+  maxMessageBytes: MAX_PAYLOAD_BYTES + 128 * 1024,
+  trafficClass: (message) => (queuedTopicOf(message) === undefined ? 'control' : 'messages'),
+  queueKey: (message) => hashTopic(queuedTopicOf(message) ?? ''),
+}
+
+/** Returns the hash of a topic, which selects its send queue and represents it in a `TopicFilter`. */
+export function hashTopic(topic: string): number {
+  return hashText(topic) >>> 0
+}
+
+/** A status shares its topic's queue, so it cannot overtake the batches that it describes. */
+function queuedTopicOf(message: TopicProtocolMessage): string | undefined {
+  const direct = message.tag === TOPIC_TAGS.relay ? message.message : message
+  return direct.tag === TOPIC_TAGS.data || direct.tag === TOPIC_TAGS.status ? direct.topic : undefined
+}
+
+function codecOf(tag: number): Field<object> {
+  return (DIRECT_CODECS as Readonly<Record<number, Field<object>>>)[tag] ?? invalid(`cannot relay message type ${tag}`)
+}
+
+function shortText(text: Field<string>, maxBytes: number): Field<string> {
+  return {
+    write: (sink, value, addresses) => text.write(sink, value, addresses),
+    read(reader, addresses) {
+      const start = reader.at
+      const length = reader.next()
+      reader.at = start
+      return length > maxBytes ? invalid(`a name is longer than ${maxBytes} bytes`) : text.read(reader, addresses)
+    },
+  }
+}
+
+function invalid(problem: string): never {
+  throw new WireError('ERR_BAD_VALUE', problem)
+}

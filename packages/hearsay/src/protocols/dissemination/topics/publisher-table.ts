@@ -1,0 +1,271 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { MemberView } from '../../../core/ports.ts'
+import { isRetryDue, type TopicContext } from './context.ts'
+import {
+  type Departure,
+  type Departures,
+  type Hello,
+  MAX_DEPARTURES,
+  MAX_FILTER_HASHES,
+  TOPIC_TAGS,
+  type TopicFilter,
+} from './messages.ts'
+
+/** This many departed publishers are remembered for any length of time. More are kept only while they are recent. */
+const MAX_DEPARTED = 256
+const MAX_PUBLISHERS = 20_000
+/** Another member's time for a departure is adopted only if it is this much later, because transit delay adds to it. */
+const TOLERANCE_MS = 1000
+/** A new departure is sent to this many random members, at each retry until this tick. */
+const RUMOR = { fanout: 2, ticks: 8 }
+/** The most members that are asked for departures at one time. */
+const MAX_PULLS = 3
+
+/** Another node that publishes, or did so. */
+export interface RemotePublisher {
+  readonly instance: number
+  /** Undefined if the publisher is only known from a causal dependency. */
+  name: string | undefined
+  /** Undefined unless it is a live member. */
+  peer: PeerId | undefined
+  topics: TopicFilter
+  /** No earlier than its last message. Meaningless while it is live, unless `isExact`. */
+  endedAt: number
+  isExact: boolean
+  isFinal: boolean
+}
+
+/** The changes that a {@link PublisherTable} reports. */
+export interface PublisherListener {
+  /** A publisher is gone, or is found to have lasted longer than was known. */
+  onDeparted(publisher: RemotePublisher): void
+  onReturned(publisher: RemotePublisher): void
+  onEvicted(publisher: RemotePublisher): void
+  /** Unknown publishers may have come and gone before this time. */
+  onUnknownDepartures(before: number): void
+}
+
+/**
+ * The publishers that a node knows of. Departed ones stay as tombstones, and spread by gossip: they are the evidence of
+ * a loss that no live node can report.
+ */
+export class PublisherTable {
+  readonly #context: TopicContext
+  readonly #listener: PublisherListener
+  readonly #all = new Map<number, RemotePublisher>()
+  readonly #live = new Map<PeerId, RemotePublisher>()
+  /** The departed publishers, least recently changed first, with the time of that change and their last address. */
+  readonly #departed = new Map<RemotePublisher, { readonly at: number; readonly peer: PeerId | undefined }>()
+  /** The ticks for which each departure has been spread. */
+  readonly #rumors = new Map<RemotePublisher, number>()
+  /** The ticks for which each member has not sent its departures. */
+  readonly #pulls = new Map<PeerId, number>()
+  /** Whether departures that precede those in the table have been forgotten. */
+  #isTruncated = false
+
+  constructor(context: TopicContext, listener: PublisherListener) {
+    this.#context = context
+    this.#listener = listener
+  }
+
+  find(instance: number): RemotePublisher | undefined {
+    return this.#all.get(instance)
+  }
+
+  /** Returns a publisher, adding it if necessary. It is live if a live member has that name and instance id. */
+  ensure(instance: number, name: string | undefined): RemotePublisher {
+    let publisher = this.#all.get(instance)
+    if (publisher === undefined) {
+      const endedAt = Number.NEGATIVE_INFINITY
+      publisher = { instance, name: undefined, peer: undefined, topics: [], endedAt, isExact: false, isFinal: false }
+      this.#all.set(instance, publisher)
+      this.#markDeparted(publisher, undefined)
+    }
+    if (name === undefined || publisher.name !== undefined) return publisher
+    publisher.name = name
+    const peer = this.#context.peers.peerOf(name)
+    if (peer !== undefined && this.#context.peers.instanceOf(peer) === instance) this.#markLive(publisher, peer)
+    return publisher
+  }
+
+  /** Records a hello, and returns its publisher unless it came from another node. */
+  onHello(from: PeerId, { publisher: instance, topics, idleMs }: Hello): RemotePublisher | undefined {
+    const { peers, clock } = this.#context
+    const isLive = peers.instanceOf(from) === instance
+    // the last hello of a node that has left may arrive after the news of its departure
+    const publisher = isLive ? this.ensure(instance, peers.nameOf(from)) : this.#all.get(instance)
+    if (publisher === undefined || !(isLive || this.#departed.get(publisher)?.peer === from)) return undefined
+    if (isLive) this.#markLive(publisher, from)
+    publisher.topics = union(publisher.topics, topics)
+    if (idleMs !== undefined) Object.assign(publisher, { endedAt: clock() - idleMs, isExact: true, isFinal: true })
+    return publisher
+  }
+
+  onMemberJoined({ peer, node }: MemberView): void {
+    const returned = this.#all.get(this.#context.peers.instanceOf(peer) ?? 0)
+    if (returned !== undefined) {
+      returned.name = node
+      this.#markLive(returned, peer)
+    }
+    const replaced = [...this.#departed].filter(
+      ([{ isFinal, name }, last]) => !isFinal && (name === node || last.peer === peer),
+    )
+    for (const [publisher, last] of replaced) this.#witness(publisher, last.peer, true)
+    this.#pull(peer)
+  }
+
+  onMemberGone({ peer, state }: MemberView): void {
+    const publisher = this.#live.get(peer)
+    this.#live.delete(peer)
+    this.#pulls.delete(peer)
+    if (publisher !== undefined) this.#witness(publisher, peer, state === 'left')
+  }
+
+  /** Asks for the departures that this node may have missed while it was paused. */
+  onPause(): void {
+    for (const peer of this.#context.peers.sample(MAX_PULLS)) this.#pull(peer)
+  }
+
+  onDepartures(from: PeerId, { kind, departures }: Departures): void {
+    if (kind === 'pull') return this.#context.router.send(from, this.#newest(), 'datagram')
+    if (kind !== 'rumor') this.#pulls.delete(from)
+    const now = this.#context.clock()
+    const isNews = departures.toReversed().map((departure) => this.#merge(departure, now, kind === 'rumor'))
+    const oldest = departures.at(-1)
+    if (kind !== 'truncated' || oldest === undefined || isNews[0] !== true) return
+    this.#isTruncated = true
+    this.#listener.onUnknownDepartures(now - oldest.idleMs)
+  }
+
+  /** Spreads new departures and repeats unanswered pulls. Returns whether there is still work to do. */
+  tick(): boolean {
+    const { router, peers } = this.#context
+    for (const [peer, ticks] of this.#pulls) {
+      const pull: Departures = { tag: TOPIC_TAGS.departures, kind: 'pull', departures: [] }
+      this.#pulls.set(peer, ticks + 1)
+      if (!isRetryDue(ticks + 1)) continue
+      if (ticks < 4) router.send(peer, pull, 'datagram')
+      else router.retry(peer, pull)
+    }
+    const due: RemotePublisher[] = []
+    for (const [publisher, ticks] of this.#rumors) {
+      if (isRetryDue(ticks + 1) && publisher.peer === undefined) due.push(publisher)
+      if (ticks + 1 < RUMOR.ticks) this.#rumors.set(publisher, ticks + 1)
+      else this.#rumors.delete(publisher)
+    }
+    while (due.length > 0) {
+      const rumor = this.#takeDatagram(due, 'rumor')
+      for (const peer of peers.sample(RUMOR.fanout)) router.send(peer, rumor, 'datagram')
+    }
+    return this.#pulls.size + this.#rumors.size > 0
+  }
+
+  /** A member that joins may come from the other side of a partition. */
+  #pull(peer: PeerId): void {
+    if (!this.#pulls.has(peer)) this.#pulls.set(peer, 0)
+    if (this.#pulls.size > MAX_PULLS) this.#pulls.delete(this.#pulls.keys().next().value as PeerId)
+    this.#context.wake()
+  }
+
+  /** Records that this node has seen a publisher disappear, or be replaced. */
+  #witness(publisher: RemotePublisher, peer: PeerId | undefined, isFinal: boolean): void {
+    publisher.peer = undefined
+    publisher.isFinal ||= isFinal
+    if (!publisher.isExact) publisher.endedAt = this.#context.clock()
+    this.#markDeparted(publisher, peer)
+    this.#spread(publisher)
+    this.#listener.onDeparted(publisher)
+  }
+
+  /** Returns whether the departure was news. */
+  #merge(
+    { publisher: instance, name, topics, idleMs, isExact, isFinal }: Departure,
+    now: number,
+    isRumor: boolean,
+  ): boolean {
+    if (instance === this.#context.instance) return false
+    const publisher = this.ensure(instance, name)
+    const merged = union(publisher.topics, topics)
+    const hasNewTopics = merged?.length !== publisher.topics?.length
+    publisher.topics = merged
+    if (publisher.peer !== undefined && !isExact) return false // this node will see for itself
+    const endedAt = now - idleMs
+    const isLater = !publisher.isExact && (isExact || endedAt > publisher.endedAt + TOLERANCE_MS)
+    if (!isLater && !hasNewTopics && (publisher.isFinal || !isFinal)) return false
+    const isNews =
+      publisher.endedAt === Number.NEGATIVE_INFINITY || (isLater && endedAt > publisher.endedAt + TOLERANCE_MS)
+    if (isLater) Object.assign(publisher, { endedAt, isExact })
+    publisher.isFinal ||= isFinal
+    if (publisher.peer !== undefined) return false
+    this.#markDeparted(publisher, this.#departed.get(publisher)?.peer)
+    if (isRumor || idleMs < 2 * this.#context.options.retentionMs) this.#spread(publisher)
+    this.#listener.onDeparted(publisher)
+    return isNews
+  }
+
+  #spread(publisher: RemotePublisher): void {
+    if (publisher.topics?.length === 0) return
+    this.#rumors.set(publisher, 0)
+    this.#context.wake()
+  }
+
+  #markLive(publisher: RemotePublisher, peer: PeerId): void {
+    if (publisher.peer === peer) return
+    this.#departed.delete(publisher)
+    this.#live.set(peer, publisher)
+    publisher.peer = peer
+    publisher.isFinal = publisher.isExact
+    this.#listener.onReturned(publisher)
+  }
+
+  /** A recent tombstone also prevents duplicates, as long as peers may retransmit the publisher's messages. */
+  #markDeparted(publisher: RemotePublisher, peer: PeerId | undefined): void {
+    const { clock, options } = this.#context
+    const now = clock()
+    this.#departed.delete(publisher)
+    for (const [oldest, { at }] of this.#departed) {
+      const isRecent = now - at < 2 * options.retentionMs
+      if (this.#departed.size < MAX_DEPARTED || (isRecent && this.#all.size <= MAX_PUBLISHERS)) break
+      this.#departed.delete(oldest)
+      this.#rumors.delete(oldest)
+      this.#all.delete(oldest.instance)
+      this.#isTruncated = true
+      this.#listener.onEvicted(oldest)
+    }
+    this.#departed.set(publisher, { at: now, peer })
+  }
+
+  #newest(): Departures {
+    const departed = [...this.#departed.keys()].filter(({ topics }) => topics?.length !== 0)
+    departed.sort((a, b) => b.endedAt - a.endedAt)
+    const message = this.#takeDatagram(departed, 'complete')
+    return departed.length > 0 || this.#isTruncated ? { ...message, kind: 'truncated' } : message
+  }
+
+  /** Removes as many publishers from the front of a list as fit in a datagram, and at least one. */
+  #takeDatagram(publishers: RemotePublisher[], kind: Departures['kind']): Departures {
+    const { env, clock } = this.#context
+    const now = clock()
+    const departures = publishers
+      .slice(0, MAX_DEPARTURES)
+      .map(({ instance, name = '', topics, endedAt, isExact, isFinal }) => {
+        const idleMs = Math.min(Math.floor(now - endedAt), 2 ** 48)
+        return { publisher: instance, name, topics, idleMs, isExact, isFinal }
+      })
+    const message = (): Departures => ({ tag: TOPIC_TAGS.departures, kind, departures })
+    for (
+      let size = env.sizeOf(message());
+      departures.length > 1 && size > env.packetBudget;
+      size = env.sizeOf(message())
+    )
+      departures.length = Math.max(1, Math.floor((departures.length * env.packetBudget) / size))
+    publishers.splice(0, departures.length)
+    return message()
+  }
+}
+
+function union(a: TopicFilter, b: TopicFilter): TopicFilter {
+  if (a === undefined || b === undefined) return undefined
+  const all = [...new Set([...a, ...b])]
+  return all.length > MAX_FILTER_HASHES ? undefined : all
+}

@@ -1,0 +1,474 @@
+import { Slab } from '../../../base/slab.ts'
+import type { PeerId } from '../../../core/env.ts'
+import { costOf, joinPayloads, MESSAGE_COST, streamId, WINDOW } from './batch.ts'
+import { isRetryDue, TICK_MS, type TopicContext } from './context.ts'
+import type { StreamInfo } from './events.ts'
+import {
+  type Ack,
+  type Data,
+  type Dependency,
+  type Hello,
+  MAX_FILTER_HASHES,
+  MAX_SUBSCRIPTIONS,
+  type Request,
+  type Subscriptions,
+  TOPIC_TAGS,
+  type TopicFilter,
+} from './messages.ts'
+import { hashTopic } from './protocol.ts'
+import { MIN_BYTES_PER_MS, respond, statusOf } from './responder.ts'
+import { BatchLog, type StreamSummary } from './retention.ts'
+
+/** A batch is sent as soon as it is this large. */
+const BATCH_BYTES = 32 * 1024
+const BATCH_MESSAGES = 256
+/** A subscriber that has acknowledged nothing for this many ticks is sent the stream's status. */
+const PROBE_TICKS = 4
+/** After this many ticks it is no longer waited for, and no longer forwards batches. */
+const STALL_TICKS = 5
+/** After this many ticks, the path to a member that has not responded is assumed to be broken. */
+const REROUTE_TICKS = { hello: 4, probe: 6 }
+/** How long the first messages are kept for members that have not sent their subscriptions yet. */
+const DISCOVERY_TICKS = 4
+/** Beyond this many streams, those that are idle and have no subscribers are reduced to a shared summary. */
+const MAX_STREAMS = 100_000
+const SUMMARIES = 4096
+
+/** Holds payloads until they are joined into a batch. Shared by all nodes in the process. */
+const slab = new Slab()
+
+/** How a message is published. */
+export type PublishMode = 'reliable' | 'causal' | 'best-effort'
+
+/** Another member, as a potential subscriber. */
+interface Member {
+  readonly peer: PeerId
+  readonly instance: number
+  /** The version of its subscriptions, or 0 until it has sent them. */
+  known: number
+  /** The version of this node's hello that it has acknowledged. */
+  hello: number
+  /** The ticks since it was first sent a hello that it has not acknowledged. */
+  ticks: number
+  /** Whether it was a member when this node first published. */
+  isInitial: boolean
+  /** Whether this node is leaving, and the member has acknowledged all messages. */
+  isDone: boolean
+  readonly cursors: Map<string, Cursor>
+}
+
+/** A subscriber's progress on one topic. */
+interface Cursor {
+  readonly member: Member
+  /** The last acknowledged sequence number, or −1. */
+  acked: number
+  /** The head of the stream when the subscription arrived. */
+  readonly begin: number
+  /** The ticks for which the subscriber has been behind without acknowledging anything. */
+  ticks: number
+}
+
+/** Messages that have not been sent yet, and the numbering of their stream. */
+interface Outbox extends StreamInfo {
+  readonly stream: Stream
+  readonly isBestEffort: boolean
+  sequence: number
+  payloads: Uint8Array[]
+  bytes: number
+  isCausal: boolean
+}
+
+/** This node's messages on one topic. */
+class Stream {
+  readonly publisher: number
+  readonly name: string
+  readonly log: BatchLog
+  reliable: Outbox | undefined
+  bestEffort: Outbox | undefined
+  /** The log's cost at which the window has to be checked again. */
+  windowEnd = 0
+  /** The subscribers in a stable order, and those that have stalled. Cleared when either changes. */
+  targets: { readonly active: PeerId[]; readonly stalled: PeerId[] } | undefined
+
+  constructor({ instance, name }: TopicContext, topic: string, before: StreamSummary | undefined) {
+    this.publisher = instance
+    this.name = name
+    this.log = new BatchLog(topic, before)
+  }
+}
+
+/**
+ * The publishing half of the topic layer. It is passive until the node first publishes. It then collects the
+ * subscriptions of all members, sends each batch to its topic's subscribers, and follows up until they acknowledge it.
+ */
+export class Publisher {
+  readonly #context: TopicContext
+  readonly #dependenciesOf: (topic: string) => readonly Dependency[]
+  readonly #members = new Map<PeerId, Member>()
+  readonly #subscribers = new Map<string, Set<Cursor>>()
+  readonly #streams = new Map<string, Stream>()
+  readonly #summaries = new Map<number, StreamSummary>()
+  readonly #unsent = new Set<Outbox>()
+  /** The streams that some subscriber may not have acknowledged. */
+  readonly #unacked = new Set<Stream>()
+  /** The members that have not acknowledged the current hello. */
+  readonly #ungreeted = new Set<Member>()
+  /** While the initial members' subscriptions are being collected: the batches sent so far. */
+  #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
+  #evictAt = MAX_STREAMS
+  #topics: TopicFilter = []
+  #version = 0
+  #greetedVersion = 0
+  #publishedAt = 0
+  #isLeaving = false
+
+  /** @param dependenciesOf - Returns the messages that this node has received on a topic. */
+  constructor(context: TopicContext, dependenciesOf: (topic: string) => readonly Dependency[]) {
+    this.#context = context
+    this.#dependenciesOf = dependenciesOf
+  }
+
+  /** Whether members may have subscriptions that they are about to send for the first time. */
+  get isDiscovering(): boolean {
+    return this.#discovery !== undefined
+  }
+
+  /** After {@link leave}: the members that have not confirmed that they have everything. */
+  get unconfirmed(): PeerId[] {
+    const members = [...this.#members.values()].filter((member) => !member.isDone || this.#ungreeted.has(member))
+    return members.map(({ peer }) => peer)
+  }
+
+  /** Starts collecting the members' subscriptions, unless that has already begun. */
+  discover(): void {
+    if (this.#version > 0) return
+    this.#version = this.#greetedVersion = 1
+    const { neighbors } = this.#context.peers
+    if (neighbors.length > 0) this.#discovery = { ticks: 0, cost: 0, sent: new Map() }
+    for (const peer of neighbors) this.onMemberJoined(peer, true)
+  }
+
+  /**
+   * Adds a message to its stream's next batch. The payload is copied.
+   * @param isSubscribed - Whether to emit the message for this node's own subscribers.
+   * @returns The id of the stream, and the message's sequence number.
+   */
+  publish(
+    topic: string,
+    payload: Uint8Array,
+    mode: PublishMode,
+    isSubscribed: boolean,
+  ): { id: number; sequence: number } {
+    const { counters, env } = this.#context
+    const outbox = this.#outbox(topic, mode === 'best-effort')
+    const isFull = outbox.bytes + payload.length >= BATCH_BYTES
+    if (isFull && outbox.payloads.length > 0) this.#send(outbox)
+    if (outbox.payloads.length === 0) this.#unsent.add(outbox)
+    outbox.payloads.push(isFull ? payload : slab.copy(payload))
+    outbox.bytes += payload.length
+    outbox.isCausal ||= mode === 'causal'
+    const sequence = ++outbox.sequence
+    counters.delivered++
+    if (isFull || outbox.payloads.length === BATCH_MESSAGES) this.#send(outbox)
+    if (isSubscribed) {
+      const batch = { first: sequence, count: 1, after: [], payloads: joinPayloads([payload], slab) }
+      env.emit({ type: 'batch', stream: outbox, batch, hops: 0, isNew: true, isInOrder: true })
+    }
+    return { id: outbox.id, sequence }
+  }
+
+  /** Sends all batches. */
+  flush(): void {
+    for (const outbox of this.#unsent) this.#send(outbox)
+  }
+
+  /** Returns the number of other members that are known to subscribe to a topic. */
+  subscriberCount(topic: string): number {
+    return this.#subscribers.get(topic)?.size ?? 0
+  }
+
+  /** Returns whether a subscriber that is making progress, or has yet to be discovered, is a full window behind. */
+  isCongested(topic: string): boolean {
+    if (this.#discovery !== undefined && this.#discovery.cost > WINDOW) return true
+    const stream = this.#streams.get(topic)
+    if (stream === undefined) return false
+    const { log, reliable } = stream
+    const cost = log.cost + (reliable === undefined ? 0 : reliable.bytes + MESSAGE_COST * reliable.payloads.length)
+    if (cost <= stream.windowEnd) return false
+    let offset = log.cost
+    for (const { acked, begin, ticks } of this.#subscribers.get(topic) ?? []) {
+      if (ticks <= STALL_TICKS) offset = Math.min(offset, log.find((acked < 0 ? begin : acked) + 1)?.offset ?? offset)
+    }
+    stream.windowEnd = offset + WINDOW
+    return cost > stream.windowEnd
+  }
+
+  /** Asks the subscribers for their acknowledgments, and tells each that has sent them that nothing more follows. */
+  leave(): void {
+    this.flush()
+    if (this.#topics?.length === 0) this.#members.clear() // nobody expects a message or a gap
+    this.#isLeaving = true
+    for (const stream of this.#unacked) {
+      for (const cursor of this.#cursorsBehind(stream)) this.#probe(stream, cursor.member.peer)
+    }
+    for (const member of this.#members.values()) this.#finish(member)
+  }
+
+  onMemberJoined(peer: PeerId, isInitial = false): void {
+    const instance = this.#context.peers.instanceOf(peer)
+    if (this.#version === 0 || instance === undefined) return
+    const member = { peer, instance, known: 0, hello: 0, ticks: 0, isInitial, isDone: false, cursors: new Map() }
+    this.#members.set(peer, member)
+    this.#greet(member)
+  }
+
+  onMemberGone(peer: PeerId): void {
+    const member = this.#members.get(peer)
+    if (member === undefined) return
+    for (const topic of member.cursors.keys()) this.#unsubscribe(member, topic)
+    this.#members.delete(peer)
+    this.#ungreeted.delete(member)
+    this.#onProgress()
+  }
+
+  onSubscriptions(from: PeerId, { hello, base, version, isSnapshot, added, removed }: Subscriptions): void {
+    const member = this.#members.get(from)
+    if (member === undefined) return
+    if (base === member.known || (base < member.known && version > member.known)) {
+      const kept = new Set(isSnapshot ? added : [])
+      for (const topic of isSnapshot ? member.cursors.keys() : removed) {
+        if (!kept.has(topic)) this.#unsubscribe(member, topic)
+      }
+      for (const topic of added) this.#subscribe(member, topic)
+      member.known = version
+      member.isInitial = false
+    }
+    member.hello = hello
+    if (member.known > 0 && hello === this.#versionFor(member)) this.#ungreeted.delete(member)
+    if (base !== version || member.known !== version)
+      this.#context.router.send(from, this.#hello(member, true), 'datagram')
+    this.#finish(member)
+    this.#onProgress()
+  }
+
+  onAck(from: PeerId, { streams }: Ack): void {
+    const member = this.#members.get(from)
+    if (member === undefined) return
+    for (const { topic, sequence } of streams) {
+      const [cursor, stream] = [member.cursors.get(topic), this.#streams.get(topic)]
+      if (cursor === undefined || stream === undefined || sequence > stream.log.head || sequence <= cursor.acked)
+        continue
+      if (cursor.ticks > STALL_TICKS) stream.targets = undefined
+      cursor.acked = sequence
+      cursor.ticks = 0
+    }
+    this.#finish(member)
+    this.#onProgress()
+  }
+
+  onRequest(from: PeerId, request: Request): void {
+    if (request.topic === undefined) return
+    const empty = (): Stream => new Stream(this.#context, request.topic as string, undefined)
+    respond(this.#context, from, this.#streams.get(request.topic) ?? empty(), request)
+  }
+
+  /** Repeats what has gone unanswered. Returns whether there is still work to do. */
+  tick(): boolean {
+    const { router } = this.#context
+    for (const member of this.#ungreeted) {
+      if (!isRetryDue(++member.ticks)) continue
+      if (member.ticks >= REROUTE_TICKS.hello) router.retry(member.peer, this.#hello(member, false))
+      else router.send(member.peer, this.#hello(member, false), 'datagram')
+    }
+    const rerouted = new Set<Member>()
+    for (const stream of this.#unacked) {
+      const behind = this.#cursorsBehind(stream)
+      if (behind.length === 0) this.#unacked.delete(stream)
+      for (const cursor of behind) this.#followUp(stream, cursor, rerouted)
+    }
+    if (this.#discovery !== undefined) this.#discovery.ticks++
+    this.#onProgress()
+    return this.#ungreeted.size + this.#unacked.size > 0 || this.#discovery !== undefined
+  }
+
+  #outbox(topic: string, isBestEffort: boolean): Outbox {
+    const stream = this.#streams.get(topic) ?? this.#open(topic)
+    const known = isBestEffort ? stream.bestEffort : stream.reliable
+    if (known !== undefined) return known
+    const { publisher, name, log } = stream
+    const id = streamId(publisher, topic, isBestEffort)
+    const outbox = { stream, topic, publisher, name, id, isBestEffort, payloads: [], bytes: 0, isCausal: false }
+    if (isBestEffort) {
+      this.discover()
+      return (stream.bestEffort = { ...outbox, sequence: 0 })
+    }
+    this.#announce(topic)
+    return (stream.reliable = { ...outbox, sequence: log.head })
+  }
+
+  #open(topic: string): Stream {
+    if (this.#streams.size >= this.#evictAt) this.#evictStreams()
+    const stream = new Stream(this.#context, topic, this.#summaries.get(hashTopic(topic) % SUMMARIES))
+    this.#streams.set(topic, stream)
+    return stream
+  }
+
+  /** A topic continues from its summary, so its sequence numbers never repeat and an absent subscriber gets a gap. */
+  #evictStreams(): void {
+    for (const [topic, stream] of this.#streams) {
+      if (this.#streams.size <= 0.9 * MAX_STREAMS) break
+      const { log, reliable, bestEffort } = stream
+      const isUnsent = [reliable, bestEffort].some((outbox) => outbox !== undefined && this.#unsent.has(outbox))
+      if (isUnsent || this.#subscribers.has(topic)) continue
+      const index = hashTopic(topic) % SUMMARIES
+      const { head, at } = this.#summaries.get(index) ?? log
+      if (log.head > 0) this.#summaries.set(index, { head: Math.max(head, log.head), at: Math.max(at, log.at) })
+      this.#context.retention.clear(log)
+      this.#streams.delete(topic)
+    }
+    this.#evictAt = Math.max(MAX_STREAMS, 1.1 * this.#streams.size)
+  }
+
+  /** Adds a topic to the hello, so that its subscribers report a gap if this node crashes. */
+  #announce(topic: string): void {
+    const hash = hashTopic(topic)
+    if (this.#topics === undefined || this.#topics.includes(hash)) return
+    this.#topics = this.#topics.length < MAX_FILTER_HASHES ? [...this.#topics, hash] : undefined
+    if (this.#version === 0) this.discover()
+    else this.#version++
+  }
+
+  #send(outbox: Outbox): void {
+    const { retention, router, tracer, clock, env } = this.#context
+    const { stream, publisher, topic, isBestEffort, payloads } = outbox
+    if (this.#greetedVersion < this.#version) {
+      this.#greetedVersion = this.#version
+      for (const member of this.#members.values()) this.#greet(member)
+    }
+    const data: Data = {
+      tag: TOPIC_TAGS.data,
+      publisher,
+      topic,
+      isBestEffort,
+      hops: 1,
+      ageMs: 0,
+      forward: [],
+      first: outbox.sequence - payloads.length + 1,
+      count: payloads.length,
+      after: outbox.isCausal ? this.#dependenciesOf(topic) : [],
+      payloads: joinPayloads(payloads),
+    }
+    this.#unsent.delete(outbox)
+    outbox.payloads = []
+    outbox.bytes = 0
+    outbox.isCausal = false
+    tracer.onArrival(outbox.id, data, env.self, 0)
+    if (!isBestEffort) {
+      this.#publishedAt = clock()
+      retention.append(stream.log, data, this.#publishedAt)
+      this.#unacked.add(stream)
+      this.#context.wake()
+    }
+    if (this.#discovery !== undefined) {
+      const { sent } = this.#discovery
+      this.#discovery.cost += costOf(data)
+      if (sent.get(topic)?.push(data) === undefined) sent.set(topic, [data])
+    }
+    stream.targets ??= this.#targetsOf(topic)
+    router.multicast(stream.targets.active, data)
+    for (const peer of stream.targets.stalled) router.send(peer, data, 'connection')
+  }
+
+  /** All publishers use the same order, so their trees share connections. */
+  #targetsOf(topic: string): NonNullable<Stream['targets']> {
+    const cursors = [...(this.#subscribers.get(topic) ?? [])].sort((a, b) => a.member.instance - b.member.instance)
+    const peers = (isStalled: boolean): PeerId[] =>
+      cursors.filter(({ ticks }) => ticks > STALL_TICKS === isStalled).map(({ member }) => member.peer)
+    return { active: peers(false), stalled: peers(true) }
+  }
+
+  #subscribe(member: Member, topic: string): void {
+    if (member.cursors.has(topic) || member.cursors.size >= MAX_SUBSCRIPTIONS) return
+    const hasSummary = this.#summaries.has(hashTopic(topic) % SUMMARIES)
+    const stream = this.#streams.get(topic) ?? (hasSummary ? this.#open(topic) : undefined)
+    const missed = (member.isInitial ? this.#discovery?.sent.get(topic) : undefined) ?? []
+    const cursor = { member, acked: -1, begin: missed.length > 0 ? 0 : (stream?.log.head ?? 0), ticks: 0 }
+    member.cursors.set(topic, cursor)
+    member.isDone = false
+    this.#subscribers.set(topic, (this.#subscribers.get(topic) ?? new Set()).add(cursor))
+    if (stream === undefined) return
+    stream.targets = undefined
+    stream.windowEnd = 0
+    for (const data of missed) this.#context.router.send(member.peer, data, 'connection')
+    if (stream.log.head === 0) return
+    this.#unacked.add(stream)
+    this.#context.wake()
+    if (missed.length === 0 || this.#isLeaving) this.#probe(stream, member.peer)
+  }
+
+  #unsubscribe(member: Member, topic: string): void {
+    const cursors = this.#subscribers.get(topic)
+    cursors?.delete(member.cursors.get(topic) as Cursor)
+    if (cursors?.size === 0) this.#subscribers.delete(topic)
+    member.cursors.delete(topic)
+    const stream = this.#streams.get(topic)
+    if (stream !== undefined) stream.targets = undefined
+  }
+
+  #cursorsBehind({ log: { topic, head } }: Stream): Cursor[] {
+    return [...(this.#subscribers.get(topic) ?? [])].filter(({ acked }) => acked < head)
+  }
+
+  /** One relayed status per member is enough to find a working path. A large batch is given time to arrive first. */
+  #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
+    const { member, acked, begin } = cursor
+    if (++cursor.ticks === STALL_TICKS + 1) stream.targets = undefined
+    const bytes = stream.log.find((acked < 0 ? begin : acked) + 1)?.payloads.length ?? 0
+    const ticks = cursor.ticks - Math.floor(bytes / MIN_BYTES_PER_MS / TICK_MS)
+    const mustReroute = ticks === REROUTE_TICKS.probe || (ticks > REROUTE_TICKS.probe && ticks % PROBE_TICKS === 2)
+    if (mustReroute && !rerouted.has(member)) {
+      rerouted.add(member)
+      this.#context.router.retry(member.peer, statusOf(this.#context, stream))
+    } else if (cursor.ticks >= PROBE_TICKS && isRetryDue(cursor.ticks)) this.#probe(stream, member.peer)
+  }
+
+  #probe(stream: Stream, peer: PeerId): void {
+    this.#context.router.send(peer, statusOf(this.#context, stream), 'connection')
+  }
+
+  #greet(member: Member): void {
+    member.ticks = 0
+    this.#ungreeted.add(member)
+    this.#context.router.send(member.peer, this.#hello(member, false), 'datagram')
+    this.#context.wake()
+  }
+
+  /** Sends the final hello to a member, if this node is leaving and the member has acknowledged everything. */
+  #finish(member: Member): void {
+    if (!this.#isLeaving || member.isDone || member.known === 0) return
+    for (const [topic, { acked }] of member.cursors) {
+      const head = this.#streams.get(topic)?.log.head ?? 0
+      if (head > 0 && acked < head) return
+    }
+    member.isDone = true
+    this.#greet(member)
+  }
+
+  #hello(member: Member, isResponse: boolean): Hello {
+    const { instance: publisher, clock } = this.#context
+    const idleMs = member.isDone ? Math.floor(clock() - this.#publishedAt) : undefined
+    const version = this.#versionFor(member)
+    return { tag: TOPIC_TAGS.hello, publisher, version, topics: this.#topics, known: member.known, isResponse, idleMs }
+  }
+
+  #versionFor({ isDone }: Member): number {
+    return this.#version + Number(isDone)
+  }
+
+  #onProgress(): void {
+    const isPending = (): boolean => [...this.#ungreeted].some(({ isInitial }) => isInitial)
+    if (this.#discovery !== undefined && (this.#discovery.ticks > DISCOVERY_TICKS || !isPending()))
+      this.#discovery = undefined
+    this.#context.env.emit({ type: 'progress' })
+  }
+}

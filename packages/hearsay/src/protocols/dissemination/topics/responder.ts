@@ -1,0 +1,60 @@
+import type { PeerId } from '../../../core/env.ts'
+import { costOf } from './batch.ts'
+import type { TopicContext } from './context.ts'
+import { type Request, type Status, TOPIC_TAGS } from './messages.ts'
+import type { BatchLog, RetainedBatch } from './retention.ts'
+
+/** A response ends after this much, as measured by `costOf`. The peer then requests the rest. */
+const RESPONSE_COST = 1024 * 1024
+/** A response counts as in flight for as long as it would take at this rate, in bytes per millisecond. */
+export const MIN_BYTES_PER_MS = 1024
+
+/** A stream that this node holds, as its publisher or as a subscriber. */
+export interface HeldStream {
+  readonly publisher: number
+  readonly name: string
+  readonly log: BatchLog
+}
+
+/** Describes what this node holds of a stream. */
+export function statusOf(context: TopicContext, { publisher, name, log }: HeldStream): Status {
+  const clock = context.clock()
+  context.retention.expire(clock, [log])
+  const { topic, head, first } = log
+  const fields = { publisher, name, topic, head, first, clock: Math.floor(clock) }
+  return { tag: TOPIC_TAGS.status, ...fields, isResponse: false, isStartLost: false }
+}
+
+/** Sends the requested batches that are retained, and then the status, which tells the peer what is not. */
+export function respond(context: TopicContext, to: PeerId, stream: HeldStream, { range, since }: Request): void {
+  const { router, env } = context
+  const { publisher, log } = stream
+  const status = statusOf(context, stream)
+  if (range === undefined && since === undefined) return router.send(to, status, 'datagram')
+  const start = since === undefined ? undefined : log.lastBefore(since)
+  const first = range?.first ?? (start ?? 0) + 1
+  const previous = log.responses?.get(to)
+  if (previous?.first === first && previous.until > env.now()) return
+  const batches = takeResponse(log.from(first), range?.last ?? log.head)
+  const { topic } = log
+  for (const { at, offset: _offset, ...batch } of batches) {
+    const ageMs = Math.max(0, Math.floor(status.clock - at))
+    const header = { tag: TOPIC_TAGS.data, publisher, topic, isBestEffort: false, hops: 0, ageMs, forward: [] }
+    router.send(to, { ...header, ...batch }, 'connection')
+  }
+  const isStartLost = since !== undefined && start === undefined
+  router.send(to, { ...status, isResponse: true, start, isStartLost }, batches.length > 0 ? 'connection' : 'datagram')
+  const inFlightMs = batches.reduce((bytes, { payloads }) => bytes + payloads.length, 0) / MIN_BYTES_PER_MS
+  if (inFlightMs >= 100) (log.responses ??= new Map()).set(to, { first, until: env.now() + inFlightMs })
+}
+
+function takeResponse(batches: Iterable<RetainedBatch>, last: number): RetainedBatch[] {
+  const taken: RetainedBatch[] = []
+  let cost = 0
+  for (const batch of batches) {
+    if (batch.first > last || cost >= RESPONSE_COST) break
+    taken.push(batch)
+    cost += costOf(batch)
+  }
+  return taken
+}

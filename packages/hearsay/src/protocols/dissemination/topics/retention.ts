@@ -1,0 +1,197 @@
+import type { PeerId } from '../../../core/env.ts'
+import { costOf, lastOf } from './batch.ts'
+import type { Batch } from './messages.ts'
+import type { RetentionOptions } from './options.ts'
+
+/** The approximate memory used by a retained batch in addition to its payloads and dependencies, in bytes. */
+const BATCH_OVERHEAD = 256
+const DEPENDENCY_BYTES = 48
+/** Eviction frees a sixteenth of the budget at a time, because it has to compare all topics. */
+const EVICTION_TARGET = 15 / 16
+
+/** A batch in a {@link BatchLog}. */
+export interface RetainedBatch extends Batch {
+  /** No earlier than the time of publication, on this node's clock. */
+  readonly at: number
+  /** The total cost of the log's earlier batches. */
+  readonly offset: number
+}
+
+/** What remains of a stream when its batches have been dropped. */
+export interface StreamSummary {
+  /** The last sequence number. */
+  readonly head: number
+  /** No earlier than the time at which that message was published. */
+  readonly at: number
+}
+
+/** The retained end of one stream, without holes. It remembers enough about dropped batches to report their loss. */
+export class BatchLog {
+  readonly topic: string
+  /** The memory used by the batches, in bytes. */
+  bytes = 0
+  /** The total cost of all batches that were ever appended. */
+  cost = 0
+  /** The last response to each peer, which is not repeated while it may still be in flight. */
+  responses: Map<PeerId, { readonly first: number; readonly until: number }> | undefined
+  #batches: (RetainedBatch | undefined)[] = []
+  /** The index of the oldest batch. */
+  #oldest = 0
+  #dropped: StreamSummary
+  /** The time of the stream's first message, if the log has seen it. */
+  #startedAt = Number.NEGATIVE_INFINITY
+
+  /** @param before - The part of the stream that precedes the log. */
+  constructor(topic: string, before: StreamSummary = { head: 0, at: Number.NEGATIVE_INFINITY }) {
+    this.topic = topic
+    this.#dropped = before
+  }
+
+  get oldest(): RetainedBatch | undefined {
+    return this.#batches[this.#oldest]
+  }
+
+  /** The first sequence number that is retained, or `head + 1`. */
+  get first(): number {
+    return this.#dropped.head + 1
+  }
+
+  get head(): number {
+    const newest = this.#batches.at(-1)
+    return newest === undefined ? this.#dropped.head : lastOf(newest)
+  }
+
+  /** No earlier than the time of the last message. */
+  get at(): number {
+    return (this.#batches.at(-1) ?? this.#dropped).at
+  }
+
+  /** Returns the last message published before `time`, or `undefined` if that is among the dropped ones. */
+  lastBefore(time: number): number | undefined {
+    if (this.#startedAt >= time) return 0
+    if (this.#dropped.at >= time) return undefined
+    const next = this.#batches[this.#search(({ at }) => at >= time)]
+    return next === undefined ? this.head : next.first - 1
+  }
+
+  /** Yields the retained batches, beginning with the one that contains `sequence`. */
+  *from(sequence: number): Generator<RetainedBatch> {
+    const batches = this.#batches
+    for (let i = this.#search((batch) => lastOf(batch) >= sequence); i < batches.length; i++)
+      yield batches[i] as RetainedBatch
+  }
+
+  /** Returns the batch that contains `sequence`, or else the next one that is retained. */
+  find(sequence: number): RetainedBatch | undefined {
+    return this.#batches[this.#search((batch) => lastOf(batch) >= sequence)]
+  }
+
+  /** @internal Use {@link Retention.append}. */
+  append({ first, count, after, payloads }: Batch, time: number): void {
+    const batch = { first, count, after, payloads, at: Math.max(time, this.at), offset: this.cost }
+    if (first === 1) this.#startedAt = batch.at
+    this.#batches.push(batch)
+    this.bytes += sizeOf(batch)
+    this.cost += costOf(batch)
+  }
+
+  /** @internal Use {@link Retention}. */
+  dropOldest(): void {
+    const batch = this.oldest as RetainedBatch
+    this.#batches[this.#oldest++] = undefined
+    this.#dropped = { head: lastOf(batch), at: batch.at }
+    this.bytes -= sizeOf(batch)
+    if (2 * this.#oldest < this.#batches.length) return
+    this.#batches = this.#batches.slice(this.#oldest)
+    this.#oldest = 0
+    this.responses = undefined
+  }
+
+  /** Returns the index of the first batch that satisfies a monotonic condition. */
+  #search(isFound: (batch: RetainedBatch) => boolean): number {
+    let [low, high] = [this.#oldest, this.#batches.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (isFound(this.#batches[middle] as RetainedBatch)) high = middle
+      else low = middle + 1
+    }
+    return low
+  }
+}
+
+/** Applies the limits on age and size to all of a node's logs. Topics share the size limit by max-min fairness. */
+export class Retention {
+  readonly #options: RetentionOptions
+  /** The logs that hold batches. */
+  readonly #logs = new Set<BatchLog>()
+  #bytes = 0
+
+  constructor(options: RetentionOptions) {
+    this.#options = options
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Appends the batch that follows a log's head. The log keeps a reference to its payloads. */
+  append(log: BatchLog, batch: Batch, at: number): void {
+    if (log.bytes === 0) this.#logs.add(log)
+    log.append(batch, at)
+    this.#bytes += sizeOf(batch)
+    if (this.#bytes > this.#options.maxRetainedBytes) this.#evict()
+  }
+
+  /** Drops the batches that are too old, from one log or from all. */
+  expire(now: number, logs: Iterable<BatchLog> = this.#logs): void {
+    const oldest = now - this.#options.retentionMs
+    for (const log of logs) while (log.oldest !== undefined && log.oldest.at < oldest) this.#dropOldest(log)
+  }
+
+  /** Drops all batches of a log. */
+  clear(log: BatchLog): void {
+    while (log.bytes > 0) this.#dropOldest(log)
+  }
+
+  #evict(): void {
+    const topics = new Map<string, { bytes: number; readonly logs: BatchLog[] }>()
+    for (const log of this.#logs) {
+      const topic = topics.get(log.topic) ?? { bytes: 0, logs: [] }
+      topic.bytes += log.bytes
+      topic.logs.push(log)
+      topics.set(log.topic, topic)
+    }
+    const largestFirst = [...topics.values()].sort((a, b) => b.bytes - a.bytes)
+    const target = this.#options.maxRetainedBytes * EVICTION_TARGET
+    const share = fairShare(largestFirst, target)
+    for (const { bytes, logs } of largestFirst) {
+      const end = Math.max(target, this.#bytes - (bytes - share))
+      while (this.#bytes > end) this.#dropOldest(logs.reduce((a, b) => (oldestAt(b) < oldestAt(a) ? b : a)))
+    }
+  }
+
+  #dropOldest(log: BatchLog): void {
+    this.#bytes -= sizeOf(log.oldest as RetainedBatch)
+    log.dropOldest()
+    if (log.bytes === 0) this.#logs.delete(log)
+  }
+}
+
+/** Returns the size to which the largest topics must shrink, so that all of them fit in the budget. */
+function fairShare(largestFirst: readonly { readonly bytes: number }[], budget: number): number {
+  let rest = budget
+  for (let count = largestFirst.length; count > 0; count--) {
+    const { bytes } = largestFirst[count - 1] as { bytes: number }
+    if (bytes * count > rest) return rest / count
+    rest -= bytes
+  }
+  return Number.POSITIVE_INFINITY
+}
+
+function oldestAt(log: BatchLog): number {
+  return log.oldest?.at ?? Number.POSITIVE_INFINITY
+}
+
+function sizeOf({ payloads, after }: Batch): number {
+  return BATCH_OVERHEAD + payloads.length + DEPENDENCY_BYTES * after.length
+}

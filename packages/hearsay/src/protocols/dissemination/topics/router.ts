@@ -1,0 +1,94 @@
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { Peers } from '../../../core/ports.ts'
+import type { TopicCounters } from './context.ts'
+import { type Data, type DirectMessage, type Relay, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
+
+/** The most subscribers to which one node sends a batch. The others get it from these. */
+export const FANOUT = 24
+/** A lower fanout for a batch above this size, which would otherwise be copied and sent that many times. */
+const LARGE = { bytes: 1024 * 1024, fanout: 4 }
+/** More than any tree needs. */
+const MAX_HOPS = 16
+/** How long a peer is reached through another member: the first time, and if the direct path fails again soon after. */
+const ROUTE_MS = { first: 5000, repeated: 60_000 }
+/** A route that is about to expire is not adopted, so that both ends return to the direct path together. */
+const MIN_ROUTE_MS = 1000
+
+/** Chooses the path of each message: direct, through a tree of subscribers, or around a broken path. */
+export class Router {
+  readonly #env: Env<TopicProtocolMessage>
+  readonly #peers: Peers
+  readonly #counters: TopicCounters
+  readonly #routes = new Map<PeerId, { readonly via: PeerId; readonly until: number }>()
+
+  constructor(env: Env<TopicProtocolMessage>, peers: Peers, counters: TopicCounters) {
+    this.#env = env
+    this.#peers = peers
+    this.#counters = counters
+  }
+
+  /** Sends a message over the path that is believed to work. A datagram that is too large uses the connection. */
+  send(to: PeerId, message: DirectMessage, channel: 'datagram' | 'connection'): void {
+    if (!this.#peers.includes(to)) return
+    if (message.tag === TOPIC_TAGS.data) this.#counters.sent += message.count
+    const route = this.#routes.size === 0 ? undefined : this.#routes.get(to)
+    const routeMs = route === undefined ? 0 : Math.ceil(route.until - this.#env.now())
+    if (route !== undefined && routeMs > 0) this.#relay(route.via, to, message, routeMs)
+    else this.#env.send(to, message, channel)
+  }
+
+  /**
+   * Sends a message that has gone unanswered both directly and through a random member. The peer responds the way that
+   * the message came, which sets the route in both directions.
+   */
+  retry(to: PeerId, message: DirectMessage): void {
+    const now = this.#env.now()
+    const route = this.#routes.get(to)
+    if (route !== undefined && route.until > now) this.#routes.set(to, { ...route, until: now })
+    this.send(to, message, 'connection')
+    const via = this.#peers.sample(2).find((peer) => peer !== to)
+    const isRepeated = route !== undefined && now - route.until < 2 * ROUTE_MS.first
+    if (via !== undefined) this.#relay(via, to, message, isRepeated ? ROUTE_MS.repeated : ROUTE_MS.first)
+  }
+
+  /** Sends a batch to subscribers. If there are too many, each recipient passes it on to a share of the others. */
+  multicast(subscribers: readonly PeerId[], data: Data): void {
+    if (data.hops > MAX_HOPS) return
+    if (subscribers.length <= FANOUT) {
+      for (const peer of subscribers) this.send(peer, data, 'connection')
+      return
+    }
+    const fanout = data.payloads.length > LARGE.bytes ? LARGE.fanout : FANOUT
+    const boundary = (group: number): number => Math.floor((group * subscribers.length) / fanout)
+    for (let group = 0; group < fanout; group++) {
+      const forward = subscribers.slice(boundary(group) + 1, boundary(group + 1))
+      this.send(subscribers[boundary(group)] as PeerId, forward.length > 0 ? { ...data, forward } : data, 'connection')
+    }
+  }
+
+  /** Passes a relayed message on, or returns its source if it is for this node. */
+  onRelay(from: PeerId, relay: Relay): PeerId | undefined {
+    const { peer, message } = relay
+    if (!this.#peers.includes(peer)) return undefined
+    if (!relay.isSecondHop) {
+      if (message.tag === TOPIC_TAGS.data) this.#counters.sent += message.count
+      this.#env.send(peer, { ...relay, peer: from, isSecondHop: true }, 'connection')
+      return undefined
+    }
+    const now = this.#env.now()
+    const route = this.#routes.get(peer)
+    const isCurrent = route?.via === from && route.until > now
+    if (!isCurrent && relay.routeMs >= MIN_ROUTE_MS)
+      this.#routes.set(peer, { via: from, until: now + Math.min(relay.routeMs, ROUTE_MS.repeated) })
+    return peer
+  }
+
+  /** Removes the routes to and through a member. */
+  forget(member: PeerId): void {
+    for (const [peer, { via }] of this.#routes) if (peer === member || via === member) this.#routes.delete(peer)
+  }
+
+  #relay(via: PeerId, peer: PeerId, message: DirectMessage, routeMs: number): void {
+    this.#env.send(via, { tag: TOPIC_TAGS.relay, peer, isSecondHop: false, routeMs, message }, 'connection')
+  }
+}

@@ -1,0 +1,588 @@
+import type { PeerId } from '../../../core/env.ts'
+import { costOf, isWellFormed, lastOf, streamId, WINDOW } from './batch.ts'
+import { isRetryDue, type TopicContext } from './context.ts'
+import type { DropEvent, GapEvent, StreamInfo } from './events.ts'
+import {
+  type Batch,
+  type Data,
+  type Dependency,
+  type Hello,
+  MAX_ACKS,
+  MAX_DEPENDENCIES,
+  type Request,
+  type Status,
+  TOPIC_TAGS,
+} from './messages.ts'
+import { hashTopic } from './protocol.ts'
+import { type PublisherListener, PublisherTable, type RemotePublisher } from './publisher-table.ts'
+import { respond } from './responder.ts'
+import { BatchLog } from './retention.ts'
+import { SubscriptionAnnouncer } from './subscriptions.ts'
+
+/** The most that waits for earlier messages or for the application, as measured by `costOf`. */
+const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
+/** A batch that is further ahead than this of what its publisher has confirmed is discarded. */
+const MAX_STEP = 2 ** 24
+/** Acknowledgments are sent every this many ticks. */
+const ACK_TICKS = 2
+/** After this many ticks without progress, missing messages are requested from other members too. */
+const REROUTE_TICKS = 4
+/** For how many ticks, and from how many members at a time, the messages of a departed publisher are sought. */
+const SEARCH = { ticks: 6, members: 12 }
+
+/** This node's interest in a topic. */
+interface Subscription {
+  readonly topic: string
+  /** The time from which on messages must be delivered. */
+  readonly since: number
+  /** The version of this node's subscriptions that added it. */
+  readonly version: number
+  isCausal: boolean
+  readonly streams: Map<RemotePublisher, Stream>
+  /** The streams whose next batch waits for a causal dependency. */
+  readonly blocked: Set<Stream>
+}
+
+/** A batch that has arrived, but has not been released in order. */
+interface PendingBatch extends Batch {
+  readonly at: number
+  readonly hops: number | undefined
+  isNew: boolean
+}
+
+/** One publisher's messages on a subscribed topic. */
+class Stream implements StreamInfo {
+  readonly subscription: Subscription
+  readonly source: RemotePublisher
+  readonly id: number
+  /** Its head is the last message that was released or reported lost. Undefined until the stream's start is known. */
+  log: BatchLog | undefined
+  /** The last message that is known to exist. */
+  head = 0
+  /** The last message that the application has received, or has been told is lost. */
+  consumed = 0
+  /** By first sequence number. */
+  readonly pending = new Map<number, PendingBatch>()
+  pendingCost = 0
+  /** The cost of the batches that have been released but not consumed, and consumed but not acknowledged. */
+  unconsumedCost = 0
+  unackedCost = 0
+  /** The ticks since messages went missing or the stream last advanced. */
+  ticks = 0
+  /** Another member that has, or had, the missing messages. */
+  witness: PeerId | undefined
+  /** Whether another member has said that it no longer has the missing messages. */
+  isExpired = false
+  /** When the last message was released, and since when the next one has waited for a dependency. */
+  releasedAt = Number.NEGATIVE_INFINITY
+  blockedAt = 0
+
+  constructor(subscription: Subscription, source: RemotePublisher) {
+    this.subscription = subscription
+    this.source = source
+    this.id = streamId(source.instance, subscription.topic, false)
+  }
+
+  get topic(): string {
+    return this.subscription.topic
+  }
+
+  get publisher(): number {
+    return this.source.instance
+  }
+
+  get name(): string {
+    return this.source.name ?? ''
+  }
+
+  /** Whether the stream cannot advance without a retransmission. */
+  get isMissing(): boolean {
+    return this.log === undefined || (this.log.head < this.head && !this.pending.has(this.log.head + 1))
+  }
+
+  /** The first sequence number that has arrived out of order, or else the first that is not known to exist. */
+  get nextPresent(): number {
+    let next = this.head + 1
+    for (const first of this.pending.keys()) next = Math.min(next, first)
+    return next
+  }
+}
+
+/** What this node, as a subscriber, knows about one publisher. */
+interface Source {
+  readonly streams: Set<Stream>
+  /** The publisher has confirmed that the subscriptions up to this version have all of its messages. */
+  confirmedVersion: number
+  /** When a gap was last reported for its departure. */
+  reportedAt: number
+}
+
+/**
+ * The subscribing half of the topic layer. It puts each publisher's batches in order, requests the missing ones, and
+ * reports what it cannot get.
+ */
+export class Subscriber implements PublisherListener {
+  readonly publishers: PublisherTable
+  readonly announcer: SubscriptionAnnouncer
+  readonly #context: TopicContext
+  readonly #subscriptions = new Map<string, Subscription>()
+  readonly #sources = new Map<RemotePublisher, Source>()
+  readonly #incomplete = new Set<Stream>()
+  readonly #unacked = new Set<Stream>()
+  /** The departed publishers that may need a gap, with the ticks since this node learned of the departure. */
+  readonly #departures = new Map<RemotePublisher, number>()
+  #buffered = 0
+  #ticks = 0
+
+  constructor(context: TopicContext) {
+    this.#context = context
+    this.publishers = new PublisherTable(context, this)
+    this.announcer = new SubscriptionAnnouncer(context, this.#subscriptions)
+  }
+
+  /** Subscribes to a topic, or changes whether its batches are released in causal order. */
+  subscribe(topic: string, isCausal: boolean): void {
+    const known = this.#subscriptions.get(topic)
+    if (known !== undefined) {
+      known.isCausal = isCausal
+      return this.#unblock(known)
+    }
+    const [since, version] = [this.#context.clock(), this.announcer.onChange(topic)]
+    this.#subscriptions.set(topic, { topic, since, version, isCausal, streams: new Map(), blocked: new Set() })
+  }
+
+  unsubscribe(topic: string): void {
+    for (const stream of this.#subscriptions.get(topic)?.streams.values() ?? []) this.#close(stream)
+    if (this.#subscriptions.delete(topic)) this.announcer.onChange(topic)
+  }
+
+  /** Returns the last message of each publisher that has recently been released on a topic. */
+  dependenciesOf(topic: string): Dependency[] {
+    const { clock, options } = this.#context
+    const oldest = clock() - 2 * options.retentionMs // by now, no node can deliver an older message
+    const streams = [...(this.#subscriptions.get(topic)?.streams.values() ?? [])].filter((s) => s.releasedAt >= oldest)
+    if (streams.length > MAX_DEPENDENCIES) streams.sort((a, b) => b.releasedAt - a.releasedAt).length = MAX_DEPENDENCIES
+    return streams.map(({ publisher, log }) => ({ publisher, sequence: (log as BatchLog).head }))
+  }
+
+  /** Records that the application has received the first `count` messages of a batch that was released in order. */
+  onConsumed(info: StreamInfo, batch: Batch, count: number): void {
+    const cost = count === batch.count ? costOf(batch) : 0
+    this.#buffered -= cost
+    if (!(info instanceof Stream)) return
+    info.unconsumedCost -= cost
+    info.unackedCost += cost
+    const sequence = info.unconsumedCost === 0 ? (info.log as BatchLog).head : batch.first + count - 1
+    info.consumed = Math.max(info.consumed, sequence)
+    if (info.unackedCost >= WINDOW / 4) this.#ack(info.source, [info], 'connection')
+    else this.#ackLater(info)
+  }
+
+  onHello(from: PeerId, hello: Hello): void {
+    const publisher = this.publishers.onHello(from, hello)
+    if (publisher === undefined) return
+    if (hello.idleMs !== undefined) this.#source(publisher).confirmedVersion = hello.known
+    if (publisher.peer !== undefined) this.announcer.onHello(from, hello)
+  }
+
+  onData(from: PeerId, data: Data): void {
+    const { counters, tracer, router, peers, clock } = this.#context
+    if (!isWellFormed(data)) return this.#drop('ERR_BAD_PACKET')
+    if (data.forward.length > 0) {
+      const forward = [...new Set(data.forward)].filter((peer) => peers.includes(peer))
+      router.multicast(forward, { ...data, hops: data.hops + 1, forward: [] })
+    }
+    const subscription = this.#subscriptions.get(data.topic)
+    const publisher = this.publishers.find(data.publisher)
+    if (subscription === undefined || publisher?.name === undefined) return // the publisher will follow up
+    if (data.isBestEffort) return this.#onBestEffort(from, publisher.name, data)
+    const stream = this.#stream(subscription, publisher)
+    const { first, count, after, payloads } = data
+    if (first <= (stream.log?.head ?? 0) || stream.pending.has(first)) {
+      counters.duplicates += count
+      tracer.onDuplicate(stream.id, data)
+      return this.#ackLater(stream)
+    }
+    const isLive = data.hops > 0
+    // a live batch was sent because the publisher knew of the subscription, so the stream starts no later
+    if (stream.log === undefined && first === 1 && isLive) this.#open(stream, 0)
+    if (stream.log !== undefined && first > stream.head + MAX_STEP) return this.#drop('ERR_OUT_OF_RANGE')
+    stream.head = Math.max(stream.head, lastOf(data))
+    if (this.#hasRoomFor(stream, data)) {
+      const hops = isLive ? data.hops : undefined
+      stream.pending.set(first, { first, count, after, payloads, at: clock() - data.ageMs, hops, isNew: true })
+      this.#addPending(stream, costOf(data))
+      tracer.onArrival(stream.id, data, from, hops)
+    } else this.#drop('ERR_OVERLOADED') // it is requested again when there is room
+    this.#advance(stream)
+    const batch = stream.pending.get(first)
+    if (batch !== undefined && stream.log !== undefined) this.#emit(stream, batch, false)
+  }
+
+  onStatus(from: PeerId, status: Status): void {
+    const subscription = this.#subscriptions.get(status.topic)
+    if (subscription === undefined || status.publisher === this.#context.instance) return
+    const publisher = this.publishers.ensure(status.publisher, status.name === '' ? undefined : status.name)
+    const isAuthoritative = publisher.peer === from
+    if (!isAuthoritative && !subscription.streams.has(publisher) && !this.#departures.has(publisher)) return
+    const stream = this.#stream(subscription, publisher)
+    const before = stream.log?.head
+    if (status.first > status.head + 1 || (status.start ?? 0) > status.head) return this.#drop('ERR_BAD_PACKET')
+    if (isAuthoritative) this.#onPublisherStatus(stream, status)
+    else if (status.head <= stream.head + MAX_STEP || stream.log === undefined) this.#onPeerStatus(from, stream, status)
+    this.#advance(stream)
+    const isUseful = !status.isResponse || stream.log?.head !== before || stream.ticks === 0
+    if (stream.log === undefined) {
+      if (status.isResponse) return
+      const since = Math.max(0, Math.floor(status.clock - (this.#context.clock() - subscription.since)))
+      this.#request(from, stream, { since })
+    } else if (stream.isMissing && isUseful && status.first <= stream.log.head + 1 && stream.log.head < status.head)
+      this.#requestMissing(from, stream)
+    if (isAuthoritative && stream.log !== undefined && !status.isResponse) this.#ack(publisher, [stream], 'datagram')
+  }
+
+  /** Serves another subscriber's request for the messages of a third node. */
+  onRequest(from: PeerId, request: Request): void {
+    const { publisher: instance, topic } = request
+    const publisher = this.publishers.find(instance)
+    if (topic === undefined) {
+      for (const { name, log } of (publisher && this.#sources.get(publisher)?.streams) ?? []) {
+        if (log?.oldest !== undefined)
+          respond(
+            this.#context,
+            from,
+            { publisher: instance, name, log },
+            { ...request, range: undefined, since: undefined },
+          )
+      }
+      return
+    }
+    const stream = publisher && this.#subscriptions.get(topic)?.streams.get(publisher)
+    if (stream?.log !== undefined)
+      respond(this.#context, from, { publisher: instance, name: stream.name, log: stream.log }, request)
+  }
+
+  /** Sends acknowledgments and requests, and reports gaps that are due. Returns whether there is still work to do. */
+  tick(): boolean {
+    if (++this.#ticks % ACK_TICKS === 0) this.#ackAll()
+    for (const stream of this.#incomplete) this.#repair(stream)
+    for (const [publisher, ticks] of this.#departures) this.#followDeparture(publisher, ticks)
+    const isBusy = [this.publishers.tick(), this.announcer.tick()]
+    return isBusy.includes(true) || this.#unacked.size + this.#incomplete.size + this.#departures.size > 0
+  }
+
+  // PublisherListener implementation
+
+  onDeparted(publisher: RemotePublisher): void {
+    const source = this.#sources.get(publisher)
+    for (const stream of source?.streams ?? []) stream.ticks = 0
+    if (this.#unconfirmed(publisher).length === 0) return
+    this.#departures.set(publisher, 0)
+    this.#context.wake()
+  }
+
+  onReturned(publisher: RemotePublisher): void {
+    this.#departures.delete(publisher)
+    this.announcer.onReturned(publisher.peer as PeerId, publisher.instance)
+    for (const stream of this.#sources.get(publisher)?.streams ?? []) stream.ticks = 0
+  }
+
+  onEvicted(publisher: RemotePublisher): void {
+    if (this.#departures.delete(publisher)) this.#reportDeparture(publisher)
+    const streams = [...(this.#sources.get(publisher)?.streams ?? [])]
+    for (const stream of streams) {
+      if (this.#incomplete.has(stream)) this.#gap(stream.topic, 'lost', publisher.name)
+      this.#close(stream)
+    }
+    this.#sources.delete(publisher)
+  }
+
+  onUnknownDepartures(before: number): void {
+    for (const { topic, since } of this.#subscriptions.values())
+      if (since <= before) this.#gap(topic, 'unconfirmed', undefined)
+  }
+
+  #source(publisher: RemotePublisher): Source {
+    let source = this.#sources.get(publisher)
+    if (source === undefined) {
+      source = { streams: new Set(), confirmedVersion: 0, reportedAt: Number.NEGATIVE_INFINITY }
+      this.#sources.set(publisher, source)
+    }
+    return source
+  }
+
+  #stream(subscription: Subscription, publisher: RemotePublisher): Stream {
+    let stream = subscription.streams.get(publisher)
+    if (stream === undefined) {
+      stream = new Stream(subscription, publisher)
+      subscription.streams.set(publisher, stream)
+      this.#source(publisher).streams.add(stream)
+    }
+    return stream
+  }
+
+  #close(stream: Stream): void {
+    const { subscription, source, log } = stream
+    if (log !== undefined) this.#context.retention.clear(log)
+    this.#addPending(stream, -stream.pendingCost)
+    subscription.streams.delete(source)
+    for (const set of [subscription.blocked, this.#incomplete, this.#unacked, this.#sources.get(source)?.streams])
+      set?.delete(stream)
+  }
+
+  #onBestEffort(from: PeerId, name: string, data: Data): void {
+    const { counters, tracer, env } = this.#context
+    if (this.#buffered > MAX_BUFFERED.bestEffort) return this.#drop('ERR_OVERLOADED')
+    const { topic, publisher, hops } = data
+    const stream = { topic, publisher, name, id: streamId(publisher, topic, true) }
+    this.#buffered += costOf(data)
+    counters.delivered += data.count
+    tracer.onArrival(stream.id, data, from, hops)
+    env.emit({ type: 'batch', stream, batch: data, hops, isNew: true, isInOrder: true })
+  }
+
+  /** The batch that a stream is waiting for is accepted even if other batches have used up the room. */
+  #hasRoomFor(stream: Stream, { first }: Batch): boolean {
+    if (stream.unconsumedCost > MAX_BUFFERED.stream) return false
+    if (first - 1 === stream.log?.head && stream.unconsumedCost <= WINDOW) return true
+    return stream.pendingCost <= MAX_BUFFERED.stream && this.#buffered <= MAX_BUFFERED.total
+  }
+
+  #addPending(stream: Stream, cost: number): void {
+    stream.pendingCost += cost
+    this.#buffered += cost
+  }
+
+  #onPublisherStatus(stream: Stream, { head, first, start, isStartLost, isResponse }: Status): void {
+    // without requests that the publisher cannot answer, a wrong head would be requested for ever
+    stream.head = isResponse ? head : Math.max(stream.head, head)
+    if (stream.log === undefined && start !== undefined) this.#open(stream, start)
+    else if (stream.log === undefined && isStartLost) this.#skipTo(stream, first)
+    for (
+      this.#release(stream);
+      stream.log !== undefined && stream.isMissing && stream.log.head + 1 < first;
+      this.#release(stream)
+    )
+      this.#skipTo(stream, Math.min(first, stream.nextPresent))
+  }
+
+  /** Another subscriber's loss is not final, because the publisher may still have the messages. */
+  #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost }: Status): void {
+    if (stream.log === undefined && start !== undefined) this.#open(stream, start)
+    const next = (stream.log?.head ?? 0) + 1
+    if (head < next) return
+    stream.head = Math.max(stream.head, head)
+    stream.witness = from
+    stream.isExpired ||= stream.log === undefined ? isStartLost : first > next
+  }
+
+  /** Starts a stream after the last message that precedes the subscription. */
+  #open(stream: Stream, start: number, at: number = stream.subscription.since): void {
+    this.#restart(stream, start, start === 0 ? Number.NEGATIVE_INFINITY : at)
+    this.#release(stream)
+    for (const batch of stream.pending.values()) this.#emit(stream, batch, false)
+  }
+
+  /** Reports the messages before `next` as lost. */
+  #skipTo(stream: Stream, next: number): void {
+    const { topic, source, log } = stream
+    const now = this.#context.clock()
+    if (log === undefined) {
+      this.#gap(topic, 'lost', source.name)
+      return this.#open(stream, Math.min(next, stream.nextPresent) - 1, now)
+    }
+    this.#gap(topic, 'lost', source.name, log.head + 1, next - log.head - 1)
+    this.#context.retention.clear(log)
+    this.#restart(stream, next - 1, now)
+  }
+
+  #restart(stream: Stream, head: number, at: number): void {
+    stream.log = new BatchLog(stream.topic, { head, at })
+    stream.head = Math.max(stream.head, head)
+    stream.ticks = 0
+    stream.isExpired = false
+    if (stream.unconsumedCost === 0) stream.consumed = head
+    for (const batch of stream.pending.values()) {
+      if (batch.first > head) continue
+      stream.pending.delete(batch.first)
+      this.#addPending(stream, -costOf(batch))
+    }
+    this.#ackLater(stream)
+  }
+
+  /** Releases what has become deliverable on a stream and on the streams that depend on it. */
+  #advance(stream: Stream): void {
+    this.#release(stream)
+    this.#unblock(stream.subscription)
+  }
+
+  #unblock({ blocked }: Subscription): void {
+    for (let hasAdvanced = blocked.size > 0; hasAdvanced; ) {
+      hasAdvanced = false
+      for (const stream of [...blocked]) hasAdvanced = this.#release(stream) || hasAdvanced
+    }
+  }
+
+  /** Releases a stream's consecutive batches, and returns whether there were any. */
+  #release(stream: Stream): boolean {
+    const { retention, clock } = this.#context
+    const { log, pending, subscription } = stream
+    const before = log?.head
+    let batch = log && pending.get(log.head + 1)
+    for (; log !== undefined && batch !== undefined; batch = pending.get(log.head + 1)) {
+      if (subscription.isCausal && this.#mustWait(stream, batch)) break
+      const cost = costOf(batch)
+      subscription.blocked.delete(stream)
+      pending.delete(batch.first)
+      stream.pendingCost -= cost
+      stream.unconsumedCost += cost
+      stream.ticks = 0
+      stream.isExpired = false
+      stream.releasedAt = clock()
+      // a copy, because the application may modify the payloads, and they are a view of a larger buffer
+      retention.append(log, { ...batch, payloads: batch.payloads.slice() }, batch.at)
+      this.#emit(stream, batch, true)
+    }
+    if (batch !== undefined || stream.isMissing) {
+      this.#incomplete.add(stream)
+      this.#context.wake()
+    } else this.#incomplete.delete(stream)
+    return log?.head !== before
+  }
+
+  /** Returns whether a batch has dependencies that have not been released, and starts looking for them. */
+  #mustWait(stream: Stream, { after }: Batch): boolean {
+    const { instance, clock, options } = this.#context
+    const { subscription } = stream
+    let mustWait = false
+    for (const { publisher, sequence } of after) {
+      if (publisher === instance || publisher === stream.publisher) continue
+      const other = this.#stream(subscription, this.publishers.ensure(publisher, undefined))
+      if ((other.log?.head ?? 0) >= sequence) continue
+      mustWait = true
+      if (other.log === undefined || sequence <= other.head + MAX_STEP) other.head = Math.max(other.head, sequence)
+      other.witness = stream.source.peer ?? stream.witness ?? other.witness
+      this.#incomplete.add(other)
+    }
+    if (!mustWait) return false
+    if (!subscription.blocked.has(stream)) stream.blockedAt = clock()
+    subscription.blocked.add(stream)
+    return clock() - stream.blockedAt < 2 * options.retentionMs // by then, a real dependency is delivered or lost
+  }
+
+  #emit(stream: Stream, batch: PendingBatch, isInOrder: boolean): void {
+    const { counters, env } = this.#context
+    const { isNew, hops, count } = batch
+    if (!isNew && !isInOrder) return
+    batch.isNew = false
+    if (isNew) counters.delivered += count
+    if (isNew && hops === undefined) counters.repaired += count
+    // the application gets its own bytes, because the batch is retained later
+    const emitted = isInOrder ? batch : { ...batch, payloads: batch.payloads.slice() }
+    env.emit({ type: 'batch', stream, batch: emitted, hops, isNew, isInOrder })
+  }
+
+  #repair(stream: Stream): void {
+    const { router, peers, options, clock } = this.#context
+    const { source, witness } = stream
+    if (!stream.isMissing) return this.#advance(stream)
+    if (stream.unconsumedCost > WINDOW) return
+    const ticks = ++stream.ticks
+    if (source.peer === undefined && ticks > SEARCH.ticks) {
+      const isOverdue = clock() - source.endedAt >= options.retentionMs && (source.name !== undefined || ticks > 40)
+      if (source.isFinal || stream.isExpired || isOverdue) {
+        this.#skipTo(stream, stream.nextPresent)
+        return this.#advance(stream)
+      }
+    }
+    if (!isRetryDue(ticks)) return
+    const request = this.#missingRequest(stream)
+    if (source.peer !== undefined && ticks < 2 * REROUTE_TICKS)
+      router.send(source.peer, request, ticks > 1 ? 'connection' : 'datagram')
+    else if (source.peer !== undefined) router.retry(source.peer, request)
+    if (source.peer !== undefined && ticks < REROUTE_TICKS) return
+    const others = witness !== undefined && peers.includes(witness) ? [witness] : peers.sample(1)
+    for (const peer of others)
+      if (peer !== source.peer) router.send(peer, request, ticks > 1 ? 'connection' : 'datagram')
+  }
+
+  #missingRequest({ publisher, topic, log, nextPresent }: Stream): Request {
+    const range = log && { first: log.head + 1, last: nextPresent - 1 }
+    return { tag: TOPIC_TAGS.request, publisher, topic, range }
+  }
+
+  #requestMissing(from: PeerId, stream: Stream): void {
+    if (stream.unconsumedCost <= WINDOW) this.#request(from, stream, this.#missingRequest(stream))
+  }
+
+  #request(to: PeerId, { publisher, topic }: Stream, fields: Pick<Request, 'range' | 'since'>): void {
+    this.#context.router.send(to, { ...fields, tag: TOPIC_TAGS.request, publisher, topic }, 'datagram')
+  }
+
+  /**
+   * Asks other members for a departed publisher's last messages, and then reports that there may have been more. A
+   * publisher that has merely failed gets until its messages expire to return with them.
+   */
+  #followDeparture(publisher: RemotePublisher, ticks: number): void {
+    const { router, peers, clock, options } = this.#context
+    this.#departures.set(publisher, ticks + 1)
+    if (ticks < SEARCH.ticks && ticks % 2 === 0 && this.#unconfirmed(publisher).length > 0) {
+      const request: Request = { tag: TOPIC_TAGS.request, publisher: publisher.instance }
+      for (const peer of peers.sample(SEARCH.members)) router.send(peer, request, 'datagram')
+    }
+    if (ticks < SEARCH.ticks || (!publisher.isFinal && clock() - publisher.endedAt < options.retentionMs)) return
+    this.#departures.delete(publisher)
+    this.#reportDeparture(publisher)
+  }
+
+  #reportDeparture(publisher: RemotePublisher): void {
+    for (const { topic } of this.#unconfirmed(publisher)) this.#gap(topic, 'unconfirmed', publisher.name)
+    this.#source(publisher).reportedAt = this.#context.clock()
+  }
+
+  /** Returns the subscriptions that may lack messages of a departed publisher, and have had no gap for them. */
+  #unconfirmed(publisher: RemotePublisher): Subscription[] {
+    const { topics, endedAt } = publisher
+    const { confirmedVersion = 0, reportedAt = Number.NEGATIVE_INFINITY } = this.#sources.get(publisher) ?? {}
+    if (reportedAt >= endedAt) return []
+    return [...this.#subscriptions.values()].filter(
+      ({ topic, since, version }) =>
+        since <= endedAt && version > confirmedVersion && (topics?.includes(hashTopic(topic)) ?? true),
+    )
+  }
+
+  #gap(topic: string, reason: GapEvent['reason'], from: string | undefined, sequence?: number, missed?: number): void {
+    if (reason === 'lost') this.#context.counters.lost += missed ?? 1
+    this.#context.env.emit({ type: 'gap', topic, reason, from, sequence, missed })
+  }
+
+  #drop(code: DropEvent['code']): void {
+    this.#context.env.emit({ type: 'drop', code })
+  }
+
+  #ackLater(stream: Stream): void {
+    if (stream.log === undefined || stream.subscription.streams.get(stream.source) !== stream) return
+    this.#unacked.add(stream)
+    this.#context.wake()
+  }
+
+  #ackAll(): void {
+    const byPublisher = new Map<RemotePublisher, Stream[]>()
+    for (const stream of this.#unacked) {
+      if (byPublisher.get(stream.source)?.push(stream) === undefined) byPublisher.set(stream.source, [stream])
+    }
+    for (const [publisher, streams] of byPublisher) {
+      while (streams.length > 0) this.#ack(publisher, streams.splice(0, MAX_ACKS), 'datagram')
+    }
+  }
+
+  #ack({ instance, peer }: RemotePublisher, acked: readonly Stream[], channel: 'datagram' | 'connection'): void {
+    for (const stream of acked) {
+      this.#unacked.delete(stream)
+      stream.unackedCost = 0
+    }
+    const streams = acked.map(({ topic, consumed }) => ({ topic, sequence: consumed }))
+    if (peer !== undefined)
+      this.#context.router.send(peer, { tag: TOPIC_TAGS.ack, publisher: instance, streams }, channel)
+  }
+}

@@ -1,0 +1,107 @@
+import type { PeerId } from '../../../core/env.ts'
+import { isRetryDue, type TopicContext } from './context.ts'
+import { type Hello, type Subscriptions, TOPIC_TAGS } from './messages.ts'
+
+/** A publisher that is further behind than this many changes gets all subscriptions again. */
+const MAX_CHANGES = 4096
+/** After this many ticks without a response, the path to a publisher is assumed to be broken. */
+const REROUTE_TICKS = 4
+/** After this many ticks, a publisher no longer delays `isAnnounced`. */
+const STALL_TICKS = 8
+
+/** What a live publisher knows of this node's subscriptions. */
+interface Recipient {
+  readonly publisher: number
+  /** The version of its last hello. */
+  hello: number
+  known: number
+  /** The ticks since it last confirmed a change. */
+  ticks: number
+}
+
+/** Keeps every live publisher informed of this node's subscriptions, by versioned deltas. */
+export class SubscriptionAnnouncer {
+  readonly #context: TopicContext
+  readonly #topics: ReadonlyMap<string, unknown>
+  readonly #recipients = new Map<PeerId, Recipient>()
+  /** The topics of the latest changes. The last one led to the current version. */
+  #changes: string[] = []
+  #version = 1
+  #sentVersion = 1
+
+  /** @param topics - The current subscriptions. */
+  constructor(context: TopicContext, topics: ReadonlyMap<string, unknown>) {
+    this.#context = context
+    this.#topics = topics
+  }
+
+  /** Whether every publisher that responds has the current subscriptions. */
+  get isAnnounced(): boolean {
+    return [...this.#recipients.values()].every(({ known, ticks }) => known === this.#version || ticks > STALL_TICKS)
+  }
+
+  /** Records that a topic was added or removed, and returns the new version. */
+  onChange(topic: string): number {
+    if (this.#changes.push(topic) > MAX_CHANGES) this.#changes = this.#changes.slice(MAX_CHANGES / 2)
+    if (this.#recipients.size > 0) this.#context.wake(0)
+    return ++this.#version
+  }
+
+  onHello(from: PeerId, { publisher, version, known, isResponse }: Hello): void {
+    const previous = this.#recipients.get(from)
+    const recipient = { publisher, hello: version, known, ticks: 0 }
+    this.#recipients.set(from, recipient)
+    // newer changes are already on their way to a publisher that has just confirmed older ones
+    const isCatchingUp = previous !== undefined && known > previous.known && known < this.#version
+    if (!isResponse || (known !== this.#version && !isCatchingUp))
+      this.#context.router.send(from, this.#changesFor(recipient), 'datagram')
+    if (known === this.#version) this.#context.env.emit({ type: 'progress' })
+    else this.#context.wake()
+  }
+
+  /** Resumes the updates to a publisher that this node had considered failed. It may never have noticed that. */
+  onReturned(peer: PeerId, publisher: number): void {
+    if (this.#recipients.has(peer)) return
+    this.#recipients.set(peer, { publisher, hello: 0, known: 0, ticks: 0 })
+    this.#context.wake()
+  }
+
+  onMemberGone(peer: PeerId): void {
+    if (this.#recipients.delete(peer)) this.#context.env.emit({ type: 'progress' })
+  }
+
+  /** Sends the changes that have not been sent yet. */
+  flush(): void {
+    if (this.#sentVersion === this.#version) return
+    this.#sentVersion = this.#version
+    for (const [peer, recipient] of this.#recipients) {
+      if (recipient.ticks < REROUTE_TICKS) this.#context.router.send(peer, this.#changesFor(recipient), 'datagram')
+      this.#context.wake()
+    }
+  }
+
+  /** Repeats the changes that have not been confirmed. Returns whether there are any. */
+  tick(): boolean {
+    const { router, env } = this.#context
+    let isBusy = false
+    for (const [peer, recipient] of this.#recipients) {
+      if (recipient.known === this.#version) continue
+      isBusy = true
+      if (recipient.ticks === STALL_TICKS) env.emit({ type: 'progress' })
+      if (!isRetryDue(++recipient.ticks)) continue
+      if (recipient.ticks < REROUTE_TICKS) router.send(peer, this.#changesFor(recipient), 'datagram')
+      else router.retry(peer, this.#changesFor(recipient))
+    }
+    return isBusy
+  }
+
+  #changesFor({ publisher, hello, known }: Recipient): Subscriptions {
+    const behind = this.#version - known
+    const isSnapshot = known === 0 || behind < 0 || behind > this.#changes.length
+    const topics = [...(isSnapshot ? this.#topics.keys() : new Set(this.#changes.slice(this.#changes.length - behind)))]
+    const added = topics.filter((topic) => this.#topics.has(topic))
+    const removed = topics.filter((topic) => !this.#topics.has(topic))
+    const versions = { hello, base: known, version: this.#version }
+    return { tag: TOPIC_TAGS.subscriptions, publisher, ...versions, isSnapshot, added, removed }
+  }
+}

@@ -1,0 +1,112 @@
+import type { Env, PeerId } from '../../../core/env.ts'
+import type { LagEvent, LayerEvent } from '../../../core/event.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { MemberGoneEvent, MemberJoinedEvent } from '../../../core/ports.ts'
+import { TICK_MS, type TopicContext, type TopicCounters, type TopicNode } from './context.ts'
+import type { TopicEvent } from './events.ts'
+import { type DirectMessage, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
+import type { RetentionOptions } from './options.ts'
+import { Publisher } from './publisher.ts'
+import { Retention } from './retention.ts'
+import { Router } from './router.ts'
+import { Subscriber } from './subscriber.ts'
+
+const TIMER = { tick: 0, announce: 1, expire: 2 } as const
+/** Expired batches are freed this many times per retention period. They are never sent. */
+const EXPIRIES_PER_RETENTION = 8
+/** A node that was paused for less than this cannot have missed the gossip about a departure. */
+const MIN_PAUSE_MS = 1000
+
+/**
+ * Topics that are routed by interest. A subscriber gets each message that is published after it has subscribed once and
+ * in order, or a gap. The README in this folder describes the protocol.
+ */
+export class Topics implements Layer<TopicProtocolMessage> {
+  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
+  readonly publisher: Publisher
+  readonly subscriber: Subscriber
+  readonly #context: TopicContext
+  /** Whether each kind of timer is set. */
+  readonly #isSet = [false, false, false]
+
+  constructor(env: Env<TopicProtocolMessage, TopicEvent>, node: TopicNode, options: RetentionOptions) {
+    const counters = { sent: 0, delivered: 0, duplicates: 0, repaired: 0, lost: 0 }
+    this.#context = {
+      ...node,
+      env,
+      options,
+      counters,
+      router: new Router(env, node.peers, counters),
+      retention: new Retention(options),
+      wake: (delayMs = TICK_MS) => this.#setTimer(delayMs === 0 ? TIMER.announce : TIMER.tick, delayMs),
+    }
+    this.subscriber = new Subscriber(this.#context)
+    this.publisher = new Publisher(this.#context, (topic) => this.subscriber.dependenciesOf(topic))
+  }
+
+  get counters(): Readonly<TopicCounters> {
+    return this.#context.counters
+  }
+
+  /** The memory used by the messages that are retained for retransmission, in bytes. */
+  get retainedBytes(): number {
+    return this.#context.retention.bytes
+  }
+
+  start(): void {}
+
+  onMessage(from: PeerId, message: TopicProtocolMessage): void {
+    if (message.tag !== TOPIC_TAGS.relay) return this.#receive(from, message)
+    const source = this.#context.router.onRelay(from, message)
+    if (source !== undefined) this.#receive(source, message.message)
+  }
+
+  onTimer(kind: number): void {
+    const { retention, options, clock } = this.#context
+    this.#isSet[kind] = false
+    if (kind === TIMER.announce) this.subscriber.announcer.flush()
+    else if (kind === TIMER.expire) retention.expire(clock())
+    else if ([this.publisher.tick(), this.subscriber.tick()].includes(true)) this.#setTimer(TIMER.tick, TICK_MS)
+    if (retention.bytes > 0) this.#setTimer(TIMER.expire, options.retentionMs / EXPIRIES_PER_RETENTION)
+  }
+
+  onEvent(layerEvent: LayerEvent): void {
+    const event = layerEvent as MemberJoinedEvent | MemberGoneEvent | LagEvent
+    const { publishers, announcer } = this.subscriber
+    if (event.type === 'member-joined') {
+      publishers.onMemberJoined(event.member)
+      this.publisher.onMemberJoined(event.member.peer)
+    } else if (event.type === 'member-gone') {
+      this.#context.router.forget(event.member.peer)
+      announcer.onMemberGone(event.member.peer)
+      publishers.onMemberGone(event.member)
+      this.publisher.onMemberGone(event.member.peer)
+    } else if (event.type === 'lag' && event.ms >= MIN_PAUSE_MS) publishers.onPause()
+  }
+
+  #receive(from: PeerId, message: DirectMessage): void {
+    const { publisher, subscriber } = this
+    if (message.tag === TOPIC_TAGS.departures) return subscriber.publishers.onDepartures(from, message)
+    const isForPublisher = message.publisher === this.#context.instance
+    switch (message.tag) {
+      case TOPIC_TAGS.data:
+        return subscriber.onData(from, message)
+      case TOPIC_TAGS.hello:
+        return subscriber.onHello(from, message)
+      case TOPIC_TAGS.status:
+        return subscriber.onStatus(from, message)
+      case TOPIC_TAGS.request:
+        return (isForPublisher ? publisher : subscriber).onRequest(from, message)
+      case TOPIC_TAGS.subscriptions:
+        return isForPublisher ? publisher.onSubscriptions(from, message) : undefined
+      default:
+        return isForPublisher ? publisher.onAck(from, message) : undefined
+    }
+  }
+
+  #setTimer(kind: number, delayMs: number): void {
+    if (this.#isSet[kind] === true) return
+    this.#isSet[kind] = true
+    this.#context.env.setTimer(delayMs, kind, 0)
+  }
+}
