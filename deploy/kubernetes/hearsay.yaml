@@ -91,11 +91,15 @@ spec:
           volumeMounts:
             - { name: config, mountPath: /etc/hearsay, readOnly: true }
             - { name: key, mountPath: /etc/hearsay-key, readOnly: true }
+            # The agent saves its API token under /tmp, where "kubectl exec POD -- hearsay members" finds it.
+            - { name: tmp, mountPath: /tmp }
       volumes:
         - name: config
           configMap: { name: hearsay }
         - name: key
           secret: { secretName: hearsay-key }
+        - name: tmp
+          emptyDir: { medium: Memory, sizeLimit: 64Mi }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,8 +1,10 @@
 import type { EventLine } from '../../packages/agent/src/http/responses.ts'
+import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
 import { jsonLines } from '../../packages/agent/src/cli/json-lines.ts'
 import type { Member } from '../../packages/hearsay/src/node/api.ts'
 import type { NodeStats } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { TestProcess } from './child-process.ts'
+import { fetchApi } from './fetch-api.ts'
 import { HEARSAY } from './project.ts'
 import { waitUntil } from './wait-until.ts'
 
@@ -20,6 +22,7 @@ export interface HearsayAgentOptions {
 export class HearsayAgent {
   readonly options: HearsayAgentOptions
   #process: TestProcess | undefined
+  #token = ''
 
   constructor(options: HearsayAgentOptions) {
     this.options = options
@@ -46,8 +49,11 @@ export class HearsayAgent {
     const fixed = [HEARSAY, 'agent', '--name', name, '--bind', `127.0.0.1:${port}`, '--http', `127.0.0.1:${httpPort}`]
     this.#process = new TestProcess(process.execPath, [...fixed, ...args, ...joining], {}, onLine)
     const isUp = (): Promise<boolean> =>
-      this.get('health/live').then(
-        () => true,
+      new AgentClient(`127.0.0.1:${httpPort}`).token().then(
+        (token = '') => {
+          this.#token = token
+          return true
+        },
         () => false,
       )
     await waitUntil(`hearsay agent ${name} responds`, isUp, {
@@ -90,14 +96,14 @@ export class HearsayAgent {
   /** Streams all future events until the returned function is called or the agent exits. */
   async follow(onEvent: (event: EventLine) => void): Promise<() => void> {
     const abort = new AbortController()
-    const response = await fetch(this.#url('events'), { signal: abort.signal })
+    const response = await this.#fetch('events', { signal: abort.signal })
     if (response.body === null) throw new Error(`events: ${response.status} without a body`)
     void forwardLines(jsonLines(response.body), onEvent)
     return () => abort.abort()
   }
 
   async get(path: string): Promise<unknown> {
-    const response = await fetch(this.#url(path))
+    const response = await this.#fetch(path)
     if (!response.ok) throw new Error(`${path}: ${response.status}`)
     return response.json()
   }
@@ -107,13 +113,13 @@ export class HearsayAgent {
     await this.#process?.kill()
   }
 
-  #url(path: string): string {
-    return `http://127.0.0.1:${this.options.httpPort}/v1/hearsay/${path}`
+  #fetch(path: string, init?: Parameters<typeof fetchApi>[2]): Promise<Response> {
+    return fetchApi({ httpAddress: `127.0.0.1:${this.options.httpPort}`, token: this.#token }, path, init)
   }
 
   async #send(method: string, path: string, body: unknown): Promise<void> {
     const headers = { 'content-type': 'application/json' }
-    const response = await fetch(this.#url(path), { method, headers, body: JSON.stringify(body) })
+    const response = await this.#fetch(path, { method, headers, body: JSON.stringify(body) })
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
   }
 }

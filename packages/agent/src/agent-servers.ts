@@ -1,4 +1,6 @@
+import { AgentAccess } from './access/agent-access.ts'
 import { DEFAULT_HTTP_ADDRESS } from './default-address.ts'
+import { requireToken } from './http/authentication.ts'
 import { rejectBrowserRequests } from './http/browser-guard.ts'
 import { HttpServer } from './http/http-server.ts'
 import { addMonitorRoutes } from './http/monitor-routes.ts'
@@ -10,6 +12,7 @@ import { RpcServer } from './rpc/rpc-server.ts'
 
 /** The agent's servers: the HTTP control API, the health and metrics endpoint, and the Serf RPC server. */
 export class AgentServers {
+  readonly access: AgentAccess
   readonly #options: AgentOptions
   readonly #api: HttpServer | undefined
   readonly #monitor: HttpServer | undefined
@@ -17,16 +20,17 @@ export class AgentServers {
 
   constructor(options: AgentOptions, target: RouteTarget & RpcTarget) {
     this.#options = options
+    this.access = new AgentAccess(options)
     const addAll = (http: Parameters<typeof addNodeRoutes>[0]): void => {
       rejectBrowserRequests(http)
+      requireToken(http, this.access)
       addMonitorRoutes(http, target)
       addNodeRoutes(http, target)
     }
     this.#api = options.http === false ? undefined : new HttpServer('http', addAll)
     this.#monitor =
       options.monitor === undefined ? undefined : new HttpServer('monitor', (http) => addMonitorRoutes(http, target))
-    this.#rpc =
-      options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, options.rpcAuthKey)
+    this.#rpc = options.rpc === undefined || options.rpc === false ? undefined : new RpcServer(target, this.access)
   }
 
   /** The `host:port` of the HTTP API, or undefined if it is disabled. */
@@ -44,15 +48,24 @@ export class AgentServers {
     return this.#rpc?.info
   }
 
-  /** @throws HearsayError ERR_BAD_ADDRESS, ERR_INSECURE_BIND or ERR_PORT_IN_USE */
+  /** @throws HearsayError ERR_BAD_ADDRESS, ERR_PORT_IN_USE or ERR_FILE */
   async listen(): Promise<void> {
-    const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, insecure = false } = this.#options
-    if (http !== false) await this.#api?.listen(http, insecure)
-    if (monitor !== undefined) await this.#monitor?.listen(monitor, true)
-    if (rpc !== false) await this.#rpc?.listen(rpc, insecure)
+    const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, logger } = this.#options
+    if (http !== false) {
+      await this.access.writeFile()
+      await this.#api?.listen(http)
+      if (this.access.isHttpOpen) logger?.warn({ address: this.address }, `the HTTP API ${UNGUARDED}`)
+    }
+    if (monitor !== undefined) await this.#monitor?.listen(monitor)
+    if (rpc !== false) {
+      await this.#rpc?.listen(rpc)
+      if (this.access.isRpcOpen) logger?.warn({ address: this.rpc?.address }, `Serf RPC ${UNGUARDED}`)
+    }
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#api?.close(), this.#monitor?.close(), this.#rpc?.close()])
+    await Promise.all([this.#api?.close(), this.#monitor?.close(), this.#rpc?.close(), this.access.removeFile()])
   }
 }
+
+const UNGUARDED = 'has no authentication: anyone who can reach it controls this agent and can read the cluster key'

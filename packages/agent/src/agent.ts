@@ -8,6 +8,7 @@ import {
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
+import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores, createDataDir } from './agent-stores.ts'
 import { redactedSettings } from './diagnosis/process-report.ts'
@@ -92,6 +93,17 @@ export class Agent implements AsyncDisposable {
   /** The `host:port` of the HTTP API, or undefined if it is disabled. */
   get httpAddress(): string | undefined {
     return this.#servers.address
+  }
+
+  /**
+   * The token that the agent generated at startup, for `Authorization: Bearer`. It is valid until the agent stops.
+   *
+   * @example
+   * const headers = { authorization: `Bearer ${agent.token}` }
+   * const response = await fetch(`http://${agent.httpAddress}/v1/hearsay/members`, { headers })
+   */
+  get token(): string {
+    return this.#servers.access.token
   }
 
   /** The `host:port` of the separate health and metrics endpoint, or undefined if the `monitor` option is not set. */
@@ -229,7 +241,8 @@ export class Agent implements AsyncDisposable {
   #createHandlers(): EventHandlers {
     const { handlers = [], logger } = this.#options
     const agent = (): HandlerAgent => {
-      return { name: this.node.name, tags: this.node.tags, httpAddress: this.httpAddress }
+      const tokenDir = this.#servers.access.file?.directory
+      return { name: this.node.name, tags: this.node.tags, httpAddress: this.httpAddress, tokenDir }
     }
     const warn = (warning: NodeWarning): void => this.#warnings.add(warning)
     return new EventHandlers(this.node, handlers.map(checkHandler), { agent, logger, warn })
@@ -284,9 +297,9 @@ const RESPONSE_GRACE_MS = 50
 /**
  * Starts an agent, and resolves once it has bound its ports.
  *
- * @throws {HearsayError} The errors of `createNode()` and `node.store()`; `ERR_BAD_OPTION` for an invalid handler;
- *   `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP or RPC address; `ERR_ABORTED` if `signal`
- *   aborts during startup.
+ * @throws {HearsayError} The errors of `createNode()` and `node.store()`; `ERR_BAD_OPTION` for an invalid handler
+ *   or token; `ERR_BAD_ADDRESS`, `ERR_INSECURE_BIND` or `ERR_PORT_IN_USE` for the HTTP or RPC address; `ERR_FILE` if
+ *   the generated token cannot be saved; `ERR_ABORTED` if `signal` aborts during startup.
  * @example
  * const agent = await createAgent({ name: 'web-1', bind: '127.0.0.1:7946', http: '127.0.0.1:8500' })
  * console.log(agent.node.members())
@@ -295,6 +308,7 @@ const RESPONSE_GRACE_MS = 50
 export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [], logger } = options
   handlers.forEach(checkHandler)
+  checkAccess(options)
   if (dataDir !== undefined) await createDataDir(dataDir)
   const snapshot = dataDir === undefined ? {} : { snapshot: join(dataDir, SNAPSHOT_FILE) }
   const log = new RecentLog(logger)

@@ -6,15 +6,15 @@ import { DEFAULT_PORTS, type ListenSetting } from './default-address.ts'
  * Parses and validates a listen address.
  * @throws {HearsayError} `ERR_BAD_ADDRESS`; `ERR_INSECURE_BIND` for a non-loopback address unless that is allowed.
  */
-export function checkListenAddress(setting: ListenSetting, address: string, isInsecureAllowed: boolean): HostPort {
+export function checkListenAddress(setting: ListenSetting, address: string, isRemoteAllowed: boolean): HostPort {
   const { host, port } = parseAddress(address, DEFAULT_PORTS[setting])
   const ip = parseIp(host === 'localhost' ? '127.0.0.1' : host)
   if (ip === undefined) throw new HearsayError('ERR_BAD_ADDRESS', `${setting} "${host}" is not a numeric IP address`)
-  if (isLoopback(ip) || isInsecureAllowed) return { host, port }
-  const advice = 'bind it to a loopback address, or set "insecure"'
+  if (isLoopback(ip) || isRemoteAllowed) return { host, port }
+  const options = setting === 'rpc' ? '"rpcAuthFile" or "insecureRpc"' : '"tokenFile" or "insecureHttp"'
   throw new HearsayError(
     'ERR_INSECURE_BIND',
-    `${setting.toUpperCase()} on ${host} would let anyone who can reach it control this agent: ${advice}`,
+    `${setting.toUpperCase()} on ${host} is reachable from other hosts and is not encrypted: bind it to a loopback address, or set ${options}`,
   )
 }
 

@@ -12,7 +12,23 @@ export interface ReloadResult {
 }
 
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
-export interface AgentOptions extends Omit<NodeOptions, 'portCount'> {
+export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'> {
+  /** Allows a non-loopback `bind` address without encryption, like the node option `insecure`. Default: `false`. */
+  readonly insecureGossip?: boolean
+  /** Serves the HTTP API without authentication, on any address. Ignored if `token` is set. Default: `false`. */
+  readonly insecureHttp?: boolean
+  /** Serves Serf RPC without authentication, on any address. Ignored if `rpcAuthKey` is set. Default: `false`. */
+  readonly insecureRpc?: boolean
+  /**
+   * A token that clients may present besides the generated one (`agent.token`): 22 to 1024 random ASCII characters. It
+   * allows a non-loopback `http` address, although HTTP is not encrypted. Default: none.
+   */
+  readonly token?: string
+  /**
+   * The directory in which the generated token is saved for the CLI. It is created if its parent exists. Default:
+   * `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
+   */
+  readonly tokenDir?: string
   /**
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
@@ -27,8 +43,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'portCount'> {
    */
   readonly rpc?: string | false
   /**
-   * The key that RPC clients must present, like Serf's `rpc_auth`. It is sent in plain text. Default: no
-   * authentication.
+   * The key that RPC clients must present, like Serf's `rpc_auth`. It allows a non-loopback `rpc` address, although
+   * RPC is not encrypted. Default: clients present a token or, on Linux, run as the same OS user as the agent.
    */
   readonly rpcAuthKey?: string
   /** Additional metric naming schemes to export alongside hearsay's own. */
@@ -49,6 +65,11 @@ export interface AgentOptions extends Omit<NodeOptions, 'portCount'> {
 /** Returns the options without the agent-specific ones. */
 export function toNodeOptions(options: AgentOptions): NodeOptions {
   const {
+    insecureGossip,
+    insecureHttp: _insecureHttp,
+    insecureRpc: _insecureRpc,
+    token: _token,
+    tokenDir: _tokenDir,
     http: _http,
     monitor: _monitor,
     rpc: _rpc,
@@ -60,5 +81,6 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     reload: _reload,
     ...nodeOptions
   } = options
-  return { ...nodeOptions, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
+  const insecure = insecureGossip === undefined ? {} : { insecure: insecureGossip }
+  return { ...nodeOptions, ...insecure, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

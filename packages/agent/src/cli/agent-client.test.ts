@@ -18,7 +18,7 @@ async function startClient(listener: RequestListener, timeoutMs?: number): Promi
   const listening = createServer(listener)
   server = listening
   await new Promise<void>((resolve) => listening.listen(0, '127.0.0.1', resolve))
-  return new AgentClient(`127.0.0.1:${(listening.address() as AddressInfo).port}`, timeoutMs)
+  return new AgentClient(`127.0.0.1:${(listening.address() as AddressInfo).port}`, timeoutMs, { verify: false })
 }
 
 function respondingWith(status: number, body: string): Promise<AgentClient> {

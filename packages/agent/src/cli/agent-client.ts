@@ -1,4 +1,4 @@
-import { type IncomingMessage, request } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import type { Delivery, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
 import { escapeForTerminal } from 'hearsay/internal/base'
 import type {
@@ -39,6 +39,14 @@ import type {
   WhyResponse,
   WriteResponse,
 } from '../index.ts'
+import {
+  accessFromEnvironment,
+  AgentConnection,
+  type ClientAccess,
+  notAnAgent,
+  parseObject,
+  type RequestOptions,
+} from './agent-connection.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { jsonLines } from './json-lines.ts'
 
@@ -67,12 +75,6 @@ export interface TagChanges {
   readonly delete: readonly string[]
 }
 
-interface RequestOptions {
-  readonly method?: string
-  readonly body?: unknown
-  readonly signal?: AbortSignal | undefined
-}
-
 type Query = Readonly<Record<string, string | undefined>>
 
 /**
@@ -84,14 +86,24 @@ type Query = Readonly<Record<string, string | undefined>>
 export class AgentClient {
   readonly address: string
   readonly #timeoutMs: number
+  readonly #access: ClientAccess
 
   /**
    * @param address - The agent's `host:port`.
    * @param timeoutMs - The timeout for non-streaming requests that are made without a signal.
    */
-  constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS) {
+  constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS, access: ClientAccess = accessFromEnvironment()) {
     this.address = address
     this.#timeoutMs = timeoutMs
+    this.#access = access
+  }
+
+  /** Returns this user's token for the agent. See {@link AgentConnection.authenticate}. */
+  token(): Promise<string | undefined> {
+    const connection = new AgentConnection(this.address, this.#access)
+    return this.#withTimeout((signal) =>
+      connection.authenticate(signal).catch((error: unknown) => this.#failToConnect(error, signal)),
+    ).finally(() => connection.close())
   }
 
   members(signal?: AbortSignal): Promise<MembersResponse> {
@@ -270,11 +282,15 @@ export class AgentClient {
   }
 
   /** Requests one JSON object. A caller that passes a signal is responsible for the timeout. */
-  async #request<T>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
+  #request<T>(method: string, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {
     if (signal !== undefined) return this.#exchange<T>(method, path, body, signal)
+    return this.#withTimeout((timeout) => this.#exchange<T>(method, path, body, timeout))
+  }
+
+  async #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const timeout = AbortSignal.timeout(this.#timeoutMs)
     try {
-      return await this.#exchange<T>(method, path, body, timeout)
+      return await work(timeout)
     } catch (error) {
       if (!timeout.aborted || error instanceof CliError) throw error
       const seconds = this.#timeoutMs / 1000
@@ -288,18 +304,15 @@ export class AgentClient {
       throw signal.aborted ? signal.reason : this.#connectionLost(error)
     })
     const value = parseObject(text)
-    if (typeof value?.['schema'] !== 'number') throw this.#notAnAgent()
+    if (typeof value?.['schema'] !== 'number') throw notAnAgent(this.address)
     return value as T
   }
 
   /** Sends a request, and resolves with the response once a successful status has arrived. */
   async #send(method: string, path: string, body: unknown, signal?: AbortSignal): Promise<IncomingMessage> {
-    const url = `http://${this.address}/v1/hearsay/${path}`
-    const response = await sendRequest(url, { method, body, signal }).catch((error: unknown) => {
-      if (signal?.aborted === true) throw signal.reason
-      const advice = 'start one with "hearsay agent", or set its address with --http or HEARSAY_HTTP_ADDR'
-      throw new CliError(EXIT.unreachable, `cannot reach an agent on ${this.address}: ${advice}`, { cause: error })
-    })
+    const response = await new AgentConnection(this.address, this.#access)
+      .send(path, { method, body, signal })
+      .catch((error: unknown) => this.#failToConnect(error, signal))
     const { statusCode = 0 } = response
     if (statusCode < 200 || statusCode > 299) throw await this.#toError(response)
     return response
@@ -308,12 +321,15 @@ export class AgentClient {
   async #toError(response: IncomingMessage): Promise<CliError> {
     const body = parseObject(await readText(response).catch(() => '')) as Partial<ErrorResponse> | undefined
     const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
-    if (typeof code !== 'string' || typeof message !== 'string') return this.#notAnAgent()
+    if (typeof code !== 'string' || typeof message !== 'string') return notAnAgent(this.address)
     return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
   }
 
-  #notAnAgent(): CliError {
-    return new CliError(EXIT.unreachable, `the server on ${this.address} is not a hearsay agent`)
+  #failToConnect(cause: unknown, signal: AbortSignal | undefined): never {
+    if (signal?.aborted === true) throw signal.reason
+    if (cause instanceof CliError) throw cause
+    const advice = 'start one with "hearsay agent", or set its address with --http or HEARSAY_HTTP_ADDR'
+    throw new CliError(EXIT.unreachable, `cannot reach an agent on ${this.address}: ${advice}`, { cause })
   }
 
   #connectionLost(cause: unknown): CliError {
@@ -329,15 +345,6 @@ function withQuery(path: string, query: Query): string {
   return defined.length === 0 ? path : `${path}?${new URLSearchParams(defined).toString()}`
 }
 
-function sendRequest(url: string, { method, body, signal }: RequestOptions): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const json = body === undefined ? undefined : JSON.stringify(body)
-    const headers = json === undefined ? {} : { 'content-type': 'application/json' }
-    // One connection per request: an idle pooled one could be closed by the agent just as it is reused.
-    request(url, { method, headers, signal, agent: false }, resolve).on('error', reject).end(json)
-  })
-}
-
 async function readText(response: IncomingMessage): Promise<string> {
   let text = ''
   for await (const chunk of response.setEncoding('utf8')) text += chunk as string
@@ -346,16 +353,6 @@ async function readText(response: IncomingMessage): Promise<string> {
 
 function base64(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64')
-}
-
-/** Parses a JSON object. Returns undefined for any other input. */
-function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : undefined
-  } catch {
-    return undefined
-  }
 }
 
 const EXIT_CODES: Readonly<Record<string, number>> = {
@@ -371,6 +368,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   ERR_NO_COORDINATE: EXIT.notFound,
   ERR_READ_ONLY_PARTITION: EXIT.refused,
   ERR_UNAVAILABLE: EXIT.partial,
+  ERR_UNAUTHORIZED: EXIT.refused,
   ERR_FOREIGN_HOST: EXIT.refused,
   ERR_FOREIGN_ORIGIN: EXIT.refused,
 }

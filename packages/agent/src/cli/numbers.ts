@@ -1,15 +1,10 @@
 import { InvalidArgumentError } from 'commander'
+import { type DurationUnit, parseDuration } from '../duration.ts'
 
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
 const UNIT_NAMES = { ms: 'milliseconds', s: 'seconds' } as const
 
-type DurationUnit = keyof typeof UNIT_MS
-
-/** The unit of a duration flag: it applies to a bare number, and to the parsed value. */
-export type FlagUnit = keyof typeof UNIT_NAMES
-
 /** Returns the help text of a duration flag: its description, followed by the accepted formats. */
-export function durationHelp(description: string, unit: FlagUnit = 's'): string {
+export function durationHelp(description: string, unit: DurationUnit = 's'): string {
   return `${description} (500ms, 2s, 5m, 1h; a bare number is in ${UNIT_NAMES[unit]})`
 }
 
@@ -19,15 +14,12 @@ export function durationHelp(description: string, unit: FlagUnit = 's'): string 
  * @param unit - The unit of a bare number, and of the parser's result.
  */
 export function durationIn(
-  unit: FlagUnit,
+  unit: DurationUnit,
   { allowZero = false }: { readonly allowZero?: boolean } = {},
 ): (text: string) => number {
   return (text) => {
-    const suffix = /(?:ms|s|m|h)$/.exec(text)?.[0] as DurationUnit | undefined
-    const digits = text.slice(0, text.length - (suffix?.length ?? 0))
-    const amount = digits.trim() === '' ? Number.NaN : Number(digits)
-    const value = suffix === undefined ? amount : (amount * UNIT_MS[suffix]) / UNIT_MS[unit]
-    if (Number.isFinite(value) && (value > 0 || (allowZero && value === 0))) return value
+    const value = parseDuration(text, unit)
+    if (value !== undefined && (value > 0 || (allowZero && value === 0))) return value
     throw new InvalidArgumentError(`It must be a duration${allowZero ? '' : ' above 0'}, such as 500ms, 2s, 5m or 1h.`)
   }
 }

@@ -25,6 +25,16 @@ async function unwrappedHelp(command: string): Promise<string> {
 }
 
 describe('hearsay', () => {
+  it.each([
+    [['--bind', 'nonsense:port'], 'nonsense'],
+    [['--profile', 'lab'], 'did you mean "lan"'],
+    [['--swim', 'probeTimeoutMs=-1'], 'probeTimeoutMs'],
+    [['--http', '0.0.0.0:8500'], 'insecureHttp'],
+  ])('rejects "config print %s" as the agent would', async (flags, message) => {
+    const result = await runCli(['config', 'print', ...flags])
+    expect(result).toEqual({ code: 2, stdout: '', stderr: expect.stringContaining(message) })
+  })
+
   it('prints its version, with or without a command', async () => {
     for (const args of [['--version'], ['members', '--version']])
       expect(await runCli(args)).toEqual({ code: 0, stdout: `${VERSION}\n`, stderr: '' })

@@ -15,6 +15,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     agent: async () => (await import('./commands/agent.ts')).agentCommand(),
     config: async () => (await import('./commands/config.ts')).configCommand(),
     validate: async () => (await import('./commands/validate.ts')).validateCommand(),
+    token: async () => (await import('./commands/token.ts')).tokenCommand(),
     'log-level': async () => (await import('./commands/log-level.ts')).logLevelCommand(),
   },
   'Manage the cluster:': {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { ACCRUAL_DEFAULTS, type NodeOptions, type ProfileName, PROFILES, SERF_DEFAULTS } from 'hearsay'
+import { ACCRUAL_DEFAULTS, type ProfileName, PROFILES, SERF_DEFAULTS } from 'hearsay'
 import { DIALECTS, TRANSPORTS } from 'hearsay/internal'
 import { PARTITION_DEFAULTS } from 'hearsay/protocols'
 import { LOG_FORMATS, type LogOptions } from '../log/agent-log.ts'
@@ -23,7 +23,7 @@ import type { SettingsMap } from './values.ts'
  */
 export function agentOptions(settings: SettingsMap): AgentOptions {
   const keys = readKeys(settings)
-  const node: Record<string, unknown> = {
+  const options: Record<string, unknown> = {
     name: settingValue(settings, 'name'),
     bind: settingValue(settings, 'bind'),
     advertise: settingValue(settings, 'advertise'),
@@ -42,30 +42,23 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     broadcasts: settingValue(settings, 'broadcasts'),
     partition: coerceSettings(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
     compress: settingValue(settings, 'compress'),
-    insecure: settingValue(settings, 'insecure'),
+    insecureGossip: settingValue(settings, 'insecureGossip'),
+    insecureHttp: settingValue(settings, 'insecureHttp'),
+    insecureRpc: settingValue(settings, 'insecureRpc'),
     snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
     rejoin: settingValue(settings, 'rejoin'),
+    http: parseOff(settingValue<string>(settings, 'http')),
+    token: readSecret(settings, 'tokenFile'),
+    tokenDir: settingValue(settings, 'tokenDir'),
+    rpc: parseOff(settingValue<string>(settings, 'rpc')),
+    rpcAuthKey: readSecret(settings, 'rpcAuthFile'),
+    monitor: settingValue(settings, 'monitor'),
+    metricsCompat: listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS),
+    dataDir: settingValue(settings, 'dataDir'),
+    stores: readStores(settings.get('stores')),
+    handlers: readHandlers(settings.get('handlers')),
   }
-  const configured = Object.fromEntries(Object.entries(node).filter(([, value]) => value !== undefined)) as NodeOptions
-  const http = parseOff(settingValue<string>(settings, 'http'))
-  const rpc = parseOff(settingValue<string>(settings, 'rpc'))
-  const rpcAuthKey = readAuthKey(settings)
-  const dataDir = settingValue<string>(settings, 'dataDir')
-  const stores = readStores(settings.get('stores'))
-  const monitor = settingValue<string>(settings, 'monitor')
-  const metricsCompat = listOf<CompatibleMetrics>(settings, 'metricsCompat', COMPATIBLE_METRICS)
-  const handlers = readHandlers(settings.get('handlers'))
-  return {
-    ...configured,
-    ...(http === undefined ? {} : { http }),
-    ...(rpc === undefined ? {} : { rpc }),
-    ...(rpcAuthKey === undefined ? {} : { rpcAuthKey }),
-    ...(monitor === undefined ? {} : { monitor }),
-    ...(metricsCompat === undefined ? {} : { metricsCompat }),
-    ...(dataDir === undefined ? {} : { dataDir }),
-    ...(stores === undefined ? {} : { stores }),
-    ...(handlers === undefined ? {} : { handlers }),
-  }
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }
 
 /** Reads the accrual settings. A key such as `adaptive.max` enables the adaptive threshold with that override. */
@@ -112,9 +105,9 @@ function readKeys(settings: SettingsMap): readonly string[] {
   return parseKeyFile(file.value as string, file.origin)
 }
 
-/** Reads the RPC key from a file. A key on the command line would be visible in the process list. */
-function readAuthKey(settings: SettingsMap): string | undefined {
-  const file = settings.get('rpcAuthFile')
+/** Reads the file that a setting names. A secret on the command line would be visible in the process list. */
+function readSecret(settings: SettingsMap, setting: string): string | undefined {
+  const file = settings.get(setting)
   if (file === undefined) return undefined
   const key = readText(file.value as string, file.origin)
   if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)

@@ -1,8 +1,7 @@
 import { HearsayError } from 'hearsay'
 import { checkOptions, validateStoreOptions } from 'hearsay/internal'
 import { OptionError } from 'hearsay/internal/base'
-import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
-import { checkListenAddress } from '../listen-address.ts'
+import { checkAccess } from '../access/agent-access.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
 import { agentOptions, logOptions } from './agent-options.ts'
@@ -36,10 +35,8 @@ export function checkConfig(settings: SettingsMap, origin: string): CheckedConfi
 }
 
 function checkAgent(options: AgentOptions): void {
-  const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, insecure = false, stores = {}, partition } = options
+  const { stores = {}, partition } = options
   checkOptions(toNodeOptions(options))
-  if (http !== false) checkListenAddress('http', http, insecure)
-  if (monitor !== undefined) checkListenAddress('monitor', monitor, true)
-  if (rpc !== false) checkListenAddress('rpc', rpc, insecure)
+  checkAccess(options)
   for (const [name, store] of Object.entries(stores)) validateStoreOptions(name, store, partition)
 }

@@ -52,7 +52,7 @@ describe('reloading a configuration', () => {
     for (const [invalid, pattern] of [
       ['profil: lan', /hearsay\.yaml:3: unknown key "profil"/],
       ['swim: { probeTimeoutMs: 5000 }', /^the configuration: swim\.probeTimeoutMs is 5000/],
-      ['http: 0.0.0.0', /would let anyone who can reach it control/],
+      ['http: 0.0.0.0', /is reachable from other hosts/],
       ['stores: { carts: { policy: read-only-minority } }', /set the node option "partition"/],
       [`label: ${'x'.repeat(300)}`, /label/],
     ] as const)

@@ -42,10 +42,21 @@ profile: wan
 swim:
   probeTimeoutMs: 2500
   eagerGossip: false
-insecure: true
+insecureGossip: true
 `
 
 describe('a configuration', () => {
+  it('accepts durations in the syntax of the command line', async () => {
+    const file = writeConfig('stores: { s: { periodMs: 1.1s } }\nhandlers: [{ run: notify, timeoutMs: 2m }]')
+    const flags = { swim: ['probeTimeoutMs=250ms', 'probeIntervalMs=900'], partition: ['expected=3', 'forgetMs=2h'] }
+    expect(await load({ file, flags })).toMatchObject({
+      stores: { s: { periodMs: 1100 } },
+      handlers: [{ timeoutMs: 120_000 }],
+      swim: { probeTimeoutMs: 250, probeIntervalMs: 900 },
+      partition: { forgetMs: 7_200_000 },
+    })
+  })
+
   it('comes from a file', async () => {
     expect(await load({ file: writeConfig(FILE) })).toEqual({
       name: 'from-file',
@@ -54,7 +65,7 @@ describe('a configuration', () => {
       tags: { role: 'web', version: '1.10' },
       profile: 'wan',
       swim: { probeTimeoutMs: 2500, eagerGossip: false },
-      insecure: true,
+      insecureGossip: true,
     })
   })
 
@@ -166,7 +177,7 @@ describe('a configuration', () => {
       ['false', false],
     ] as const) {
       expect(await load({ flags: { compress: [text] } })).toEqual({ compress: value })
-      expect(await load({ environment: { HEARSAY_INSECURE: text } })).toEqual({ insecure: value })
+      expect(await load({ environment: { HEARSAY_INSECURE_GOSSIP: text } })).toEqual({ insecureGossip: value })
       expect(await load({ flags: { swim: [`eagerGossip=${text}`] } })).toEqual({ swim: { eagerGossip: value } })
     }
   })
@@ -210,8 +221,8 @@ describe('a configuration', () => {
     expect(await loadError({ file: writeConfig('name: a\njoin: {a: b}') })).toBe(
       'hearsay.yaml:2: join must be a string or a list of strings',
     )
-    expect(await loadError({ file: writeConfig('insecure: perhaps') })).toBe(
-      'hearsay.yaml:1: insecure must be true or false',
+    expect(await loadError({ file: writeConfig('insecureGossip: perhaps') })).toBe(
+      'hearsay.yaml:1: insecureGossip must be true or false',
     )
     expect(await loadError({ file: writeConfig('- a') })).toMatch(/^hearsay\.yaml:1: must be a map/)
     expect(await loadError({ file: writeConfig('a: [') })).toMatch(/^hearsay\.yaml:1: /)
@@ -227,11 +238,11 @@ describe('a configuration', () => {
       '--swim: eagerGossip: "perhaps" must be true or false',
     )
     expect(await loadError({ flags: { tags: ['role'] } })).toBe('--tag: "role" is not KEY=VALUE')
-    expect(await loadError({ environment: { HEARSAY_INSECURE: 'maybe' } })).toMatch(
-      /^HEARSAY_INSECURE: "maybe" must be true or false/,
+    expect(await loadError({ environment: { HEARSAY_INSECURE_GOSSIP: 'maybe' } })).toMatch(
+      /^HEARSAY_INSECURE_GOSSIP: "maybe" must be true or false/,
     )
     expect(await loadError({ flags: { swim: ['probeTimeoutMs=soon'] } })).toBe(
-      '--swim: probeTimeoutMs is "soon", but must be a number',
+      '--swim: probeTimeoutMs is "soon", but must be a number of milliseconds or a duration, such as 2s',
     )
   })
 

@@ -80,7 +80,14 @@ function unknownVariableWarnings(environment: ConfigSources['environment']): str
 }
 
 /** Variables that are read by the CLI client and by the project's tests. */
-const OTHER_VARIABLES = ['HEARSAY_HTTP_ADDR', 'HEARSAY_SEED', 'HEARSAY_PLANT_BUG', 'HEARSAY_REPLAY', 'HEARSAY_TRACE']
+const OTHER_VARIABLES = [
+  'HEARSAY_HTTP_ADDR',
+  'HEARSAY_HTTP_VERIFY',
+  'HEARSAY_SEED',
+  'HEARSAY_PLANT_BUG',
+  'HEARSAY_REPLAY',
+  'HEARSAY_TRACE',
+]
 
 /** Returns the value of a setting that must be one of `known`, or undefined if it is not set. @throws {ConfigError} */
 export function oneOf<T extends string>(settings: SettingsMap, key: string, known: readonly T[]): T | undefined {

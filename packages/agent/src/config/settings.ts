@@ -50,6 +50,18 @@ export const SETTINGS: readonly Setting[] = [
     help: `address of the HTTP API, or "off" (default ${DEFAULT_HTTP_ADDRESS})`,
   },
   {
+    key: 'tokenFile',
+    kind: 'text',
+    placeholder: 'FILE',
+    help: 'file containing a token for clients of other users or hosts (default: only a generated token)',
+  },
+  {
+    key: 'tokenDir',
+    kind: 'text',
+    placeholder: 'DIR',
+    help: 'directory in which the generated token is saved for the CLI (default ~/.hearsay)',
+  },
+  {
     key: 'rpc',
     kind: 'text',
     placeholder: 'HOST:PORT',
@@ -59,7 +71,7 @@ export const SETTINGS: readonly Setting[] = [
     key: 'rpcAuthFile',
     kind: 'text',
     placeholder: 'FILE',
-    help: 'file containing the key that RPC clients must present (default: no authentication)',
+    help: 'file containing the key that RPC clients must present (default: a token, or the same OS user on Linux)',
   },
   {
     key: 'monitor',
@@ -158,11 +170,13 @@ export const SETTINGS: readonly Setting[] = [
   },
   { key: 'compress', kind: 'switch', placeholder: '', help: 'compress outgoing messages (default yes)' },
   {
-    key: 'insecure',
+    key: 'insecureGossip',
     kind: 'switch',
     placeholder: '',
-    help: 'allow non-loopback addresses for unencrypted gossip, HTTP and RPC',
+    help: 'allow unencrypted gossip on a non-loopback address',
   },
+  { key: 'insecureHttp', kind: 'switch', placeholder: '', help: 'serve the HTTP API without authentication' },
+  { key: 'insecureRpc', kind: 'switch', placeholder: '', help: 'serve Serf RPC without authentication' },
   { key: 'logLevel', kind: 'text', placeholder: 'LEVEL', help: 'debug, info, warn or error (default info)' },
   { key: 'logFormat', kind: 'text', placeholder: 'FORMAT', help: 'text or json (default text)' },
 ]

@@ -1,9 +1,15 @@
-/** Matches the names of secrets and of options that are not settings, at any depth. */
-const REDACTED = /^(?:key|logger|signal)$|auth|token|secret|password/i
+import { redactCommand, redactSeed, SECRET_NAME } from '../config/redact.ts'
 
-/** Returns an agent's options as JSON-compatible data without secrets. Tags and addresses are kept. */
+/** Options that are objects of the application rather than settings. */
+const NOT_SETTINGS: readonly string[] = ['logger', 'signal', 'plugins']
+
+/** Returns an agent's options as JSON-compatible data, without secrets and without the arguments of commands. */
 export function redactedSettings(options: { readonly key?: unknown }): Readonly<Record<string, unknown>> {
-  const text = JSON.stringify(options, (name, value: unknown) => (REDACTED.test(name) ? undefined : value))
+  const text = JSON.stringify(options, (name, value: unknown) => {
+    if (SECRET_NAME.test(name) || NOT_SETTINGS.includes(name)) return undefined
+    if (name === 'run' && Array.isArray(value)) return redactCommand(value as string[])
+    return typeof value === 'string' ? redactSeed(value) : value
+  })
   return { ...(JSON.parse(text) as Readonly<Record<string, unknown>>), encrypted: options.key !== undefined }
 }
 

@@ -1,3 +1,4 @@
+import { inheritedEnvironment } from 'hearsay/internal'
 import type { HandlerEvent } from './handler-event.ts'
 
 /** The information about the agent that a handler receives. */
@@ -6,24 +7,26 @@ export interface HandlerAgent {
   readonly tags: Readonly<Record<string, string>>
   /** The address of the HTTP API, if it is enabled. */
   readonly httpAddress: string | undefined
+  /** The directory with the agent's generated token, if it has written one. */
+  readonly tokenDir: string | undefined
 }
 
 /**
- * Returns a handler's environment: the agent's own, without `HEARSAY_*` settings (which may include a key), plus
+ * Returns a handler's environment: the agent's own, without its settings and credentials, plus
  * variables that describe the event under both `SERF_` and `HEARSAY_` prefixes.
  */
 export function handlerEnvironment(trigger: HandlerEvent, agent: HandlerAgent): NodeJS.ProcessEnv {
-  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('HEARSAY_'))
   const variables = Object.entries({ ...tagVariables(agent), ...eventVariables(trigger), ...selfVariables(agent) })
   const prefixed = variables.flatMap(([name, value]) =>
     [`SERF_${name}`, `HEARSAY_${name}`].map((key) => [key, escapeNul(value)]),
   )
-  const { httpAddress } = agent
+  const { httpAddress, tokenDir } = agent
   return Object.fromEntries([
-    ...inherited,
+    ...Object.entries(inheritedEnvironment()),
     ...prefixed,
     ...(trigger.event === 'query' ? [['HEARSAY_QUERY_FROM', escapeNul(trigger.query.from)]] : []),
     ...(httpAddress === undefined ? [] : [['HEARSAY_HTTP_ADDR', httpAddress]]), // so that hearsay commands use this agent
+    ...(tokenDir === undefined ? [] : [['HEARSAY_TOKEN_DIR', tokenDir]]),
   ]) as NodeJS.ProcessEnv
 }
 

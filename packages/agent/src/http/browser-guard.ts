@@ -5,7 +5,7 @@ import { RequestError } from './request-error.ts'
 /**
  * Rejects requests from web pages.
  *
- * The agent has no authentication on loopback, and a browser on the same machine could send it requests from any page.
+ * A browser on the same machine can send requests from any page, and some routes need no token.
  * To prevent DNS rebinding, the `Host` header must be an IP address or localhost. To prevent cross-site requests, a
  * foreign `Origin` or a cross-site `Sec-Fetch-Site` (sent for images, for example) is rejected.
  */

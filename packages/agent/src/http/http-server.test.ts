@@ -1,5 +1,6 @@
 import { request as httpRequest } from 'node:http'
 import { afterEach, describe, expect, it } from 'vitest'
+import { fetchApi } from '../../../../test/support/fetch-api.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { jsonLines } from '../cli/json-lines.ts'
 import { type Agent, type AgentOptions, createAgent } from '../agent.ts'
@@ -30,7 +31,7 @@ interface JsonResponse {
 
 async function call(agent: Agent, method: string, path: string, body?: unknown): Promise<JsonResponse> {
   const headers = { 'content-type': 'application/json' }
-  const response = await fetch(`http://${agent.httpAddress}/v1/hearsay/${path}`, {
+  const response = await fetchApi(agent, path, {
     method,
     ...(body === undefined ? {} : { headers, body: JSON.stringify(body) }),
   })
@@ -38,7 +39,7 @@ async function call(agent: Agent, method: string, path: string, body?: unknown):
 }
 
 async function subscribe(agent: Agent, query: string): Promise<AsyncGenerator> {
-  const response = await fetch(`http://${agent.httpAddress}/v1/hearsay/subscribe?${query}`)
+  const response = await fetchApi(agent, `subscribe?${query}`)
   return jsonLines(response.body ?? [])
 }
 
@@ -46,10 +47,13 @@ async function subscribe(agent: Agent, query: string): Promise<AsyncGenerator> {
 function statusWithHeaders(agent: Agent, headers: Record<string, string>): Promise<number> {
   const [host, port] = (agent.httpAddress ?? '').split(':')
   return new Promise((resolve, reject) => {
-    httpRequest({ host, port, path: '/v1/hearsay/members', headers }, (response) => {
-      response.resume()
-      resolve(response.statusCode ?? 0)
-    })
+    httpRequest(
+      { host, port, path: '/v1/hearsay/members', headers: { ...headers, authorization: `Bearer ${agent.token}` } },
+      (response) => {
+        response.resume()
+        resolve(response.statusCode ?? 0)
+      },
+    )
       .on('error', reject)
       .end()
   })
@@ -126,7 +130,7 @@ describe('the HTTP API', () => {
   it('streams events as newline-delimited JSON, with payloads as base64 and text', async () => {
     const agent = await start()
     const abort = new AbortController()
-    const response = await fetch(`http://${agent.httpAddress}/v1/hearsay/events?types=event`, { signal: abort.signal })
+    const response = await fetchApi(agent, 'events?types=event', { signal: abort.signal })
     agent.node.sendEvent('text', 'grüß')
     agent.node.sendEvent('bytes', Uint8Array.of(255, 0))
     let text = ''
@@ -147,7 +151,7 @@ describe('the HTTP API', () => {
 
   it('streams queries, and accepts responses to them', async () => {
     const agent = await start()
-    const events = await fetch(`http://${agent.httpAddress}/v1/hearsay/events?types=query`)
+    const events = await fetchApi(agent, 'events?types=query')
     const query = agent.node.query('version', 'v?')
     const { value } = await jsonLines(events.body ?? []).next()
     const { id } = (value as Extract<EventLine, { type: 'query' }>).query
@@ -268,9 +272,10 @@ describe('the HTTP API', () => {
 
   it('rejects truncated, oversized and non-JSON bodies', async () => {
     const agent = await start()
-    const url = `http://${agent.httpAddress}/v1/hearsay/event`
     const post = (body: string, type = 'application/json'): Promise<number> =>
-      fetch(url, { method: 'POST', body, headers: { 'content-type': type } }).then((response) => response.status)
+      fetchApi(agent, 'event', { method: 'POST', body, headers: { 'content-type': type } }).then(
+        (response) => response.status,
+      )
     expect(await post('{"name"')).toBe(400)
     expect(await post(JSON.stringify({ name: 'x'.repeat(200_000) }))).toBe(413)
     expect(await post('name=x', 'text/plain')).toBe(415)

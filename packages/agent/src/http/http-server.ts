@@ -45,9 +45,9 @@ export class HttpServer {
     return this.#address
   }
 
-  /** @throws HearsayError ERR_BAD_ADDRESS, ERR_INSECURE_BIND or ERR_PORT_IN_USE */
-  async listen(address: string, isInsecureAllowed: boolean): Promise<void> {
-    const { host, port } = checkListenAddress(this.#setting, address, isInsecureAllowed)
+  /** @throws HearsayError ERR_BAD_ADDRESS or ERR_PORT_IN_USE */
+  async listen(address: string): Promise<void> {
+    const { host, port } = checkListenAddress(this.#setting, address, true)
     try {
       await this.#http.listen({ host, port, exclusive: true })
     } catch (error) {

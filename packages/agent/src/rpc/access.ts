@@ -1,4 +1,5 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { AgentAccess } from '../access/agent-access.ts'
 
 /** The only version of Serf's RPC protocol. */
 const VERSION = 1
@@ -6,15 +7,19 @@ const VERSION = 1
 /** The one error after which Serf clients expect no response body. */
 export const AUTHENTICATION_REQUIRED = 'Authentication required'
 
-/** A client's progress through the handshake and, if the agent has a key, authentication. */
+/** A client's progress through the handshake and authentication. */
 export class RpcAccess {
-  readonly #key: string | undefined
+  readonly #agent: AgentAccess
   #hasHandshake = false
-  #isAuthenticated: boolean
+  #isAuthenticated = false
 
-  constructor(key: string | undefined) {
-    this.#key = key
-    this.#isAuthenticated = key === undefined
+  constructor(agent: AgentAccess) {
+    this.#agent = agent
+  }
+
+  /** Authenticates the client by its connection, if the agent trusts that. */
+  async identify(socket: Socket): Promise<void> {
+    if (await this.#agent.trustsRpcClient(socket)) this.#isAuthenticated = true
   }
 
   /** Whether the client may run commands. */
@@ -36,13 +41,8 @@ export class RpcAccess {
 
   /** @returns Whether the key is correct. */
   authenticate(key: string): boolean {
-    const isValid = timingSafeEqual(digest(key), digest(this.#key ?? ''))
+    const isValid = this.#agent.acceptsRpcKey(key)
     if (isValid) this.#isAuthenticated = true
     return isValid
   }
-}
-
-/** Hashes a key, because `timingSafeEqual` needs inputs of equal length. */
-function digest(key: string): Buffer {
-  return createHash('sha256').update(key).digest()
 }

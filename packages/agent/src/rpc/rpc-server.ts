@@ -1,5 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { formatHostPort } from 'hearsay/internal/base'
+import type { AgentAccess } from '../access/agent-access.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import type { RpcInfo } from '../http/responses.ts'
 import type { RpcTarget } from './command.ts'
@@ -16,13 +17,12 @@ export class RpcServer {
   #rejected = 0
   #lost = 0
 
-  /** @param key - The key that clients must present, or undefined to disable authentication. */
-  constructor(agent: RpcTarget, key: string | undefined) {
+  constructor(agent: RpcTarget, access: AgentAccess) {
     const onLost = (records: number): void => void (this.#lost += records)
     this.#server = createServer((socket) => {
       this.#sockets.add(socket)
       socket.once('close', () => this.#sockets.delete(socket))
-      void new RpcSession(socket, { agent, key, onLost }).serve()
+      void new RpcSession(socket, { agent, access, onLost }).serve()
     })
     this.#server.maxConnections = MAX_CLIENTS
     this.#server.on('drop', () => this.#rejected++)
@@ -33,9 +33,9 @@ export class RpcServer {
     return { address: this.#address, clients: this.#sockets.size, rejected: this.#rejected, lost: this.#lost }
   }
 
-  /** @throws HearsayError ERR_BAD_ADDRESS, ERR_INSECURE_BIND or ERR_PORT_IN_USE */
-  async listen(address: string, isInsecureAllowed: boolean): Promise<void> {
-    const { host, port } = checkListenAddress('rpc', address, isInsecureAllowed)
+  /** @throws HearsayError ERR_BAD_ADDRESS or ERR_PORT_IN_USE */
+  async listen(address: string): Promise<void> {
+    const { host, port } = checkListenAddress('rpc', address, true)
     await new Promise<void>((resolve, reject) => {
       this.#server.once('error', (error) => reject(listenError('rpc', address, error)))
       this.#server.listen({ host, port, exclusive: true }, resolve)

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { errorMessage, formatHostPort } from 'hearsay/internal/base'
 import { WireError } from 'hearsay/protocols'
+import type { AgentAccess } from '../access/agent-access.ts'
 import { RpcAccess, AUTHENTICATION_REQUIRED } from './access.ts'
 import { encodeResponse } from './encode-response.ts'
 import { ClientStreams } from './client-streams.ts'
@@ -16,8 +17,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
 /** Options for an {@link RpcSession}. */
 export interface SessionOptions {
   readonly agent: RpcTarget
-  /** The key that clients must present, or undefined to disable authentication. */
-  readonly key: string | undefined
+  readonly access: AgentAccess
   /** Called with the number of records dropped because the client was too slow. */
   readonly onLost: (records: number) => void
 }
@@ -35,10 +35,10 @@ export class RpcSession implements RpcClient {
   readonly #requests = new RequestReader(COMMANDS)
   #drained: Promise<void> | undefined
 
-  constructor(socket: Socket, { agent, key, onLost }: SessionOptions) {
+  constructor(socket: Socket, { agent, access, onLost }: SessionOptions) {
     this.#socket = socket
     this.agent = agent
-    this.access = new RpcAccess(key)
+    this.access = new RpcAccess(access)
     this.streams = new ClientStreams({ send: (bytes) => this.#send(bytes), onLost })
     socket.setNoDelay(true)
     socket.on('error', () => {}) // serve() handles the disconnect
@@ -49,6 +49,7 @@ export class RpcSession implements RpcClient {
     const socket = this.#socket
     const handshakeTimer = setTimeout(() => this.access.isAuthorized || socket.destroy(), HANDSHAKE_TIMEOUT_MS)
     try {
+      await this.access.identify(socket)
       const chunks = socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>
       for await (const chunk of chunks) if (!(await this.#onChunk(chunk))) break
     } catch (error) {

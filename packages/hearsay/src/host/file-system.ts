@@ -1,10 +1,13 @@
+/** The mode of every file that a node creates: only its owner can read and write it. */
+export const PRIVATE_FILE_MODE = 0o600
+
 /**
  * A host's disk: the subset of `node:fs` that plugins need. Errors have the `code` that `node:fs` would give them, such
  * as `ENOENT`.
  */
 export interface FileSystem {
-  /** @param mode - The permissions of a new file. Default: 0o666, less the umask. */
-  open(path: string, flags: 'r' | 'r+' | 'w' | 'w+' | 'wx' | 'a', mode?: number): Promise<FileHandle>
+  /** Opens a file. A new file can be read and written only by its owner. */
+  open(path: string, flags: 'r' | 'r+' | 'w' | 'w+' | 'wx' | 'a'): Promise<FileHandle>
   /** Returns `undefined` if the path does not exist. */
   stat(path: string): Promise<FileStatus | undefined>
   rename(from: string, to: string): Promise<void>

@@ -1,7 +1,7 @@
 import { readFileSync, type Stats, statSync } from 'node:fs'
 import { type FileHandle as NativeHandle, open, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import type { FileHandle, FileStatus, FileSystem } from '../host/file-system.ts'
+import { type FileHandle, type FileStatus, type FileSystem, PRIVATE_FILE_MODE } from '../host/file-system.ts'
 import { errorCode } from './bind-error.ts'
 import { plainView } from './plain-view.ts'
 
@@ -10,7 +10,7 @@ const BLOCK_BYTES = 512
 
 /** The machine's file system. */
 export const NODE_FILES: FileSystem = {
-  open: async (path, flags, mode) => toFileHandle(await open(path, flags, mode)),
+  open: async (path, flags) => toFileHandle(await open(path, flags, PRIVATE_FILE_MODE)),
   stat: (path) =>
     stat(path).then(toFileStatus, (error: unknown) => {
       if (errorCode(error) === 'ENOENT') return undefined

@@ -160,7 +160,7 @@ function assertSecureBind(bind: HostPort, isEncrypted: boolean, insecure: boolea
   if (isEncrypted || insecure || isLoopback(ip)) return
   throw new HearsayError(
     'ERR_INSECURE_BIND',
-    `binding to ${bind.host} without encryption lets anyone who can reach it join and forge members: set key, or set insecure: true`,
+    `binding to ${bind.host} without encryption lets anyone who can reach it join and forge members: set key, or set insecure: true (in an agent, insecureGossip)`,
   )
 }
 

@@ -31,6 +31,6 @@ describe('agent flags', () => {
   })
 
   it('treat a switch without a value as "yes"', () => {
-    expect(parse('--insecure', '--compress', 'no')).toEqual({ insecure: ['yes'], compress: ['no'] })
+    expect(parse('--insecure-http', '--compress', 'no')).toEqual({ insecureHttp: ['yes'], compress: ['no'] })
   })
 })

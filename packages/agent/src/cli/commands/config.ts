@@ -15,7 +15,7 @@ export function configCommand(): Command {
 /** Accepts the same settings as `hearsay agent`. */
 function printCommand(): Command {
   const command = new Command('print')
-    .description('print the settings that "hearsay agent" would use, with keys hidden')
+    .description('validate and print the settings that "hearsay agent" would use, with secrets hidden')
     .option('--config <FILE>', 'YAML or JSON configuration file, or a directory of such files [HEARSAY_CONFIG]')
     .option('--origins', 'show the file, variable or flag that each setting comes from')
     .option('--json', 'print JSON')

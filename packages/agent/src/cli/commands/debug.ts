@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { lstat, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { Command } from 'commander'
+import { redactTags } from '../../config/redact.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { bundleParts } from '../debug/parts.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -33,21 +34,24 @@ async function run({ output: file, ...options }: DebugOptions): Promise<void> {
   try {
     const parts = await bundleParts(client)
     const missing: string[] = []
-    await mkdir(join(tempDir, ARCHIVE_DIRECTORY))
+    await mkdir(join(tempDir, ARCHIVE_DIRECTORY), { mode: 0o700 })
     for (const [i, part] of parts.entries()) {
       bar.update(`${i + 1} of ${parts.length}: ${part.file}`)
       const content = await part.read().catch((error: Error) => {
         missing.push(part.file)
         return { error: error.message }
       })
-      await writeFile(join(tempDir, ARCHIVE_DIRECTORY, part.file), `${JSON.stringify(content, undefined, 2)}\n`)
+      const text = `${JSON.stringify(content, hideSecretTags, 2)}\n`
+      await writeFile(join(tempDir, ARCHIVE_DIRECTORY, part.file), text, { mode: 0o600 })
     }
     bar[Symbol.dispose]()
     await pack(tempDir, resolve(file))
     const files = parts.map((part) => part.file)
     if (output.mode === 'json') output.json({ file, files, missing })
     else output.line(file)
-    process.stderr.write(`wrote ${files.length} files; they contain member names, addresses and tags, but no keys\n`)
+    process.stderr.write(
+      `wrote ${files.length} files; they contain member names, addresses and tags, but no keys or tokens\n`,
+    )
     if (missing.length > 0) throw new CliError(EXIT.partial, `could not collect: ${missing.join(', ')}`)
   } finally {
     bar[Symbol.dispose]()
@@ -55,10 +59,18 @@ async function run({ output: file, ...options }: DebugOptions): Promise<void> {
   }
 }
 
-/** Creates the archive with the system `tar`, which Linux, macOS and Windows all include. */
+function hideSecretTags(name: string, value: unknown): unknown {
+  return name === 'tags' && typeof value === 'object' && value !== null ? redactTags(value) : value
+}
+
+/** Creates an archive that only this user can read, with the system `tar`, which Linux, macOS and Windows include. */
 async function pack(folder: string, file: string): Promise<void> {
   try {
-    await promisify(execFile)('tar', ['-czf', file, '-C', folder, ARCHIVE_DIRECTORY])
+    const archive = join(folder, 'archive.tgz')
+    await promisify(execFile)('tar', ['-czf', archive, '-C', folder, ARCHIVE_DIRECTORY])
+    const existing = await lstat(file).catch(() => undefined)
+    if (existing?.isFile() === true) await rm(file) // writing to it would keep its mode and owner
+    await writeFile(file, await readFile(archive), { mode: 0o600 })
   } catch (error) {
     const { code, stderr = '', message } = error as Error & { readonly code?: unknown; readonly stderr?: string }
     const reason = code === 'ENOENT' ? 'the program "tar" is not installed' : stderr.trim() || message

@@ -1,13 +1,18 @@
-import { ConfigError, loadConfig } from '../../index.ts'
+import {
+  type AgentOptions,
+  checkConfig,
+  type CheckedConfig,
+  ConfigError,
+  loadConfig,
+  type LoadedConfig,
+} from '../../index.ts'
+import { HIDDEN, redactCommand, redactSeed, redactTags } from '../../config/redact.ts'
 import type { SettingValue } from '../../config/values.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
 
-/** The placeholder for secrets. */
-const HIDDEN = '(hidden)'
-
-/** Prints the configured settings, optionally with their origins. @throws {CliError} */
+/** Validates and prints the configured settings without secrets, optionally with their origins. @throws {CliError} */
 export async function printConfig({
   config,
   origins = false,
@@ -15,17 +20,11 @@ export async function printConfig({
   ...flags
 }: { config?: string; origins?: boolean; json?: boolean } & CollectedFlags): Promise<void> {
   const output = new Output(outputMode(json))
-  const { settings, warnings } = await loadConfig({
-    flags: flagsBySetting(flags),
-    environment: process.env,
-    file: config,
-  }).catch((error: unknown) => {
-    throw error instanceof ConfigError ? new CliError(EXIT.usage, error.message, { cause: error }) : error
-  })
+  const { settings, warnings, options } = await loadValid(flags, config)
   for (const warning of warnings) process.stderr.write(`hearsay: ${warning}\n`)
   const shown = [...settings].map(([key, { value, origin }]) => ({
     key,
-    value: key === 'key' ? HIDDEN : value,
+    value: redact(key, value, options),
     where: origin,
   }))
   shown.sort((a, b) => (a.key < b.key ? -1 : 1))
@@ -37,7 +36,24 @@ export async function printConfig({
   )
 }
 
-function describe(value: SettingValue): string {
+async function loadValid(flags: CollectedFlags, file: string | undefined): Promise<LoadedConfig & CheckedConfig> {
+  try {
+    const loaded = await loadConfig({ flags: flagsBySetting(flags), environment: process.env, file })
+    return { ...loaded, ...checkConfig(loaded.settings, 'the configuration') }
+  } catch (error) {
+    throw error instanceof ConfigError ? new CliError(EXIT.usage, error.message, { cause: error }) : error
+  }
+}
+
+function redact(key: string, value: SettingValue, { handlers = [], tags = {} }: AgentOptions): unknown {
+  if (key === 'key') return HIDDEN
+  if (key === 'tags') return redactTags(tags)
+  if (key === 'join') return (value as readonly string[]).map(redactSeed)
+  if (key === 'handlers') return handlers.map((handler) => ({ ...handler, run: redactCommand(handler.run) }))
+  return value
+}
+
+function describe(value: unknown): string {
   if (typeof value === 'string') return value
-  return Array.isArray(value) ? value.join(', ') : JSON.stringify(value)
+  return Array.isArray(value) ? value.map(describe).join(', ') : JSON.stringify(value)
 }

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { fetchApi } from '../../../../../test/support/fetch-api.ts'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -58,7 +59,7 @@ describe('hearsay rtt', () => {
   })
 
   it('gets the coordinates from the agent', async () => {
-    const response = await fetch(`http://${agents[0]?.httpAddress}/v1/hearsay/coordinates`)
+    const response = await fetchApi(agents[0] as Agent, 'coordinates')
     const { coordinates } = (await response.json()) as CoordinatesResponse
     expect(coordinates.map(({ name, vec }) => [name, vec.length])).toEqual([
       ['a', 8],

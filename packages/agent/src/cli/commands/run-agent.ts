@@ -47,11 +47,18 @@ async function configure(
     const options = agentOptions(settings)
     const logger = openLog(logOptions(settings))
     for (const warning of warnings) logger.warn({}, warning)
+    if (collected['key'] !== undefined) hideKeyFlag(logger)
     return { options: { ...options, logger, reload: (node) => config.reload(node, logger) }, logger }
   } catch (error) {
     if (error instanceof ConfigError) throw new CliError(EXIT.usage, error.message, { cause: error })
     throw error
   }
+}
+
+/** Setting the title overwrites the command line that other users see in the process list. */
+function hideKeyFlag(logger: AdjustableLogger): void {
+  process.title = 'hearsay agent'
+  logger.warn({}, '--key was visible in the process list during startup: use --key-file or HEARSAY_KEY')
 }
 
 async function startAgent(options: AgentOptions): Promise<Agent> {

@@ -52,7 +52,8 @@ async function run(options: UpOptions): Promise<void> {
   const stopListening = onTerminationSignals(stop)
   const timeout = options.seconds === undefined ? undefined : setTimeout(stop, timerMs(options.seconds))
   const isLive = options.json !== true && process.stdout.isTTY && process.stdin.isTTY
-  const cluster = new LocalCluster({ nodes: options.nodes, args: agentArguments(options) })
+  const key = options.encrypt === true ? randomBytes(32).toString('base64') : undefined
+  const cluster = new LocalCluster({ nodes: options.nodes, args: ['--profile', options.profile], key })
   try {
     await (isLive ? runLive(cluster, quit) : runUnattended(cluster, options, quit))
   } finally {
@@ -60,11 +61,6 @@ async function run(options: UpOptions): Promise<void> {
     await cluster[Symbol.asyncDispose]()
     stopListening()
   }
-}
-
-function agentArguments({ profile, encrypt }: UpOptions): string[] {
-  const key = encrypt === true ? ['--key', randomBytes(32).toString('base64')] : []
-  return ['--profile', profile, ...key]
 }
 
 /** Shows the interactive view and handles key presses. */

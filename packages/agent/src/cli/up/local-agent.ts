@@ -22,6 +22,7 @@ export class LocalAgent {
   members: readonly Member[] = []
   stats: NodeStats | undefined
   readonly #args: readonly string[]
+  readonly #key: string | undefined
   readonly #listener: LocalAgentListener
   readonly #rates = new PacketRates()
   #state: ProcessState = 'down'
@@ -29,9 +30,10 @@ export class LocalAgent {
   #process: AgentProcess | undefined
 
   /** @param args - Arguments for `hearsay agent`, without the addresses. */
-  constructor(name: string, args: readonly string[], listener: LocalAgentListener) {
+  constructor(name: string, args: readonly string[], listener: LocalAgentListener, key?: string) {
     this.name = name
     this.#args = args
+    this.#key = key
     this.#listener = listener
   }
 
@@ -78,7 +80,7 @@ export class LocalAgent {
       ...this.#args,
       ...joins,
     ]
-    const process = spawnAgent(args)
+    const process = spawnAgent(args, this.#key)
     this.#process = process
     void process.exited.then(() => this.#onExit(process))
     this.#addresses = await process.started

@@ -11,6 +11,8 @@ export interface LocalClusterOptions {
   readonly nodes: number
   /** Arguments passed to every `hearsay agent`. */
   readonly args: readonly string[]
+  /** The cluster key in base64. Default: no encryption. */
+  readonly key?: string | undefined
 }
 
 const POLL_INTERVAL_MS = 200
@@ -32,7 +34,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
   #isConverged = false
   #divergedAt = performance.now()
 
-  constructor({ nodes, args }: LocalClusterOptions) {
+  constructor({ nodes, args, key }: LocalClusterOptions) {
     super()
     const listener = {
       onEvent: (agent: LocalAgent, event: EventLine) => this.#onEvent(agent, event),
@@ -40,7 +42,7 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
     }
     this.agents = Array.from({ length: nodes }, (_, i) => {
       const tags = ['--tag', `zone=${ZONES[i % ZONES.length]}`]
-      return new LocalAgent(`n${i + 1}`, [...args, ...tags], listener)
+      return new LocalAgent(`n${i + 1}`, [...args, ...tags], listener, key)
     })
   }
 

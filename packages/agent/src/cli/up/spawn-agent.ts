@@ -21,12 +21,14 @@ export interface AgentProcess {
 /**
  * Spawns an agent that cannot outlive this process. The agent exits when the IPC channel closes. On Linux, the kernel
  * also kills it with its parent, which covers a paused agent.
+ *
+ * @param key - The cluster key. It is passed in the environment, because every user can read a command line.
  */
-export function spawnAgent(args: readonly string[]): AgentProcess {
+export function spawnAgent(args: readonly string[], key?: string): AgentProcess {
   const command = [...parentDeathWrapper(), process.execPath, MAIN, 'agent', ...args]
   const child = spawn(command[0] as string, command.slice(1), {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-    env: cleanEnvironment(),
+    env: { ...cleanEnvironment(), HEARSAY_KEY: key },
   })
   let stderr = ''
   child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-2000)))
@@ -51,7 +53,7 @@ function parentDeathWrapper(): readonly string[] {
 let wrapper: readonly string[] | undefined
 const WRAPPER = ['setpriv', '--pdeathsig', 'KILL', '--']
 
-/** Removes the HEARSAY_* variables, which are meant for the user's own agent. */
+/** Removes the HEARSAY_* variables, which are meant for the user's own agent, except for the location of tokens. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('HEARSAY_')))
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_(?!TOKEN_DIR$)/.test(name)))
 }

@@ -5,7 +5,7 @@ interface Auth {
   AuthKey: string
 }
 
-/** Authenticates the client with the agent's RPC key. */
+/** Authenticates the client with the agent's RPC key or, if it has none, with a token. */
 export const auth: RpcCommand<Auth> = {
   request: struct<Auth>([['AuthKey', text]]),
   run: ({ access }, { AuthKey }) => ({ error: access.authenticate(AuthKey) ? '' : 'Invalid authentication token' }),

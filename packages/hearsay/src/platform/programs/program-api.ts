@@ -4,7 +4,7 @@ export interface ProgramOptions {
   readonly command: readonly string[]
   /** The data for standard input. */
   readonly input?: string | Uint8Array
-  /** The environment. Default: `process.env`. */
+  /** The environment. Default: `process.env` without hearsay's settings and credentials. */
   readonly env?: NodeJS.ProcessEnv
   /** How long the program may run before it is terminated, in milliseconds. */
   readonly timeoutMs: number

@@ -21,7 +21,12 @@ export async function runProgram(options: ProgramOptions): Promise<ProgramResult
   return { ...outcome, durationMs: performance.now() - startedAt }
 }
 
-function start({ command, env = process.env }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
+/** Returns this process's environment without the variables that may hold the cluster key or an agent's credential. */
+export function inheritedEnvironment(): Record<string, string | undefined> {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^HEARSAY_|^SERF_RPC_AUTH$/.test(name)))
+}
+
+function start({ command, env = inheritedEnvironment() }: ProgramOptions): Promise<ChildProcessWithoutNullStreams> {
   return new Promise((resolve, reject) => {
     const [program = '', ...args] = command
     const child = spawn(program, args, { detached: true, env, stdio: 'pipe' })

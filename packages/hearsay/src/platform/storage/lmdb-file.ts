@@ -6,12 +6,15 @@ import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import { HearsayError } from '../../base/errors.ts'
 import { optionalDependencyError } from '../optional-dependency.ts'
 import { flushFolder } from '../node-files.ts'
+import { PRIVATE_FILE_MODE } from '../../host/file-system.ts'
 import { fileError } from '../../host/file-error.ts'
 
 /** An open LMDB database with binary keys and values. */
 export type LmdbDatabase = RootDatabase<Buffer, Buffer>
 
-const OPTIONS: RootDatabaseOptions = {
+const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
+  /** The mode of the database and its lock file. lmdb's types omit this option. */
+  permissionsMode: PRIVATE_FILE_MODE,
   noSubdir: true,
   encoding: 'binary',
   keyEncoding: 'binary',
@@ -82,10 +85,11 @@ async function loadLmdb(): Promise<Lmdb> {
 }
 
 /**
- * Creates a folder, unless it exists, and flushes its parent so that it survives a power loss. The parent must exist.
+ * Creates a folder that only this user can access, unless it exists, and flushes its parent so that it survives a power
+ * loss. The parent must exist.
  */
 export async function createFolder(folder: string): Promise<void> {
-  await mkdir(folder).catch((error: NodeJS.ErrnoException) => {
+  await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
       throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
         cause: error,

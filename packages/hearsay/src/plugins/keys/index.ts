@@ -11,8 +11,8 @@ export type { NodeKeys } from './node-keys.ts'
 export interface KeysOptions {
   /**
    * The path of a file that persists the keys across restarts, in the format of Serf's `-keyring-file` (a JSON array,
-   * primary key first). The file is rewritten when the keys change. Pass `key` only on the first start, to create the
-   * file.
+   * primary key first). The file is rewritten when the keys change. `key` creates the file if it is missing, and is
+   * ignored once the file exists.
    */
   readonly keyring?: string
 }
@@ -26,8 +26,8 @@ export interface KeysApi {
 /**
  * The default plugin for key management. It persists the keyring and answers Serf's key queries.
  *
- * `createNode()` rejects with `ERR_BAD_OPTION` if both the `key` option and the keyring file provide keys, with
- * `ERR_NO_SUCH_FILE` if neither does, and with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
+ * `createNode()` rejects with `ERR_NO_SUCH_FILE` if neither the `key` option nor the keyring file provides keys,
+ * and with `ERR_BAD_KEY` or `ERR_FILE` if the file is invalid or unreadable.
  *
  * @example
  * const node = await createNode({ keyring: '/var/lib/app/keyring.json' })

@@ -34,9 +34,15 @@ describe('keyring file', () => {
     expect(readdirSync(folder)).not.toContain('new') // nothing is written until all options have been validated
     await ringOf({ keyring, key: a })
     expect([JSON.parse(readFileSync(keyring, 'utf8')), statSync(keyring).mode & 0o777]).toEqual([[a], 0o600])
-    await expect(ringOf({ keyring, key: a })).rejects.toThrow(
-      /"key" is set, but .*new already contains keys: omit "key"/,
-    )
+  })
+
+  it('takes precedence over the key option at later starts, with a warning if they differ', async () => {
+    const warnings: unknown[] = []
+    const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message) }
+    const keyring = createFile('rotated', JSON.stringify([b]))
+    expect([await ringOf({ keyring, key: b, logger }), warnings]).toEqual([[fingerprint(B)], []])
+    expect(await ringOf({ keyring, key: a, logger })).toEqual([fingerprint(B)])
+    expect(warnings).toEqual([expect.stringContaining('"key" is ignored')])
   })
 
   it('is rejected if any entry is invalid, without revealing its contents', async () => {

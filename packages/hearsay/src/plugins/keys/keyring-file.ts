@@ -16,8 +16,6 @@ export interface FileWriter {
 const MAX_BYTES = 65_536
 /** Enough for the names of 100,000 awaited members. */
 const MAX_RETIRING_BYTES = 16 << 20
-/** Read and write access for the owner only. */
-const MODE = 0o600
 
 /**
  * Reads a keyring file in the format of Serf's `-keyring-file`: a JSON array of base64 keys, primary key first.
@@ -75,7 +73,7 @@ async function writeSecretJson({ files, port }: FileWriter, path: string, value:
   const tempPath = `${path}.${port}.new`
   try {
     await files.remove(tempPath) // a leftover from a previous run may have a different mode
-    const file = await files.open(tempPath, 'wx', MODE)
+    const file = await files.open(tempPath, 'wx')
     try {
       await file.write(encodeUtf8(`${JSON.stringify(value, undefined, 2)}\n`))
       await file.sync()

@@ -8,8 +8,8 @@ import { type FileWriter, readKeyringFile, writeKeyringFile } from './keyring-fi
 /**
  * Fills a node's keyring from its file or, if the file does not exist, creates the file when the node starts.
  * @returns `undefined` if encryption is disabled.
- * @throws {HearsayError} `ERR_BAD_OPTION` if both the file and the `key` option provide keys; `ERR_NO_SUCH_FILE` if
- *   neither does; `ERR_BAD_KEY`; `ERR_FILE`.
+ * @throws {HearsayError} `ERR_NO_SUCH_FILE` if neither the file nor the `key` option provides keys;
+ *   `ERR_BAD_KEY`; `ERR_FILE`.
  */
 export function loadKeyring(context: PluginContext, path: string | undefined): KeyringManager | undefined {
   const { keyring, host } = context
@@ -20,9 +20,10 @@ export function loadKeyring(context: PluginContext, path: string | undefined): K
   }
   const fromFile = readKeyringFile(host.files, path)
   const hasOption = keyring.keys.length > 0
-  if (fromFile !== undefined && hasOption) {
-    const advice = 'omit "key", which is only used to create a new keyring file'
-    throw badOption(`"key" is set, but ${path} already contains keys: ${advice}`)
+  if (fromFile !== undefined && !keyring.keys.every((key) => hasKey(fromFile, key))) {
+    const advice = 'this is normal after a key rotation; to use "key" instead, delete the file'
+    const message = `"key" is ignored, because the keyring ${path} exists and has other keys: ${advice}`
+    context.hook('start', () => context.warn({ code: 'ERR_BAD_KEY', message }))
   }
   if (fromFile === undefined && !hasOption) {
     const advice = 'copy the keyring of another member, or set "key" to create it'

@@ -115,7 +115,8 @@ export class SnapshotFile {
     const { files } = this.#context.host
     const bytes = encodeUtf8(this.#context.compactedText())
     const temporary = `${this.#path}.compact`
-    const handle = await files.open(temporary, 'w', 0o644)
+    await files.remove(temporary) // a leftover may be readable by other users
+    const handle = await files.open(temporary, 'wx')
     try {
       await handle.write(bytes)
       await handle.sync()

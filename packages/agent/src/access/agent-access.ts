@@ -1,0 +1,100 @@
+import type { Socket } from 'node:net'
+import { HearsayError } from 'hearsay'
+import { errorMessage } from 'hearsay/internal/base'
+import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
+import { checkListenAddress } from '../listen-address.ts'
+import type { AgentOptions } from '../options.ts'
+import { isSameUser } from './same-user.ts'
+import { removeTokenFile, type TokenFile, writeTokenFile } from './token-files.ts'
+import { isOneOf, randomToken, tokenProof } from './tokens.ts'
+
+/** Anyone can request a proof and test guesses against it offline, so a token must not be a short password. */
+const VALID_TOKEN = /^[!-~]{22,1024}$/
+
+/**
+ * Validates the token and the listen addresses. A port leaves loopback only with a configured credential or with its
+ * own `insecure` option.
+ *
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS` or `ERR_INSECURE_BIND`.
+ */
+export function checkAccess(options: AgentOptions): void {
+  const { http = DEFAULT_HTTP_ADDRESS, monitor, rpc = false, token, rpcAuthKey, insecureHttp, insecureRpc } = options
+  if ('insecure' in options)
+    throw badOption('"insecure" is set per port: use "insecureGossip", "insecureHttp" or "insecureRpc"')
+  if (token !== undefined && !(typeof token === 'string' && VALID_TOKEN.test(token)))
+    throw badOption('the token must be 22 to 1024 ASCII characters without spaces: use "hearsay keys generate"')
+  if (rpcAuthKey === '') throw badOption('"rpcAuthKey" is empty: set a key, or omit the option')
+  if (http !== false) checkListenAddress('http', http, token !== undefined || insecureHttp === true)
+  if (monitor !== undefined) checkListenAddress('monitor', monitor, true)
+  if (rpc !== false) checkListenAddress('rpc', rpc, rpcAuthKey !== undefined || insecureRpc === true)
+}
+
+/** Decides which HTTP and RPC clients may use an agent. A configured credential overrides an `insecure` option. */
+export class AgentAccess {
+  /** The generated token, which is valid until the agent stops. */
+  readonly token: string = randomToken()
+  /** Whether the HTTP API is served without authentication. */
+  readonly isHttpOpen: boolean
+  /** Whether Serf RPC is served without authentication. */
+  readonly isRpcOpen: boolean
+  readonly #options: AgentOptions
+  readonly #tokens: readonly string[]
+  #file: TokenFile | undefined
+
+  constructor(options: AgentOptions) {
+    const { token, rpcAuthKey, insecureHttp, insecureRpc } = options
+    this.#options = options
+    this.#tokens = token === undefined ? [this.token] : [this.token, token]
+    this.isHttpOpen = insecureHttp === true && token === undefined
+    this.isRpcOpen = insecureRpc === true && rpcAuthKey === undefined
+  }
+
+  /** The file with the generated token, once it is written. */
+  get file(): TokenFile | undefined {
+    return this.#file
+  }
+
+  /**
+   * Writes the generated token to the file in which the CLI finds it.
+   * @throws {HearsayError} `ERR_FILE` if that fails and clients have no other way in.
+   */
+  async writeFile(): Promise<void> {
+    const { token, tokenDir, logger } = this.#options
+    try {
+      this.#file = await writeTokenFile(this.token, tokenDir)
+    } catch (cause) {
+      const message = `cannot save the API token (${errorMessage(cause)}): set "tokenDir" to a private, writable directory`
+      if (token === undefined && !this.isHttpOpen) throw new HearsayError('ERR_FILE', message, { cause })
+      logger?.warn({}, message)
+    }
+  }
+
+  async removeFile(): Promise<void> {
+    if (this.#file !== undefined) await removeTokenFile(this.#file)
+  }
+
+  /** Returns whether an HTTP client that presents this token may use the API. */
+  acceptsToken(token: string): boolean {
+    return this.isHttpOpen || isOneOf(token, this.#tokens)
+  }
+
+  /** Returns whether an RPC client that presents this key may run commands. */
+  acceptsRpcKey(key: string): boolean {
+    const { rpcAuthKey } = this.#options
+    return this.isRpcOpen || isOneOf(key, rpcAuthKey === undefined ? this.#tokens : [rpcAuthKey])
+  }
+
+  /** Returns whether the RPC client on this connection may run commands without presenting a key. */
+  async trustsRpcClient(socket: Socket): Promise<boolean> {
+    return this.isRpcOpen || (this.#options.rpcAuthKey === undefined && (await isSameUser(socket)))
+  }
+
+  /** Answers a client's challenge with one proof for each token. */
+  proofs(challenge: string, { localAddress, localPort }: Socket): string[] {
+    return this.#tokens.map((token) => tokenProof(token, challenge, localAddress, localPort))
+  }
+}
+
+function badOption(message: string): HearsayError {
+  return new HearsayError('ERR_BAD_OPTION', message)
+}

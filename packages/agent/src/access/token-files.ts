@@ -1,0 +1,127 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { constants, type Stats } from 'node:fs'
+import { lstat, mkdir, open, readdir, readlink, rm, stat, writeFile } from 'node:fs/promises'
+import { homedir, hostname } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { errorMessage } from 'hearsay/internal/base'
+
+/** The file in which a running agent keeps its generated token. */
+export interface TokenFile {
+  readonly directory: string
+  /** The file name. It is not secret: the agent tells it to clients. */
+  readonly name: string
+}
+
+/** The `RuntimeDirectory` of the systemd unit. */
+const SERVICE_DIRECTORY = '/run/hearsay'
+/** A file name consists of the process scope, the process id and a random part. */
+const FILE_NAME = /^([0-9a-f]{8})-(\d{1,10})-[0-9a-f]{16}\.token$/
+/** Undefined on Windows, where the access control list of the user's profile protects the files. */
+const USER = process.geteuid?.()
+
+/**
+ * Writes a token to a new file that only this user can read, and removes the files of agents that have crashed.
+ *
+ * @param configured - The directory to use. Default: the first usable one of `~/.hearsay` and `/tmp/hearsay-UID`.
+ * @throws {Error} If no directory is usable, with the reason for each.
+ */
+export async function writeTokenFile(token: string, configured: string | undefined): Promise<TokenFile> {
+  const scope = await processScope()
+  const name = `${scope}-${process.pid}-${randomBytes(8).toString('hex')}.token`
+  const problems: string[] = []
+  for (const directory of configured === undefined ? userDirectories() : [resolve(configured)]) {
+    try {
+      await createPrivateDirectory(directory)
+      await removeStaleFiles(directory, scope)
+      await writeFile(join(directory, name), `${token}\n`, { flag: 'wx', mode: 0o600 })
+      return { directory, name }
+    } catch (error) {
+      problems.push(errorMessage(error))
+    }
+  }
+  throw new Error(problems.join('; '))
+}
+
+/** Removes a token file, if it still exists. */
+export async function removeTokenFile({ directory, name }: TokenFile): Promise<void> {
+  await rm(join(directory, name), { force: true }).catch(() => {}) // a token is useless once its agent has stopped
+}
+
+/**
+ * Reads the token file that a server names. Ignores any file that another user could have planted.
+ *
+ * @param configured - A directory to search before the default ones.
+ * @returns Undefined if this user has no such file.
+ */
+export async function readTokenFile(name: string, configured: string | undefined): Promise<string | undefined> {
+  if (!FILE_NAME.test(name)) return undefined
+  const first = configured === undefined ? [] : [resolve(configured)]
+  for (const directory of [...first, ...userDirectories(), SERVICE_DIRECTORY]) {
+    const token = await readTrustedFile(directory, name).catch(() => undefined)
+    if (token !== undefined) return token
+  }
+  return undefined
+}
+
+/** The second directory is for users without a writable home. It ignores `TMPDIR`, which differs between sessions. */
+function userDirectories(): string[] {
+  const shared = USER === undefined ? [] : [`/tmp/hearsay-${USER}`]
+  try {
+    return [join(homedir(), '.hearsay'), ...shared]
+  } catch {
+    return shared // the user has neither HOME nor an entry in the user database
+  }
+}
+
+async function createPrivateDirectory(directory: string): Promise<void> {
+  await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EEXIST') throw error
+  })
+  if (USER !== undefined && !isControlledBy(USER, await lstat(directory)))
+    throw new Error(`${directory} is not a directory that only this user can write to`)
+}
+
+async function readTrustedFile(directory: string, name: string): Promise<string | undefined> {
+  const owner = USER === undefined ? undefined : await trustedOwner(directory)
+  if (USER !== undefined && owner === undefined) return undefined
+  const file = await open(join(directory, name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  try {
+    const stats = await file.stat()
+    const isPrivate = owner === undefined || (stats.uid === owner && (stats.mode & 0o077) === 0)
+    return stats.isFile() && isPrivate ? (await file.readFile('utf8')).trim() : undefined
+  } finally {
+    await file.close()
+  }
+}
+
+/** Returns the owner of a directory if that is this user, or a service to which root has given the directory. */
+async function trustedOwner(directory: string): Promise<number | undefined> {
+  const stats = await lstat(directory)
+  if (!isControlledBy(stats.uid, stats)) return undefined
+  return stats.uid === USER || isControlledBy(0, await stat(dirname(directory))) ? stats.uid : undefined
+}
+
+function isControlledBy(user: number, stats: Stats): boolean {
+  return stats.isDirectory() && stats.uid === user && (stats.mode & 0o022) === 0
+}
+
+/** Identifies the host and PID namespace, because a home directory may be shared between several. */
+async function processScope(): Promise<string> {
+  const namespace = await readlink('/proc/self/ns/pid').catch(() => '')
+  return createHash('sha256').update(`${hostname()} ${namespace}`).digest('hex').slice(0, 8)
+}
+
+async function removeStaleFiles(directory: string, scope: string): Promise<void> {
+  for (const name of await readdir(directory)) {
+    const [, fileScope, pid] = FILE_NAME.exec(name) ?? []
+    if (fileScope === scope && !isRunning(Number(pid))) await removeTokenFile({ directory, name })
+  }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH'
+  }
+}

@@ -1,0 +1,22 @@
+/** The placeholder for a secret. */
+export const HIDDEN = '(hidden)'
+
+/** Matches the names of tags and options that usually hold a secret. */
+export const SECRET_NAME: RegExp = /^key$|auth|token|secret|password|credential|(?:api|access|private)[-_]?key/i
+
+/** Returns tags with the values hidden whose names suggest a secret. */
+export function redactTags(tags: object): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(tags).map(([name, value]) => [name, SECRET_NAME.test(name) ? HIDDEN : String(value)]),
+  )
+}
+
+/** Returns a command without its arguments, which may contain secrets. */
+export function redactCommand([program = '', ...args]: readonly string[]): string[] {
+  return args.length === 0 ? [program] : [program, HIDDEN]
+}
+
+/** Returns a seed without the arguments of an `exec:` command. */
+export function redactSeed(seed: string): string {
+  return seed.replace(/^(exec:\s*\S+)\s+\S.*$/s, `$1 ${HIDDEN}`)
+}
