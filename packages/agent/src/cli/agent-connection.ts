@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { Agent, type IncomingMessage, request } from 'node:http'
-import { connect, type NetConnectOpts, Socket } from 'node:net'
+import { connect, type NetConnectOpts, type Socket } from 'node:net'
 import { errorMessage } from 'hearsay/internal/base'
 import { readTokenFile } from '../access/token-files.ts'
 import { isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
@@ -51,7 +51,7 @@ export class AgentConnection {
   constructor(address: string, access: ClientAccess) {
     this.#address = address
     this.#access = access
-    Object.assign(this.#pool, { createConnection: (options: NetConnectOpts) => this.#connectOnce(options) })
+    Object.assign(this.#pool, { createConnection: this.#connectOnce.bind(this) })
   }
 
   /** Authenticates, sends the request and resolves with the response. The connection closes with the response. */
@@ -91,9 +91,12 @@ export class AgentConnection {
     this.#pool.destroy()
   }
 
-  /** Hands out a closed socket instead of a second connection, which another server could accept. */
-  #connectOnce(options: NetConnectOpts): Socket {
-    if (this.#socket !== undefined) return new Socket().destroy(new Error('the agent closed the connection'))
+  /** Refuses to open a second connection, which another server could accept. */
+  #connectOnce(options: NetConnectOpts, onError: (error: Error) => void): Socket | undefined {
+    if (this.#socket !== undefined) {
+      onError(new Error('the agent closed the connection'))
+      return undefined
+    }
     this.#socket = connect(options)
     return this.#socket
   }
