@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, chownSync, copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeEach, describe, expect, it } from 'vitest'
@@ -11,6 +11,8 @@ import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import { forbiddenSkip, requirePeer } from '../support/skips.ts'
 
 const OTHER_USER = 54_321
+/** Lets the other user run a program from a private checkout. It does not change the owner of a socket. */
+const MAY_READ_CHECKOUT = ['--inh-caps=+dac_override', '--ambient-caps=+dac_override']
 const KEY = Buffer.alloc(32, 7).toString('base64')
 const shared = mkdtempSync('/tmp/hearsay-other-user-')
 chmodSync(shared, 0o1777)
@@ -47,14 +49,15 @@ describe('another OS user', () => {
   it.for(['127.0.0.1:0', '[::1]:0'])(
     'needs the token for the serf command on %s, unlike the agent’s user',
     async (rpc, context) => {
-      const serf = join(shared, 'serf')
-      copyFileSync(requirePeer('serf', context), serf) // the checkout may be private
+      const serf = requirePeer('serf', context)
       await using agent = await start({ rpc })
       const args = ['keys', '-list', `-rpc-addr=${agent.rpcAddress}`]
       expect((await runProgram(serf, args)).stdout).toContain(KEY)
-      const refused = await asOtherUser([serf, ...args])
+      const refused = await asOtherUser([...MAY_READ_CHECKOUT, serf, ...args])
       expect(refused.stdout + refused.stderr).toContain('Authentication required')
-      expect((await asOtherUser([serf, ...args], { SERF_RPC_AUTH: agent.token })).stdout).toContain(KEY)
+      expect(
+        (await asOtherUser([...MAY_READ_CHECKOUT, serf, ...args], { SERF_RPC_AUTH: agent.token })).stdout,
+      ).toContain(KEY)
     },
   )
 
