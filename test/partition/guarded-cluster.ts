@@ -1,6 +1,6 @@
 import { uniformPeerSampler } from '../../packages/lab/src/experiments/cluster/uniform-peer-sampler.ts'
 import {
-  type DataState,
+  type RepairProgress,
   type PartitionGuardEvent,
   PartitionGuard,
   type PartitionOptions,
@@ -15,7 +15,7 @@ export interface GuardedOptions {
   readonly nodes: number
   readonly network?: NetworkOptions
   readonly settings?: Partial<PartitionOptions>
-  readonly data?: (node: number) => DataState
+  readonly data?: (node: number) => RepairProgress
 }
 
 /** A simulated cluster that runs only partition guards. */

@@ -111,7 +111,7 @@ const row = {
   ...{ instanceId: uint, peer, beat: uint, ended: few(uint), agreed: uint, highest: uint, votes: few(uint) },
   links: few(fc.record({ instanceId: uint, isReachable: flag })),
 }
-const data = fc.record({ unrepaired: uint, digest: uint })
+const data = fc.record({ round: uint, replicas: uint, unrepaired: uint, unverified: uint })
 const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
 const sightings = { from: uint, sightings: few(fc.record({ record: rows, ageMs: float })) }
 const agedPeers = few(fc.record({ peer, age: uint }))

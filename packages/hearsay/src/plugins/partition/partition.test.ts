@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { virtualNetwork, type VirtualNetwork } from '../../testing/index.ts'
 import type { HearsayNode, NodeEvent } from '../../index.ts'
-import type { PartitionSettings } from './partition-api.ts'
+import type { HealingReport, PartitionSettings } from './partition-api.ts'
 
 /** Creates nodes n0, n1, … and waits until all have a quorum. */
 async function formed(
@@ -43,6 +43,55 @@ describe('partition detection', () => {
     })
     await net.settle((nodes[0] as HearsayNode).close())
     await reading
+  })
+
+  // regression: healing-without-data
+  it.each([
+    { size: 3, cut: 1, seed: 1 },
+    { size: 4, cut: 2, seed: 2 },
+  ])('reports healed only when the stores of all $size nodes are repaired, under load', async ({ size, cut, seed }) => {
+    const net = virtualNetwork({ seed })
+    const nodes = await formed(net, size)
+    const [first, last] = [nodes[0], nodes.at(-1)] as [HearsayNode, HearsayNode]
+    const stores = await Promise.all(nodes.map((node) => node.store('shared')))
+    await net.advance(5000)
+    const heal = net.partition(nodes.slice(0, cut), nodes.slice(cut))
+    await net.advance(20_000)
+    const late = await Promise.all([first, last].map((node) => node.store('opened-while-partitioned')))
+    const writes = Array.from({ length: 500 }, (_, i) => ({ key: `old/${i}`, value: 'v' }))
+    await net.settle(Promise.all([stores.at(-1)?.batch(writes), stores[0]?.set('old/a', 'v'), late[1]?.set('k', 'v')]))
+    await net.advance(5000)
+    const reports: unknown[] = []
+    for (const node of nodes)
+      node.on('healed', ({ phases, isComplete }) => {
+        const keys = [...stores.map((store) => [...store.entries('old/')].length), ...late.map((store) => store.size)]
+        reports.push({ phases: phases.map(({ phase, done }) => `${phase} ${done}`), isComplete, keys })
+      })
+    heal()
+    for (let i = 0; i < 600 && reports.length < size; i++) {
+      void stores[i % size]?.set(`new/${i % 7}`, `${i}`)
+      await net.advance(100)
+    }
+    const phases = ['membership', 'data', 'verification'].map((phase) => `${phase} ${size}`)
+    expect(reports).toEqual(nodes.map(() => ({ phases, isComplete: true, keys: [...nodes.map(() => 501), 1, 1] })))
+  })
+
+  it('reports healing as incomplete if the replicas cannot converge', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await formed(net, 2, { healingTimeoutMs: 30_000 })) as [HearsayNode, HearsayNode]
+    const [store] = await Promise.all([a.store('s'), b.store('s', { maxValueBytes: 8 })])
+    await net.advance(5000)
+    const heal = net.partition([a], [b])
+    await net.settle(store.set('k', 'a value that b rejects'))
+    await net.advance(20_000)
+    const reports: HealingReport[] = []
+    a.on('healed', (report) => reports.push(report))
+    heal()
+    await net.until(() => reports.length > 0, 60_000)
+    expect([reports[0]?.isComplete, reports[0]?.phases.at(-1)]).toMatchObject([
+      false,
+      { phase: 'verification', done: 0 },
+    ])
   })
 
   it('reports a one-way link failure', async () => {

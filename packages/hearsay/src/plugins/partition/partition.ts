@@ -5,6 +5,17 @@ import { PartitionGuard } from '../../protocols/guard/index.ts'
 import { PARTITION_PROTOCOL } from '../../protocols/guard/partition/protocol.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
+/** The part of a data plugin that runs the data and verification phases of healing. */
+export interface DataRepair {
+  readonly progress: guard.RepairProgress
+  /** Forgets all progress, because data may have diverged again. */
+  restart(): void
+  /** Starts the comparisons that remain. */
+  resume(): void
+}
+
+const NO_DATA: guard.RepairProgress = { replicas: 0, unrepaired: 0, unverified: 0 }
+
 /**
  * Tracks whether this node is in the majority of its cluster and whether it may write. Available as `node.partition`.
  *
@@ -15,6 +26,7 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 export class Partition {
   readonly #context: PluginContext<PartitionEvent>
   readonly #guard: PartitionGuard
+  #repair: DataRepair | undefined
   #sourceView: guard.PartitionView | undefined
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
 
@@ -22,7 +34,11 @@ export class Partition {
   constructor(context: PluginContext<PartitionEvent>, { policy, ...options }: guard.PartitionOptions<string>) {
     this.#context = context
     const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
-    const mounted = context.mount(PARTITION_PROTOCOL, (env, peers) => new PartitionGuard(env, peers, settings))
+    const progress = (): guard.RepairProgress => this.#repair?.progress ?? NO_DATA
+    const mounted = context.mount(
+      PARTITION_PROTOCOL,
+      (env, peers) => new PartitionGuard(env, peers, settings, progress),
+    )
     this.#guard = mounted.layer
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
     mounted.on('link-broken', ({ link, isBroken }) => {
@@ -31,6 +47,10 @@ export class Partition {
     mounted.on('healing', ({ phase, done, total }) =>
       context.emit({ type: 'healing', progress: { phase, done, total } }),
     )
+    mounted.on('repair', ({ isNewRound }) => {
+      if (isNewRound) this.#repair?.restart()
+      this.#repair?.resume()
+    })
     mounted.on('healed', ({ report }) => {
       const returned = report.returned.map((peer) => this.#nameOf(peer))
       context.emit({ type: 'healed', report: { ...report, returned } })
@@ -66,6 +86,11 @@ export class Partition {
    */
   forgetMissing(): void {
     this.#context.run(() => this.#guard.removeMissing())
+  }
+
+  /** @internal Registers the data that healing repairs and verifies. */
+  healWith(repair: DataRepair): void {
+    this.#repair = repair
   }
 
   #namedView(view: guard.PartitionView): PartitionView {

@@ -29,6 +29,7 @@ export interface StoreHost {
   readonly layer: StoreReplica
   /** @throws {HearsayError} `ERR_READ_ONLY_PARTITION` if the store's policy forbids writes at present. */
   assertMayWrite(): void
+  policyAllowsWrites(): boolean
   /** Resolves when the store has synced with a peer, or has found that no peer has it open. */
   catchUp(): Promise<void>
   /** @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNAVAILABLE`. */
@@ -281,6 +282,11 @@ export class ReplicatedStore implements AsyncDisposable {
   /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** @internal Whether the partition policy and the storage allow writes. */
+  get mayWrite(): boolean {
+    return this.#failure === undefined && this.#host.policyAllowsWrites()
   }
 
   /** @internal Rejects all pending and future writes after a storage failure. */

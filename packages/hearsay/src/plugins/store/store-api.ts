@@ -85,6 +85,8 @@ export interface StoreInfo {
   readonly name: string
   /** The number of keys that have a value. */
   readonly size: number
+  /** False while the partition policy or a storage failure makes the store reject writes. */
+  readonly mayWrite: boolean
   /** A hex digest of the contents. Replicas that hold the same records have the same digest. */
   readonly digest: string
   /** Names of live members known to have the store open. At most 32 are tracked. */

@@ -6,7 +6,7 @@ import type { ComparisonInfo, StoreInfo } from './store-api.ts'
 export function storeInfo(
   { name, store, peers, traffic }: MultiplexedStore,
   nameOf: (peer: PeerId) => string,
-): StoreInfo {
+): Omit<StoreInfo, 'mayWrite'> {
   const { live } = peers
   const { comparison } = store
   return {

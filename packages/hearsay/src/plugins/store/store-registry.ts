@@ -17,10 +17,11 @@ import { rendezvous } from '../rendezvous/index.ts'
 import { type ValidatedStoreOptions, validateStoreOptions } from './validate-options.ts'
 import { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreDifference, StoreInfo } from './store-api.ts'
+import { StoreHealing } from './store-healing.ts'
 import { comparisonInfo, storeInfo } from './store-info.ts'
 import { rejectedWarning, resyncedWarning } from './store-warnings.ts'
 import { AsyncStorageAdapter } from './async-storage-adapter.ts'
-import { assertMayWrite } from './write-policy.ts'
+import { allowsWrites, assertMayWrite } from './write-policy.ts'
 
 /** An open store and its public handle. */
 interface RegistryEntry {
@@ -56,6 +57,8 @@ export class StoreRegistry {
     })
     stores.on('store-rejected', (event) => context.warn(rejectedWarning(event.store, event, context.membership)))
     stores.on('store-resynced', (event) => context.warn(resyncedWarning(event.store, event)))
+    const openStores = (): MultiplexedStore[] => [...this.#entries.values()].map(({ open }) => open)
+    this.#detector.partition?.healWith(new StoreHealing(context, this.#layer, openStores))
     context.keyring?.onChange(() => this.#rotateSecrets())
   }
 
@@ -79,7 +82,10 @@ export class StoreRegistry {
 
   /** Returns the status of every open store. */
   info(): StoreInfo[] {
-    return [...this.#entries.values()].map(({ open }) => storeInfo(open, this.#nameOf))
+    return [...this.#entries.values()].map(({ open, store }) => ({
+      ...storeInfo(open, this.#nameOf),
+      mayWrite: store.mayWrite,
+    }))
   }
 
   /** Derives new reconciliation secrets after the cluster's keyring has changed. */
@@ -121,6 +127,7 @@ export class StoreRegistry {
       context,
       layer: open.store,
       assertMayWrite: () => assertMayWrite(name, policy, this.#detector.partition),
+      policyAllowsWrites: () => allowsWrites(policy, this.#detector.partition),
       catchUp: () => this.#catchUp(name, waiting),
       compare: (member: string) => this.#compare(open, member),
       close: () => this.#close(name, storage),

@@ -2,9 +2,16 @@ import { mayWrite, type PartitionPolicy } from '../../protocols/guard/index.ts'
 import { HearsayError } from '../../base/errors.ts'
 import type { Partition } from '../partition/partition.ts'
 
+/** Returns whether a store's policy allows writes. Any policy other than `'serve'` also requires that the node may write. */
+export function allowsWrites(
+  policy: PartitionPolicy<string>,
+  partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
+): boolean {
+  return policy === 'serve' || partition === undefined || (partition.mayWrite && mayWrite(policy, partition.view))
+}
+
 /**
- * Throws unless the store's partition policy allows writes. Any policy other than `'serve'` also requires that the node
- * itself may write.
+ * Throws unless the store's partition policy allows writes.
  * @throws {HearsayError} `ERR_READ_ONLY_PARTITION`.
  */
 export function assertMayWrite(
@@ -12,9 +19,8 @@ export function assertMayWrite(
   policy: PartitionPolicy<string>,
   partition: Pick<Partition, 'mayWrite' | 'view'> | undefined,
 ): void {
-  if (policy === 'serve' || partition === undefined) return
+  if (partition === undefined || allowsWrites(policy, partition)) return
   const { view } = partition
-  if (partition.mayWrite && mayWrite(policy, view)) return
   const where =
     view.quorumStatus === 'forming'
       ? 'the cluster has not agreed on its members'

@@ -6,7 +6,7 @@ export type {
   PhaseProgress,
 } from './partition/events.ts'
 export { mayWrite } from './partition/may-write.ts'
-export type { DataState } from './partition/messages.ts'
+export type { RepairProgress } from './partition/messages.ts'
 export {
   PARTITION_DEFAULTS,
   type PartitionOptions,

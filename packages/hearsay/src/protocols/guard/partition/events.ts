@@ -45,8 +45,9 @@ export interface LinkBrokenEvent extends LayerEvent {
 }
 
 /**
- * The phases of recovery from a partition, in order: `membership` (all reachable nodes are members again), `data` (all
- * known differences are repaired) and `verification` (all digests match).
+ * The phases of recovery from a partition, in order: `membership` (all reachable nodes are members again), `data` (every
+ * replica has fetched what it lacked from its peers) and `verification` (a second comparison finds no difference from
+ * before the recovery).
  */
 export type HealingPhase = 'membership' | 'data' | 'verification'
 
@@ -81,5 +82,11 @@ export interface HealedEvent extends LayerEvent {
   readonly report: HealingReport
 }
 
+/** Asks the data layer to start a repair round or to continue it. Emitted once per period while work remains. */
+export interface RepairEvent extends LayerEvent {
+  readonly type: 'repair'
+  readonly isNewRound: boolean
+}
+
 /** The events that the partition guard emits. */
-export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent
+export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent | RepairEvent

@@ -17,21 +17,30 @@ function record(instanceId: number, data?: DataState): InstanceRecord {
   }
 }
 
+function data(unrepaired: number, unverified: number, round = 1): DataState {
+  return { round, replicas: 1, unrepaired, unverified }
+}
+
 describe('Healing', () => {
+  it('does not count progress from an earlier repair round', () => {
+    const progress = new Healing(0).step([record(1, data(0, 0, 2)), record(2, data(0, 0, 1))], [1, 2], 2, 10)
+    expect(progress.at(-1)).toEqual({ phase: 'data', done: 1, total: 2 })
+  })
+
   it('reports the membership, data and verification phases in order', () => {
     const healing = new Healing(1000)
     healing.addReturned([{ peer: 2 as PeerId, missingMs: 70 }], 1000)
-    const behind = [record(1, { unrepaired: 0, digest: 8 }), record(2, { unrepaired: 3, digest: 5 })]
-    expect(healing.step(behind, [1], 2000)).toEqual([{ phase: 'membership', done: 1, total: 2 }])
-    expect(healing.step(behind, [1], 3000)).toEqual([])
-    expect(healing.step(behind, [1, 2], 4000)).toEqual([
+    const behind = [record(1, data(0, 0)), record(2, data(3, 3))]
+    expect(healing.step(behind, [1], 1, 2000)).toEqual([{ phase: 'membership', done: 1, total: 2 }])
+    expect(healing.step(behind, [1], 1, 3000)).toEqual([])
+    expect(healing.step(behind, [1, 2], 1, 4000)).toEqual([
       { phase: 'membership', done: 2, total: 2 },
       { phase: 'data', done: 1, total: 2 },
     ])
-    const repaired = [behind[0] as InstanceRecord, record(2, { unrepaired: 0, digest: 7 })]
-    expect(healing.step(repaired, [1, 2], 6000).at(-1)).toEqual({ phase: 'verification', done: 1, total: 2 })
+    const repaired = [behind[0] as InstanceRecord, record(2, data(0, 1))]
+    expect(healing.step(repaired, [1, 2], 1, 6000).at(-1)).toEqual({ phase: 'verification', done: 1, total: 2 })
     expect(healing.isComplete).toBe(false)
-    healing.step([behind[0] as InstanceRecord, record(2, { unrepaired: 0, digest: 8 })], [1, 2], 7500)
+    healing.step([behind[0] as InstanceRecord, record(2, data(0, 0))], [1, 2], 1, 7500)
     expect(healing.report()).toEqual({
       returned: [2],
       missingMs: 70,
@@ -47,14 +56,14 @@ describe('Healing', () => {
   it('has only the membership phase if no node reports data', () => {
     const healing = new Healing(0)
     healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
-    healing.step([record(1), record(2)], [1, 2], 10)
+    healing.step([record(1), record(2)], [1, 2], 1, 10)
     expect(healing.report()).toMatchObject({ phases: [{ phase: 'membership', ms: 10 }], isComplete: true })
   })
 
   it('restarts when more members return', () => {
     const healing = new Healing(0)
     healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
-    healing.step([record(1), record(2)], [1, 2], 10)
+    healing.step([record(1), record(2)], [1, 2], 1, 10)
     healing.addReturned([{ peer: 3 as PeerId, missingMs: 9 }], 20)
     expect(healing.isComplete).toBe(false)
     expect(healing.report()).toMatchObject({ returned: [2, 3], missingMs: 9, phases: [] })

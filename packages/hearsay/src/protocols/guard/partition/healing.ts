@@ -24,15 +24,23 @@ export class Healing {
     this.#phaseStartedAt = now
   }
 
-  /** Advances as far as possible, skipping phases that apply to no node. Returns the progress that changed. */
-  step(present: readonly InstanceRecord[], members: readonly InstanceId[], now: number): PhaseProgress[] {
+  /**
+   * Advances as far as possible, skipping phases that apply to no node. Returns the progress that changed.
+   * @param round - The current repair round. A node that reports an earlier one has not started its repair yet.
+   */
+  step(
+    present: readonly InstanceRecord[],
+    members: readonly InstanceId[],
+    round: number,
+    now: number,
+  ): PhaseProgress[] {
     const updates: PhaseProgress[] = []
-    for (; this.#phase < MEASURES.length; this.#phase++) {
-      const progress = (MEASURES[this.#phase] as Measure)(present, members)
-      if (progress.total === 0) continue
-      if (this.#record(progress, now)) updates.push(progress)
+    const measured = [membership(present, members), ...dataPhases(present, round)]
+    for (const progress of measured.slice(this.#phase)) {
+      if (progress.total > 0 && this.#record(progress, now)) updates.push(progress)
       if (progress.done < progress.total) break
       this.#phaseStartedAt = now
+      this.#phase++
     }
     return updates
   }
@@ -44,7 +52,7 @@ export class Healing {
   }
 
   get isComplete(): boolean {
-    return this.#phase === MEASURES.length
+    return this.#phase === PHASE_COUNT
   }
 
   /** Returns the time since healing started, in milliseconds. */
@@ -62,9 +70,7 @@ export class Healing {
   }
 }
 
-type Measure = (present: readonly InstanceRecord[], members: readonly InstanceId[]) => PhaseProgress
-
-const MEASURES: readonly Measure[] = [membership, data, verification]
+const PHASE_COUNT = 3
 
 function membership(present: readonly InstanceRecord[], members: readonly InstanceId[]): PhaseProgress {
   const agreed = new Set(members)
@@ -72,15 +78,12 @@ function membership(present: readonly InstanceRecord[], members: readonly Instan
   return { phase: 'membership', done, total: present.length }
 }
 
-function data(present: readonly InstanceRecord[]): PhaseProgress {
-  const states = present.flatMap((record) => record.data ?? [])
-  return { phase: 'data', done: states.filter(({ unrepaired }) => unrepaired === 0).length, total: states.length }
-}
-
-/** Counts the nodes that share the most common digest. */
-function verification(present: readonly InstanceRecord[]): PhaseProgress {
-  const digests = present.flatMap((record) => record.data?.digest ?? [])
-  const counts = new Map<number, number>()
-  for (const digest of digests) counts.set(digest, (counts.get(digest) ?? 0) + 1)
-  return { phase: 'verification', done: Math.max(0, ...counts.values()), total: digests.length }
+function dataPhases(present: readonly InstanceRecord[], round: number): PhaseProgress[] {
+  const states = present.flatMap(({ data }) => (data !== undefined && data.replicas > 0 ? [data] : []))
+  const repaired = states.filter((state) => state.round >= round && state.unrepaired === 0)
+  const verified = repaired.filter(({ unverified }) => unverified === 0)
+  return [
+    { phase: 'data', done: repaired.length, total: states.length },
+    { phase: 'verification', done: verified.length, total: states.length },
+  ]
 }

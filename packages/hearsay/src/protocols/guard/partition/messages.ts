@@ -27,12 +27,20 @@ export interface LinkEnd {
   readonly isReachable: boolean
 }
 
-/** The repair progress of a node's data. */
-export interface DataState {
-  /** The number of known differences from peers that are not yet repaired. */
+/** The progress of a node's data in the current repair round. */
+export interface RepairProgress {
+  /** The number of data sets that the node replicates. A node without any skips the data phases. */
+  readonly replicas: number
+  /** The number of peer replicas from which the node has yet to fetch what it lacks. */
   readonly unrepaired: number
-  /** A checksum of all the node's data. Nodes with the same data have the same digest. */
-  readonly digest: number
+  /** The number of peer replicas that have not been shown to have the same data as of the start of the round. */
+  readonly unverified: number
+}
+
+/** A node's repair progress, and the round that it refers to. */
+export interface DataState extends RepairProgress {
+  /** Increases when a missing member returns to any node, so that progress from before does not count. */
+  readonly round: number
 }
 
 /** The state that an instance publishes about itself. Only that instance writes it; other nodes relay it. */

@@ -100,7 +100,7 @@ describe('PartitionGuard', () => {
         { ended: [2 ** 60] },
         { votes: Array.from({ length: 9 }, () => 1) },
         { links: Array.from({ length: 9 }, () => ({ instanceId: 1, isReachable: true })) },
-        { data: { unrepaired: -1, digest: 0 } },
+        { data: { round: 0, replicas: 1, unrepaired: -1, unverified: 0 } },
       ].map((invalid) => sightings({ sightings: [{ record: record(invalid), ageMs: 0 }] })),
       { tag: PARTITION_TAGS.configurations, agreed: { ...configuration, number: Number.NaN }, proposed: [] },
       { tag: PARTITION_TAGS.configurations, agreed: configuration, proposed: [{ ...configuration, members: [0.5] }] },

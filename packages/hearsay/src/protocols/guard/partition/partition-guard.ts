@@ -7,7 +7,7 @@ import type { PeerSampler } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
-import { isValidPartitionMessage, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
+import { isValidPartitionMessage, MAX_COUNTER, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
 import {
   type Configurations,
@@ -16,6 +16,7 @@ import {
   type InstanceRecord,
   PARTITION_TAGS,
   type PartitionMessage,
+  type RepairProgress,
   type Sightings,
 } from './messages.ts'
 import { mayWrite } from './may-write.ts'
@@ -41,7 +42,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #env: Env<PartitionMessage>
   readonly #sampler: PeerSampler
   readonly #options: PartitionOptions
-  readonly #data: (() => DataState) | undefined
+  readonly #data: (() => RepairProgress) | undefined
   readonly #random: () => number
   readonly #instanceId: InstanceId
   readonly #table: InstanceTable
@@ -55,13 +56,17 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #majoritySince = Number.POSITIVE_INFINITY
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
   #healing: Healing | undefined
+  #round = 0
+  /** When this node stops working on the current repair round. */
+  #roundEndsAt = Number.NEGATIVE_INFINITY
   #rejected = 0
 
   /**
-   * @param data - Returns the repair progress of this node's data. Without it, healing has only the membership phase.
+   * @param data - Returns the progress of the work that `repair` events ask for. Without it, healing has only the
+   *   membership phase.
    * @throws {OptionError} If an option is invalid.
    */
-  constructor(env: Env<PartitionMessage>, sampler: PeerSampler, options: PartitionSetup, data?: () => DataState) {
+  constructor(env: Env<PartitionMessage>, sampler: PeerSampler, options: PartitionSetup, data?: () => RepairProgress) {
     this.#env = env
     this.#sampler = sampler
     this.#options = partitionOptions(options)
@@ -126,6 +131,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#agree(now)
     this.#updateOwnRecord()
     this.#updateView(now)
+    this.#repair(returned.length > 0, now)
     this.#heal(returned, now)
     this.#sendRequests()
   }
@@ -194,7 +200,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
         ended: this.#ended.slice(-MAX_ENDED),
       },
       ...this.#agreement.vote,
-      ...{ links: this.#links.ends(this.#present, now), data: this.#data?.() },
+      ...{ links: this.#links.ends(this.#present, now), data: this.#dataState() },
     }
     this.#table.merge({ record: this.#record, ageMs: 0 }, now)
   }
@@ -237,6 +243,29 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     emitMissingFrom(after, before, true)
   }
 
+  /** A present member that the lower layers have not readmitted yet counts as unrepaired: it may have data. */
+  #dataState(): DataState | undefined {
+    const progress = this.#data?.()
+    if (progress === undefined) return undefined
+    const awaited = this.#present.filter(
+      ({ peer }) => peer !== this.#env.self && this.#sampler.includes?.(peer) === false,
+    )
+    return { ...progress, round: this.#round, unrepaired: progress.unrepaired + awaited.length }
+  }
+
+  /** Starts a repair round when a member returns, or follows another node into one. */
+  #repair(hasReturned: boolean, now: number): void {
+    const { data } = this.#record
+    if (data === undefined) return
+    const latest = Math.max(this.#round, ...this.#present.map((record) => record.data?.round ?? 0))
+    const isNewRound = hasReturned || latest > this.#round
+    if (isNewRound) {
+      this.#round = Math.min(hasReturned ? latest + 1 : latest, MAX_COUNTER - 1)
+      this.#roundEndsAt = now + this.#options.healingTimeoutMs
+    }
+    if (isNewRound || (data.unverified > 0 && now < this.#roundEndsAt)) this.#emit({ type: 'repair', isNewRound })
+  }
+
   #heal(returned: readonly ReturnedMember[], now: number): void {
     if (returned.length > 0) {
       this.#healing ??= new Healing(now)
@@ -244,7 +273,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     }
     const healing = this.#healing
     if (healing === undefined) return
-    for (const progress of healing.step(this.#present, this.#agreement.agreed.members, now))
+    for (const progress of healing.step(this.#present, this.#agreement.agreed.members, this.#round, now))
       this.#emit({ type: 'healing', ...progress })
     if (!healing.isComplete && healing.age(now) < this.#options.healingTimeoutMs) return
     this.#healing = undefined

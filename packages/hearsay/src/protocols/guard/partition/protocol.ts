@@ -15,7 +15,7 @@ const ROW = record({
   highest: UINT,
   votes: NUMBERS,
   links: list(record({ instanceId: UINT, isReachable: FLAG }), MAX_LIST_ITEMS),
-  data: optional(record({ unrepaired: UINT, digest: UINT })),
+  data: optional(record({ round: UINT, replicas: UINT, unrepaired: UINT, unverified: UINT })),
 })
 const SIGHTINGS = record({ from: UINT, sightings: list(record({ record: ROW, ageMs: FLOAT }), 16) })
 /** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */

@@ -102,20 +102,24 @@ describe('a broken link between reachable members', () => {
 
 describe('healing', () => {
   it('emits progress for each phase and a final report', () => {
-    const digests = range(0, 5).map(() => 1)
+    const unverified = range(0, 5).map(() => 0)
     const unrepaired = range(0, 5).map(() => 0)
-    const data = (node: number) => ({ unrepaired: unrepaired[node] as number, digest: digests[node] as number })
+    const data = (node: number) => ({
+      replicas: 1,
+      unrepaired: unrepaired[node] as number,
+      unverified: unverified[node] as number,
+    })
     const cluster = formed(5, { data })
     const heal = cluster.sim.network.partition([0, 1], [2, 3, 4])
     cluster.sim.run(30_000)
-    for (const node of [0, 1]) [digests[node], unrepaired[node]] = [2, 9]
+    for (const node of [0, 1]) [unverified[node], unrepaired[node]] = [2, 9]
     heal()
     cluster.sim.run(30_000)
     expect(cluster.events[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'data', done: 3, total: 5 })
     unrepaired.fill(0)
     cluster.sim.run(10_000)
     expect(cluster.events[3]?.at(-1)).toMatchObject({ type: 'healing', phase: 'verification', done: 3, total: 5 })
-    digests.fill(3)
+    unverified.fill(0)
     cluster.sim.run(10_000)
     const healed = cluster.events[3]?.at(-1) as HealedEvent
     const { report } = healed

@@ -14,7 +14,7 @@ export const MAX_SIGHTINGS = 16
 export const MAX_ENDED = 8
 
 /** Larger numbers are rejected, so that counters always have room to grow. */
-const MAX_COUNTER = 0x10000000000000
+export const MAX_COUNTER = 0x10000000000000
 
 /** Returns whether a message is within the protocol's bounds. */
 export function isValidPartitionMessage(message: PartitionMessage, maxMembers: number): boolean {
@@ -40,7 +40,8 @@ function isValidSighting({ record, ageMs }: AgedRecord): boolean {
 function isValidRecord({ instanceId, beat, ended, agreed, highest, votes, links, data }: InstanceRecord): boolean {
   const isBounded = ended.length <= MAX_ENDED && votes.length <= MAX_PROPOSED && links.length <= MAX_LINKS
   const numbers = [instanceId, beat, agreed, highest, ...ended, ...votes, ...links.map((end) => end.instanceId)]
-  return isBounded && numbers.every(isCount) && (data === undefined || (data.unrepaired >= 0 && isCount(data.digest)))
+  const progress = data === undefined ? [] : [data.round, data.replicas, data.unrepaired, data.unverified]
+  return isBounded && numbers.every(isCount) && progress.every(isCount)
 }
 
 function isCount(number: number): boolean {

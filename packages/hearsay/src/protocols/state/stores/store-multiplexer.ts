@@ -90,9 +90,14 @@ export class StoreMultiplexer implements Layer<StoreMultiplexerMessage> {
     if (open === undefined) return
     open.catchUp = new CatchUpTracker(open.peers, open.store.comparison)
     open.store.compare()
-    this.#ports.rendezvous.lookup(rendezvousKey(name))
+    this.findPeers(name)
     const isAlone = this.#ports.members.neighbors.length === 0
     this.#env.setTimer(isAlone ? 0 : DISCOVERY_TIMEOUT_MS, TIMER.discovery, open.id)
+  }
+
+  /** Looks for more peers that have a store open. */
+  findPeers(name: string): void {
+    this.#ports.rendezvous.lookup(rendezvousKey(name))
   }
 
   /** Closes a store. Writes that become durable afterward are still pushed to peers. */
