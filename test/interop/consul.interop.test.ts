@@ -1,5 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { describe, it } from 'vitest'
+import { type CheckResult, diagnose } from '../../packages/agent/src/diagnosis/doctor.ts'
+import { gatherFindings } from '../../packages/agent/src/diagnosis/findings.ts'
+import { createNode, type HearsayNode } from '../../packages/hearsay/src/index.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { requirePeer } from '../support/skips.ts'
 import { HashicorpServer, KEY, type ListedMember, MODES, type Pool } from './hashicorp-server.ts'
@@ -118,4 +121,21 @@ it.concurrent('Consul and hearsay rotate the keys of each other', async (context
   await node.keys.remove(NEW_KEY)
   context.expect(await installed()).toEqual({ [KEY]: 2 })
   await server.join(lan, 'later', clientTags())
+})
+
+// regression: refused-join-looks-well
+it.concurrent('the doctor notices that Consul has refused a member of another datacenter', async (context) => {
+  const { server, lan } = await startConsul(requirePeer('consul', context), undefined)
+  await using _ = server
+  const admitted = await server.join(lan, 'admitted', clientTags())
+  const refused = await createNode({ name: 'refused', bind: '127.0.0.1:0', tags: { ...clientTags(), dc: 'dc2' } })
+  context.onTestFinished(() => refused.close())
+  const warnings: string[] = []
+  refused.on('warning', ({ code }) => warnings.push(code))
+  await refused.join(lan.address)
+  const admission = async (node: HearsayNode): Promise<CheckResult | undefined> =>
+    diagnose(await gatherFindings(node)).find(({ check }) => check === 'admission')
+  await server.until('the doctor reports the refusal', async () => (await admission(refused))?.verdict === 'failed')
+  context.expect([refused.diagnosis.refusedBy, warnings.includes('ERR_JOIN_REFUSED')]).toEqual([['consul'], true])
+  context.expect((await admission(admitted))?.verdict).toBe('ok')
 })

@@ -44,7 +44,7 @@ const AFTER_HEALING: readonly Expectation[] = [
     host: 0,
     args: ['why', 'web-3'],
     patterns: [
-      /^why\tweb-3 has been alive again .*kept running.*so the network was partitioned\.$/m,
+      /^why\tweb-3 has been alive again .*kept running.*so the network was probably partitioned\.$/m,
       /^advice\tCheck the switches/m,
     ],
     code: 0,

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import type { HistoryEntry, Member, MemberStatus } from 'hearsay'
 import type { VirtualNodeOptions } from 'hearsay/testing'
 import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { compareViews, type ViewComparison, fetchView } from './compare-views.ts'
 import { diagnose } from './doctor.ts'
+import { explain } from './explain.ts'
 import { gatherFindings } from './findings.ts'
 import { explainMember, type MemberExplanation } from './why.ts'
 
@@ -72,13 +74,53 @@ describe('explainMember', () => {
     expect((await why(net, c, 'n0')).conclusion).toContain('this node is the one that is isolated')
     heal()
     await net.until(() => [a, b, c].every((node) => node.members().every(({ status }) => status === 'alive')), 300_000)
-    expect((await why(net, a, 'n2')).conclusion).toMatch(/^n2 has been alive again.*so the network was partitioned\.$/)
+    expect((await why(net, a, 'n2')).conclusion).toMatch(
+      /^n2 has been alive again.*so the network was probably partitioned\.$/,
+    )
 
     net.pause(b)
     await net.until(() => statusOf(a, 'n1') === 'failed')
     net.resume(b)
     await net.until(() => statusOf(a, 'n1') === 'alive', 300_000)
     expect((await why(net, a, 'n1')).conclusion).toContain('it was paused, or only its responses were lost')
+  })
+
+  // regression: why-blames-the-network
+  it.each([1, 2, 3])('does not blame a shared network for a killed and a paused process, seed %i', async (seed) => {
+    const net = virtualNetwork({ seed })
+    const [a, , killed, paused] = await createCluster(net, 4)
+    await net.settle(killed.close())
+    await net.until(() => statusOf(a, 'n2') === 'failed')
+    net.pause(paused as HearsayNode)
+    await net.until(() => statusOf(a, 'n3') === 'failed')
+    await net.advance(2000)
+    expect(await why(net, a, 'n2')).toMatchObject({
+      conclusion: expect.stringMatching(/has probably exited\.$/),
+      isGuess: true,
+    })
+    expect(await why(net, a, 'n3')).toMatchObject({
+      conclusion: expect.stringMatching(/probably its process is frozen, .* is partitioned\.$/),
+      isGuess: true,
+    })
+    expect((await why(net, a, 'n1')).isGuess).toBe(false)
+  })
+
+  it('uses what other members have seen', async () => {
+    const net = virtualNetwork()
+    const [a] = await createCluster(net, 3)
+    const failure = { at: 1, type: 'fail', by: 'n1', incarnation: 1 } as const
+    const refusal = { at: 0, type: 'suspect', by: 'n1', refused: true } as const
+    const conclude = (ours: MemberStatus, status: MemberStatus, entries: readonly HistoryEntry[] = []): string =>
+      explain({
+        ...{ name: 'n2', member: { ...(a.member('n2') as Member), status: ours }, entries: [], now: 2, others: 1 },
+        ...{ upMs: undefined, suspectedUs: undefined, alsoFailed: [] },
+        witnesses: [{ from: 'n1', status, incarnation: 1, entries }],
+      }).conclusion
+    expect(conclude('failed', 'alive')).toContain('but is alive for n1')
+    expect(conclude('alive', 'failed')).toContain('but suspect or failed for n1')
+    expect(conclude('failed', 'failed', [refusal, failure])).toContain('has probably exited')
+    const restarted = [refusal, failure, { at: 1, type: 'join', incarnation: 2 } as const, failure]
+    expect(conclude('failed', 'failed', restarted)).not.toContain('exited')
   })
 
   it('records phi values when the accrual detector is enabled', async () => {

@@ -28,6 +28,7 @@ const RECENT_MS = 600_000
 
 const CHECKS: Readonly<Record<string, (findings: Findings) => CheckOutcome>> = {
   members: checkMembers,
+  admission: checkAdmission,
   'datagrams (UDP)': checkDatagrams,
   'streams (TCP)': checkStreams,
   views: checkViews,
@@ -57,10 +58,22 @@ function checkMembers({ members }: Findings): CheckOutcome {
   return warning(`${found}, ${dead.length} failed: ${list(dead)}`, advice)
 }
 
+function checkAdmission({ refusedBy, streams }: Findings): CheckOutcome {
+  if (refusedBy.length > 0)
+    return failed(
+      `this node is not in the member list of ${list(refusedBy)}, which probably refused its join`,
+      `Check the log of ${refusedBy[0]}; Consul, for example, refuses members with another "dc" tag`,
+    )
+  return streams.joined.length === 0 ? unknown('no other member responded') : ok('no member has refused this node')
+}
+
 function checkDatagrams({ comparison, members }: Findings): CheckOutcome {
   const blocked = members.filter(({ transports, status }) => transports.datagram === 'down' && isLive(status))
   if (blocked.length > 0)
-    return failed(`blocked to ${list(names(blocked))}`, 'Allow UDP in the firewalls between the members')
+    return failed(
+      `no acks from ${list(names(blocked))}, although TCP works`,
+      'A firewall is the likely cause: allow UDP between the members',
+    )
   if (comparison === undefined) return unknown('not supported in the memberlist dialect')
   const { silent, members: responded, unsupported } = comparison.survey
   const asked = responded.length + unsupported.length
@@ -75,7 +88,10 @@ function checkStreams({ streams: { joined, failed: broken }, members }: Findings
     return ok(`state exchange with ${joined.length} other ${joined.length === 1 ? 'member' : 'members'} succeeded`)
   const nameOf = (address: string): string => members.find((member) => member.address === address)?.name ?? address
   const failures = broken.map(({ address, reason }) => `${nameOf(address)} (${reason})`)
-  return failed(`blocked to ${list(failures)}`, 'Allow TCP on the gossip port in the firewalls between the members')
+  return failed(
+    `state exchange failed with ${list(failures)}`,
+    'If the member is running, a firewall is the likely cause: allow TCP on the gossip port',
+  )
 }
 
 function checkViews({ comparison }: Findings): CheckOutcome {
@@ -87,7 +103,7 @@ function checkViews({ comparison }: Findings): CheckOutcome {
   return warning(`views differ for ${affected}`, 'hearsay diff-views shows the differences')
 }
 
-function checkPartition({ partition }: Findings): CheckOutcome {
+function checkPartition({ partition, comparison }: Findings): CheckOutcome {
   if (partition === undefined) return unknown('detection is disabled: see the "partition" setting')
   const { quorumStatus, members, missing, brokenLinks } = partition
   const detail = missing.length === 0 ? '' : `, missing ${list(missing)}`
@@ -102,6 +118,12 @@ function checkPartition({ partition }: Findings): CheckOutcome {
     return warning(
       `the link between ${list(brokenLinks.map(({ from, to }) => `${from} and ${to}`))} is down`,
       'Check the firewalls between them',
+    )
+  const minority = (comparison?.survey.members ?? []).filter((member) => member.quorumStatus === 'minority')
+  if (minority.length > 0)
+    return warning(
+      `this node is in the majority, but a minority is reported by ${list(minority.map(({ name }) => name))}`,
+      'This is normal for a few seconds after a partition; otherwise run hearsay doctor there',
     )
   if (missing.length === 0) return ok(`all ${members} members are reachable`)
   return warning(`this node is in the majority of the ${members} members${detail}`, `hearsay why ${missing[0]}`)

@@ -1,5 +1,6 @@
 import type { HistoryEntry, Member } from 'hearsay'
 import { formatDurationUnits } from 'hearsay/internal/base'
+import type { OpinionResponse } from './responses.ts'
 
 /** A time range, in milliseconds since the Unix epoch. */
 export interface Span {
@@ -19,7 +20,9 @@ export interface Evidence {
   readonly upMs: number | undefined
   /** The periods in which the member considered this node suspect or failed, if it reported them. */
   readonly suspectedUs: readonly Span[] | undefined
-  /** Other members that failed at about the same time. `others` is the total number of other members. */
+  /** What some other live members know about the member. */
+  readonly witnesses: readonly (OpinionResponse & { readonly from: string })[]
+  /** Other members that went silent at about the same time. `others` is the total number of other members. */
   readonly alsoFailed: readonly string[]
   readonly others: number
 }
@@ -28,7 +31,11 @@ export interface Evidence {
 export interface Conclusion {
   readonly conclusion: string
   readonly advice: string
+  /** Whether the conclusion names a cause that was inferred, and not observed. */
+  readonly isGuess: boolean
 }
+
+type Explanation = Omit<Conclusion, 'isGuess'> & { readonly isGuess?: true }
 
 type EntryOfType<T extends HistoryEntry['type']> = HistoryEntry & { readonly type: T }
 
@@ -38,6 +45,10 @@ const NO_ACTION = 'No action is needed.'
 
 /** Explains a member's status. */
 export function explain(evidence: Evidence): Conclusion {
+  return { isGuess: false, ...explainStatus(evidence) }
+}
+
+function explainStatus(evidence: Evidence): Explanation {
   const { member, name } = evidence
   if (member?.self === true) return explainSelf(evidence)
   switch (member?.status) {
@@ -62,7 +73,7 @@ export function explain(evidence: Evidence): Conclusion {
   }
 }
 
-function explainSelf({ name, entries, now }: Evidence): Conclusion {
+function explainSelf({ name, entries, now }: Evidence): Explanation {
   const accused = entries.filter((entry) => entry.type === 'accused').filter(({ at }) => now - at < RECENT_MS)
   if (accused.length === 0)
     return { conclusion: `${name} is this node, and has not been suspected recently.`, advice: NO_ACTION }
@@ -70,12 +81,17 @@ function explainSelf({ name, entries, now }: Evidence): Conclusion {
   const conclusion = `${name} is this node: ${by} suspected it ${formatDurationUnits(now - (accused.at(-1)?.at ?? now))} ago, and it has refuted that.`
   return {
     conclusion,
-    advice: 'If this recurs, this host is overloaded or its network drops packets: run "hearsay doctor".',
+    advice: 'If this recurs, this host is probably overloaded or its network drops packets: run "hearsay doctor".',
   }
 }
 
-function explainAlive(evidence: Evidence): Conclusion {
+function explainAlive(evidence: Evidence): Explanation {
   const { name, member, entries, now } = evidence
+  const doubters = witnessesWith(evidence, ['suspect', 'failed'])
+  if (doubters !== undefined) {
+    const conclusion = `${name} is alive for this node, but suspect or failed for ${doubters}: probably it has just stopped, or cannot be reached from there.`
+    return { conclusion, advice: 'Run this command again in a few seconds, with --all-views.', isGuess: true }
+  }
   const joinedAt = entries.findLastIndex(({ type }) => type === 'join')
   const failed = last(entries.slice(0, Math.max(0, joinedAt)), 'fail')
   if (failed !== undefined) return explainReturn(evidence, failed, entries[joinedAt] as HistoryEntry)
@@ -83,17 +99,20 @@ function explainAlive(evidence: Evidence): Conclusion {
   if (blocked !== undefined) {
     const [kind, protocol] = blocked === 'datagram' ? ['datagrams', 'UDP'] : ['streams', 'TCP']
     const conclusion = `${name} is alive, but ${kind} (${protocol}) from this node do not reach it.`
-    return { conclusion, advice: `Allow ${protocol} to ${member?.address} in the firewalls between the two.` }
+    return { conclusion, advice: `A firewall is the likely cause: allow ${protocol} to ${member?.address}.` }
   }
   const refuted = entries.filter(({ type, at }) => type === 'refute' && now - at < RECENT_MS).length
   if (refuted === 0) return { conclusion: `${name} is alive, and has had no recent problems.`, advice: NO_ACTION }
   const times = refuted === 1 ? 'once' : `${refuted} times`
   const conclusion = `${name} is alive: it was suspected ${times} in the last ten minutes, and refuted the suspicion.`
-  return { conclusion, advice: 'If this recurs, its host is overloaded or drops packets: run "hearsay doctor" there.' }
+  return {
+    conclusion,
+    advice: 'If this recurs, its host is probably overloaded or drops packets: run "hearsay doctor" there.',
+  }
 }
 
 /** Explains a member that was marked as failed and is alive again. */
-function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Conclusion {
+function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: HistoryEntry): Explanation {
   const { name, now, upMs, suspectedUs } = evidence
   const suspectedAt = suspectedSince(evidence.entries, failed)
   const since = `${name} has been alive again for ${formatDurationUnits(now - joined.at)}, after being marked failed for ${formatDurationUnits(joined.at - failed.at)}`
@@ -104,24 +123,27 @@ function explainReturn(evidence: Evidence, failed: EntryOfType<'fail'>, joined: 
     }
   }
   if (now - upMs > suspectedAt) {
-    const cause = wasRefused(evidence, failed.at)
-      ? 'its process had exited'
-      : 'its process had exited or its host was down'
+    const cause = wasRefused(evidence) ? 'its process had exited' : 'its process had exited or its host was down'
     return { conclusion: `${since}: ${cause}, and it was restarted.`, advice: 'Check its log for why it stopped.' }
   }
   const isMutual = suspectedUs?.some(({ from, to }) => from < joined.at && to > suspectedAt) === true
   if (!isMutual) {
-    const conclusion = `${since}: its process was not restarted and never suspected this node, so it was paused, or only its responses were lost.`
-    return { conclusion, advice: 'Check whether its host was stopped, suspended or overloaded at that time.' }
+    const conclusion = `${since}: its process was not restarted and never suspected this node, so probably it was paused, or only its responses were lost.`
+    return {
+      conclusion,
+      isGuess: true,
+      advice: 'Check whether its host was stopped, suspended or overloaded at that time.',
+    }
   }
-  const conclusion = `${since}: its process kept running and could not reach this node either, so the network was partitioned.`
+  const conclusion = `${since}: its process kept running and could not reach this node either, so the network was probably partitioned.`
   return {
     conclusion,
+    isGuess: true,
     advice: 'Check the switches and firewalls between the two for that period; the members need no action.',
   }
 }
 
-function explainSuspect(evidence: Evidence): Conclusion {
+function explainSuspect(evidence: Evidence): Explanation {
   const suspicion = last(evidence.entries, 'suspect')
   const since = elapsed(evidence, 'suspect', (time) => `, for ${time}`)
   const by = suspicion === undefined ? '' : ` by ${suspicion.by}${since}`
@@ -129,32 +151,43 @@ function explainSuspect(evidence: Evidence): Conclusion {
   return { conclusion, advice: 'Wait: within about 30 seconds it will refute the suspicion or be marked failed.' }
 }
 
-function explainFailed(evidence: Evidence): Conclusion {
+function explainFailed(evidence: Evidence): Explanation {
   const { name, member, alsoFailed, others } = evidence
   const since = `${name} was marked failed${elapsed(evidence, 'fail', (time) => ` ${time} ago`)}`
-  if (wasRefused(evidence, last(evidence.entries, 'fail')?.at ?? 0)) {
-    const advice = 'Check its log for why it exited, and restart it.'
-    return {
-      conclusion: `${since}: its host refuses connections on ${member?.address}, so its process has exited.`,
-      advice,
-    }
-  }
-  if (others > 0 && alsoFailed.length === others) {
-    const conclusion = `${since}, as was every other member at about that time: this node is the one that is isolated.`
-    return {
-      conclusion,
-      advice: 'Check the network of this host. The members reconnect automatically once it works.',
-    }
-  }
-  if (alsoFailed.length > 0) {
-    const conclusion = `${since}, as was ${formatList(alsoFailed)} at about that time: a host or network that they share is down.`
-    return { conclusion, advice: 'Check what they share: a switch, a rack or a zone.' }
-  }
-  const conclusion = `${since}: it responds to neither direct nor indirect probes, so its host is down or paused, or the network to it is partitioned.`
-  return {
-    conclusion,
-    advice: `Check whether its host responds ("ping ${member?.host}"), and if so, run "hearsay status" there.`,
-  }
+  const believers = witnessesWith(evidence, ['alive'])
+  if (believers !== undefined)
+    return guess(
+      `${since}, but is alive for ${believers}: probably it has just returned, or only this node cannot reach it.`,
+      `If this lasts, check the network between this host and ${member?.host}.`,
+    )
+  if (wasRefused(evidence))
+    return guess(
+      `${since}: its host refused connections on ${member?.address}, so its process has probably exited.`,
+      'Check its log for why it exited, and restart it. If it is running, a firewall rejects the connections.',
+    )
+  if (others > 0 && alsoFailed.length === others)
+    return guess(
+      `${since}, as was every other member at about that time: probably this node is the one that is isolated.`,
+      'Check the network of this host. The members reconnect automatically once it works.',
+    )
+  const shared =
+    alsoFailed.length === 0
+      ? ''
+      : ` ${formatList(alsoFailed)} went silent at about that time, possibly for the same reason.`
+  return guess(
+    `${since}: it responds to neither direct nor indirect probes, so probably its process is frozen, its host is down or paused, or the network to it is partitioned.${shared}`,
+    `Check whether its host responds ("ping ${member?.host}"), and if so, run "hearsay status" there.`,
+  )
+}
+
+function guess(conclusion: string, advice: string): Explanation {
+  return { conclusion, advice, isGuess: true }
+}
+
+/** Lists the witnesses for which the member has one of these statuses. Returns undefined if there are none. */
+function witnessesWith({ witnesses }: Evidence, statuses: readonly OpinionResponse['status'][]): string | undefined {
+  const names = witnesses.filter(({ status }) => statuses.includes(status)).map(({ from }) => from)
+  return names.length === 0 ? undefined : formatList(names)
 }
 
 /** Observations within this window are attributed to the same incident, in milliseconds. */
@@ -165,9 +198,15 @@ function suspectedSince(entries: readonly HistoryEntry[], failed: EntryOfType<'f
   return last(entries.slice(0, entries.indexOf(failed)), 'suspect')?.at ?? failed.at
 }
 
-/** Returns whether the member's host refused a connection shortly before the failure. */
-function wasRefused({ entries }: Evidence, failedAt: number): boolean {
-  const before = entries.filter(({ at }) => at <= failedAt && at > failedAt - INCIDENT_WINDOW_MS)
+/** Returns whether this node or a witness saw the member's host refuse a connection around its latest failure. */
+export function wasRefused({ entries, witnesses }: Pick<Evidence, 'entries' | 'witnesses'>): boolean {
+  return [entries, ...witnesses.map((witness) => witness.entries)].some(showsRefusal)
+}
+
+/** Considers only the entries since the member was last known to be running, because a refusal before that is stale. */
+function showsRefusal(entries: readonly HistoryEntry[]): boolean {
+  const untilFailure = entries.slice(0, entries.findLastIndex(({ type }) => type === 'fail') + 1)
+  const before = untilFailure.slice(untilFailure.findLastIndex(({ type }) => type === 'join' || type === 'refute') + 1)
   return before.some(
     (entry) =>
       (entry.type === 'probe' && entry.stream === 'refused') ||

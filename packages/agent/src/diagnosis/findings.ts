@@ -22,6 +22,8 @@ export interface Findings {
   readonly comparison: ViewComparison | undefined
   /** The results of a TCP state exchange with the other members, by address. */
   readonly streams: JoinResult
+  /** The members that leave this node out of their member lists. */
+  readonly refusedBy: readonly string[]
   readonly seeds: readonly SeedState[]
   /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
@@ -52,6 +54,7 @@ export async function gatherFindings(node: HearsayNode): Promise<Findings> {
     stats: node.stats(),
     comparison,
     streams,
+    refusedBy: node.diagnosis.refusedBy,
     seeds,
     partition: node.partition?.view,
     stores: node.stores(),

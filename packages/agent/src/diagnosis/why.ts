@@ -2,8 +2,11 @@ import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } f
 import { OPINION } from 'hearsay/internal'
 import { encodeUtf8 } from 'hearsay/internal/base'
 import { type OpinionResponse, readOpinion } from './responses.ts'
-import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span } from './explain.ts'
+import { type Conclusion, type Evidence, explain, INCIDENT_WINDOW_MS, type Span, wasRefused } from './explain.ts'
 import { QUERY_TIMEOUT_MS, RELAY_FACTOR, surveyMembers } from './survey.ts'
+
+/** The number of other members that are asked for their view when not all are. */
+const MAX_WITNESSES = 4
 
 /** Another member's information about the member in question. */
 export interface Opinion extends OpinionResponse {
@@ -14,12 +17,13 @@ export interface Opinion extends OpinionResponse {
 export interface MemberExplanation extends Conclusion, MemberHistory {
   /** Null if the member has been reaped. */
   readonly member: Member | null
-  /** The other members' information, sorted by name, or null if they were not asked. */
+  /** The other members' information, sorted by name, or null unless all of them were asked. */
   readonly opinions: readonly Opinion[] | null
 }
 
 /**
- * Explains a member's status. A live member is queried too, because only it knows whether it was restarted.
+ * Explains a member's status from what this node and other members have seen. A live member is queried
+ * too, because only it knows whether it was restarted.
  * @param all - Whether to ask every other member.
  * @returns Undefined if the member is unknown.
  */
@@ -31,16 +35,45 @@ export async function explainMember(
   const member = node.member(name)
   const history = node.diagnosis.history(name)
   if (member === undefined && history.entries.length === 0) return undefined
-  const opinions = all ? fetchOpinions(node, name) : null
+  const nearby = concurrentFailures(node, name, history.entries)
+  const [witnesses, selfReport, opinions, alsoFailed] = await Promise.all([
+    askWitnesses(node, name),
+    fetchSelfReport(node, member),
+    all ? fetchOpinions(node, name) : null,
+    member?.status === 'failed' ? withoutExited(node, nearby.alsoFailed) : [],
+  ])
+  const { entries } = history
   const evidence: Evidence = {
     name,
     member,
-    entries: history.entries,
+    entries,
     now: node.diagnosis.now,
-    ...concurrentFailures(node, name, history.entries),
-    ...(await fetchSelfReport(node, member)),
+    witnesses,
+    ...nearby,
+    alsoFailed,
+    ...selfReport,
   }
-  return { ...explain(evidence), member: member ?? null, ...history, opinions: await opinions }
+  return { ...explain(evidence), member: member ?? null, ...history, opinions }
+}
+
+/** Asks a few live members, other than this node and the member itself, what they know about a member. */
+async function askWitnesses(node: HearsayNode, name: string): Promise<readonly Opinion[]> {
+  const others = node.members().filter((other) => !other.self && other.name !== name && other.status === 'alive')
+  const nodes = others.slice(0, MAX_WITNESSES).map((other) => other.name)
+  if (!node.diagnosis.canAsk) return []
+  const opinions = await Promise.all(nodes.map((witness) => fetchOpinions(node, name, { nodes: [witness] })))
+  return opinions.flat()
+}
+
+/** Removes the failed members whose hosts refused connections: such a host and its network are up. */
+async function withoutExited(node: HearsayNode, names: readonly string[]): Promise<string[]> {
+  const hasExited = await Promise.all(
+    names.map(async (name, i) => {
+      const witnesses = i < MAX_WITNESSES ? await askWitnesses(node, name) : []
+      return wasRefused({ entries: node.diagnosis.history(name).entries, witnesses })
+    }),
+  )
+  return names.filter((_, i) => !hasExited[i])
 }
 
 /** Asks the members what they know about one member. */

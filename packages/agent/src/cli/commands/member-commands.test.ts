@@ -5,6 +5,17 @@ import type { InfoResponse, StatusResponse } from '../../index.ts'
 import type { Member } from '../../../../hearsay/src/node/api.ts'
 import { a, b, start, ask, NOWHERE } from '../../../../../test/support/two-agents.ts'
 
+describe('hearsay status', () => {
+  it('does not say "may write" while a store rejects writes', async () => {
+    const stores = { open: {}, strict: { policy: 'read-only-minority' } } as const
+    const { httpAddress = '' } = await start('minority', { partition: { expected: 3 }, stores })
+    const { stdout } = await runCli(['status', '--http', httpAddress])
+    expect(stdout).toContain('have joined; read-only stores: strict\n')
+    expect(stdout).toMatch(/^store open\t0 keys, digest.*\nstore strict\t0 keys, read-only, digest/m)
+    expect((await runCli(['store', 'set', 'k', 'v', '--store', 'strict', '--http', httpAddress])).code).toBe(6)
+  })
+})
+
 describe('hearsay members', () => {
   it('prints one tab-separated row per member, with sorted tags and escaped names', async () => {
     expect(await ask('members')).toEqual({

@@ -40,9 +40,11 @@ function describeMembers({ members: { alive = [], ...others } }: StatusResponse)
   return [`${alive.length} alive`, ...rest].join(', ')
 }
 
-function describePartition({ partition }: StatusResponse): string {
+function describePartition({ partition, stores }: StatusResponse): string {
   if (partition === null) return 'detection disabled'
-  return `${describeQuorum(partition)}; ${partition.mayWrite ? 'may write' : 'read-only'}`
+  const readOnly = stores.filter(({ mayWrite }) => !mayWrite).map(({ name }) => name)
+  const writes = readOnly.length === 0 ? 'may write' : `read-only stores: ${readOnly.join(' ')}`
+  return `${describeQuorum(partition)}; ${partition.mayWrite ? writes : 'read-only'}`
 }
 
 /** Older agents omit `keys`. */
@@ -65,9 +67,10 @@ function describeWarning({ at, code, message, peer }: StatusResponse['warnings']
   return `${timeOfDay(at)} ${code}: ${message}${from}`
 }
 
-function storeRows({ name, size, digest, peers, comparison, divergent }: StoreLine): string[][] {
+function storeRows({ name, size, mayWrite, digest, peers, comparison, divergent }: StoreLine): string[][] {
   const summary = [
     `${size} keys`,
+    ...(mayWrite ? [] : ['read-only']),
     `digest ${digest.slice(0, DIGEST_DIGITS)}`,
     `peers: ${peers.length}`,
     describeComparison(comparison),

@@ -28,10 +28,13 @@ async function run(node: string, { allViews = false, ...options }: WhyOptions): 
   else output.rows([], toRows(response))
 }
 
-function toRows({ conclusion, advice, entries, lastAck, phi, opinions }: WhyResponse): string[][] {
+function toRows({ conclusion, isGuess, advice, entries, lastAck, phi, opinions }: WhyResponse): string[][] {
   return [
     ['why', conclusion],
     ['advice', advice],
+    ...(isGuess
+      ? [['note', 'The cause is a guess, based on the observations below and on what other members report.']]
+      : []),
     ...timeline(entries, lastAck),
     ...(phi === null ? [] : [['phi', describePhi(phi)]]),
     ...(opinions ?? []).map((opinion) => [`view of ${opinion.from}`, describeOpinion(opinion)]),

@@ -6,6 +6,7 @@ import type { QueryOptions } from '../serf/query-api.ts'
 import type { QueryEngine } from '../serf/query-engine.ts'
 import type { RunningQuery } from '../serf/running-query.ts'
 import type { MemberHistory } from './history-api.ts'
+import type { JoinRefusals } from './join-refusals.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
 import type { OPINION, SURVEY, VIEW } from './responders.ts'
 
@@ -29,12 +30,14 @@ export class Diagnosis {
   readonly #context: PluginContext
   readonly #queries: QueryEngine
   readonly #history: MemberHistoryLog
+  readonly #refusals: JoinRefusals
 
   /** @internal */
-  constructor(context: PluginContext, queries: QueryEngine, history: MemberHistoryLog) {
+  constructor(context: PluginContext, queries: QueryEngine, history: MemberHistoryLog, refusals: JoinRefusals) {
     this.#context = context
     this.#queries = queries
     this.#history = history
+    this.#refusals = refusals
   }
 
   /** The node's current time, in milliseconds since the Unix epoch. */
@@ -45,6 +48,11 @@ export class Diagnosis {
   /** Whether {@link ask} is available. It requires the `serf` dialect. */
   get canAsk(): boolean {
     return this.#context.settings.dialect === 'serf'
+  }
+
+  /** The names of the live members that still did not list this node as a member at a second state exchange. */
+  get refusedBy(): readonly string[] {
+    return this.#refusals.members
   }
 
   /** The names of the members that have a history on this node. */

@@ -3,6 +3,7 @@ import { accrual } from '../accrual/index.ts'
 import { partition } from '../partition/index.ts'
 import { queryEngine } from '../serf/query-engine.ts'
 import { Diagnosis } from './diagnosis.ts'
+import { JoinRefusals } from './join-refusals.ts'
 import { MemberHistoryLog } from './member-history-log.ts'
 import { handleDiagnosticQueries } from './responders.ts'
 
@@ -24,14 +25,15 @@ export function diagnostics(): Plugin<DiagnosticsApi> {
     name: 'diagnostics',
     setup(context) {
       const queries = context.use(queryEngine())
-      const history = recordHistory(context)
+      const refusals = new JoinRefusals(context)
+      const history = recordHistory(context, refusals)
       handleDiagnosticQueries(queries, context, history, context.use(partition()).partition)
-      return { diagnosis: new Diagnosis(context, queries, history) }
+      return { diagnosis: new Diagnosis(context, queries, history, refusals) }
     },
   }
 }
 
-function recordHistory(context: PluginContext): MemberHistoryLog {
+function recordHistory(context: PluginContext, refusals: JoinRefusals): MemberHistoryLog {
   const { node, host, membership } = context
   const { heartbeats } = context.use(accrual())
   const history = new MemberHistoryLog(
@@ -49,6 +51,7 @@ function recordHistory(context: PluginContext): MemberHistoryLog {
   }
   context.onEvent((event) => history.onEvent(event))
   membership.swim.layer.onDetection((event) => {
+    if (event.type === 'peer-table') return refusals.onTable(event)
     history.onDetection(event)
     if (event.type === 'probe-failed') samplePhi()
   })

@@ -72,7 +72,7 @@ export class MemberHistoryLog {
   }
 
   /** Records an internal failure detector event. */
-  onDetection(entry: DetectionEvent): void {
+  onDetection(entry: Exclude<DetectionEvent, { readonly type: 'peer-table' }>): void {
     switch (entry.type) {
       case 'probe-failed': {
         const { node, afterMs, helpers, nacks, stream } = entry

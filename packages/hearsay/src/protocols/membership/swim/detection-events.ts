@@ -1,8 +1,10 @@
+import type { PeerId } from '../../../core/env.ts'
+
 /**
  * Details of failure detection, enough to explain afterwards why a member was declared dead. These events are created
  * only if a listener is set with {@link Swim.onDetection}.
  */
-export type DetectionEvent = ProbeFailedEvent | SuspicionEvent | VerdictEvent | AccusedEvent
+export type DetectionEvent = ProbeFailedEvent | SuspicionEvent | VerdictEvent | AccusedEvent | PeerTableEvent
 
 /** A probe by this node received no ack on any path. */
 export interface ProbeFailedEvent {
@@ -39,4 +41,12 @@ export interface VerdictEvent {
 export interface AccusedEvent {
   readonly type: 'accused'
   readonly from: string
+}
+
+/** A peer responded to a push/pull with its member table, as it was before the peer merged this node's. */
+export interface PeerTableEvent {
+  readonly type: 'peer-table'
+  readonly peer: PeerId
+  /** Whether the table contains this node, under its own address and in any state. */
+  readonly listsSelf: boolean
 }

@@ -99,6 +99,12 @@ export class PushPullExchange {
       return
     }
     const rejection = this.#merge(from, theirs)
+    const { node, env, onDetection } = this.#context
+    onDetection?.({
+      type: 'peer-table',
+      peer: from,
+      listsSelf: theirs.members.some((member) => member.node === node && member.peer === env.self),
+    })
     if (!this.#joining?.delete(from)) return
     if (rejection === undefined) emit(this.#context, { type: 'joined', peer: from })
     else emit(this.#context, { type: 'join-failed', peer: from, reason: rejection, refused: false })
