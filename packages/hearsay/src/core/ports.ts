@@ -319,13 +319,14 @@ export interface StateEvent extends LayerEvent {
 }
 
 /**
- * The reason that a membership layer discarded well-formed input.
+ * The reason that a membership layer discarded input.
  *
  * - `ERR_TOO_LARGE`: a name, metadata, an event, a query or a response exceeds the limit that applies to sending it.
  * - `ERR_OUT_OF_RANGE`: an incarnation or a Lamport time is above its ceiling.
  * - `ERR_TOO_FAR_AHEAD`: unsolicited input would advance an incarnation or a Lamport clock by more than one step.
  * - `ERR_TOO_OLD`: an event or a query predates this node's join, or its buffer of recent ones.
  * - `ERR_TABLE_FULL`: the table that would hold the input is full.
+ * - `ERR_UNKNOWN_MESSAGE`: a user message or a peer's state is not valid in Serf's format.
  * - `ERR_BAD_RELAY`: the destination of a relayed response is not a member.
  */
 export type RejectionCode =
@@ -334,6 +335,7 @@ export type RejectionCode =
   | 'ERR_TOO_FAR_AHEAD'
   | 'ERR_TOO_OLD'
   | 'ERR_TABLE_FULL'
+  | 'ERR_UNKNOWN_MESSAGE'
   | 'ERR_BAD_RELAY'
 
 /** Input from the network exceeded a limit and was discarded. */

@@ -12,7 +12,10 @@ export interface JoinOptions {
   readonly signal?: AbortSignal
   /** How long to wait for each name to resolve, and for each address to respond, in milliseconds. Default: 15000. */
   readonly timeoutMs?: number
-  /** Whether to also receive recent user events that were sent before the join. A node that returns to its cluster always receives those that it missed. Default: `false`. */
+  /**
+   * Whether to also receive recent user events that were sent before the join. A node that returns to its cluster always
+   * receives those that it missed. Default: `false`.
+   */
   readonly replay?: boolean
 }
 

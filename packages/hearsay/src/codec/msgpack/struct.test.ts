@@ -211,6 +211,11 @@ describe('lists and maps', () => {
     }
     expect(codeOf(NUMBERS, header(0xdf, 524_289))).toBe('ERR_TOO_LARGE')
   })
+
+  it('share that limit when they are nested', () => {
+    const half = [...header(0xdd, 524_288), ...new Uint8Array(524_288)]
+    expect(codeOf(listOf(NUMBERS), [0x92, ...half, ...half])).toBe('ERR_TOO_LARGE')
+  })
 })
 
 describe('Go codecs', () => {

@@ -87,6 +87,23 @@ describe('Alertmanager', () => {
     expect(a.state.state()).toEqual([{ key: 'sil', data: new Uint8Array(0) }])
   })
 
+  it('ignores an update from the far future, which could never be replaced', async () => {
+    const net = virtualNetwork({ seed: 6 })
+    const [a, b] = [await join(net, 'a'), await join(net, 'b', 'a')]
+    net.jumpClock(b.node, 2e12)
+    put(b, { id: 'x', updatedAt: 2e9, comment: 'future' })
+    await net.until(() => a.node.stats().dropped['ERR_BAD_STATE'] !== undefined, SOON_MS)
+    put(a, { id: 'x', updatedAt: 5, comment: 'present' })
+    expect(comments(a)).toEqual(['x present'])
+  })
+
+  it('stops gossiping after more unknown parts than it can store', async () => {
+    const net = virtualNetwork({ seed: 7 })
+    const members = [await join(net, 'a'), await join(net, 'b', 'a'), await join(net, 'c', 'a')]
+    for (let i = 0; i < 600; i++) members[0]?.state.share({ key: 'new', data: Uint8Array.of(i >> 8, i & 255) })
+    await net.until(() => members.every(({ node }) => node.stats().queuedBroadcasts === 0), 20_000, 100)
+  })
+
   it('rejects invalid or oversized state', async () => {
     const net = virtualNetwork({ seed: 5 })
     const { state } = await join(net, 'a')

@@ -252,6 +252,19 @@ describe('the limits on sending also apply to receiving', () => {
   })
 })
 
+describe('other input that is dropped', () => {
+  it('is counted by reason', async () => {
+    const { net, a, b, outsider } = await cluster()
+    const response = { tag: SERF_TAGS.queryResponse, ltime: 1, id: 1, from: 'b', flags: 0, payload: NOTHING }
+    outsider.send(a, { tag: SERF_TAGS.relay, destination: outsider.peerOf(b), node: 'unknown', response })
+    outsider.send(a, { tag: SWIM_TAGS.userData, payload: Uint8Array.of(3, 0xc1) })
+    await net.advance(10)
+    for (let i = 0; i <= 4096; i++) outsider.send(a, { tag: SERF_TAGS.joinIntent, ltime: 9, node: `invented-${i}` })
+    await net.advance(10)
+    expect(a.stats().dropped).toEqual({ ERR_BAD_RELAY: 1, ERR_UNKNOWN_MESSAGE: 1, ERR_TABLE_FULL: 1 })
+  })
+})
+
 describe('recorded queries', () => {
   async function recordQueries(
     net: VirtualNetwork,

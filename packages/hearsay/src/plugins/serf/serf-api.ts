@@ -8,7 +8,8 @@ export interface SerfApi {
   /**
    * Gossips a Serf user event to every member, including this node. Members receive it as `event`.
    *
-   * Each member delivers the event at most once. A member that stays unreachable for more than 512 Lamport times
+   * Each member delivers the event at most once, also across restarts if it has a `snapshot`.
+   * A member that stays unreachable for more than 512 Lamport times
    * (`serf.eventBuffer`) misses it without notice. Use `topic()` for ordering, gap detection or larger payloads.
    *
    * @param payload - A string (sent as UTF-8) or bytes.

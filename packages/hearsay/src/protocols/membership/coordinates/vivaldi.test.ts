@@ -11,7 +11,7 @@ function node(seed: number): Vivaldi {
   return new Vivaldi(() => rng.next())
 }
 
-/** Any value that passes validation. */
+/** Any value that passes validation, and some that do not. */
 const seconds = fc.double({ min: -1000, max: 1000, noNaN: true })
 const coordinate: fc.Arbitrary<Coordinate> = fc.record({
   vec: fc.array(seconds, { minLength: 8, maxLength: 8 }),
@@ -35,6 +35,28 @@ describe('Vivaldi', () => {
     }
     expect(distance(a.coordinate, b.coordinate)).toBeCloseTo(0.08, 3)
     expect(a.coordinate.error).toBeLessThan(0.05)
+  })
+
+  it('recovers once a peer stops reporting false coordinates', () => {
+    const lies = fc.array(
+      coordinate.map((lie) => ({ ...lie, height: Math.abs(lie.height), error: 0 })),
+      { maxLength: 40 },
+    )
+    const property = fc.property(lies, (reported) => {
+      const [a, b] = [node(1), node(2)]
+      for (const lie of reported) a.update(lie, 0.08)
+      for (let i = 0; i < 200; i++) {
+        a.update(b.coordinate, 0.08)
+        b.update(a.coordinate, 0.08)
+      }
+      expect(distance(a.coordinate, b.coordinate)).toBeCloseTo(0.08, 2)
+    })
+    fc.assert(property)
+  })
+
+  it('rejects coordinates that no honest node reports', () => {
+    const faults = [{ height: -1 }, { error: 2 }, { adjustment: Number.NaN }, { vec: origin().vec.with(0, 1e300) }]
+    expect(faults.filter((fault) => isValidCoordinate({ ...origin(), ...fault }))).toEqual([])
   })
 
   it('always produces a valid coordinate, whatever peers report', () => {

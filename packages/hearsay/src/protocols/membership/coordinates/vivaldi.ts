@@ -16,6 +16,11 @@ const GAIN = 0.25
 const WINDOW = 20
 /** Higher values weaken the pull toward the origin (Ledlie, Gardner and Seltzer, section 7.2). The value is Serf's. */
 const GRAVITY_RHO = 150
+/**
+ * How far one peer can pull this node, in seconds. Gravity would take hours to undo the unlimited pull of a single
+ * false coordinate.
+ */
+const MAX_STEP_S = 0.25
 /** Lengths below this, in seconds, count as zero. */
 const ZERO = 1e-6
 
@@ -78,7 +83,7 @@ export class Vivaldi {
     const weight = own.error / Math.max(own.error + other.error, ZERO)
     const relativeError = Math.abs(estimate - rtt) / rtt
     own.error = Math.min(GAIN * weight * relativeError + own.error * (1 - GAIN * weight), ERROR_MAX)
-    this.#push(own, GAIN * weight * (rtt - estimate), other)
+    this.#push(own, Math.max(GAIN * weight * (rtt - estimate), -MAX_STEP_S), other)
   }
 
   #adjust(own: Draft, other: Coordinate, rtt: number): void {

@@ -16,14 +16,14 @@ export interface SerfOptions {
   readonly eventBuffer: number
   /**
    * The maximum size of a user event's name and payload together, in bytes. Serf agents also count the encoding
-   * overhead.
+   * overhead. Larger events from other members are dropped.
    */
   readonly userEventLimit: number
   /** The default query timeout, in gossip intervals per decimal digit of the member count. */
   readonly queryTimeoutMult: number
-  /** The maximum encoded size of a query, in bytes. */
+  /** The maximum encoded size of a query, sent or received, in bytes. */
   readonly queryLimit: number
-  /** The maximum encoded size of a query response, in bytes. */
+  /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
   /** Whether the node closes if most members know its name at another address, in two votes two minutes apart. */
   readonly closeOnNameConflict: boolean

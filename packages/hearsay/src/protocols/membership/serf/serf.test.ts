@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
+import type { MemberView } from '../../../core/ports.ts'
 import { SWIM_TAGS } from '../swim/messages.ts'
 import { SERF_TAGS, type SerfState } from './messages.ts'
 import {
@@ -176,6 +177,19 @@ describe('a forged maximum Lamport time', () => {
     expect(n.serf.sendEvent('mine', NOTHING, false)).toBe(1)
     userEvent(n, 2, 'theirs')
     expect(delivered(n)).toEqual(['mine', 'theirs'])
+  })
+})
+
+describe('a flood of invented members', () => {
+  it('stops at the size of the member table', () => {
+    const n = node()
+    for (let i = 0; i < 65_536; i++)
+      n.swim.introduce({ ...(n.swim.find('self') as MemberView), tag: SWIM_TAGS.alive, node: `n${i}` })
+    alive(n, 'late', 1)
+    expect([n.swim.find('late'), n.env.takeEvents().at(-1)]).toEqual([
+      undefined,
+      { type: 'input-rejected', code: 'ERR_TABLE_FULL' },
+    ])
   })
 })
 

@@ -247,7 +247,10 @@ export class Serf implements Layer<SerfMessage> {
       case 'state':
         if (membershipEvent.state.tag === SERF_TAGS.state)
           this.#onState(membershipEvent, membershipEvent.state as SerfState)
+        else this.#onForeign(membershipEvent.from)
         return
+      case 'user-data':
+        return this.#onForeign(membershipEvent.from)
       case 'joined':
         return this.#onJoinedCluster(membershipEvent.peer)
       case 'join-failed':
@@ -299,6 +302,11 @@ export class Serf implements Layer<SerfMessage> {
   #onAck(view: MemberView): void {
     const entry = this.#members.get(view.node)
     if (entry?.status !== 'leaving' && this.#pruned.clear(view.node) && entry === undefined) this.#onJoined(view)
+  }
+
+  /** Outside a Serf cluster, other formats belong to other layers. */
+  #onForeign(from: PeerId): void {
+    if (this.#options.enabled) this.#membership.reject(from, 'ERR_UNKNOWN_MESSAGE')
   }
 
   #onIntent(from: PeerId, intent: JoinIntent | LeaveIntent): void {
