@@ -22,7 +22,7 @@ export class RoutedHosts implements Disposable {
     try {
       ip(`netns add ${this.#router}`)
       this.#onRouter(['sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward'])
-      this.#onRouter(['sh', '-c', 'cat | nft -f -'], ruleset) // nft reads from a pipe, but not from a socket
+      this.apply(ruleset)
       for (const [host, namespace] of this.#hosts.entries()) this.#plugIn(host, namespace)
     } catch (error) {
       this[Symbol.dispose]()
@@ -33,6 +33,11 @@ export class RoutedHosts implements Disposable {
   /** Returns the arguments of `ip` that run a command on a host. */
   argumentsFor(host: number, command: readonly string[]): string[] {
     return ['netns', 'exec', this.#hosts[host] as string, ...command]
+  }
+
+  /** Runs nftables commands on the router. */
+  apply(commands: string): void {
+    this.#onRouter(['sh', '-c', 'cat | nft -f -'], commands) // nft reads from a pipe, but not from a socket
   }
 
   /** Returns the number of packets that each rule with a counter has matched. */

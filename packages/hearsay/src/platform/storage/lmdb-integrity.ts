@@ -54,7 +54,10 @@ export function assertIntact(path: string): void {
 
 /** Creates the error for a file that another process has open. */
 export function inUseError(path: string): HearsayError {
-  return new HearsayError('ERR_BUSY', `${path} is in use by another node: give each node its own folder`)
+  return new HearsayError(
+    'ERR_BUSY',
+    `${path} is in use by another node: give each node its own folder, such as one named after node.name`,
+  )
 }
 
 /** The state of a walk through one B+tree. */
