@@ -1,8 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { CliError, EXIT } from './exit-codes.ts'
 
-/** The largest payload that fits in a request (98,304 characters in base64). The agent's own limits are lower. */
+/** The largest event or query that fits in a request (98,304 characters in base64). The agent's limits are lower. */
 const MAX_MESSAGE_BYTES = 73_728
+/** The largest message on a topic. */
+export const MAX_TOPIC_MESSAGE_BYTES = 0x1000000
 /** The largest value that any store can be configured to accept. */
 const MAX_VALUE_BYTES = 0x400000
 
@@ -10,8 +12,8 @@ const MAX_VALUE_BYTES = 0x400000
  * Returns a payload: the argument itself, or standard input if it is "-".
  * @throws {CliError} If the input is too large for a request. The agent checks smaller payloads against its own limit.
  */
-export async function readPayload(argument = ''): Promise<Buffer> {
-  return argument === '-' ? readInput(MAX_MESSAGE_BYTES, 'message') : Buffer.from(argument)
+export async function readPayload(argument = '', maxBytes: number = MAX_MESSAGE_BYTES): Promise<Buffer> {
+  return argument === '-' ? readInput(maxBytes, 'message') : Buffer.from(argument)
 }
 
 /**

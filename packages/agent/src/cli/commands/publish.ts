@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { readPayload } from '../read-payload.ts'
+import { MAX_TOPIC_MESSAGE_BYTES, readPayload } from '../read-payload.ts'
 
 interface PublishCommandOptions extends ClientOptions {
   readonly bestEffort?: boolean
@@ -25,7 +25,7 @@ async function run(topic: string, payload: string | undefined, options: PublishC
   const { client, output } = createContext(options)
   const response = await client.publish(
     topic,
-    await readPayload(payload),
+    await readPayload(payload, MAX_TOPIC_MESSAGE_BYTES),
     options.bestEffort === true ? 'best-effort' : 'repaired',
   )
   if (output.mode === 'json') output.json(response)

@@ -10,6 +10,7 @@ import {
   TOPIC_TAGS,
   type TopicFilter,
 } from './messages.ts'
+import { hashTopic } from './protocol.ts'
 
 /** This many departed publishers are remembered for any length of time. More are kept only while they are recent. */
 const MAX_DEPARTED = 256
@@ -86,6 +87,11 @@ export class PublisherTable {
     const peer = this.#context.peers.peerOf(name)
     if (peer !== undefined && this.#context.peers.instanceOf(peer) === instance) this.#markLive(publisher, peer)
     return publisher
+  }
+
+  /** Records that a publisher has published on a topic, in case its hello was lost. */
+  addTopic(publisher: RemotePublisher, topic: string): void {
+    publisher.topics = union(publisher.topics, [hashTopic(topic)])
   }
 
   /** Records a hello, and returns its publisher unless it came from another node. */
@@ -204,7 +210,7 @@ export class PublisherTable {
   }
 
   #spread(publisher: RemotePublisher): void {
-    if (publisher.topics?.length === 0) return
+    if (!isTombstone(publisher)) return
     this.#rumors.set(publisher, 0)
     this.#context.wake()
   }
@@ -236,7 +242,7 @@ export class PublisherTable {
   }
 
   #newest(): Departures {
-    const departed = [...this.#departed.keys()].filter(({ topics }) => topics?.length !== 0)
+    const departed = [...this.#departed.keys()].filter(isTombstone)
     departed.sort((a, b) => b.endedAt - a.endedAt)
     const message = this.#takeDatagram(departed, 'complete')
     return departed.length > 0 || this.#isTruncated ? { ...message, kind: 'truncated' } : message
@@ -262,6 +268,11 @@ export class PublisherTable {
     publishers.splice(0, departures.length)
     return message()
   }
+}
+
+/** Returns whether a publisher has published anything, and has a known end. */
+function isTombstone({ topics, endedAt }: RemotePublisher): boolean {
+  return topics?.length !== 0 && endedAt > Number.NEGATIVE_INFINITY
 }
 
 function union(a: TopicFilter, b: TopicFilter): TopicFilter {

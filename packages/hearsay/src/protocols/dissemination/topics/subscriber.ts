@@ -317,6 +317,7 @@ export class Subscriber implements PublisherListener {
       stream = new Stream(subscription, publisher)
       subscription.streams.set(publisher, stream)
       this.#source(publisher).streams.add(stream)
+      this.publishers.addTopic(publisher, subscription.topic)
     }
     return stream
   }
