@@ -6,12 +6,6 @@ import {
   encodeCompactBlock,
   encodeIndexes,
 } from '../../packages/lab/src/protocols/bip152/compact-block.ts'
-import { WireError } from '../../packages/hearsay/src/codec/index.ts'
-import {
-  decodePublication,
-  encodePublication,
-  type Publication,
-} from '../../packages/hearsay/src/protocols/dissemination/repair/publication.ts'
 import { decodeEnvelope, encodeEnvelope, envelopes } from '../support/arbitrary-envelopes.ts'
 
 /** A codec for data carried inside messages, which the packet decoders treat as opaque. */
@@ -33,17 +27,10 @@ const BLOCKS = INDEXES.map((indexes) => ({
   prefilled: indexes.map((index) => ({ index, item: Uint8Array.of(2, 4, 6) })), // the first byte gives the item's length
 }))
 
-const PUBLICATIONS = INDEXES.map((origins, i) => ({
-  ...{ topic: 'Bestände', publisher: `n${i}`, origin: 2 ** 47, sequence: 100 * i + 1, floor: i },
-  after: origins.map((origin) => ({ origin, sequence: 300 })),
-  body: new Uint8Array(8 * i),
-}))
-
-/** Compact blocks, lists of missing indexes, publications, and the messages of the built-in protocols. */
+/** Compact blocks, lists of missing indexes, and the messages of the built-in protocols. */
 export const PAYLOAD_CODECS: readonly PayloadCodec[] = [
   codecOf(BLOCKS, encodeCompactBlock, (bytes) => decodeCompactBlock(bytes, (rest) => 1 + (rest[0] ?? 0))),
   codecOf([...INDEXES, [3, 65_535]], encodeIndexes, decodeIndexes),
-  codecOf(PUBLICATIONS, encodePublication, decodeOrThrow),
   codecOf(fc.sample(envelopes, { numRuns: 400, seed: 1 }), encodeEnvelope, decodeEnvelope),
 ]
 
@@ -62,10 +49,4 @@ function codecOf<T>(
     return true
   }
   return { corpus: values.map(encode), feed }
-}
-
-function decodeOrThrow(bytes: Uint8Array): Publication {
-  const publication = decodePublication(bytes)
-  if (publication === undefined) throw new WireError('ERR_BAD_PACKET', 'invalid publication')
-  return publication
 }

@@ -1,12 +1,9 @@
 import type { Env } from '../../packages/hearsay/src/core/env.ts'
 import type { DeliveredEvent } from '../../packages/hearsay/src/core/ports.ts'
 import {
-  BroadcastRepair,
   Plumtree,
-  type PublicationEvent,
   HYPARVIEW_PROTOCOL,
   PLUMTREE_PROTOCOL,
-  REPAIR_PROTOCOL,
   type Stack,
 } from '../../packages/hearsay/src/protocols/index.ts'
 import { type Links, oneSidedLinks, reachedByFlood } from '../../packages/lab/src/experiments/overlay/graph.ts'
@@ -14,6 +11,9 @@ import { HyParView } from '../../packages/hearsay/src/protocols/sampling/index.t
 import { applySchedule } from '../../packages/hearsay/src/sim/index.ts'
 import { LayerCluster } from '../../packages/lab/src/layers/layer-cluster.ts'
 import { type MembershipLayers, mountMembership } from '../../packages/lab/src/layers/membership.ts'
+import type { PublicationEvent } from '../../packages/lab/src/protocols/repair/events.ts'
+import { REPAIR_PROTOCOL } from '../../packages/lab/src/protocols/repair/protocol.ts'
+import { BroadcastRepair } from '../../packages/lab/src/protocols/repair/repair.ts'
 import type { RunOutcome } from '../support/seed.ts'
 import { heal } from '../swarm/heal.ts'
 import { planOf, SETTLE_MS } from '../swarm/plan.ts'
@@ -98,7 +98,7 @@ class TreeCluster extends LayerCluster<MembershipLayers> {
     const isFirst = this.#repairs[env.self] === undefined
     this.#repairs[env.self] = stack.mount(
       REPAIR_PROTOCOL,
-      (own) => new BroadcastRepair(own, `n${env.self}`, tree, overlay, LONG_RETENTION),
+      (own) => new BroadcastRepair(own, tree, overlay, LONG_RETENTION),
     )
     this.#publications[env.self] = isFirst ? new Map() : undefined
     return membership
@@ -108,7 +108,7 @@ class TreeCluster extends LayerCluster<MembershipLayers> {
   publish(): void {
     const live = this.live
     if (live.length === 0) return
-    this.#repairs[live[this.sim.workload.next() % live.length] as number]?.publish('', new Uint8Array(20))
+    this.#repairs[live[this.sim.workload.next() % live.length] as number]?.publish(new Uint8Array(20))
   }
 
   /** Returns the publication statistics of the stable nodes. */

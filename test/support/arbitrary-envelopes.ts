@@ -25,8 +25,6 @@ import {
   type Protocol,
   RENDEZVOUS_PROTOCOL,
   RENDEZVOUS_TAGS,
-  REPAIR_PROTOCOL,
-  REPAIR_TAGS,
   STORE_PROTOCOL,
   STORE_TAGS,
   STORES_TAGS,
@@ -41,6 +39,8 @@ import { CYCLON_TAGS } from '../../packages/lab/src/protocols/cyclon/messages.ts
 import { CYCLON_PROTOCOL } from '../../packages/lab/src/protocols/cyclon/protocol.ts'
 import { EAGER_PUSH_TAGS } from '../../packages/lab/src/protocols/eager-push/messages.ts'
 import { EAGER_PUSH_PROTOCOL } from '../../packages/lab/src/protocols/eager-push/protocol.ts'
+import { REPAIR_TAGS } from '../../packages/lab/src/protocols/repair/messages.ts'
+import { REPAIR_PROTOCOL } from '../../packages/lab/src/protocols/repair/protocol.ts'
 import { SCUTTLEBUTT_TAGS } from '../../packages/lab/src/protocols/scuttlebutt/messages.ts'
 import { SCUTTLEBUTT_PROTOCOL } from '../../packages/lab/src/protocols/scuttlebutt/protocol.ts'
 import { STAR_TAGS } from '../../packages/lab/src/protocols/star/messages.ts'
@@ -57,6 +57,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   STAR_PROTOCOL,
   EAGER_PUSH_PROTOCOL,
   SCUTTLEBUTT_PROTOCOL,
+  REPAIR_PROTOCOL,
 ]
 
 const BY_ID = new Map(BUILT_IN_PROTOCOLS.map((protocol) => [protocol.id, protocol]))
@@ -104,7 +105,7 @@ const share = fc.record({
   tokens: few(fc.record({ rank: uint, weight: float })),
   quantities: few(fc.record({ name: topic, sum: float, min: float, max: float, buckets: few(bucket) })),
 })
-const logState = fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint })
+const logState = fc.record({ origin: uint, through: uint, highest: uint, floor: uint })
 const range = fc.record({ origin: uint, first: uint, last: uint })
 const peers = few(peer)
 const row = {
@@ -126,7 +127,7 @@ const deltaGroup = fc.record({
   updates: few(fc.record({ key: topic, value: bytes, version: uint })),
 })
 
-/** Generates every kind of message of the default plugins' protocols, Cyclon, the star, eager push and Scuttlebutt. */
+/** Generates every kind of message of the default plugins' protocols and of the lab's. */
 export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.push, { epoch: uint, ageMs: float, id: uint, share, wantsResponse: flag }),
   of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.response, { epoch: uint, ageMs: float, id: uint, share }),

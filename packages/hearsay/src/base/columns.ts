@@ -43,20 +43,7 @@ export class Column<A extends NumberArray> {
   pop(): void {
     if (this.#length > 0) this.#length--
   }
-
-  /** Removes the first `count` cells, and shrinks the backing array if it is then mostly empty. */
-  shift(count: number): void {
-    const rest = this.#cells.subarray(Math.min(count, this.#length), this.#length)
-    this.#length = rest.length
-    if (this.#cells.length > MIN_CAPACITY && this.#length < this.#cells.length / 4) {
-      this.#cells = this.#allocate(Math.max(MIN_CAPACITY, this.#length * 2))
-    }
-    this.#cells.set(rest)
-  }
 }
-
-/** Shrinking below this capacity saves no memory. */
-const MIN_CAPACITY = 16
 
 /** The typed arrays that can back a column. */
 export type NumberArray = Uint8Array | Uint16Array | Uint32Array | Int32Array | Float64Array

@@ -18,4 +18,5 @@ export { Rng, deriveSeed, randomFloat, randomFloat53, randomInt, sampleItems, sh
 export { sha256 } from './sha256.ts'
 export { trimFloatNoise } from './trim-float-noise.ts'
 export { decodeUtf8, encodeUtf8, utf8Length } from './utf8.ts'
+export { VarintReader, varintLength, writeVarint } from './varint.ts'
 export { Z95, wilsonInterval } from './wilson.ts'

@@ -76,16 +76,6 @@ export { RELAY_TAGS } from './dissemination/relay/messages.ts'
 export { type Stem, STEM_TAGS } from './dissemination/relay/stem/messages.ts'
 export { STEM_DEFAULTS, stemOptions, type StemOptions } from './dissemination/relay/stem/options.ts'
 export { type StemCounters, StemRelay } from './dissemination/relay/stem/stem-relay.ts'
-export type {
-  PublicationEvent,
-  PublicationGapEvent,
-  RepairEvent,
-  RepairReadyEvent,
-} from './dissemination/repair/events.ts'
-export { REPAIR_TAGS, type RepairMessage } from './dissemination/repair/messages.ts'
-export { REPAIR_DEFAULTS, repairOptions, type RepairOptions } from './dissemination/repair/options.ts'
-export { REPAIR_PROTOCOL } from './dissemination/repair/protocol.ts'
-export { BroadcastRepair, type RepairCounters } from './dissemination/repair/repair.ts'
 export { RUMOR_TAGS, type RumorFeedback, type RumorMessage } from './dissemination/rumor/messages.ts'
 export {
   RUMOR_DEFAULTS,
@@ -95,6 +85,12 @@ export {
   type StopKind,
 } from './dissemination/rumor/options.ts'
 export { Rumor, type RumorCounters } from './dissemination/rumor/rumor.ts'
+export type { TopicCounters, TopicNode } from './dissemination/topics/context.ts'
+export type { TopicEvent } from './dissemination/topics/events.ts'
+export { TOPIC_TAGS, type TopicProtocolMessage } from './dissemination/topics/messages.ts'
+export { RETENTION_DEFAULTS, type RetentionOptions, retentionOptions } from './dissemination/topics/options.ts'
+export { TOPIC_PROTOCOL } from './dissemination/topics/protocol.ts'
+export { Topics } from './dissemination/topics/topics.ts'
 export type { TracedArrival, TracedEvent } from './dissemination/tracing/events.ts'
 export { TRACE_TAGS, type TraceMessage } from './dissemination/tracing/messages.ts'
 export { TRACE_PROTOCOL } from './dissemination/tracing/protocol.ts'

@@ -28,7 +28,7 @@ class TestCluster {
     const names = Array.from({ length: size }, (_, i) => `n${i}`).sort()
     const create = (env: Env): GossipNode => {
       const onUpdate = (update: unknown): void => void this.received[env.self]?.push(update as number)
-      return (this.nodes[env.self] = new GossipNode(env, names, 'news', onUpdate, options))
+      return (this.nodes[env.self] = new GossipNode(env, names, onUpdate, options))
     }
     for (let i = 0; i < size; i++) this.sim.addNode(create)
   }

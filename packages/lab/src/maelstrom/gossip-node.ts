@@ -1,6 +1,5 @@
 import { shuffle } from 'hearsay/internal/base'
 import {
-  BroadcastRepair,
   type Env,
   type Layer,
   type LayerEvent,
@@ -10,12 +9,13 @@ import {
   Plumtree,
   type PlumtreeOptions,
   PLUMTREE_PROTOCOL,
-  REPAIR_PROTOCOL,
-  REPAIR_TAGS,
-  type RepairOptions,
   type Stack,
 } from 'hearsay/protocols'
 import { createStack } from '../layers/layer-cluster.ts'
+import { REPAIR_TAGS } from '../protocols/repair/messages.ts'
+import type { RepairOptions } from '../protocols/repair/options.ts'
+import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
+import { BroadcastRepair } from '../protocols/repair/repair.ts'
 import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 import { Star } from '../protocols/star/star.ts'
 import { BATCH_TIMER, MessageBatcher } from './message-batcher.ts'
@@ -50,16 +50,9 @@ export class GossipNode implements Layer {
 
   /**
    * @param names - All node names, in the same order on every node. A peer's id is its index.
-   * @param topic - The topic that updates are published on.
    * @throws OptionError for invalid options.
    */
-  constructor(
-    env: Env,
-    names: readonly string[],
-    topic: string,
-    onUpdate: UpdateListener,
-    options: Partial<NodeOptions> = {},
-  ) {
+  constructor(env: Env, names: readonly string[], onUpdate: UpdateListener, options: Partial<NodeOptions> = {}) {
     const { batchMs } = nodeOptions(options)
     const peers = names.map((_, peer) => peer as PeerId)
     this.#batcher = new MessageBatcher(env, batchMs, (to) => this.#star.reportSent(to))
@@ -67,12 +60,8 @@ export class GossipNode implements Layer {
     this.#star = this.#stack.mount(STAR_PROTOCOL, (own) => new Star(own, peers))
     const tree = this.#stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, this.#star, PLUMTREE))
     const allPeers = otherPeersSampler(env, peers)
-    const publisher = String(env.self) // a node name may exceed the length limit for publishers
-    this.#repair = this.#stack.mount(
-      REPAIR_PROTOCOL,
-      (own) => new BroadcastRepair(own, publisher, tree, allPeers, REPAIR),
-    )
-    this.#updates = this.#stack.add({}, (own) => new UpdateLayer(own, this.#repair, topic, onUpdate))
+    this.#repair = this.#stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, tree, allPeers, REPAIR))
+    this.#updates = this.#stack.add({}, (own) => new UpdateLayer(own, this.#repair, onUpdate))
   }
 
   /** The hub through which this node receives updates, or this node if it is a hub. */

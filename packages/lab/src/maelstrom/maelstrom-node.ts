@@ -18,7 +18,7 @@ export class MaelstromNode implements Layer {
   constructor(env: Env, names: readonly string[], workload: WorkloadName, options: Partial<NodeOptions> = {}) {
     const { create, gossips } = WORKLOADS[workload]
     this.#gossip = gossips
-      ? new GossipNode(env, names, workload, (update) => this.#workload.onUpdate(update), options)
+      ? new GossipNode(env, names, (update) => this.#workload.onUpdate(update), options)
       : undefined
     const instanceId = `${names[env.self]}-${Math.floor(randomFloat53(() => env.random()) * Number.MAX_SAFE_INTEGER).toString(36)}`
     this.#workload = create({ instanceId, publish: (update) => this.#gossip?.publish(update) })

@@ -1,16 +1,16 @@
 import fc from 'fast-check'
-import { envelope, type Protocol, PLUMTREE_PROTOCOL, REPAIR_PROTOCOL } from 'hearsay/protocols'
+import { envelope, type Protocol, PLUMTREE_PROTOCOL } from 'hearsay/protocols'
 import { describe, expect, it } from 'vitest'
 import { type Message, packet } from '../../../hearsay/src/core/message.ts'
 import { PLUMTREE_TAGS } from '../../../hearsay/src/protocols/dissemination/plumtree/messages.ts'
-import { REPAIR_TAGS } from '../../../hearsay/src/protocols/dissemination/repair/messages.ts'
+import { REPAIR_TAGS } from '../protocols/repair/messages.ts'
+import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
 import { STAR_TAGS } from '../protocols/star/messages.ts'
 import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 import { readPeerMessage, writePeerMessage } from './peer-wire.ts'
 
 const uint = fc.nat({ max: Number.MAX_SAFE_INTEGER })
 const bytes = fc.uint8Array({ maxLength: 200 })
-const topic = fc.string({ maxLength: 40 })
 const announcement = { id: uint, hops: fc.nat(50) }
 const plumtree = fc.oneof(
   fc.record({ tag: fc.constant(PLUMTREE_TAGS.gossip), ...announcement, payload: bytes }),
@@ -21,7 +21,7 @@ const plumtree = fc.oneof(
 const repair = fc.oneof(
   fc.record({
     tag: fc.constant(REPAIR_TAGS.digest),
-    logs: fc.array(fc.record({ topic, origin: uint, through: uint, highest: uint, floor: uint }), {
+    logs: fc.array(fc.record({ origin: uint, through: uint, highest: uint, floor: uint }), {
       maxLength: 9,
     }),
     isAnswer: fc.boolean(),

@@ -10,10 +10,9 @@ import {
   PLUMTREE_PROTOCOL,
   PLUMTREE_TAGS,
   type Protocol,
-  type RepairMessage,
-  REPAIR_PROTOCOL,
-  REPAIR_TAGS,
 } from 'hearsay/protocols'
+import { REPAIR_TAGS, type RepairMessage } from '../protocols/repair/messages.ts'
+import { REPAIR_PROTOCOL } from '../protocols/repair/protocol.ts'
 import { type StarMessage, STAR_TAGS } from '../protocols/star/messages.ts'
 import { STAR_PROTOCOL } from '../protocols/star/protocol.ts'
 
@@ -24,10 +23,8 @@ const MAX_ANNOUNCED = 64
 const MAX_STATES = 256
 const MAX_RANGES = 64
 const MAX_PUBLICATIONS = 256
-const MAX_TOPIC_LENGTH = 128
 
 const uint = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
-const topic = v.pipe(v.string(), v.maxLength(MAX_TOPIC_LENGTH))
 const bytes = v.pipe(
   v.string(),
   v.regex(/^[A-Za-z0-9+/]*={0,2}$/, 'not base64'),
@@ -51,7 +48,7 @@ const plumtree: v.GenericSchema<unknown, PlumtreeMessage> = v.variant('tag', [
 const repair: v.GenericSchema<unknown, RepairMessage> = v.variant('tag', [
   v.object({
     tag: v.literal(REPAIR_TAGS.digest),
-    logs: boundedArray(v.object({ topic, origin: uint, through: uint, highest: uint, floor: uint }), MAX_STATES),
+    logs: boundedArray(v.object({ origin: uint, through: uint, highest: uint, floor: uint }), MAX_STATES),
     isAnswer: v.boolean(),
     hasMore: v.boolean(),
   }),

@@ -1,4 +1,6 @@
-import type { BroadcastRepair, Env, Layer, LayerEvent, PublicationEvent, RepairEvent } from 'hearsay/protocols'
+import type { Env, Layer, LayerEvent } from 'hearsay/protocols'
+import type { PublicationEvent, RepairEvent } from '../protocols/repair/events.ts'
+import type { BroadcastRepair } from '../protocols/repair/repair.ts'
 import type { Json } from './json.ts'
 
 /**
@@ -17,16 +19,14 @@ export type UpdateListener = (update: Json) => void
 export class UpdateLayer implements Layer {
   readonly #env: Env
   readonly #repair: BroadcastRepair
-  readonly #topic: string
   readonly #onUpdate: UpdateListener
   #waiting: Json[] = []
   #tokens = BURST
   #filledAt: number
 
-  constructor(env: Env, repair: BroadcastRepair, topic: string, onUpdate: UpdateListener) {
+  constructor(env: Env, repair: BroadcastRepair, onUpdate: UpdateListener) {
     this.#env = env
     this.#repair = repair
-    this.#topic = topic
     this.#onUpdate = onUpdate
     this.#filledAt = env.now()
   }
@@ -65,7 +65,7 @@ export class UpdateLayer implements Layer {
     const updates = this.#waiting
     this.#waiting = []
     this.#tokens = Math.max(0, this.#tokens - 1)
-    this.#repair.publish(this.#topic, Buffer.from(JSON.stringify(updates)))
+    this.#repair.publish(Buffer.from(JSON.stringify(updates)))
   }
 }
 

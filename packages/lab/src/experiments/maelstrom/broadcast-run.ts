@@ -1,5 +1,6 @@
 import { randomFloat, randomInt } from 'hearsay/internal/base'
-import type { Env, Layer, PublicationEvent } from 'hearsay/protocols'
+import type { Env, Layer } from 'hearsay/protocols'
+import type { PublicationEvent } from '../../protocols/repair/events.ts'
 import type { Latency, Simulation } from 'hearsay/sim'
 import { createSimulation } from '../../layers/layer-cluster.ts'
 import { StableLatency } from './stable-latency.ts'

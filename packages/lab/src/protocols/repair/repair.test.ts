@@ -1,6 +1,5 @@
+import { type PeerId, RecordingEnv } from 'hearsay/protocols'
 import { expect, it } from 'vitest'
-import type { PeerId } from '../../../core/env.ts'
-import { RecordingEnv } from '../../../core/recording-env.ts'
 import { REPAIR_TAGS } from './messages.ts'
 import { BroadcastRepair } from './repair.ts'
 
@@ -8,7 +7,7 @@ it('responds to members by datagram, and to non-members, whose address may be sp
   const [member, nonMember] = [1, 2] as [PeerId, PeerId]
   const env = new RecordingEnv()
   const sampler = { neighbors: [member], sample: () => [member], includes: (peer: PeerId) => peer === member }
-  const repair = new BroadcastRepair(env, 'x', { broadcast: () => 0 }, sampler)
+  const repair = new BroadcastRepair(env, { broadcast: () => 0 }, sampler)
   repair.start()
   const digest = { tag: REPAIR_TAGS.digest, logs: [], isAnswer: false, hasMore: false } as const
   for (const peer of [member, nonMember]) repair.onMessage(peer, digest)

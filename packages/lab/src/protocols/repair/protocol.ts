@@ -1,15 +1,14 @@
-import { BYTES, FLAG, list, record, repeatedText, UINT } from '../../../core/fields.ts'
-import type { Protocol } from '../../../core/protocol.ts'
+import { BYTES, FLAG, list, type Protocol, record, UINT } from 'hearsay/protocols'
 import type { RepairEvent } from './events.ts'
 import { REPAIR_TAGS, type RepairMessage } from './messages.ts'
 
-const LOGS = list(record({ topic: repeatedText(), origin: UINT, through: UINT, highest: UINT, floor: UINT }), 256)
+const LOGS = list(record({ origin: UINT, through: UINT, highest: UINT, floor: UINT }), 256)
 const REQUESTED_RANGES = list(record({ origin: UINT, first: UINT, last: UINT }), 64)
 
 /** The wire protocol of `BroadcastRepair`. */
 export const REPAIR_PROTOCOL: Protocol<RepairMessage, RepairEvent> = {
   name: 'repair',
-  id: 4,
+  id: 36,
   version: 1,
   tags: REPAIR_TAGS,
   codecs: {

@@ -1,4 +1,4 @@
-import type { Message } from '../../../core/message.ts'
+import type { Message } from 'hearsay/protocols'
 
 /** The tags of the broadcast repair messages. */
 export const REPAIR_TAGS = {
@@ -7,9 +7,8 @@ export const REPAIR_TAGS = {
   publications: 2,
 } as const
 
-/** A summary of the publications a node has from one publisher on one topic. */
+/** A summary of the publications a node has from one publisher. */
 export interface LogState {
-  readonly topic: string
   readonly origin: number
   /** All sequence numbers up to this one have arrived or are no longer expected. */
   readonly through: number

@@ -1,6 +1,5 @@
-import type { PeerId } from '../../../core/env.ts'
+import type { PeerId } from 'hearsay/protocols'
 import type { LogState } from './messages.ts'
-import { SequenceMap } from './sequence-map.ts'
 
 /** An inclusive range of sequence numbers. */
 export interface Range {
@@ -11,14 +10,11 @@ export interface Range {
 /** Maximum distance between the first hole and the highest known number. Holes further behind are declared lost. */
 export const MAX_AHEAD = 4096
 
-/** Tracks the publications received from one publisher on one topic. */
+/** Tracks the publications received from one publisher. */
 export class PublisherLog {
+  readonly origin: number
   /** The key of this log's request timer. */
   readonly id: number
-  readonly topic: string
-  readonly origin: number
-  /** The publisher's node name. Empty until one of its publications has arrived. */
-  publisher = ''
   /** The highest floor seen in a publication: the lowest sequence number that is still recent. */
   floor = 1
   /** When the log last received a new publication, in milliseconds. */
@@ -27,14 +23,9 @@ export class PublisherLog {
   reportedBy: PeerId | undefined
   /** When publications were last requested, in milliseconds. */
   requestedAt: number = Number.NEGATIVE_INFINITY
-  /** Whether a request timer is running. */
-  isRequestScheduled = false
-  /** Maps the sequence numbers of retained publications to their rows in the retransmit buffer. */
-  retained: SequenceMap<number> = new SequenceMap()
-  retainedBytes = 0
   readonly #ahead = new Set<number>()
   /** Sequence numbers up to this one were not expected when the log was created. */
-  readonly begin: number
+  readonly #begin: number
   /** Sequence numbers up to `begin` that arrived anyway. */
   readonly #early = new Set<number>()
   #through: number
@@ -42,14 +33,13 @@ export class PublisherLog {
   #holeSince = 0
 
   /** @param through - Sequence numbers up to this one are not expected. */
-  constructor(id: number, topic: string, origin: number, through: number, now: number) {
+  constructor(id: number, origin: number, through: number, now: number) {
     this.id = id
-    this.topic = topic
     this.origin = origin
     this.activeAt = now
     this.#through = through
     this.#known = through
-    this.begin = through
+    this.#begin = through
   }
 
   /** All sequence numbers up to this one have arrived or been declared lost. */
@@ -75,7 +65,7 @@ export class PublisherLog {
    * it is new.
    */
   acceptEarly(sequence: number): boolean {
-    if (sequence > this.begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
+    if (sequence > this.#begin || this.#early.has(sequence) || this.#early.size >= MAX_AHEAD) return false
     this.#early.add(sequence)
     return true
   }
@@ -132,8 +122,8 @@ export class PublisherLog {
   state(): LogState {
     let highest = this.#through
     for (const sequence of this.#ahead) highest = Math.max(highest, sequence)
-    const { topic, origin, through, floor } = this
-    return { topic, origin, through, highest, floor }
+    const { origin, through, floor } = this
+    return { origin, through, highest, floor }
   }
 
   #firstAhead(): number {

@@ -1,13 +1,9 @@
+import { type PeerId, type PeerSampler, Plumtree, PLUMTREE_PROTOCOL, Stack } from 'hearsay/protocols'
+import { Simulation } from 'hearsay/sim'
 import { describe, expect, it } from 'vitest'
-import type { PeerId } from '../../../core/env.ts'
-import type { PeerSampler } from '../../../core/ports.ts'
-import { Stack } from '../../../core/stack.ts'
-import { PLUMTREE_PROTOCOL } from '../plumtree/protocol.ts'
-import { REPAIR_PROTOCOL } from './protocol.ts'
-import { Simulation } from '../../../sim/index.ts'
-import { Plumtree } from '../plumtree/plumtree.ts'
 import type { RepairEvent } from './events.ts'
 import type { RepairOptions } from './options.ts'
+import { REPAIR_PROTOCOL } from './protocol.ts'
 import { BroadcastRepair } from './repair.ts'
 
 /** Returns a sampler in which every other node is a neighbor. */
@@ -34,10 +30,7 @@ class Cluster {
         const stack = new Stack(env)
         const others = fullMesh(env.self, size, () => env.random())
         const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, others))
-        this.repairs[i] = stack.mount(
-          REPAIR_PROTOCOL,
-          (own) => new BroadcastRepair(own, `n${i}`, tree, others, options),
-        )
+        this.repairs[i] = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, tree, others, options))
         return stack
       })
     }
@@ -45,12 +38,12 @@ class Cluster {
   }
 
   publish(node: number, text: string): void {
-    this.repairs[node]?.publish('news', Buffer.from(text))
+    this.repairs[node]?.publish(Buffer.from(text))
   }
 
   #onEvent(node: number, event: RepairEvent): void {
     if (event.type === 'publication') this.delivered[node]?.push(Buffer.from(event.publication.body).toString())
-    else if (event.type === 'publication-gap') this.lost[node]?.push(`${event.publisher} ${event.first}-${event.last}`)
+    else if (event.type === 'publication-gap') this.lost[node]?.push(`${event.first}-${event.last}`)
   }
 }
 
@@ -115,7 +108,7 @@ describe('repair', () => {
     cluster.sim.run(30_000)
     for (const node of HALF) expect(cluster.delivered[node]?.toSorted()).toEqual(['before', 'kept', 'lost', 'lost too'])
     for (const node of OTHERS) expect(cluster.delivered[node]).toEqual(['before', 'kept'])
-    for (const node of OTHERS) expect(cluster.lost[node]).toEqual(['n0 2-3'])
+    for (const node of OTHERS) expect(cluster.lost[node]).toEqual(['2-3'])
     expect(cluster.lost[0]).toEqual([])
   })
 
@@ -128,7 +121,7 @@ describe('repair', () => {
       const stack = new Stack(env)
       const others = fullMesh(2, 3, () => env.random())
       const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, others))
-      cluster.repairs[2] = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, 'n2', tree, others))
+      cluster.repairs[2] = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, tree, others))
       return stack
     })
     cluster.sim.run(5000)

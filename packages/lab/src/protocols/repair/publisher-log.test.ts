@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { MAX_AHEAD, PublisherLog } from './publisher-log.ts'
 
 function logOf(...sequences: number[]): PublisherLog {
-  const log = new PublisherLog(1, 't', 7, 0, 0)
+  const log = new PublisherLog(1, 7, 0, 0)
   for (const sequence of sequences) log.add(sequence, sequence)
   return log
 }
@@ -51,7 +51,7 @@ describe('PublisherLog', () => {
   })
 
   it('accepts, once, a publication that was in flight when the log was created', () => {
-    const log = new PublisherLog(1, 't', 7, 5, 0)
+    const log = new PublisherLog(1, 7, 5, 0)
     expect([log.has(4), log.acceptEarly(4), log.acceptEarly(4), log.acceptEarly(6)]).toEqual([true, true, false, false])
     log.add(4, 0)
     expect([log.through, log.hasHoles, log.state().highest]).toEqual([5, false, 5])

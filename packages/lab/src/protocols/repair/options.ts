@@ -1,4 +1,4 @@
-import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
+import { type NumberRange, resolveNumericOptions } from 'hearsay/internal/base'
 
 /**
  * Options for message repair, the anti-entropy protocol that recovers messages missed by a broadcast (Demers et al.
@@ -19,15 +19,12 @@ export interface RepairOptions {
   readonly retentionMs: number
   /** Maximum total size of retained messages, in bytes. The oldest are evicted first. Default: 16 MiB. */
   readonly maxRetainedBytes: number
-  /**
-   * Maximum number of publishers tracked, counted once per topic. The least recently active is evicted first. Default:
-   * 10000.
-   */
+  /** Maximum number of publishers tracked. The least recently active is evicted first. Default: 10000. */
   readonly maxPublishers: number
 }
 
 /** The default {@link RepairOptions}. */
-export const REPAIR_DEFAULTS: RepairOptions = {
+const REPAIR_DEFAULTS: RepairOptions = {
   exchangeIntervalMs: 1000,
   requestDelayMs: 200,
   requestRetryMs: 500,

@@ -1,0 +1,22 @@
+import type { LayerEvent, PeerId } from 'hearsay/protocols'
+import type { Publication } from './publication.ts'
+
+/** Emitted when a publication is received for the first time. */
+export interface PublicationEvent extends LayerEvent {
+  readonly type: 'publication'
+  readonly publication: Publication
+  /** The peer it was received from, or the local node for its own publications. */
+  readonly from: PeerId
+}
+
+/** Emitted when a range of publications is lost: none of the peers that were asked still had them. */
+export interface PublicationGapEvent extends LayerEvent {
+  readonly type: 'publication-gap'
+  readonly origin: number
+  /** The missing range of sequence numbers, inclusive. */
+  readonly first: number
+  readonly last: number
+}
+
+/** The events emitted by the repair layer. */
+export type RepairEvent = PublicationEvent | PublicationGapEvent

@@ -1,0 +1,31 @@
+import { VarintReader, varintLength, writeVarint } from 'hearsay/internal/base'
+
+/** A broadcast message with its position in its publisher's sequence. */
+export interface Publication {
+  /** A random id for the publisher, chosen when it first publishes. A restarted node gets a new origin. */
+  readonly origin: number
+  /** Starts at 1. */
+  readonly sequence: number
+  /** The lowest sequence number that is recent enough for a node new to this publisher to request it. */
+  readonly floor: number
+  readonly body: Uint8Array
+}
+
+/** Encodes a publication as three varints (origin, sequence, and sequence minus floor), followed by the body. */
+export function encodePublication({ origin, sequence, floor, body }: Publication): Uint8Array {
+  const numbers = [origin, sequence, sequence - floor]
+  const bytes = new Uint8Array(numbers.reduce((size, number) => size + varintLength(number), body.length))
+  let at = 0
+  for (const number of numbers) at = writeVarint(number, bytes, at)
+  bytes.set(body, at)
+  return bytes
+}
+
+/** Decodes a publication, or returns `undefined` if the bytes are malformed. The body is not copied. */
+export function decodePublication(bytes: Uint8Array): Publication | undefined {
+  const reader = new VarintReader(bytes)
+  const origin = reader.next()
+  const sequence = reader.next()
+  const floor = sequence - reader.next()
+  return floor >= 1 ? { origin, sequence, floor, body: reader.rest() } : undefined
+}
