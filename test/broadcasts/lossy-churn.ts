@@ -36,7 +36,7 @@ export interface LossyChurnResult {
   readonly deliveries: number
   /** Duplicate deliveries. */
   readonly duplicates: number
-  /** Gaps reported at stable nodes. */
+  /** Gaps reported at stable nodes, apart from the `unconfirmed` ones that follow a publisher's stop. */
   readonly gaps: number
   /** The input that the packet filter rejected. */
   readonly lostDatagrams: number
@@ -194,7 +194,7 @@ class LossyCluster {
     this.#starts++
     this.#open.push(node)
     if (stays) this.#subscribe(node)
-    else node.topic(TOPIC)
+    else node.topic(TOPIC).on('message', () => {})
   }
 
   async #stopOne(): Promise<void> {
@@ -211,7 +211,9 @@ class LossyCluster {
     const received = new Set<string>()
     this.#subscribers.push({ node, received })
     const topic = node.topic(TOPIC)
-    topic.on('gap', () => this.#gaps++)
+    topic.on('gap', ({ reason, from }) => {
+      if (reason !== 'unconfirmed' || this.#open.some(({ name }) => name === from)) this.#gaps++
+    })
     topic.on('message', ({ id }: TopicMessage) => {
       if (received.has(id)) this.#duplicates++
       received.add(id)

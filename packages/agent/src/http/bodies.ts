@@ -7,7 +7,7 @@ import { RequestError } from './request-error.ts'
 /** Generous limits that reject oversized requests before any processing. */
 const MAX_ADDRESSES = 256
 const MAX_TEXT = 65_536
-/** Enough for the largest topic message (61,440 bytes) in base64. The node enforces the exact limit. */
+/** Enough for the largest event or query in base64. The node enforces the exact limit. */
 const MAX_PAYLOAD_TEXT = 98_304
 
 /** Tags by name. Validated as a map, because `v.record` silently drops keys such as `constructor` and `prototype`. */

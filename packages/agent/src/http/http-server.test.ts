@@ -236,7 +236,7 @@ describe('the HTTP API', () => {
       ['POST', 'publish', { payload: 'x' }, 400, /topic/],
       ['POST', 'publish', { topic: '', payload: 'x' }, 400, /is 0 bytes/],
       ['POST', 'publish', { topic: 'x'.repeat(129) }, 400, /is 129 bytes, but must be 1 to 128/],
-      ['POST', 'publish', { topic: 't', payload: 'x'.repeat(61_441) }, 413, /exceeds the limit of 61440/],
+      ['POST', 'publish', { topic: 't', payload: 'x'.repeat(2 ** 24 + 1) }, 413, /exceeds the limit of 16777216/],
       ['GET', 'subscribe', undefined, 400, /topic/],
       ['GET', 'subscribe?topic=t&order=best', undefined, 400, /^order: /],
       ['GET', 'subscribe?topic=t&limit=0', undefined, 400, /^limit: /],

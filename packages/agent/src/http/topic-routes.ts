@@ -6,16 +6,19 @@ import { sendTopic } from './topic-lines.ts'
 
 /** Adds the routes for publishing, subscribing and tracing. */
 export function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
-  http.post('/v1/hearsay/publish', { bodyLimit: PUBLISH_BODY_BYTES }, (request, reply): Promise<PublishResponse> => {
-    const { topic: name, delivery, ...payload } = validate(publishBody, request.body)
-    const disconnected = new AbortController()
-    reply.raw.once('close', () => disconnected.abort()) // stop waiting for slow subscribers if the client disconnects
-    const topic = node.topic(name, { delivery })
-    const published = topic
-      .publish(decodePayload(payload), { signal: disconnected.signal })
-      .finally(() => topic.close())
-    return published.then((result) => ({ schema: SCHEMA, ...result }))
-  })
+  http.post(
+    '/v1/hearsay/publish',
+    { bodyLimit: PUBLISH_BODY_BYTES },
+    async (request, reply): Promise<PublishResponse> => {
+      const { topic: name, delivery, ...payload } = validate(publishBody, request.body)
+      const disconnected = new AbortController()
+      reply.raw.once('close', () => disconnected.abort()) // stop waiting for slow subscribers if the client disconnects
+      const topic = node.topic(name, { delivery })
+      // so that `sentTo` is right for the agent's first message too; the message is delivered either way
+      if (node.members().length > 1) await topic.ready({ signal: AbortSignal.timeout(1000) }).catch(() => {})
+      return { schema: SCHEMA, ...(await topic.publish(decodePayload(payload), { signal: disconnected.signal })) }
+    },
+  )
   http.get('/v1/hearsay/subscribe', (request, reply) => {
     const { topic, ...options } = validate(subscribeQuery, request.query)
     return sendTopic(node.topic(topic, options), reply)

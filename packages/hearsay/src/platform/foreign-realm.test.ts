@@ -38,7 +38,8 @@ describe('values from another realm', () => {
     const network: Partial<NodeHost['network']> = {
       resolve: () => Promise.reject(foreign<Error>('new Error("ENOTFOUND")')),
     }
-    const { failed } = await new Joiner({ network } as NodeHost, () => {}).joinHosts([{ host: 'seed', port: 1 }], {})
+    const host: Partial<NodeHost> = { network: network as NodeHost['network'], schedule: () => () => {} }
+    const { failed } = await new Joiner(host as NodeHost, () => {}).joinHosts([{ host: 'seed', port: 1 }], {})
     expect(failed).toEqual([{ address: 'seed:1', reason: 'cannot be resolved: ENOTFOUND' }])
   })
 })

@@ -30,7 +30,11 @@ async function recordTraffic() {
   const a = await start('a')
   const b = await start('b', { join: a.address })
   const topic = a.topic('orders')
-  await Promise.all([topic.ready(), b.topic('orders').ready()])
+  await b
+    .topic('orders')
+    .on('message', () => {})
+    .ready()
+  await topic.ready({ minPeers: 1 })
   b.raw.send('a', {}, 'datagram')
   b.raw.send('a', {}, 'connection')
   await waitUntil('both messages arrive', () => a.raw.received.length === 2)

@@ -142,6 +142,7 @@ describe('hearsay trace', () => {
   async function published(): Promise<string> {
     const topic = b.node.topic('orders')
     const arrived = new Promise((resolve) => topic.once('message', resolve))
+    await topic.ready()
     await a.node.topic('orders').ready()
     const { id } = await a.node.topic('orders').publish('x')
     await arrived

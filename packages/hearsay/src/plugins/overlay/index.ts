@@ -2,8 +2,17 @@ import type { NeighborEvent } from '../../core/ports.ts'
 import type { MountedProtocol, Plugin } from '../../node/plugin.ts'
 import { HYPARVIEW_PROTOCOL, HyParView, type HyParViewOptions } from '../../protocols/sampling/index.ts'
 
-/** A large active view keeps broadcast trees shallow. Each neighbor costs a connection, but few announcements. */
-const OPTIONS: Partial<HyParViewOptions> = { activeSize: 24, passiveSize: 48, maxShuffleIntervalMs: 600_000 }
+/**
+ * A large active view keeps broadcast trees shallow. Each neighbor costs a connection, but few announcements. With so
+ * many neighbors, a random walk of three hops already reaches any of 10,000 nodes.
+ */
+const OPTIONS: Partial<HyParViewOptions> = {
+  activeSize: 24,
+  passiveSize: 48,
+  activeWalk: 3,
+  passiveWalk: 2,
+  maxShuffleIntervalMs: 600_000,
+}
 
 /** The node's overlay. `layer.neighbors` lists the current neighbors, and `neighbor` events report changes. */
 export type Overlay = MountedProtocol<HyParView, NeighborEvent>

@@ -56,7 +56,7 @@ actions:
   - { kind: leave, at: 1000, node: 2 }
   - { kind: publish, at: 5900, node: 2, topic: t }`
     const scenario = readScenario(text, 's.yaml')
-    const tooLarge = { kind: 'publish', at: 5900, node: 0, topic: 't', bytes: 100_000 } as const // a file cannot have it
+    const tooLarge = { kind: 'publish', at: 5900, node: 0, topic: 't', bytes: 2 ** 24 + 1 } as const // a file cannot have it
     const { deliveries } = await run({ ...scenario, actions: [...scenario.actions, tooLarge] })
     expect(deliveries).toMatchObject([{ sent: 0, missed: 0, rejected: { ERR_CLOSED: 1, ERR_TOO_LARGE: 1 } }])
   })
@@ -101,7 +101,10 @@ actions: [{ kind: restart, at: 3000, node: 3 }, { kind: leave, at: 5000, node: 4
     ['actions: [{ kind: publsh, at: 1, node: 1 }]', /^s\.yaml:1: actions\[0\]\.kind: .*did you mean publish\?/],
     ['actions: [{ kind: publish, at: 1, node: 1 }]', /actions\[0\]\.topic: undefined is not a name/],
     ['actions: [{ kind: write, at: 1, node: 1, topic: t }]', /actions\[0\]\.topic: unknown field/],
-    ['actions: [{ kind: publish, at: 1, node: 1, topic: t, bytes: 61441 }]', /actions\[0\]\.bytes: .* 4 to 61440/],
+    [
+      'actions: [{ kind: publish, at: 1, node: 1, topic: t, bytes: 16777217 }]',
+      /actions\[0\]\.bytes: .* 4 to 16777216/,
+    ],
     ['actions: [{ kind: write, at: 1, node: 1, store: s, bytes: 1048577 }]', /actions\[0\]\.bytes: .* 4 to 1048576/],
     ['actions: [{ kind: leave, at: 1, node: 10 }]', /actions\[0\]\.node: 10 is not an integer from 0 to 9/],
     ['actions: [{ kind: leave, at: 1, node: 1, every: {} }]', /actions\[0\]\.every\.periodMs: /],
