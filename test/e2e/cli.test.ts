@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { EventLine, InfoResponse, MembersResponse } from '../../packages/agent/src/index.ts'
+import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { HearsayAgent } from '../support/hearsay-agent.ts'
@@ -234,6 +235,21 @@ describe('hearsay up', () => {
       await up.kill()
     }
     await waitUntil('no agent is left', () => !pids().some(isRunning))
+  })
+
+  // regression: local-secrets
+  it('keeps the key of --encrypt off the command lines of its agents', async () => {
+    const up = new TestProcess(process.execPath, [HEARSAY, 'up', '--nodes', '1', '--encrypt', '--json'])
+    try {
+      const started = (): string[] => /"agent-started".*?"pid":(\d+).*?"http":"(.*?)"/.exec(up.output) ?? []
+      await waitUntil('the agent runs', () => started().length > 0, { seen: () => up.output.slice(-500) })
+      const [, pid = '', http = ''] = started()
+      expect((await new AgentClient(http).info()).encrypted).toBe(true)
+      const { stdout } = await runProgram('ps', ['-ww', '-o', 'args=', '-p', pid])
+      expect([stdout.includes('--profile'), stdout.includes('--key')]).toEqual([true, false])
+    } finally {
+      await up.kill()
+    }
   })
 })
 

@@ -79,8 +79,9 @@ export class AgentConnection {
     if (identity === undefined) throw notAnAgent(this.#address)
     const { remoteAddress, remotePort } = this.#socket ?? {}
     const token = [await readTokenFile(identity.tokenFile, tokenDir), configured].find(
-      (token) =>
-        token !== undefined && isOneOf(tokenProof(token, challenge, remoteAddress, remotePort), identity.proofs),
+      (candidate) =>
+        candidate !== undefined &&
+        isOneOf(tokenProof(candidate, challenge, remoteAddress, remotePort), identity.proofs),
     )
     if (token !== undefined) return token
     const advice = `run this command as the agent's user, or set HEARSAY_TOKEN_FILE; for a forwarded port or an agent with --insecure-http, set HEARSAY_HTTP_VERIFY=no`

@@ -150,7 +150,7 @@ describe('hearsay-lab experiment and claims', () => {
 
 describe('hearsay config print and validate', () => {
   it('show the origin of each setting and hide the key', async () => {
-    const file = writeTempFile('print.yaml', 'name: a\nkey: QUJD\njoin: [10.0.0.1, 10.0.0.2]\n')
+    const file = writeTempFile('print.yaml', `name: a\nkey: ${'QUJD'.repeat(8)}\njoin: [10.0.0.1, 10.0.0.2]\n`)
     const { code, stdout } = await runCli(['config', 'print', '--config', file, '--name', 'b', '--origins'])
     expect([code, stdout.split('\n')]).toEqual([
       0,
@@ -185,7 +185,7 @@ describe('hearsay agent', () => {
       [['--config', join(folder, 'missing.yaml')], 2, /missing\.yaml: cannot be read/],
       [['--config', file, '--http', 'off'], 2, /"nowhere" is not a numeric IP address/],
       [['--config', file, '--bind', '0.0.0.0:0'], 6, /lets anyone who can reach it join/],
-      [['--bind', '127.0.0.1:0', '--http', '0.0.0.0:0'], 6, /HTTP on 0\.0\.0\.0 would let anyone/],
+      [['--bind', '127.0.0.1:0', '--http', '0.0.0.0:0'], 6, /HTTP on 0\.0\.0\.0 is reachable from other hosts/],
       [['--log-level', 'loud'], 2, /--log-level: logLevel is "loud", but must be one of debug, info, warn, error/],
       [['--swim', 'probeTimeoutMs=5000'], 2, /probeTimeoutMs is 5000, but must be at most probeIntervalMs/],
       [['--key', 'abc'], 2, /16, 24 or 32/],

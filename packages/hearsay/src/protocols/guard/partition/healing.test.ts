@@ -17,30 +17,30 @@ function record(instanceId: number, data?: DataState): InstanceRecord {
   }
 }
 
-function data(unrepaired: number, unverified: number, round = 1): DataState {
+function repair(unrepaired: number, unverified: number, round = 1): DataState {
   return { round, replicas: 1, unrepaired, unverified }
 }
 
 describe('Healing', () => {
   it('does not count progress from an earlier repair round', () => {
-    const progress = new Healing(0).step([record(1, data(0, 0, 2)), record(2, data(0, 0, 1))], [1, 2], 2, 10)
+    const progress = new Healing(0).step([record(1, repair(0, 0, 2)), record(2, repair(0, 0, 1))], [1, 2], 2, 10)
     expect(progress.at(-1)).toEqual({ phase: 'data', done: 1, total: 2 })
   })
 
   it('reports the membership, data and verification phases in order', () => {
     const healing = new Healing(1000)
     healing.addReturned([{ peer: 2 as PeerId, missingMs: 70 }], 1000)
-    const behind = [record(1, data(0, 0)), record(2, data(3, 3))]
+    const behind = [record(1, repair(0, 0)), record(2, repair(3, 3))]
     expect(healing.step(behind, [1], 1, 2000)).toEqual([{ phase: 'membership', done: 1, total: 2 }])
     expect(healing.step(behind, [1], 1, 3000)).toEqual([])
     expect(healing.step(behind, [1, 2], 1, 4000)).toEqual([
       { phase: 'membership', done: 2, total: 2 },
       { phase: 'data', done: 1, total: 2 },
     ])
-    const repaired = [behind[0] as InstanceRecord, record(2, data(0, 1))]
+    const repaired = [behind[0] as InstanceRecord, record(2, repair(0, 1))]
     expect(healing.step(repaired, [1, 2], 1, 6000).at(-1)).toEqual({ phase: 'verification', done: 1, total: 2 })
     expect(healing.isComplete).toBe(false)
-    healing.step([behind[0] as InstanceRecord, record(2, data(0, 0))], [1, 2], 1, 7500)
+    healing.step([behind[0] as InstanceRecord, record(2, repair(0, 0))], [1, 2], 1, 7500)
     expect(healing.report()).toEqual({
       returned: [2],
       missingMs: 70,
