@@ -41,6 +41,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     accrual: readAccrual(settings),
     broadcasts: settingValue(settings, 'broadcasts'),
     partition: coerceSettings(settings.get('partition'), { expected: 1, ...PARTITION_DEFAULTS }),
+    maxDatagramBytes: readNumber(settings, 'maxDatagramBytes'),
     compress: settingValue(settings, 'compress'),
     insecureGossip: settingValue(settings, 'insecureGossip'),
     insecureHttp: settingValue(settings, 'insecureHttp'),
@@ -94,6 +95,11 @@ export function logOptions(settings: SettingsMap): LogOptions {
     level: oneOf(settings, 'logLevel', LOG_LEVELS) ?? 'info',
     format: oneOf(settings, 'logFormat', LOG_FORMATS) ?? 'text',
   }
+}
+
+function readNumber(settings: SettingsMap, key: string): unknown {
+  const setting = settings.get(key)
+  return coerceSettings(setting && { ...setting, value: { [key]: setting.value as string } }, { [key]: 0 })?.[key]
 }
 
 function readKeys(settings: SettingsMap): readonly string[] {

@@ -168,6 +168,12 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'EVENTS=COMMAND',
     help: 'run a program, without a shell, on member-join, member-failed, user:NAME, query:NAME…; repeatable',
   },
+  {
+    key: 'maxDatagramBytes',
+    kind: 'text',
+    placeholder: 'BYTES',
+    help: 'largest UDP payload to send, for networks with a small MTU (548 to 1400, default 1400)',
+  },
   { key: 'compress', kind: 'switch', placeholder: '', help: 'compress outgoing messages (default yes)' },
   {
     key: 'insecureGossip',

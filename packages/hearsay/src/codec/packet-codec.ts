@@ -17,7 +17,7 @@ import type { WireError } from '../core/wire-error.ts'
 import type { WireCipher, WireOptions } from './wire-options.ts'
 
 /** memberlist's default datagram size. */
-const MAX_DATAGRAM_BYTES = 1400
+export const MAX_DATAGRAM_BYTES = 1400
 /** The fixed overhead of a compound message, in bytes. */
 const COMPOUND_OVERHEAD = 2
 /**
@@ -46,6 +46,8 @@ const slab = new Slab()
 export class PacketCodec {
   /** The bytes available for the parts of one packet. Each part needs two extra bytes for its length. */
   readonly packetBudget: number
+  /** The bytes that the label and encryption add to a datagram. */
+  readonly overhead: number
   readonly #label: Uint8Array
   readonly #aad: Uint8Array
   readonly #cipher: WireCipher | undefined
@@ -66,7 +68,8 @@ export class PacketCodec {
     this.#compresses = options.compress !== false
     this.#messages = new MessageWriter(new Addresses(options.book, options.bindPort))
     this.#reader = new PacketReader(options, this.#label)
-    this.packetBudget = MAX_DATAGRAM_BYTES - COMPOUND_OVERHEAD - this.#label.length - (this.#cipher?.overhead ?? 0)
+    this.overhead = this.#label.length + (this.#cipher?.overhead ?? 0)
+    this.packetBudget = (options.maxDatagramBytes ?? MAX_DATAGRAM_BYTES) - COMPOUND_OVERHEAD - this.overhead
   }
 
   /** The number of compound parts lost because their datagram was truncated. */
@@ -111,6 +114,19 @@ export class PacketCodec {
     const start = this.#begin(needsChecksum(message), cipher)
     this.#writeBody(message)
     return this.#finish(start, cipher)
+  }
+
+  /** Like `encode`, but makes the datagram `bytes` long. The padding follows a compound, where receivers ignore it. */
+  encodePadded(message: Message, bytes: number, cipher: WireCipher | undefined = this.#cipher): Uint8Array {
+    const writer = this.#writer
+    const size = this.#sizeOfPart(message)
+    this.#begin(false, cipher)
+    writer.byte(COMPOUND)
+    writer.byte(1)
+    writer.u16(size)
+    this.#writePart(message)
+    writer.raw(new Uint8Array(Math.max(0, bytes - this.overhead - COMPOUND_OVERHEAD - 2 - size)))
+    return this.#finish(-1, cipher).slice()
   }
 
   /** Like `encode`, for a native datagram: a checksum, the type byte, and whatever `write` appends. */

@@ -42,6 +42,8 @@ export interface WireOptions {
   readonly verifyOutgoing?: boolean | undefined
   /** Whether to compress outgoing data. Default `true`. Compressed incoming data is always accepted. */
   readonly compress?: boolean | undefined
+  /** The size of a full datagram, in bytes. Default 1400. */
+  readonly maxDatagramBytes?: number | undefined
   /**
    * `'serf'` (the default) decodes user messages and user state as Serf's. `'memberlist'` passes them on as opaque
    * bytes.

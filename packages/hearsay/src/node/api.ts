@@ -143,6 +143,12 @@ export interface BaseNodeOptions {
   readonly dialect?: Dialect
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
   readonly compress?: boolean
+  /**
+   * The largest UDP payload that the node sends, in bytes, from 548 to 1400. Use the same value on all members: the path
+   * MTU minus 28 for IPv4, or minus 48 for IPv6. User events, queries and tags must fit in it. A node that finds that its
+   * large datagrams are lost sends smaller ones by itself, and warns with `ERR_PATH_MTU`. Default: 1400.
+   */
+  readonly maxDatagramBytes?: number
   /** Closes the node, without a graceful leave, when aborted. */
   readonly signal?: AbortSignal
   /** Receives the node's warnings. Default: no logging. */

@@ -1,10 +1,12 @@
 import { badOption, HearsayError } from '../base/errors.ts'
 import { utf8Length } from '../base/utf8.ts'
 import { encodeTags } from '../codec/index.ts'
+import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
 import { SERF_DEFAULTS, type SerfOptions } from '../protocols/membership/serf/options.ts'
 import { MAX_META_BYTES, MAX_NAME_BYTES } from '../protocols/membership/swim/limits.ts'
 import { swimOptions, type SwimOptions } from '../protocols/membership/swim/options.ts'
 import { type KeyInput, parseKey } from '../transport/keyring.ts'
+import { MIN_DATAGRAM_BYTES } from '../transport/path-mtu.ts'
 import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
 import { type OptionTypes, unknownNameMessage } from './option-types.ts'
 
@@ -28,6 +30,7 @@ export interface NodeSettings {
   readonly label: string | undefined
   readonly dialect: Dialect
   readonly compress: boolean
+  readonly maxDatagramBytes: number
   readonly swim: SwimOptions
   readonly serf: SerfOptions
   readonly signal: AbortSignal | undefined
@@ -46,6 +49,7 @@ export const BASE_OPTION_TYPES: OptionTypes<BaseNodeOptions> = {
   serf: ['object'],
   dialect: ['string'],
   compress: ['boolean'],
+  maxDatagramBytes: ['number'],
   signal: ['object'],
   logger: ['object'],
 }
@@ -68,6 +72,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     label: checkLabel(options.label),
     dialect,
     compress: options.compress ?? true,
+    maxDatagramBytes: checkDatagramSize(options.maxDatagramBytes),
     swim: swimOptions(options.profile, options.swim),
     serf: { ...SERF_DEFAULTS, ...checkSerf(options.serf ?? {}), enabled: dialect === 'serf' },
     signal: options.signal,
@@ -106,6 +111,13 @@ function checkLabel(label: string | undefined): string | undefined {
   if (label === undefined || label === '') return undefined
   if (utf8Length(label) > 255) throw badOption(`label is ${utf8Length(label)} bytes, but must be at most 255`)
   return label
+}
+
+function checkDatagramSize(bytes: number = MAX_DATAGRAM_BYTES): number {
+  if (Number.isInteger(bytes) && bytes >= MIN_DATAGRAM_BYTES && bytes <= MAX_DATAGRAM_BYTES) return bytes
+  throw badOption(
+    `maxDatagramBytes is ${bytes}, but must be an integer from ${MIN_DATAGRAM_BYTES} to ${MAX_DATAGRAM_BYTES}`,
+  )
 }
 
 function checkDialect(dialect: Dialect = 'serf'): Dialect {

@@ -10,7 +10,8 @@ import type { Protocol } from '../core/protocol.ts'
 import type { NodeHost } from '../host/host.ts'
 import { Serf } from '../protocols/membership/serf/serf.ts'
 import { SERF_TAGS } from '../protocols/membership/serf/messages.ts'
-import { SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
+import { PART_OVERHEAD } from '../protocols/membership/swim/gossiper.ts'
+import { type Alive, SWIM_TAGS } from '../protocols/membership/swim/messages.ts'
 import { Swim } from '../protocols/membership/swim/swim.ts'
 import { BARE_VERSIONS, SERF_VERSIONS } from '../protocols/membership/swim/versions.ts'
 import { Keyring } from '../transport/keyring.ts'
@@ -111,6 +112,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#transport = new NodeTransport({
       ...{ host, keyring: this.#keyring, label, compress, protocols: this.#protocols },
       dialect: dialect === 'serf' ? 'serf' : 'memberlist', // Alertmanager messages are decoded above the codec
+      maxDatagramBytes: settings.maxDatagramBytes,
       timeoutMs: settings.swim.streamTimeoutMs,
       directory: this.#transportDirectory(),
       listener: this.#transportListener(),
@@ -310,7 +312,17 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   /** @throws {HearsayError} If the tags are invalid. */
   #metadata(tags: Readonly<Record<string, string>>): Uint8Array {
     const packed = packTags(tags)
-    return Uint8Array.of(...(this.#settings.dialect === 'serf' ? packed : []), ...(this.#trailer ?? []))
+    const { dialect, name: node, maxDatagramBytes } = this.#settings
+    const meta = Uint8Array.of(...(dialect === 'serf' ? packed : []), ...(this.#trailer ?? []))
+    const peer = this.#host.network.self
+    const alive: Alive = { tag: SWIM_TAGS.alive, incarnation: 0xffffffff, node, peer, meta, versions: SERF_VERSIONS }
+    const excess = this.#transport.sizeOf(alive) + PART_OVERHEAD - this.#transport.packetBudget
+    if (excess <= 0) return meta
+    const advice = 'shorten the tags, or raise maxDatagramBytes'
+    throw new HearsayError(
+      'ERR_TAGS_TOO_LARGE',
+      `the name and tags are ${excess} bytes too large for a datagram of ${maxDatagramBytes}: ${advice}`,
+    )
   }
 
   #onRuntimeEvent(event: RuntimeEvent): void {
@@ -369,6 +381,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       onMessage: (from, message) => this.#layers.handle(() => this.#layers.stack.onMessage(from, message)),
       onEvent: (event) => this.#onRuntimeEvent(event),
       channelTo: (peer) => this.#swim.layer.channelTo(peer),
+      ping: (peer, onAck, paddedBytes) => this.#layers.handle(() => this.#swim.layer.ping(peer, onAck, paddedBytes)),
       onWarning: (warning) => this.#events.warn(warning),
     }
   }

@@ -15,6 +15,8 @@ export interface TransportOptions {
   readonly label: string | undefined
   readonly dialect: 'serf' | 'memberlist'
   readonly compress: boolean
+  /** The size of the largest UDP payload to send, in bytes. */
+  readonly maxDatagramBytes: number
   /** The deadline for dialing, for a handshake and for a stream exchange, in milliseconds. */
   readonly timeoutMs: number
   /** The mounted protocols by id. Complete once the transport starts. */
@@ -55,6 +57,8 @@ export interface TransportListener {
   onEvent(event: RuntimeEvent): void
   /** Returns the channel that is believed to reach a peer. May be called at any time. */
   channelTo(peer: PeerId): Channel
+  /** Pings a peer in a datagram, padded to `paddedBytes` if given. `onAck` is called if the peer answers. */
+  ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void
   /** May be called at any time, even for every packet of a flood. The listener limits the rate. */
   onWarning(warning: NodeWarning): void
 }

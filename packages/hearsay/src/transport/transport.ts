@@ -4,7 +4,7 @@ import { type VarintReader, varintLength, writeVarint } from '../base/varint.ts'
 import { Addresses, ByteCounter, MsgpackWriter, PacketCodec, StreamCodec, WireError } from '../codec/index.ts'
 import type { Channel, PeerId } from '../core/env.ts'
 import type { RuntimeEvent } from '../core/event.ts'
-import type { Message } from '../core/message.ts'
+import { type Message, PACKET, type Packet, packet } from '../core/message.ts'
 import {
   type Envelope,
   envelope,
@@ -15,6 +15,7 @@ import {
   writeMessage,
 } from '../core/protocol.ts'
 import type { Network } from '../host/network.ts'
+import type { Ping } from '../protocols/membership/swim/messages.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import type { TrafficCounters, TransportContext } from './context.ts'
 import { DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
@@ -23,6 +24,7 @@ import { maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } f
 import { Keyring } from './keyring.ts'
 import { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import { MessageCounts, type MessageTotals } from './message-counts.ts'
+import { PathMtu } from './path-mtu.ts'
 import type { DrainOptions, Finding, TransportOptions } from './ports.ts'
 import { DeliveryLoop } from './scheduler.ts'
 import { MAX_PACKET_BYTES } from './send-queues.ts'
@@ -68,6 +70,7 @@ export class NodeTransport {
   /** For packets on connections, which have their own label and encryption. */
   readonly #connectionCodec: PacketCodec
   readonly #datagrams: NativeDatagrams
+  readonly #pathMtu: PathMtu
   readonly #streams: StreamExchanges
   readonly #pool: ConnectionPool
   readonly #sent: MessageCounts
@@ -84,7 +87,7 @@ export class NodeTransport {
     const { host, listener, protocols, dialect, compress, label, keyring } = options
     const { network } = host
     const plain = { book: network.book, bindPort: () => network.port, dialect, compress }
-    const wire = { ...plain, label, cipher: keyring }
+    const wire = { ...plain, label, cipher: keyring, maxDatagramBytes: options.maxDatagramBytes }
     const dropLog = (): DropLog =>
       new DropLog(
         () => host.now(),
@@ -107,6 +110,7 @@ export class NodeTransport {
     this.#datagramCodec = new PacketCodec(wire)
     this.#connectionCodec = new PacketCodec(plain)
     this.packetBudget = this.#datagramCodec.packetBudget
+    this.#pathMtu = new PathMtu(context)
     this.#sent = new MessageCounts(protocols)
     this.#received = new MessageCounts(protocols)
     this.#datagrams = new NativeDatagrams(context, (from, protocol, reader) =>
@@ -163,7 +167,7 @@ export class NodeTransport {
     this.#sent.add(message, channel === 'datagram' && needsConnection ? 'connection' : channel)
     if (channel === 'stream') this.#streams.send(to, message)
     else if (needsConnection) this.#sendPacketOverConnection(to, message)
-    else this.#sendDatagram(to, this.#datagramCodec.encode(message, this.#cipherFor(to)))
+    else this.#sendPacket(to, message)
   }
 
   /**
@@ -207,9 +211,9 @@ export class NodeTransport {
     }
   }
 
-  /** Returns a finding for each kind of drop that has continued for a minute. */
+  /** Returns a finding for each kind of drop that has continued for a minute, and for a path that loses large datagrams. */
   findings(): Finding[] {
-    return [...this.#context.drops.findings, ...this.#context.unsent.findings]
+    return [...this.#context.drops.findings, ...this.#context.unsent.findings, ...this.#pathMtu.findings]
   }
 
   /** Hands the queued messages to the open sockets and stops. The host closes the sockets. */
@@ -238,10 +242,12 @@ export class NodeTransport {
       unsent.warn('ERR_TOO_LARGE', `dropped a message: ${reason}`, this.#network.book.hostOf(to))
       return this.#emitLater({ type: 'undeliverable', to, message, reason, refused: false, isLocal: true })
     }
+    const size = DATAGRAM_OVERHEAD + varintLength(protocol.id) + outgoing.size
     const isDatagram =
       !needsConnection &&
-      DATAGRAM_OVERHEAD + varintLength(protocol.id) + outgoing.size <= this.packetBudget &&
-      listener.channelTo(to) !== 'connection'
+      size <= this.packetBudget &&
+      listener.channelTo(to) !== 'connection' &&
+      this.#fitsPath(to, size + this.#datagramCodec.overhead)
     this.#sent.add(message, isDatagram ? 'datagram' : 'connection')
     if (!isDatagram) return this.#pool.send(to, instance, outgoing)
     const write = (sink: MsgpackWriter): void => this.#datagrams.write(sink, instance, outgoing)
@@ -264,6 +270,27 @@ export class NodeTransport {
     }
     this.#lastEncoded = { message, queue: queueOf(message), size, bytes, queues: 0 }
     return this.#lastEncoded
+  }
+
+  /** A packet that is too large for the path is split. A single message then uses the connection, if the peer has one. */
+  #sendPacket(to: PeerId, message: Message): void {
+    const { paddedBytes } = message as Ping
+    const cipher = this.#cipherFor(to)
+    if (paddedBytes !== undefined)
+      return this.#sendDatagram(to, this.#datagramCodec.encodePadded(message, paddedBytes, cipher))
+    const bytes = this.#datagramCodec.encode(message, cipher)
+    if (this.#fitsPath(to, bytes.length)) return this.#sendDatagram(to, bytes)
+    const { parts = [], allowsChecksum = false } = message.tag === PACKET ? (message as Packet) : {}
+    if (parts.length > 1) {
+      for (const half of [parts.slice(0, parts.length >> 1), parts.slice(parts.length >> 1)])
+        this.#sendPacket(to, packet(half, allowsChecksum))
+    } else if (this.#context.directory.instanceAt(to) === undefined) this.#sendDatagram(to, bytes)
+    else this.#sendPacketOverConnection(to, message)
+  }
+
+  #fitsPath(to: PeerId, bytes: number): boolean {
+    this.#pathMtu.onDatagram(to, bytes)
+    return bytes <= this.#pathMtu.limitBytes
   }
 
   #sendPacketOverConnection(to: PeerId, message: Message): void {

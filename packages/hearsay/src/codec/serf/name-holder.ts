@@ -26,13 +26,15 @@ export function encodeNameHolder(holder: NameHolder | undefined): Uint8Array {
 }
 
 /**
- * Returns the address of the name's holder according to the responder, or `undefined` if it knows no such member.
+ * Returns the address of the name's holder according to the responder, or `undefined` if it knows no such member
+ * that is running.
  * @throws WireError if the payload is not a conflict response
  */
 export function decodeNameHolder(payload: Uint8Array): Pick<NameHolder, 'ip' | 'port'> | undefined {
   if (payload[0] !== SERF_IDS.conflictResponse) throw new WireError('ERR_BAD_VALUE', 'not a name conflict response')
   const body = CONFLICT_RESPONSE.read(new MsgpackReader().reset(payload, 1))
-  return body && { ip: body.Addr, port: body.Port }
+  const status = STATUSES[body?.Status ?? 0]
+  return body === undefined || status === 'failed' || status === 'left' ? undefined : { ip: body.Addr, port: body.Port }
 }
 
 function toBody({ name, ip, port, tags, status, versions }: NameHolder): NonNullable<typeof CONFLICT_RESPONSE.zero> {

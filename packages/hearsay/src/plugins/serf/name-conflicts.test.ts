@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { virtualNetwork } from '../../testing/index.ts'
-import type { HearsayNode, NodeWarning } from '../../index.ts'
+import type { HearsayNode, Member, NodeWarning } from '../../index.ts'
 
 /** Starts four members, one named "twin", and then joins a second node with that name. */
 async function withTwin(options: { serf?: { closeOnNameConflict: boolean } } = {}): Promise<{
@@ -50,5 +50,63 @@ describe('name conflicts', () => {
     await net.advance(300_000)
     expect(second.isClosed).toBe(false)
     expect(others.map((node) => node.member('twin')?.address)).toEqual(others.map(() => second.address))
+  })
+
+  // regression: both-twins-close
+  it.each([2, 3, 4])('leave exactly one of two clones that join different members of %i at once', async (size) => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const net = virtualNetwork({ seed })
+      const others = await net.createCluster(size)
+      const twins: HearsayNode[] = []
+      for (const { name: join } of others.slice(0, 2)) twins.push(await net.createNode({ name: 'twin', join }))
+      await net.advance(150_000)
+      const survivors = twins.filter((twin) => !twin.isClosed).map(({ address }) => ({ status: 'alive', address }))
+      expect(survivors).toHaveLength(1)
+      await net.advance(20_000)
+      for (const node of others) expect(node.member('twin')).toMatchObject(survivors[0] as object)
+    }
+  })
+
+  it.each([0, 1, 2])('leave the established node if there are %i other members', async (size) => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const net = virtualNetwork({ seed })
+      const first = await net.createNode({ name: 'twin' })
+      for (let i = 0; i < size; i++) await net.createNode({ join: 'twin' })
+      await net.advance(5000)
+      const second = await net.createNode({ name: 'twin', join: first.address })
+      await net.advance(150_000)
+      expect([first.isClosed, second.isClosed]).toEqual([false, true])
+    }
+  })
+
+  it('leave the oldest of three nodes that have only each other', async () => {
+    const net = virtualNetwork()
+    const twins = [await net.createNode({ name: 'twin' })]
+    for (let i = 0; i < 2; i++) {
+      await net.advance(1000)
+      twins.push(await net.createNode({ name: 'twin', join: (twins[0] as HearsayNode).address }))
+    }
+    await net.advance(400_000)
+    expect(twins.map(({ isClosed }) => isClosed)).toEqual([false, true, true])
+  })
+
+  // regression: same-name-new-address-is-slow
+  it.each([1, 4, 12])('end within 1 s after %i members have found the previous instance failed', async (size) => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const net = virtualNetwork({ seed })
+      const [old, ...others] = (await net.createCluster(size + 1)) as [HearsayNode, ...HearsayNode[]]
+      for (let i = 0; i < 5; i++) old.setTags({ version: String(i) }) // the new instance starts at a lower incarnation
+      await net.advance(2000)
+      const fresh = await net.replace(old, { name: old.name, tags: {}, join: [] })
+      void fresh.join((others[0] as HearsayNode).address)
+      const entries = (): (Member | undefined)[] => others.map((node) => node.member(old.name))
+      await net.until(() =>
+        entries().every((member) => member?.status === 'failed' || member?.address === fresh.address),
+      )
+      await net.until(
+        () => entries().every((member) => member?.status === 'alive' && member.address === fresh.address),
+        1000,
+      )
+    }
   })
 })

@@ -1,45 +1,68 @@
-import type { NodeWarning } from '../../base/errors.ts'
 import { decodeUtf8, encodeUtf8 } from '../../base/utf8.ts'
 import { decodeNameHolder, encodeNameHolder } from '../../codec/index.ts'
+import type { Address } from '../../core/address-book.ts'
+import type { PeerId } from '../../core/env.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type { QueryEngine } from './query-engine.ts'
 
 /** The query that asks each member which address owns a name. */
 const CONFLICT_QUERY = '_serf_conflict'
+/** The query that asks a node with the same name whether it is older. Serf agents ignore it because of its prefix. */
+const SENIORITY_QUERY = '_serf_hearsay_seniority'
 /**
- * The delay between the two votes, in milliseconds. The loser may be a restarted instance of the member: peers need up
- * to 30 seconds to mark the old instance failed, and memberlist waits another 30 seconds before it releases the name.
+ * The delay before a vote counts, in milliseconds. The loser may be a restarted instance of the member: peers need up to
+ * 30 seconds to mark the old instance failed, and memberlist waits another 30 seconds before it releases the name.
  */
-const REVOTE_DELAY_MS = 120_000
+const VOTE_DELAY_MS = 120_000
+/** The largest random addition to the delay, which keeps two nodes from deciding at the same moment. */
+const VOTE_JITTER_MS = 10_000
+/** How long a node that has told another to close does not close itself. */
+const KEEP_MS = 60_000
+const SENIORITY_ATTEMPTS = 5
+/** The limit on the addresses that are asked in one round. */
+const MAX_CLAIMANTS = 8
 
+/** The outcome of a vote. */
 interface Vote {
-  readonly responses: number
-  /** The number of responses that map the name to this node's address. */
+  /** The number of live members other than this node. */
+  readonly voters: number
+  /** The votes for this node's address. */
   readonly own: number
+  /** The votes for the other address that has the most. */
+  readonly rival: number
 }
 
 /**
- * Resolves name conflicts by a vote among the members, as Serf does. Otherwise two nodes with the same name would
- * refute each other forever. Unlike in Serf, a node gives up its name only after losing a second vote, and keeps it if
- * no member responds.
+ * Resolves name conflicts, because two nodes with the same name would refute each other forever. As in Serf, the members
+ * vote. A node closes if a majority of all members knows its name at one other address. Without such a majority, it closes
+ * only if an older node with that name tells it to, so one of them always survives.
  */
 export class NameConflicts {
   readonly #context: PluginContext
   readonly #queries: QueryEngine
+  readonly #startedAt: number
+  /** The other addresses that have claimed this node's name since the last vote. */
+  readonly #claimants = new Map<string, Address>()
   #isResolving = false
+  #keepUntil = 0
 
   constructor(context: PluginContext, queries: QueryEngine) {
     this.#context = context
     this.#queries = queries
+    this.#startedAt = context.host.now()
   }
 
   /** Responds to other members' votes, and starts a vote when another address claims this node's name. */
   listen(): void {
     const { node, settings, membership } = this.#context
     this.#queries.handle(CONFLICT_QUERY, (payload) => this.#holderOf(decodeUtf8(payload)))
+    this.#queries.handle(SENIORITY_QUERY, (payload) => this.#onSeniorityQuery(decodeUtf8(payload)))
     if (!settings.serf.enabled || !settings.serf.closeOnNameConflict) return
-    membership.swim.on('name-conflict', ({ member }) => {
-      if (member.node === node.name && !this.#isResolving) void this.#resolve()
+    membership.swim.on('name-conflict', ({ member, claimant }) => {
+      if (member.node !== node.name) return
+      if (this.#claimants.size < MAX_CLAIMANTS)
+        this.#claimants.set(membership.addressOf(claimant), membership.addresses.addressOf(claimant))
+      if (!this.#isResolving) void this.#resolve()
     })
   }
 
@@ -54,51 +77,79 @@ export class NameConflicts {
     return encodeNameHolder({ name, ip: membership.addresses.addressOf(peer).ip, port, tags, versions, status })
   }
 
+  /** Responds with one byte: 1 if this node is older and keeps the name. The query has an instance id and an uptime. */
+  #onSeniorityQuery(text: string): Uint8Array | undefined {
+    const { node, host } = this.#context
+    const [instance, uptimeMs] = text.split(' ')
+    if (instance === node.instance) return undefined
+    const isOlder = this.#uptimeMs() > Number(uptimeMs)
+    if (isOlder) this.#keepUntil = host.now() + KEEP_MS
+    return Uint8Array.of(Number(isOlder))
+  }
+
   async #resolve(): Promise<void> {
     const { node, host } = this.#context
     this.#isResolving = true
-    const first = await this.#vote()
-    await new Promise<void>((resolve) => host.schedule(REVOTE_DELAY_MS, resolve))
-    if (isLost(first) && !node.isClosed) {
-      const last = await this.#vote()
-      if (isLost(last) && !node.isClosed) {
-        this.#context.warn(this.#lostWarning(last))
-        await node.close() // the cluster would attribute a graceful leave to the member that keeps the name
-      }
-    }
+    let reason: string | undefined
+    do {
+      await new Promise<void>((resolve) => host.schedule(VOTE_DELAY_MS + (host.random() % VOTE_JITTER_MS), resolve))
+      reason = node.isClosed ? undefined : await this.#findReasonToClose()
+    } while (reason !== undefined && host.now() < this.#keepUntil)
+    this.#claimants.clear()
     this.#isResolving = false
+    if (reason === undefined || node.isClosed) return
+    this.#context.warn({ code: 'ERR_NAME_LOST', message: `${reason}: this node is closing; give it a unique name` })
+    await node.close() // the cluster would attribute a graceful leave to the member that keeps the name
+  }
+
+  async #findReasonToClose(): Promise<string | undefined> {
+    const { name } = this.#context.node
+    const { voters, own, rival } = await this.#vote()
+    if (rival > voters / 2) return `${rival} of ${voters} members know ${name} at another address`
+    if (own > voters / 2) return undefined
+    for (const [address, claimant] of this.#claimants)
+      if (await this.#isOlder(claimant)) return `an older node at ${address} is also named ${name}`
+    return undefined
   }
 
   async #vote(): Promise<Vote> {
     const { node, membership } = this.#context
-    let [responses, own] = [0, 0]
-    for await (const { payload } of this.#queries.sendUnchecked(CONFLICT_QUERY, encodeUtf8(node.name), {
-      ack: false,
-    })) {
-      const holder = readHolder(payload)
-      if (holder === undefined) continue
-      responses++
-      if (membership.addresses.peerAt(holder.ip, holder.port) === membership.self) own++
+    const voters = membership.swim.layer.liveCount - 1
+    const votes = new Map<PeerId, number>()
+    if (voters > 0) {
+      for await (const { payload } of this.#queries.sendUnchecked(CONFLICT_QUERY, encodeUtf8(node.name), {
+        ack: false,
+      })) {
+        const holder = readHolder(payload)
+        const peer = holder && membership.addresses.peerAt(holder.ip, holder.port)
+        if (peer !== undefined) votes.set(peer, (votes.get(peer) ?? 0) + 1)
+      }
     }
-    return { responses, own }
+    const own = votes.get(membership.self) ?? 0
+    votes.delete(membership.self)
+    return { voters, own, rival: Math.max(0, ...votes.values()) }
   }
 
-  #lostWarning({ responses, own }: Vote): NodeWarning {
-    const { name } = this.#context.node
-    const message = `${responses - own} of ${responses} members know ${name} at another address: this node is closing; give it a unique name`
-    return { code: 'ERR_NAME_LOST', message }
+  /** Returns whether the node at an address answers that it has this node's name and is older. */
+  async #isOlder({ ip, port }: Address): Promise<boolean> {
+    const { node, membership } = this.#context
+    for (let attempt = 0; attempt < SENIORITY_ATTEMPTS && !node.isClosed; attempt++) {
+      const payload = encodeUtf8(`${node.instance} ${this.#uptimeMs()}`)
+      const to = membership.addresses.peerAt(ip, port)
+      const options = { ack: false, nodes: [node.name] }
+      for await (const answer of this.#queries.sendUnchecked(SENIORITY_QUERY, payload, options, to))
+        return answer.payload[0] === 1
+    }
+    return false
+  }
+
+  #uptimeMs(): number {
+    return this.#context.host.now() - this.#startedAt
   }
 }
 
-/**
- * Returns whether this node lacks a majority of the responses, as Serf counts it. A vote with no responses is not lost.
- */
-function isLost({ responses, own }: Vote): boolean {
-  return responses > 0 && own < Math.floor(responses / 2) + 1
-}
-
-/** Returns `undefined` if the responder does not know the name or the response is malformed. */
-function readHolder(payload: Uint8Array): { readonly ip: Uint8Array; readonly port: number } | undefined {
+/** Returns `undefined` if the responder knows no live member with the name, or the response is malformed. */
+function readHolder(payload: Uint8Array): Address | undefined {
   try {
     const holder = decodeNameHolder(payload)
     return holder !== undefined && (holder.ip.length === 4 || holder.ip.length === 16) ? holder : undefined

@@ -5,6 +5,7 @@ import { defaultQueryTimeoutMs } from '../../protocols/membership/serf/queries.t
 import type { Serf } from '../../protocols/membership/serf/serf.ts'
 import { matchesFilters } from '../../protocols/membership/serf/query-filter.ts'
 import { HearsayError } from '../../base/errors.ts'
+import type { PeerId } from '../../core/env.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import type { QueryOptions } from './query-api.ts'
 import { validateQuery, toQueryFilters, isInternal, PING } from './query-options.ts'
@@ -76,10 +77,11 @@ export class QueryEngine {
 
   /**
    * Sends a query without checking its name, so internal queries are allowed.
+   * @param alsoTo - An additional recipient, which need not be a member.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_TOO_LARGE`.
    */
-  sendUnchecked(name: string, payload: Uint8Array, options: QueryOptions): RunningQuery {
-    const { node, settings } = this.#context
+  sendUnchecked(name: string, payload: Uint8Array, options: QueryOptions, alsoTo?: PeerId): RunningQuery {
+    const { node, settings, membership } = this.#context
     const live = node.members().filter(({ status }) => status !== 'failed' && status !== 'left')
     const { ack: wantsAcks = true, relay: relayFactor = 0 } = options
     const timeoutMs =
@@ -94,6 +96,7 @@ export class QueryEngine {
     const stream = new RunningQuery(names, name === PING ? 'ack' : 'response', options, () => this.#end(query))
     this.#running.set(query, { stream, sentAt: this.#now() })
     this.#context.run(() => this.#serf.queries.send(query))
+    if (alsoTo !== undefined) this.#context.run(() => membership.swim.layer.sendTo(alsoTo, query))
     stream.endIfDone()
     return stream
   }

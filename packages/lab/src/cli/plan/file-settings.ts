@@ -14,7 +14,13 @@ export interface FileSettings extends NodeSettings {
 type AgentSettings = ReturnType<typeof agentOptions>
 
 /** Settings that affect a node's behavior but are always simulated with their default value. */
-const FIXED = { dialect: 'serf', transport: 'udp+tcp', compress: true, serf: undefined } as const
+const FIXED = {
+  dialect: 'serf',
+  transport: 'udp+tcp',
+  compress: true,
+  maxDatagramBytes: 1400,
+  serf: undefined,
+} as const
 
 /** Reads the settings to simulate. @throws ConfigError if the file is invalid or uses unsupported settings */
 export async function readFileSettings(file: string): Promise<FileSettings> {

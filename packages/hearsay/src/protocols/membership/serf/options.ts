@@ -25,7 +25,7 @@ export interface SerfOptions {
   readonly queryLimit: number
   /** The maximum encoded size of a query response, sent or received, in bytes. */
   readonly queryResponseLimit: number
-  /** Whether the node closes if most members know its name at another address, in two votes two minutes apart. */
+  /** Whether the node closes if another node keeps its name two minutes after a conflict. */
   readonly closeOnNameConflict: boolean
   /** Whether the node maintains a network coordinate. The coordinate adds 130 bytes to each probe ack. */
   readonly coordinates: boolean

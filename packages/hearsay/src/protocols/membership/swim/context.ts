@@ -94,4 +94,5 @@ export const TIMER = {
   relayNack: 8,
   probeLate: 9,
   finalCheck: 10,
+  reclaim: 11,
 } as const

@@ -35,6 +35,8 @@ export interface Ping extends Message {
   readonly node: string
   readonly source?: PeerId | undefined
   readonly sourceNode?: string | undefined
+  /** The size that the datagram is padded to, in bytes, to test the path MTU. It is not sent as a field. */
+  readonly paddedBytes?: number | undefined
 }
 
 /** Asks a member to ping `target` on the sender's behalf (SWIM's ping-req). */

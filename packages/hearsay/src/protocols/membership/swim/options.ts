@@ -79,6 +79,8 @@ export interface SwimOptions {
    * directly.
    */
   readonly notifySuspects: boolean
+  /** Extension: when most members do not answer, all are pinged together, and the silent ones are declared dead. */
+  readonly rollCall: boolean
   /**
    * Extension: each member's probe timeout follows its measured round trips (RFC 6298), up to the probe interval. A near
    * member is probed indirectly sooner, and a distant one is not suspected because of its distance. Off in all profiles.
@@ -115,6 +117,7 @@ const LAN: SwimOptions = {
   refusalEvidence: true,
   earlyIndirectProbes: true,
   notifySuspects: true,
+  rollCall: true,
   adaptiveTimeouts: false,
   refute: true,
 }
@@ -164,6 +167,7 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
   refusalEvidence: false,
   earlyIndirectProbes: false,
   notifySuspects: false,
+  rollCall: false,
 }
 
 /**

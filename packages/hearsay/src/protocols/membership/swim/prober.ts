@@ -28,6 +28,8 @@ import { CHECKSUM_VERSION, NACK_VERSION, STREAM_PING_VERSION } from './versions.
  * period it pings one member, falls back to indirect probes, and suspects the member if no ack arrives.
  */
 export class Prober {
+  /** The number of probes that have failed since the last successful one. The owner may reset it. */
+  failuresInARow = 0
   readonly #context: SwimContext
   readonly #gossip: Gossiper
   readonly #suspect: (suspect: Suspect) => void
@@ -93,12 +95,12 @@ export class Prober {
    * Sends a ping that is not a probe: it carries no gossip, and a missing ack has no effect.
    * @param node - The receiver's name, or an empty string for any node.
    */
-  ping(peer: PeerId, node: string, onAck: () => void): void {
+  ping(peer: PeerId, node: string, onAck: () => void, paddedBytes?: number): void {
     const { env, node: sourceNode } = this.#context
     const ping: Ping = { tag: SWIM_TAGS.ping, sequence: this.nextSequence(), node, source: env.self, sourceNode }
     this.#extraPings ??= new BoundedMap(MAX_EXTRA_PINGS)
     this.#extraPings.set(ping.sequence, onAck)
-    env.send(peer, ping, 'datagram')
+    env.send(peer, paddedBytes === undefined ? ping : ({ ...ping, paddedBytes } as Ping), 'datagram')
   }
 
   onPing(from: PeerId, ping: Ping): void {
@@ -341,6 +343,7 @@ export class Prober {
 
   #succeed(probe: Probe): void {
     this.#finish(probe)
+    this.failuresInARow = 0
     adjustHealth(this.#context, -1)
   }
 
@@ -348,6 +351,7 @@ export class Prober {
     const { table, node, counters, env, onDetection } = this.#context
     this.#finish(probe)
     counters.failedProbes++
+    this.failuresInARow++
     if (!table.isLive(this.#targetOf(probe))) return // the target is known to be gone, so local health is unaffected
     onDetection?.(probeFailedEvent(probe, env.now()))
     adjustHealth(this.#context, healthPenalty(probe))

@@ -1,4 +1,6 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
 import { sameBytes } from '../../../base/bytes.ts'
+import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import type { Lane } from '../../../core/ports.ts'
 import { adjustHealth, aliveSelf, type SwimContext, TIMER, emit } from './context.ts'
@@ -26,6 +28,8 @@ export class StateRules {
   readonly #notifier: SuspectNotifier
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
+  /** The latest other address that has claimed each name. */
+  #claimants: BoundedMap<string, PeerId> | undefined
 
   /**
    * @param onSuspicion - Called when a suspicion starts or another member confirms it.
@@ -81,6 +85,7 @@ export class StateRules {
     }
     const moved = table.peer(known) !== alive.peer
     if (moved && !this.#canReclaimName(known)) {
+      if (!isSelf) this.#onRejectedClaim(known, alive)
       emit(this.#context, { type: 'name-conflict', member: table.view(known), claimant: alive.peer })
       return
     }
@@ -119,16 +124,25 @@ export class StateRules {
     emit(this.#context, { type: 'member-suspected', member: table.view(row), from: suspect.from })
   }
 
-  onDead(dead: Dead, row: Row = this.#context.table.find(dead.node)): void {
+  onDead(dead: Dead, row: Row = this.#context.table.find(dead.node), isGossiped = true): void {
     const { table, env, selfRow, leaving } = this.#context
     if (!table.isLiveUpTo(row, dead.incarnation)) return
     this.#endSuspicion(row)
     if (row === selfRow && !leaving) return this.#refute(dead.incarnation, dead.from)
     if (dead.from !== dead.node) this.#context.onDetection?.({ type: 'verdict', node: dead.node, from: dead.from })
-    this.#gossip.broadcast(dead, 0, dead.node)
+    if (isGossiped) this.#gossip.broadcast(dead, 0, dead.node)
     table.setIncarnation(row, dead.incarnation)
     table.setState(row, dead.from === dead.node ? 'left' : 'dead', env.now())
+    if (this.#claimants?.has(dead.node)) env.setTimer(this.#context.options.deadNodeReclaimMs + 1, TIMER.reclaim, row)
     emit(this.#context, { type: 'member-gone', member: table.view(row) })
+  }
+
+  /** Tells a node whose claim to a name was rejected that the holder is gone. It claims the name again by refuting. */
+  onReclaimTimer(row: Row): void {
+    const { table } = this.#context
+    const claimant = this.#claimants?.get(table.node(row))
+    this.#claimants?.delete(table.node(row))
+    if (claimant !== undefined && this.#canReclaimName(row)) this.#notifier.notifyClaimant(row, claimant)
   }
 
   /**
@@ -160,6 +174,14 @@ export class StateRules {
       from: node,
     }
     this.onDead(verdict)
+  }
+
+  /** Remembers the claimant, and tells the holder, which gossip would not reach because the claim is not forwarded. */
+  #onRejectedClaim(row: Row, claim: Alive): void {
+    this.#claimants ??= new BoundedMap(MAX_CLAIMANTS)
+    if (this.#claimants.get(claim.node) === claim.peer) return
+    this.#claimants.set(claim.node, claim.peer)
+    if (this.#context.table.isLive(row)) this.#notifier.notify(row, claim)
   }
 
   /** Returns whether another address may take the name: its holder has left or has been dead long enough. */
@@ -281,6 +303,9 @@ export class StateRules {
     table.setSuspicion(row, undefined)
   }
 }
+
+/** The limit on names with a rejected claim. A claimant that is forgotten gets the name at its next push-pull. */
+const MAX_CLAIMANTS = 1024
 
 /** When witnesses run their final check, as a fraction of the shortened suspicion timeout. */
 const FINAL_CHECK_FRACTION = 0.8

@@ -2,7 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
 import { aliveSelf, type SwimContext } from './context.ts'
 import { NO_ROW, type Row } from './members.ts'
-import { type Dead, type Ping, type Suspect, SWIM_TAGS } from './messages.ts'
+import { type Alive, type Dead, type Ping, type Suspect, SWIM_TAGS } from './messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
 /** Sends a message directly to one member. */
@@ -25,10 +25,10 @@ export class SuspectNotifier {
     this.#sendTo = sendTo
   }
 
-  /** Notifies a member that this node suspects it. */
-  notify(row: Row, suspect: Suspect): void {
+  /** Notifies a member that this node suspects it, or that another node claims its name. */
+  notify(row: Row, message: Suspect | Alive): void {
     const { table, selfRow, options } = this.#context
-    if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), suspect)
+    if (options.notifySuspects && row !== selfRow) this.#sendTo(table.peer(row), message)
   }
 
   /**
@@ -74,6 +74,13 @@ export class SuspectNotifier {
   /** Handles traffic from a member that may be marked suspect or dead, by giving it the chance to refute. */
   onActive(row: Row): void {
     if (this.#context.options.notifySuspects) this.#sendState(row)
+  }
+
+  /** Notifies another node with the name of a member that is gone, so that its refutation outranks that member. */
+  notifyClaimant(row: Row, claimant: PeerId): void {
+    const { table, node: from, options } = this.#context
+    const dead: Dead = { tag: SWIM_TAGS.dead, incarnation: table.incarnation(row), node: table.node(row), from }
+    if (options.notifySuspects) this.#sendTo(claimant, dead)
   }
 
   /** Sends a member its own suspect or dead message, if it has one of those states. */

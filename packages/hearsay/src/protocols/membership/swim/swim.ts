@@ -33,12 +33,15 @@ import type { SwimOptions } from './options.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StateProvider } from './push-pull.ts'
+import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
 import { SERF_VERSIONS } from './versions.ts'
 
 const NO_META = new Uint8Array(0)
 const EPOCH = (): number => 0
 const BYTE_LENGTH = (meta: Uint8Array): number => meta.length
+/** A roll call starts after this many failed probes in a row, unless the cluster is so small that probes are as fast. */
+const ROLL_CALL = { failures: 2, minMembers: 5 } as const
 
 /** The identity and initial state of a SWIM node. */
 export interface SwimIdentity {
@@ -71,6 +74,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   readonly #prober: Prober
   readonly #evidence: RefusalEvidence
   readonly #exchange: PushPullExchange
+  #rollCall: RollCall | undefined
   #meta: Uint8Array
   #left = false
   #onProbedAlone: ((prober: PeerId) => void) | undefined
@@ -203,8 +207,9 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#exchange.pull(peer, shouldMerge)
   }
 
-  ping(peer: PeerId, onAck: () => void): void {
-    this.#prober.ping(peer, '', onAck)
+  /** @param paddedBytes - The size of the datagram. Default: no padding. */
+  ping(peer: PeerId, onAck: () => void, paddedBytes?: number): void {
+    this.#prober.ping(peer, '', onAck, paddedBytes)
   }
 
   leave(timeoutMs: number): void {
@@ -284,6 +289,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#checkProber(from, message)
         return this.#prober.onPing(from, message)
       case SWIM_TAGS.ack:
+        this.#rollCall?.onAck(message.sequence)
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
         if (isNameTooLong(message.node) || isNameTooLong(message.sourceNode ?? ''))
@@ -294,6 +300,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       case SWIM_TAGS.streamPing:
         return this.#prober.onStreamPing(from, message)
       case SWIM_TAGS.streamAck:
+        this.#rollCall?.onAck(message.sequence)
         this.#evidence.onStreamAck(message)
         return this.#prober.onStreamAck(message)
       case SWIM_TAGS.pushPull:
@@ -315,7 +322,9 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     else if (kind === TIMER.suspicion) this.#rules.onSuspicionTimer(key)
     else if (kind === TIMER.leave) this.#emitLeft()
     else if (kind === TIMER.finalCheck) this.#finalCheck(key)
+    else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
     else this.#prober.onTimer(kind, key)
+    if (kind === TIMER.probeTick) this.#advanceRollCall()
   }
 
   onEvent(event: LayerEvent): void {
@@ -363,6 +372,19 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#prober.ping(table.peer(row), table.node(row), () => {})
     }
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
+  }
+
+  #advanceRollCall(): void {
+    const { options, table, leaving } = this.#context
+    if (this.#prober.failuresInARow >= ROLL_CALL.failures && options.rollCall && table.live >= ROLL_CALL.minMembers)
+      this.#rollCall ??= new RollCall(this.#context, () => this.#prober.nextSequence())
+    const verdicts = leaving ? undefined : this.#rollCall?.onPeriod()
+    if (verdicts === undefined) return
+    this.#rollCall = undefined
+    this.#prober.failuresInARow = 0
+    for (const verdict of verdicts) this.#rules.onDead(verdict, table.find(verdict.node), false)
+    // If this node is the one that was cut off, its records would make every member refute when it returns.
+    if (verdicts.length > 0 && table.live === 1) table.removeWhere(() => true)
   }
 
   #finalCheck(row: Row): void {
