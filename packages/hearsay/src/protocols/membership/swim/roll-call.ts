@@ -36,6 +36,8 @@ export class RollCall {
   readonly #nextSequence: () => number
   /** By the sequence number of their pings. The member that was called longest ago comes first. */
   readonly #absent = new Map<number, Absentee>()
+  /** The sequence numbers of the enrolled members, by peer. */
+  readonly #sequences = new Map<PeerId, number>()
   readonly #present = new Map<string, PeerId>()
   readonly #timeoutPeriods: number
   /** Time is counted in protocol periods, so it stands still while this node cannot probe. */
@@ -60,6 +62,12 @@ export class RollCall {
     this.#lastAnswerPeriod = this.#period
     const row = this.#rowOf(absentee)
     if (row !== NO_ROW) this.#present.set(absentee.node, table.peer(row))
+  }
+
+  /** Any message counts as an answer. An overloaded node reads its acks too late, but still reads older messages. */
+  onTraffic(from: PeerId): void {
+    const sequence = this.#sequences.get(from)
+    if (sequence !== undefined) this.onAck(sequence)
   }
 
   /** Runs one protocol period. Returns the verdicts, possibly none, once the roll call has ended. */
@@ -98,8 +106,11 @@ export class RollCall {
     const { table, random, selfRow } = this.#context
     const enrolled = new Set([...this.#present.keys(), ...[...this.#absent.values()].map(({ node }) => node)])
     const isMissing = (row: Row): boolean => row !== selfRow && table.isLive(row) && !enrolled.has(table.node(row))
-    for (const row of table.sample(count, random, isMissing))
-      this.#absent.set(this.#nextSequence(), { node: table.node(row), incarnation: table.incarnation(row), calls: 0 })
+    for (const row of table.sample(count, random, isMissing)) {
+      const sequence = this.#nextSequence()
+      this.#absent.set(sequence, { node: table.node(row), incarnation: table.incarnation(row), calls: 0 })
+      this.#sequences.set(table.peer(row), sequence)
+    }
   }
 
   #call(sequence: number, absentee: Absentee): void {
@@ -117,7 +128,7 @@ export class RollCall {
       const request: IndirectPing = { ...fields, tag: SWIM_TAGS.indirectPing, target, nack: false }
       env.send(helper, request, transports.channelTo(helper))
     } else {
-      const ping: Ping = { ...fields, tag: SWIM_TAGS.ping }
+      const ping: Ping = { ...fields, tag: SWIM_TAGS.ping, node: '' } // so that the acks do not use up gossip transmissions
       env.send(target, ping, 'datagram')
     }
   }

@@ -276,6 +276,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   onMessage(from: PeerId, message: SwimMessage): void {
+    this.#rollCall?.onTraffic(from)
     switch (message.tag) {
       case SWIM_TAGS.suspect:
       case SWIM_TAGS.dead:
@@ -289,6 +290,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#checkProber(from, message)
         return this.#prober.onPing(from, message)
       case SWIM_TAGS.ack:
+        this.#prober.failuresInARow = 0 // a late ack means that this node or the network is slow, not that members are gone
         this.#rollCall?.onAck(message.sequence)
         return this.#prober.onAck(from, message)
       case SWIM_TAGS.indirectPing:
