@@ -118,3 +118,16 @@ describe('a cluster without seeds', () => {
     expect([names(a as BaseNode).length, names(alone).length]).toEqual([2, 1])
   })
 })
+
+describe('a node that starts during a partition', () => {
+  it.each([20_000, 47_000, 95_000])('joins its seed within 2 s when that ends after %i ms', async (ms) => {
+    const net = virtualNetwork({ seed: ms })
+    const others = await net.createCluster(2)
+    const late = await net.createNode({ join: others.map(({ name }) => name) })
+    net.partition([late], others)
+    await net.advance(ms)
+    net.heal()
+    expect(await net.until(() => isWhole(net.nodes), 60_000, 50)).toBeLessThanOrEqual(HEAL_MS)
+    await net.settle(late.ready, 100)
+  })
+})

@@ -20,6 +20,9 @@ const PROBER_JOIN_INTERVAL_MS = 1000
 /** A lookup that takes longer causes a warning. It is not canceled, because the resolver has its own timeout. */
 const SLOW_LOOKUP_MS = 5000
 
+/** While the node is alone, it pings one of the seeds that it could not join at this interval. */
+const SEED_PING_INTERVAL_MS = 500
+
 type ExtraSeeds = Parameters<PluginMembership['addSeeds']>[0]
 
 /** What {@link Seeds} needs from its node. */
@@ -45,6 +48,9 @@ export class Seeds implements RejoinTarget {
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** Set for a node that has been a member before, which replays the user events that it missed. */
   #shouldReplay = false
+  /** The seeds that have not been joined, starting with the next to ping. */
+  readonly #unjoined = new Set<PeerId>()
+  #isPinging = false
   #nextProberJoinAt = 0
   #isClosed = false
 
@@ -146,12 +152,39 @@ export class Seeds implements RejoinTarget {
     const seed = book.describe(peer)
     if (peer === self) return { seed, status: 'self' }
     if (isMember) return { seed, status: 'member' }
+    this.#watch(peer)
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
+    if (failure === undefined) this.#unjoined.delete(peer)
     if (failure !== undefined)
       return { seed, status: failure.refused ? 'absent' : 'unreachable', reason: failure.reason }
     if (this.isAlone()) return { seed, status: 'self' } // another address of this node, or a load balancer that chose it
     this.#shouldReplay = false
     return { seed, status: 'member' }
+  }
+
+  #watch(peer: PeerId): void {
+    if (this.#unjoined.size < MAX_SEEDS) this.#unjoined.add(peer)
+    if (this.#isPinging) return
+    this.#isPinging = true
+    this.#host.schedule(SEED_PING_INTERVAL_MS, () => this.#pingNext())
+  }
+
+  /** Finds out that a seed has become reachable sooner than the backoff of the retries, or of TCP, would. */
+  #pingNext(): void {
+    const { membership } = this.#context
+    const [peer] = this.#unjoined
+    this.#isPinging = false
+    if (peer === undefined || this.#isClosed || !this.isAlone()) return this.#unjoined.clear()
+    this.#unjoined.delete(peer)
+    this.#watch(peer)
+    membership.ping(peer, () => this.#host.defer(() => this.#onSeedAck(peer)))
+  }
+
+  #onSeedAck(peer: PeerId): void {
+    if (this.#isClosed || !this.isAlone()) return
+    void this.joinSeeds(false)
+    this.#context.membership.pull(peer, () => this.isAlone()) // in case the join waits for an earlier connection attempt
+    this.#unjoined.delete(peer)
   }
 
   #lookUp<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {

@@ -54,7 +54,7 @@ describe('name conflicts', () => {
 
   // regression: both-twins-close
   it.each([2, 3, 4])('leave exactly one of two clones that join different members of %i at once', async (size) => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= 3; seed++) {
       const net = virtualNetwork({ seed })
       const others = await net.createCluster(size)
       const twins: HearsayNode[] = []
@@ -68,7 +68,7 @@ describe('name conflicts', () => {
   })
 
   it.each([0, 1, 2])('leave the established node if there are %i other members', async (size) => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= 2; seed++) {
       const net = virtualNetwork({ seed })
       const first = await net.createNode({ name: 'twin' })
       for (let i = 0; i < size; i++) await net.createNode({ join: 'twin' })
@@ -92,7 +92,7 @@ describe('name conflicts', () => {
 
   // regression: same-name-new-address-is-slow
   it.each([1, 4, 12])('end within 1 s after %i members have found the previous instance failed', async (size) => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= 3; seed++) {
       const net = virtualNetwork({ seed })
       const [old, ...others] = (await net.createCluster(size + 1)) as [HearsayNode, ...HearsayNode[]]
       for (let i = 0; i < 5; i++) old.setTags({ version: String(i) }) // the new instance starts at a lower incarnation

@@ -29,7 +29,7 @@ interface Absentee {
 /**
  * Detects the loss of most of the cluster. The few survivors would need minutes to probe every member, at one probe per
  * period and with the worst health score. A roll call pings all members again and again, directly, through those that
- * have answered and over TCP, and reports the ones that stay silent (see docs/decisions/0015).
+ * have answered and over TCP, and reports the ones that stay silent (see docs/decisions/0016).
  */
 export class RollCall {
   readonly #context: SwimContext
