@@ -5,7 +5,7 @@ import { PROFILES } from '../../../hearsay/src/protocols/membership/swim/options
 import { VERSION } from '../version.ts'
 
 const GROUPS = {
-  'Run agents:': ['up', 'agent', 'config', 'validate', 'log-level'],
+  'Run agents:': ['up', 'agent', 'config', 'validate', 'token', 'log-level'],
   'Manage the cluster:': ['members', 'join', 'leave', 'remove', 'tags', 'keys'],
   'Send and receive messages:': ['publish', 'subscribe', 'event', 'query', 'monitor'],
   'Read and write shared state:': ['store', 'alertmanager'],
