@@ -21,8 +21,9 @@ export function messageIdPrefix(origin: number): string {
  * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
  */
 export function parseMessageId(id: string): MessageId {
-  const [, origin = '', sequence = ''] = /^([0-9a-f]{12})-([1-9]\d{0,14})$/.exec(String(id)) ?? []
+  if (typeof id !== 'string') throw badOption(`the message id is of type ${typeof id}, but must be a string`)
+  const [, origin = '', sequence = ''] = /^([0-9a-f]{12})-([1-9]\d{0,14})$/.exec(id) ?? []
   if (origin !== '') return { origin: Number.parseInt(origin, 16), sequence: Number(sequence) }
   const example = 'expected an id returned by publish(), such as 0123456789ab-7'
-  throw badOption(`invalid message id ${JSON.stringify(String(id).slice(0, 64))}: ${example}`)
+  throw badOption(`invalid message id ${JSON.stringify(id.slice(0, 64))}: ${example}`)
 }

@@ -211,7 +211,7 @@ export class TopicRegistry implements TopicHost {
   #close(): void {
     this.tracing.close()
     this.backpressure.close()
-    for (const { subscriptions } of this.#dispatchers.values()) for (const { close } of subscriptions) close()
+    for (const { subscriptions } of this.#dispatchers.values()) for (const each of subscriptions) each.close()
     this.#wake()
   }
 

@@ -16,7 +16,7 @@ export const RETENTION_DEFAULTS: RetentionOptions = { retentionMs: 60_000, maxRe
 
 const LIMITS = {
   retentionMs: { min: 1000, max: 2_147_483_647 },
-  maxRetainedBytes: { min: 0, max: 2 ** 36, integer: true },
+  maxRetainedBytes: { min: 0, max: 0x10_0000_0000, integer: true },
 }
 
 /**

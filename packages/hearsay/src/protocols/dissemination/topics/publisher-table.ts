@@ -19,6 +19,8 @@ const MAX_PUBLISHERS = 20_000
 const TOLERANCE_MS = 1000
 /** A new departure is sent to this many random members, at each retry until this tick. */
 const RUMOR = { fanout: 2, ticks: 8 }
+/** Thousands of years: a limit on the wire that a forged time cannot exceed. */
+const MAX_IDLE_MS = 1e14
 /** The most members that are asked for departures at one time. */
 const MAX_PULLS = 3
 
@@ -136,7 +138,7 @@ export class PublisherTable {
     if (kind === 'pull') return this.#context.router.send(from, this.#newest(), 'datagram')
     if (kind !== 'rumor') this.#pulls.delete(from)
     const now = this.#context.clock()
-    const isNews = departures.toReversed().map((departure) => this.#merge(departure, now, kind === 'rumor'))
+    const isNews = [...departures].reverse().map((departure) => this.#merge(departure, now, kind === 'rumor'))
     const oldest = departures.at(-1)
     if (kind !== 'truncated' || oldest === undefined || isNews[0] !== true) return
     this.#isTruncated = true
@@ -255,7 +257,7 @@ export class PublisherTable {
     const departures = publishers
       .slice(0, MAX_DEPARTURES)
       .map(({ instance, name = '', topics, endedAt, isExact, isFinal }) => {
-        const idleMs = Math.min(Math.floor(now - endedAt), 2 ** 48)
+        const idleMs = Math.min(Math.floor(now - endedAt), MAX_IDLE_MS)
         return { publisher: instance, name, topics, idleMs, isExact, isFinal }
       })
     const message = (): Departures => ({ tag: TOPIC_TAGS.departures, kind, departures })

@@ -1,6 +1,5 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Peers } from '../../../core/ports.ts'
-import type { TopicCounters } from './context.ts'
 import { type Data, type DirectMessage, type Relay, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
 
 /** The most subscribers to which one node sends a batch. The others get it from these. */
@@ -18,10 +17,10 @@ const MIN_ROUTE_MS = 1000
 export class Router {
   readonly #env: Env<TopicProtocolMessage>
   readonly #peers: Peers
-  readonly #counters: TopicCounters
+  readonly #counters: { sent: number }
   readonly #routes = new Map<PeerId, { readonly via: PeerId; readonly until: number }>()
 
-  constructor(env: Env<TopicProtocolMessage>, peers: Peers, counters: TopicCounters) {
+  constructor(env: Env<TopicProtocolMessage>, peers: Peers, counters: { sent: number }) {
     this.#env = env
     this.#peers = peers
     this.#counters = counters

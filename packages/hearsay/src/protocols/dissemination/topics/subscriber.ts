@@ -22,7 +22,7 @@ import { SubscriptionAnnouncer } from './subscriptions.ts'
 /** The most that waits for earlier messages or for the application, as measured by `costOf`. */
 const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
 /** A batch that is further ahead than this of what its publisher has confirmed is discarded. */
-const MAX_STEP = 2 ** 24
+const MAX_STEP = 0x100_0000
 /** Acknowledgments are sent every this many ticks. */
 const ACK_TICKS = 2
 /** After this many ticks without progress, missing messages are requested from other members too. */
@@ -429,8 +429,9 @@ export class Subscriber implements PublisherListener {
     const { retention, clock } = this.#context
     const { log, pending, subscription } = stream
     const before = log?.head
-    let batch = log && pending.get(log.head + 1)
-    for (; log !== undefined && batch !== undefined; batch = pending.get(log.head + 1)) {
+    const next = (): PendingBatch | undefined => log && pending.get(log.head + 1)
+    let batch = next()
+    for (; batch !== undefined; batch = next()) {
       if (subscription.isCausal && this.#mustWait(stream, batch)) break
       const cost = costOf(batch)
       subscription.blocked.delete(stream)
@@ -441,7 +442,7 @@ export class Subscriber implements PublisherListener {
       stream.isExpired = false
       stream.releasedAt = clock()
       // a copy, because the application may modify the payloads, and they are a view of a larger buffer
-      retention.append(log, { ...batch, payloads: batch.payloads.slice() }, batch.at)
+      retention.append(log as BatchLog, { ...batch, payloads: batch.payloads.slice() }, batch.at)
       this.#emit(stream, batch, true)
     }
     if (batch !== undefined || stream.isMissing) {
