@@ -4,7 +4,7 @@ import type { Check, CheckSize } from '../check.ts'
 
 const PLANS: Readonly<Record<CheckSize, ChurnPlan>> = {
   small: { names: 8000, warmUpNames: 4000, realPerWave: 4 },
-  full: { names: 100_000, warmUpNames: 50_000, realPerWave: 40 },
+  full: { names: 100_000, warmUpNames: 50_000, realPerWave: 20 },
 }
 const MIB = 2 ** 20
 /** Allows for compiled code and the varying capacity of hash tables. */

@@ -1,6 +1,5 @@
 import { HearsayError } from 'hearsay'
 import { checkOptions, validateStoreOptions } from 'hearsay/internal'
-import { OptionError } from 'hearsay/internal/base'
 import { checkAccess } from '../access/agent-access.ts'
 import type { LogOptions } from '../log/agent-log.ts'
 import { type AgentOptions, toNodeOptions } from '../options.ts'
@@ -29,7 +28,7 @@ export function checkConfig(settings: SettingsMap, origin: string): CheckedConfi
     checkAgent(checked.options)
     return checked
   } catch (error) {
-    if (error instanceof HearsayError || error instanceof OptionError) throw new ConfigError(origin, error.message)
+    if (error instanceof HearsayError) throw new ConfigError(origin, error.message)
     throw error
   }
 }

@@ -20,6 +20,7 @@ export type HearsayErrorCode =
   | 'ERR_MEMBER_LOST'
   | 'ERR_MISSING_DEPENDENCY'
   | 'ERR_NOT_CAUGHT_UP'
+  | 'ERR_NOT_PLAIN'
   | 'ERR_NO_ADVERTISE'
   | 'ERR_NO_HANDLER'
   | 'ERR_NO_SUCH_FILE'
@@ -68,6 +69,12 @@ export function errorMessage(thrown: unknown): string {
 /** @internal Creates an `ERR_BAD_OPTION` error. */
 export function badOption(message: string): HearsayError {
   return new HearsayError('ERR_BAD_OPTION', message)
+}
+
+/** @internal Returns the value if it is a string, and otherwise throws `ERR_BAD_OPTION`. */
+export function checkString(what: string, value: string): string {
+  if (typeof value === 'string') return value
+  throw badOption(`${what} must be a string, got ${(value as unknown) === null ? 'null' : typeof value}`)
 }
 
 /** @internal Throws `ERR_ABORTED` if the signal is already aborted. */

@@ -1,4 +1,6 @@
 import { Fifo } from '../base/fifo.ts'
+import type { OptionTypes } from './option-types.ts'
+import { badOption } from '../base/errors.ts'
 
 /** Options for an async iterator with a bounded buffer. */
 export interface BoundedStreamOptions {
@@ -21,7 +23,8 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
   #isEnded = false
 
   constructor(options: BoundedStreamOptions, onEnd: (stream: BoundedStream<T>) => void) {
-    this.limit = Math.max(1, options.limit ?? DEFAULT_LIMIT)
+    this.limit = options.limit ?? DEFAULT_LIMIT
+    if (!(this.limit >= 1)) throw badOption(`limit is ${this.limit}, but must be at least 1`)
     this.#onEnd = onEnd
     this.#signal = options.signal
     if (options.signal?.aborted === true) this.#isEnded = true
@@ -92,3 +95,6 @@ export class BoundedStream<T> implements AsyncIterableIterator<T> {
   /** Called when the oldest item is dropped to make room for a new one. */
   protected onDropped(_oldest: T, _newest: T): void {}
 }
+
+/** The types of {@link BoundedStreamOptions}. */
+export const STREAM_OPTION_TYPES: OptionTypes<BoundedStreamOptions> = { signal: ['object'], limit: ['number'] }

@@ -1,5 +1,7 @@
 import type { EventEmitter } from 'events'
-import type { NodeWarning } from '../base/errors.ts'
+import { STREAM_OPTION_TYPES } from './bounded-stream.ts'
+import { checkOptionTypes } from './option-types.ts'
+import { checkString, type NodeWarning } from '../base/errors.ts'
 import type { BaseNodeEvent, Logger } from './api.ts'
 import { EventStream, type EventStreamOptions } from './event-stream.ts'
 import type { PluginEvent } from './plugin.ts'
@@ -71,6 +73,8 @@ export class EventDispatcher {
 
   /** Returns a stream of all future events. */
   stream(options: EventStreamOptions<BaseNodeEvent>): EventStream<BaseNodeEvent> {
+    checkOptionTypes(options, { ...STREAM_OPTION_TYPES, types: ['array'] })
+    for (const type of options.types ?? []) checkString('an event type', type)
     const stream = new EventStream<BaseNodeEvent>(options, () => this.#streams.delete(stream))
     if (options.signal?.aborted !== true) this.#streams.add(stream)
     return stream

@@ -8,7 +8,9 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['peers', 'join'],
 ])
 
-type TypeName = 'string' | 'number' | 'boolean' | 'object' | 'array'
+const MAX_DELAY_MS = 0x7fffffff
+
+type TypeName = 'string' | 'number' | 'boolean' | 'object' | 'array' | 'function'
 
 /** The JavaScript types that each option accepts. */
 export type OptionTypes<Options> = Readonly<Record<keyof Options, readonly TypeName[]>>
@@ -28,7 +30,28 @@ export function checkOptionTypes<Options extends object>(options: Options, types
     const actual = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value
     if (actual !== 'undefined' && !accepted.includes(actual as TypeName))
       throw badOption(`option "${name}" must be of type ${accepted.join(' or ')}, got ${actual}`)
+    if (name === 'signal' && value !== undefined && !isAbortSignal(value as object))
+      throw badOption('option "signal" must be an AbortSignal, such as controller.signal')
   }
+}
+
+/** Checks options that consist of only a `signal`. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkSignalOption<Options extends { readonly signal?: AbortSignal | undefined }>(
+  options: Options,
+): Options {
+  checkOptionTypes<Pick<Options, 'signal'>>(options, { signal: ['object'] })
+  return options
+}
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` unless the delay is absent, or above 0 and within the range of a timer. */
+export function checkDelay(name: string, delayMs = 1): void {
+  if (!(delayMs > 0 && delayMs <= MAX_DELAY_MS))
+    throw badOption(`${name} is ${delayMs}, but must be above 0 and at most ${MAX_DELAY_MS}`)
+}
+
+/** Not `instanceof`, which fails for a signal from another realm. */
+function isAbortSignal(value: object): boolean {
+  return ['addEventListener', 'removeEventListener'].every((method) => typeof Reflect.get(value, method) === 'function')
 }
 
 /** Describes an unknown name, with a suggestion and the valid names. */

@@ -86,6 +86,8 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
  * @throws {HearsayError} `ERR_TAGS_TOO_LARGE` above the limit; `ERR_BAD_OPTION` if a value is not a string.
  */
 export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
+  if (Object.prototype.toString.call(tags) !== '[object Object]')
+    throw badOption('tags must be an object of strings, such as { role: "web" }')
   for (const [key, value] of Object.entries(tags)) {
     if (typeof value !== 'string') throw badOption(`tag "${key}" must be a string, got ${typeof value}`)
   }

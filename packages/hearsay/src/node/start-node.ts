@@ -1,6 +1,15 @@
 import { EventEmitter } from 'events'
+import { checkDelay, checkOptionTypes } from './option-types.ts'
 import { parseAddress } from '../base/address.ts'
-import { assertNotAborted, badOption, errorMessage, HearsayError, isError, type NodeWarning } from '../base/errors.ts'
+import {
+  assertNotAborted,
+  badOption,
+  checkString,
+  errorMessage,
+  HearsayError,
+  isError,
+  type NodeWarning,
+} from '../base/errors.ts'
 import { Addresses } from '../codec/memberlist/addresses.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
@@ -208,7 +217,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   }
 
   member(name: string): Member | undefined {
-    return this.#members.find(name)
+    return this.#members.find(checkString('a member name', name))
   }
 
   protocols(): readonly ProtocolStatus[] {
@@ -217,7 +226,9 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
 
   async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
     this.#assertOpen()
-    const hosts = (typeof addresses === 'string' ? [addresses] : addresses).map((a) => parseAddress(a, DEFAULT_PORT))
+    checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'], replay: ['boolean'] })
+    checkDelay('timeoutMs', options.timeoutMs)
+    const hosts = [addresses].flat().map((address) => parseAddress(checkString('an address', address), DEFAULT_PORT))
     return this.#joiner.joinHosts(hosts, options)
   }
 

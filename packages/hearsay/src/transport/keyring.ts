@@ -1,6 +1,6 @@
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 as sha256Hash } from '@noble/hashes/sha2.js'
-import { sameBytes } from '../base/bytes.ts'
+import { isUint8Array, sameBytes } from '../base/bytes.ts'
 import { HearsayError } from '../base/errors.ts'
 import { toHex } from '../base/hex.ts'
 import { sha256 } from '../base/sha256.ts'
@@ -120,6 +120,8 @@ export function fingerprint(key: Uint8Array): string {
  * @throws {HearsayError} `ERR_BAD_KEY` unless the key is 16, 24 or 32 bytes long.
  */
 export function parseKey(input: KeyInput): Uint8Array {
+  if (typeof input !== 'string' && !isUint8Array(input))
+    throw new HearsayError('ERR_BAD_KEY', `a key must be a base64 string or a Uint8Array, got ${typeof input}`)
   const key = typeof input === 'string' ? parseBase64(input.trim()) : Uint8Array.from(input)
   if (!KEY_LENGTHS.includes(key.length)) {
     throw new HearsayError(

@@ -1,4 +1,5 @@
 import { type Aggregate, AGGREGATION_PROTOCOL, Aggregation, type QuantitySource } from '../../protocols/state/index.ts'
+import { checkSignalOption } from '../../node/option-types.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
 import { checkName } from '../shared/validation.ts'
 import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
@@ -31,7 +32,7 @@ export class Gauges implements GaugeHost {
   open(name: string, options: GaugeOptions): Gauge {
     this.#context.assertOpen()
     checkName('gauge', name)
-    if (options.signal?.aborted === true)
+    if (checkSignalOption(options).signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', `cannot open gauge "${name}": the signal is already aborted`)
     if (!this.#open.has(name)) this.#register(name)
     const gauge = new Gauge(this, name, options)
@@ -42,7 +43,9 @@ export class Gauges implements GaugeHost {
   set({ name, isClosed }: Gauge, source: QuantitySource): void {
     if (isClosed) throw new HearsayError('ERR_CLOSED', `gauge "${name}" is closed`)
     if (typeof source !== 'function' && !Number.isFinite(source))
-      throw badOption(`gauge "${name}" must be set to a finite number or a function, got ${String(source)}`)
+      throw badOption(
+        `gauge "${name}" must be set to a finite number or a function, got ${typeof source === 'number' ? source : typeof source}`,
+      )
     this.#context.run(() => this.#layer.set(name, typeof source === 'function' ? () => callSource(source) : source))
   }
 

@@ -6,6 +6,7 @@ import {
   readSilence,
   type SilenceRecord,
 } from '../../codec/index.ts'
+import { isUint8Array } from '../../base/bytes.ts'
 import type { StateRejectedEvent } from '../../core/ports.ts'
 import { AlertmanagerState } from '../../protocols/membership/alertmanager/alertmanager-state.ts'
 import { toMs } from '../../protocols/membership/alertmanager/state-entry.ts'
@@ -95,7 +96,10 @@ export class Alertmanager {
    * @example
    * node.alertmanager?.share({ key: 'sil', data: await readFile('backup.sil') })
    */
-  share({ key, data }: StateData): boolean {
+  share(state: StateData): boolean {
+    const { key, data } = { ...state }
+    if (typeof key !== 'string' || !isUint8Array(data))
+      throw badOption('the state must be { key: string, data: Uint8Array }')
     if (data.length > MAX_SHARED_BYTES) {
       throw new HearsayError('ERR_TOO_LARGE', `the state is ${data.length} bytes, the limit is ${MAX_SHARED_BYTES}`)
     }

@@ -1,6 +1,6 @@
 import { hexToBytes } from '@noble/hashes/utils.js'
 import type { Manifest } from '../../protocols/dissemination/bulk/manifest.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { HearsayError } from '../../base/errors.ts'
 import { safely } from '../../node/safely.ts'
 import type { Operation } from '../shared/pending-operations.ts'
 import type { Content } from './content.ts'
@@ -37,7 +37,7 @@ export class Download {
   /**
    * Returns the complete, verified content, which continues to be served to peers.
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_UNAVAILABLE`, `ERR_TOO_LARGE`, `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`,
+   * @throws {HearsayError} `ERR_UNAVAILABLE`, `ERR_TOO_LARGE`, `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE`,
    *   `ERR_FILE`, or the error that canceled the operation.
    */
   async run(): Promise<Content> {
@@ -75,7 +75,6 @@ export class Download {
   #startIdleTimeout(): void {
     const { id, operation, options } = this.#setup
     const { idleTimeoutMs = DEFAULT_IDLE_TIMEOUT_MS } = options
-    if (!(idleTimeoutMs > 0)) throw badOption(`idleTimeoutMs is ${idleTimeoutMs}, but must be greater than 0`)
     const advice = 'no reachable member has the missing data; fetch again to resume'
     const message = `received no data for payload ${id} in ${idleTimeoutMs} ms: ${advice}`
     operation.setIdleTimeout(idleTimeoutMs, new HearsayError('ERR_UNAVAILABLE', message))

@@ -1,6 +1,8 @@
 import { sha256 } from '../../base/sha256.ts'
+import { isUint8Array } from '../../base/bytes.ts'
+import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { Bulk, BULK_PROTOCOL, payloadId, createManifest, MAX_BYTES } from '../../protocols/dissemination/index.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { safely } from '../../node/safely.ts'
 import { Operation } from '../shared/pending-operations.ts'
@@ -21,6 +23,7 @@ import type { SharedPayload } from './shared-payload.ts'
  */
 const MAX_PAYLOADS = 256
 const ID = /^[0-9a-f]{64}$/
+const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
 
 /** A fetch in progress. */
 interface Fetch {
@@ -59,7 +62,9 @@ export class Payloads {
     return { offered: this.#local.size, fetching: this.#fetches.size, ...this.#bulk.counters }
   }
 
-  share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
+  async share(source: string | Uint8Array, options: ShareOptions): Promise<SharedPayload> {
+    if (!isUint8Array(source)) checkPath(source)
+    checkOptionTypes(options, SHARE_OPTION_TYPES)
     return this.#run(options.signal, async (operation) => {
       const { files } = this.#context.host
       const content =
@@ -73,9 +78,9 @@ export class Payloads {
     })
   }
 
-  fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
+  async fetch(id: string, path: string, options: FetchOptions): Promise<SharedPayload> {
+    checkFetch(id, path, options)
     return this.#run(options.signal, async (operation) => {
-      if (!ID.test(id)) throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
       const target = this.#context.host.files.resolve(path)
       if (this.#targets.has(target)) throw new HearsayError('ERR_BUSY', `${target} is being written by another fetch`)
       this.#targets.add(target)
@@ -183,4 +188,18 @@ export class Payloads {
     if (this.#local.size + this.#fetches.size < MAX_PAYLOADS) return
     throw new HearsayError('ERR_BUSY', `more than ${MAX_PAYLOADS} payloads are open: close some first`)
   }
+}
+
+function checkFetch(id: string, path: string, options: FetchOptions): void {
+  if (!ID.test(checkString('a payload id', id)))
+    throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
+  checkPath(path)
+  checkOptionTypes(options, { ...SHARE_OPTION_TYPES, idleTimeoutMs: ['number'], maxBytes: ['number'] })
+  const { idleTimeoutMs = 1, maxBytes = 0 } = options
+  if (!(idleTimeoutMs > 0)) throw badOption(`idleTimeoutMs is ${idleTimeoutMs}, but must be greater than 0`)
+  if (!(maxBytes >= 0)) throw badOption(`maxBytes is ${maxBytes}, but must be at least 0`)
+}
+
+function checkPath(path: string): void {
+  if (checkString('a path', path) === '') throw badOption('the path is empty')
 }

@@ -1,4 +1,5 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
+import { checkSignalOption } from '../../node/option-types.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { PLUMTREE_PROTOCOL } from '../../protocols/dissemination/index.ts'
 import {
@@ -66,7 +67,9 @@ export class CrdtRegistry {
   open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options: CrdtOptions): ReplicatedValue<Api> {
     this.#context.assertOpen()
     checkName('value', name)
-    if (options.signal?.aborted === true)
+    if (typeof type !== 'function' || typeof type.kind !== 'string' || typeof type.State !== 'function')
+      throw badOption('the type of a value must be a CRDT class, such as GCounter')
+    if (checkSignalOption(options).signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', `cannot open value "${name}": the signal is already aborted`)
     const shared = this.#shared.get(name) ?? this.#openReplica(name, type)
     if (shared.type !== type) {

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'events'
+import { checkSignalOption } from '../../node/option-types.ts'
 import { Iterators } from '../shared/iterators.ts'
 import { PendingOperations } from '../shared/pending-operations.ts'
 import { HearsayError } from '../../base/errors.ts'
@@ -77,7 +78,8 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
    * @example
    * await likes.ready()
    */
-  async ready({ signal }: CrdtOptions = {}): Promise<void> {
+  async ready(options: CrdtOptions = {}): Promise<void> {
+    const { signal } = checkSignalOption(options)
     this.#assertOpen()
     await this.#pending.run(() => this.#owner.catchUp(), signal)
   }
@@ -89,8 +91,8 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
    * @example
    * for await (const counter of likes.changes()) console.log(counter.value)
    */
-  changes({ signal }: CrdtOptions = {}): AsyncIterableIterator<Api> {
-    return this.#iterators.open({ limit: 1, ...(signal === undefined ? {} : { signal }) })
+  changes(options: CrdtOptions = {}): AsyncIterableIterator<Api> {
+    return this.#iterators.open({ limit: 1, ...checkSignalOption(options) })
   }
 
   /**

@@ -1,4 +1,6 @@
-import { HearsayError } from '../../base/errors.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { copyPayload } from '../shared/payload.ts'
+import { validateQueryOptions } from '../serf/query-options.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -8,7 +10,7 @@ import type { RunningQuery } from '../serf/running-query.ts'
 import type { MemberHistory } from './history-api.ts'
 import type { JoinRefusals } from './join-refusals.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
-import type { OPINION, SURVEY, VIEW } from './responders.ts'
+import { OPINION, SURVEY, VIEW } from './responders.ts'
 
 /** Whether a seed resolves and is in the cluster. */
 export interface SeedState {
@@ -67,7 +69,7 @@ export class Diagnosis {
    * for (const { at, type } of node.diagnosis.history('web-3').entries) console.log(new Date(at), type)
    */
   history(name: string): MemberHistory {
-    return this.#history.get(name)
+    return this.#history.get(checkString('a member name', name))
   }
 
   /**
@@ -82,7 +84,9 @@ export class Diagnosis {
   ask(query: typeof SURVEY | typeof VIEW | typeof OPINION, payload: Uint8Array, options: QueryOptions): RunningQuery {
     const { node } = this.#context
     this.#context.assertOpen()
-    if (this.canAsk) return this.#queries.sendUnchecked(query, payload, options)
+    if (![SURVEY, VIEW, OPINION].includes(query)) throw badOption(`the query must be ${SURVEY}, ${VIEW} or ${OPINION}`)
+    validateQueryOptions(query, options)
+    if (this.canAsk) return this.#queries.sendUnchecked(query, copyPayload(payload), options)
     const advice = 'queries require the serf dialect'
     throw new HearsayError('ERR_UNSUPPORTED', `${node.name} cannot query other members: ${advice}`)
   }

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'events'
-import { HearsayError } from '../../base/errors.ts'
+import { checkString, HearsayError } from '../../base/errors.ts'
 import { OptionError } from '../../base/option-error.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
@@ -189,6 +189,7 @@ export class EndpointState extends EventEmitter<EndpointStateEvents> {
    * const schema = node.endpointState.get('db-1', 'schema')
    */
   get(member: string, key: string): Uint8Array | undefined {
+    checkString('a key', key)
     const peer = this.#peerOf(member)
     const value = peer === undefined ? undefined : this.#mounted.layer.get(peer, key)
     return value && new Uint8Array(value)
@@ -224,6 +225,6 @@ export class EndpointState extends EventEmitter<EndpointStateEvents> {
 
   #peerOf(member: string): PeerId | undefined {
     const { settings, membership } = this.#context
-    return member === settings.name ? membership.self : this.#mounted.peers.peerOf(member)
+    return checkString('a member name', member) === settings.name ? membership.self : this.#mounted.peers.peerOf(member)
   }
 }

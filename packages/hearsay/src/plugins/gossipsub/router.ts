@@ -1,4 +1,5 @@
-import { HearsayError } from '../../base/errors.ts'
+import { checkString, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
 import { toHex } from '../../base/hex.ts'
 import { decodeUtf8 } from '../../base/utf8.ts'
 import type { PeerId } from '../../core/env.ts'
@@ -10,7 +11,7 @@ import { topicQueue } from '../../protocols/dissemination/pubsub/protocol.ts'
 import { type Context, nameOf, warnOfCallback } from '../shared/context.ts'
 import { checkedPayload } from '../shared/payload.ts'
 import { assertCanSend, type SendOptions } from '../shared/sending.ts'
-import { checkNames, checkText, checkTypes } from '../shared/validation.ts'
+import { checkText } from '../shared/validation.ts'
 import type { GossipsubSettings } from './options.ts'
 import {
   type GossipsubMessage,
@@ -68,8 +69,7 @@ export class Gossipsub {
     const [context, { layer }] = [this.#context, this.#mounted]
     const { maxTopicLength, maxTopicsPerPeer } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
-    checkNames('gossipsub.subscribe', options, ['validate', 'signal'])
-    checkTypes('gossipsub.subscribe', 'function', { validate: options.validate })
+    checkOptionTypes(options, { validate: ['function'], signal: ['object'] })
     assertCanSend(context, options.signal)
     if (this.#subscriptions.has(topic))
       throw new HearsayError('ERR_BUSY', `already subscribed to "${topic}": use that subscription, or close it first`)
@@ -95,7 +95,8 @@ export class Gossipsub {
    * @example
    * const { sentTo } = await node.gossipsub.publish('prices', '42.5')
    */
-  async publish(topic: string, payload: string | Uint8Array, { signal }: SendOptions = {}): Promise<GossipsubReceipt> {
+  async publish(topic: string, payload: string | Uint8Array, options: SendOptions = {}): Promise<GossipsubReceipt> {
+    const { signal } = checkSignalOption(options)
     const { maxTopicLength, maxMessageBytes } = this.#settings.layer.options
     checkText('topic', topic, maxTopicLength)
     const bytes = checkedPayload(payload, maxMessageBytes, 'gossipsub.maxMessageBytes')
@@ -107,12 +108,12 @@ export class Gossipsub {
 
   /** Returns the sorted names of the other members that subscribe to a topic. */
   subscribers(topic: string): string[] {
-    return this.#names(this.#mounted.layer.peersOf(topic))
+    return this.#names(this.#mounted.layer.peersOf(checkString('a topic', topic)))
   }
 
   /** Returns the sorted names of the members in this node's mesh for a topic, to which it forwards messages in full. */
   mesh(topic: string): string[] {
-    return this.#names(this.#mounted.layer.meshOf(topic))
+    return this.#names(this.#mounted.layer.meshOf(checkString('a topic', topic)))
   }
 
   /**

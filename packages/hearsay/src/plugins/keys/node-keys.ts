@@ -1,6 +1,7 @@
 import { fromBase64, toBase64 } from '../shared/base64.ts'
+import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
 import type { KeyResponse } from '../../codec/index.ts'
-import { HearsayError } from '../../base/errors.ts'
+import { badOption, HearsayError } from '../../base/errors.ts'
 import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
 import type { QueryEngine } from '../serf/query-engine.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -55,7 +56,9 @@ export class NodeKeys {
    * @example
    * const { keys, primaryKeys } = await node.keys.list()
    */
-  async list({ reveal = false, signal }: ListKeysOptions = {}): Promise<KeyReport> {
+  async list(options: ListKeysOptions = {}): Promise<KeyReport> {
+    checkOptionTypes(options, { reveal: ['boolean'], signal: ['object'] })
+    const { reveal = false, signal } = options
     this.#assertEncrypted()
     return toReport(await this.#client.send('list', undefined, signalOption(signal)), reveal)
   }
@@ -68,7 +71,8 @@ export class NodeKeys {
    * @example
    * const { errors } = await node.keys.install(key)
    */
-  async install(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
+  async install(key: KeyInput, options: KeyOptions = {}): Promise<KeyReport> {
+    const { signal } = checkSignalOption(options)
     this.#assertEncrypted()
     return toReport(await this.#client.send('install', parseKey(key), signalOption(signal)))
   }
@@ -81,7 +85,8 @@ export class NodeKeys {
    * @example
    * await node.keys.use(key)
    */
-  async use(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
+  async use(key: KeyInput, options: KeyOptions = {}): Promise<KeyReport> {
+    const { signal } = checkSignalOption(options)
     const { bytes, text, responses } = await this.#find(key, signal)
     const missing = memberNames(
       responses,
@@ -103,7 +108,8 @@ export class NodeKeys {
    * @example
    * await node.keys.remove(key)
    */
-  async remove(key: KeyInput, { signal }: KeyOptions = {}): Promise<KeyReport> {
+  async remove(key: KeyInput, options: KeyOptions = {}): Promise<KeyReport> {
+    const { signal } = checkSignalOption(options)
     const { bytes, text, responses } = await this.#find(key, signal)
     const users = memberNames(responses, ({ primaryKey }) => primaryKey === text)
     if (users.length === 0) return toReport(await this.#client.send('remove', bytes, signalOption(signal)))
@@ -123,6 +129,10 @@ export class NodeKeys {
   async *rotate(options: RotateOptions = {}): AsyncGenerator<RotationStep, void, undefined> {
     const context = this.#context
     const keyringManager = this.#assertEncrypted()
+    checkOptionTypes(options, { key: ['string', 'object'], keepMs: ['number'], signal: ['object'] })
+    const { keepMs = 0 } = options
+    if (!(keepMs >= 0 && keepMs <= Number.MAX_SAFE_INTEGER))
+      throw badOption(`keepMs is ${keepMs}, but must be a finite number from 0`)
     if (this.#isRotating) throw new HearsayError('ERR_BUSY', `node ${context.node.name} is already rotating the key`)
     this.#isRotating = true
     try {

@@ -1,7 +1,7 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { HearsayError } from '../../base/errors.ts'
 import type { PeerId, TimerId } from '../../core/env.ts'
 import type { ProtocolStatus } from '../../node/api.ts'
-import { checkOptionTypes } from '../../node/option-types.ts'
+import { checkDelay, checkOptionTypes } from '../../node/option-types.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { RemoteError, type RequestOptions } from './api.ts'
 import type { Outbox } from './outbox.ts'
@@ -146,11 +146,7 @@ function lacksRpc({ name, missing, incompatible }: ProtocolStatus, member: strin
 
 function checkRequestOptions(options: RequestOptions): RequestOptions {
   checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'] })
-  const { signal, timeoutMs = 1 } = options
-  if (!(timeoutMs > 0 && timeoutMs <= MAX_INT))
-    throw badOption(`timeoutMs is ${timeoutMs}, but must be above 0 and at most ${MAX_INT}`)
-  if (signal !== undefined && typeof signal.addEventListener !== 'function')
-    throw badOption('signal must be an AbortSignal, such as controller.signal')
+  checkDelay('timeoutMs', options.timeoutMs)
   return options
 }
 

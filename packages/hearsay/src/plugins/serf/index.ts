@@ -1,4 +1,5 @@
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
 import { MAX_WITNESSED_TIME } from '../../base/lamport-clock.ts'
 import { utf8Length } from '../../base/utf8.ts'
 import { coordinateCodec } from '../../codec/index.ts'
@@ -49,8 +50,8 @@ function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
       return queries.send(name, payload, options)
     },
     remove: (name, options = {}) => remove(context, pendingRemovals, name, options),
-    coordinate: (name = node.name) => coordinates?.of(name),
-    rtt: (a, b = node.name) => coordinates?.rttMs(a, b),
+    coordinate: (name = node.name) => coordinates?.of(checkString('a member name', name)),
+    rtt: (a, b = node.name) => coordinates?.rttMs(checkString('a member name', a), checkString('a member name', b)),
   }
 }
 
@@ -68,6 +69,8 @@ function mountCoordinates(context: PluginContext): Coordinates | undefined {
 
 function sendEvent(context: PluginContext, name: string, data: string | Uint8Array, options: SendOptions): SendResult {
   assertSerf(context, 'user events')
+  checkString('an event name', name)
+  checkOptionTypes(options, { coalesce: ['boolean'] })
   const { membership, settings } = context
   const { layer } = membership.serf
   const payload = copyPayload(data)
@@ -87,9 +90,11 @@ async function remove(
   context: PluginContext,
   pending: Set<() => void>,
   name: string,
-  { prune = false, force = false }: RemoveOptions,
+  options: RemoveOptions,
 ): Promise<void> {
   assertSerf(context, 'member removal')
+  checkOptionTypes(options, { prune: ['boolean'], force: ['boolean'] })
+  const { prune = false, force = false } = options
   const { node, membership } = context
   const member = node.member(name)
   if (member === undefined) throw new HearsayError('ERR_NO_SUCH_MEMBER', `unknown member "${name}"`)

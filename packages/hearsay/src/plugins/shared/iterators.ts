@@ -1,4 +1,5 @@
-import { BoundedStream, type BoundedStreamOptions } from '../../node/bounded-stream.ts'
+import { BoundedStream, type BoundedStreamOptions, STREAM_OPTION_TYPES } from '../../node/bounded-stream.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
 import type { Context } from './context.ts'
 
 /** The async iterators over one source. */
@@ -13,6 +14,7 @@ export class Iterators<T> {
   }
 
   open(options: BoundedStreamOptions = {}): AsyncIterableIterator<T> {
+    checkOptionTypes(options, STREAM_OPTION_TYPES)
     const stream = new BoundedStream<T>(options, (ended) => this.#streams.delete(ended))
     if (this.#isEnded) stream.end()
     else if (!stream.isEnded) this.#streams.add(stream)

@@ -1,4 +1,5 @@
 import { HearsayError } from '../../base/errors.ts'
+import { checkSignalOption } from '../../node/option-types.ts'
 import type { Env, PeerId } from '../../core/env.ts'
 import type { Message } from '../../core/message.ts'
 import { WrappedEnv } from '../../core/wrapped-env.ts'
@@ -29,7 +30,8 @@ export class PublishQueue {
   }
 
   /** @throws {HearsayError} `ERR_ABORTED`, `ERR_BUSY` or `ERR_CLOSED`. */
-  run<T>(hasRoom: () => boolean, send: () => T, { signal }: SendOptions): Promise<T> {
+  run<T>(hasRoom: () => boolean, send: () => T, options: SendOptions): Promise<T> {
+    const { signal } = checkSignalOption(options)
     const { host } = this.#context
     return new Promise((resolve, reject) => {
       const attempt = (): boolean => {

@@ -1,4 +1,4 @@
-import { badOption } from '../../base/errors.ts'
+import { badOption, checkString } from '../../base/errors.ts'
 import { OptionError, unknownOption } from '../../base/option-error.ts'
 import { utf8Length } from '../../base/utf8.ts'
 
@@ -40,7 +40,7 @@ export function checkAtMost<K extends string>(
  * @throws {HearsayError} `ERR_BAD_OPTION` unless it is 1 to 128 bytes of UTF-8.
  */
 export function checkName(kind: string, name: string): void {
-  const length = utf8Length(name)
+  const length = utf8Length(checkString(`a ${kind} name`, name))
   if (length >= 1 && length <= 128) return
   throw badOption(`${kind} name is ${length} bytes, but must be 1 to 128`)
 }

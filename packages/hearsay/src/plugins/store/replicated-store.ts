@@ -1,4 +1,5 @@
 import { isUint8Array } from '../../base/bytes.ts'
+import { checkOptionTypes, checkSignalOption } from '../../node/option-types.ts'
 import { encodeUtf8 } from '../../base/utf8.ts'
 import {
   DecodeError,
@@ -8,7 +9,7 @@ import {
   type StoreWrite,
 } from '../../protocols/state/index.ts'
 import { PendingOperations } from '../shared/pending-operations.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type {
   WriteAckOptions,
@@ -21,7 +22,7 @@ import type {
 import { storedEntry } from './stored-entry.ts'
 import { decodeToken, StoreSession } from './store-session.ts'
 import { StoreWatch } from './store-watch.ts'
-import { validateSet } from './validate-options.ts'
+import { validateAckOptions, validateSet, validateWrites } from './validate-options.ts'
 
 /** The node services that a {@link ReplicatedStore} uses. */
 export interface StoreHost {
@@ -122,7 +123,7 @@ export class ReplicatedStore implements AsyncDisposable {
    */
   get(key: string): StoredEntry | undefined {
     this.#assertOpen()
-    const entry = translateErrors(() => this.#host.layer.get(key))
+    const entry = translateErrors(() => this.#host.layer.get(checkString('a key', key)))
     return entry && storedEntry(entry, this.syncedAt)
   }
 
@@ -135,7 +136,8 @@ export class ReplicatedStore implements AsyncDisposable {
    */
   *entries(prefix = ''): Generator<[key: string, entry: StoredEntry]> {
     this.#assertOpen()
-    for (const [key, entry] of this.#host.layer.entries(prefix)) yield [key, storedEntry(entry, this.syncedAt)]
+    for (const [key, entry] of this.#host.layer.entries(checkString('a prefix', prefix)))
+      yield [key, storedEntry(entry, this.syncedAt)]
   }
 
   /**
@@ -177,9 +179,8 @@ export class ReplicatedStore implements AsyncDisposable {
    *   { key: 'pears', value: undefined }, // deletes the key
    * ])
    */
-  async batch(writes: readonly StoredWrite[], { replicas = 1, signal }: WriteAckOptions = {}): Promise<void> {
-    if (!(Number.isInteger(replicas) && replicas >= 1))
-      throw badOption(`replicas is ${replicas}, but must be a positive integer`)
+  async batch(writes: readonly StoredWrite[], options: WriteAckOptions = {}): Promise<void> {
+    const { replicas = 1, signal } = validateAckOptions(options)
     let replicated: Promise<void> | undefined
     await this.#batch(writes, this.#host.layer, () => {
       if (replicas > 1)
@@ -225,7 +226,9 @@ export class ReplicatedStore implements AsyncDisposable {
    * @example
    * const { keys } = await store.compare('web-2')
    */
-  async compare(member: string, { signal }: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
+  async compare(member: string, options: Pick<WatchOptions, 'signal'> = {}): Promise<StoreDifference> {
+    checkString('a member name', member)
+    const { signal } = checkSignalOption(options)
     this.#assertOpen()
     return this.#pending.run(() => this.#host.compare(member), signal)
   }
@@ -237,7 +240,10 @@ export class ReplicatedStore implements AsyncDisposable {
    * @example
    * for await (const { key, entry } of store.watch('carts/')) console.log(key, entry?.text)
    */
-  watch(prefix = '', { since, signal }: WatchOptions = {}): AsyncIterableIterator<StoredChange> {
+  watch(prefix = '', options: WatchOptions = {}): AsyncIterableIterator<StoredChange> {
+    checkString('a prefix', prefix)
+    checkOptionTypes(options, { since: ['number'], signal: ['object'] })
+    const { since, signal } = options
     const watch = new StoreWatch(signal, {
       changeOf: (key, version) => this.#changeOf(key, version),
       onEnd: (ended) => {
@@ -263,7 +269,8 @@ export class ReplicatedStore implements AsyncDisposable {
    * @example
    * await store.ready({ signal: AbortSignal.timeout(10_000) })
    */
-  async ready({ signal }: Pick<WatchOptions, 'signal'> = {}): Promise<void> {
+  async ready(options: Pick<WatchOptions, 'signal'> = {}): Promise<void> {
+    const { signal } = checkSignalOption(options)
     this.#assertOpen()
     await this.#pending.run(() => this.#host.catchUp(), signal)
   }
@@ -324,6 +331,7 @@ export class ReplicatedStore implements AsyncDisposable {
   ): Promise<void> {
     this.#assertOpen()
     if (this.#failure !== undefined) throw this.#failure
+    validateWrites(writes)
     this.#host.assertMayWrite()
     const inBytes = writes.map((write) => ({ ...write, value: bytesOf(write) }))
     await this.#write(inBytes, into, onDurable)

@@ -1,5 +1,6 @@
 import { fromBase64, toBase64 } from '../shared/base64.ts'
-import { badOption } from '../../base/errors.ts'
+import { checkSignalOption } from '../../node/option-types.ts'
+import { badOption, checkString } from '../../base/errors.ts'
 import type { CausalSession } from '../../protocols/state/index.ts'
 import type { StoredEntry, StoredWrite, StoredWriteOptions } from './store-api.ts'
 import { storedEntry } from './stored-entry.ts'
@@ -58,7 +59,8 @@ export class StoreSession {
    * @example
    * await session.ready({ signal: AbortSignal.timeout(2000) })
    */
-  async ready({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { signal } = checkSignalOption(options)
     let stop = (): void => {}
     const caughtUp = (): Promise<void> => new Promise((resolve) => (stop = this.#session.onceCaughtUp(resolve)))
     await this.#host.until(caughtUp, signal).finally(() => stop())
@@ -72,7 +74,7 @@ export class StoreSession {
    * const cart = session.get('carts/7')?.text
    */
   get(key: string): StoredEntry | undefined {
-    const entry = this.#host.read(() => this.#session.get(key))
+    const entry = this.#host.read(() => this.#session.get(checkString('a key', key)))
     return entry && storedEntry(entry, this.#host.syncedAt())
   }
 
@@ -84,7 +86,7 @@ export class StoreSession {
    * const keys = session.entries('carts/').map(([key]) => key)
    */
   entries(prefix = ''): [key: string, entry: StoredEntry][] {
-    const entries = this.#host.read(() => [...this.#session.entries(prefix)])
+    const entries = this.#host.read(() => [...this.#session.entries(checkString('a prefix', prefix))])
     return entries.map(([key, entry]) => [key, storedEntry(entry, this.#host.syncedAt())])
   }
 
@@ -97,7 +99,8 @@ export class StoreSession {
    */
   async set(key: string, value: string | Uint8Array, options: StoredWriteOptions = {}): Promise<void> {
     validateSet(key, value, options)
-    await this.batch([{ ...options, key, value }])
+    const { replicas: _replicas, signal: _signal, ...write } = options
+    await this.batch([{ ...write, key, value }])
   }
 
   /**
@@ -137,7 +140,7 @@ function encodeToken(bytes: Uint8Array): string {
  * @throws {HearsayError} `ERR_BAD_OPTION` if it is malformed.
  */
 export function decodeToken(token: string): Uint8Array {
-  const bytes = fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'))
+  const bytes = fromBase64(checkString('a session token', token).replaceAll('-', '+').replaceAll('_', '/'))
   if (bytes === undefined) throw badOption('invalid session token: it is not base64url')
   return bytes
 }

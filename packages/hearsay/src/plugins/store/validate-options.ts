@@ -1,9 +1,10 @@
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
+import { OptionError } from '../../base/option-error.ts'
 import { type ConflictPolicy, type StoreOptions, storeOptions } from '../../protocols/state/index.ts'
-import { badOption, HearsayError } from '../../base/errors.ts'
+import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import { checkOptionTypes, type OptionTypes } from '../../node/option-types.ts'
 import { checkName } from '../shared/validation.ts'
-import type { OpenStoreOptions, StoredWriteOptions } from './store-api.ts'
+import type { OpenStoreOptions, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
 
 /** Validated store options, with defaults applied. */
 export interface ValidatedStoreOptions extends Pick<OpenStoreOptions, 'signal'> {
@@ -25,11 +26,17 @@ export function validateStoreOptions(
   partition: object | undefined,
 ): ValidatedStoreOptions {
   checkName('store', name)
+  if (typeof options !== 'object' || (options as unknown) === null || Array.isArray(options))
+    throw badOption('the options must be an object')
   const { durable, conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
+  checkOptionTypes(
+    { conflicts, priorities, signal },
+    { conflicts: ['object'], priorities: ['object'], signal: ['object'] },
+  )
   if (signal?.aborted === true)
     throw new HearsayError('ERR_ABORTED', `cannot open store "${name}": the signal is already aborted`)
-  if (durable !== undefined && typeof durable !== 'string' && (typeof durable !== 'object' || durable === null))
-    throw badOption(`durable is ${String(durable)}, but must be the path of a folder or a storage object`)
+  if (durable !== undefined && !isStorage(durable) && (typeof durable !== 'string' || durable === ''))
+    throw new OptionError('store', 'durable', durable, 'the path of a folder or a storage object')
   validatePolicy(policy, partition)
   for (const [prefix, conflict] of Object.entries(conflicts)) {
     if (conflict !== 'last-writer' && conflict !== 'all' && typeof conflict !== 'function')
@@ -41,10 +48,14 @@ export function validateStoreOptions(
   return { ...kept, ...(signal === undefined ? {} : { signal }) }
 }
 
+function isStorage(value: unknown): boolean {
+  return ['get', 'keys', 'write'].every((method) => typeof Reflect.get(Object(value), method) === 'function')
+}
+
 function validatePolicy(policy: PartitionPolicy<string>, partition: object | undefined): void {
   if (policy === 'serve') return
   if (policy !== 'read-only-minority' && typeof policy !== 'function')
-    throw badOption(`policy is ${String(policy)}, but must be "serve", "read-only-minority" or a function`)
+    throw new OptionError('store', 'policy', policy, '"serve", "read-only-minority" or a function')
   if (partition === undefined)
     throw badOption(
       'this policy requires partition detection: set the node option "partition", for example { expected: 5 }',
@@ -63,6 +74,31 @@ const WRITE_OPTION_TYPES: OptionTypes<StoredWriteOptions> = {
  * @throws {HearsayError} `ERR_BAD_OPTION`
  */
 export function validateSet(key: string, value: unknown, options: StoredWriteOptions): void {
+  checkString('a key', key)
   if (value === undefined) throw badOption(`the value of ${key} is undefined: use delete() to remove a key`)
   checkOptionTypes(options, WRITE_OPTION_TYPES)
+}
+
+/** Validates the options of `delete()` and `batch()`. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function validateAckOptions(options: WriteAckOptions): WriteAckOptions {
+  checkOptionTypes(options, { replicas: ['number'], signal: ['object'] })
+  const { replicas = 1 } = options
+  if (Number.isInteger(replicas) && replicas >= 1) return options
+  throw badOption(`replicas is ${replicas}, but must be a positive integer`)
+}
+
+/** Validates the types in a batch. The replica checks sizes and ranges. @throws {HearsayError} `ERR_BAD_OPTION` */
+export function validateWrites(writes: readonly StoredWrite[]): void {
+  if (!Array.isArray(writes as unknown)) throw badOption('a batch must be an array of writes, such as [{ key, value }]')
+  for (const write of writes) {
+    checkOptionTypes(write, { key: ['string'], value: ['string', 'object'], ttlMs: ['number'], seen: ['array'] })
+    checkString('a key', write.key)
+    if (!('value' in write)) throw badOption('each write needs a value: pass undefined to delete the key')
+    if (!Array.from(write.seen ?? []).every(isTimestamp))
+      throw badOption('seen must be the `seen` property of an entry')
+  }
+}
+
+function isTimestamp(value: unknown): boolean {
+  return ['wallMs', 'logical', 'node'].every((field) => Number.isSafeInteger(Reflect.get(Object(value), field)))
 }

@@ -1,4 +1,5 @@
 import type { LayerEvent } from '../../../core/event.ts'
+import { OptionError } from '../../../base/option-error.ts'
 import { quantileOf } from './buckets.ts'
 import type { Bucket } from './messages.ts'
 
@@ -55,13 +56,13 @@ export class Aggregate {
    * Returns the value that the given fraction of the contributors do not exceed, with a relative error of at most 4.4%.
    *
    * @param fraction - A number from 0 to 1, such as 0.5 for the median.
-   * @throws {RangeError} If `fraction` is out of range.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if `fraction` is out of range.
    * @example
    * const p99 = node.aggregates().get('latency')?.quantile(0.99)
    */
   quantile(fraction: number): number {
-    if (!(fraction >= 0 && fraction <= 1))
-      throw new RangeError(`fraction is ${fraction}, but must be a number from 0 to 1`)
+    if (!(typeof fraction === 'number' && fraction >= 0 && fraction <= 1))
+      throw new OptionError('Aggregate', 'fraction', fraction, 'a number from 0 to 1')
     return Math.min(this.max, Math.max(this.min, quantileOf(this.#buckets, fraction)))
   }
 }

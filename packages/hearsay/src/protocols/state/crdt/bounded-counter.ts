@@ -1,4 +1,5 @@
 import type { ReplicaContext } from './crdt.ts'
+import { validateReplicaId } from './names.ts'
 import { Escrow } from './escrow.ts'
 import { CounterTable } from './counter-table.ts'
 
@@ -30,6 +31,7 @@ export class BoundedCounter extends Escrow {
    * so that they all produce the same delta.
    */
   inherit(gone: string, successor: string): void {
+    for (const replica of [gone, successor]) validateReplicaId('BoundedCounter', replica)
     const { rights } = this.balances.get(gone) ?? { rights: 0 }
     if (rights > 0 && successor !== gone) this.count(gone, successor, rights)
   }

@@ -1,4 +1,5 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
+import { HearsayError } from '../../../base/errors.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import type { CrdtState } from './crdt.ts'
 
@@ -39,11 +40,11 @@ export class CounterTable implements CrdtState<CounterTable> {
     return true
   }
 
-  /** Returns the delta that increments a count. @throws {RangeError} If the result is not a safe integer. */
+  /** Returns the delta that increments a count. @throws {HearsayError} `ERR_TOO_LARGE` if the result is not a safe integer. */
   incrementDelta(replica: string, name: string, amount: number): CounterTable {
     const count = this.get(replica, name) + amount
     if (!Number.isSafeInteger(count))
-      throw new RangeError(`count ${count} of replica ${replica} exceeds the largest safe integer`)
+      throw new HearsayError('ERR_TOO_LARGE', `count ${count} of replica ${replica} exceeds the largest safe integer`)
     const delta = new CounterTable()
     delta.raise(replica, name, count)
     return delta

@@ -40,7 +40,8 @@ export class DdSketch {
    * @throws {OptionError} Unless the value is between -1e300 and 1e300.
    */
   add(value: number): void {
-    if (!(Math.abs(value) <= 1e300)) throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
+    if (!(typeof value === 'number' && Math.abs(value) <= 1e300))
+      throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
     const { state, replica } = this.#context
     this.#context.apply(state.incrementDelta(replica, bucketOf(value), 1))
   }
@@ -51,7 +52,7 @@ export class DdSketch {
    * @throws {OptionError} Unless `fraction` is between 0 and 1.
    */
   quantile(fraction: number): number {
-    if (!(fraction >= 0 && fraction <= 1))
+    if (!(typeof fraction === 'number' && fraction >= 0 && fraction <= 1))
       throw new OptionError('DdSketch', 'fraction', fraction, 'a number from 0 to 1')
     let before = fraction * (this.count - 1)
     for (const [value, count] of this.#histogram()) {

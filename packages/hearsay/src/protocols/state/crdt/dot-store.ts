@@ -1,4 +1,5 @@
 import { CausalContext, type Dot } from '../clocks/causal-context.ts'
+import { HearsayError } from '../../../base/errors.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import { type PlainValue, readValue, writeValue } from '../encoding/plain-value.ts'
@@ -40,6 +41,8 @@ export class DotStore implements CrdtState<DotStore> {
 
   /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
   putDelta(replica: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
+    if (path.length > MAX_PATH_LENGTH)
+      throw new HearsayError('ERR_TOO_LARGE', `maps can be nested at most ${MAX_PATH_LENGTH / 2 - 1} levels deep`)
     const delta = this.removeDelta(seen)
     const n = Math.max(this.context.latest(replica), seen.latest(replica)) + 1
     delta.#insert({ replica, n, path, value })

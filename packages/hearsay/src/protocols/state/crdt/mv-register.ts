@@ -1,4 +1,5 @@
-import type { CausalContext } from '../clocks/causal-context.ts'
+import { CausalContext } from '../clocks/causal-context.ts'
+import { badOption } from '../../../base/errors.ts'
 import { compareValues, copyValue, type PlainValue } from '../encoding/plain-value.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { dotsOfEntries, DotStore } from './dot-store.ts'
@@ -47,6 +48,7 @@ export class MvRegister {
    * @throws {PlainValueError} If it is not a plain value.
    */
   set(value: PlainValue, seen: CausalContext = this.#context.state.dotsUnder(this.#path)): void {
+    if (!(seen instanceof CausalContext)) throw badOption('seen must be a value that the `seen` property has returned')
     this.#context.apply(this.#context.state.putDelta(this.#context.replica, this.#path, copyValue(value), seen))
   }
 
@@ -56,6 +58,7 @@ export class MvRegister {
    * @param compare - A total order that is the same on every replica.
    */
   resolve(compare: (a: PlainValue, b: PlainValue) => number = compareValues): void {
+    if (typeof compare !== 'function') throw badOption('compare must be a function')
     const losers = [...this.#context.state.at(this.#path)].sort((a, b) => compare(a.value, b.value)).slice(0, -1)
     if (losers.length > 0) this.#context.apply(this.#context.state.removeDelta(dotsOfEntries(losers)))
   }

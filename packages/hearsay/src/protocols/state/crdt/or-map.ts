@@ -1,4 +1,6 @@
 import type { CausalType } from './causal-type.ts'
+import { normalizeText } from './names.ts'
+import { badOption } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { DotStore } from './dot-store.ts'
 import type { Path } from './path-tree.ts'
@@ -29,19 +31,25 @@ export class OrMap {
   }
 
   has(key: string): boolean {
-    return this.#context.state.names([...this.#path, key]).length > 0
+    return this.#context.state.names(this.#pathTo(key)).length > 0
   }
 
   /** Returns the nested CRDT of the given type at `key`. Different types at the same key are independent values. */
   at<Api>(key: string, type: CausalType<Api>): Api {
-    return new type(this.#context, [...this.#path, key, type.kind])
+    if (typeof type !== 'function' || type.State !== DotStore)
+      throw badOption('an OrMap can hold only a Flag, an MvRegister, an OrMap, an OrSet or a PnCounter')
+    return new type(this.#context, [...this.#pathTo(key), type.kind])
   }
 
   /** Deletes a key and everything under it. Returns whether it existed. */
   delete(key: string): boolean {
     const exists = this.has(key)
     const { state } = this.#context
-    if (exists) this.#context.apply(state.removeDelta(state.dotsUnder([...this.#path, key])))
+    if (exists) this.#context.apply(state.removeDelta(state.dotsUnder(this.#pathTo(key))))
     return exists
+  }
+
+  #pathTo(key: string): Path {
+    return [...this.#path, normalizeText(key)]
   }
 }

@@ -1,4 +1,6 @@
 import { validateAmount } from './amount.ts'
+import { OptionError } from '../../../base/option-error.ts'
+import { HearsayError } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { normalizeText } from './names.ts'
 import { CAPACITY, type CountEstimate, TopKState, type ItemCounters } from './top-k-state.ts'
@@ -42,6 +44,7 @@ export class TopK {
 
   /** Returns up to `limit` items, most frequent first. */
   top(limit: number): FrequentItem[] {
+    if (!(typeof limit === 'number' && limit >= 0)) throw new OptionError('TopK', 'limit', limit, 'a number from 0')
     const summaries = [...this.#context.state.all()].map(({ items }) => ({ items, unlisted: unlistedEstimate(items) }))
     const names = new Set(summaries.flatMap(({ items }) => [...items.keys()]))
     return [...names]
@@ -56,6 +59,8 @@ export class TopK {
 
 /** One Space-Saving step: when full, a new item evicts the rarest one and inherits its count as the error. */
 function addToCounters({ total, items }: ItemCounters, item: string, times: number): ItemCounters {
+  if (!Number.isSafeInteger(total + times))
+    throw new HearsayError('ERR_TOO_LARGE', 'the total count of this replica would exceed the largest safe integer')
   const counts = new Map(items)
   const known = counts.get(item) ?? unlistedEstimate(items)
   if (!counts.has(item) && counts.size === CAPACITY) counts.delete(rarestOf(items))

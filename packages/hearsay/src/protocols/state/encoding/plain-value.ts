@@ -1,4 +1,5 @@
 import { isUint8Array } from '../../../base/bytes.ts'
+import { HearsayError } from '../../../base/errors.ts'
 import { flatString } from '../../../base/flat-string.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
@@ -24,11 +25,12 @@ export type PlainValue =
  *   if (error instanceof PlainValueError) console.error(error.code) // 'ERR_NOT_PLAIN'
  * }
  */
-export class PlainValueError extends Error {
-  readonly code = 'ERR_NOT_PLAIN'
+export class PlainValueError extends HearsayError {
+  declare readonly code: 'ERR_NOT_PLAIN'
 
   constructor(problem: string) {
     super(
+      'ERR_NOT_PLAIN',
       `${problem} cannot be replicated: use null, booleans, finite numbers, strings, Uint8Arrays, arrays and plain objects`,
     )
     this.name = 'PlainValueError'

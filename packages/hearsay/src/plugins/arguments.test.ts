@@ -1,0 +1,390 @@
+import { EventEmitter } from 'events'
+import { beforeAll, describe, expect, it } from 'vitest'
+import { HearsayError } from '../base/errors.ts'
+import {
+  BoundedCounter,
+  DdSketch,
+  Flag,
+  GCounter,
+  HyperLogLog,
+  LwwMap,
+  LwwRegister,
+  MvRegister,
+  OrMap,
+  OrSet,
+  PnCounter,
+  Stock,
+  TopK,
+} from '../index.ts'
+import { virtualNetwork } from '../testing/index.ts'
+import { endpointState, gossipsub, relay, rumor } from './index.ts'
+
+/** A valid value of a parameter, and values that must be rejected. */
+interface Parameter {
+  readonly valid: unknown
+  readonly invalid: readonly unknown[]
+}
+
+const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
+  null: [null],
+  string: ['text'],
+  number: [7, Number.NaN],
+  boolean: [true],
+  function: [() => {}],
+  array: [[Symbol('item')]],
+  object: [{}, Object.create(null)],
+  other: [Symbol('wrong'), 7n],
+}
+
+function except(...types: string[]): unknown[] {
+  return Object.entries(SAMPLES).flatMap(([type, samples]) => (types.includes(type) ? [] : samples))
+}
+
+const text = (valid: string, ...invalid: unknown[]): Parameter => ({
+  valid,
+  invalid: [...except('string'), ...invalid],
+})
+const required = ({ valid, invalid }: Parameter): Parameter => ({ valid, invalid: [...invalid, undefined] })
+const name = (valid: string): Parameter => required(text(valid, '', 'x'.repeat(2000)))
+const number = (valid: number, ...invalid: number[]): Parameter => ({
+  valid,
+  invalid: [...except('number'), '1', Number.NaN, ...invalid],
+})
+const FLAG: Parameter = { valid: false, invalid: except('boolean') }
+const CALLBACK: Parameter = { valid: () => {}, invalid: except('function') }
+const SIGNAL: Parameter = { valid: undefined, invalid: [...except(), new AbortController()] }
+const PLAIN: Parameter = {
+  valid: 'value',
+  invalid: [undefined, Number.NaN, 7n, Symbol('wrong'), () => {}, new Map(), { a: [undefined] }],
+}
+const HUGE = new Uint8Array(16 * 2 ** 20 + 1)
+const PAYLOAD = text('payload', HUGE, new Uint16Array(2))
+const AMOUNT = number(1, 0, -1, 0.5, 2 ** 53)
+const FRACTION = required(number(0.5, -1, 2))
+const MEMBER = required(text('b'))
+
+function options(fields: Readonly<Record<string, Parameter>>): Parameter {
+  const wrongFields = Object.entries(fields).flatMap(([field, { invalid }]) =>
+    invalid.map((value) => ({ [field]: value })),
+  )
+  return { valid: {}, invalid: [...except('object'), { unknown: 1 }, ...wrongFields] }
+}
+
+const ABORTABLE = options({ signal: SIGNAL })
+const STREAM = { signal: SIGNAL, limit: number(1, 0, -1) }
+const STRINGS: Parameter = { valid: [], invalid: except() }
+const TAGS: Parameter = {
+  valid: { role: 'web' },
+  invalid: [...except('object'), { role: 7 }, { role: 'x'.repeat(2000) }],
+}
+const QUERY = options({
+  nodes: STRINGS,
+  tags: TAGS,
+  ack: FLAG,
+  relay: number(0, -1, 0.5, 256),
+  timeoutMs: number(1, 0, 2 ** 31),
+  signal: SIGNAL,
+})
+const ACK = { replicas: number(1, 0, 1.5), signal: SIGNAL }
+const WRITE = options({ ...ACK, ttlMs: number(1, 0, -1), seen: { valid: [], invalid: [...except(), [null], [{}]] } })
+const BATCH: Parameter = {
+  valid: [{ key: 'key', value: 'value' }],
+  invalid: [
+    ...except(),
+    ...[
+      null,
+      {},
+      { key: 7, value: '' },
+      { key: 'key' },
+      { key: 'key', value: 7 },
+      { key: 'key', value: '', ttl: 1 },
+      { key: '', value: '' },
+    ].map((write) => [{ key: 'first', value: 'valid' }, write]),
+  ],
+}
+const KEY = 'AAAAAAAAAAAAAAAAAAAAAA=='
+const OTHER_KEY = required(text('AQAAAAAAAAAAAAAAAAAAAA==', 'short', new Uint8Array(5)))
+const ESCROW = { add: [AMOUNT], take: [AMOUNT], transfer: [required(text('other', '')), required(AMOUNT)] }
+const STORE_KEYS = {
+  get: [required(text('key'))],
+  entries: [text('')],
+  set: [name('key'), required(PAYLOAD), WRITE],
+  batch: [BATCH],
+  ready: [ABORTABLE],
+}
+
+const net = virtualNetwork()
+const [a, b] = (await net.createCluster(2, (i) => ({
+  name: 'ab'[i] as string,
+  key: KEY,
+  plugins: [rumor(), gossipsub(), relay(), endpointState()] as const,
+}))) as [Node, Node]
+type Node = Awaited<
+  ReturnType<
+    typeof net.createNode<
+      readonly [
+        ReturnType<typeof rumor>,
+        ReturnType<typeof gossipsub>,
+        ReturnType<typeof relay>,
+        ReturnType<typeof endpointState>,
+      ]
+    >
+  >
+>
+const store = await a.store('store')
+const gauge = a.aggregate('gauge')
+const shared = await net.settle(b.share(Uint8Array.of(1, 2, 3)))
+const set = a.crdt('set', OrSet)
+const map = a.crdt('map', OrMap).value
+set.value.add('element')
+map.at('entry', Flag).enable()
+gauge.set(1)
+b.handle('echo', (payload) => payload)
+await net.until(() => gauge.latest !== undefined, 60_000, 1000)
+const { alertmanager } = await net.createNode({ dialect: 'alertmanager' })
+
+/** The parameters of every public method that has any, by handle. The tests of topics cover their methods. */
+const API: readonly (readonly [string, object, Readonly<Record<string, readonly Parameter[]>>])[] = [
+  [
+    'node',
+    a,
+    {
+      setTags: [required(TAGS)],
+      member: [MEMBER],
+      join: [
+        required(text('b', '', 'b:70000')),
+        options({ signal: SIGNAL, timeoutMs: number(1, 0, -1, 2 ** 31), replay: FLAG }),
+      ],
+      events: [options({ ...STREAM, types: STRINGS })],
+      sendEvent: [required(text('event', 'x'.repeat(2000))), PAYLOAD, options({ coalesce: FLAG })],
+      query: [required(text('query', '_serf_conflict', 'x'.repeat(2000))), PAYLOAD, QUERY],
+      remove: [
+        required(text('b', 'a', 'unknown')),
+        { ...options({ prune: FLAG, force: FLAG }), valid: { force: true } },
+      ],
+      coordinate: [text('b')],
+      rtt: [MEMBER, text('a')],
+      crdt: [name('counter'), { valid: GCounter, invalid: [...except(), undefined, Map] }, ABORTABLE],
+      aggregate: [name('load'), ABORTABLE],
+      store: [
+        name('other'),
+        options({
+          durable: text('/folder', ''),
+          conflicts: { valid: {}, invalid: [...except('object'), { prefix: 'first-writer' }] },
+          priorities: { valid: {}, invalid: [...except('object'), { prefix: '1' }] },
+          policy: { valid: 'serve', invalid: except() },
+          maxRecords: number(1, 0, 0.5),
+          signal: SIGNAL,
+        }),
+      ],
+      share: [
+        { valid: new Uint8Array(1), invalid: [...except(), undefined, ''] },
+        options({ signal: SIGNAL, onProgress: CALLBACK }),
+      ],
+      fetch: [
+        name(shared.id),
+        required(text('/copy', '')),
+        options({ signal: SIGNAL, onProgress: CALLBACK, idleTimeoutMs: number(1, 0, -1), maxBytes: number(1, -1) }),
+      ],
+      handle: [name('method'), required(CALLBACK)],
+      request: [name('b'), name('echo'), PAYLOAD, options({ signal: SIGNAL, timeoutMs: number(1, 0, 2 ** 31) })],
+    },
+  ],
+  ['diagnosis', a.diagnosis, { history: [MEMBER], ask: [name('_hearsay_survey'), required(PAYLOAD), required(QUERY)] }],
+  [
+    'keys',
+    a.keys,
+    {
+      list: [options({ reveal: FLAG, signal: SIGNAL })],
+      install: [OTHER_KEY, ABORTABLE],
+      use: [{ ...OTHER_KEY, valid: KEY }, ABORTABLE],
+      remove: [OTHER_KEY, ABORTABLE],
+      rotate: [options({ key: text(KEY, 'short'), keepMs: number(0, -1, Number.POSITIVE_INFINITY), signal: SIGNAL })],
+    },
+  ],
+  [
+    'store',
+    store,
+    {
+      ...STORE_KEYS,
+      delete: [name('key'), options(ACK)],
+      batch: [BATCH, options(ACK)],
+      session: [text(store.session().token, '!', 'AAAA')],
+      compare: [required(text('b', 'unknown')), ABORTABLE],
+      watch: [text(''), options({ since: { valid: 0, invalid: except('number') }, signal: SIGNAL })],
+    },
+  ],
+  [
+    'session',
+    store.session(),
+    {
+      ...STORE_KEYS,
+      set: [name('key'), required(PAYLOAD), options({ ttlMs: number(1, 0), signal: SIGNAL })],
+      delete: [name('key')],
+    },
+  ],
+  ['gauge', gauge, { set: [{ valid: 1, invalid: [...except('number', 'function'), undefined, Number.NaN] }] }],
+  ['aggregate', gauge.latest as object, { quantile: [FRACTION] }],
+  ['value', set, { ready: [ABORTABLE], changes: [ABORTABLE] }],
+  ['OrSet', set.value, { add: [PLAIN], has: [PLAIN], delete: [PLAIN] }],
+  [
+    'OrMap',
+    map,
+    {
+      has: [required(text('key'))],
+      at: [required(text('key')), { valid: Flag, invalid: [...except(), undefined, GCounter] }],
+      delete: [required(text('key'))],
+    },
+  ],
+  ['GCounter', a.crdt('g', GCounter).value, { add: [AMOUNT] }],
+  ['PnCounter', a.crdt('pn', PnCounter).value, { add: [number(-1, 0.5, 2 ** 53)] }],
+  [
+    'BoundedCounter',
+    a.crdt('bounded', BoundedCounter).value,
+    { ...ESCROW, inherit: [required(text('gone', '')), required(text('other', ''))] },
+  ],
+  ['Stock', a.crdt('stock', Stock).value, ESCROW],
+  ['LwwRegister', a.crdt('lww', LwwRegister).value, { set: [PLAIN] }],
+  [
+    'LwwMap',
+    a.crdt('lww-map', LwwMap).value,
+    { get: [required(text('key'))], set: [required(text('key')), PLAIN], delete: [required(text('key'))] },
+  ],
+  [
+    'MvRegister',
+    a.crdt('mv', MvRegister).value,
+    { set: [PLAIN, { valid: undefined, invalid: except() }], resolve: [CALLBACK] },
+  ],
+  ['HyperLogLog', a.crdt('hll', HyperLogLog).value, { add: [PLAIN] }],
+  ['DdSketch', a.crdt('sketch', DdSketch).value, { add: [required(number(1, 1e301))], quantile: [FRACTION] }],
+  ['TopK', a.crdt('top', TopK).value, { add: [required(text('item')), AMOUNT], top: [required(number(1, -1))] }],
+  ['rumor', a.rumor, { publish: [required(PAYLOAD), ABORTABLE], messages: [options(STREAM)] }],
+  [
+    'gossipsub',
+    a.gossipsub,
+    {
+      subscribe: [name('topic'), options({ validate: CALLBACK, signal: SIGNAL })],
+      publish: [name('topic'), required(PAYLOAD), ABORTABLE],
+      subscribers: [required(text('topic'))],
+      mesh: [required(text('topic'))],
+    },
+  ],
+  ['subscription', a.gossipsub.subscribe('subscription'), { messages: [options(STREAM)] }],
+  [
+    'relay',
+    a.relay,
+    {
+      publish: [required(PAYLOAD), ABORTABLE],
+      publishBatch: [required(PAYLOAD), { valid: ['item'], invalid: [...except(), undefined, [HUGE]] }, ABORTABLE],
+      items: [options(STREAM)],
+      batches: [options(STREAM)],
+    },
+  ],
+  [
+    'endpointState',
+    a.endpointState,
+    {
+      set: [name('key'), required(PAYLOAD)],
+      get: [MEMBER, required(text('key'))],
+      stateOf: [MEMBER],
+      changes: [options(STREAM)],
+    },
+  ],
+  [
+    'alertmanager',
+    alertmanager as object,
+    {
+      share: [
+        {
+          valid: { key: 'other', data: new Uint8Array(1) },
+          invalid: [
+            ...except(),
+            undefined,
+            { key: 7, data: new Uint8Array(1) },
+            { key: 'sil', data: '' },
+            { key: 'sil', data: HUGE },
+          ],
+        },
+      ],
+    },
+  ],
+]
+
+/** Methods that have no parameters, are not public, or belong to topics. */
+const OTHER_METHODS = new Set(
+  `constructor close leave members stats protocols findings aggregates stores seeds values keys entries scores silences
+  notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose isOwn isGone payable count pay
+  computeBalances topic topics broadcast trace`.split(/\s+/),
+)
+
+/** Calls a method, and runs a generator that it returns up to its first item. */
+async function call(handle: object, method: string, args: readonly unknown[]): Promise<void> {
+  const result: unknown = await Reflect.apply(Reflect.get(handle, method) as () => unknown, handle, args)
+  if (!Object.prototype.toString.call(result).includes('Generator')) return
+  await (result as AsyncGenerator).next()
+  await (result as AsyncGenerator).return(undefined)
+}
+
+function methodsOf(handle: object | null): string[] {
+  if (handle === null || handle === Object.prototype || handle === EventEmitter.prototype) return []
+  const own = Object.entries(Object.getOwnPropertyDescriptors(handle)).filter(
+    ([, { value }]) => typeof value === 'function',
+  )
+  return [...own.map(([method]) => method), ...methodsOf(Object.getPrototypeOf(handle) as object | null)]
+}
+
+function observableState(): unknown {
+  const { incarnation, tags, keys, endpointState: endpoints } = a
+  return [
+    incarnation,
+    tags,
+    keys.ring,
+    a.stats().clocks,
+    a.stats().rpc,
+    store.digest,
+    a.stores().length,
+    endpoints.stateOf('a'),
+  ]
+}
+
+// regression: the kind of bad-publish-stalls-topic
+describe('invalid arguments', () => {
+  beforeAll(() => b.store('store').then((replica) => net.settle(replica.ready())))
+
+  it.each(API)('are tried on every method of %s', (_, handle, methods) => {
+    expect(methodsOf(handle).filter((method) => !OTHER_METHODS.has(method) && !(method in methods))).toEqual([])
+  })
+
+  const cases = API.flatMap(([owner, handle, methods]) =>
+    Object.entries(methods).map(([method, parameters]) => [owner, method, handle, parameters] as const),
+  )
+
+  it.each(cases)('of %s.%s() are rejected with a code and change nothing', async (_, method, handle, parameters) => {
+    const valid = parameters.map((parameter) => parameter.valid)
+    const before = observableState()
+    const accepted: unknown[] = []
+    for (const [position, { invalid }] of parameters.entries()) {
+      for (const value of invalid) {
+        const error = await net.settle(
+          call(handle, method, valid.with(position, value)).then(
+            () => 'no error',
+            (thrown: unknown) => thrown,
+          ),
+        )
+        if (!(error instanceof HearsayError && error.code.startsWith('ERR_')))
+          accepted.push({ position, value: value === HUGE ? 'HUGE' : value, error: String(error) })
+      }
+    }
+    expect(accepted).toEqual([])
+    expect(observableState()).toEqual(before)
+    await net.settle(call(handle, method, valid))
+    await net.advance(3000) // nothing throws later, for example while encoding
+  })
+
+  it('leave the replicas able to converge', async () => {
+    await net.settle(store.set('last', 'write', { replicas: 2 }))
+    const counter = b.crdt('g', GCounter)
+    await net.settle(counter.ready())
+    expect(counter.value.value).toBe(1)
+  })
+})
