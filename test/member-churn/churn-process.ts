@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { getHeapCodeStatistics } from 'node:v8'
 import type { HearsayNode, Member } from '../../packages/hearsay/src/index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { heapInUse } from '../support/heap.ts'
@@ -14,7 +15,7 @@ export interface ChurnPlan {
   readonly warmUpNames: number
 }
 
-/** The measurements of a run. Heap sizes are in bytes, after garbage collection. */
+/** The measurements of a run. Heap sizes are in bytes, after garbage collection and without compiled code. */
 export interface ChurnResult {
   readonly virtualMs: number
   readonly realNodes: number
@@ -155,7 +156,9 @@ async function settledHeap(net: VirtualNetwork): Promise<number> {
 async function collectedHeap(): Promise<number> {
   heapInUse()
   await setImmediate() // array buffers are released asynchronously
-  return heapInUse()
+  const bytes = heapInUse()
+  const code = getHeapCodeStatistics() // grows as more functions are optimized
+  return bytes - code.code_and_metadata_size - code.bytecode_and_metadata_size
 }
 
 await respondToParent(run)

@@ -7,7 +7,7 @@ const PLANS: Readonly<Record<CheckSize, ChurnPlan>> = {
   full: { names: 100_000, warmUpNames: 50_000, realPerWave: 20 },
 }
 const MIB = 2 ** 20
-/** Allows for compiled code and the varying capacity of hash tables. */
+/** Allows for caches that fill slowly, and for the varying capacity of hash tables. */
 const NOISE_BYTES = MIB
 /** Less than one table entry per name on one of the three long-lived nodes. */
 const MAX_BYTES_PER_NAME = 16

@@ -38,7 +38,7 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       const mounted = context.mount(RPC_PROTOCOL, (env) => new RpcLayer(env))
       const outbox = new Outbox(context, mounted)
       const client = new RpcClient(context, mounted, outbox)
-      const server = new RpcServer(node.name, outbox)
+      const server = new RpcServer(node.name, outbox, () => context.countDrop('ERR_OVERLOADED'))
       const onLost = (peer: PeerId, reason: string): void => {
         client.onLost(peer, reason)
         server.onLost(peer, reason)

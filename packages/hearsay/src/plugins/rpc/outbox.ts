@@ -1,6 +1,6 @@
 import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
-import { isLarge, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
+import { isLarge, RPC_TAGS, type RpcEvent, type RpcLayer, type RpcMessage } from './protocol.ts'
 
 /** Hands messages to the transport no faster than it sends them, so that a burst of requests waits instead of failing. */
 export class Outbox {
@@ -8,6 +8,7 @@ export class Outbox {
   readonly #mounted: MountedProtocol<RpcLayer, RpcEvent>
   /** The waiting messages of each send queue that is in use, in order. A peer has two queues: small and large. */
   readonly #queues = new Map<number, Set<RpcMessage>>()
+  readonly #responseBytes = new Map<PeerId, number>()
 
   constructor(context: Pick<PluginContext, 'run' | 'membership'>, mounted: MountedProtocol<RpcLayer, RpcEvent>) {
     this.#context = context
@@ -19,8 +20,20 @@ export class Outbox {
     const waiting = this.#queues.get(queueOf(to, message))
     const isEncodedAtOnce = waiting === undefined && to !== this.#context.membership.self
     if (!isEncodedAtOnce && 'payload' in message) message.payload = new Uint8Array(message.payload)
-    if (waiting === undefined) void this.#drain(to, message)
-    else waiting.add(message)
+    if (waiting === undefined) return void this.#drain(to, message)
+    waiting.add(message)
+    this.#countResponse(to, responseBytes(message))
+  }
+
+  /** Returns the memory that is held by the responses that wait for a peer to read. */
+  waitingResponseBytes(to: PeerId): number {
+    return this.#responseBytes.get(to) ?? 0
+  }
+
+  #countResponse(to: PeerId, bytes: number): void {
+    const total = this.waitingResponseBytes(to) + bytes
+    if (total > 0) this.#responseBytes.set(to, total)
+    else this.#responseBytes.delete(to)
   }
 
   /** Removes a message that is still waiting. Returns false if it has been sent. */
@@ -30,6 +43,7 @@ export class Outbox {
 
   /** Discards the messages that are waiting for a peer. */
   clear(to: PeerId): void {
+    this.#responseBytes.delete(to)
     this.#queues.get(2 * to)?.clear()
     this.#queues.get(2 * to + 1)?.clear()
   }
@@ -39,6 +53,7 @@ export class Outbox {
     this.#queues.set(queueOf(to, first), waiting)
     for (const message of waiting) {
       waiting.delete(message)
+      if (message !== first) this.#countResponse(to, -responseBytes(message))
       this.#context.run(() => this.#mounted.layer.send(to, message))
       await this.#mounted.drained({ to, key: Number(isLarge(first)) })
     }
@@ -48,4 +63,10 @@ export class Outbox {
 
 function queueOf(to: PeerId, message: RpcMessage): number {
   return 2 * to + Number(isLarge(message))
+}
+
+/** Estimates the memory of a response or failure. Requests are bounded by the application that sends them. */
+function responseBytes(message: RpcMessage): number {
+  if (message.tag === RPC_TAGS.response) return 256 + message.payload.length
+  return message.tag === RPC_TAGS.failure ? 256 + message.message.length : 0
 }

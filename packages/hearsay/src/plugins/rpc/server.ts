@@ -46,12 +46,15 @@ export class RpcServer {
   handled = 0
   readonly #name: string
   readonly #outbox: Outbox
+  readonly #onOverload: () => void
   readonly #handlers = new Map<string, RequestHandler>()
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
 
-  constructor(name: string, outbox: Outbox) {
+  /** @param onOverload - Called for each request that is dropped without a response. */
+  constructor(name: string, outbox: Outbox, onOverload: () => void) {
+    this.#onOverload = onOverload
     this.#name = name
     this.#outbox = outbox
   }
@@ -73,11 +76,13 @@ export class RpcServer {
 
   onRequest(peer: PeerId, from: string, request: Request): void {
     const { id, method, payload } = request
+    if (this.#outbox.waitingResponseBytes(peer) > 2 * MAX_RUNNING_BYTES) return this.#onOverload() // even refusals pile up
     if (this.#isLeaving) return this.#refuse(peer, id, 'ERR_UNAVAILABLE', 'is leaving the cluster')
     const handler = this.#handlers.get(method)
     if (handler === undefined) return this.#refuse(peer, id, 'ERR_NO_HANDLER', `has no handler for "${cut(method)}"`)
     const caller = this.#callers.get(peer) ?? { requests: new Map<number, RunningRequest>(), bytes: 0 }
-    if (caller.requests.size >= MAX_RUNNING || caller.bytes + payload.length > MAX_RUNNING_BYTES)
+    const bytes = caller.bytes + payload.length + this.#outbox.waitingResponseBytes(peer)
+    if (caller.requests.size >= MAX_RUNNING || bytes > MAX_RUNNING_BYTES)
       return this.#refuse(peer, id, 'ERR_BUSY', `is running too many requests from ${from}: retry later`)
     if (caller.requests.has(id)) return // only a faulty caller reuses an id
     const running = new RunningRequest(from, payload.length)

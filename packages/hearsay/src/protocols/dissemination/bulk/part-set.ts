@@ -18,7 +18,7 @@ export class PartSet {
   }
 
   has(part: number): boolean {
-    return ((this.#bits[part >>> 3] ?? 0) & (1 << (part & 7))) !== 0
+    return part < this.#parts && ((this.#bits[part >>> 3] ?? 0) & (1 << (part & 7))) !== 0
   }
 
   /** Adds a part. Returns `false` if it is already present or out of range. */

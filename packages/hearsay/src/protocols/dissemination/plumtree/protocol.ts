@@ -1,4 +1,5 @@
 import { BYTES, list, optional, record, UINT } from '../../../core/fields.ts'
+import { HOP_COUNT } from '../hop-count.ts'
 import type { DeliveredEvent } from '../../../core/ports.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PLUMTREE_TAGS, type PlumtreeMessage } from './messages.ts'
@@ -22,7 +23,7 @@ export const PLUMTREE_PROTOCOL: Protocol<PlumtreeMessage, DeliveredEvent> = {
       read: (reader, addresses) => ({
         tag: PLUMTREE_TAGS.gossip,
         id: UINT.read(reader, addresses),
-        hops: UINT.read(reader, addresses),
+        hops: HOP_COUNT.read(reader, addresses),
         payload: BYTES.read(reader, addresses),
       }),
     },

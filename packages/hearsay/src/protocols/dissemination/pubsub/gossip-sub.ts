@@ -224,7 +224,8 @@ export class GossipSub implements Layer<Rpc>, PubSub {
     if (subscriptions === undefined) return
     const known = this.#pendingPeers.get(from)
     if (known === undefined && this.#pendingPeers.size >= MAX_PENDING_PEERS) return
-    const all = [...(known?.subscriptions ?? []), ...subscriptions]
+    const valid = subscriptions.filter(({ topic = '' }) => topic.length <= this.#router.options.maxTopicLength)
+    const all = [...(known?.subscriptions ?? []), ...valid]
     this.#pendingPeers.set(from, { tick: this.#router.tick, subscriptions: all.slice(0, MAX_SUBSCRIPTIONS) })
   }
 

@@ -2,7 +2,7 @@ import type { PeerId } from '../../../core/env.ts'
 import { queueCorrection } from './control.ts'
 import type { LazyMesh } from './lazy-mesh.ts'
 import type { MessagePolicy } from './message-policies.ts'
-import { type MessageId, PUBSUB_TAGS, type PubSubMessage, type Rpc } from './messages.ts'
+import { type MessageId, PUBSUB_TAGS, type PubSubMessage, type Rpc, sizeOfMessage } from './messages.ts'
 import type { Mesh, GossipSubRouter } from './router.ts'
 import { MAX_SENDERS, type Seen } from './seen-messages.ts'
 import { deliverMessage } from './deliver-message.ts'
@@ -26,6 +26,7 @@ export class MessageReceiver {
   readonly #policy: MessagePolicy
   readonly #validate: Validate | undefined
   readonly #pending = new Map<MessageId, PendingValidation>()
+  #pendingBytes = 0
 
   constructor(router: GossipSubRouter, lazy: LazyMesh, policy: MessagePolicy, validate: Validate | undefined) {
     this.#router = router
@@ -43,7 +44,7 @@ export class MessageReceiver {
   report(id: MessageId, verdict: Verdict): void {
     const pendingValidation = this.#pending.get(id)
     const seen = this.#router.seen.get(id)
-    this.#pending.delete(id)
+    this.#release(id)
     if (pendingValidation === undefined || seen === undefined) return
     this.#decide(id, pendingValidation.message, pendingValidation.via, seen, verdict)
   }
@@ -101,12 +102,21 @@ export class MessageReceiver {
   }
 
   #defer(id: MessageId, message: PubSubMessage, via: PeerId, seen: Seen): void {
-    if (this.#pending.size < this.#router.options.maxPendingValidations) {
+    const { maxPendingValidations } = this.#router.options
+    this.#release(id)
+    if (this.#pending.size < maxPendingValidations && this.#pendingBytes < MAX_PENDING_BYTES) {
+      this.#pendingBytes += sizeOfMessage(message)
       this.#pending.set(id, { message, via })
       return
     }
     this.#router.counters.throttled++
     seen.state = 'ignored'
+  }
+
+  #release(id: MessageId): void {
+    const pending = this.#pending.get(id)
+    if (pending !== undefined) this.#pendingBytes -= sizeOfMessage(pending.message)
+    this.#pending.delete(id)
   }
 
   #onDuplicate(from: PeerId, mesh: Mesh, id: MessageId, message: PubSubMessage, seen: Seen): void {
@@ -158,3 +168,5 @@ const EMPTY = new Uint8Array(0)
 const COMPARED_BYTES = 256
 /** Maximum size of a signature and its public key together. An 8192-bit RSA pair takes about 2100 bytes. */
 const MAX_PROOF_BYTES = 4096
+/** The total size of the messages that wait for validation. */
+const MAX_PENDING_BYTES = 64 * 1024 * 1024

@@ -37,6 +37,38 @@ describe('PartitionGuard', () => {
     expect(env.takeEvents().map(({ type }) => type)).toEqual(['partition'])
   })
 
+  it('rejects counters that would leave no room to advance', () => {
+    const [layer, env] = guard()
+    const absurd = 2 ** 52 - 1
+    for (const changes of [{ beat: absurd }, { highest: absurd }])
+      layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
+    layer.onMessage(B, {
+      tag: PARTITION_TAGS.configurations,
+      agreed: { id: 1, number: absurd, members: [7] },
+      proposed: [],
+    })
+    env.advance(layer, 7000)
+    expect([layer.rejected, layer.view.quorumStatus]).toEqual([3, 'majority'])
+  })
+
+  it('overtakes a heartbeat of its own that it never sent', () => {
+    const [layer, env] = guard()
+    const ownRecord = (): InstanceRecord => {
+      env.advance(layer, 1000)
+      return (env.takeSent().at(-1)?.message as Sightings).sightings[0]?.record as InstanceRecord
+    }
+    layer.onMessage(B, sightings({ sightings: [{ record: { ...ownRecord(), beat: 1e9 }, ageMs: 0 }] }))
+    expect(ownRecord().beat).toBe(1e9 + 1)
+  })
+
+  it('makes room for a new instance when its table is full of instances that have ended', () => {
+    const [layer, env] = guard({ maxMembers: 3 })
+    for (const changes of [{ instanceId: 5, ended: [5] }, { instanceId: 6, ended: [6] }, { instanceId: 7 }])
+      layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
+    const known = (env.takeSent().at(-1)?.message as Sightings).sightings.map((sighting) => sighting.record.instanceId)
+    expect(known.slice(1)).toEqual([6, 7])
+  })
+
   it('responds with all records, its own first, and sends configurations to a peer that is behind', () => {
     const [layer, env] = guard()
     env.advance(layer, 7000)

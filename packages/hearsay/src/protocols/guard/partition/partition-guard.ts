@@ -1,4 +1,5 @@
 import { randomInt, randomUint48, randomFloat } from '../../../base/rng.ts'
+import { StepLimit } from '../../../base/step-limit.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -7,7 +8,7 @@ import type { PeerSampler } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
-import { isValidPartitionMessage, MAX_COUNTER, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
+import { highestCounter, isValidPartitionMessage, MAX_COUNTER, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
 import {
   type Configurations,
@@ -60,6 +61,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /** When this node stops working on the current repair round. */
   #roundEndsAt = Number.NEGATIVE_INFINITY
   #rejected = 0
+  readonly #counters = new StepLimit()
 
   /**
    * @param data - Returns the progress of the work that `repair` events ask for. Without it, healing has only the
@@ -137,7 +139,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   onMessage(from: PeerId, message: PartitionMessage): void {
-    if (!isValidPartitionMessage(message, this.#options.maxMembers)) this.#rejected++
+    if (!isValidPartitionMessage(message, this.#options.maxMembers) || !this.#counters.admits(highestCounter(message)))
+      this.#rejected++
     else if (message.tag === PARTITION_TAGS.configurations) this.#agreement.learn(message.agreed, message.proposed)
     else this.#onSightings(from, message)
   }
@@ -155,8 +158,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   #onSightings(peer: PeerId, { tag, from, sightings }: Sightings): void {
     const now = this.#env.now()
-    for (const sighting of sightings)
-      if (sighting.record.instanceId !== this.#instanceId) this.#merge(sighting.record, sighting.ageMs, now)
+    for (const { record, ageMs } of sightings) {
+      if (record.instanceId !== this.#instanceId) this.#merge(record, ageMs, now)
+      // Peers would ignore this node until it had caught up with a heartbeat that it never sent.
+      else if (record.beat > this.#record.beat) this.#record = { ...this.#record, beat: record.beat }
+    }
     this.#table.onDirectMessage(from, now)
     if (tag === PARTITION_TAGS.response) this.#links.onResponse(from)
     if (tag === PARTITION_TAGS.request) this.#sendRecords(peer, PARTITION_TAGS.response)
@@ -167,6 +173,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #merge(record: InstanceRecord, ageMs: number, now: number): void {
     this.#table.merge({ record, ageMs }, now)
     if (record.peer === this.#env.self && !this.#ended.includes(record.instanceId)) this.#ended.push(record.instanceId)
+    if (this.#ended.length > this.#options.maxMembers + MAX_ENDED) this.#ended.shift()
   }
 
   #updatePresent(now: number): void {

@@ -29,6 +29,13 @@ export function isValidPartitionMessage(message: PartitionMessage, maxMembers: n
   )
 }
 
+/** Returns the highest heartbeat or configuration number in a valid message. */
+export function highestCounter(message: PartitionMessage): number {
+  if (message.tag === PARTITION_TAGS.configurations)
+    return Math.max(message.agreed.number, ...message.proposed.map(({ number }) => number))
+  return Math.max(0, ...message.sightings.map(({ record }) => Math.max(record.beat, record.agreed, record.highest)))
+}
+
 function isConfiguration({ id, number, members }: Configuration, maxMembers: number): boolean {
   return isCount(id) && isCount(number) && members.length <= maxMembers && members.every(isCount)
 }

@@ -1,4 +1,5 @@
 import { randomInt, sampleItems, randomFloat } from '../../../base/rng.ts'
+import { StepLimit } from '../../../base/step-limit.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -76,6 +77,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   readonly #shadows = new Set<PeerId>()
   #hasStarted = false
   #rejected = 0
+  readonly #versions = new StepLimit()
 
   /**
    * @param seeds - Well-known peers, which may include this node.
@@ -247,7 +249,7 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
 
   #onSyn(from: PeerId, { digests, isShadow }: Syn): void {
     if (!this.#hasStarted) return this.#onOtherShadow(from)
-    const plausible = digests.filter((digest) => this.#isPlausible(digest))
+    const plausible = digests.filter((digest) => this.#isPlausible(digest, digest.version))
     for (const digest of plausible) if (digest.peer === this.#env.self) this.#refute(digest)
     const { requests, deltas } = this.#table.compare(plausible)
     this.#send(from, { tag: ENDPOINT_TAGS.ack, requests: isShadow ? [] : requests, deltas })
@@ -259,10 +261,11 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
     if (this.#isSeed && this.#seeds.every((seed) => this.#shadows.has(seed))) this.#startGossip()
   }
 
-  #isPlausible({ peer, generation }: EndpointDigest | EndpointDelta): boolean {
+  #isPlausible({ peer, generation }: EndpointDigest | EndpointDelta, version: number): boolean {
     const { own } = this.#table
     if (this.#members === undefined) return generation <= own.generation + MAX_GENERATION_SKEW
-    return generation === (peer === own.peer ? own.generation : this.#members.generationOf(peer))
+    const isCurrent = generation === (peer === own.peer ? own.generation : this.#members.generationOf(peer))
+    return isCurrent && this.#versions.admits(version)
   }
 
   #onAck(from: PeerId, { requests, deltas }: Ack): void {
@@ -275,15 +278,17 @@ export class EndpointGossip implements Layer<EndpointMessage>, PeerSampler {
   #refute({ generation, version }: EndpointDigest): void {
     const { own } = this.#table
     const ours = own.digest
-    if (own.isGone || generation < ours.generation || this.#members !== undefined) return
-    if (generation > ours.generation || version > ours.version) own.raiseGeneration(generation + 1)
+    if (own.isGone || generation < ours.generation || (generation === ours.generation && version <= ours.version))
+      return
+    if (this.#members === undefined) own.raiseGeneration(generation + 1)
+    else own.overtake(version) // the generation is the instance id, which cannot change
   }
 
   #applyDeltas(from: PeerId, deltas: readonly EndpointDelta[]): void {
     for (const delta of deltas) {
       const { peer, generation, heartbeat, values } = delta
-      if (!this.#isPlausible(delta)) continue
       const version = Math.max(heartbeat, ...values.map((value) => value.version))
+      if (!this.#isPlausible(delta, version)) continue
       if (peer === this.#env.self) this.#refute({ peer, generation, version })
       const applied = this.#table.apply(delta)
       if (applied !== undefined) this.#onApplied(applied, from === peer)

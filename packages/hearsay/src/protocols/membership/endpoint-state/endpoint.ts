@@ -51,6 +51,13 @@ export class Endpoint {
     this.#values.set(key, { key, value, version: ++this.#version })
   }
 
+  /** Renumbers all values to follow a version that peers hold although this endpoint never issued it. */
+  overtake(version: number): void {
+    this.#version = version
+    for (const { key, value } of this.values) this.set(key, value)
+    this.beat()
+  }
+
   /** Moves to a higher generation and keeps the values. */
   raiseGeneration(generation: number): void {
     this.#generation = generation

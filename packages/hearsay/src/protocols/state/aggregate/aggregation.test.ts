@@ -191,6 +191,8 @@ describe('validation', () => {
       { epoch: Number.NaN },
       { epoch: 0 },
       { epoch: 2 ** 53 },
+      { epoch: 2 ** 52 - 1 }, // the next epoch would be invalid
+      { share: { ...good.share, weight: Number.MAX_VALUE } },
       { ageMs: -1 },
       { ageMs: Number.POSITIVE_INFINITY },
       { id: 0.5 },

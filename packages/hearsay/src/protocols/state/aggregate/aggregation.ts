@@ -1,4 +1,5 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
+import { StepLimit } from '../../../base/step-limit.ts'
 import { randomUint48, randomFloat } from '../../../base/rng.ts'
 import { utf8Length } from '../../../base/utf8.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
@@ -58,6 +59,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   readonly #pendingPushes = new Map<number, PendingPush>()
   #responses = new BoundedMap<number, PushResponse | undefined>(MAX_CACHED_RESPONSES)
   #mass: Mass
+  readonly #epochs = new StepLimit()
   #epoch = 0
   #startedAt = 0
   #latest: Aggregates | undefined
@@ -117,7 +119,7 @@ export class Aggregation implements Layer<AggregationMessage> {
   }
 
   onMessage(from: PeerId, message: AggregationMessage): void {
-    if (!isValidMessage(message, this.#options.maxQuantities)) {
+    if (!isValidMessage(message, this.#options.maxQuantities) || !this.#epochs.admits(message.epoch)) {
       this.#rejected++
       return
     }

@@ -1,9 +1,12 @@
 import { MAX_INDEX } from './buckets.ts'
+import { utf8Length } from '../../../base/utf8.ts'
 import { TOKENS } from './mass.ts'
 import type { AggregationMessage, Bucket, QuantityShare, Share } from './messages.ts'
 
 /** Epoch numbers from here up are rejected, so that the next epoch number is always a safe integer. */
 const MAX_EPOCH = 0x10000000000000
+/** The weights in a cluster add up to its size. */
+const MAX_WEIGHT = 0x100000000
 
 /** Maximum length of a quantity's name in bytes, and therefore also in characters. */
 export const MAX_NAME_BYTES = 128
@@ -11,7 +14,9 @@ export const MAX_NAME_BYTES = 128
 /** Validates every number in a message, because a single NaN would spread to the whole cluster. */
 export function isValidMessage({ epoch, ageMs, id, share }: AggregationMessage, maxQuantities: number): boolean {
   const isNumbered = isBelow(epoch, MAX_EPOCH) && epoch > 0 && Number.isSafeInteger(id)
-  return isNumbered && isWeight(ageMs) && (share === undefined || isValidShare(share, maxQuantities))
+  return (
+    isNumbered && Number.isFinite(ageMs) && ageMs >= 0 && (share === undefined || isValidShare(share, maxQuantities))
+  )
 }
 
 function isValidShare({ weight, tokens, quantities }: Share, maxQuantities: number): boolean {
@@ -26,7 +31,7 @@ function isValidShare({ weight, tokens, quantities }: Share, maxQuantities: numb
 
 function isValidQuantity({ name, sum, min, max, buckets }: QuantityShare): boolean {
   const isRange = min <= max || (min === Number.POSITIVE_INFINITY && max === Number.NEGATIVE_INFINITY)
-  const isSized = name.length <= MAX_NAME_BYTES && buckets.length <= 2 * MAX_INDEX + 1
+  const isSized = utf8Length(name) <= MAX_NAME_BYTES && buckets.length <= 2 * MAX_INDEX + 1
   return isSized && isRange && Number.isFinite(sum) && buckets.every(isValidBucket)
 }
 
@@ -35,7 +40,7 @@ function isValidBucket({ index, weight }: Bucket): boolean {
 }
 
 function isWeight(weight: number): boolean {
-  return Number.isFinite(weight) && weight >= 0
+  return weight >= 0 && weight <= MAX_WEIGHT
 }
 
 function isBelow(number: number, bound: number): boolean {

@@ -8,6 +8,8 @@ import { type Entry, type Path, PathTree } from './path-tree.ts'
 
 /** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
 const MAX_PATH_LENGTH = 64
+/** 2^52: no replica makes this many updates, and peers cannot decode numbers from 2^53 - 1. */
+const MAX_OWN_DOT = 0x10000000000000
 
 /**
  * The state shared by all observed-remove CRDTs: live entries, each tagged with the dot of the update that created it,
@@ -44,9 +46,17 @@ export class DotStore implements CrdtState<DotStore> {
     if (path.length > MAX_PATH_LENGTH)
       throw new HearsayError('ERR_TOO_LARGE', `maps can be nested at most ${MAX_PATH_LENGTH / 2 - 1} levels deep`)
     const delta = this.removeDelta(seen)
-    const n = Math.max(this.context.latest(replica), seen.latest(replica)) + 1
-    delta.#insert({ replica, n, path, value })
+    const writer = this.writerOf(replica)
+    const n = Math.max(this.context.latest(writer), seen.latest(writer)) + 1
+    delta.#insert({ replica: writer, n, path, value })
     return delta
+  }
+
+  /** Returns the id under which a replica writes: its own, unless a peer's delta has used up the numbers of that id. */
+  writerOf(replica: string): string {
+    let writer = replica
+    while (this.context.latest(writer) >= MAX_OWN_DOT) writer += '+'
+    return writer
   }
 
   /** Returns the delta that removes the entries in `seen`. */

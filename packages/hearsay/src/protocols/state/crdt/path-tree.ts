@@ -31,7 +31,7 @@ export class PathTree {
     const waiting = start === undefined ? [] : [start]
     for (let branch = waiting.pop(); branch !== undefined; branch = waiting.pop()) {
       yield* branch.entries
-      waiting.push(...(branch.children?.values() ?? []))
+      for (const child of branch.children?.values() ?? []) waiting.push(child)
     }
   }
 

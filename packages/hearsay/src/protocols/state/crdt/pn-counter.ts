@@ -31,7 +31,8 @@ export class PnCounter {
   /** Adds `amount`, which may be negative. @throws {OptionError} Unless it is a safe integer. */
   add(amount = 1): void {
     if (!Number.isSafeInteger(amount)) throw new OptionError('PnCounter', 'amount', amount, 'an integer below 2^53')
-    const { state, replica } = this.#context
+    const { state } = this.#context
+    const replica = state.writerOf(this.#context.replica)
     const sum = amountOf(this.#newest().get(replica)) + amount
     const own = state.at(this.#path).filter((entry) => entry.replica === replica)
     this.#context.apply(state.putDelta(replica, this.#path, sum, dotsOfEntries(own)))

@@ -251,6 +251,7 @@ export class StoreAntiEntropy {
     const exchange = this.#current(requestId)
     if (exchange === undefined || exchange.request.tag !== STORE_TAGS.want) return
     if (exchange.compareRequest !== undefined) for (const record of records) exchange.differences.add('remote', record)
+    if (number >= exchange.request.ids.length) return // there are at most as many batches as ids
     exchange.receivedBatches.add(number)
     if (isLast) exchange.batches = number + 1
     if (exchange.receivedBatches.size === exchange.batches) this.#fetch(exchange)

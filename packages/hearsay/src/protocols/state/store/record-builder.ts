@@ -3,7 +3,7 @@ import type { HybridClock } from '../clocks/hybrid-clock.ts'
 import type { CausalView } from './causal-view.ts'
 import { type CausalDependency, MAX_DEPENDENCIES } from './dependencies.ts'
 import type { StoreWrite } from './entry.ts'
-import { isKey, MAX_KEY_BYTES } from './record-validator.ts'
+import { isKey, MAX_KEY_BYTES, MAX_VERSIONS } from './record-validator.ts'
 import { mergeRecords, replacedIn, applyWrite } from './merge.ts'
 import type { StoreOptions } from './options.ts'
 import type { ConflictPolicies } from './policies.ts'
@@ -143,7 +143,12 @@ export class RecordBuilder {
     const version = { stamp, untilMs: this.#expiryTime(one, stamp), value }
     const isPlain = dependencies === undefined && (before === undefined || !hasDependencies(before))
     const latest = isPlain ? version : { ...version, dependencies: this.#allDependencies(before, one, dependencies) }
-    return encodeRecord(applyWrite(before, key, latest, this.#host.policies.retentionOf(key), seen))
+    const record = applyWrite(before, key, latest, this.#host.policies.retentionOf(key), seen)
+    if (record.versions.length <= MAX_VERSIONS) return encodeRecord(record)
+    throw new StoreError(
+      'ERR_TOO_LARGE',
+      `${key} has ${MAX_VERSIONS} concurrent values: write it without "seen" to replace them`,
+    )
   }
 
   #expiryTime({ value, ttlMs = Number.POSITIVE_INFINITY }: StoreWrite, { wallMs }: HybridTimestamp): number {

@@ -10,6 +10,8 @@ import type { Change, RecordTable } from './record-table.ts'
 
 /** Maximum key size in bytes, chosen to fit LMDB and similar engines. */
 export const MAX_KEY_BYTES = 512
+/** The maximum number of concurrent versions of a key. Merging takes quadratic time. */
+export const MAX_VERSIONS = 4096
 
 /** The dependencies of a {@link RecordValidator}. Times are in milliseconds since the Unix epoch. */
 export interface RecordValidatorHost {
@@ -42,21 +44,28 @@ export class RecordValidator {
   /** Returns the changes that result from merging a peer's records. If a key occurs twice, the first change wins. */
   changedRecords(from: PeerId, records: readonly Uint8Array[]): Change[] {
     const changes = new Map<string, Change>()
+    let added = 0
     for (const bytes of records) {
       const theirs = this.#read(from, bytes)
       if (theirs === undefined || changes.has(theirs.key)) continue
       const before = this.#records.read(theirs.key)
-      const after = this.#outcome(from, before, theirs)
+      const after = this.#outcome(from, before, theirs, added)
       if (after === undefined) continue
+      if (before === undefined) added++
       if (after === before) this.#records.refresh(before)
       else changes.set(theirs.key, { key: theirs.key, before, after })
     }
     return [...changes.values()]
   }
 
-  #outcome(from: PeerId, before: EncodedRecord | undefined, theirs: EncodedRecord): EncodedRecord | undefined {
+  #outcome(
+    from: PeerId,
+    before: EncodedRecord | undefined,
+    theirs: EncodedRecord,
+    added: number,
+  ): EncodedRecord | undefined {
     const { tombstoneMs, maxRecords } = this.#options
-    if (before === undefined && this.#records.size >= maxRecords) {
+    if (before === undefined && this.#records.size + added >= maxRecords) {
       this.#reject(from, theirs.key, `the limit of ${maxRecords} records is reached`)
       return undefined
     }
@@ -82,7 +91,11 @@ export class RecordValidator {
   }
 
   #isValid({ key, versions }: EncodedRecord): boolean {
-    return isKey(key) && versions.every(({ value }) => (value?.length ?? 0) <= this.#options.maxValueBytes)
+    return (
+      isKey(key) &&
+      versions.length <= MAX_VERSIONS &&
+      versions.every(({ value }) => (value?.length ?? 0) <= this.#options.maxValueBytes)
+    )
   }
 }
 

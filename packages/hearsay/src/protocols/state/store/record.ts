@@ -151,6 +151,7 @@ function readVersionHead(from: ByteReader): {
 
 function readVersion(from: ByteReader, previous: Version | undefined): Version {
   const { stamp, lifetimeMs, length } = readVersionHead(from)
+  if (!Number.isSafeInteger(stamp.wallMs + lifetimeMs)) from.fail('a version expires after 2^53')
   const value = length === 0 ? undefined : from.raw('a value', length - 1).slice()
   const version = { stamp, untilMs: lifetimeMs === 0 ? Number.POSITIVE_INFINITY : stamp.wallMs + lifetimeMs, value }
   if (previous !== undefined && compareVersions(previous, version) <= 0) from.fail('a version is out of order')

@@ -384,3 +384,31 @@ describe('a comparison', () => {
     ])
   })
 })
+
+describe('limits on received records', () => {
+  const push = ({ store }: Fixture, records: Uint8Array[]): void =>
+    store.onMessage(B, { tag: STORE_TAGS.updates, requestId: 0, isDirect: true, records })
+
+  it('apply maxRecords within one message', () => {
+    const fixture = new Fixture({ maxRecords: 2 })
+    push(
+      fixture,
+      ['a', 'b', 'c'].map((key) => recordOf(key, 'value')),
+    )
+    expect(fixture.store.size).toBe(2)
+  })
+
+  it.each([
+    [4097, Number.POSITIVE_INFINITY],
+    [1, NOW + Number.MAX_SAFE_INTEGER - 1],
+  ])('reject a record with %i versions that expire at %d', (length, untilMs) => {
+    const fixture = new Fixture()
+    const versions = Array.from({ length }, (_, i) => ({
+      stamp: { wallMs: NOW, logical: 0, node: length - i },
+      untilMs,
+      value: bytes(''),
+    }))
+    push(fixture, [encodeRecord({ key: 'key', versions, seen: [] }).bytes])
+    expect([fixture.store.size, fixture.env.takeEvents().map(({ type }) => type)]).toEqual([0, ['store-rejected']])
+  })
+})

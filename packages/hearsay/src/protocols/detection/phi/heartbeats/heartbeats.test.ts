@@ -99,6 +99,14 @@ describe('Heartbeats', () => {
     expect(layer.phi(PEER)).toBe(before)
   })
 
+  it.each([7, 8])('recovers from an absurd sequence number of instance %i', (instanceId) => {
+    const { layer, receive } = setup()
+    receive(5)
+    layer.onMessage(PEER, { tag: HEARTBEAT_TAGS.heartbeat, instanceId, sequence: 2 ** 52 })
+    receive(60)
+    expect(layer.phi(PEER)).toBeLessThan(1)
+  })
+
   it('suspects a peer that never sends a heartbeat', () => {
     const { env, layer } = setup()
     env.advance(layer, 900)

@@ -1,15 +1,19 @@
 import type { AccrualDetector } from '../accrual-detector.ts'
 import type { Heartbeat } from './messages.ts'
 
+/** After this many outdated heartbeats in a row, it is the recorded instance or sequence number that is wrong. */
+const MAX_IGNORED = 8
+
 /** The monitoring state of one peer. */
 export class PeerMonitor {
   readonly since: number
   readonly detector: AccrualDetector
   /** Whether the peer is suspected, per level. */
   readonly suspected: boolean[]
-  readonly #previousInstanceId: number | undefined
+  #previousInstanceId: number | undefined
   #instanceId: number | undefined
   #sequence = 0
+  #ignored = 0
 
   /** @param previousInstanceId - The peer's previous instance, whose late heartbeats are ignored. */
   constructor(since: number, detector: AccrualDetector, levels: number, previousInstanceId?: number) {
@@ -31,7 +35,10 @@ export class PeerMonitor {
 
   /** Records a heartbeat. Returns `false` if it is a duplicate or out of date. */
   record({ instanceId, sequence }: Heartbeat, now: number): boolean {
-    if (instanceId === this.#previousInstanceId || sequence <= this.#sequence) return false
+    const isPrevious = instanceId === this.#previousInstanceId
+    if ((isPrevious || sequence <= this.#sequence) && ++this.#ignored <= MAX_IGNORED) return false
+    if (isPrevious) this.#previousInstanceId = this.#instanceId
+    this.#ignored = 0
     this.#instanceId = instanceId
     this.#sequence = sequence
     this.detector.heartbeat(now)

@@ -15,6 +15,8 @@ import { StemRoutes } from './stem-routes.ts'
 
 /** Higher than the inner layer's timer kinds, which start at 0. */
 const TIMER = { embargo: 254, epoch: 255 } as const
+/** Beyond this total size, messages from peers skip the rest of their stem. */
+const MAX_EMBARGOED_BYTES = 64 * 1024 * 1024
 
 /** A forwarded stem message that has not been seen fluffed yet. */
 interface EmbargoedMessage {
@@ -55,6 +57,7 @@ export class StemRelay implements Layer, Dissemination {
   readonly #routes: StemRoutes
   readonly #inner: Layer & Dissemination
   readonly #embargoed = new Map<number, EmbargoedMessage>()
+  #embargoedBytes = 0
   readonly #countByPeer = new Map<PeerId, number>()
   readonly #delivered: BoundedMap<number, true>
   readonly #counters: StemCounters = { forwarded: 0, fluffed: 0, embargoes: 0, loops: 0, rejected: 0 }
@@ -156,7 +159,11 @@ export class StemRelay implements Layer, Dissemination {
 
   #hasRoomFor(from: PeerId): boolean {
     const { maxEmbargoed, maxEmbargoedPerPeer } = this.#options
-    return this.#embargoed.size < maxEmbargoed && (this.#countByPeer.get(from) ?? 0) < maxEmbargoedPerPeer
+    return (
+      this.#embargoedBytes < MAX_EMBARGOED_BYTES &&
+      this.#embargoed.size < maxEmbargoed &&
+      (this.#countByPeer.get(from) ?? 0) < maxEmbargoedPerPeer
+    )
   }
 
   #forward(from: PeerId, id: number, body: Uint8Array): void {
@@ -166,6 +173,7 @@ export class StemRelay implements Layer, Dissemination {
     const waitMs = embargoMinMs - ln((this.#env.random() + 0.5) / 0x100000000) * embargoMeanMs
     this.#embargoed.set(id, { body, from, timer: this.#env.setTimer(waitMs, TIMER.embargo, id) })
     this.#countByPeer.set(from, (this.#countByPeer.get(from) ?? 0) + 1)
+    this.#embargoedBytes += body.length
     this.#counters.forwarded++
     const stem: Stem = { tag: RELAY_TAGS.stem, body }
     this.#env.send(to, stem, this.#env.sizeOf(stem) <= this.#env.packetBudget ? 'datagram' : 'stream')
@@ -200,6 +208,7 @@ export class StemRelay implements Layer, Dissemination {
     if (embargoed === undefined) return
     this.#env.clearTimer(embargoed.timer)
     this.#embargoed.delete(id)
+    this.#embargoedBytes -= embargoed.body.length
     const left = (this.#countByPeer.get(embargoed.from) ?? 1) - 1
     if (left > 0) this.#countByPeer.set(embargoed.from, left)
     else this.#countByPeer.delete(embargoed.from)
