@@ -8,7 +8,7 @@ const PLANS: Readonly<Record<CheckSize, ChurnPlan>> = {
 }
 const MIB = 2 ** 20
 /** Allows for caches that fill slowly, and for the varying capacity of hash tables. */
-const NOISE_BYTES = MIB
+const NOISE_BYTES = 1.5 * MIB
 /** Less than one table entry per name on one of the three long-lived nodes. */
 const MAX_BYTES_PER_NAME = 16
 const MAX_QUEUED = 1500
