@@ -400,7 +400,7 @@ describe('limits on received records', () => {
 
   it.each([
     [4097, Number.POSITIVE_INFINITY],
-    [1, NOW + Number.MAX_SAFE_INTEGER - 1],
+    [1, 2 ** 53],
   ])('reject a record with %i versions that expire at %d', (length, untilMs) => {
     const fixture = new Fixture()
     const versions = Array.from({ length }, (_, i) => ({
