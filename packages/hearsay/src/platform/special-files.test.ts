@@ -6,7 +6,7 @@ import { createNode, type HearsayNode } from '../index.ts'
 const DEVICE = '/dev/zero'
 const bind = '127.0.0.1:0'
 
-describe.skipIf(process.platform === 'win32')('a path that names a device', () => {
+describe('a path that names a device', () => {
   let node: HearsayNode | undefined
   afterEach(() => node?.close())
 

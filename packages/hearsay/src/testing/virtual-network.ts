@@ -135,8 +135,9 @@ export class VirtualNetwork {
     const maxPacketBytes = mtu === undefined ? Number.POSITIVE_INFINITY : integer(mtu, HEADER_BYTES, 'mtu')
     this.#world = new VirtualWorld(tcp, maxPacketBytes - HEADER_BYTES)
     this.#sim.onCrash(({ index }) => {
-      const { host, node, options } = this.#processes[index] as Process
-      this.#processes[index] = { host, options, node: undefined } // releases the node
+      const process = this.#processes[index] as Process
+      const { host, node } = process
+      this.#processes[index] = { host, options: process.options, node: undefined } // releases the node
       host.onExit()
       node?.close().catch(() => {}) // only ends the node's promises and streams: its network and disk are gone
     })

@@ -89,7 +89,8 @@ export function validateAckOptions(options: WriteAckOptions): WriteAckOptions {
 
 /** Validates the types in a batch. The replica checks sizes and ranges. @throws {HearsayError} `ERR_BAD_OPTION` */
 export function validateWrites(writes: readonly StoredWrite[]): void {
-  if (!Array.isArray(writes as unknown)) throw badOption('a batch must be an array of writes, such as [{ key, value }]')
+  const batch: unknown = writes
+  if (!Array.isArray(batch)) throw badOption('a batch must be an array of writes, such as [{ key, value }]')
   for (const write of writes) {
     checkOptionTypes(write, { key: ['string'], value: ['string', 'object'], ttlMs: ['number'], seen: ['array'] })
     checkString('a key', write.key)

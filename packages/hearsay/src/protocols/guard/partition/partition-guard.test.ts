@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { PeerId } from '../../../core/env.ts'
-import { RecordingEnv } from '../../../core/recording-env.ts'
+import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import type { PartitionEvent } from './events.ts'
 import { type InstanceRecord, PARTITION_TAGS, type PartitionMessage, type Sightings } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
@@ -55,7 +55,7 @@ describe('PartitionGuard', () => {
     const [layer, env] = guard()
     const ownRecord = (): InstanceRecord => {
       env.advance(layer, 1000)
-      return (env.takeSent().at(-1)?.message as Sightings).sightings[0]?.record as InstanceRecord
+      return ((env.takeSent().at(-1) as SentMessage).message as Sightings).sightings[0]?.record as InstanceRecord
     }
     layer.onMessage(B, sightings({ sightings: [{ record: { ...ownRecord(), beat: 1e9 }, ageMs: 0 }] }))
     expect(ownRecord().beat).toBe(1e9 + 1)
@@ -65,7 +65,9 @@ describe('PartitionGuard', () => {
     const [layer, env] = guard({ maxMembers: 3 })
     for (const changes of [{ instanceId: 5, ended: [5] }, { instanceId: 6, ended: [6] }, { instanceId: 7 }])
       layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
-    const known = (env.takeSent().at(-1)?.message as Sightings).sightings.map((sighting) => sighting.record.instanceId)
+    const known = ((env.takeSent().at(-1) as SentMessage).message as Sightings).sightings.map(
+      (sighting) => sighting.record.instanceId,
+    )
     expect(known.slice(1)).toEqual([6, 7])
   })
 

@@ -386,12 +386,12 @@ describe('a comparison', () => {
 })
 
 describe('limits on received records', () => {
-  const push = ({ store }: Fixture, records: Uint8Array[]): void =>
+  const receive = ({ store }: Fixture, records: Uint8Array[]): void =>
     store.onMessage(B, { tag: STORE_TAGS.updates, requestId: 0, isDirect: true, records })
 
   it('apply maxRecords within one message', () => {
     const fixture = new Fixture({ maxRecords: 2 })
-    push(
+    receive(
       fixture,
       ['a', 'b', 'c'].map((key) => recordOf(key, 'value')),
     )
@@ -408,7 +408,7 @@ describe('limits on received records', () => {
       untilMs,
       value: bytes(''),
     }))
-    push(fixture, [encodeRecord({ key: 'key', versions, seen: [] }).bytes])
+    receive(fixture, [encodeRecord({ key: 'key', versions, seen: [] }).bytes])
     expect([fixture.store.size, fixture.env.takeEvents().map(({ type }) => type)]).toEqual([0, ['store-rejected']])
   })
 })
