@@ -4,14 +4,13 @@ import { Rng } from '../../packages/hearsay/src/base/rng.ts'
 import { VarintReader, varintLength, writeVarint } from '../../packages/hearsay/src/base/varint.ts'
 import type { PeerId } from '../../packages/hearsay/src/core/env.ts'
 import type { Envelope } from '../../packages/hearsay/src/core/protocol.ts'
-import type { NodeHost } from '../../packages/hearsay/src/host/host.ts'
-import type { Network, Socket, SocketListener } from '../../packages/hearsay/src/host/network.ts'
-import type { Plugin } from '../../packages/hearsay/src/node/plugin.ts'
+import type { Network, Socket } from '../../packages/hearsay/src/host/network.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { CONNECTION_MARKER } from '../../packages/hearsay/src/transport/connection.ts'
 import { FRAME, queueOf } from '../../packages/hearsay/src/transport/frames.ts'
 import { encodeEnvelope, envelopes } from '../support/arbitrary-envelopes.ts'
+import { IGNORE, NETWORK_TAP } from '../support/network-tap.ts'
 import { mutant, pick } from './mutate.ts'
 import { nativeDatagram } from './own-datagrams.ts'
 
@@ -19,7 +18,6 @@ import { nativeDatagram } from './own-datagrams.ts'
 const OPTIONS = { accrual: {}, partition: { expected: 3 } }
 const MESSAGES = fc.sample(envelopes, { numRuns: 600, seed: 1 }).filter(({ protocol }) => protocol.id <= 12)
 const MOUNTED = [...new Set(MESSAGES.map(({ protocol }) => protocol.name))]
-const IGNORE: SocketListener = { onConnect() {}, onData() {}, onDrain() {}, onEnd() {}, onClose() {} }
 
 /** Two healthy nodes, and a real member whose network the test uses to send whatever it likes to the first. */
 class Attack {
@@ -36,14 +34,9 @@ class Attack {
   async start(encryption: { key?: Uint8Array } = {}): Promise<this> {
     const { net } = this
     const options = { ...OPTIONS, ...encryption }
-    const tap: Plugin = {
-      name: 'tap',
-      setup: ({ host }) => {
-        this.#network = (host as NodeHost).network
-        return {}
-      },
-    }
-    this.hostile = await net.createNode({ ...options, name: 'hostile', plugins: [tap] })
+    const hostile = await net.createNode({ ...options, name: 'hostile', plugins: [NETWORK_TAP] })
+    this.hostile = hostile
+    this.#network = hostile.network
     this.target = await net.createNode({ ...options, name: 'target', join: 'hostile' })
     this.#to = (await this.#network.resolve('target', 0))[0] as PeerId
     this.#record()

@@ -15,6 +15,8 @@ describe('ReplayFilter', () => {
       fc.property(steps, fc.constantFrom(10 ** 6, 2 ** 40), (deltas, start) => {
         const filter = new ReplayFilter()
         const seen = new Set<number>()
+        // the window moves this far only after many datagrams
+        for (let n = start - 300; n < start - 200; n++) if (accepts(filter, 1, n)) seen.add(n)
         let counter: number = start
         for (const delta of deltas) {
           counter += delta
@@ -24,6 +26,20 @@ describe('ReplayFilter', () => {
         }
       }),
     )
+  })
+
+  it('accepts absurd counters once, and the real ones after them', () => {
+    const filter = new ReplayFilter()
+    const counters = [2 ** 48 - 1, 1, 2 ** 16, 2 ** 32, 2 ** 32 + 1, 2, 3]
+    expect(counters.filter((counter) => accepts(filter, 1, counter))).toEqual(counters)
+    expect(counters.filter((counter) => accepts(filter, 1, counter))).toEqual([])
+  })
+
+  it('never accepts a counter twice, however far the counters of many senders leap', () => {
+    const filter = new ReplayFilter()
+    const sent = Array.from({ length: 6000 }, (_, i) => [i % 2 === 0 ? 0 : i, 100_000 * i] as const)
+    expect(sent.filter(([sender, counter]) => !accepts(filter, sender, counter))).toEqual([])
+    expect(sent.filter(([sender, counter]) => accepts(filter, sender, counter))).toEqual([])
   })
 
   it('still rejects replays after a sender has lost its bitmap to other senders', () => {

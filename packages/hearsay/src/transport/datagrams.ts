@@ -23,25 +23,46 @@ const RETRY_DELAYS_MS = [10, 100, 1000, 1000, 3000]
 const MAX_HELD = 256
 /** How many datagrams may overtake another without it being taken for a replay. */
 const WINDOW = 1024
+/** A counter that is further ahead than this is an outlier, which does not move the window until many others follow. */
+const MAX_STEP = 16 * WINDOW
+const MAX_OUTLIERS = 64
 
 /**
  * Rejects datagrams whose counter has been seen before. Most senders cost one number, their highest counter. Only recent
- * senders also have a bitmap, which lets their datagrams arrive out of order.
+ * senders also have a bitmap, which lets their datagrams arrive out of order. Outliers are remembered one by one, so that
+ * an absurd counter does not make all of the sender's later datagrams look like replays.
  */
 export class ReplayFilter {
   /** Entries outlive a member's failure, because the same instance can come back. */
   readonly #highest = new BoundedMap<number, number>(16_384)
   readonly #bitmaps = new BoundedMap<number, Int32Array>(64)
+  readonly #outliers = new BoundedMap<number, { readonly sender: number; readonly counters: Set<number> }>(1024)
 
   isFresh(sender: number, counter: number): boolean {
+    return this.#outliers.get(sender)?.counters.has(counter) !== true && this.#isFreshInWindow(sender, counter)
+  }
+
+  /** Records a counter that is fresh. */
+  add(sender: number, counter: number): void {
+    if (counter - (this.#highest.get(sender) ?? 0) <= MAX_STEP) return this.#addToWindow(sender, counter)
+    const outliers = this.#outliers.get(sender) ?? { sender, counters: new Set() }
+    const evicted = this.#outliers.set(sender, outliers)
+    if (evicted !== undefined) for (const other of evicted.counters) this.#addToWindow(evicted.sender, other)
+    if (outliers.counters.add(counter).size <= MAX_OUTLIERS) return
+    const lowest = Math.min(...outliers.counters)
+    outliers.counters.delete(lowest)
+    this.#addToWindow(sender, lowest)
+  }
+
+  #isFreshInWindow(sender: number, counter: number): boolean {
     const highest = this.#highest.get(sender)
     if (highest === undefined || counter > highest) return true
     const word = this.#bitmaps.get(sender)?.[wordOf(counter)] ?? -1
     return highest - counter < WINDOW && (word & bitOf(counter)) === 0
   }
 
-  /** Records a counter that is fresh. */
-  add(sender: number, counter: number): void {
+  #addToWindow(sender: number, counter: number): void {
+    if (!this.#isFreshInWindow(sender, counter)) return
     const highest = this.#highest.get(sender)
     let bitmap = this.#bitmaps.get(sender)
     if (bitmap === undefined) {
