@@ -3,6 +3,7 @@ import { heapInUse } from '../../support/heap.ts'
 import { Application, probeFeatures } from './application.ts'
 import { Fuzzer, type Target } from './fuzzer.ts'
 import { type Boundary, boundariesOf } from './numeric-fields.ts'
+import { PLANTED_BUGS } from './planted-bug.ts'
 import { eventually, settle, socketWorld, virtualWorld, type World } from './world.ts'
 
 /** One run of the fuzzer against a new cluster. */
@@ -15,6 +16,8 @@ export interface CampaignPlan {
   readonly liveRounds: number
   /** How many boundary values each field gets on each route. Default: all. */
   readonly valuesPerField?: number
+  /** Adds a faulty protocol to every node, to show that the campaign can fail. */
+  readonly hasPlantedBugs?: boolean
 }
 
 /** What a campaign has covered and found. */
@@ -47,7 +50,10 @@ const UNDELIVERED = ['ERR_UNKNOWN_SENDER', 'ERR_OVERLOADED', 'ERR_REPLAYED', 'ER
 
 /** Starts a cluster, learns its traffic, fuzzes it, stops the fuzzer, and checks that the cluster recovers fully. */
 export async function runCampaign(plan: CampaignPlan): Promise<CampaignResult> {
-  const world = plan.network === 'virtual' ? virtualWorld(plan.seed) : socketWorld()
+  const world =
+    plan.network === 'virtual'
+      ? virtualWorld(plan.seed, plan.hasPlantedBugs === true ? [PLANTED_BUGS] : [])
+      : socketWorld()
   using fuzzer = new Fuzzer(plan.seed)
   const problems = new Set<string>()
   const onUncaught = (error: unknown): void =>

@@ -24,15 +24,18 @@ export interface World {
   close(): Promise<void>
 }
 
-/** Runs nodes with the default settings in virtual time. */
-export function virtualWorld(seed: number): World {
+/**
+ * Runs nodes with the default settings in virtual time.
+ * @param extras - Plugins that every node gets in addition to its own.
+ */
+export function virtualWorld(seed: number, extras: readonly AnyPlugin[]): World {
   const net = virtualNetwork({ seed, latency: 1 })
   const errors: unknown[] = []
   return {
     pace: 1,
     folder: '',
     errors,
-    createNode: (options) => net.createNode(options),
+    createNode: (options) => net.createNode({ ...options, plugins: [...(options.plugins ?? []), ...extras] }) as never,
     crash: (node) => net.crash(node),
     dropDatagrams: (node) => net.drop('udp', [node]),
     async advance(ms) {

@@ -47,6 +47,16 @@ export const check: Check = {
     const nested = virtual.reduce((sum, { nestedFields }) => sum + nestedFields, 0)
     report.expect(fields >= MIN_FIELDS, `only ${fields} numeric fields were found`)
     report.expect(nested >= MIN_NESTED_FIELDS, `only ${nested} nested fields were found`)
+    if (size === 'small') return
+    const planted = await runCampaign({
+      types: '^planted',
+      seed: 1,
+      network: 'virtual',
+      liveRounds: 1,
+      hasPlantedBugs: true,
+    })
+    for (const symptom of ['a planted bug', 'idle traffic rose'])
+      report.expect(planted.problems.join().includes(symptom), `the planted bugs did not cause "${symptom}"`)
   },
 }
 

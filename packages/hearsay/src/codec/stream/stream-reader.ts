@@ -14,6 +14,8 @@ export const FRAME_HEADER = 5
 /** The maximum size of an encrypted message on a stream. */
 export const MAX_ENCRYPTED_BYTES = 20_971_520
 
+const BLOCK_BYTES = 16_384
+
 /** Incrementally reads one message from one side of a stream exchange. */
 export interface StreamReader {
   /**
@@ -58,7 +60,8 @@ export class FramedReader implements StreamReader {
 
   push(chunk: Uint8Array): Message | undefined {
     if (this.#isDone) return undefined
-    this.#source.append(chunk)
+    if (this.#parser instanceof EncryptedParser && this.#parser.isCollecting) this.#parser.collect(chunk)
+    else this.#source.append(chunk)
     const message = this.#advance()
     this.#isDone = message !== undefined
     if (this.#isDone && this.#parser instanceof EncryptedParser)
@@ -105,11 +108,18 @@ export class FramedReader implements StreamReader {
   }
 }
 
-/** Parses an encrypted message: the type byte 10, a length, and that many encrypted bytes. */
+/**
+ * Parses an encrypted message: the type byte 10, a length, and that many encrypted bytes. Anybody can send those, so they
+ * are collected in blocks, which unlike a growing buffer leaves no garbage behind.
+ */
 class EncryptedParser implements BodyParser {
   readonly #source: StreamBuffer
   readonly #cipher: WireCipher
   readonly #policy: StreamPolicy
+  readonly #blocks: Uint8Array[] = []
+  #header: Uint8Array | undefined
+  #length = 0
+  #received = 0
 
   constructor(source: StreamBuffer, cipher: WireCipher, policy: StreamPolicy) {
     this.#source = source
@@ -117,15 +127,37 @@ class EncryptedParser implements BodyParser {
     this.#policy = policy
   }
 
+  /** Whether the header has been read. Further input must then be passed to {@link collect}. */
+  get isCollecting(): boolean {
+    return this.#header !== undefined
+  }
+
+  collect(chunk: Uint8Array): void {
+    for (let at = 0; at < chunk.length && this.#received < this.#length; ) {
+      const offset = this.#received % BLOCK_BYTES
+      if (offset === 0) this.#blocks.push(new Uint8Array(Math.min(BLOCK_BYTES, this.#length - this.#received)))
+      const block = this.#blocks.at(-1) as Uint8Array
+      const part = chunk.subarray(at, at + block.length - offset)
+      block.set(part, offset)
+      at += part.length
+      this.#received += part.length
+    }
+  }
+
   advance(): Message | undefined {
-    const { bytes, at, available } = this.#source
-    if (available < FRAME_HEADER) return undefined
-    const length = new DataView(bytes.buffer, bytes.byteOffset + at + 1, 4).getUint32(0)
-    if (length > MAX_ENCRYPTED_BYTES)
-      throw new WireError('ERR_TOO_LARGE', `encrypted message of ${length} bytes is too large`)
-    if (available < FRAME_HEADER + length) return undefined
-    const header = this.#source.take(FRAME_HEADER)
-    const plain = this.#cipher.decrypt(this.#source.take(length), streamAad(header, this.#policy.label))
+    const source = this.#source
+    if (this.#header === undefined) {
+      if (source.available < FRAME_HEADER) return undefined
+      this.#header = source.take(FRAME_HEADER)
+      this.#length = new DataView(this.#header.buffer, this.#header.byteOffset + 1, 4).getUint32(0)
+      if (this.#length > MAX_ENCRYPTED_BYTES)
+        throw new WireError('ERR_TOO_LARGE', `encrypted message of ${this.#length} bytes is too large`)
+      this.collect(source.take(source.available))
+    }
+    if (this.#received < this.#length) return undefined
+    const encrypted = new Uint8Array(this.#length)
+    for (const [index, block] of this.#blocks.splice(0).entries()) encrypted.set(block, index * BLOCK_BYTES)
+    const plain = this.#cipher.decrypt(encrypted, streamAad(this.#header, this.#policy.label))
     if (plain === undefined) throw new WireError('ERR_WRONG_KEY', 'no installed key could decrypt the message')
     return parseWhole(plain, this.#policy, true)
   }
