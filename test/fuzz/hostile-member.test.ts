@@ -14,9 +14,11 @@ import { IGNORE, NETWORK_TAP } from '../support/network-tap.ts'
 import { mutant, pick } from './mutate.ts'
 import { nativeDatagram } from './own-datagrams.ts'
 
-/** With these options, a node mounts the protocols of all default plugins, which have the ids up to 12. */
+/** With these options, a node mounts the protocols of all default plugins, which have the ids up to 12, except `tree`. */
 const OPTIONS = { accrual: {}, partition: { expected: 3 } }
-const MESSAGES = fc.sample(envelopes, { numRuns: 600, seed: 1 }).filter(({ protocol }) => protocol.id <= 12)
+const MESSAGES = fc
+  .sample(envelopes, { numRuns: 600, seed: 1 })
+  .filter(({ protocol }) => protocol.id <= 12 && protocol.name !== 'tree')
 const MOUNTED = [...new Set(MESSAGES.map(({ protocol }) => protocol.name))]
 
 /** Two healthy nodes, and a real member whose network the test uses to send whatever it likes to the first. */

@@ -1,4 +1,5 @@
 import { Rng } from '../../../packages/hearsay/src/base/rng.ts'
+import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
 import { heapInUse } from '../../support/heap.ts'
 import { Application, probeFeatures } from './application.ts'
 import { Fuzzer, type Target } from './fuzzer.ts'
@@ -158,10 +159,14 @@ async function startCluster(world: World, fuzzer: Fuzzer): Promise<Application[]
   honest.push(await start('latecomer'))
   const all = [fuzzer.member, ...honest]
   world.crash(crashing.node)
-  const restore = world.dropDatagrams((honest[1] as Application).node)
+  const [target, witness] = honest.map(({ node }): HearsayNode => node) as [HearsayNode, HearsayNode]
+  const restores = [
+    ...all.map(({ node }) => world.drop('datagram', witness, node)),
+    world.drop('stream', fuzzer.member.node, target),
+  ]
   await work(world, all)
   await world.advance(5000 * Math.sqrt(world.pace))
-  restore()
+  for (const restore of restores) restore()
   await settle(world, leaving.node.leave())
   await eventually(world, RECOVERY_MS, () => membershipProblems(all).length === 0)
   for (let i = 0; i < 2; i++) await work(world, all)

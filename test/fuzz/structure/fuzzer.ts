@@ -132,7 +132,13 @@ export class Fuzzer implements Disposable {
       .flatMap(([type, samples]) =>
         [...samples.values()]
           .toSorted((a, b) => Number(a.isOwn) - Number(b.isOwn))
-          .map((sample) => this.#template(type, sample.isOwn && this.#isLive(sample.to) ? sample : { ...sample, to })),
+          .map((sample) =>
+            this.#template(
+              // it has the ids of honest members, whose state outlives the fuzzer
+              sample.isOwn || !isEnvelope(sample.message) ? type : `${type} of another member`,
+              sample.isOwn && this.#isLive(sample.to) ? sample : { ...sample, to },
+            ),
+          ),
       )
     for (const protocol of this.protocols.values()) {
       for (const [name, tag] of Object.entries(protocol.tags)) {

@@ -24,6 +24,8 @@ interface ReaderState {
   readonly shape: Shape | undefined
   /** The varint that the last step has read, or -1. */
   lastValue: number
+  /** The position at which that varint starts. */
+  lastAt: number
 }
 
 /** How many fields of one call site count as different. A record reads all of its fields from one site. */
@@ -64,6 +66,7 @@ export class NativeLayouts {
     } finally {
       stop()
     }
+    if (!fits(shape, bytes, 0, bytes.length)) throw new Error(`cannot follow the codec of ${protocol.name}`)
     return this.#apply(shape, bytes, 0, bytes.length, '', []) ?? []
   }
 
@@ -156,7 +159,7 @@ function watchDecoders(shapeFor: (bytes: Uint8Array) => Shape | undefined): () =
     let state = readers.get(reader)
     if (state === undefined) {
       const { at } = reader
-      state = { shape: at === 0 ? shapeFor(rest.call(reader)) : undefined, lastValue: -1 }
+      state = { shape: at === 0 ? shapeFor(rest.call(reader)) : undefined, lastValue: -1, lastAt: -1 }
       readers.set(reader, state)
       reader.at = at
     }
@@ -179,6 +182,8 @@ function watchDecoders(shapeFor: (bytes: Uint8Array) => Shape | undefined): () =
   const undos = [
     intercept(prototype, 'next', (reader, next) => {
       const state = stateOf(reader)
+      if (reader.at === state.lastAt) state.shape?.pop() // the decoder has only peeked at the previous one
+      state.lastAt = reader.at
       state.shape?.push({ kind: 'varint', site: callSite() })
       return (state.lastValue = next())
     }),

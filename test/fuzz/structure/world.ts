@@ -18,8 +18,8 @@ export interface World {
   readonly errors: readonly unknown[]
   createNode<const P extends readonly AnyPlugin[]>(options: PortableNodeOptions<P>): Promise<HearsayNode<P>>
   crash(node: HearsayNode): void
-  /** Drops the datagrams of a node until the returned function is called. */
-  dropDatagrams(node: HearsayNode): () => void
+  /** Drops one kind of traffic from one node to another, until the returned function is called. */
+  drop(transport: 'datagram' | 'stream', from: HearsayNode, to: HearsayNode): () => void
   advance(ms: number): Promise<void>
   close(): Promise<void>
 }
@@ -37,7 +37,7 @@ export function virtualWorld(seed: number, extras: readonly AnyPlugin[]): World 
     errors,
     createNode: (options) => net.createNode({ ...options, plugins: [...(options.plugins ?? []), ...extras] }) as never,
     crash: (node) => net.crash(node),
-    dropDatagrams: (node) => net.drop('udp', [node]),
+    drop: (transport, from, to) => net.drop(transport === 'datagram' ? 'udp' : 'tcp', [from], [to]),
     async advance(ms) {
       for (const end = net.now + ms; net.now < end - 0.01; )
         await net.advance(end - net.now).catch((error: unknown) => errors.push(error))
@@ -51,7 +51,7 @@ export function virtualWorld(seed: number, extras: readonly AnyPlugin[]): World 
 /** Runs nodes with fast failure detection on loopback. They can reach only each other, whatever addresses they are sent. */
 export function socketWorld(): World {
   const nodes: HearsayNode[] = []
-  const silenced = new Set<string>()
+  const dropped = new Set<string>()
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-fuzz-'))
   const swim = { probeIntervalMs: 400, probeTimeoutMs: 200, gossipIntervalMs: 50, pushPullIntervalMs: 3000 }
   return {
@@ -62,13 +62,17 @@ export function socketWorld(): World {
       const name = options.name ?? ''
       const node = await openNode({ ...options, bind: '127.0.0.1:0', swim }, (address, direction, transport) => {
         if (direction === 'in') return true
-        return nodes.some((other) => other.address === address) && !(transport === 'datagram' && silenced.has(name))
+        return nodes.some((other) => other.address === address) && !dropped.has(`${transport} ${name} ${address}`)
       })
       nodes.push(node)
       return node
     },
     crash: (node) => void node.close(),
-    dropDatagrams: ({ name }) => (silenced.add(name), () => silenced.delete(name)),
+    drop(transport, { name }, { address }) {
+      const rule = `${transport} ${name} ${address}`
+      dropped.add(rule)
+      return () => dropped.delete(rule)
+    },
     advance: (ms) => sleep(ms),
     async close() {
       await Promise.all(nodes.map((node) => node.close()))
