@@ -50,7 +50,7 @@ const IDLE_MS = 30_000
 const UNDELIVERED = ['ERR_UNKNOWN_SENDER', 'ERR_OVERLOADED', 'ERR_REPLAYED', 'ERR_PROTOCOL_MISMATCH']
 
 /** Starts a cluster, learns its traffic, fuzzes it, stops the fuzzer, and checks that the cluster recovers fully. */
-export async function runCampaign(plan: CampaignPlan): Promise<CampaignResult> {
+export async function runCampaign(plan: CampaignPlan, progress: (text: string) => void): Promise<CampaignResult> {
   const world =
     plan.network === 'virtual'
       ? virtualWorld(plan.seed, plan.hasPlantedBugs === true ? [PLANTED_BUGS] : [])
@@ -61,14 +61,20 @@ export async function runCampaign(plan: CampaignPlan): Promise<CampaignResult> {
     void problems.add(`uncaught after ${fuzzer.lastInput}: ${describe(error)}`)
   process.on('uncaughtException', onUncaught)
   try {
-    return await fuzz(world, fuzzer, plan, problems)
+    return await fuzz(world, fuzzer, plan, problems, progress)
   } finally {
     await world.close()
     process.off('uncaughtException', onUncaught)
   }
 }
 
-async function fuzz(world: World, fuzzer: Fuzzer, plan: CampaignPlan, problems: Set<string>): Promise<CampaignResult> {
+async function fuzz(
+  world: World,
+  fuzzer: Fuzzer,
+  plan: CampaignPlan,
+  problems: Set<string>,
+  progress: (text: string) => void,
+): Promise<CampaignResult> {
   const honest = await startCluster(world, fuzzer)
   const [victim, witness] = honest as [Application, Application]
   const all = [fuzzer.member, ...honest]
@@ -103,6 +109,7 @@ async function fuzz(world: World, fuzzer: Fuzzer, plan: CampaignPlan, problems: 
     await world.advance(10 * world.pace)
     observe()
     if (step % roundEvery !== 0) continue
+    progress(`${step * batch} of ${inputs.length} inputs`)
     await work(world, all)
     if (step % (8 * roundEvery) === 0) peakBytes = Math.max(peakBytes, heapInUse() - idleBytes)
   }
@@ -112,6 +119,7 @@ async function fuzz(world: World, fuzzer: Fuzzer, plan: CampaignPlan, problems: 
   if (!isMembership && undelivered() > undeliveredBefore) problems.add('some inputs did not reach their protocol')
 
   if (fuzzer.member.node.isClosed) problems.add('the fuzzer was closed before it had sent all inputs')
+  progress('recovering')
   fuzzer.isLive = () => false
   world.crash(fuzzer.member.node)
   await eventually(world, RECOVERY_MS, () => membershipProblems(honest).length === 0)

@@ -39,7 +39,7 @@ export const check: Check = {
       const result =
         size === 'full'
           ? await runInChild<CampaignResult>('test/fuzz/structure/campaign-process.js', plan, { progress, signal })
-          : await runCampaign(plan)
+          : await runCampaign(plan, progress)
       reportCampaign(report, name, result, size === 'full')
       if (plan.network === 'virtual') virtual.push(result)
     }
@@ -48,13 +48,16 @@ export const check: Check = {
     report.expect(fields >= MIN_FIELDS, `only ${fields} numeric fields were found`)
     report.expect(nested >= MIN_NESTED_FIELDS, `only ${nested} nested fields were found`)
     if (size === 'small') return
-    const planted = await runCampaign({
-      types: '^planted',
-      seed: 1,
-      network: 'virtual',
-      liveRounds: 1,
-      hasPlantedBugs: true,
-    })
+    const planted = await runCampaign(
+      {
+        types: '^planted',
+        seed: 1,
+        network: 'virtual',
+        liveRounds: 1,
+        hasPlantedBugs: true,
+      },
+      progress,
+    )
     for (const symptom of ['a planted bug', 'idle traffic rose'])
       report.expect(planted.problems.join().includes(symptom), `the planted bugs did not cause "${symptom}"`)
   },
