@@ -464,7 +464,8 @@ export class Subscriber implements PublisherListener {
       mustWait = true
       if (other.log === undefined || sequence <= other.head + MAX_STEP) other.head = Math.max(other.head, sequence)
       other.witness = stream.source.peer ?? stream.witness ?? other.witness
-      this.#incomplete.add(other)
+      // a stream that lacks nothing would be removed and added again without end while the set is being visited
+      if (other.isMissing) this.#incomplete.add(other)
     }
     if (!mustWait) return false
     if (!subscription.blocked.has(stream)) stream.blockedAt = clock()
