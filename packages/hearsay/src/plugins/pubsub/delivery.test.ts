@@ -516,3 +516,40 @@ describe('codecs', () => {
     expect(lines).toEqual(['intact'])
   })
 })
+
+describe('a departed publisher', () => {
+  it('causes one gap, although paused members pass on the news late', async () => {
+    const net = virtualNetwork()
+    const [a, b, c, d] = (await cluster(net, 4)) as Four
+    const { lines } = subscribe(b)
+    await publish(net, a, 'last', 1000)
+    net.crash(a)
+    const newcomer = subscribe(await net.restart(a))
+    await net.advance(700)
+    for (const node of [c, d, c, d]) {
+      net.pause(node)
+      await net.advance(3000)
+      net.resume(node)
+      await net.advance(100)
+    }
+    await net.advance(10_000)
+    expect(lines).toEqual(['last', `unconfirmed ${a.name} ?`])
+    expect(newcomer.gaps.length).toBeLessThanOrEqual(1)
+  })
+
+  it('causes no gap for a later causal subscriber on a slow link', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 3)) as Three
+    const { topic } = subscribe(b, 't', { order: 'causal' })
+    await publish(net, a, 'cause', 1000)
+    await net.settle(a.leave())
+    await net.advance(5000)
+    const newcomer = await net.createNode({ join: b.name })
+    const { lines } = subscribe(newcomer, 't', { order: 'causal' })
+    await net.advance(1000)
+    net.addLatency(900, [newcomer])
+    await net.settle(topic.publish('effect'))
+    await net.advance(10_000)
+    expect(lines).toEqual(['effect'])
+  })
+})

@@ -135,6 +135,8 @@ export interface Departure {
   readonly topics?: TopicFilter
   /** The publisher has published nothing for at least this long. */
   readonly idleMs: number
+  /** A random id of the observation that `idleMs` goes back to, which stays the same when it is passed on. */
+  readonly observation: number
   /** Whether `idleMs` comes from the publisher itself, rather than from the time at which it was found missing. */
   readonly isExact: boolean
   /** Whether the publisher has left or restarted, so that it cannot return. */

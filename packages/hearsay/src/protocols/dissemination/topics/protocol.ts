@@ -94,7 +94,15 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
   [TOPIC_TAGS.departures]: record({
     kind: KIND,
     departures: list(
-      record({ publisher: UINT, name: NAME, topics: FILTER, idleMs: UINT, isExact: FLAG, isFinal: FLAG }),
+      record({
+        publisher: UINT,
+        name: NAME,
+        topics: FILTER,
+        idleMs: UINT,
+        observation: UINT,
+        isExact: FLAG,
+        isFinal: FLAG,
+      }),
       MAX_DEPARTURES,
     ),
   }),

@@ -17,6 +17,8 @@ const MAX_DEPARTED = 256
 const MAX_PUBLISHERS = 20_000
 /** Another member's time for a departure is adopted only if it is this much later, because transit delay adds to it. */
 const TOLERANCE_MS = 1000
+/** How many observations of one departure are recognized when they are repeated. */
+const MAX_OBSERVATIONS = 32
 /** A new departure is sent to this many random members, at each retry until this tick. */
 const RUMOR = { fanout: 2, ticks: 8 }
 /** Thousands of years: a limit on the wire that a forged time cannot exceed. */
@@ -34,6 +36,10 @@ export interface RemotePublisher {
   topics: TopicFilter
   /** No earlier than its last message. Meaningless while it is live, unless `isExact`. */
   endedAt: number
+  /** The id of the observation that `endedAt` goes back to. */
+  observation: number
+  /** The ids that this node has seen. Each hop and each pause makes an observation seem later, so it counts only once. */
+  readonly observations: number[]
   isExact: boolean
   isFinal: boolean
 }
@@ -80,7 +86,8 @@ export class PublisherTable {
     let publisher = this.#all.get(instance)
     if (publisher === undefined) {
       const endedAt = Number.NEGATIVE_INFINITY
-      publisher = { instance, name: undefined, peer: undefined, topics: [], endedAt, isExact: false, isFinal: false }
+      const end = { endedAt, observation: 0, observations: [], isExact: false, isFinal: false }
+      publisher = { instance, name: undefined, peer: undefined, topics: [], ...end }
       this.#all.set(instance, publisher)
       this.#markDeparted(publisher, undefined)
     }
@@ -179,7 +186,11 @@ export class PublisherTable {
   #witness(publisher: RemotePublisher, peer: PeerId | undefined, isFinal: boolean): void {
     publisher.peer = undefined
     publisher.isFinal ||= isFinal
-    if (!publisher.isExact) publisher.endedAt = this.#context.clock()
+    if (!publisher.isExact) {
+      publisher.endedAt = this.#context.clock()
+      publisher.observation = this.#context.env.random()
+      addObservation(publisher, publisher.observation)
+    }
     this.#markDeparted(publisher, peer)
     this.#spread(publisher)
     this.#listener.onDeparted(publisher)
@@ -187,7 +198,7 @@ export class PublisherTable {
 
   /** Returns whether the departure was news. */
   #merge(
-    { publisher: instance, name, topics, idleMs, isExact, isFinal }: Departure,
+    { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }: Departure,
     now: number,
     isRumor: boolean,
   ): boolean {
@@ -198,11 +209,12 @@ export class PublisherTable {
     publisher.topics = merged
     if (publisher.peer !== undefined && !isExact) return false // this node will see for itself
     const endedAt = now - idleMs
-    const isLater = !publisher.isExact && (isExact || endedAt > publisher.endedAt + TOLERANCE_MS)
+    const isNew = addObservation(publisher, observation)
+    const isLater = !publisher.isExact && (isExact || (isNew && endedAt > publisher.endedAt + TOLERANCE_MS))
     if (!isLater && !hasNewTopics && (publisher.isFinal || !isFinal)) return false
     const isNews =
       publisher.endedAt === Number.NEGATIVE_INFINITY || (isLater && endedAt > publisher.endedAt + TOLERANCE_MS)
-    if (isLater) Object.assign(publisher, { endedAt, isExact })
+    if (isLater) Object.assign(publisher, { endedAt, observation, isExact })
     publisher.isFinal ||= isFinal
     if (publisher.peer !== undefined) return false
     this.#markDeparted(publisher, this.#departed.get(publisher)?.peer)
@@ -256,9 +268,9 @@ export class PublisherTable {
     const now = clock()
     const departures = publishers
       .slice(0, MAX_DEPARTURES)
-      .map(({ instance, name = '', topics, endedAt, isExact, isFinal }) => {
+      .map(({ instance, name = '', topics, endedAt, observation, isExact, isFinal }) => {
         const idleMs = Math.min(Math.floor(now - endedAt), MAX_IDLE_MS)
-        return { publisher: instance, name, topics, idleMs, isExact, isFinal }
+        return { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }
       })
     const message = (): Departures => ({ tag: TOPIC_TAGS.departures, kind, departures })
     for (
@@ -275,6 +287,13 @@ export class PublisherTable {
 /** Returns whether a publisher has published anything, and has a known end. */
 function isTombstone({ topics, endedAt }: RemotePublisher): boolean {
   return topics?.length !== 0 && endedAt > Number.NEGATIVE_INFINITY
+}
+
+/** Returns false if the observation was already known. */
+function addObservation({ observations }: RemotePublisher, id: number): boolean {
+  if (observations.includes(id)) return false
+  if (observations.push(id) > MAX_OBSERVATIONS) observations.shift()
+  return true
 }
 
 function union(a: TopicFilter, b: TopicFilter): TopicFilter {

@@ -389,7 +389,9 @@ export class Subscriber implements PublisherListener {
     const { topic, source, log } = stream
     const now = this.#context.clock()
     if (log === undefined) {
-      this.#gap(topic, 'lost', source.name)
+      // a causal dependency can name a publisher that had ended before the subscription began
+      const isEarlier = source.isFinal && Number.isFinite(source.endedAt) && source.endedAt < stream.subscription.since
+      if (!isEarlier) this.#gap(topic, 'lost', source.name)
       return this.#open(stream, Math.min(next, stream.nextPresent) - 1, now)
     }
     this.#gap(topic, 'lost', source.name, log.head + 1, next - log.head - 1)
