@@ -17,6 +17,7 @@ import { describe, expect, it } from 'vitest'
 import { freePorts } from '../support/free-ports.ts'
 import { HEARSAY, HEARSAY_LAB } from '../support/project.ts'
 import { extractExamples, firstMissing, headingAnchors, localLinks, onPorts, portsOf } from './extract.ts'
+import { CHECKERS } from '../whole-node/checkers.ts'
 
 const run = promisify(execFile)
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
@@ -67,6 +68,17 @@ describe('documentation links', () => {
   it('use the anchors that GitHub generates', () => {
     const text = "# `swim`: Serf's tags\n## Cost\n```sh\n# a comment\n```\n### Cost\n"
     expect(headingAnchors(text)).toEqual(['swim-serfs-tags', 'cost', 'cost-1'])
+  })
+})
+
+describe('the guarantees in the README', () => {
+  it('each link to a test, and name checkers that exist', () => {
+    const table = /^## Guarantees\n\n((?:\|.*\n)+)/m.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))?.[1] ?? ''
+    const rows = table.trimEnd().split('\n').slice(2)
+    expect(rows.length).toBeGreaterThan(5)
+    expect(rows.filter((row) => !/\]\(test\/[^)]+\.ts\) \|$/.test(row))).toEqual([])
+    const named = [...table.matchAll(/\[([^\]]+)\]\(test\/whole-node\/checkers\.ts\)/g)].map(([, name]) => name)
+    expect(CHECKERS.map(({ name }) => name)).toEqual(expect.arrayContaining(named))
   })
 })
 

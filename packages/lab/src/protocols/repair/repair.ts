@@ -41,11 +41,6 @@ export interface RepairCounters {
  * Each publisher numbers its messages, so a missing one (a hole) is detected as soon as a later one arrives, and is
  * requested from the peer that sent the later one. Missing messages at the end of a sequence are detected by exchanging
  * digests with random peers. Messages that cannot be recovered are reported as a gap.
- *
- * @example
- * const stack = new Stack(env)
- * const tree = stack.mount(PLUMTREE_PROTOCOL, (own) => new Plumtree(own, sampler))
- * const repair = stack.mount(REPAIR_PROTOCOL, (own) => new BroadcastRepair(own, tree, sampler))
  */
 export class BroadcastRepair implements Layer<RepairMessage> {
   readonly #env: Env<RepairMessage>
