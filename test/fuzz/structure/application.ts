@@ -1,3 +1,4 @@
+import { errorMessage } from '../../../packages/hearsay/src/base/errors.ts'
 import { decodeUtf8, encodeUtf8 } from '../../../packages/hearsay/src/base/utf8.ts'
 import * as hearsay from '../../../packages/hearsay/src/index.ts'
 import type { Plugin, PluginContext } from '../../../packages/hearsay/src/node/plugin.ts'
@@ -181,7 +182,7 @@ export async function probeFeatures(
     for (const [name, feature] of Object.entries(sender.features)) {
       const description = `${name} of ${sender.node.name}`
       void attempt(() => feature.send(text, others)).then(
-        (error) => error && problems.push(`${description}: ${String(error)}`),
+        (error) => error && problems.push(`${description}: ${errorMessage(error)}`),
       )
       checks.set(description, () => others.every((other) => other.has(name, text)))
     }

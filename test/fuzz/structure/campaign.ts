@@ -82,7 +82,8 @@ async function fuzz(
   const targets = fuzzer.targets(selection, victim, witness)
   const fields: Record<string, number> = {}
   for (const { template } of targets) fields[template.type] = (fields[template.type] ?? 0) + 1
-  for (const type of fuzzer.expectedTypes)
+  // on real sockets, timing decides whether the rarer messages occur
+  for (const type of plan.network === 'virtual' ? fuzzer.expectedTypes : [])
     if (selection.test(type) && fields[type] === undefined) problems.add(`${type} was not fuzzed`)
   const idleBefore = await idleRate(world, honest)
   const idleBytes = heapInUse()

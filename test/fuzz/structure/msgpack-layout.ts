@@ -35,6 +35,17 @@ export function msgpackFields(bytes: Uint8Array, native: NativeLayouts): Numeric
     }
   }
 
+  /** A byte string may only look like msgpack, or be an earlier input that has come back as gossip. */
+  function sequenceIfValid(start: number, end: number, path: string, within: readonly Length[]): void {
+    const count = fields.length
+    try {
+      sequence(start, end, path, within)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      fields.length = count
+    }
+  }
+
   function value(reader: MsgpackReader, path: string, within: readonly Length[], key = ''): void {
     const start = reader.at
     const lead = reader.peek()
@@ -68,7 +79,7 @@ export function msgpackFields(bytes: Uint8Array, native: NativeLayouts): Numeric
       const from = start + trailer.protocols.byteOffset - content.byteOffset
       const to = from + trailer.protocols.length
       const tagsEnd = start + withoutTrailer(content).length
-      sequence(start, tagsEnd, path, within)
+      sequenceIfValid(start, tagsEnd, path, within)
       add(`${path}/instance`, 'fixed', tagsEnd, from, within)
       const field = add(`${path}/length`, 'fixed', to, to + 1, within)
       // this length follows what it covers, so it is not corrected: the fields inside keep their width or break it
@@ -80,13 +91,7 @@ export function msgpackFields(bytes: Uint8Array, native: NativeLayouts): Numeric
     } else if (BYTE_LISTS.includes(key)) {
       for (let at = start; at < end; at++) add(`${path}[${at - start}]`, 'fixed', at, at + 1, within)
     } else if (isMap(content[1] ?? 0)) {
-      const count = fields.length
-      try {
-        sequence(start, end, path, within)
-      } catch (error) {
-        if (!(error instanceof WireError)) throw error
-        fields.length = count // it only looked like msgpack
-      }
+      sequenceIfValid(start, end, path, within)
     } else if (key === 'Payload' && end > start && end - start <= MAX_INTEGER_BYTES)
       add(`${path}/${end - start}`, 'fixed', start, end, within)
   }

@@ -152,7 +152,7 @@ function fits(shape: Shape, bytes: Uint8Array, start: number, end: number, mayEn
  */
 function watchDecoders(shapeFor: (bytes: Uint8Array) => Shape | undefined): () => void {
   const { prototype } = VarintReader
-  const { rest } = prototype
+  const rest = Reflect.get(prototype, 'rest')
   const readers = new WeakMap<VarintReader, ReaderState>()
   let lastTaken: { bytes: Uint8Array; parts: Part[] } | undefined
   const stateOf = (reader: VarintReader): ReaderState => {
@@ -220,7 +220,8 @@ function watchDecoders(shapeFor: (bytes: Uint8Array) => Shape | undefined): () =
 
 /** Returns the innermost frames of the decoder that is running, such as `byte-reader:30<record:88`. */
 function callSite(): string {
-  const { prepareStackTrace, stackTraceLimit } = Error
+  const { stackTraceLimit } = Error
+  const prepareStackTrace = Reflect.get(Error, 'prepareStackTrace')
   const holder: { stack?: NodeJS.CallSite[] } = {}
   Error.stackTraceLimit = STACK_DEPTH + 5 // the fuzzer's own frames come first
   Error.prepareStackTrace = (_, frames) => frames

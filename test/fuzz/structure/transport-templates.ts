@@ -73,14 +73,14 @@ export function transportTemplates(
     loop: new DeliveryLoop(host),
     timeoutMs: CONNECTION_MS,
   } as TransportContext
-  const connect = (greeting: Uint8Array, record: Uint8Array): void => {
+  const connect = (greeting: Uint8Array, record: Uint8Array): Connection => {
     const onHello = (connection: Connection): void => {
       connection.state = 'open' // unlike open(), this keeps the deadline, which closes the connection
       connection.write(record)
     }
-    new Connection(context, { hello: () => greeting, onHello, onClose() {} }, { peer: to, key: KEY })
+    return new Connection(context, { hello: () => greeting, onHello, onClose() {} }, { peer: to, key: KEY })
   }
-  const connection = (record: Uint8Array): void => connect(hello.bytes, record)
+  const connection = (record: Uint8Array): Connection => connect(hello.bytes, record)
 
   const native = (sender: Application['node']): Piece[] => [
     ['type', WIRE_IDS.native, 1],

@@ -18,16 +18,17 @@ function fail(): never {
 /** Throws once in each kind of callback. */
 const buggy: Plugin = {
   name: 'buggy',
-  setup({ host, mountLocal, hook, onEvent }) {
-    const mounted = mountLocal<Layer, { type: 'tick' }>((env) => ({
+  setup(context) {
+    const { host } = context
+    const mounted = context.mountLocal<Layer, { type: 'tick' }>((env) => ({
       start: () => void env.setTimer(1, 0, 0),
       onTimer: () => (env.emit({ type: 'tick' }), fail()),
       onMessage() {},
       onEvent() {},
     }))
     mounted.on('tick', fail)
-    onEvent(({ type }) => type === 'warning' && fail())
-    hook('start', () => {
+    context.onEvent(({ type }) => type === 'warning' && fail())
+    context.hook('start', () => {
       host.schedule(1, fail)
       host.defer(fail)
     })

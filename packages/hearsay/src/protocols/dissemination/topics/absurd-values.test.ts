@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import type { Env, PeerId } from '../../../core/env.ts'
+import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv } from '../../../core/recording-env.ts'
 import { joinPayloads } from './batch.ts'
 import type { TopicNode } from './context.ts'
-import type { TopicEvent } from './events.ts'
-import { type Data, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
+import { type Data, TOPIC_TAGS } from './messages.ts'
 import { RETENTION_DEFAULTS } from './options.ts'
 import { Topics } from './topics.ts'
 
@@ -24,7 +23,7 @@ function setUp() {
   } as unknown as TopicNode['peers']
   const clock = (): number => (++time.reads < 100_000 ? time.now : expect.unreachable('an endless loop'))
   const node = { name: 'self', instance: 9, peers, clock, tracer: { onArrival() {}, onDuplicate() {} } }
-  const layer = new Topics(env as unknown as Env<TopicProtocolMessage, TopicEvent>, node, RETENTION_DEFAULTS)
+  const layer = new Topics(env, node, RETENTION_DEFAULTS)
   layer.subscriber.subscribe('t', true)
   for (const publisher of [A, B])
     layer.onMessage(publisher, { tag: TOPIC_TAGS.hello, publisher, version: 1, known: 0, isResponse: false })
