@@ -77,7 +77,7 @@ export class Application {
     })
     const broadcasts = this.#addSubscription(BROADCASTS, 'sender')
     node.on('broadcast', (message) => this.#onMessage(broadcasts, message))
-    //BG node.on('broadcast-gap', (gap) => broadcasts.received.push({ gap, at: net.now }))
+    node.on('broadcast-gap', (gap) => broadcasts.received.push({ gap, at: net.now }))
     this.#call('ready', () => node.ready)
   }
 
@@ -172,7 +172,7 @@ export class Application {
 
   /** Joins a node by hand, as an operator would. */
   join(address: string): void {
-    this.#call('join', () => this.node.join(address))
+    this.#call('join', () => this.node.join(address, { replay: true }))
   }
 
   /** Leaves gracefully. The promise resolves when `leave()` has settled. */

@@ -206,9 +206,9 @@ function isInRange({ sequence: first, missed = 0 }: Gap, { sequence = 0 }: Publi
   return first !== undefined && sequence >= first && sequence < first + missed
 }
 
-/** Returns whether a gap tells the subscriber that it may have missed a message. Slow gaps only give a count. */
+/** Returns whether a gap tells the subscriber that it may have missed a message. */
 function covers(gap: Gap & { at: number }, message: Published): boolean {
-  if (gap.reason === 'slow' || gap.at < message.at) return false
+  if (gap.at < message.at) return false
   if (gap.from !== undefined && gap.from !== message.process.name) return false
   return gap.sequence === undefined || isInRange(gap, message)
 }
@@ -266,10 +266,6 @@ function undelivered({ published }: History, subscription: Subscription): Publis
   )
 }
 
-function slowCount(subscription: Subscription): number {
-  return gaps(subscription).reduce((sum, { reason, missed = 0 }) => sum + (reason === 'slow' ? missed : 0), 0)
-}
-
 /** The documented exception is a publisher that is gone before any surviving member has heard from it on the topic. */
 function* silentLosses(history: History): Iterable<string> {
   const live = history.subscriptions.filter(({ process }) => process.end === undefined)
@@ -282,7 +278,7 @@ function* silentLosses(history: History): Iterable<string> {
       (message) =>
         message.resolvedAt !== undefined && !reported.some((gap) => covers(gap, message)) && isKnown(message),
     )
-    if (lost.length <= slowCount(subscription)) continue
+    if (lost.length === 0) continue
     yield `${subscriber(subscription)} has no gap for ${lost.length} missing, such as ${label(lost[0] as Published)}`
   }
 }
@@ -302,8 +298,6 @@ function* wrongGapCounts(history: History): Iterable<string> {
       if (range === undefined) yield `${subscriber(subscription)} did not miss exactly ${JSON.stringify(gap)}`
       for (const message of range ?? []) missing.delete(message)
     }
-    const dropped = slowCount(subscription)
-    if (dropped > missing.size) yield `${subscriber(subscription)} missed ${missing.size}, not ${dropped}`
   }
 }
 

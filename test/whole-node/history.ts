@@ -28,7 +28,7 @@ export interface Gap {
   readonly reason: string
   readonly from: string | undefined
   readonly missed: number | undefined
-  readonly sequence?: number | undefined
+  readonly sequence: number | undefined
 }
 
 /** What a subscriber got. */

@@ -66,7 +66,7 @@ function isolate(node: HearsayNode, method: 'store' | 'crdt'): void {
 
 /** One bug for each checker. Each is a bad setting, or a wrapper that changes what the node does. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
-  { checker: 'member lists converge', plan: SHORT_PARTITION, options: { swim: { refute: false } } },
+  { checker: 'member lists converge', plan: SHORT_PARTITION, tamper: (node) => Object.assign(node, { setTags() {} }) },
   { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
   {
     checker: 'a graceful leave is no failure',
@@ -75,15 +75,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     checker: 'user events arrive at most once',
-    plan: RESTART,
-    // A restarted node replays old events, but has lost its snapshot.
-    tamper: (node, net) => {
-      if (net.now > 0) void node.join('n1', { replay: true })
-      else {
-        const leave = node.leave.bind(node)
-        Object.assign(node, { leave: () => leave().then(() => net.disk(node).writeFile('snapshot', '')) })
-      }
-    },
+    plan: SHORT_PARTITION,
+    tamper: (node) => intercept(node, 'event', stutter),
   },
   { checker: 'user events arrive after a heal', plan: LONG_PARTITION, options: { serf: { eventBuffer: 2 } } },
   { checker: 'queries run at most once', plan: SHORT_PARTITION, tamper: (node) => intercept(node, 'query', stutter) },
@@ -104,8 +97,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     checker: 'causal order',
     plan: SHORT_PARTITION,
     tamper: (node, net) => {
-      const isDistant = ({ from }: TopicMessage): boolean => from === 'n1' && node.name === 'n2'
-      interceptTopics(node, 'message', delay(net, 2 * SECOND, isDistant))
+      const isOwn = ({ from }: TopicMessage): boolean => from === node.name
+      interceptTopics(node, 'message', delay(net, 5 * SECOND, isOwn))
     },
   },
   {

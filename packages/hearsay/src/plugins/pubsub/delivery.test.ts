@@ -42,6 +42,41 @@ function total(nodes: readonly HearsayNode[], counter: 'sent' | 'duplicates'): n
   return nodes.reduce((sum, node) => sum + (node.stats().broadcasts?.[counter] ?? 0), 0)
 }
 
+describe('a new subscriber', () => {
+  it('gets no old messages from a member that read them after a pause', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    subscribe(b)
+    await publish(net, a, 'first')
+    net.pause(b)
+    await publish(net, a, 'old', 5000)
+    const { lines } = subscribe(c)
+    await net.advance(100)
+    net.cutPower(a)
+    const newcomer = await net.restart(a, { join: c.address })
+    const late = subscribe(newcomer)
+    await net.advance(1000)
+    net.resume(b)
+    await net.advance(10_000)
+    expect([...lines, ...late.lines]).not.toContain('old')
+  })
+
+  it('gets no old messages because a member that it asked had missed them', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    subscribe(b, 't', { order: 'causal' })
+    await publish(net, a, 'first')
+    const heal = net.partition([a], [b, c])
+    await publish(net, a, 'old', 30_000)
+    const { lines } = subscribe(c, 't', { order: 'causal' })
+    await net.settle(b.topic('t', { order: 'causal' }).publish('reply'))
+    await net.until(() => lines.includes('reply'), 3000)
+    heal()
+    await publish(net, a, 'new', 10_000)
+    expect(lines).toEqual(['reply', 'new'])
+  })
+})
+
 describe('a subscriber that was away', () => {
   it('gets the messages that are still retained, and no gap', async () => {
     const net = virtualNetwork()

@@ -33,6 +33,24 @@ describe('a member that returns from a partition', () => {
     for (let seed = 1; seed <= 12; seed++) expect(await run(seed, 40_000 + 2100 * seed)).toEqual(['deploy'])
   })
 
+  it('delivers them if it was paused, so that only the others have reaped it', async () => {
+    const net = virtualNetwork()
+    const a = await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'a' })
+    const seen = record(b)
+    await net.advance(3000)
+    net.pause(b)
+    await net.advance(90_000)
+    a.sendEvent('deploy')
+    await net.advance(10_000)
+    await net.fastForward(25 * 3_600_000)
+    await net.until(() => a.member('b') === undefined)
+    net.resume(b)
+    await net.settle(b.join(a.address))
+    await net.advance(45_000)
+    expect(seen).toEqual(['deploy'])
+  })
+
   it('delivers them after an explicit join, even if the two sides have reaped each other', async () => {
     expect(await run(1, 60_000, {}, true)).toEqual(['deploy'])
     expect(await run(1, 120_000, { reconnectTimeoutMs: 10_000 }, true)).toEqual(['deploy'])

@@ -15,7 +15,7 @@ import {
 } from './messages.ts'
 import { hashTopic } from './protocol.ts'
 import { type PublisherListener, PublisherTable, type RemotePublisher } from './publisher-table.ts'
-import { respond } from './responder.ts'
+import { respond, statusOf } from './responder.ts'
 import { BatchLog } from './retention.ts'
 import { SubscriptionAnnouncer } from './subscriptions.ts'
 
@@ -23,6 +23,8 @@ import { SubscriptionAnnouncer } from './subscriptions.ts'
 const MAX_BUFFERED = { total: 128 * 1024 * 1024, stream: 32 * 1024 * 1024, bestEffort: 64 * 1024 * 1024 }
 /** A batch that is further ahead than this of what its publisher has confirmed is discarded. */
 const MAX_STEP = 0x100_0000
+/** How much earlier than the subscription a stream may start, if a better estimate is available. */
+const MAX_EARLY_MS = 500
 /** Acknowledgments are sent every this many ticks. */
 const ACK_TICKS = 2
 /** After this many ticks without progress, missing messages are requested from other members too. */
@@ -57,6 +59,10 @@ class Stream implements StreamInfo {
   readonly id: number
   /** Its head is the last message that was released or reported lost. Undefined until the stream's start is known. */
   log: BatchLog | undefined
+  /** Until the start is known: the last message that another subscriber has, if that precedes the subscription. */
+  floor: number | undefined
+  /** The time of the subscription on another node's clock, as last named in a request to that node. */
+  asked: { readonly peer: PeerId; readonly since: number } | undefined
   /** The last message that is known to exist. */
   head = 0
   /** The last message that the application has received, or has been told is lost. */
@@ -97,7 +103,8 @@ class Stream implements StreamInfo {
 
   /** Whether the stream cannot advance without a retransmission. */
   get isMissing(): boolean {
-    return this.log === undefined || (this.log.head < this.head && !this.pending.has(this.log.head + 1))
+    if (this.log === undefined) return this.floor === undefined || this.floor < this.head
+    return this.log.head < this.head && !this.pending.has(this.log.head + 1)
   }
 
   /** The first sequence number that has arrived out of order, or else the first that is not known to exist. */
@@ -131,6 +138,8 @@ export class Subscriber implements PublisherListener {
   readonly #unacked = new Set<Stream>()
   /** The departed publishers that may need a gap, with the ticks since this node learned of the departure. */
   readonly #departures = new Map<RemotePublisher, number>()
+  /** This node's last pause. The batches that it read afterward may have been published at any time since `from`. */
+  #pause: { readonly from: number; readonly to: number } | undefined
   #buffered = 0
   #ticks = 0
 
@@ -228,17 +237,27 @@ export class Subscriber implements PublisherListener {
     const stream = this.#stream(subscription, publisher)
     const before = stream.log?.head
     if (status.first > status.head + 1 || (status.start ?? 0) > status.head) return this.#drop('ERR_BAD_PACKET')
+    const since = Math.max(0, Math.floor(status.clock - (this.#context.clock() - subscription.since)))
+    // the status that the request was based on had been delayed, so the response starts too early
+    const isEarly = status.isResponse && stream.asked?.peer === from && since > stream.asked.since + MAX_EARLY_MS
+    if (stream.log === undefined && isEarly) return this.#requestStart(from, stream, since)
     if (isAuthoritative) this.#onPublisherStatus(stream, status)
     else if (status.head <= stream.head + MAX_STEP || stream.log === undefined) this.#onPeerStatus(from, stream, status)
     this.#advance(stream)
     const isUseful = !status.isResponse || stream.log?.head !== before || stream.ticks === 0
     if (stream.log === undefined) {
       if (status.isResponse) return
-      const since = Math.max(0, Math.floor(status.clock - (this.#context.clock() - subscription.since)))
-      this.#request(from, stream, { since })
+      this.#requestStart(from, stream, since)
     } else if (stream.isMissing && isUseful && status.first <= stream.log.head + 1 && stream.log.head < status.head)
       this.#requestMissing(from, stream)
     if (isAuthoritative && stream.log !== undefined && !status.isResponse) this.#ack(publisher, [stream], 'datagram')
+  }
+
+  /** Records that this node has just been paused for `ms` milliseconds. */
+  onPause(ms: number): void {
+    const to = this.#context.clock()
+    this.#pause = { from: to - ms, to }
+    this.publishers.onPause()
   }
 
   /** Serves another subscriber's request for the messages of a third node. */
@@ -258,8 +277,15 @@ export class Subscriber implements PublisherListener {
       return
     }
     const stream = publisher && this.#subscriptions.get(topic)?.streams.get(publisher)
-    if (stream?.log !== undefined)
-      respond(this.#context, from, { publisher: instance, name: stream.name, log: stream.log }, request)
+    if (stream?.log === undefined) return
+    const { router } = this.#context
+    const held = { publisher: instance, name: stream.name, log: stream.log }
+    const { since = Number.NEGATIVE_INFINITY } = request
+    const pause = this.#pause
+    if (pause !== undefined && since > pause.from && since <= pause.to && held.log.at >= since) {
+      return router.send(from, { ...statusOf(this.#context, held), isResponse: true, isStartLost: true }, 'datagram')
+    }
+    respond(this.#context, from, held, request)
   }
 
   /** Sends acknowledgments and requests, and reports gaps that are due. Returns whether there is still work to do. */
@@ -369,8 +395,10 @@ export class Subscriber implements PublisherListener {
 
   /** Another subscriber's loss is not final, because the publisher may still have the messages. */
   #onPeerStatus(from: PeerId, stream: Stream, { head, first, start, isStartLost }: Status): void {
-    if (stream.log === undefined && start !== undefined) this.#open(stream, start)
-    const next = (stream.log?.head ?? 0) + 1
+    // a peer that has nothing newer may be behind, and so cannot tell where the subscription starts
+    if (stream.log === undefined && start === head) stream.floor = Math.max(stream.floor ?? 0, head)
+    else if (stream.log === undefined && start !== undefined) this.#open(stream, start)
+    const next = (stream.log?.head ?? stream.floor ?? 0) + 1
     if (head < next) return
     stream.head = Math.max(stream.head, head)
     stream.witness = from
@@ -462,7 +490,7 @@ export class Subscriber implements PublisherListener {
     for (const { publisher, sequence } of after) {
       if (publisher === instance || publisher === stream.publisher) continue
       const other = this.#stream(subscription, this.publishers.ensure(publisher, undefined))
-      if ((other.log?.head ?? 0) >= sequence) continue
+      if ((other.log?.head ?? other.floor ?? 0) >= sequence) continue
       mustWait = true
       if (other.log === undefined || sequence <= other.head + MAX_STEP) other.head = Math.max(other.head, sequence)
       other.witness = stream.source.peer ?? stream.witness ?? other.witness
@@ -514,6 +542,11 @@ export class Subscriber implements PublisherListener {
   #missingRequest({ publisher, topic, log, nextPresent }: Stream): Request {
     const range = log && { first: log.head + 1, last: nextPresent - 1 }
     return { tag: TOPIC_TAGS.request, publisher, topic, range }
+  }
+
+  #requestStart(peer: PeerId, stream: Stream, since: number): void {
+    stream.asked = { peer, since }
+    this.#request(peer, stream, { since })
   }
 
   #requestMissing(from: PeerId, stream: Stream): void {

@@ -88,7 +88,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
       announcer.onMemberGone(event.member.peer)
       publishers.onMemberGone(event.member)
       this.publisher.onMemberGone(event.member.peer)
-    } else if (event.type === 'lag' && event.ms >= MIN_PAUSE_MS) publishers.onPause()
+    } else if (event.type === 'lag' && event.ms >= MIN_PAUSE_MS) this.subscriber.onPause(event.ms)
   }
 
   #receive(from: PeerId, message: DirectMessage): void {

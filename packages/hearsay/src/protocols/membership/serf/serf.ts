@@ -51,6 +51,8 @@ interface PendingJoin {
   readonly replay: boolean
   /** Whether this node had never known another member when it started the join. */
   readonly isFirst: boolean
+  /** Some of the members that this node knew then, by which it recognizes its cluster. */
+  readonly known: readonly string[]
 }
 
 interface HeldMessage {
@@ -149,7 +151,8 @@ export class Serf implements Layer<SerfMessage> {
   join(peer: PeerId, replay = false): void {
     const isFirst = !this.#hasKnownMember
     if (isFirst && !this.#hasMergedState) this.#held ??= []
-    this.#joins.set(peer, { replay, isFirst })
+    const known = [...this.members()].slice(0, DIRECT_FANOUT).map(({ node }) => node)
+    this.#joins.set(peer, { replay, isFirst, known })
     this.#membership.join(peer)
   }
 
@@ -508,8 +511,10 @@ export class Serf implements Layer<SerfMessage> {
    * Returns whether a join leads back to this node's own cluster. After a long partition, the two sides may have reaped
    * each other.
    */
-  #isReturning({ isFirst }: PendingJoin, { statusLtimes }: SerfState): boolean {
-    return !isFirst && (statusLtimes.has(this.#membership.node) || this.#hasReapedFailed)
+  #isReturning({ isFirst, known }: PendingJoin, { statusLtimes }: SerfState): boolean {
+    return (
+      !isFirst && (this.#hasReapedFailed || [this.#membership.node, ...known].some((node) => statusLtimes.has(node)))
+    )
   }
 
   /** Returns whether a first join that will skip the cluster's past events still awaits its response. */
