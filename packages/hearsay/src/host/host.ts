@@ -24,6 +24,8 @@ export interface Host {
   schedule(delayMs: number, action: () => void): () => void
   /** Calls `action` in the next turn of the event loop, after pending I/O. Use it to split up long computations. */
   defer(action: () => void): void
+  /** Calls `action` when the current callback has returned, before any further I/O. Use it to combine writes. */
+  afterCallback(action: () => void): void
   /**
    * Registers I/O that does not go through the host, such as a database call, and returns its result. Virtual time does
    * not advance until it settles.
@@ -55,8 +57,6 @@ export interface NodeHost extends Host {
   clearTimer(timer: TimerId): void
   /** The recent event loop lag in milliseconds. */
   readonly lagMs: number
-  /** Calls `action` when the current callback has returned, before any further I/O. */
-  afterCallback(action: () => void): void
   /**
    * Returns the discovery source for a seed such as `srv:NAME`, or `undefined` if the seed is a plain address.
    * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_UNSUPPORTED`.

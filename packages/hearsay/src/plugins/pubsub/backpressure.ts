@@ -135,16 +135,16 @@ const PUBLISHES_PER_TURN = 4096
 /** Tracks the publishes in one turn of the event loop, so that they can be batched, and cannot starve other work. */
 export class Turn {
   readonly #host: Host
-  readonly #onEnd: () => void
+  readonly #flush: () => void
   #nextTurn: Promise<void> | undefined
   #resolve: (() => void) | undefined
   #startedAt = 0
   #publishes = 0
 
-  /** @param onEnd - Called after each turn in which something was published. */
-  constructor(host: Host, onEnd: () => void) {
+  /** @param flush - Sends the batches: after a turn's first callback that publishes, for latency, and when the turn ends. */
+  constructor(host: Host, flush: () => void) {
     this.#host = host
-    this.#onEnd = onEnd
+    this.#flush = flush
   }
 
   /** A promise for the next turn, if this turn's budget is used up. */
@@ -152,16 +152,14 @@ export class Turn {
     return this.#nextTurn
   }
 
-  /** Counts a publish, and returns whether it is the first of this turn. */
-  count(): boolean {
+  /** Counts a publish. */
+  count(): void {
     if (this.#publishes++ === 0) {
       this.#startedAt = this.#host.elapsed()
+      this.#host.afterCallback(this.#flush)
       this.#host.defer(() => this.end())
-      return true
-    }
-    if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.elapsed() - this.#startedAt >= TURN_MS)
+    } else if (this.#publishes >= PUBLISHES_PER_TURN || this.#host.elapsed() - this.#startedAt >= TURN_MS)
       this.#nextTurn ??= new Promise((resolve) => (this.#resolve = resolve))
-    return false
   }
 
   /** Ends the turn, and resumes the publishers that wait for the next one. */
@@ -169,6 +167,6 @@ export class Turn {
     this.#resolve?.()
     this.#nextTurn = this.#resolve = undefined
     this.#publishes = 0
-    this.#onEnd()
+    this.#flush()
   }
 }

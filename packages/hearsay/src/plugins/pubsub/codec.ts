@@ -5,6 +5,9 @@ import type { Codec, CodecName } from './topic-api.ts'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
+/** Short strings are encoded here, because allocating a buffer for each takes ten times as long as encoding it. */
+const scratch = new Uint8Array(8192)
+
 /** Decodes UTF-8, replacing invalid bytes with U+FFFD. */
 export function decodeText(bytes: Uint8Array): string {
   return decoder.decode(bytes)
@@ -48,7 +51,7 @@ export function resolveCodec(codec: CodecName | Codec<unknown> = 'bytes'): Codec
 }
 
 /**
- * Returns the payload for a value. It may share memory with the value.
+ * Returns the payload for a value. It may share memory with the value, and is valid only until the next call.
  * @throws {HearsayError} `ERR_BAD_OPTION` if the codec rejects the value, or returns neither text nor bytes.
  */
 export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
@@ -59,7 +62,12 @@ export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
     if (cause instanceof HearsayError) throw cause
     throw new HearsayError('ERR_BAD_OPTION', `cannot encode the value: ${errorMessage(cause)}`, { cause })
   }
-  if (typeof encoded === 'string') return encoder.encode(encoded)
+  if (typeof encoded === 'string') return encodeText(encoded)
   if (isUint8Array(encoded)) return encoded
   throw badOption(`the codec returned a value of type ${typeof encoded}: encode() must return a string or a Uint8Array`)
+}
+
+function encodeText(text: string): Uint8Array {
+  if (3 * text.length > scratch.length) return encoder.encode(text) // a UTF-16 code unit takes at most 3 bytes
+  return scratch.subarray(0, encoder.encodeInto(text, scratch).written)
 }

@@ -37,6 +37,8 @@ export class TopicRegistry implements TopicHost {
   readonly #dispatchers = new Map<string, Dispatcher>()
   /** Each checks the condition of a pending call. */
   readonly #waiting = new Set<() => void>()
+  /** By topic: resolves when its subscribers have caught up. */
+  readonly #closedWindows = new Map<string, Promise<void>>()
   #isNodeReady = false
   #hasLeft = false
   #missed = 0
@@ -118,7 +120,12 @@ export class TopicRegistry implements TopicHost {
     this.#update(name, dispatcher, others)
   }
 
-  async publish(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult> {
+  publish(
+    topic: string,
+    payload: Uint8Array,
+    mode: PublishMode,
+    signal?: AbortSignal,
+  ): Promise<PublishResult> | PublishResult {
     this.#context.assertOpen()
     if (this.#hasLeft) throw new HearsayError('ERR_CLOSED', 'cannot publish, because the node is leaving')
     if (signal?.aborted === true)
@@ -128,17 +135,16 @@ export class TopicRegistry implements TopicHost {
       const message = `message of ${payload.length} bytes exceeds the limit of ${MAX_PAYLOAD_BYTES}: ${advice}`
       throw new HearsayError('ERR_TOO_LARGE', message)
     }
-    const published = this.backpressure.mustWait(topic)
-      ? await this.#sendLater(topic, copyPayload(payload), mode, signal)
-      : this.#send(topic, payload, mode)
-    const { publisher } = this.#layer
-    if (publisher.isCongested(topic))
-      await this.#until(() => !publisher.isCongested(topic), signal, this.#context.settings.swim.streamTimeoutMs)
     // the window does not cover best-effort messages, nor a large message that is still being sent
-    if (mode === 'best-effort' || payload.length > 65_536)
-      await this.#mounted.drained({ key: hashTopic(topic), signal })
-    if (this.#turn.next !== undefined) await this.#turn.next
-    return published
+    const mustDrain = mode === 'best-effort' || payload.length > 65_536
+    if (this.backpressure.mustWait(topic)) {
+      const copy = copyPayload(payload)
+      const sent = this.backpressure.wait(topic, () => this.#send(topic, copy, mode), signal)
+      return sent.then((published) => this.#pace(published, topic, mustDrain, signal))
+    }
+    const published = this.#send(topic, payload, mode)
+    const mustPace = mustDrain || this.#turn.next !== undefined || this.#layer.publisher.isCongested(topic)
+    return mustPace ? this.#pace(published, topic, mustDrain, signal) : published
   }
 
   async ready(isSubscribed: boolean, { minPeers = 0, signal }: ReadyOptions): Promise<void> {
@@ -177,19 +183,39 @@ export class TopicRegistry implements TopicHost {
   readonly #onConsumed = ({ stream, batch }: TopicBatchEvent, count: number): void =>
     this.#context.run(() => this.#layer.subscriber.onConsumed(stream, batch, count))
 
-  #sendLater(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult> {
-    return this.backpressure.wait(topic, () => this.#send(topic, payload, mode), signal)
-  }
-
-  /** The first message of a turn is sent at once, for latency. The others follow in batches when the turn ends. */
   #send(topic: string, payload: Uint8Array, mode: PublishMode): PublishResult {
     const { publisher } = this.#layer
-    const isFirst = this.#turn.count()
+    this.#turn.count()
     return this.#context.run(() => {
       const { id, sequence } = publisher.publish(topic, payload, mode, this.#dispatchers.has(topic))
-      if (isFirst) publisher.flush()
       return { id: messageIdPrefix(id) + sequence, sequence, sentTo: publisher.subscriberCount(topic) }
     })
+  }
+
+  /** Holds back the result of a publish until the next message may follow. */
+  async #pace(
+    published: PublishResult,
+    topic: string,
+    mustDrain: boolean,
+    signal?: AbortSignal,
+  ): Promise<PublishResult> {
+    if (this.#layer.publisher.isCongested(topic)) await this.#windowOpened(topic, signal)
+    if (mustDrain) await this.#mounted.drained({ key: hashTopic(topic), signal })
+    if (this.#turn.next !== undefined) await this.#turn.next
+    return published
+  }
+
+  /** Calls without a signal share one wait, because a publisher that does not await them may have thousands. */
+  #windowOpened(topic: string, signal: AbortSignal | undefined): Promise<void> {
+    const isOpen = (): boolean => !this.#layer.publisher.isCongested(topic)
+    const { streamTimeoutMs } = this.#context.settings.swim
+    if (signal !== undefined) return this.#until(isOpen, signal, streamTimeoutMs)
+    let opened = this.#closedWindows.get(topic)
+    if (opened === undefined) {
+      opened = this.#until(isOpen, undefined, streamTimeoutMs).then(() => void this.#closedWindows.delete(topic))
+      this.#closedWindows.set(topic, opened)
+    }
+    return opened
   }
 
   /** Waits for the subscribers to acknowledge this node's messages, and warns about those that do not. */

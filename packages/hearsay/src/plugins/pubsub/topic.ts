@@ -40,7 +40,13 @@ export interface TopicHost {
   readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
   readonly isClosed: boolean
   onMissed(): void
-  publish(topic: string, payload: Uint8Array, mode: PublishMode, signal?: AbortSignal): Promise<PublishResult>
+  /** Copies the payload before it returns. */
+  publish(
+    topic: string,
+    payload: Uint8Array,
+    mode: PublishMode,
+    signal?: AbortSignal,
+  ): Promise<PublishResult> | PublishResult
   ready(isSubscribed: boolean, options: ReadyOptions): Promise<void>
   subscribe(subscription: Subscription): void
   unsubscribe(subscription: Subscription): void
