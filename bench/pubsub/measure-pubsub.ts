@@ -85,7 +85,7 @@ async function startTrial(name: ContestantName, { nodes, isolated }: PubSubPlan)
   return { run: (load) => trial.run(load), close: () => trial[Symbol.asyncDispose]() }
 }
 
-/** Returns one row per message size and contestant. An extra warm-up round lets broadcast trees and the JIT settle. */
+/** Returns one row per message size and contestant. An extra warm-up round lets GossipSub's mesh and the JIT settle. */
 async function measureRounds(
   plan: PubSubPlan,
   trials: ReadonlyMap<ContestantName, RunningTrial>,

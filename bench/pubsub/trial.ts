@@ -76,7 +76,11 @@ export class Trial implements AsyncDisposable {
     const tracker = new DeliveryTracker(nodes)
     const baseline = memoryNow()
     const contestant = await start(nodes, (node, payload) => tracker.onDelivery(node, readId(payload)))
-    return new Trial(contestant, tracker, nodes, baseline)
+    const trial = new Trial(contestant, tracker, nodes, baseline)
+    // A hearsay node connects to its subscribers when it first publishes. The others have connected by now.
+    for (const node of trial.#nodes) await tracker.waitWhileActive(trial.#publish(WARM_UP.load.bytes, node))
+    tracker.takeLatencies()
+    return trial
   }
 
   /** Runs a load. A node that the load crashes does not publish in later loads either. */
@@ -100,8 +104,11 @@ export class Trial implements AsyncDisposable {
     this.#nodes = this.#nodes.filter((one) => one !== node)
   }
 
-  async #publish(bytes: number): Promise<void> {
-    const from = this.#nodes[randomInt(() => this.#rng.next(), this.#nodes.length)] as number
+  #randomNode(): number {
+    return this.#nodes[randomInt(() => this.#rng.next(), this.#nodes.length)] as number
+  }
+
+  async #publish(bytes: number, from: number = this.#randomNode()): Promise<void> {
     const { id, delivered } = this.#tracker.begin(from)
     await this.#contestant.publish(from, createPayload(id, bytes))
     await delivered

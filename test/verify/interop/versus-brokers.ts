@@ -7,7 +7,7 @@ import type { Check, Report } from '../check.ts'
 
 const PLANS = {
   small: { nodes: 5, sizes: [100], rounds: 1, seconds: 0.2, perSecond: 50, inFlight: 8, isolated: false },
-  full: PUBSUB_PLAN,
+  full: { ...PUBSUB_PLAN, rounds: 5, seconds: 2 }, // the benchmark's own size takes eleven minutes
 }
 /** The maximum average number of copies of a message that a hearsay node may receive. */
 const MAX_COPIES = 1.2
@@ -54,7 +54,7 @@ function checkDeliveries(report: Report, { contestant, kind, bytes, rounds }: Pu
   )
 }
 
-/** The first few messages build the broadcast tree and arrive in several copies, so the average is slightly above 1. */
+/** Publishers send directly to each subscriber, so only retransmissions raise the average above 1. */
 function checkCopies(report: Report, rows: readonly PubSubRow[]): void {
   const rounds = rows.filter(({ contestant }) => contestant === 'hearsay').flatMap((row) => row.rounds)
   const sum = (of: (one: LoadStats) => number): number => rounds.reduce((all, one) => all + of(one), 0)
