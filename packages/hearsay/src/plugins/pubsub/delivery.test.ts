@@ -176,6 +176,22 @@ describe('a subscriber that was away', () => {
     expect(lines[2]).toBe(`unconfirmed ${a.name} ?`)
   })
 
+  it('gets a gap on a topic that the publisher first used behind the partition, before it crashed', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    const other = subscribe(c, 'other')
+    await publish(net, a, 'on another topic')
+    const heal = net.partition([a, b], [c])
+    await net.advance(15_000)
+    await net.settle(a.topic('other').publish('first'))
+    await net.advance(1000)
+    net.crash(a)
+    await net.advance(3 * MINUTE)
+    heal()
+    await net.until(() => other.lines.length > 0, 5000)
+    expect(other.lines).toEqual([`unconfirmed ${a.name} ?`])
+  })
+
   it('gets one gap for all publishers if too many have come and gone', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three

@@ -100,7 +100,11 @@ export class PublisherTable {
 
   /** Records that a publisher has published on a topic, in case its hello was lost. */
   addTopic(publisher: RemotePublisher, topic: string): void {
+    if (matches(publisher.topics, topic)) return
     publisher.topics = union(publisher.topics, [hashTopic(topic)])
+    if (publisher.peer !== undefined) return
+    this.#spread(publisher)
+    this.#listener.onDeparted(publisher)
   }
 
   /** Records a hello, and returns its publisher unless it came from another node. */
@@ -273,15 +277,19 @@ export class PublisherTable {
         return { publisher: instance, name, topics, idleMs, observation, isExact, isFinal }
       })
     const message = (): Departures => ({ tag: TOPIC_TAGS.departures, kind, departures })
-    for (
-      let size = env.sizeOf(message());
-      departures.length > 1 && size > env.packetBudget;
-      size = env.sizeOf(message())
-    )
-      departures.length = Math.max(1, Math.floor((departures.length * env.packetBudget) / size))
+    while (departures.length > 1) {
+      const share = env.packetBudget / env.sizeOf(message())
+      if (share >= 1) break
+      departures.length = Math.max(1, Math.floor(share * departures.length))
+    }
     publishers.splice(0, departures.length)
     return message()
   }
+}
+
+/** Returns whether a filter includes a topic. */
+export function matches(filter: TopicFilter, topic: string): boolean {
+  return filter?.includes(hashTopic(topic)) ?? true
 }
 
 /** Returns whether a publisher has published anything, and has a known end. */

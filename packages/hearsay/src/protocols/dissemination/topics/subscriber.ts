@@ -12,9 +12,9 @@ import {
   type Request,
   type Status,
   TOPIC_TAGS,
+  type TopicFilter,
 } from './messages.ts'
-import { hashTopic } from './protocol.ts'
-import { type PublisherListener, PublisherTable, type RemotePublisher } from './publisher-table.ts'
+import { matches, type PublisherListener, PublisherTable, type RemotePublisher } from './publisher-table.ts'
 import { respond, statusOf } from './responder.ts'
 import { BatchLog } from './retention.ts'
 import { SubscriptionAnnouncer } from './subscriptions.ts'
@@ -31,6 +31,8 @@ const ACK_TICKS = 2
 const REROUTE_TICKS = 4
 /** For how many ticks, and from how many members at a time, the messages of a departed publisher are sought. */
 const SEARCH = { ticks: 6, members: 12 }
+/** How long a publisher that is only known from a causal dependency may take to turn out to be a member. */
+const UNKNOWN_PUBLISHER_TICKS = 40
 
 /** This node's interest in a topic. */
 interface Subscription {
@@ -120,8 +122,8 @@ interface Source {
   readonly streams: Set<Stream>
   /** The publisher has confirmed that the subscriptions up to this version have all of its messages. */
   confirmedVersion: number
-  /** When a gap was last reported for its departure. */
-  reportedAt: number
+  /** When gaps were last reported for its departure, and the topics that it was then known to have published on. */
+  reported: { readonly at: number; readonly topics: TopicFilter } | undefined
 }
 
 /**
@@ -244,13 +246,13 @@ export class Subscriber implements PublisherListener {
     if (isAuthoritative) this.#onPublisherStatus(stream, status)
     else if (status.head <= stream.head + MAX_STEP || stream.log === undefined) this.#onPeerStatus(from, stream, status)
     this.#advance(stream)
-    const isUseful = !status.isResponse || stream.log?.head !== before || stream.ticks === 0
-    if (stream.log === undefined) {
-      if (status.isResponse) return
-      this.#requestStart(from, stream, since)
-    } else if (stream.isMissing && isUseful && status.first <= stream.log.head + 1 && stream.log.head < status.head)
-      this.#requestMissing(from, stream)
-    if (isAuthoritative && stream.log !== undefined && !status.isResponse) this.#ack(publisher, [stream], 'datagram')
+    const { log } = stream
+    if (log === undefined) return status.isResponse ? undefined : this.#requestStart(from, stream, since)
+    // after a response that did not help, the next request waits for a tick
+    const mayRequest = !status.isResponse || log.head !== before || stream.ticks === 0
+    const hasNext = status.first <= log.head + 1 && log.head < status.head
+    if (mayRequest && hasNext && stream.isMissing) this.#requestMissing(from, stream)
+    if (isAuthoritative && !status.isResponse) this.#ack(publisher, [stream], 'datagram')
   }
 
   /** Records that this node has just been paused for `ms` milliseconds. */
@@ -264,21 +266,17 @@ export class Subscriber implements PublisherListener {
   onRequest(from: PeerId, request: Request): void {
     const { publisher: instance, topic } = request
     const publisher = this.publishers.find(instance)
+    const { router } = this.#context
+    if (publisher === undefined) return
     if (topic === undefined) {
-      for (const { name, log } of (publisher && this.#sources.get(publisher)?.streams) ?? []) {
-        if (log?.oldest !== undefined)
-          respond(
-            this.#context,
-            from,
-            { publisher: instance, name, log },
-            { ...request, range: undefined, since: undefined },
-          )
+      for (const { name, log } of this.#sources.get(publisher)?.streams ?? []) {
+        if (log?.oldest === undefined) continue
+        router.send(from, statusOf(this.#context, { publisher: instance, name, log }), 'datagram')
       }
       return
     }
-    const stream = publisher && this.#subscriptions.get(topic)?.streams.get(publisher)
+    const stream = this.#subscriptions.get(topic)?.streams.get(publisher)
     if (stream?.log === undefined) return
-    const { router } = this.#context
     const held = { publisher: instance, name: stream.name, log: stream.log }
     const { since = Number.NEGATIVE_INFINITY } = request
     const pause = this.#pause
@@ -331,7 +329,7 @@ export class Subscriber implements PublisherListener {
   #source(publisher: RemotePublisher): Source {
     let source = this.#sources.get(publisher)
     if (source === undefined) {
-      source = { streams: new Set(), confirmedVersion: 0, reportedAt: Number.NEGATIVE_INFINITY }
+      source = { streams: new Set(), confirmedVersion: 0, reported: undefined }
       this.#sources.set(publisher, source)
     }
     return source
@@ -381,16 +379,15 @@ export class Subscriber implements PublisherListener {
   }
 
   #onPublisherStatus(stream: Stream, { head, first, start, isStartLost, isResponse }: Status): void {
-    // without requests that the publisher cannot answer, a wrong head would be requested for ever
+    // a response corrects a wrong head, which would otherwise be requested for ever
     stream.head = isResponse ? head : Math.max(stream.head, head)
     if (stream.log === undefined && start !== undefined) this.#open(stream, start)
     else if (stream.log === undefined && isStartLost) this.#skipTo(stream, first)
-    for (
-      this.#release(stream);
-      stream.log !== undefined && stream.isMissing && stream.log.head + 1 < first;
-      this.#release(stream)
-    )
+    this.#release(stream)
+    while (stream.log !== undefined && stream.isMissing && stream.log.head + 1 < first) {
       this.#skipTo(stream, Math.min(first, stream.nextPresent))
+      this.#release(stream)
+    }
   }
 
   /** Another subscriber's loss is not final, because the publisher may still have the messages. */
@@ -515,28 +512,35 @@ export class Subscriber implements PublisherListener {
     env.emit({ type: 'batch', stream, batch: emitted, hops, isNew, isInOrder })
   }
 
+  /** Requests a stream's missing messages: from its publisher, then also by a detour and from other subscribers. */
   #repair(stream: Stream): void {
-    const { router, peers, options, clock } = this.#context
+    const { router, peers } = this.#context
     const { source, witness } = stream
     if (!stream.isMissing) return this.#advance(stream)
     if (stream.unconsumedCost > WINDOW) return
     const ticks = ++stream.ticks
-    if (source.peer === undefined && ticks > SEARCH.ticks) {
-      const isOverdue = clock() - source.endedAt >= options.retentionMs && (source.name !== undefined || ticks > 40)
-      if (source.isFinal || stream.isExpired || isOverdue) {
-        this.#skipTo(stream, stream.nextPresent)
-        return this.#advance(stream)
-      }
+    if (this.#isBeyondRepair(stream)) {
+      this.#skipTo(stream, stream.nextPresent)
+      return this.#advance(stream)
     }
     if (!isRetryDue(ticks)) return
     const request = this.#missingRequest(stream)
-    if (source.peer !== undefined && ticks < 2 * REROUTE_TICKS)
-      router.send(source.peer, request, ticks > 1 ? 'connection' : 'datagram')
-    else if (source.peer !== undefined) router.retry(source.peer, request)
-    if (source.peer !== undefined && ticks < REROUTE_TICKS) return
-    const others = witness !== undefined && peers.includes(witness) ? [witness] : peers.sample(1)
-    for (const peer of others)
-      if (peer !== source.peer) router.send(peer, request, ticks > 1 ? 'connection' : 'datagram')
+    const channel = ticks === 1 ? 'datagram' : 'connection'
+    if (source.peer !== undefined) {
+      if (ticks < 2 * REROUTE_TICKS) router.send(source.peer, request, channel)
+      else router.retry(source.peer, request)
+      if (ticks < REROUTE_TICKS) return
+    }
+    const other = witness !== undefined && peers.includes(witness) ? witness : peers.randomLive()
+    if (other !== undefined && other !== source.peer) router.send(other, request, channel)
+  }
+
+  /** Returns whether neither the publisher nor another subscriber will send a stream's missing messages. */
+  #isBeyondRepair({ source, ticks, isExpired }: Stream): boolean {
+    if (source.peer !== undefined || ticks <= SEARCH.ticks) return false
+    const { clock, options } = this.#context
+    const isKnown = source.name !== undefined || ticks > UNKNOWN_PUBLISHER_TICKS
+    return source.isFinal || isExpired || (isKnown && clock() - source.endedAt >= options.retentionMs)
   }
 
   #missingRequest({ publisher, topic, log, nextPresent }: Stream): Request {
@@ -575,17 +579,17 @@ export class Subscriber implements PublisherListener {
 
   #reportDeparture(publisher: RemotePublisher): void {
     for (const { topic } of this.#unconfirmed(publisher)) this.#gap(topic, 'unconfirmed', publisher.name)
-    this.#source(publisher).reportedAt = this.#context.clock()
+    this.#source(publisher).reported = { at: this.#context.clock(), topics: publisher.topics }
   }
 
   /** Returns the subscriptions that may lack messages of a departed publisher, and have had no gap for them. */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
     const { topics, endedAt } = publisher
-    const { confirmedVersion = 0, reportedAt = Number.NEGATIVE_INFINITY } = this.#sources.get(publisher) ?? {}
-    if (reportedAt >= endedAt) return []
+    const { confirmedVersion = 0, reported } = this.#sources.get(publisher) ?? {}
+    const covered = reported !== undefined && reported.at >= endedAt ? reported.topics : []
     return [...this.#subscriptions.values()].filter(
       ({ topic, since, version }) =>
-        since <= endedAt && version > confirmedVersion && (topics?.includes(hashTopic(topic)) ?? true),
+        since <= endedAt && version > confirmedVersion && matches(topics, topic) && !matches(covered, topic),
     )
   }
 
