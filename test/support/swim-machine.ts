@@ -32,6 +32,7 @@ export class SwimMachine {
       node: 'self',
       versions: BARE_VERSIONS,
       wallClock: () => 0,
+      formerIncarnation: undefined,
       metaSize: (meta) => meta.length,
       table: new MemberTable(),
       transports: new TransportHealth(() => {}),

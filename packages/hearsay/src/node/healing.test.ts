@@ -131,3 +131,27 @@ describe('a node that starts during a partition', () => {
     await net.settle(late.ready, 100)
   })
 })
+
+describe('a node that resumes from a long pause', () => {
+  it.each([1, 2, 3])('does not bring a crashed member back with older tags (seed %i)', async (seed) => {
+    const net = virtualNetwork({ seed })
+    const [observer, , paused, crashed] = (await net.createCluster(4)) as [
+      HearsayNode,
+      HearsayNode,
+      HearsayNode,
+      HearsayNode,
+    ]
+    net.pause(paused)
+    for (const version of ['1', '2']) {
+      crashed.setTags({ version })
+      await net.advance(1000)
+    }
+    net.crash(crashed)
+    await net.advance(60_000)
+    const versions: unknown[] = []
+    observer.on('join', ({ name, tags }) => name === crashed.name && versions.push(tags['version']))
+    net.resume(paused)
+    await net.advance(60_000)
+    expect(versions.filter((version) => version !== '2')).toEqual([])
+  })
+})

@@ -132,6 +132,11 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
       versions: dialect === 'serf' ? SERF_VERSIONS : BARE_VERSIONS,
       wallClock: () => host.wallClock(),
       metaSize: (meta: Uint8Array) => withoutTrailer(meta).length,
+      formerIncarnation: ({ node, meta }: Alive): number | undefined => {
+        const former = this.#serf.layer.member(node)
+        const instance = former && instanceIn(former.meta)
+        return instance !== undefined && instance === instanceIn(meta) ? former?.incarnation : undefined
+      },
     }
     this.#swim = this.#layers.add(SWIM_TAGS, (env) => new Swim(env, settings.swim, identity))
     const swim = this.#swim.layer
@@ -288,8 +293,8 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
 
   async #leave(): Promise<void> {
     if (this.isClosed) return this.close()
+    await this.#plugins.stop('leave') // a plugin may need a join that is still in progress
     this.#rejoiner.stop()
-    await this.#plugins.stop('leave')
     if (this.#closing === undefined) {
       await new Promise<void>((resolve) => {
         this.#resolveLeft = resolve

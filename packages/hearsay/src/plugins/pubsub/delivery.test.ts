@@ -224,6 +224,21 @@ describe('a publisher that goes away', () => {
     for (const { lines } of inboxes) expect(lines).toEqual(['1', '2', '3'])
   })
 
+  it('delivers its message if it leaves before it has joined, or else warns', async () => {
+    const net = virtualNetwork({ latency: 20 })
+    const [a, b] = (await cluster(net, 2)) as Three
+    const inboxes = [subscribe(a), subscribe(b)]
+    const warnings: string[] = []
+    for (const [name, seed] of Object.entries({ joins: a.address, alone: '10.9.9.9:7946' })) {
+      const job = await net.createNode({ name, join: seed })
+      job.on('warning', ({ code }) => code === 'ERR_UNCONFIRMED' && warnings.push(name))
+      await job.topic('t').publish(name)
+      await net.settle(job.leave())
+    }
+    await net.advance(3 * MINUTE)
+    expect([...inboxes.map(({ lines }) => lines), warnings]).toEqual([['joins'], ['joins'], ['alone']])
+  })
+
   it('warns when it leaves without a confirmation, and the subscriber gets a gap', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three
@@ -260,10 +275,11 @@ describe('a publisher that goes away', () => {
     await publish(net, b, 'before')
     net.crash(b)
     const restarted = await net.restart(b)
+    const own = subscribe(restarted)
     await publish(net, restarted, 'after', 5000)
     expect(lines.toSorted()).toEqual(['after', 'before', `unconfirmed ${b.name} ?`])
     await net.advance(3 * MINUTE)
-    expect(lines).toHaveLength(3)
+    expect([lines.length, own.lines]).toEqual([3, ['after']])
   })
 
   it('sends the messages of the current turn when it is closed', async () => {

@@ -222,15 +222,23 @@ export class TopicRegistry implements TopicHost {
   async #leave(): Promise<void> {
     const { publisher } = this.#layer
     const endsAt = this.clock.now() + LEAVE_TIMEOUT_MS
-    if (!this.backpressure.isEmpty) await this.#until(() => this.backpressure.isEmpty, undefined, LEAVE_TIMEOUT_MS / 2)
+    const until = (isMet: () => boolean, share = 1): Promise<void> =>
+      this.#until(isMet, undefined, share * (endsAt - this.clock.now()))
+    if (!this.backpressure.isEmpty) await until(() => this.backpressure.isEmpty, 0.5)
     this.#hasLeft = true
     this.backpressure.close()
+    if (!publisher.hasPublished) return this.#context.run(() => publisher.flush())
+    const hasJoined = (): boolean => this.#isNodeReady || this.#mounted.peers.neighbors.length > 0
+    if (!this.#isNodeReady) await until(() => this.#isNodeReady, hasJoined() ? 0.5 : 1)
     this.#context.run(() => publisher.leave())
-    await this.#until(() => publisher.unconfirmed.length === 0, undefined, endsAt - this.clock.now())
-    const names = publisher.unconfirmed.map((peer) => this.#context.membership.nameOf(peer))
-    if (names.length === 0 || this.isClosed) return
-    const message = `left before ${names.slice(0, 10).join(', ')} confirmed the last messages; subscribers there get a gap`
-    this.#context.warn({ code: 'ERR_UNCONFIRMED', message })
+    await until(() => publisher.unconfirmed.length === 0)
+    if (this.isClosed) return
+    const warn = (message: string): void => this.#context.warn({ code: 'ERR_UNCONFIRMED', message })
+    const names = publisher.unconfirmed.slice(0, 10).map((peer) => this.#context.membership.nameOf(peer))
+    if (!hasJoined())
+      warn('left before joining a cluster, so no other member has the messages that this node published')
+    else if (names.length > 0)
+      warn(`left before ${names.join(', ')} confirmed the last messages; subscribers there get a gap`)
   }
 
   /** Closes all handles and settles all pending calls. */

@@ -133,6 +133,11 @@ export class Publisher {
     return this.#discovery !== undefined
   }
 
+  /** Whether this node has published a message that is not best effort. */
+  get hasPublished(): boolean {
+    return this.#topics?.length !== 0
+  }
+
   /** After {@link leave}: the members that have not confirmed that they have everything. */
   get unconfirmed(): PeerId[] {
     const members = [...this.#members.values()].filter((member) => !member.isDone || this.#ungreeted.has(member))
@@ -206,7 +211,6 @@ export class Publisher {
   /** Asks the subscribers for their acknowledgments, and tells each that has sent them that nothing more follows. */
   leave(): void {
     this.flush()
-    if (this.#topics?.length === 0) this.#members.clear() // nobody expects a message or a gap
     this.#isLeaving = true
     for (const stream of this.#unacked) {
       for (const cursor of this.#cursorsBehind(stream)) this.#probe(stream, cursor.member.peer)

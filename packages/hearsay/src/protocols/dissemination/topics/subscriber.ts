@@ -33,6 +33,8 @@ const REROUTE_TICKS = 4
 const SEARCH = { ticks: 6, members: 12 }
 /** How long a publisher that is only known from a causal dependency may take to turn out to be a member. */
 const UNKNOWN_PUBLISHER_TICKS = 40
+/** A publisher with this node's name that is found gone this soon after the start is an earlier run of this node. */
+const PREDECESSOR_MS = 15_000
 
 /** This node's interest in a topic. */
 interface Subscription {
@@ -142,11 +144,13 @@ export class Subscriber implements PublisherListener {
   readonly #departures = new Map<RemotePublisher, number>()
   /** This node's last pause. The batches that it read afterward may have been published at any time since `from`. */
   #pause: { readonly from: number; readonly to: number } | undefined
+  readonly #startedAt: number
   #buffered = 0
   #ticks = 0
 
   constructor(context: TopicContext) {
     this.#context = context
+    this.#startedAt = context.clock()
     this.publishers = new PublisherTable(context, this)
     this.announcer = new SubscriptionAnnouncer(context, this.#subscriptions)
   }
@@ -584,7 +588,9 @@ export class Subscriber implements PublisherListener {
 
   /** Returns the subscriptions that may lack messages of a departed publisher, and have had no gap for them. */
   #unconfirmed(publisher: RemotePublisher): Subscription[] {
-    const { topics, endedAt } = publisher
+    const { name, topics, endedAt } = publisher
+    // this node's predecessor is declared gone only after the restart, but had stopped before it
+    if (name === this.#context.name && endedAt - this.#startedAt < PREDECESSOR_MS) return []
     const { confirmedVersion = 0, reported } = this.#sources.get(publisher) ?? {}
     const covered = reported !== undefined && reported.at >= endedAt ? reported.topics : []
     return [...this.#subscriptions.values()].filter(

@@ -32,11 +32,12 @@ export class SwimContext {
   readonly versions: Versions
   readonly wallClock: () => number
   readonly metaSize: (meta: Uint8Array) => number
+  readonly formerIncarnation: ((alive: Alive) => number | undefined) | undefined
 
   constructor(
     init: Pick<
       SwimContext,
-      'env' | 'options' | 'table' | 'node' | 'transports' | 'versions' | 'wallClock' | 'metaSize'
+      'env' | 'options' | 'table' | 'node' | 'transports' | 'versions' | 'wallClock' | 'metaSize' | 'formerIncarnation'
     >,
   ) {
     this.env = init.env
@@ -48,6 +49,7 @@ export class SwimContext {
     this.versions = init.versions
     this.wallClock = init.wallClock
     this.metaSize = init.metaSize
+    this.formerIncarnation = init.formerIncarnation
   }
 }
 

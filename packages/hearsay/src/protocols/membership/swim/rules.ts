@@ -6,6 +6,7 @@ import type { Lane } from '../../../core/ports.ts'
 import { adjustHealth, aliveSelf, type SwimContext, TIMER, emit } from './context.ts'
 import type { SuspicionEvent } from './detection-events.ts'
 import { expectedConfirmations, suspicionTimeoutMs } from './formulas.ts'
+import { MAX_INCARNATION_STEP } from './limits.ts'
 import type { SuspectNotifier } from './suspect-notifier.ts'
 import { NO_ROW, type Row } from './members.ts'
 import { type Alive, type Dead, type MemberRecord, type Suspect, SWIM_TAGS } from './messages.ts'
@@ -79,7 +80,10 @@ export class StateRules {
     if (alive.node === '' || areInvalidVersions(alive.versions)) return // any node would ack a ping for an empty name
     const known = table.find(alive.node)
     if (known === NO_ROW) {
-      if (table.isFull) emit(this.#context, { type: 'input-rejected', code: 'ERR_TABLE_FULL' })
+      const former = this.#context.formerIncarnation?.(alive) ?? 0
+      const isOutdated = former > alive.incarnation && former - alive.incarnation <= MAX_INCARNATION_STEP
+      if (isOutdated) this.#notifier.notifyRemoved(alive, former)
+      else if (table.isFull) emit(this.#context, { type: 'input-rejected', code: 'ERR_TABLE_FULL' })
       else if (alive.incarnation > 0) this.#accept(table.add(alive.node, alive.peer, this.#context.random), alive)
       return
     }

@@ -83,6 +83,12 @@ export class SuspectNotifier {
     if (options.notifySuspects) this.#sendTo(claimant, dead)
   }
 
+  /** Notifies a member that has been removed from the table of its death, in case an outdated alive message is its own. */
+  notifyRemoved({ node, peer }: Alive, incarnation: number): void {
+    const dead: Dead = { tag: SWIM_TAGS.dead, incarnation, node, from: this.#context.node }
+    this.#sendTo(peer, dead)
+  }
+
   /** Sends a member its own suspect or dead message, if it has one of those states. */
   #sendState(row: Row): void {
     const { table, node: from } = this.#context

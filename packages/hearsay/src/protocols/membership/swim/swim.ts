@@ -56,6 +56,11 @@ export interface SwimIdentity {
   readonly wallClock?: () => number
   /** Returns how many bytes of a member's metadata count against the limit of 512. Default: all. */
   readonly metaSize?: (meta: Uint8Array) => number
+  /**
+   * Returns the last known incarnation of the very process that an alive message describes, if it is no longer in the
+   * member table. Default: never known.
+   */
+  readonly formerIncarnation?: (alive: Alive) => number | undefined
 }
 
 /**
@@ -89,6 +94,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       versions: identity.versions ?? SERF_VERSIONS,
       wallClock: identity.wallClock ?? EPOCH,
       metaSize: identity.metaSize ?? BYTE_LENGTH,
+      formerIncarnation: identity.formerIncarnation,
       table: identity.members ?? new MemberTable(),
       transports: new TransportHealth((peer, transport, isUp) => this.#onTransportChange(peer, transport, isUp)),
     })
