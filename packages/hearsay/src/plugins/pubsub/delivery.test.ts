@@ -239,6 +239,29 @@ describe('a publisher that goes away', () => {
     expect([...inboxes.map(({ lines }) => lines), warnings]).toEqual([['joins'], ['joins'], ['alone']])
   })
 
+  it('causes no gap if it leaves while a slow subscriber still has a backlog', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as Three
+    const { lines, gaps, topic } = subscribe(b)
+    topic.on('message', () => net.block(b, 5))
+    for (let i = 0; i < 1500; i++) void a.topic('t').publish('x')
+    await net.settle(a.leave())
+    await net.advance(20_000)
+    expect([lines.length, gaps]).toEqual([1500, []])
+  })
+
+  it('warns when it leaves while it is cut off from everyone', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    const warnings: string[] = []
+    a.on('warning', ({ code }) => warnings.push(code))
+    net.partition([a], [b, c])
+    await net.advance(MINUTE)
+    await publish(net, a, 'unheard')
+    await net.settle(a.leave())
+    expect(warnings).toContain('ERR_UNCONFIRMED')
+  })
+
   it('warns when it leaves without a confirmation, and the subscriber gets a gap', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three
@@ -338,6 +361,19 @@ describe('a new subscriber', () => {
     heal()
     await net.until(() => lines.includes('retained'), 3000)
     expect(lines).toEqual([`lost ${a.name} ?`, 'retained'])
+  })
+
+  it('does not get what its node recovers for an older handle', async () => {
+    const net = virtualNetwork()
+    const [a, b, c] = (await cluster(net, 3)) as Three
+    const older = subscribe(c)
+    const heal = net.partition([a, b], [c])
+    await publish(net, a, 'earlier', 20_000)
+    const newer = subscribe(c)
+    await publish(net, a, 'later')
+    heal()
+    await net.advance(3000)
+    expect([older.lines, newer.lines]).toEqual([['earlier', 'later'], ['later']])
   })
 
   it('does not get a message twice by closing and reopening the topic', async () => {
@@ -563,6 +599,7 @@ describe('codecs', () => {
     ]
     for (const attempt of attempts) await expect(attempt).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     expect(() => a.topic('t', { codec: 'xml' as 'json' })).toThrow('codec must be one of bytes, text, json')
+    expect(() => a.topic('room-😀'.slice(0, 6))).toThrow('surrogate')
     expect(() => bytes.messages({ limit: 0 })).toThrow('limit is 0')
     expect(await bytes.publish('good')).toMatchObject({ sequence: 1 })
     await net.until(() => lines.includes('good'), 100)

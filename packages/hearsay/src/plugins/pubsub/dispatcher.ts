@@ -81,15 +81,19 @@ export class Dispatcher {
     const { topic, name: from } = stream
     const prefix = messageIdPrefix(stream.id)
     const at = this.#host.wallClock()
+    const { subscriptions } = this // a listener may change them
+    const recipients = subscriptions.filter(
+      (subscription) =>
+        (subscription.order === 'none' ? isNew : isInOrder) &&
+        (event.at === undefined || subscription.accepts(stream, event.at)),
+    )
     do {
       const sequence = batch.first + delivery.count++
       const payload = reader.take(reader.next()) as Uint8Array
       const message = { id: prefix + sequence, topic, payload, from, sequence, hops, at }
-      for (const subscription of this.subscriptions) {
-        if (subscription.order === 'none' ? isNew : isInOrder) subscription.deliver(message)
-      }
+      for (const subscription of recipients) subscription.deliver(message)
       this.#sinceYield++
-    } while (delivery.count < batch.count && !this.#mustYield(endsAt))
+    } while (delivery.count < batch.count && this.subscriptions === subscriptions && !this.#mustYield(endsAt))
     if (isInOrder && hops !== 0) this.#onConsumed(event, delivery.count)
     return delivery.count === batch.count
   }

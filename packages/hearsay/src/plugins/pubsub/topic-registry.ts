@@ -235,7 +235,10 @@ export class TopicRegistry implements TopicHost {
     if (this.isClosed) return
     const warn = (message: string): void => this.#context.warn({ code: 'ERR_UNCONFIRMED', message })
     const names = publisher.unconfirmed.slice(0, 10).map((peer) => this.#context.membership.nameOf(peer))
-    if (!hasJoined())
+    const isCutOff =
+      this.#mounted.peers.liveCount === 1 && this.#context.node.members().some(({ status }) => status === 'failed')
+    if (isCutOff) warn('left while all other members were failed or unreachable, so they may lack its last messages')
+    else if (!hasJoined())
       warn('left before joining a cluster, so no other member has the messages that this node published')
     else if (names.length > 0)
       warn(`left before ${names.join(', ')} confirmed the last messages; subscribers there get a gap`)

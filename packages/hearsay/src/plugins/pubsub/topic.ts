@@ -29,6 +29,8 @@ export interface Subscription {
   readonly order: OrderName
   /** Returns the number of messages buffered in its iterators. */
   waiting(): number
+  /** Returns whether a batch is for this handle, given a time that is no earlier than its publication. */
+  accepts(stream: object, at: number): boolean
   deliver(message: RawMessage): void
   emitGap(gap: TopicGap): void
   close(): void
@@ -36,7 +38,7 @@ export interface Subscription {
 
 /** The node operations that a topic depends on. */
 export interface TopicHost {
-  readonly clock: Pick<Host, 'now' | 'schedule'>
+  readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
   readonly backpressure: Pick<Backpressure, 'hold' | 'release'>
   readonly isClosed: boolean
   onMissed(): void
@@ -230,10 +232,14 @@ export class Topic<T = Uint8Array>
 
   #subscribe(): void {
     if (this.#subscription !== undefined || this.isClosed) return
+    const since = this.#host.clock.elapsed()
+    const started = new WeakSet<object>()
     const subscription: Subscription = {
       name: this.name,
       order: this.#options.order ?? 'sender',
       waiting: () => this.waiting,
+      // the node may be recovering older messages for another handle; once a stream has started, it has no holes
+      accepts: (stream, at) => started.has(stream) || (at >= since && Boolean(started.add(stream))),
       deliver: (message) => this.#deliver(message),
       emitGap: (gap) => this.#emitGap(gap),
       close: this.#close,
@@ -261,7 +267,7 @@ export class Topic<T = Uint8Array>
   }
 
   #deliver(raw: RawMessage): void {
-    if (raw.hops === 0 && this.#options.includeOwn === false) return
+    if (this.#isClosed || (raw.hops === 0 && this.#options.includeOwn === false)) return
     let message: Message<T>
     try {
       message = new Message(raw, this.#codec.decode(raw.payload))

@@ -20,12 +20,24 @@ export type * from './serf-api.ts'
  * The `serf` option of `createNode()` configures it.
  *
  * @example
- * function setup(context: PluginContext): void {
- *   context.hook('start', () => void context.use(serf()).sendEvent('started'))
+ * const EARLY_EVENT = {
+  code: 'ERR_NOT_READY',
+  message: 'an event was sent before the node had joined, so other members may discard it as old: await node.ready first',
+}
+
+function setup(context: PluginContext): void {
+ *   const events = context.use(serf())
+ *   context.hook('leave', () => void events.sendEvent('stopping'))
  * }
  */
 export function serf(): Plugin<SerfApi, SerfPluginEvent, SerfStats> {
   return { name: 'serf', setup }
+}
+
+const EARLY_EVENT = {
+  code: 'ERR_NOT_READY',
+  message:
+    'an event was sent before the node had joined, so other members may discard it as old: await node.ready first',
 }
 
 function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
@@ -34,6 +46,8 @@ function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
   const log = context.use(deliveryLog())
   const coordinates = mountCoordinates(context)
   const pendingRemovals = new Set<() => void>()
+  let isJoining = context.settings.join.length > 0
+  context.hook('start', () => void node.ready.then(() => (isJoining = false)))
   new NameConflicts(context, queries).listen()
   queries.onQuery((query) => context.emit({ type: 'query', query }))
   membership.serf.on('user-event', ({ name, payload, ltime, coalesce }) => {
@@ -44,7 +58,11 @@ function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
     for (const finish of pendingRemovals) finish()
   })
   return {
-    sendEvent: (name, payload = '', options = {}) => sendEvent(context, name, payload, options),
+    sendEvent(name, payload = '', options = {}) {
+      const result = sendEvent(context, name, payload, options)
+      if (isJoining && result.recipients === 0) context.warn(EARLY_EVENT)
+      return result
+    },
     query(name, payload = '', options = {}) {
       assertSerf(context, 'queries')
       return queries.send(name, payload, options)

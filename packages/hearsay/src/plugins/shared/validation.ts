@@ -41,6 +41,8 @@ export function checkAtMost<K extends string>(
  */
 export function checkName(kind: string, name: string): void {
   const length = utf8Length(checkString(`a ${kind} name`, name))
+  if (/\p{Surrogate}/u.test(name))
+    throw badOption(`${kind} name contains half of a surrogate pair, which UTF-8 cannot encode`)
   if (length >= 1 && length <= 128) return
   throw badOption(`${kind} name is ${length} bytes, but must be 1 to 128`)
 }

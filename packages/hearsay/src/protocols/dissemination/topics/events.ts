@@ -21,6 +21,8 @@ export interface BatchEvent {
   readonly batch: Batch
   /** 0 for this node's own message, and undefined for a retransmission. */
   readonly hops: number | undefined
+  /** No earlier than the time of publication, on `TopicNode.clock`. Omitted if the batch is new this instant. */
+  readonly at?: number
   readonly isNew: boolean
   /** Whether every message that must precede the batch has been emitted or reported as a gap. */
   readonly isInOrder: boolean

@@ -90,11 +90,14 @@ export interface Data extends Batch {
   readonly forward: readonly PeerId[]
 }
 
-/** Tells a publisher up to which message the application has received, or been told about the loss of, each topic. */
+/**
+ * Tells a publisher how far each topic has come, counting lost messages: to `sequence` in the application, and to
+ * `received` in the node.
+ */
 export interface Ack {
   readonly tag: typeof TOPIC_TAGS.ack
   readonly publisher: number
-  readonly streams: readonly { readonly topic: string; readonly sequence: number }[]
+  readonly streams: readonly { readonly topic: string; readonly sequence: number; readonly received: number }[]
 }
 
 /** Describes what the sender, who is the publisher or another subscriber, has of a stream. */

@@ -73,7 +73,10 @@ const DIRECT_CODECS: Codecs<DirectMessage> = {
     after: list(record({ publisher: UINT, sequence: UINT }), MAX_DEPENDENCIES),
     payloads: BYTES,
   }),
-  [TOPIC_TAGS.ack]: record({ publisher: UINT, streams: list(record({ topic: TOPIC, sequence: UINT }), MAX_ACKS) }),
+  [TOPIC_TAGS.ack]: record({
+    publisher: UINT,
+    streams: list(record({ topic: TOPIC, sequence: UINT, received: UINT }), MAX_ACKS),
+  }),
   [TOPIC_TAGS.status]: record({
     publisher: UINT,
     name: NAME,

@@ -62,6 +62,8 @@ interface Cursor {
   readonly member: Member
   /** The last acknowledged sequence number, or −1. */
   acked: number
+  /** The last message that has reached the subscriber's node, if not yet its application. */
+  received: number
   /** The head of the stream when the subscription arrived. */
   readonly begin: number
   /** The ticks for which the subscriber has been behind without acknowledging anything. */
@@ -258,10 +260,11 @@ export class Publisher {
   onAck(from: PeerId, { streams }: Ack): void {
     const member = this.#members.get(from)
     if (member === undefined) return
-    for (const { topic, sequence } of streams) {
+    for (const { topic, sequence, received } of streams) {
       const [cursor, stream] = [member.cursors.get(topic), this.#streams.get(topic)]
-      if (cursor === undefined || stream === undefined || sequence > stream.log.head || sequence <= cursor.acked)
-        continue
+      if (cursor === undefined || stream === undefined || Math.max(sequence, received) > stream.log.head) continue
+      cursor.received = Math.max(cursor.received, received)
+      if (sequence <= cursor.acked) continue
       if (cursor.ticks > STALL_TICKS) stream.targets = undefined
       cursor.acked = sequence
       cursor.ticks = 0
@@ -396,7 +399,7 @@ export class Publisher {
     const hasSummary = this.#summaries.has(hashTopic(topic) % SUMMARIES)
     const stream = this.#streams.get(topic) ?? (hasSummary ? this.#open(topic) : undefined)
     const missed = (member.isInitial ? this.#discovery?.sent.get(topic) : undefined) ?? []
-    const cursor = { member, acked: -1, begin: missed.length > 0 ? 0 : (stream?.log.head ?? 0), ticks: 0 }
+    const cursor = { member, acked: -1, received: 0, begin: missed.length > 0 ? 0 : (stream?.log.head ?? 0), ticks: 0 }
     member.cursors.set(topic, cursor)
     member.isDone = false
     this.#subscribers.set(topic, (this.#subscribers.get(topic) ?? new Set()).add(cursor))
@@ -447,12 +450,11 @@ export class Publisher {
     this.#context.wake()
   }
 
-  /** Sends the final hello to a member, if this node is leaving and the member has acknowledged everything. */
+  /** Sends the final hello to a member, if this node is leaving and the member has received everything. */
   #finish(member: Member): void {
     if (!this.#isLeaving || member.isDone || member.known === 0) return
-    for (const [topic, { acked }] of member.cursors) {
-      const head = this.#streams.get(topic)?.log.head ?? 0
-      if (head > 0 && acked < head) return
+    for (const [topic, { received }] of member.cursors) {
+      if (received < (this.#streams.get(topic)?.log.head ?? 0)) return
     }
     member.isDone = true
     this.#greet(member)

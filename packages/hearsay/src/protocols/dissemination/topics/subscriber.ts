@@ -513,7 +513,7 @@ export class Subscriber implements PublisherListener {
     if (isNew && hops === undefined) counters.repaired += count
     // the application gets its own bytes, because the batch is retained later
     const emitted = isInOrder ? batch : { ...batch, payloads: batch.payloads.slice() }
-    env.emit({ type: 'batch', stream, batch: emitted, hops, isNew, isInOrder })
+    env.emit({ type: 'batch', stream, batch: emitted, hops, at: batch.at, isNew, isInOrder })
   }
 
   /** Requests a stream's missing messages: from its publisher, then also by a detour and from other subscribers. */
@@ -629,7 +629,7 @@ export class Subscriber implements PublisherListener {
       this.#unacked.delete(stream)
       stream.unackedCost = 0
     }
-    const streams = acked.map(({ topic, consumed }) => ({ topic, sequence: consumed }))
+    const streams = acked.map(({ topic, consumed, log }) => ({ topic, sequence: consumed, received: log?.head ?? 0 }))
     if (peer !== undefined)
       this.#context.router.send(peer, { tag: TOPIC_TAGS.ack, publisher: instance, streams }, channel)
   }
