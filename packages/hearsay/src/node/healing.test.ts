@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../index.ts'
 import { type VirtualNetwork, virtualNetwork } from '../testing/index.ts'
 import type { BaseNode } from './base-node.ts'
 
@@ -135,7 +136,12 @@ describe('a node that starts during a partition', () => {
 describe('a node that resumes from a long pause', () => {
   it.each([1, 2, 3])('does not bring a crashed member back with older tags (seed %i)', async (seed) => {
     const net = virtualNetwork({ seed })
-    const [observer, , paused, crashed] = (await net.createCluster(4)) as [BaseNode, BaseNode, BaseNode, BaseNode]
+    const [observer, , paused, crashed] = (await net.createCluster(4)) as [
+      HearsayNode,
+      HearsayNode,
+      HearsayNode,
+      HearsayNode,
+    ]
     net.pause(paused)
     for (const version of ['1', '2']) {
       crashed.setTags({ version })
