@@ -124,7 +124,7 @@ describe('an agent with a data directory', () => {
       const before = await start({ name: 'b', dataDir, join: a.node.address })
       await waitUntil('b sees a', () => before.node.members().length === 2)
       await before.close()
-      const after = await start({ name: 'b', dataDir })
+      const after = await start({ name: 'b', dataDir, snapshot: undefined })
       await waitUntil('b sees a again', () => after.node.member('a')?.status === 'alive')
       await after.close() // before closing, a temporary snapshot file may exist
       expect(readdirSync(dataDir)).toEqual(['.snapshot'])

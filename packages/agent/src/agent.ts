@@ -310,9 +310,9 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   handlers.forEach(checkHandler)
   checkAccess(options)
   if (dataDir !== undefined) await createDataDir(dataDir)
-  const snapshot = dataDir === undefined ? {} : { snapshot: join(dataDir, SNAPSHOT_FILE) }
+  const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const log = new RecentLog(logger)
-  const node = await createNode({ ...snapshot, ...toNodeOptions(options), logger: log })
+  const node = await createNode({ ...toNodeOptions(options), snapshot, logger: log })
   const agent = new Agent(options, node, log)
   try {
     await agent.start()

@@ -14,52 +14,52 @@ export interface ReloadResult {
 /** Options for {@link createAgent}: all node options, plus the agent's servers, stores and event handlers. */
 export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'> {
   /** Allows a non-loopback `bind` address without encryption, like the node option `insecure`. Default: `false`. */
-  readonly insecureGossip?: boolean
+  readonly insecureGossip?: boolean | undefined
   /** Serves the HTTP API without authentication, on any address. Ignored if `token` is set. Default: `false`. */
-  readonly insecureHttp?: boolean
+  readonly insecureHttp?: boolean | undefined
   /** Serves Serf RPC without authentication, on any address. Ignored if `rpcAuthKey` is set. Default: `false`. */
-  readonly insecureRpc?: boolean
+  readonly insecureRpc?: boolean | undefined
   /**
    * A token that clients may present besides the generated one (`agent.token`): 22 to 1024 random ASCII characters. It
    * allows a non-loopback `http` address, although HTTP is not encrypted. Default: none.
    */
-  readonly token?: string
+  readonly token?: string | undefined
   /**
    * The directory in which the generated token is saved for the CLI. It is created if its parent exists. Default:
    * `~/.hearsay`, or `/tmp/hearsay-UID` if that is not writable.
    */
-  readonly tokenDir?: string
+  readonly tokenDir?: string | undefined
   /**
    * The `host:port` of the HTTP API, or `false` to disable it. Port 0 picks a free port. Default: `'127.0.0.1:8500'`.
    */
-  readonly http?: string | false
+  readonly http?: string | false | undefined
   /**
    * The `host:port` of a separate, unauthenticated endpoint that serves only health checks and metrics, for probes and
    * Prometheus on other machines. Default: none; they are served at `http` only.
    */
-  readonly monitor?: string
+  readonly monitor?: string | undefined
   /**
    * The `host:port` of the Serf RPC server, used by the `serf` CLI. Serf's port is 7373. Default: `false` (disabled).
    */
-  readonly rpc?: string | false
+  readonly rpc?: string | false | undefined
   /**
    * The key that RPC clients must present, like Serf's `rpc_auth`. It allows a non-loopback `rpc` address, although
    * RPC is not encrypted. Default: clients present a token or, on Linux, run as the same OS user as the agent.
    */
-  readonly rpcAuthKey?: string
+  readonly rpcAuthKey?: string | undefined
   /** Additional metric naming schemes to export alongside hearsay's own. */
-  readonly metricsCompat?: readonly CompatibleMetrics[]
+  readonly metricsCompat?: readonly CompatibleMetrics[] | undefined
   /**
    * The directory in which stores are persisted. It is created if its parent exists. It also holds the membership
    * snapshot, unless `snapshot` is set. Default: stores are kept in memory.
    */
-  readonly dataDir?: string
+  readonly dataDir?: string | undefined
   /** Stores to open at startup, by name. Other stores are opened on first use. */
-  readonly stores?: Readonly<Record<string, AgentStoreOptions>>
+  readonly stores?: Readonly<Record<string, AgentStoreOptions>> | undefined
   /** Programs to run on membership events, user events and queries. */
-  readonly handlers?: readonly HandlerOptions[]
+  readonly handlers?: readonly HandlerOptions[] | undefined
   /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
-  readonly reload?: (node: HearsayNode) => Promise<ReloadResult>
+  readonly reload?: ((node: HearsayNode) => Promise<ReloadResult>) | undefined
 }
 
 /** Returns the options without the agent-specific ones. */
@@ -81,6 +81,5 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     reload: _reload,
     ...nodeOptions
   } = options
-  const insecure = insecureGossip === undefined ? {} : { insecure: insecureGossip }
-  return { ...nodeOptions, ...insecure, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
+  return { ...nodeOptions, insecure: insecureGossip, portCount: 1 } // agents cannot share a configuration, because it has an HTTP port
 }

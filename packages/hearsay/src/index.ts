@@ -1,5 +1,6 @@
 /** Cluster membership, failure detection, pub/sub and replicated state for Node.js, without a broker. */
 export { OptionError } from './base/option-error.ts'
+export type { Overrides } from './base/overrides.ts'
 export { PLAIN_SWIM, PROFILES, type ProfileName, type SwimOptions } from './protocols/membership/swim/options.ts'
 export { SERF_DEFAULTS, type SerfOptions } from './protocols/membership/serf/options.ts'
 export type { AccrualDetectorStats } from './plugins/accrual/index.ts'

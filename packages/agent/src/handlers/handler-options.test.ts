@@ -20,6 +20,8 @@ describe('handler options', () => {
   it('have defaults', () => {
     const defaults = { on: '*', format: 'serf', timeoutMs: 30_000, onStart: false }
     expect(checkHandler({ run: ['x'] })).toEqual({ ...defaults, run: ['x'] })
+    const unset = { on: undefined, format: undefined, timeoutMs: undefined, onStart: undefined }
+    expect(checkHandler({ ...unset, run: ['x'] })).toEqual({ ...defaults, run: ['x'] })
   })
 
   it('are rejected if invalid', () => {

@@ -8,18 +8,21 @@ export interface HandlerOptions {
    * The events to handle, in Serf's syntax: `member-join,member-failed`, `user:deploy`, `query:load`. Default: `*`
    * (all).
    */
-  readonly on?: string
+  readonly on?: string | undefined
   /** The program and its arguments. They are not interpreted by a shell. */
   readonly run: readonly string[]
   /**
    * The format of standard input: `serf` (default) for Serf's member lines and raw payloads, or `json` for one object.
    */
-  readonly format?: 'serf' | 'json'
+  readonly format?: 'serf' | 'json' | undefined
   /** The time after which the program is killed, in milliseconds. Default: 30,000. */
-  readonly timeoutMs?: number
+  readonly timeoutMs?: number | undefined
   /** Whether the handler also runs for the agent itself and the members that it finds at startup. Default: `false`. */
-  readonly onStart?: boolean
+  readonly onStart?: boolean | undefined
 }
+
+/** {@link HandlerOptions} with all defaults applied. */
+export type HandlerSettings = { readonly [K in keyof HandlerOptions]-?: NonNullable<HandlerOptions[K]> }
 
 /** The defaults of {@link HandlerOptions}. The timeout is an addition: Serf has none. */
 export const HANDLER_DEFAULTS = { on: '*', format: 'serf', timeoutMs: 30_000, onStart: false } as const
@@ -27,16 +30,21 @@ export const HANDLER_DEFAULTS = { on: '*', format: 'serf', timeoutMs: 30_000, on
 const MAX_TIMEOUT_MS = 86_400_000
 
 /** Validates handler options and fills in the defaults. @throws {HearsayError} `ERR_BAD_OPTION`. */
-export function checkHandler(options: HandlerOptions): Required<HandlerOptions> {
-  const checked = { ...HANDLER_DEFAULTS, ...options }
-  const { on, run, format, timeoutMs } = checked
+export function checkHandler(options: HandlerOptions): HandlerSettings {
+  const {
+    run,
+    on = HANDLER_DEFAULTS.on,
+    format = HANDLER_DEFAULTS.format,
+    timeoutMs = HANDLER_DEFAULTS.timeoutMs,
+    onStart = HANDLER_DEFAULTS.onStart,
+  } = options
   eventFilter(on)
   if (run.length === 0 || run[0] === '')
     throw invalidHandler('run is empty, but must name a program: ["/usr/bin/notify", "--now"]')
   if (!['serf', 'json'].includes(format)) throw invalidHandler(`format is "${format}", but must be "serf" or "json"`)
   if (!(timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS))
     throw invalidHandler(`timeoutMs is ${timeoutMs}, but must be from 1 to ${MAX_TIMEOUT_MS}`)
-  return checked
+  return { on, run, format, timeoutMs, onStart }
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Logger, NodeWarning, ReceivedQuery } from 'hearsay'
 import { type ProgramFailure, type ProgramResult, runProgram } from 'hearsay/internal'
 import { errorMessage } from 'hearsay/internal/base'
 import { type EventFilter, eventFilter } from './event-filter.ts'
-import type { HandlerOptions } from './handler-options.ts'
+import type { HandlerSettings } from './handler-options.ts'
 import { HandlerQueue } from './handler-queue.ts'
 import type { HandlerStats } from './handler-stats.ts'
 import type { HandlerEvent } from './handler-event.ts'
@@ -21,7 +21,7 @@ export interface HandlerContext {
 
 /** Runs one program for matching events, one run at a time. */
 export class EventHandlerRunner {
-  readonly #options: Required<HandlerOptions>
+  readonly #options: HandlerSettings
   readonly #context: HandlerContext
   readonly #isWanted: EventFilter
   readonly #queue = new HandlerQueue()
@@ -30,7 +30,7 @@ export class EventHandlerRunner {
   #reportedDropped = 0
   #stats = { runs: 0, failures: 0, timeouts: 0, floods: 0, lastExitCode: null as number | null, lastMs: 0, totalMs: 0 }
 
-  constructor(options: Required<HandlerOptions>, context: HandlerContext) {
+  constructor(options: HandlerSettings, context: HandlerContext) {
     this.#options = options
     this.#context = context
     this.#isWanted = eventFilter(options.on)

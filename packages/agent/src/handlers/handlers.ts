@@ -1,6 +1,6 @@
 import type { HearsayNode, Member, ReceivedQuery, UserEventDelivery } from 'hearsay'
 import { EventHandlerRunner, type HandlerContext } from './handler.ts'
-import type { HandlerOptions } from './handler-options.ts'
+import type { HandlerSettings } from './handler-options.ts'
 import type { HandlerStats } from './handler-stats.ts'
 import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
 
@@ -17,11 +17,7 @@ export class EventHandlers {
   /** Until the seeds have been tried, member events describe the existing cluster. */
   #isStarting = true
 
-  constructor(
-    node: HearsayNode,
-    options: readonly Required<HandlerOptions>[],
-    context: Omit<HandlerContext, 'signal'>,
-  ) {
+  constructor(node: HearsayNode, options: readonly HandlerSettings[], context: Omit<HandlerContext, 'signal'>) {
     this.#node = node
     this.#handlers = options.map(
       (handlerOptions) => new EventHandlerRunner(handlerOptions, { ...context, signal: this.#abort.signal }),

@@ -1,3 +1,4 @@
+import type { Overrides } from './overrides.ts'
 import { OptionError, unknownOption } from './option-error.ts'
 
 /** The valid range of a numeric option, inclusive at both ends. */
@@ -19,7 +20,7 @@ export function resolveNumericOptions<T extends Numbers<T>>(
   owner: string,
   defaults: T,
   limits: { readonly [K in keyof T]: NumberRange },
-  overrides: Partial<T>,
+  overrides: Overrides<T>,
 ): T {
   const entries = Object.entries(overrides).filter(([, value]) => value !== undefined)
   for (const [name, value] of entries) {

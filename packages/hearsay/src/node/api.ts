@@ -1,5 +1,6 @@
 import type { DurationStats } from '../base/duration-histogram.ts'
 import type { NodeWarning } from '../base/errors.ts'
+import type { Overrides } from '../base/overrides.ts'
 import type { TransportStates, TransportKind } from '../core/ports.ts'
 import type { SerfOptions } from '../protocols/membership/serf/options.ts'
 import type { ProfileName, SwimOptions } from '../protocols/membership/swim/options.ts'
@@ -109,50 +110,53 @@ export interface BaseNodeOptions {
    * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name, followed by the advertised port unless
    * that is 7946, as in `web-1-7947`.
    */
-  readonly name?: string
+  readonly name?: string | undefined
   /**
    * The seeds to join in the background, retried until one responds.
    *
    * A seed is `host:port` or `name/host:port` (a DNS name expands to all its addresses), or a discovery source:
    * `srv:_gossip._tcp.example.com`, `mdns:name`, `file:/path` or `exec:command`.
    */
-  readonly join?: string | readonly string[]
+  readonly join?: string | readonly string[] | undefined
   /** Key-value metadata that is visible to all members. At most 512 bytes when encoded. */
-  readonly tags?: Readonly<Record<string, string>>
+  readonly tags?: Readonly<Record<string, string>> | undefined
   /**
    * The cluster's AES-GCM encryption key: 16, 24 or 32 bytes, raw or as base64. With several keys, the first encrypts
    * and all decrypt. Default: no encryption.
    */
-  readonly key?: string | Uint8Array | readonly (string | Uint8Array)[]
+  readonly key?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
    * A cluster label of 1 to 255 bytes. Packets with a different label are dropped. This is memberlist's label, which
    * Serf 0.9 does not support.
    */
-  readonly label?: string
+  readonly label?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
-  readonly profile?: ProfileName
+  readonly profile?: ProfileName | undefined
   /** Overrides for individual SWIM settings of the profile. */
-  readonly swim?: Partial<SwimOptions>
+  readonly swim?: Overrides<SwimOptions> | undefined
   /** Overrides for individual Serf settings. See `SERF_DEFAULTS`. */
-  readonly serf?: Partial<SerfOptions>
+  readonly serf?: Overrides<SerfOptions> | undefined
   /**
    * The protocol to run on top of memberlist. `'serf'` (default) adds tags, user events and queries. `'memberlist'` is
    * plain membership. `'alertmanager'` replicates the silences and notification log of an Alertmanager cluster; see
    * `node.alertmanager`.
    */
-  readonly dialect?: Dialect
+  readonly dialect?: Dialect | undefined
   /** Whether to compress outgoing messages. Default: `true`, as in Serf. */
-  readonly compress?: boolean
+  readonly compress?: boolean | undefined
   /**
    * The largest UDP payload that the node sends, in bytes, from 548 to 1400. Use the same value on all members: the path
    * MTU minus 28 for IPv4, or minus 48 for IPv6. User events, queries and tags must fit in it. A node that finds that its
    * large datagrams are lost sends smaller ones by itself, and warns with `ERR_PATH_MTU`. Default: 1400.
    */
-  readonly maxDatagramBytes?: number
+  readonly maxDatagramBytes?: number | undefined
   /** Closes the node, without a graceful leave, when aborted. */
-  readonly signal?: AbortSignal
-  /** Receives the node's warnings. Default: no logging. */
-  readonly logger?: Logger
+  readonly signal?: AbortSignal | undefined
+  /**
+   * Receives the node's warnings. Default: no logging, except that on Node.js a node without a `warning` listener passes
+   * the reason why it cannot join to `process.emitWarning()`.
+   */
+  readonly logger?: Logger | undefined
 }
 
 /** The result of `node.join()`. */

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { LwwMap } from '../index.ts'
+import { ACCRUAL_DEFAULTS, LwwMap, type NodeOptions, PROFILES, SERF_DEFAULTS } from '../index.ts'
 import { virtualNetwork } from '../testing/index.ts'
 import { createNode } from '../platform/create-node.ts'
+import { checkOptions } from '../platform/options.ts'
+import { DEFAULT_PLUGIN_OPTION_TYPES } from '../plugins/default-plugins.ts'
+import { RETENTION_DEFAULTS } from '../protocols/dissemination/topics/options.ts'
+import { BASE_OPTION_TYPES } from './settings.ts'
 
 /** Passes a value that only untyped code could pass. */
 const untyped = (value: unknown): never => value as never
@@ -9,6 +13,26 @@ const untyped = (value: unknown): never => value as never
 const badOption = (text: string): object => ({
   code: 'ERR_BAD_OPTION',
   message: expect.stringContaining(text) as string,
+})
+
+describe('an option that is undefined', () => {
+  const unset = (defaults: object): object => Object.fromEntries(Object.keys(defaults).map((name) => [name, undefined]))
+
+  it('selects the default, at any depth', async () => {
+    const settingsOf = (options: NodeOptions): object => checkOptions(options).plan.settings
+    const types = { ...BASE_OPTION_TYPES, ...DEFAULT_PLUGIN_OPTION_TYPES }
+    const nested = {
+      swim: unset(PROFILES.lan),
+      serf: unset(SERF_DEFAULTS),
+      accrual: { ...unset(ACCRUAL_DEFAULTS), adaptive: { max: undefined } },
+      partition: { expected: 1, policy: undefined, periodMs: undefined },
+      broadcasts: unset(RETENTION_DEFAULTS),
+    }
+    for (const options of [unset(types), nested]) {
+      expect(settingsOf(options)).toEqual(settingsOf({}))
+      await (await virtualNetwork().createNode(options)).close()
+    }
+  })
 })
 
 describe('arguments from untyped code', () => {

@@ -1,4 +1,5 @@
 import { badOption, HearsayError } from '../base/errors.ts'
+import type { Overrides } from '../base/overrides.ts'
 import { utf8Length } from '../base/utf8.ts'
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
@@ -127,8 +128,9 @@ function checkDialect(dialect: Dialect = 'serf'): Dialect {
   throw badOption(`dialect is "${dialect}", but must be "serf", "memberlist" or "alertmanager"`)
 }
 
-function checkSerf(options: Partial<SerfOptions>): Partial<SerfOptions> {
-  for (const [key, value] of Object.entries(options)) {
+function checkSerf(options: Overrides<SerfOptions>): Partial<SerfOptions> {
+  const defined = Object.entries(options).filter(([, value]) => value !== undefined)
+  for (const [key, value] of defined) {
     if (!Object.hasOwn(SERF_DEFAULTS, key))
       throw badOption(unknownNameMessage('serf option', key, Object.keys(SERF_DEFAULTS)))
     const known = SERF_DEFAULTS[key as keyof SerfOptions]
@@ -139,7 +141,7 @@ function checkSerf(options: Partial<SerfOptions>): Partial<SerfOptions> {
   if (!Number.isInteger(eventBuffer) || eventBuffer > MAX_EVENT_BUFFER) {
     throw badOption(`serf.eventBuffer is ${eventBuffer}, but must be an integer of at most ${MAX_EVENT_BUFFER}`)
   }
-  return options
+  return Object.fromEntries(defined)
 }
 
 function seedList(join: BaseNodeOptions['join']): readonly string[] {

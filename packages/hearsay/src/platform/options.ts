@@ -23,7 +23,7 @@ export interface SocketOptions {
    * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
    * `'127.0.0.1:7946'`.
    */
-  readonly bind?: string
+  readonly bind?: string | undefined
   /**
    * How many consecutive ports to try, starting with the port of `bind`. The node takes the first free one, and joins the
    * node that holds the first port, so several processes on a host can share one configuration. The port of `advertise`
@@ -32,13 +32,13 @@ export interface SocketOptions {
    * Default: 64 in a `node:cluster` worker, under pm2, or if the node has no `name` and a seed has the port of `bind`.
    * Otherwise 1.
    */
-  readonly portCount?: number
+  readonly portCount?: number | undefined
   /**
    * The address at which other members reach this node. Default: `bind`. If that is `0.0.0.0` or `[::]`, the
    * default is the address of the interface that leads to the seeds, or else of the one with the default route. Set it
    * explicitly behind NAT or a port mapping.
    */
-  readonly advertise?: string
+  readonly advertise?: string | undefined
   /**
    * The network transport.
    *
@@ -46,15 +46,15 @@ export interface SocketOptions {
    * - `'tcp'`: for networks without UDP. Packets use persistent TCP connections, which only hearsay nodes support.
    * - `'alertmanager-tls'`: the transport of Alertmanager's `--cluster.tls-config`. Requires `tls`.
    */
-  readonly transport?: Transport
+  readonly transport?: Transport | undefined
   /**
    * The paths of PEM files that enable mutual TLS on all TCP connections. Peers without a certificate signed by `ca`
    * are rejected, so every member needs this option; Serf does not support it. UDP traffic is protected only by `key`.
    * The files are reloaded when they change.
    */
-  readonly tls?: TlsFiles
+  readonly tls?: TlsFiles | undefined
   /** Allows binding to a non-loopback address without a key. Default: `false`. */
-  readonly insecure?: boolean
+  readonly insecure?: boolean | undefined
 }
 
 /** Options for `createNode()`. `P` is the list of additional plugins. */

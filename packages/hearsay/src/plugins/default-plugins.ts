@@ -1,3 +1,4 @@
+import type { Overrides } from '../base/overrides.ts'
 import { accrual, type AccrualPluginOptions } from './accrual/index.ts'
 import { aggregate } from './aggregate/index.ts'
 import { alertmanager } from './alertmanager/index.ts'
@@ -27,7 +28,7 @@ export interface DefaultPluginOptions
    * between members that enable the option, never to memberlist or Serf. Default: `true` in the `serf` dialect,
    * otherwise `false`.
    */
-  readonly broadcasts?: boolean | Partial<RetentionOptions>
+  readonly broadcasts?: boolean | Overrides<RetentionOptions> | undefined
 }
 
 /** The JavaScript types of those options. */

@@ -19,7 +19,7 @@ export interface PortableNodeOptions<P extends readonly AnyPlugin[] = readonly A
   extends BaseNodeOptions,
     DefaultPluginOptions {
   /** Plugins to install after the default ones. Their methods and events are added to the node, and to its type. */
-  readonly plugins?: P
+  readonly plugins?: P | undefined
 }
 
 /**

@@ -38,16 +38,16 @@ export interface VirtualNetworkOptions extends NetworkOptions, Pick<SimOptions, 
 /** The options of a node that describe its machine. */
 export interface VirtualMachineOptions {
   /** `'tcp'` sends all packets over connections, and ignores datagrams. Default: `'udp+tcp'`. */
-  readonly transport?: 'udp+tcp' | 'tcp'
+  readonly transport?: 'udp+tcp' | 'tcp' | undefined
   /**
    * The `IP` or `IP:port` that the node's packets come from, as with a second interface or source NAT. Datagrams to that
    * address reach the node. Default: the advertised address.
    */
-  readonly sourceAddress?: string
+  readonly sourceAddress?: string | undefined
   /** How far the machine's wall clock is ahead of `net.now`, in milliseconds. Default: 0. */
-  readonly clockOffsetMs?: number
+  readonly clockOffsetMs?: number | undefined
   /** The machine's disk, for files that must exist when the node starts. Default: an empty disk. */
-  readonly disk?: MemoryDisk
+  readonly disk?: MemoryDisk | undefined
 }
 
 /** The options of `createNode()`, with those for a virtual machine instead of those for sockets. */

@@ -1,3 +1,4 @@
+import type { Overrides } from '../../base/overrides.ts'
 import type { MountedProtocol, Plugin, PluginContext } from '../../node/plugin.ts'
 import { AccrualLevel } from '../../protocols/detection/phi/evidence/accrual-level.ts'
 import {
@@ -17,7 +18,7 @@ export interface AccrualPluginOptions {
    * reaches the threshold becomes a suspect and can refute the suspicion. Heartbeats are exchanged only between members
    * that set this option, never with memberlist or Serf. Default: disabled.
    */
-  readonly accrual?: Partial<AccrualOptions>
+  readonly accrual?: Overrides<AccrualOptions> | undefined
 }
 
 /** The state of the phi accrual detector. */
@@ -50,7 +51,7 @@ export interface AccrualApi {
  * @throws {OptionError} If an option is invalid.
  */
 export function accrual(
-  options?: Partial<AccrualOptions>,
+  options?: Overrides<AccrualOptions>,
 ): Plugin<AccrualApi, never, AccrualStats> & { readonly isInternal: true } {
   const checked = options && accrualOptions(options)
   return {

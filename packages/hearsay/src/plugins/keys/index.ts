@@ -14,7 +14,7 @@ export interface KeysOptions {
    * primary key first). The file is rewritten when the keys change. `key` creates the file if it is missing, and is
    * ignored once the file exists.
    */
-  readonly keyring?: string
+  readonly keyring?: string | undefined
 }
 
 /** What {@link keys} adds to a node. */

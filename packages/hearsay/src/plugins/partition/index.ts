@@ -13,7 +13,7 @@ export interface PartitionPluginOptions {
    * Set it on every voting member, with the same `expected` (the initial number of voters). Other members receive none
    * of its traffic. Default: disabled.
    */
-  readonly partition?: PartitionSettings
+  readonly partition?: PartitionSettings | undefined
 }
 
 /** What {@link partition} adds to a node. */

@@ -1,4 +1,5 @@
 import { HearsayError } from '../../base/errors.ts'
+import type { Overrides } from '../../base/overrides.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { type RetentionOptions, retentionOptions } from '../../protocols/dissemination/index.ts'
 import type { Topic } from './topic.ts'
@@ -110,7 +111,7 @@ const BROADCAST_TOPIC = ''
  * }
  */
 export function pubsub(
-  options: boolean | Partial<RetentionOptions> = true,
+  options: boolean | Overrides<RetentionOptions> = true,
 ): Plugin<PubSubApi, PubSubEvent, PubSubStats> {
   if (options === false) return { name: 'pubsub', setup: () => DISABLED }
   const retention = retentionOptions(options === true ? {} : options)

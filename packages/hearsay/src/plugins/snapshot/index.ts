@@ -10,11 +10,11 @@ export interface SnapshotOptions {
    * needs its own file; with `portCount`, a node that does not get the first port appends its port to the path.
    * Default: none.
    */
-  readonly snapshot?: string | false
+  readonly snapshot?: string | false | undefined
   /**
    * Whether to rejoin the cluster from the snapshot even after a graceful leave. Requires `snapshot`. Default: `false`.
    */
-  readonly rejoin?: boolean
+  readonly rejoin?: boolean | undefined
 }
 
 /**

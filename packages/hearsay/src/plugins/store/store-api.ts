@@ -1,3 +1,4 @@
+import type { Overrides } from '../../base/overrides.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PartitionPolicy } from '../../protocols/guard/index.ts'
 import type {
@@ -10,28 +11,28 @@ import type {
 } from '../../protocols/state/index.ts'
 
 /** Options for `node.store`. Use the same numeric options and `conflicts` on all nodes. */
-export interface OpenStoreOptions extends Partial<StoreOptions> {
+export interface OpenStoreOptions extends Overrides<StoreOptions> {
   /**
    * A folder in which to persist the records (requires `npm install lmdb`), or a custom storage. By default, records
    * are kept in memory, and a restarted node recovers them from any peer that has the store open.
    */
-  readonly durable?: string | ClosableStorage
+  readonly durable?: string | ClosableStorage | undefined
   /**
    * Conflict resolution for concurrent writes, per key prefix. The longest prefix applies. Default: `'last-writer'`.
    */
-  readonly conflicts?: Readonly<Record<string, ConflictPolicy>>
+  readonly conflicts?: Readonly<Record<string, ConflictPolicy>> | undefined
   /**
    * Repair priority, per key prefix. A peer with a large backlog receives higher priorities first; ties go to newer
    * records, then to smaller ones. Default: 0.
    */
-  readonly priorities?: Readonly<Record<string, number>>
+  readonly priorities?: Readonly<Record<string, number>> | undefined
   /**
    * Which nodes accept writes during a partition: all of them (`'serve'`, the default), only the majority side
    * (`'read-only-minority'`), or as decided by a function. All but `'serve'` require the node option `partition`.
    */
-  readonly policy?: PartitionPolicy<string>
+  readonly policy?: PartitionPolicy<string> | undefined
   /** Closes the store when aborted. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 /** One write in a batch. */

@@ -44,8 +44,7 @@ export function validateStoreOptions(
   }
   for (const [prefix, weight] of Object.entries(priorities))
     if (!Number.isFinite(weight)) throw badOption(`priorities["${prefix}"] is ${String(weight)}, but must be a number`)
-  const kept = { policy, conflicts, priorities, settings: storeOptions(settings) }
-  return { ...kept, ...(signal === undefined ? {} : { signal }) }
+  return { policy, conflicts, priorities, settings: storeOptions(settings), signal }
 }
 
 function isStorage(value: unknown): boolean {

@@ -1,4 +1,4 @@
-import type { AccrualOptions, RetentionOptions, SwimOptions } from 'hearsay'
+import type { AccrualOptions, NodeOptions, SwimOptions } from 'hearsay'
 import {
   coordinateCodec,
   Coordinates,
@@ -21,7 +21,7 @@ export interface NodeSettings {
   /** Enables heartbeats in addition to probes. Disabled by default. */
   readonly accrual?: Partial<AccrualOptions>
   /** As for `createNode()`. Only default nodes use it. */
-  readonly broadcasts?: boolean | Partial<RetentionOptions>
+  readonly broadcasts?: NodeOptions['broadcasts']
 }
 
 /** Options for creating {@link Processes}. */

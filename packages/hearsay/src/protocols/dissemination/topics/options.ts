@@ -1,4 +1,5 @@
 import { resolveNumericOptions } from '../../../base/numeric-options.ts'
+import type { Overrides } from '../../../base/overrides.ts'
 
 /** How long, and up to what size, a node keeps topic messages for subscribers that have missed them. */
 export interface RetentionOptions {
@@ -24,6 +25,6 @@ const LIMITS = {
  *
  * @throws {OptionError} For the first invalid or unknown option.
  */
-export function retentionOptions(overrides: Partial<RetentionOptions> = {}): RetentionOptions {
+export function retentionOptions(overrides: Overrides<RetentionOptions> = {}): RetentionOptions {
   return resolveNumericOptions('broadcasts', RETENTION_DEFAULTS, LIMITS, overrides)
 }

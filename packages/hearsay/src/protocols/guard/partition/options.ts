@@ -1,5 +1,6 @@
 import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
 import { OptionError } from '../../../base/option-error.ts'
+import type { Overrides } from '../../../base/overrides.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { PartitionView } from './events.ts'
 
@@ -42,7 +43,7 @@ export interface PartitionOptions<P = PeerId> extends PartitionNumericOptions {
 }
 
 /** The partition options that a user passes. Only `expected` is required. */
-export type PartitionSetup<P = PeerId> = Partial<PartitionOptions<P>> & Pick<PartitionOptions<P>, 'expected'>
+export type PartitionSetup<P = PeerId> = Overrides<PartitionOptions<P>> & Pick<PartitionOptions<P>, 'expected'>
 
 /** The default partition options. `expected` has no default. */
 export const PARTITION_DEFAULTS: Omit<PartitionOptions, 'expected'> = {

@@ -1,4 +1,5 @@
 import { OptionError, unknownOption } from '../../../base/option-error.ts'
+import type { Overrides } from '../../../base/overrides.ts'
 
 /**
  * Options for SWIM membership and failure detection. The defaults in {@link PROFILES} follow memberlist's
@@ -174,7 +175,7 @@ export const PLAIN_SWIM: Partial<SwimOptions> = {
  * Applies overrides to a profile and validates the result.
  * @throws {OptionError} Naming the first invalid or unknown option.
  */
-export function swimOptions(profile: ProfileName = 'lan', overrides: Partial<SwimOptions> = {}): SwimOptions {
+export function swimOptions(profile: ProfileName = 'lan', overrides: Overrides<SwimOptions> = {}): SwimOptions {
   if (!Object.hasOwn(PROFILES, profile)) {
     throw new OptionError(OWNER, 'profile', profile, `one of ${Object.keys(PROFILES).join(', ')}`)
   }

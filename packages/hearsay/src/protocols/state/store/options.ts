@@ -1,4 +1,5 @@
 import { resolveNumericOptions, type NumberRange } from '../../../base/numeric-options.ts'
+import type { Overrides } from '../../../base/overrides.ts'
 
 /** The numeric store options. Use the same values on all nodes. */
 export interface StoreOptions {
@@ -65,6 +66,6 @@ const LIMITS: Record<keyof StoreOptions, NumberRange> = {
 }
 
 /** Applies the defaults and validates the options. @throws {OptionError} For the first invalid or unknown option. */
-export function storeOptions(overrides: Partial<StoreOptions>): StoreOptions {
+export function storeOptions(overrides: Overrides<StoreOptions>): StoreOptions {
   return resolveNumericOptions('store', STORE_DEFAULTS, LIMITS, overrides)
 }

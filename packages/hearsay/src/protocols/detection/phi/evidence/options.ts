@@ -1,5 +1,6 @@
 import { resolveNumericOptions } from '../../../../base/numeric-options.ts'
 import { OptionError } from '../../../../base/option-error.ts'
+import type { Overrides } from '../../../../base/overrides.ts'
 import type { AdaptiveThresholdOptions } from '../../adaptive-threshold/adaptive-threshold.ts'
 import { AKKA_PHI_DEFAULTS, AkkaPhiAccrual } from '../akka-phi-accrual.ts'
 import type { HeartbeatOptions } from '../heartbeats/options.ts'
@@ -35,7 +36,7 @@ export interface AccrualOptions {
    * Adapts the threshold, starting from `threshold`. False suspicions raise it, and confirmed failures and quiet periods
    * lower it. Probe loss and round-trip jitter multiply it by up to 2. Default: `false`.
    */
-  readonly adaptive: boolean | Partial<AdaptiveAccrualOptions>
+  readonly adaptive: boolean | Overrides<AdaptiveAccrualOptions>
 }
 
 /** Overrides for {@link AccrualOptions.adaptive}. */
@@ -75,7 +76,7 @@ const LIMITS = {
  * Applies overrides to the defaults and validates the result.
  * @throws {OptionError} Naming the first invalid or unknown option.
  */
-export function accrualOptions(overrides: Partial<AccrualOptions> = {}): AccrualOptions {
+export function accrualOptions(overrides: Overrides<AccrualOptions> = {}): AccrualOptions {
   const { adaptive: defaultAdaptive, ...defaults } = ACCRUAL_DEFAULTS
   const { adaptive = defaultAdaptive, ...numbers } = overrides
   const options = { ...resolveNumericOptions('accrual', defaults, LIMITS, numbers), adaptive }
