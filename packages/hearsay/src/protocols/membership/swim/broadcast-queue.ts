@@ -38,7 +38,7 @@ export class BroadcastQueue {
    * Queues a message that is not already in the queue.
    * @param size - Its encoded size, in bytes.
    * @param name - Replaces any queued message with this name, which then counts as sent.
-   * @param onSent - Called once when the message leaves the queue.
+   * @param onSent - Called once: when the message leaves the queue, or by {@link releaseWaiters}.
    */
   add(message: Message, size: number, name?: string, onSent?: () => void): void {
     const hash = name === undefined ? 0 : hashText(name)
@@ -89,6 +89,11 @@ export class BroadcastQueue {
   /** Keeps the `keep` highest-priority messages. The others count as sent. */
   prune(keep: number): void {
     while (this.#size > Math.max(0, keep)) this.#finish([this.#last()])
+  }
+
+  /** Calls the `onSent` callbacks now. Their messages stay in the queue. */
+  releaseWaiters(): void {
+    for (const message of [...(this.#onSent?.keys() ?? [])]) this.#notify(message)
   }
 
   /** Counts a transmission for each slot, and removes messages that reach rank `end`. */

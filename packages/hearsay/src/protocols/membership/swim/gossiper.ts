@@ -121,7 +121,7 @@ export class Gossiper {
 
   /** Runs one gossip round. */
   onTimer(): void {
-    const { env, options, table } = this.#context
+    const { env, options } = this.#context
     this.#timer = 0
     this.#lastRoundAt = env.now()
     const targets = this.#targets.next(options.gossipNodes)
@@ -131,8 +131,16 @@ export class Gossiper {
       if (parts.length === 0) break
       this.#send(row, parts)
     }
-    // With many dead members, sampling may find no target, so retry. A node that is alone waits for the next join.
-    if (targets.length > 0 || table.live > 1) this.wake()
+    // With many dead members, sampling may find no target, so retry. A node that is alone waits for the next join, but
+    // a leave or a removal must not wait with it.
+    if (targets.length > 0 || this.#hasLivePeer()) this.wake()
+    else for (const lane of this.#lanes) lane.releaseWaiters()
+  }
+
+  /** A node that has left is not one of the live members. */
+  #hasLivePeer(): boolean {
+    const { table, leaving } = this.#context
+    return table.live > (leaving ? 0 : 1)
   }
 
   /** Recently dead members still receive gossip, so that one that is alive learns that it must refute. */

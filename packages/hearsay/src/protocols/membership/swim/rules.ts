@@ -151,7 +151,7 @@ export class StateRules {
 
   /**
    * Broadcasts this node's graceful leave.
-   * @param onSent - Called when the broadcast has reached its transmit limit.
+   * @param onSent - Called when the broadcast has reached its transmit limit, or no member is left to receive it.
    */
   leave(onSent: () => void): void {
     const { table, env, node, selfRow } = this.#context
