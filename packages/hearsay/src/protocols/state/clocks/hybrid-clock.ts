@@ -87,8 +87,9 @@ export class HybridClock {
     if (compareTimestamps(stamp, this.#last) > 0) this.#last = stamp
   }
 
+  /** Timestamps are unsigned, so a clock that is set before 1970 counts as 0. */
   #now(): number {
-    return Math.floor(this.#wallMs())
+    return Math.max(0, Math.floor(this.#wallMs()))
   }
 }
 

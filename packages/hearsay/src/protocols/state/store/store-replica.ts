@@ -89,7 +89,7 @@ export class StoreReplica implements Layer<StoreMessage> {
     this.#options = storeOptions(options)
     this.#policies = new ConflictPolicies(setup.conflicts ?? {})
     const { storage, secret, otherSecrets = [] } = setup
-    const wallMs = (): number => Math.floor(setup.wallMs())
+    const wallMs = (): number => Math.max(0, Math.floor(setup.wallMs())) // times are unsigned on the wire
     const { maxAheadMs, dormantMs, causalMs, bytesPerSecond, fanout } = this.#options
     this.#wallMs = wallMs
     const newClock = (): HybridClock => new HybridClock(wallMs, { node: env.random(), maxAheadMs })

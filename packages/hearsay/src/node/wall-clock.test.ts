@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest'
+import { LwwMap } from '../index.ts'
+import { virtualNetwork } from '../testing/index.ts'
+
+describe('a node whose wall clock is before 1970', () => {
+  it.each([-10_000, -3_600_000])('keeps working at an offset of %i ms', async (offsetMs) => {
+    const net = virtualNetwork()
+    const a = await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'a', snapshot: 'snapshot' })
+    const errors: string[] = []
+    for (const node of [a, b]) {
+      node.on('warning', ({ code, message }) => code === 'ERR_INTERNAL' && errors.push(message))
+      node.aggregate('load').set(1)
+    }
+    const [theirs, ours] = [await a.store('s'), await b.store('s', { durable: 'data' })]
+    const [theirFlags, ourFlags] = [a.crdt('flags', LwwMap), b.crdt('flags', LwwMap)]
+    await net.advance(2000)
+    net.jumpClock(b, offsetMs)
+
+    await net.settle(ours.set('key', 'value', { replicas: 2 }))
+    await net.settle(ours.set('expiring', 'value', { ttlMs: 1000 }))
+    await net.settle(ours.session().set('causal', 'value'))
+    await net.settle(ours.delete('expiring'))
+    await net.settle(theirs.compare('b'))
+    await net.settle(ours.compare('a'))
+    ourFlags.value.set('dark', true)
+    b.sendEvent('deploy')
+    const { id } = await net.settle(b.broadcast('hello'))
+    await net.advance(5000)
+    await net.settle(a.trace(id))
+    await net.settle(b.trace(id))
+    await net.settle(b.leave())
+
+    expect(errors).toEqual([])
+    expect([theirs.get('key')?.text, theirFlags.value.get('dark')]).toEqual(['value', true])
+  })
+})
