@@ -232,7 +232,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   async join(addresses: string | readonly string[], options: JoinOptions = {}): Promise<JoinResult> {
     this.#assertOpen()
     checkOptionTypes(options, { signal: ['object'], timeoutMs: ['number'], replay: ['boolean'] })
-    checkDelay('timeoutMs', options.timeoutMs)
+    if (options.timeoutMs !== Number.POSITIVE_INFINITY) checkDelay('timeoutMs', options.timeoutMs)
     const hosts = [addresses].flat().map((address) => parseAddress(checkString('an address', address), DEFAULT_PORT))
     return this.#joiner.joinHosts(hosts, options)
   }
