@@ -66,6 +66,7 @@ export function project(test: NonNullable<TestProjectInlineConfiguration['test']
     test: {
       setupFiles: ['test/verify/register.ts'],
       server,
+      execArgv: ['--disable-warning=HearsayWarning'], // many tests keep a node from joining on purpose
       maxConcurrency: 3,
       testTimeout: 240_000,
       hookTimeout: 60_000,

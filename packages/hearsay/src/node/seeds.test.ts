@@ -80,6 +80,18 @@ describe('a first node', () => {
     )
   })
 
+  it.each([
+    [new Uint8Array(16), new Uint8Array(16).fill(1), 'the peer probably has a different key'],
+    [new Uint8Array(16), undefined, 'the peer has a key, but this node has none'],
+    [undefined, new Uint8Array(16), 'this node has a key, but the peer has none'],
+  ])('names the key as the reason why it cannot join (%#)', async (seedKey, key, reason) => {
+    const net = virtualNetwork()
+    await net.createNode({ name: 'seed', key: seedKey })
+    const seen = watch(await net.createNode({ join: 'seed', key }))
+    await net.advance(5000)
+    expect(seen.warnings.find((warning) => warning.startsWith('ERR_NO_SEED'))).toContain(reason)
+  })
+
   it('does not start a cluster if another seed has a different key', async () => {
     const net = virtualNetwork()
     await net.createNode({ name: 'b', key: new Uint8Array(16) })

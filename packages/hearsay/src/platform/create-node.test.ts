@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram'
 import { getEventListeners } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { statuses } from '../../../../test/support/statuses.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { NodeWarning } from '../base/errors.ts'
@@ -88,7 +88,7 @@ describe('nodes on real sockets', () => {
     const seen = { a: warnings(a), b: warnings(b) }
     const result = await b.join(a.address)
     expect(result.joined).toEqual([]) // b's primary key is not known to a
-    expect(result.failed[0]?.reason).toMatch(/refused: No installed keys|could not be decoded/)
+    expect(result.failed[0]?.reason).toMatch(/refused: No installed keys|has a different key/)
     expect((await foreign.join(a.address)).joined).toEqual([])
     expect(seen.a.map((warning) => warning.code)).toEqual(
       expect.arrayContaining(['ERR_WRONG_KEY', 'ERR_FOREIGN_LABEL']),
@@ -96,6 +96,25 @@ describe('nodes on real sockets', () => {
     const d = await startNode('d', { key: [KEY, OTHER_KEY], label: 'prod', join: a.address })
     await d.ready
     expect(statuses(a)).toEqual({ a: 'alive', d: 'alive' })
+  })
+
+  it('emit a process warning if they cannot join and the application does not handle warnings', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => emitWarning.mockRestore())
+    const seed = await startNode('seed', { key: KEY })
+    const options = { key: OTHER_KEY, join: seed.address }
+    const logger = { debug() {}, info() {}, warn() {}, error() {} }
+    const failToJoin = async (node: HearsayNode): Promise<void> => {
+      for await (const event of node.events()) if ('warning' in event && event.warning.code === 'ERR_NO_SEED') return
+    }
+    await Promise.all([
+      startNode('unobserved', options).then(failToJoin),
+      startNode('logging', { ...options, logger }).then(failToJoin),
+      startNode('listening', options).then((node) => failToJoin(node.on('warning', () => {}))),
+    ])
+    expect(emitWarning.mock.calls).toEqual([
+      [expect.stringMatching(/^node unobserved: .*different key/), { type: 'HearsayWarning', code: 'ERR_NO_SEED' }],
+    ])
   })
 
   it('work over IPv6', async () => {

@@ -9,6 +9,7 @@ import { defaultAdvertiseAddress } from './advertise-address.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkOptions, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
+import { processWarnings } from './process-warnings.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
@@ -17,7 +18,8 @@ import { SocketHost } from './socket-host.ts'
  *
  * The node detects failures with SWIM (Das et al., 2002) and Lifeguard (Dadgar et al., 2018), and is wire-compatible
  * with HashiCorp's memberlist and Serf. Resolves once the sockets are bound. Seeds are joined in the background; `await
- * node.ready` waits until the node is in a cluster.
+ * node.ready` waits until the node is in a cluster. If the node cannot join, and has neither a `logger` nor a `warning`
+ * listener, it prints the reason with `process.emitWarning()`.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
  *   `ERR_TAGS_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;
@@ -51,5 +53,6 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const address = host.network.book.describe(host.network.self)
   const firstPort = sockets.advertise.port || sockets.bind.port
   const own = sockets.portCount > 1 ? replicaOptions(options, firstPort, address) : options
-  return (await startNode(host, planSocketNode(own, defaultName(address)))) as HearsayNode<P>
+  const { settings, plugins } = planSocketNode(own, defaultName(address))
+  return (await startNode(host, { settings, plugins: [processWarnings(), ...plugins] })) as HearsayNode<P>
 }

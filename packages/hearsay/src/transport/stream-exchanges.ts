@@ -160,7 +160,7 @@ export class StreamExchanges {
         counters.bytesReceived += chunk.length
         const response = this.#decode(to, () => reader.push(chunk))
         if (response === undefined) return this.#dialing.charge(slot, slot.bytes + chunk.length)
-        if (response instanceof WireError) return finish('the response could not be decoded')
+        if (response instanceof WireError) return finish(undecodableReason(response))
         this.#dialing.trust(slot.host)
         this.#context.unauthenticated.trust(slot.host)
         finish(responseError(message, response), false, response)
@@ -326,6 +326,17 @@ function responseError(request: Message, response: Message): string | undefined 
   const matches =
     response.tag === SWIM_TAGS.streamAck && (response as StreamAck).sequence === (request as StreamPing).sequence
   return matches ? undefined : 'the response is not an ack for the ping'
+}
+
+/** Explains why a response could not be decoded. */
+function undecodableReason({ code, message }: WireError): string {
+  return KEY_MISMATCHES[code] ?? `the response could not be decoded: ${message}; is this the peer's gossip port?`
+}
+
+const KEY_MISMATCHES: Readonly<Record<string, string>> = {
+  ERR_NOT_ENCRYPTED: 'this node has a key, but the peer has none',
+  ERR_ENCRYPTED: 'the peer has a key, but this node has none',
+  ERR_WRONG_KEY: 'the peer probably has a different key: no installed key decrypts its response',
 }
 
 /** memberlist's exact error messages, so that operators can search for them. */
