@@ -83,8 +83,23 @@ describe('the HTTP API', () => {
       '/v1/hearsay/health/ready',
       '/v1/hearsay/identity',
     ])
-    for (const path of ['/v1/hearsay/%6beys', '/v1/hearsay/keys?/metrics', '/metrics/..%2fv1/hearsay/keys'])
+    for (const path of ['/v1/hearsay/%6beys', '/v1/hearsay/keys?/metrics'])
       expect([path, await statusOf(agent, path)]).toEqual([path, 401])
+    expect(await statusOf(agent, '/metrics/..%2fv1/hearsay/keys')).toBe(404)
+  })
+
+  it('suggests the right route for an unknown one, without a token', async () => {
+    const { httpAddress } = await start()
+    for (const [path, suggestion] of [
+      ['/health/ready', 'GET /v1/hearsay/health/ready'],
+      ['/v1/members?x=1', 'GET /v1/hearsay/members'],
+      ['/v1/hearsay/membrs', 'GET /v1/hearsay/members'],
+      ['/v1/hearsay/metrics', 'GET /metrics'],
+      ['/v1/hearsay/publish', 'POST /v1/hearsay/publish'],
+    ]) {
+      const response = await fetch(`http://127.0.0.1:${portOf(httpAddress)}${path}`)
+      expect([response.status, await response.text()]).toEqual([404, expect.stringContaining(`mean ${suggestion}?`)])
+    }
   })
 
   it('accepts the generated and the configured token, and no other', async () => {

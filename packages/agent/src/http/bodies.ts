@@ -2,7 +2,6 @@ import * as v from 'valibot'
 import type { Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
 import { DELIVERIES, MAX_PAYLOAD_BYTES, ORDERS, OVERFLOW_POLICIES } from 'hearsay/internal'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
-import { RequestError } from './request-error.ts'
 
 /** Generous limits that reject oversized requests before any processing. */
 const MAX_ADDRESSES = 256
@@ -37,10 +36,12 @@ export interface PayloadBody {
 
 type Optional<T> = v.OptionalSchema<v.GenericSchema<T>, undefined>
 
+const PAYLOAD_TYPE_MESSAGE = 'must be a string; encode JSON with JSON.stringify(), or send bytes as payloadBase64'
+
 /** Returns the schemas of the two payload fields. @param maxLength - In characters. */
 export function payloadFields(maxLength: number): { payload: Optional<string>; payloadBase64: Optional<string> } {
   return {
-    payload: v.optional(v.pipe(v.string(), v.maxLength(maxLength))),
+    payload: v.optional(v.pipe(v.string(PAYLOAD_TYPE_MESSAGE), v.maxLength(maxLength))),
     payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(maxLength), v.check(isBase64, 'must be valid base64'))),
   }
 }
@@ -171,12 +172,3 @@ export const traceQuery: v.GenericSchema<unknown, { id: string; timeoutMs?: numb
   id: v.string(),
   timeoutMs: v.optional(v.pipe(v.string(), v.toNumber(), v.minValue(0), v.maxValue(MAX_TRACE_MS))),
 })
-
-/** Validates a request body or query string. @throws {RequestError} 400, naming the invalid field. */
-export function validate<T>(schema: v.GenericSchema<unknown, T>, input: unknown): T {
-  const result = v.safeParse(schema, input ?? {})
-  if (result.success) return result.output
-  const [issue] = result.issues
-  const path = v.getDotPath(issue)
-  throw new RequestError(400, 'ERR_BAD_REQUEST', `${path === null ? 'the body' : path}: ${issue.message}`)
-}

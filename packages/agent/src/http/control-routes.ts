@@ -2,8 +2,9 @@ import type { FastifyInstance } from 'fastify'
 import { HearsayError, type Logger } from 'hearsay'
 import { type AdjustableLogger, isAdjustable } from '../log/log-level.ts'
 import type { ReloadResult } from '../options.ts'
-import { validate, logLevelBody } from './bodies.ts'
+import { logLevelBody } from './bodies.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
+import { validate } from './validate.ts'
 
 /** The parts of the agent that the control routes use. */
 export interface ControlTarget {

@@ -1,8 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { validate, rttQuery } from './bodies.ts'
+import { rttQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { type CoordinatesResponse, type RttResponse, SCHEMA } from './responses.ts'
+import { validate } from './validate.ts'
 
 /** Adds the routes for network coordinates and round-trip estimates. */
 export function addCoordinateRoutes(http: FastifyInstance, node: HearsayNode): void {

@@ -6,7 +6,6 @@ import { diagnose } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { processReport } from '../diagnosis/process-report.ts'
 import { explainMember } from '../diagnosis/why.ts'
-import { validate } from './bodies.ts'
 import type {
   DebugResponse,
   DoctorResponse,
@@ -18,6 +17,7 @@ import type {
 } from './diagnosis-responses.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
+import { validate } from './validate.ts'
 
 const name = v.pipe(v.string(), v.maxLength(512))
 const whyQuery = v.strictObject({ node: name, all: v.optional(v.picklist(['true', 'false']), 'false') })

@@ -233,7 +233,15 @@ describe('the HTTP API', () => {
       ['PUT', 'tags', { tags: { a: 'x'.repeat(600) } }, 413, /the limit is 512/],
       ['PUT', 'tags', { tags: { a: 1 } }, 400, /tags\.a/],
       ['GET', 'events?types=jion', undefined, 400, /"jion" is not one of/],
-      ['POST', 'publish', { payload: 'x' }, 400, /topic/],
+      ['POST', 'publish', { payload: 'x' }, 400, /^topic: missing; this field is required$/],
+      ['POST', 'publish', { topic: 't', paylod: 'x' }, 400, /^paylod: unknown field; did you mean "payload"\?/],
+      ['POST', 'publish', { topc: 't' }, 400, /^topc: unknown field; did you mean "topic"\?/],
+      ['POST', 'publish', { topic: 't', payload: {} }, 400, /^payload: must be a string; .*JSON.stringify/],
+      ['POST', 'publish', { topic: 1 }, 400, /^topic: must be a string, but is 1$/],
+      ['POST', 'publish', 5, 400, /^the body: must be a JSON object, but is 5$/],
+      ['POST', 'join', { addresses: 'a' }, 400, /^addresses: must be an array, but is "a"$/],
+      ['GET', 'subscribe?topic=t&limit=many', undefined, 400, /^limit: must be a number$/],
+      ['GET', 'keys?reveal=1', undefined, 400, /^reveal: must be one of "true", "false", but is "1"$/],
       ['POST', 'publish', { topic: '', payload: 'x' }, 400, /is 0 bytes/],
       ['POST', 'publish', { topic: 'x'.repeat(129) }, 400, /is 129 bytes, but must be 1 to 128/],
       ['POST', 'publish', { topic: 't', payload: 'x'.repeat(2 ** 24 + 1) }, 413, /exceeds the limit of 16777216/],
@@ -266,7 +274,9 @@ describe('the HTTP API', () => {
     for (const [method, path, body, status, message] of cases) {
       const response = await call(agent, method, path, body)
       expect([path, response.status]).toEqual([path, status])
-      expect((response.body['error'] as { message: string }).message).toMatch(message)
+      const error = response.body['error'] as { message: string }
+      expect(error.message).toMatch(message)
+      expect(error.message).not.toMatch(/Invalid \w+: Expected/)
     }
   })
 

@@ -1,7 +1,7 @@
 import { STATUS_CODES as STATUS_TEXTS } from 'node:http'
 import type { Socket } from 'node:net'
 import { type ConnectionError, fastify, type FastifyInstance, type FastifyReply } from 'fastify'
-import { formatHostPort } from 'hearsay/internal/base'
+import { formatHostPort, nearest } from 'hearsay/internal/base'
 import type { ListenSetting } from '../default-address.ts'
 import { checkListenAddress, listenError } from '../listen-address.ts'
 import { type ErrorResponse, SCHEMA } from './responses.ts'
@@ -28,15 +28,18 @@ export class HttpServer {
       frameworkErrors: (error, _request, reply) => void sendError(reply, error),
       clientErrorHandler: sendConnectionError,
     })
-    this.#http.addHook('onRequest', (_request, reply, done) => {
+    const routes: Route[] = []
+    this.#http.addHook('onRoute', ({ method, url }) => {
+      if (method !== 'HEAD') routes.push({ method: String(method), url })
+    })
+    // This hook runs first, so an unknown path gives 404 before a token is checked or a body is read.
+    this.#http.addHook('onRequest', (request, reply, done) => {
       if (this.#isClosing) void reply.code(503).send(errorBody('ERR_CLOSED', 'the agent is shutting down'))
+      else if (request.is404) void reply.code(404).send(errorBody('ERR_NO_ROUTE', noRouteMessage(request, routes)))
       else done()
     })
     this.#http.removeContentTypeParser('text/plain') // browsers send text/plain cross-origin without a preflight
     this.#http.setErrorHandler((error, _request, reply) => sendError(reply, error as RouteError))
-    this.#http.setNotFoundHandler((request, reply) =>
-      reply.code(404).send(errorBody('ERR_NO_ROUTE', `no route for ${request.method} ${request.url}`)),
-    )
     addRoutes(this.#http)
   }
 
@@ -61,6 +64,27 @@ export class HttpServer {
     this.#isClosing = true
     await this.#http.close()
   }
+}
+
+interface Route {
+  readonly method: string
+  readonly url: string
+}
+
+/** Longer than any route. It bounds the work that a client without a token can cause. */
+const MAX_PATH_LENGTH = 64
+
+/** Suggests the route whose path is closest, with or without its prefix. */
+function noRouteMessage({ method, url }: Route, routes: readonly Route[]): string {
+  const path = url.slice(0, MAX_PATH_LENGTH).replace(/\?.*/, '')
+  const suffix = (full: string): string => full.replace(/^(?:\/v1)?(?:\/hearsay)?/, '')
+  const closest = nearest(
+    suffix(path),
+    routes.map((route) => suffix(route.url)),
+  )
+  const matches = routes.filter((route) => suffix(route.url) === closest)
+  const guess = matches.find((route) => route.method === method) ?? matches[0]
+  return `no route for ${method} ${path}; did you mean ${guess?.method} ${guess?.url}?`
 }
 
 /** HTTP status codes by error code. */

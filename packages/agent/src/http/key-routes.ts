@@ -1,10 +1,10 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import * as v from 'valibot'
 import type { HearsayNode } from 'hearsay'
-import { validate } from './bodies.ts'
 import type { KeysResponse, RotationLine } from './key-responses.ts'
 import { LineStream } from './line-stream.ts'
 import { SCHEMA } from './responses.ts'
+import { validate } from './validate.ts'
 
 /** A 32-byte key is 44 characters in base64. */
 const MAX_CHARACTERS = 64

@@ -2,16 +2,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
-import {
-  validate,
-  eventBody,
-  eventsQuery,
-  joinBody,
-  decodePayload,
-  removeBody,
-  tagChangesBody,
-  tagsBody,
-} from './bodies.ts'
+import { eventBody, eventsQuery, joinBody, decodePayload, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
 import { addControlRoutes, type ControlTarget } from './control-routes.ts'
 import { addCoordinateRoutes } from './coordinate-routes.ts'
 import { addKeyRoutes } from './key-routes.ts'
@@ -35,6 +26,7 @@ import { addQueryRoutes } from './query-routes.ts'
 import type { StatusResponse } from './status-response.ts'
 import { addStoreRoutes } from './store-routes.ts'
 import { addTopicRoutes } from './topic-routes.ts'
+import { validate } from './validate.ts'
 
 /** The parts of the agent that the HTTP routes use. */
 export interface RouteTarget extends MonitorTarget, ControlTarget {

@@ -1,9 +1,10 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, ReceivedQuery, RunningQuery } from 'hearsay'
-import { validate, decodePayload, queryBody, respondBody } from './bodies.ts'
+import { decodePayload, queryBody, respondBody } from './bodies.ts'
 import { LineStream } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { type QueryResponseLine, type RespondResponse, SCHEMA, toQueryResponseLine } from './responses.ts'
+import { validate } from './validate.ts'
 
 /** The maximum number of queries that can await a response over HTTP. Beyond it, the oldest are dropped. */
 const MAX_PENDING = 1024

@@ -28,7 +28,9 @@ export const watchQuery: v.GenericSchema<unknown, StoreSelector & { prefix: stri
   v.strictObject({
     store,
     prefix: v.optional(text, ''),
-    since: v.optional(v.pipe(v.string(), v.regex(/^\d+$/), v.toNumber(), v.safeInteger())),
+    since: v.optional(
+      v.pipe(v.string(), v.regex(/^\d+$/, 'must be a store version, such as 0'), v.toNumber(), v.safeInteger()),
+    ),
   })
 
 /** `PUT store`. */

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, ReplicatedStore, StoredWrite } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
-import { validate, decodePayload } from './bodies.ts'
+import { decodePayload } from './bodies.ts'
 import { LineStream } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
@@ -16,6 +16,7 @@ import {
   toEntryLine,
   type WriteResponse,
 } from './store-responses.ts'
+import { validate } from './validate.ts'
 
 /** Adds the routes for reading, writing, watching and comparing replicated stores. */
 export function addStoreRoutes(http: FastifyInstance, node: HearsayNode, stores: AgentStores): void {

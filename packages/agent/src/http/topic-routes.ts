@@ -1,8 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import { validate, decodePayload, PUBLISH_BODY_BYTES, publishBody, subscribeQuery, traceQuery } from './bodies.ts'
+import { decodePayload, PUBLISH_BODY_BYTES, publishBody, subscribeQuery, traceQuery } from './bodies.ts'
 import { type PublishResponse, SCHEMA, toTraceResponse, type TraceResponse } from './responses.ts'
 import { sendTopic } from './topic-lines.ts'
+import { validate } from './validate.ts'
 
 /** Adds the routes for publishing, subscribing and tracing. */
 export function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
