@@ -4,7 +4,12 @@ import type { NodeEvent } from '../../../hearsay/src/plugins/plan-node.ts'
 import type { HearsayNode } from '../../../hearsay/src/plugins/plan-node.ts'
 import { logEvents } from './log-events.ts'
 
-const member = { name: 'web-1', address: '10.0.0.1:7946', tags: { password: 'secret' } } as unknown as Member
+const member = {
+  name: 'web-1',
+  instance: 'a',
+  address: '10.0.0.1:7946',
+  tags: { password: 'secret' },
+} as unknown as Member
 
 /** Returns the log lines for these events, as "level message {fields}". */
 async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
@@ -20,7 +25,7 @@ async function logged(...events: readonly NodeEvent[]): Promise<string[]> {
     for (const event of events) yield await Promise.resolve(event)
     markRead()
   }
-  logEvents({ events: stream } as unknown as HearsayNode, logger, new AbortController().signal)
+  logEvents({ events: stream, members: () => [member] } as unknown as HearsayNode, logger, new AbortController().signal)
   await read
   return lines
 }
@@ -37,6 +42,21 @@ describe('logEvents', () => {
       `info member tags updated ${fields}`,
       `info member refuted ${fields}`,
       `info member reaped ${fields}`,
+    ])
+  })
+
+  it('tells a restart from a change of tags', async () => {
+    const lines = await logged(
+      { type: 'update', at: 0, member: { ...member, instance: 'b' } },
+      { type: 'update', at: 0, member: { ...member, instance: 'b' } },
+      { type: 'join', at: 0, member: { ...member, instance: 'c' } },
+      { type: 'update', at: 0, member: { ...member, instance: 'c' } },
+    )
+    expect(lines.map((line) => line.split(' {')[0])).toEqual([
+      'info member restarted',
+      'info member tags updated',
+      'info member joined',
+      'info member tags updated',
     ])
   })
 

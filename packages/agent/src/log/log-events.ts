@@ -1,4 +1,4 @@
-import type { HearsayNode, Logger, NodeEvent } from 'hearsay'
+import type { HearsayNode, Logger, Member, NodeEvent } from 'hearsay'
 import { LogLineLimiter } from './line-limit.ts'
 
 /**
@@ -6,7 +6,7 @@ import { LogLineLimiter } from './line-limit.ts'
  * may be secret.
  */
 export function logEvents(node: HearsayNode, logger: Logger, signal: AbortSignal): void {
-  void follow(node.events({ signal }), rateLimited(logger))
+  void follow(node.events({ signal }), node.members(), rateLimited(logger))
 }
 
 /** Wraps a logger with a rate limit. */
@@ -21,8 +21,19 @@ function rateLimited(logger: Logger): Logger {
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
 }
 
-async function follow(events: AsyncIterable<NodeEvent>, logger: Logger): Promise<void> {
-  for await (const event of events) logEvent(event, logger)
+async function follow(events: AsyncIterable<NodeEvent>, members: readonly Member[], logger: Logger): Promise<void> {
+  const instances = new Map(members.map(({ name, instance }) => [name, instance]))
+  for await (const event of events) {
+    if (event.type === 'update' && isRestart(event.member, instances.get(event.member.name)))
+      logger.info({ member: event.member.name, address: event.member.address }, 'member restarted')
+    else logEvent(event, logger)
+    if (event.type === 'join' || event.type === 'update') instances.set(event.member.name, event.member.instance)
+    else if (event.type === 'reap') instances.delete(event.member.name)
+  }
+}
+
+function isRestart({ instance }: Member, previous: string | undefined): boolean {
+  return previous !== undefined && instance !== previous
 }
 
 function logEvent(event: NodeEvent, logger: Logger): void {
