@@ -4,28 +4,38 @@ import { CliError, EXIT } from './exit-codes.ts'
 /** The largest event or query that fits in a request (98,304 characters in base64). The agent's limits are lower. */
 const MAX_MESSAGE_BYTES = 73_728
 /** The largest message on a topic. */
-export const MAX_TOPIC_MESSAGE_BYTES = 0x1000000
+const MAX_TOPIC_MESSAGE_BYTES = 0x1000000
 /** The largest value that any store can be configured to accept. */
 const MAX_VALUE_BYTES = 0x400000
 
 /**
- * Returns a payload: the argument itself, or standard input if it is "-".
+ * Returns the payload of an event or query: the argument itself, or standard input if it is "-". As in Serf, "@" has no
+ * special meaning.
  * @throws {CliError} If the input is too large for a request. The agent checks smaller payloads against its own limit.
  */
-export async function readPayload(argument = '', maxBytes: number = MAX_MESSAGE_BYTES): Promise<Buffer> {
-  return argument === '-' ? readInput(maxBytes, 'message') : Buffer.from(argument)
+export async function readPayload(argument = ''): Promise<Buffer> {
+  return argument === '-' ? readInput(MAX_MESSAGE_BYTES, 'message') : Buffer.from(argument)
 }
 
 /**
  * Returns a store value: the argument itself, standard input for "-", or a file's contents for "@path".
  * @throws {CliError} If the value is too large for any store, or the file cannot be read.
  */
-export async function readValue(argument: string): Promise<Buffer> {
-  if (argument === '-') return readInput(MAX_VALUE_BYTES, 'value')
+export function readValue(argument: string): Promise<Buffer> {
+  return readArgument(argument, MAX_VALUE_BYTES, 'value')
+}
+
+/** Like {@link readValue}, for a message on a topic. */
+export function readTopicMessage(argument = ''): Promise<Buffer> {
+  return readArgument(argument, MAX_TOPIC_MESSAGE_BYTES, 'message')
+}
+
+async function readArgument(argument: string, maxBytes: number, kind: string): Promise<Buffer> {
+  if (argument === '-') return readInput(maxBytes, kind)
   if (!argument.startsWith('@')) return Buffer.from(argument)
   const path = argument.slice(1)
   try {
-    return await readAll(createReadStream(path), MAX_VALUE_BYTES, path, 'value')
+    return await readAll(createReadStream(path), maxBytes, path, kind)
   } catch (error) {
     if (error instanceof CliError) throw error
     throw new CliError(EXIT.usage, `${path} cannot be read: ${(error as Error).message}`, { cause: error })

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import type { ProgramResult } from '../../../../../test/support/run-program.ts'
@@ -101,7 +103,7 @@ describe('hearsay publish and subscribe', () => {
     }
   }
 
-  it('deliver a payload from the argument or standard input to every member', async () => {
+  it('deliver a payload from the argument, standard input or a file to every member', async () => {
     const received: string[] = []
     const topic = b.node.topic('prices')
     topic.on('message', ({ payload }) => received.push(Buffer.from(payload).toString()))
@@ -110,8 +112,10 @@ describe('hearsay publish and subscribe', () => {
     expect([published.code, published.stdout]).toEqual([0, expect.stringMatching(/^[0-9a-f-]+\t1\t1\n$/)])
     await runCli(['publish', 'prices', '-', '--http', a.httpAddress ?? ''], { input: [Buffer.from('input')] })
     expect(JSON.parse((await ask('publish', 'prices', '--json')).stdout)).toMatchObject({ schema: 1, sequence: 3 })
-    await waitUntil('b has received all messages', () => received.length === 3)
-    expect(received).toEqual(['v1', 'input', ''])
+    const file = fileURLToPath(import.meta.url)
+    await ask('publish', 'prices', `@${file}`)
+    await waitUntil('b has received all messages', () => received.length === 4)
+    expect(received).toEqual(['v1', 'input', '', readFileSync(file, 'utf8')])
     topic.close()
   })
 

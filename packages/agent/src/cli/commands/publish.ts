@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'
-import { MAX_TOPIC_MESSAGE_BYTES, readPayload } from '../read-payload.ts'
+import { readTopicMessage } from '../read-payload.ts'
 
 interface PublishCommandOptions extends ClientOptions {
   readonly bestEffort?: boolean
@@ -12,12 +12,12 @@ export function publishCommand(): Command {
   const command = new Command('publish')
     .description('publish a message to a topic')
     .argument('<TOPIC>', 'topic name')
-    .argument('[PAYLOAD]', 'message payload; "-" reads standard input')
+    .argument('[PAYLOAD]', 'message payload; "-" reads standard input, "@FILE" reads a file')
     .option('--best-effort', 'do not recover the message if it is lost; for values that the next message replaces')
     .action(run)
   return examples(addClientOptions(command), [
     'hearsay publish orders "order 1"',
-    'hearsay publish prices - < prices.json',
+    'hearsay publish prices @prices.json',
   ])
 }
 
@@ -25,7 +25,7 @@ async function run(topic: string, payload: string | undefined, options: PublishC
   const { client, output } = createContext(options)
   const response = await client.publish(
     topic,
-    await readPayload(payload, MAX_TOPIC_MESSAGE_BYTES),
+    await readTopicMessage(payload),
     options.bestEffort === true ? 'best-effort' : 'repaired',
   )
   if (output.mode === 'json') output.json(response)
