@@ -71,6 +71,16 @@ export function headingAnchors(text: string): string[] {
   })
 }
 
+/** Returns the headings that have neither text nor a subheading. */
+export function emptyHeadings(text: string): string[] {
+  const lines = text
+    .replaceAll(/^```[\s\S]*?^```$/gm, 'code')
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+  const level = (line: string): number => /^#{1,6}(?= )/.exec(line)?.[0].length ?? Number.POSITIVE_INFINITY
+  return lines.filter((line, i) => level(line) <= 6 && level(lines[i + 1] ?? '# end') <= level(line))
+}
+
 function withoutCodeBlocks(text: string): string {
   return text.replaceAll(/^```[\s\S]*?^```$/gm, '')
 }

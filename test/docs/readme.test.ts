@@ -16,7 +16,15 @@ import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { freePorts } from '../support/free-ports.ts'
 import { HEARSAY, HEARSAY_LAB } from '../support/project.ts'
-import { extractExamples, firstMissing, headingAnchors, localLinks, onPorts, portsOf } from './extract.ts'
+import {
+  emptyHeadings,
+  extractExamples,
+  firstMissing,
+  headingAnchors,
+  localLinks,
+  onPorts,
+  portsOf,
+} from './extract.ts'
 import { CHECKERS } from '../whole-node/checkers.ts'
 
 const run = promisify(execFile)
@@ -68,6 +76,17 @@ describe('documentation links', () => {
   it('use the anchors that GitHub generates', () => {
     const text = "# `swim`: Serf's tags\n## Cost\n```sh\n# a comment\n```\n### Cost\n"
     expect(headingAnchors(text)).toEqual(['swim-serfs-tags', 'cost', 'cost-1'])
+  })
+})
+
+describe('documentation headings', () => {
+  it('all have content', () => {
+    const empty = (page: string): string[] => emptyHeadings(readFileSync(join(ROOT, page), 'utf8'))
+    expect(markdownBelow('.').flatMap((page) => empty(page).map((heading) => `${page}: ${heading}`))).toEqual([])
+  })
+
+  it('are empty without text, code or a subheading', () => {
+    expect(emptyHeadings('# a\n## b\n\n## c\n```sh\n# d\n```\n## e\ntext\n### f\n')).toEqual(['## b', '### f'])
   })
 })
 
