@@ -15,7 +15,7 @@ type Strict<T> = T extends readonly (infer Item)[]
 
 type IsStrict<T, K extends keyof T> = string extends K
   ? false
-  : Record<never, never> extends Pick<T, K>
+  : object extends Pick<T, K>
     ? Record<K, undefined> extends Pick<T, K>
       ? false
       : true
