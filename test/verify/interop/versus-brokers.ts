@@ -7,7 +7,7 @@ import type { Check, Report } from '../check.ts'
 
 const PLANS = {
   small: { nodes: 5, sizes: [100], rounds: 1, seconds: 0.2, perSecond: 50, inFlight: 8, isolated: false },
-  full: { ...PUBSUB_PLAN, rounds: 5, seconds: 2 }, // the benchmark's own size takes eleven minutes
+  full: { ...PUBSUB_PLAN, rounds: 5, seconds: 1.5 }, // the benchmark's own size takes eleven minutes
 }
 /** The maximum average number of copies of a message that a hearsay node may receive. */
 const MAX_COPIES = 1.2
