@@ -106,7 +106,7 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
     const [told, listed] = [byEvents.map(({ member }) => member), byList].map((members) =>
       members.map((member) => `${member.name} ${member.instance} v${member.tags['version']}`).sort(),
     )
-    if (!isDeepStrictEqual(told, listed)) yield `${name} lists [${listed}], but its events add up to [${told}]`
+    if (!isDeepStrictEqual(told, listed)) yield `${name} lists [${listed?.join()}], but its events add up to [${told?.join()}]`
   }
 }
 
@@ -180,7 +180,7 @@ function* wrongQueries(history: History): Iterable<string> {
     }
   }
   for (const [id, { responders }] of history.queries.entries()) {
-    if (new Set(responders).size < responders.length) yield `query ${id} got responses from [${responders}]`
+    if (new Set(responders).size < responders.length) yield `query ${id} got responses from [${responders.join()}]`
   }
 }
 

@@ -50,7 +50,7 @@ export async function runPlan(plan: Plan, sabotage: Sabotage = {}): Promise<Outc
 }
 
 /** One run: a calm start, and then rounds of faults, each followed by time to recover. */
-export class Run {
+class Run {
   readonly cluster: Cluster
   readonly #plan: Plan
   readonly #history: History

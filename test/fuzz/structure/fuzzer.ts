@@ -13,18 +13,9 @@ import { Application } from './application.ts'
 import { intercept } from './intercept.ts'
 import { msgpackFields } from './msgpack-layout.ts'
 import { inventMessage, NativeLayouts } from './native-layout.ts'
-import { type Boundary, boundariesOf, type NumericField, substitute } from './numeric-fields.ts'
+import { type Boundary, boundariesOf, type NumericField, substitute, type Template } from './numeric-fields.ts'
 import { transportTemplates } from './transport-templates.ts'
 import type { World } from './world.ts'
-
-/** A valid input, and the ways to send a variant of it. */
-export interface Template {
-  /** The protocol's name, `swim`, `serf` or `transport`, followed by a dot and the type of message. */
-  readonly type: string
-  readonly bytes: Uint8Array
-  readonly fields: readonly NumericField[]
-  readonly routes: Readonly<Record<string, (bytes: Uint8Array) => void>>
-}
 
 /** One field of one type of message. */
 export interface Target {

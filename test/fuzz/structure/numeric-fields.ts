@@ -106,3 +106,12 @@ function double(value: number): number[] {
   view.setFloat64(0, value)
   return [...new Uint8Array(view.buffer)]
 }
+
+/** A valid input, and the ways to send a variant of it. */
+export interface Template {
+  /** The protocol's name, `swim`, `serf` or `transport`, followed by a dot and the type of message. */
+  readonly type: string
+  readonly bytes: Uint8Array
+  readonly fields: readonly NumericField[]
+  readonly routes: Readonly<Record<string, (bytes: Uint8Array) => void>>
+}

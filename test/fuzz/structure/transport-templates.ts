@@ -14,10 +14,9 @@ import { FRAME, queueOf } from '../../../packages/hearsay/src/transport/frames.t
 import { DeliveryLoop } from '../../../packages/hearsay/src/transport/scheduler.ts'
 import { IGNORE } from '../../support/network-tap.ts'
 import { type Application, KEY } from './application.ts'
-import type { Template } from './fuzzer.ts'
 import { msgpackFields } from './msgpack-layout.ts'
 import { NativeLayouts } from './native-layout.ts'
-import { fixed, type NumericField, varint } from './numeric-fields.ts'
+import { fixed, type NumericField, type Template, varint } from './numeric-fields.ts'
 
 /** Opaque bytes, or a named number with its width in bytes. A number without a width is a varint. */
 type Piece = Uint8Array | readonly [name: string, value: number, width?: number]

@@ -3,7 +3,7 @@ import type { Peers } from '../../../core/ports.ts'
 import { type Data, type DirectMessage, type Relay, TOPIC_TAGS, type TopicProtocolMessage } from './messages.ts'
 
 /** The most subscribers to which one node sends a batch. The others get it from these. */
-export const FANOUT = 24
+const FANOUT = 24
 /** A lower fanout for a batch above this size, which would otherwise be copied and sent that many times. */
 const LARGE = { bytes: 1024 * 1024, fanout: 4 }
 /** More than any tree needs. */
