@@ -106,7 +106,8 @@ function* wrongMemberEvents({ processes }: History): Iterable<string> {
     const [told, listed] = [byEvents.map(({ member }) => member), byList].map((members) =>
       members.map((member) => `${member.name} ${member.instance} v${member.tags['version']}`).sort(),
     )
-    if (!isDeepStrictEqual(told, listed)) yield `${name} lists [${listed?.join()}], but its events add up to [${told?.join()}]`
+    if (!isDeepStrictEqual(told, listed))
+      yield `${name} lists [${listed?.join()}], but its events add up to [${told?.join()}]`
   }
 }
 

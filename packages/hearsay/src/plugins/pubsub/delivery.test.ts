@@ -470,6 +470,25 @@ describe('routing by interest', () => {
     expect(await sendTen()).toBe(0)
   })
 
+  it('goes through one hub while many nodes publish, and loses nothing when the hub freezes', async () => {
+    const net = virtualNetwork()
+    const nodes = (await cluster(net, 10)).toSorted((a, b) => a.instance.localeCompare(b.instance))
+    const [hub, ...others] = nodes as [HearsayNode, ...HearsayNode[]]
+    const [, ...inboxes] = nodes.map((node) => subscribe(node))
+    const talk = async (): Promise<void> => {
+      for (let round = 0; round < 20; round++) {
+        for (const { topic } of inboxes) void topic.publish('x')
+        await net.advance(5)
+      }
+    }
+    await talk()
+    expect(total([hub], 'sent')).toBeGreaterThan(3 * total(others, 'sent'))
+    net.pause(hub)
+    await talk()
+    await net.advance(2500)
+    expect(inboxes.map(({ lines }) => lines.join(''))).toEqual(others.map(() => 'x'.repeat(2 * 20 * 9)))
+  })
+
   it.each(['everything', 'TCP'])('goes through another member while %s is blocked on the direct path', async (way) => {
     const net = virtualNetwork()
     const [a, b] = (await cluster(net, 4)) as Four

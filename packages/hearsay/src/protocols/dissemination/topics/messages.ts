@@ -20,6 +20,8 @@ export const MAX_TOPIC_BYTES = 128
 export const MAX_SUBSCRIPTIONS = 100_000
 /** The most causal dependencies of one batch. */
 export const MAX_DEPENDENCIES = 512
+/** The most subscribers that one batch can name for forwarding. */
+export const MAX_FORWARD = 4096
 /** The most streams in one acknowledgment. */
 export const MAX_ACKS = 1024
 /** The most hashes in a {@link TopicFilter}. */

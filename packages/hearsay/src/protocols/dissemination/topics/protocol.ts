@@ -21,6 +21,7 @@ import {
   MAX_DEPARTURES,
   MAX_DEPENDENCIES,
   MAX_FILTER_HASHES,
+  MAX_FORWARD,
   MAX_PAYLOAD_BYTES,
   MAX_SUBSCRIPTIONS,
   MAX_TOPIC_BYTES,
@@ -28,8 +29,6 @@ import {
   type TopicProtocolMessage,
 } from './messages.ts'
 
-/** The most subscribers that one batch can name for forwarding. */
-const MAX_FORWARD = 4096
 const MAX_NAME_BYTES = 512
 const KINDS: readonly Departures['kind'][] = ['rumor', 'pull', 'complete', 'truncated']
 

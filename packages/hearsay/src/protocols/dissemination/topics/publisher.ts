@@ -9,6 +9,7 @@ import {
   type Dependency,
   type Hello,
   MAX_FILTER_HASHES,
+  MAX_FORWARD,
   MAX_SUBSCRIPTIONS,
   type Request,
   type Subscriptions,
@@ -30,6 +31,8 @@ const STALL_TICKS = 5
 const REROUTE_TICKS = { hello: 4, probe: 6 }
 /** How long the first messages are kept for members that have not sent their subscriptions yet. */
 const DISCOVERY_TICKS = 4
+/** When a hub saves more writes than its extra hop costs: the other publishers count if active within `withinMs`. */
+const HUB = { minSubscribers: 8, minPublishers: 4, withinMs: 20, maxBytes: 4096 }
 /** Beyond this many streams, those that are idle and have no subscribers are reduced to a shared summary. */
 const MAX_STREAMS = 100_000
 const SUMMARIES = 4096
@@ -70,6 +73,21 @@ interface Cursor {
   ticks: number
 }
 
+/** What this node has received as a subscriber. */
+interface Received {
+  dependenciesOf(topic: string): readonly Dependency[]
+  activePublishers(topic: string, withinMs: number): number
+}
+
+/** The recipients of a stream's batches. */
+interface Targets {
+  /** In the same order on all publishers, so that their trees share connections. */
+  readonly active: readonly PeerId[]
+  readonly stalled: readonly PeerId[]
+  /** Whether this node would precede all of them in that order. */
+  readonly isFirst: boolean
+}
+
 /** Messages that have not been sent yet, and the numbering of their stream. */
 interface Outbox extends StreamInfo {
   readonly stream: Stream
@@ -89,8 +107,8 @@ class Stream {
   bestEffort: Outbox | undefined
   /** The log's cost at which the window has to be checked again. */
   windowEnd = 0
-  /** The subscribers in a stable order, and those that have stalled. Cleared when either changes. */
-  targets: { readonly active: PeerId[]; readonly stalled: PeerId[] } | undefined
+  /** Cleared when a subscriber is added or removed, stalls or resumes. */
+  targets: Targets | undefined
 
   constructor({ instance, name }: TopicContext, topic: string, before: StreamSummary | undefined) {
     this.publisher = instance
@@ -105,7 +123,7 @@ class Stream {
  */
 export class Publisher {
   readonly #context: TopicContext
-  readonly #dependenciesOf: (topic: string) => readonly Dependency[]
+  readonly #received: Received
   readonly #members = new Map<PeerId, Member>()
   readonly #subscribers = new Map<string, Set<Cursor>>()
   readonly #streams = new Map<string, Stream>()
@@ -124,10 +142,9 @@ export class Publisher {
   #publishedAt = 0
   #isLeaving = false
 
-  /** @param dependenciesOf - Returns the messages that this node has received on a topic. */
-  constructor(context: TopicContext, dependenciesOf: (topic: string) => readonly Dependency[]) {
+  constructor(context: TopicContext, received: Received) {
     this.#context = context
-    this.#dependenciesOf = dependenciesOf
+    this.#received = received
   }
 
   /** Whether members may have subscriptions that they are about to send for the first time. */
@@ -362,7 +379,7 @@ export class Publisher {
       forward: [],
       first: outbox.sequence - payloads.length + 1,
       count: payloads.length,
-      after: outbox.isCausal ? this.#dependenciesOf(topic) : [],
+      after: outbox.isCausal ? this.#received.dependenciesOf(topic) : [],
       payloads: joinPayloads(payloads),
     }
     this.#unsent.delete(outbox)
@@ -382,16 +399,25 @@ export class Publisher {
       if (sent.get(topic)?.push(data) === undefined) sent.set(topic, [data])
     }
     stream.targets ??= this.#targetsOf(topic)
-    router.multicast(stream.targets.active, data)
+    const { active } = stream.targets
+    if (this.#usesHub(stream.targets, data))
+      router.send(active[0] as PeerId, { ...data, forward: active.slice(1) }, 'connection')
+    else router.multicast(active, data)
     for (const peer of stream.targets.stalled) router.send(peer, data, 'connection')
   }
 
-  /** All publishers use the same order, so their trees share connections. */
-  #targetsOf(topic: string): NonNullable<Stream['targets']> {
+  /** If many nodes publish small batches at once, the first subscriber forwards them all, and combines their writes. */
+  #usesHub({ active, isFirst }: Targets, { topic, payloads }: Data): boolean {
+    if (isFirst || active.length < HUB.minSubscribers || active.length > MAX_FORWARD) return false
+    return payloads.length <= HUB.maxBytes && this.#received.activePublishers(topic, HUB.withinMs) >= HUB.minPublishers
+  }
+
+  #targetsOf(topic: string): Targets {
     const cursors = [...(this.#subscribers.get(topic) ?? [])].sort((a, b) => a.member.instance - b.member.instance)
     const peers = (isStalled: boolean): PeerId[] =>
       cursors.filter(({ ticks }) => ticks > STALL_TICKS === isStalled).map(({ member }) => member.peer)
-    return { active: peers(false), stalled: peers(true) }
+    const first = cursors.find(({ ticks }) => ticks <= STALL_TICKS)?.member.instance ?? Number.POSITIVE_INFINITY
+    return { active: peers(false), stalled: peers(true), isFirst: this.#context.instance < first }
   }
 
   #subscribe(member: Member, topic: string): void {

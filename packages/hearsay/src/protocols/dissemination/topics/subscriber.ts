@@ -171,13 +171,24 @@ export class Subscriber implements PublisherListener {
     if (this.#subscriptions.delete(topic)) this.announcer.onChange(topic)
   }
 
-  /** Returns the last message of each publisher that has recently been released on a topic. */
+  /** Returns the last message of each publisher that has been released on a topic, omitting those long departed. */
   dependenciesOf(topic: string): Dependency[] {
     const { clock, options } = this.#context
-    const oldest = clock() - 2 * options.retentionMs // by now, no node can deliver an older message
-    const streams = [...(this.#subscriptions.get(topic)?.streams.values() ?? [])].filter((s) => s.releasedAt >= oldest)
+    const oldest = clock() - 2 * options.retentionMs // by now, no node can recover an older message
+    const streams = [...(this.#subscriptions.get(topic)?.streams.values() ?? [])].filter(
+      ({ source, releasedAt }) => releasedAt >= (source.peer === undefined ? oldest : 0),
+    )
     if (streams.length > MAX_DEPENDENCIES) streams.sort((a, b) => b.releasedAt - a.releasedAt).length = MAX_DEPENDENCIES
     return streams.map(({ publisher, log }) => ({ publisher, sequence: (log as BatchLog).head }))
+  }
+
+  /** Returns how many publishers have had a message released on a topic within the last `withinMs` milliseconds. */
+  activePublishers(topic: string, withinMs: number): number {
+    const oldest = this.#context.clock() - withinMs
+    let count = 0
+    for (const { releasedAt } of this.#subscriptions.get(topic)?.streams.values() ?? [])
+      if (releasedAt >= oldest) count++
+    return count
   }
 
   /** Records that the application has received the first `count` messages of a batch that was released in order. */

@@ -48,7 +48,7 @@ export class Topics implements Layer<TopicProtocolMessage> {
       wake: (delayMs = TICK_MS) => this.#setTimer(delayMs === 0 ? TIMER.announce : TIMER.tick, delayMs),
     }
     this.subscriber = new Subscriber(this.#context)
-    this.publisher = new Publisher(this.#context, (topic) => this.subscriber.dependenciesOf(topic))
+    this.publisher = new Publisher(this.#context, this.subscriber)
   }
 
   get counters(): Readonly<TopicCounters> {
