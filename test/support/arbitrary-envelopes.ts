@@ -28,6 +28,8 @@ import {
   STORE_PROTOCOL,
   STORE_TAGS,
   STORES_TAGS,
+  TOPIC_PROTOCOL,
+  TOPIC_TAGS,
   TRACE_PROTOCOL,
   TRACE_TAGS,
   VALUES_PROTOCOL,
@@ -176,6 +178,40 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     arrival: fc.record({ agoUs: uint, from: peer, duplicates: uint }),
   }),
   of(TRACE_PROTOCOL, TRACE_TAGS.response, { number: uint }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.hello, {
+    publisher: uint,
+    version: uint,
+    topics: parts,
+    known: uint,
+    isResponse: flag,
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.subscriptions, {
+    ...{ publisher: uint, hello: uint, base: uint, version: uint },
+    ...{ isSnapshot: flag, added: few(topic), removed: few(topic) },
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.data, {
+    ...{ publisher: uint, topic, isBestEffort: flag, hops: uint, ageMs: uint, forward: few(peer) },
+    ...{ first: uint, count: uint, after: few(fc.record({ publisher: uint, sequence: uint })), payloads: bytes },
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.ack, {
+    publisher: uint,
+    streams: few(fc.record({ topic, sequence: uint, received: uint })),
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.status, {
+    ...{ publisher: uint, name: topic, topic, head: uint, first: uint },
+    ...{ clock: uint, isResponse: flag, start: uint, isStartLost: flag },
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.request, { publisher: uint, topic, range: fc.record({ first: uint, last: uint }) }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.departures, {
+    kind: fc.constantFrom('rumor', 'pull', 'complete', 'truncated'),
+    departures: few(
+      fc.record({ publisher: uint, name: topic, idleMs: uint, observation: uint, isExact: flag, isFinal: flag }),
+    ),
+  }),
+  of(TOPIC_PROTOCOL, TOPIC_TAGS.relay, {
+    ...{ peer, isSecondHop: flag, routeMs: uint },
+    message: fc.record({ tag: fc.constant(TOPIC_TAGS.request), publisher: uint, since: uint }),
+  }),
   of(FLOW_PROTOCOL, FLOW_TAGS.pause, { topic, forMs: uint }),
   of(VALUES_PROTOCOL, VALUES_TAGS.digest, { name: topic, hash: uint, isReply: flag }),
   of(VALUES_PROTOCOL, VALUES_TAGS.part, { id: uint, size: uint, at: uint, bytes }),
