@@ -8,6 +8,9 @@ export interface Address {
   readonly port: number
 }
 
+/** Keeps peer ids from being reassigned. See {@link AddressBook.pin}. */
+export type PeerPins = Pick<AddressBook, 'pin' | 'unpin'>
+
 /**
  * Maps addresses to {@link PeerId}s and back.
  *

@@ -40,6 +40,16 @@ export class Addresses {
     return this.#book.addressOf(peer)
   }
 
+  /** Keeps a peer id from being reassigned until `unpin`. Members are pinned already, until they are reaped. */
+  pin(peer: PeerId): void {
+    this.#book.pin(peer)
+  }
+
+  /** Releases one pin. */
+  unpin(peer: PeerId): void {
+    this.#book.unpin(peer)
+  }
+
   /**
    * Converts rows while pinning their peer ids until the last row is done. A member table may have more rows than the
    * address book's transient capacity.

@@ -37,7 +37,7 @@ export class Partition {
     const progress = (): guard.RepairProgress => this.#repair?.progress ?? NO_DATA
     const mounted = context.mount(
       PARTITION_PROTOCOL,
-      (env, peers) => new PartitionGuard(env, peers, settings, progress),
+      (env, peers) => new PartitionGuard(env, peers, settings, progress, context.membership.addresses),
     )
     this.#guard = mounted.layer
     mounted.on('partition', ({ view }) => context.emit({ type: 'partition', view: this.#namedView(view) }))
@@ -56,6 +56,7 @@ export class Partition {
       context.emit({ type: 'healed', report: { ...report, returned } })
     })
     context.hook('leave', () => context.run(() => this.#guard.leave()))
+    context.hook('close', () => this.#guard.close())
   }
 
   /**

@@ -1,4 +1,5 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { PeerPins } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import type { InstanceId, InstanceRecord, AgedRecord } from './messages.ts'
 
@@ -23,13 +24,18 @@ export interface ReturnedMember {
   readonly missingMs: number
 }
 
-/** The latest record of every known instance, whether received directly or relayed. */
+/**
+ * The latest record of every known instance, whether received directly or relayed. Records outlast membership, so their
+ * peer ids are pinned: a node that saw its own address in another's record would announce that this instance has ended.
+ */
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
   readonly #entries = new Map<InstanceId, Entry>()
   readonly #ended: BoundedMap<InstanceId, true>
+  readonly #pins: PeerPins | undefined
 
-  constructor(limits: InstanceTableLimits) {
+  constructor(limits: InstanceTableLimits, pins?: PeerPins) {
+    this.#pins = pins
     this.#limits = limits
     this.#ended = new BoundedMap(4 * limits.maxMembers)
   }
@@ -39,6 +45,10 @@ export class InstanceTable {
     const known = this.#entries.get(record.instanceId)
     if (known === undefined) this.#add(record, now - ageMs, now)
     else if (record.beat > known.record.beat) {
+      if (record.peer !== known.record.peer) {
+        this.#pins?.pin(record.peer)
+        this.#pins?.unpin(known.record.peer)
+      }
       known.record = record
       known.writtenAt = Math.max(known.writtenAt, now - ageMs)
     } else return
@@ -73,6 +83,11 @@ export class InstanceTable {
     return now - (this.#entries.get(instanceId)?.lastDirectAt ?? Number.NEGATIVE_INFINITY)
   }
 
+  /** Returns whether an instance has written a heartbeat at or after a time. */
+  hasRunSince(instanceId: InstanceId, time: number): boolean {
+    return (this.#entries.get(instanceId)?.writtenAt ?? Number.NEGATIVE_INFINITY) >= time
+  }
+
   /** Returns the records of instances with a recent heartbeat. */
   present(now: number): InstanceRecord[] {
     return this.#records((entry) => this.#isFresh(entry, now))
@@ -96,7 +111,7 @@ export class InstanceTable {
     const returned: ReturnedMember[] = []
     for (const [instanceId, entry] of this.#entries) {
       const { record, writtenAt, missingSince } = entry
-      if (now - writtenAt >= this.#limits.forgetMs) this.#entries.delete(instanceId)
+      if (now - writtenAt >= this.#limits.forgetMs) this.#remove(instanceId)
       else if (!this.#isFresh(entry, now)) entry.missingSince ??= writtenAt
       else if (missingSince !== undefined) {
         returned.push({ peer: record.peer, missingMs: writtenAt - missingSince })
@@ -106,9 +121,15 @@ export class InstanceTable {
     return returned
   }
 
+  /** Forgets all instances, and releases their peer ids. */
+  clear(): void {
+    for (const instanceId of this.#entries.keys()) this.#remove(instanceId)
+  }
+
   #add(record: InstanceRecord, writtenAt: number, now: number): void {
     if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now)))
       return
+    this.#pins?.pin(record.peer)
     this.#entries.set(record.instanceId, {
       record,
       writtenAt,
@@ -120,7 +141,13 @@ export class InstanceTable {
   /** Makes room by forgetting an instance that has ended, or else one that is missing. Returns whether there was one. */
   #evict(now: number): boolean {
     const instanceId = [...this.#entries.keys()].find((id) => this.hasEnded(id)) ?? this.missing(now)[0]?.instanceId
-    return instanceId !== undefined && this.#entries.delete(instanceId)
+    return instanceId !== undefined && this.#remove(instanceId)
+  }
+
+  #remove(instanceId: InstanceId): boolean {
+    const entry = this.#entries.get(instanceId)
+    if (entry !== undefined) this.#pins?.unpin(entry.record.peer)
+    return this.#entries.delete(instanceId)
   }
 
   #isFresh({ writtenAt }: Pick<Entry, 'writtenAt'>, now: number): boolean {

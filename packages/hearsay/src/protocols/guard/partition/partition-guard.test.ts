@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { AddressBook } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import type { PartitionEvent } from './events.ts'
@@ -49,6 +50,32 @@ describe('PartitionGuard', () => {
     })
     env.advance(layer, 7000)
     expect([layer.rejected, layer.view.quorumStatus]).toEqual([3, 'majority'])
+  })
+
+  it('keeps its majority when newcomers crash right after they have appeared', () => {
+    const [layer, env] = guard()
+    env.advance(layer, 7000)
+    const newcomers = [2 ** 48 + 1, 2 ** 48 + 2].map((instanceId) => ({ record: record({ instanceId }), ageMs: 0 }))
+    layer.onMessage(B, sightings({ sightings: newcomers }))
+    env.advance(layer, 30_000)
+    expect(layer.view).toMatchObject({ quorumStatus: 'majority', members: 1 })
+  })
+
+  it('keeps the address of a missing member from being reused until it forgets the member', () => {
+    const book = new AddressBook(2)
+    const intern = (port: number): PeerId => book.intern(Uint8Array.of(10, 0, 0, 1), port)
+    const flood = (first: number): PeerId[] => [first, first + 1, first + 2].map(intern)
+    const env = new RecordingEnv()
+    const options = { expected: 1, forgetMs: 60_000 }
+    const layer = new PartitionGuard(env, { neighbors: [], sample: () => [] }, options, undefined, book)
+    book.pin(intern(1))
+    layer.start()
+    const peer = intern(2)
+    layer.onMessage(peer, sightings({ sightings: [{ record: record({ peer }), ageMs: 0 }] }))
+    env.advance(layer, 30_000)
+    expect(flood(100)).not.toContain(peer)
+    env.advance(layer, 31_000)
+    expect(flood(200)).toContain(peer)
   })
 
   it('overtakes a heartbeat of its own that it never sent', () => {

@@ -1,5 +1,6 @@
 import { randomInt, randomUint48, randomFloat } from '../../../base/rng.ts'
 import { StepLimit } from '../../../base/step-limit.ts'
+import type { PeerPins } from '../../../core/address-book.ts'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
@@ -66,16 +67,23 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /**
    * @param data - Returns the progress of the work that `repair` events ask for. Without it, healing has only the
    *   membership phase.
+   * @param pins - Needed where peer ids are reassigned, as they are in a node.
    * @throws {OptionError} If an option is invalid.
    */
-  constructor(env: Env<PartitionMessage>, sampler: PeerSampler, options: PartitionSetup, data?: () => RepairProgress) {
+  constructor(
+    env: Env<PartitionMessage>,
+    sampler: PeerSampler,
+    options: PartitionSetup,
+    data?: () => RepairProgress,
+    pins?: PeerPins,
+  ) {
     this.#env = env
     this.#sampler = sampler
     this.#options = partitionOptions(options)
     this.#data = data
     this.#random = () => env.random()
     this.#instanceId = randomUint48(this.#random)
-    this.#table = new InstanceTable(this.#options)
+    this.#table = new InstanceTable(this.#options, pins)
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
     this.#record = {
@@ -118,6 +126,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    */
   removeMissing(): void {
     this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
+  }
+
+  /** Releases the pinned peer ids. Call it when the node has stopped. */
+  close(): void {
+    this.#table.clear()
   }
 
   start(): void {
@@ -192,9 +205,25 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const isFirst = this.#present.every(({ instanceId }) => instanceId >= this.#instanceId)
     const known = [this.#agreement.agreed, ...this.#agreement.proposed]
     const isKnown = known.some(({ members }) => isSameSet(new Set(members), instances))
-    if (isSettled && isFirst && !isKnown && this.#agreement.isMajority(instances))
+    if (
+      isSettled &&
+      isFirst &&
+      !isKnown &&
+      this.#haveNewcomersLasted(instances) &&
+      this.#agreement.isMajority(instances)
+    )
       this.#agreement.propose(randomUint48(this.#random), instances)
     this.#agreement.step()
+  }
+
+  /**
+   * A newcomer that crashed at once stays present for `missingAfterMs`. A proposal with several of them could be neither
+   * adopted nor abandoned, and would leave the others without a majority.
+   */
+  #haveNewcomersLasted(present: ReadonlySet<InstanceId>): boolean {
+    const members = new Set(this.#agreement.agreed.members).add(this.#instanceId)
+    const halfway = this.#changedAt + this.#options.settleMs / 2
+    return [...present].every((id) => members.has(id) || this.#table.hasRunSince(id, halfway))
   }
 
   #updateOwnRecord(): void {
