@@ -37,6 +37,12 @@ describe('PartSet', () => {
     )
   })
 
+  it('does not contain a part whose number only matches in its low 32 bits', () => {
+    const set = new PartSet(5)
+    set.add(3)
+    expect([set.has(3), set.has(2 ** 32 + 3)]).toEqual([true, false])
+  })
+
   it('ignores bits beyond the last part', () => {
     const set = new PartSet(5)
     set.addBits(0, new Uint8Array(9).fill(255))

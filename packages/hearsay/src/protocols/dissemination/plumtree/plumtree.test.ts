@@ -1,10 +1,14 @@
 import { describe, expect, it } from 'vitest'
+import { VarintReader } from '../../../base/varint.ts'
 import type { PeerId } from '../../../core/env.ts'
+import type { Addresses } from '../../../core/fields.ts'
 import type { DeliveredEvent } from '../../../core/ports.ts'
+import { readMessage, writeMessage } from '../../../core/protocol.ts'
 import { RecordingEnv, type RecordingOptions } from '../../../core/recording-env.ts'
 import { type Announcement, PLUMTREE_TAGS, type PlumtreeMessage } from './messages.ts'
 import { type PlumtreeOptions, plumtreeOptions } from './options.ts'
 import { Plumtree } from './plumtree.ts'
+import { PLUMTREE_PROTOCOL } from './protocol.ts'
 
 const PRUNE = { tag: PLUMTREE_TAGS.prune } as const
 const PAYLOAD = Uint8Array.of(7)
@@ -39,6 +43,13 @@ function isBuilding(message: PlumtreeMessage): boolean {
   return message.tag === PLUMTREE_TAGS.gossip && message.payload.length === 0
 }
 
+function roundTrip(message: PlumtreeMessage): PlumtreeMessage {
+  const bytes: number[] = []
+  const sink = { byte: (byte: number) => bytes.push(byte), raw: (raw: Uint8Array) => bytes.push(...raw) }
+  writeMessage(sink, PLUMTREE_PROTOCOL, message, {} as Addresses)
+  return readMessage(new VarintReader(Uint8Array.from(bytes)), PLUMTREE_PROTOCOL, {} as Addresses)
+}
+
 function delivered(env: RecordingEnv): number[] {
   return env.takeEvents().map((event) => (event as DeliveredEvent).id)
 }
@@ -63,6 +74,12 @@ describe('broadcast', () => {
       [3, gossip(5, 5)],
     ])
     expect(delivered(env)).toEqual([5])
+  })
+
+  it('forwards a message with the highest possible hop count in a form that its neighbors can decode', () => {
+    const [layer, env] = node(2)
+    layer.onMessage(2 as PeerId, roundTrip(gossip(5, Number.MAX_SAFE_INTEGER - 2 ** 20)))
+    expect(sent(env).map(([, message]) => roundTrip(message))).toEqual([gossip(5, 65_535)])
   })
 
   it('delivers a duplicate once and prunes the second link', () => {

@@ -199,6 +199,18 @@ describe('a received message', () => {
     for (let i = 0; i < 30; i++) node.receive(1, { publish: [messageOf(9, i)] })
     expect([node.layer.sizes['pendingValidation'], node.layer.counters.throttled]).toEqual([10, 20])
   })
+
+  it('is dropped while 64 MiB are awaiting validation', () => {
+    const node = new PubSubNode(1, { validate: () => 'defer' })
+    const data = new Uint8Array(1_000_000)
+    const counts = (): unknown => [node.layer.sizes['pendingValidation'], node.layer.counters.throttled]
+    node.meshWith('t', 1)
+    for (let i = 0; i < 70; i++) node.receive(1, { publish: [messageOf(9, i, 't', data)] })
+    expect(counts()).toEqual([68, 2])
+    node.layer.report(idOf(9, 0), 'ignore')
+    node.receive(1, { publish: [messageOf(9, 70, 't', data)] })
+    expect(counts()).toEqual([68, 2])
+  })
 })
 
 describe('a large message', () => {

@@ -11,6 +11,8 @@ import { encodeRecord, decodeRecord } from './record.ts'
 import { MemoryStorage } from './storage.ts'
 import { StoreReplica, type StoreReplicaSetup } from './store-replica.ts'
 
+type Want = Extract<StoreMessage, { readonly tag: typeof STORE_TAGS.want }>
+
 const [B, C] = [1 as PeerId, 2 as PeerId]
 const NOW = 1_000_000_000
 const SECRET = new Uint8Array(16)
@@ -344,7 +346,8 @@ describe('a comparison', () => {
     ])
   })
 
-  it('requests only the missing records on retry', () => {
+  /** Returns a replica, a peer with three records that it lacks, and its request for them. */
+  function fetching(): readonly [Fixture, Fixture, Want] {
     const [fixture, request] = begun()
     const other = new Fixture({}, {}, 3)
     for (let i = 0; i < 3; i++) other.store.set(`b${i}`, bytes(`${i}`))
@@ -354,12 +357,25 @@ describe('a comparison', () => {
       to.store.onMessage(B, message as StoreMessage)
       ;[message] = to.sent()
     }
-    const { requestId, ids } = message
+    return [fixture, other, message]
+  }
+
+  it('requests only the missing records on retry', () => {
+    const [fixture, other, { requestId, ids }] = fetching()
     const records = [other.storage.get('b1') as Uint8Array]
     fixture.store.onMessage(B, { tag: STORE_TAGS.batch, requestId, records, number: 0, isLast: false }) // the rest is lost
     fixture.pass(11_000)
-    const [again] = fixture.sent().filter(({ tag }) => tag === STORE_TAGS.want) as [typeof message]
+    const [again] = fixture.sent().filter(({ tag }) => tag === STORE_TAGS.want) as [Want]
     expect([ids.length, again.ids.length]).toEqual([3, 2])
+  })
+
+  it('does not count batches whose number exceeds the number of requested records', () => {
+    const [fixture, , { requestId, ids }] = fetching()
+    const batch = { tag: STORE_TAGS.batch, requestId, records: [] }
+    fixture.store.onMessage(B, { ...batch, number: ids.length, isLast: false })
+    fixture.store.onMessage(B, { ...batch, number: 1, isLast: true }) // batch 0 is lost
+    fixture.pass(11_000)
+    expect(fixture.sent().find(({ tag }) => tag === STORE_TAGS.want)).toMatchObject({ ids })
   })
 
   it('responds to every known secret and to no other', () => {

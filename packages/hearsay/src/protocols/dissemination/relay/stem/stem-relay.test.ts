@@ -179,6 +179,17 @@ describe('a stem message', () => {
     }
     expect([layer.embargoed, inner.broadcasts.length]).toEqual([25, 11])
   })
+
+  it('is fluffed immediately while 64 MiB are under embargo', () => {
+    const size = 32 * 2 ** 20
+    const [layer, , inner] = node(9, { ...NEVER_FLUFF, maxPayloadBytes: size })
+    const first = stem('first', size)
+    for (const message of [first, stem('second', size), stem('third')]) layer.onMessage(1 as PeerId, message)
+    expect([layer.embargoed, inner.broadcasts.length]).toEqual([2, 1])
+    inner.deliver(2 as PeerId, first.body, 1)
+    layer.onMessage(1 as PeerId, stem('fourth'))
+    expect([layer.embargoed, inner.broadcasts.length]).toEqual([2, 1])
+  })
 })
 
 describe('an epoch', () => {
