@@ -36,7 +36,8 @@ export interface ChurnResult {
 }
 
 const WAVE_NAMES = 2000
-const ANNOUNCED_PER_SECOND = 400
+const ANNOUNCED_PER_SECOND = 2000
+const NAMES_PER_PACKET = 8
 /** Lets SWIM forget the announced members, which would otherwise make every join slow to simulate. */
 const WAVE_PAUSE_MS = 35_000
 const TOPIC = 'jobs'
@@ -69,9 +70,9 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
   let warmHeap = 0
   let maxQueued = 0
   for (let names = 0; names < plan.names; ) {
-    for (let i = plan.realPerWave; i < WAVE_NAMES; i++) {
-      source.announce(`announced-${++names}`, names)
-      if (i % 10 === 0) await net.advance(10_000 / ANNOUNCED_PER_SECOND)
+    for (let i = plan.realPerWave; i < WAVE_NAMES; i += NAMES_PER_PACKET) {
+      source.announce(Array.from({ length: Math.min(NAMES_PER_PACKET, WAVE_NAMES - i) }, () => ++names))
+      await net.advance((1000 * NAMES_PER_PACKET) / ANNOUNCED_PER_SECOND)
     }
     maxQueued = Math.max(maxQueued, ...longLived.map((node) => node.stats().queuedBroadcasts))
     await net.advance(WAVE_PAUSE_MS)
@@ -79,12 +80,15 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
       await jobs.start(`job-${++names}`)
       await net.advance(500)
     }
-    if (names % 10_000 === 0) progress(`${names} names, ${(heapInUse() / 2 ** 20).toFixed(1)} MiB`)
+    if (names % 10_000 === 0) {
+      const leak = leaked.length > 0 ? ', including the planted leak' : ''
+      progress(`${names} names, ${(heapInUse() / 2 ** 20).toFixed(1)} MiB${leak}`)
+    }
     if (names !== plan.warmUpNames) continue
-    warmHeap = await settledHeap(net)
+    warmHeap = await settledHeap(net, jobs)
     plain.on('join', (member) => leaked.push(member))
   }
-  const leakyHeap = await settledHeap(net)
+  const leakyHeap = await settledHeap(net, jobs)
   leaked.length = 0
   const finalHeap = await collectedHeap()
   const listed = Math.max(...longLived.map((node) => node.members().length))
@@ -145,11 +149,17 @@ class Jobs {
       this.#stopped.push(node)
     })()
   }
+
+  /** Lets go of the stopped nodes, whose number and size vary, so that only the long-lived ones are measured. */
+  releaseStopped(): void {
+    this.#stopped.length = 0
+  }
 }
 
 /** Measures the heap once the last short-lived members have gone. That takes minutes; reaping takes a day. */
-async function settledHeap(net: VirtualNetwork): Promise<number> {
+async function settledHeap(net: VirtualNetwork, jobs: Jobs): Promise<number> {
   await net.advance(180_000)
+  jobs.releaseStopped()
   return collectedHeap()
 }
 

@@ -7,8 +7,11 @@ const PLANS: Readonly<Record<CheckSize, ChurnPlan>> = {
   full: { names: 100_000, warmUpNames: 50_000, realPerWave: 20 },
 }
 const MIB = 2 ** 20
-/** Allows for caches that fill slowly, and for the varying capacity of hash tables. */
-const NOISE_BYTES = 1.5 * MIB
+/**
+ * Allows for the varying capacity of hash tables and buffers. After the short warm-up of the small size, caches are also
+ * still filling, and functions are still being optimized.
+ */
+const NOISE_BYTES: Readonly<Record<CheckSize, number>> = { small: 1.5 * MIB, full: MIB }
 /** Less than one table entry per name on one of the three long-lived nodes. */
 const MAX_BYTES_PER_NAME = 16
 const MAX_QUEUED = 1500
@@ -22,7 +25,7 @@ export const check: Check = {
     const progress = (text: string): void => report.progress(text)
     const result = await runInChild<ChurnResult>('test/member-churn/churn-process.js', plan, { progress, signal })
     const { realNodes, seen, messages, warmHeap, finalHeap, leakyHeap } = result
-    const allowed = NOISE_BYTES + MAX_BYTES_PER_NAME * (plan.names - plan.warmUpNames)
+    const allowed = NOISE_BYTES[size] + MAX_BYTES_PER_NAME * (plan.names - plan.warmUpNames)
     report.note(
       `${realNodes} of the ${plan.names} names are whole nodes that join, subscribe, publish, and leave or crash. ` +
         'The others are announced with SWIM messages on the wire, each with a new address and instance id.',

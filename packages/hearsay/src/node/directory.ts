@@ -154,7 +154,7 @@ export class MemberDirectory {
   /** Returns the live members that speak a protocol. The array may change afterwards. */
   peersOf(protocol: number): readonly PeerId[] {
     const lists = this.#groups.filter(({ versions }) => versions.has(protocol)).map(({ peers }) => peers)
-    return lists.length === 1 ? (lists[0] as PeerId[]) : lists.flat()
+    return lists.length === 1 ? (lists[0] as PeerId[]) : ([] as PeerId[]).concat(...lists) // flat() is far slower
   }
 
   /** Implements `node.protocols()`. */

@@ -43,17 +43,23 @@ export class HealthyMembers {
   /** Returns a member's history. It takes linear time, but also works after the member has lost its peer id. */
   get(name: string): HealthyHistory | undefined {
     const row = this.#names.indexOf(name)
+    return row < 0 ? undefined : this.#historyAt(row)
+  }
+
+  /** Removes and returns a member's history. It takes constant time if the member's row is that of `peer`. */
+  take(name: string, peer: PeerId | undefined): HealthyHistory | undefined {
+    const row = peer !== undefined && this.#names[peer] === name ? peer : this.#names.indexOf(name)
     if (row < 0) return undefined
+    this.#names[row] = undefined
+    return this.#historyAt(row)
+  }
+
+  #historyAt(row: number): HealthyHistory {
     const read = (column: number): number => this.#rows[row * COLUMNS + column] as number
     return {
       entries: [{ at: read(COLUMN.joinedAt), type: 'join', incarnation: read(COLUMN.incarnation) }],
       lastAck: Number.isNaN(read(COLUMN.ackAt)) ? null : { at: read(COLUMN.ackAt), rttMs: read(COLUMN.rttMs) },
     }
-  }
-
-  delete(name: string): void {
-    const row = this.#names.indexOf(name)
-    if (row >= 0) this.#names[row] = undefined
   }
 
   #grow(capacity: number): void {

@@ -134,8 +134,7 @@ export class MemberHistoryLog {
   #detailsOf(name: string): DetailedHistory {
     const known = this.#detailed.get(name)
     if (known !== undefined) return known
-    const history = { entries: [], lastAck: null, phi: null, ...this.#healthy.get(name) }
-    this.#healthy.delete(name)
+    const history = { entries: [], lastAck: null, phi: null, ...this.#healthy.take(name, this.#peerOf(name)) }
     this.#detailed.set(name, history)
     return history
   }

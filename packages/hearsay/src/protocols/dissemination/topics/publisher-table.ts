@@ -126,10 +126,11 @@ export class PublisherTable {
       returned.name = node
       this.#markLive(returned, peer)
     }
-    const replaced = [...this.#departed].filter(
-      ([{ isFinal, name }, last]) => !isFinal && (name === node || last.peer === peer),
-    )
-    for (const [publisher, last] of replaced) this.#witness(publisher, last.peer, true)
+    const replaced: (readonly [RemotePublisher, PeerId | undefined])[] = []
+    this.#departed.forEach((last, publisher) => {
+      if (!publisher.isFinal && (publisher.name === node || last.peer === peer)) replaced.push([publisher, last.peer])
+    })
+    for (const [publisher, lastPeer] of replaced) this.#witness(publisher, lastPeer, true)
     this.#pull(peer)
   }
 
