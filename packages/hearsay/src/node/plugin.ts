@@ -1,6 +1,7 @@
 import type { NodeWarning } from '../base/errors.ts'
 import type { Env, PeerId } from '../core/env.ts'
 import type { ConnectionLostEvent, LayerEvent, RuntimeEvent } from '../core/event.ts'
+import type { PeerPins } from '../core/address-book.ts'
 import type { Addresses } from '../core/fields.ts'
 import type { Layer } from '../core/layer.ts'
 import type { Message } from '../core/message.ts'
@@ -190,8 +191,11 @@ export interface PluginMembership {
   readonly swim: Mounted<Swim, MembershipEvent>
   /** The layer that tracks graceful leaves, and carries Serf's user events and queries. */
   readonly serf: Mounted<Serf, SerfEvent>
-  /** Converts peer ids for codecs. */
-  readonly addresses: Addresses
+  /**
+   * Converts peer ids for codecs. The id of an address that no listed member has is eventually reassigned, so `pin` an id
+   * that you keep for longer than its member is listed, and `unpin` it afterwards.
+   */
+  readonly addresses: Addresses & PeerPins
   /** The configured seeds, as sources of addresses. */
   readonly seeds: readonly SeedSource[]
   /** Returns the name of the member, in any state, that has a peer id. */
