@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../base/bounded-map.ts'
 import { decodeUtf8 } from '../../base/utf8.ts'
 
 const SLOTS = 8192
@@ -44,13 +45,14 @@ function isSame(text: string, bytes: Uint8Array, start: number, length: number):
 }
 
 const MAX_SHARED_BYTES = 256
+const MAX_SHARED_VALUES = 4096
 
 /**
  * Like {@link TextCache}, for byte strings that are never modified. Each member list repeats the metadata of all members,
  * and the nodes of a virtual cluster can share one copy.
  */
 export class BytesCache {
-  readonly #slots = new Map<number, Uint8Array>()
+  readonly #slots = new BoundedMap<number, Uint8Array>(MAX_SHARED_VALUES)
 
   /** Returns a copy of the `length` bytes at `start`, which other callers may also hold. */
   get(bytes: Uint8Array, start: number, length: number): Uint8Array {
@@ -61,7 +63,6 @@ export class BytesCache {
     if (cached?.length === length) while (same < length && cached[same] === bytes[start + same]) same++
     if (cached?.length === length && same === length) return cached
     const copy = new Uint8Array(bytes.subarray(start, start + length))
-    if (this.#slots.size === SLOTS) this.#slots.clear()
     if (length <= MAX_SHARED_BYTES) this.#slots.set(hash >> 1, copy)
     return copy
   }
