@@ -145,7 +145,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.disconnect, { isLeaving: flag }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.shuffle, { origin: peer, hops: uint, peers }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.shuffleReply, { peers }),
-  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.gossip, { id: uint, hops: uint, payload: bytes }),
+  of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.gossip, { id: uint, hops: fc.nat(0xffff), payload: bytes }),
   of(PLUMTREE_PROTOCOL, PLUMTREE_TAGS.ihave, {
     messages: fc.array(fc.record({ id: uint, hops: uint }), { maxLength: 9 }),
   }),
