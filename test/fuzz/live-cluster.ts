@@ -1,5 +1,6 @@
 import type { NodeOptions } from '../../packages/hearsay/src/platform/options.ts'
 import type { NodeWarning } from '../../packages/hearsay/src/base/errors.ts'
+import type { Plugin } from '../../packages/hearsay/src/node/plugin.ts'
 import { createNode, openNode } from '../../packages/hearsay/src/platform/create-node.ts'
 import type { HearsayNode } from '../../packages/hearsay/src/plugins/plan-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -19,8 +20,11 @@ export class LiveCluster {
   /** An "observer → member" entry for each time a healthy node was declared dead. */
   readonly falseDeaths: string[] = []
   readonly warnings: NodeWarning[] = []
+  /** The messages that the target decoded, but that SWIM or Serf then rejected, by reason. */
+  readonly #outOfBounds: ReadonlyMap<string, number>
 
-  private constructor(name: string, nodes: readonly HearsayNode[]) {
+  private constructor(name: string, nodes: readonly HearsayNode[], outOfBounds: ReadonlyMap<string, number>) {
+    this.#outOfBounds = outOfBounds
     this.name = name
     this.target = nodes[0] as HearsayNode
     this.peers = nodes.slice(1)
@@ -38,7 +42,16 @@ export class LiveCluster {
    * @param onPacket - Called with the sender of each packet that the target receives.
    */
   static async open(name: string, options: NodeOptions, onPacket: (from: string) => void): Promise<LiveCluster> {
-    const target = await openNode({ ...SETTINGS, ...options, name: `healthy-${name}-0` }, (address, direction) => {
+    const outOfBounds = new Map<string, number>()
+    const counter: Plugin = {
+      name: 'out-of-bounds',
+      setup({ membership }) {
+        membership.swim.on('input-rejected', ({ code }) => outOfBounds.set(code, (outOfBounds.get(code) ?? 0) + 1))
+        return {}
+      },
+    }
+    const own = { ...SETTINGS, ...options, name: `healthy-${name}-0`, plugins: [counter] }
+    const target = await openNode(own, (address, direction) => {
       if (direction === 'in') onPacket(address)
       return true
     })
@@ -47,7 +60,7 @@ export class LiveCluster {
         createNode({ ...SETTINGS, ...options, name: `healthy-${name}-${i + 1}`, join: target.address }),
       ),
     )
-    const cluster = new LiveCluster(name, [target, ...peers])
+    const cluster = new LiveCluster(name, [target, ...peers], outOfBounds)
     await waitUntil(`cluster ${name} has converged`, () => cluster.isConverged())
     return cluster
   }
@@ -65,9 +78,10 @@ export class LiveCluster {
     return this.nodes.every((node) => this.nodes.every((other) => node.member(other.name)?.status === 'alive'))
   }
 
-  /** Input that the target dropped, by reason. */
+  /** Input that the target dropped, by reason, apart from well-formed messages that exceeded a limit of SWIM or Serf. */
   get dropped(): Readonly<Record<string, number>> {
-    return this.target.stats().dropped
+    const all = Object.entries(this.target.stats().dropped)
+    return Object.fromEntries(all.map(([code, count]) => [code, count - (this.#outOfBounds.get(code) ?? 0)]))
   }
 
   async close(): Promise<void> {

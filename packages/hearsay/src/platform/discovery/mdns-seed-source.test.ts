@@ -5,8 +5,13 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { createNode } from '../create-node.ts'
 import { parseSeedSource } from './parse-seed.ts'
 
+/** It starts with a letter, because `mdns:` followed by digits is a host and a port. */
+function uniqueName(): string {
+  return `t${randomBytes(4).toString('hex')}`
+}
+
 it('nodes discover each other over mDNS only if they use the same name', async () => {
-  const [name, other] = [randomBytes(4).toString('hex'), randomBytes(4).toString('hex')]
+  const [name, other] = [uniqueName(), uniqueName()]
   const start = (self: string, join: string): ReturnType<typeof createNode> =>
     createNode({ name: self, bind: '127.0.0.1:0', join: `mdns:${join}` })
   await using a = await start('a', name)
@@ -17,7 +22,7 @@ it('nodes discover each other over mDNS only if they use the same name', async (
 })
 
 it('bounds what one host can add to the seeds, and the responses that it can cause', async () => {
-  const name = `${randomBytes(4).toString('hex')}._hearsay._udp.local`
+  const name = `${uniqueName()}._hearsay._udp.local`
   const source = parseSeedSource(`mdns:${name.split('.')[0]}`, 7946)
   source?.announce?.({ host: '127.0.0.1', port: 1 })
   const outsider = multicastDns({ interface: '127.0.0.1', bind: '0.0.0.0' })
