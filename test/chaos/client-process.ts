@@ -1,5 +1,5 @@
 // A client for the check `chaos`. It publishes and subscribes on every stream, and records its history.
-// SIGUSR2 publishes on the quiet topic, SIGHUP ends the publishing, and SIGTERM leaves the cluster.
+// SIGUSR2 publishes on the quiet topic, SIGINT ends the publishing, and SIGTERM leaves the cluster.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createNode, type TopicGap, type TopicMessage } from '../../packages/hearsay/src/index.ts'
 import { historyWriter, ORDERS, type Stream } from './history.ts'
@@ -72,6 +72,6 @@ async function stopPublishing(): Promise<void> {
 }
 
 process.on('SIGUSR2', () => void publishQuietly())
-process.on('SIGHUP', () => void stopPublishing().then(() => record({ type: 'finished' })))
+process.on('SIGINT', () => void stopPublishing().then(() => record({ type: 'finished' })))
 process.on('SIGTERM', () => void stopPublishing().then(() => node.leave()))
 print('ready')

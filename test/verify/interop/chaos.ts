@@ -156,7 +156,7 @@ async function settle(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<{ histories: History[]; verdict: Verdict }> {
-  cluster.signalAll('SIGHUP')
+  cluster.signalAll('SIGINT')
   for (const endAt = performance.now() + timeoutMs; ; ) {
     await sleep(1000, undefined, { signal })
     cluster.assertRunning()

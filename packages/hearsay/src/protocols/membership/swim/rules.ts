@@ -30,7 +30,7 @@ export class StateRules {
   readonly #onSuspicion: (row: Row) => void
   readonly #onWitness: (row: Row) => void
   /** The latest other address that has claimed each name. */
-  #claimants: BoundedMap<string, PeerId> | undefined
+  #claimants: BoundedMap<string, { readonly peer: PeerId; readonly notifiedAt: number }> | undefined
 
   /**
    * @param onSuspicion - Called when a suspicion starts or another member confirms it.
@@ -144,7 +144,7 @@ export class StateRules {
   /** Tells a node whose claim to a name was rejected that the holder is gone. It claims the name again by refuting. */
   onReclaimTimer(row: Row): void {
     const { table } = this.#context
-    const claimant = this.#claimants?.get(table.node(row))
+    const claimant = this.#claimants?.get(table.node(row))?.peer
     this.#claimants?.delete(table.node(row))
     if (claimant !== undefined && this.#canReclaimName(row)) this.#notifier.notifyClaimant(row, claimant)
   }
@@ -183,9 +183,13 @@ export class StateRules {
   /** Remembers the claimant, and tells the holder, which gossip would not reach because the claim is not forwarded. */
   #onRejectedClaim(row: Row, claim: Alive): void {
     this.#claimants ??= new BoundedMap(MAX_CLAIMANTS)
-    if (this.#claimants.get(claim.node) === claim.peer) return
-    this.#claimants.set(claim.node, claim.peer)
-    if (this.#context.table.isLive(row)) this.#notifier.notify(row, claim)
+    const { env, options, table } = this.#context
+    const { peer, notifiedAt = Number.NEGATIVE_INFINITY } = this.#claimants.get(claim.node) ?? {}
+    if (peer === claim.peer) return
+    // two nodes that each take the other for the holder would otherwise pass two claims back and forth for ever
+    const mustNotify = table.isLive(row) && env.now() - notifiedAt >= options.probeIntervalMs
+    this.#claimants.set(claim.node, { peer: claim.peer, notifiedAt: mustNotify ? env.now() : notifiedAt })
+    if (mustNotify) this.#notifier.notify(row, claim)
   }
 
   /** Returns whether another address may take the name: its holder has left or has been dead long enough. */
