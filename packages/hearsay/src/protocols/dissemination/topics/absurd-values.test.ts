@@ -32,7 +32,7 @@ function setUp() {
     const batch = { first: 1, count: 1, after: [], payloads: joinPayloads([Uint8Array.of(1)]) }
     layer.onMessage(publisher, { ...header, ...batch, ...fields })
   }
-  return { time, layer, receive }
+  return { env, time, layer, receive }
 }
 
 describe('a subscriber', () => {
@@ -45,5 +45,27 @@ describe('a subscriber', () => {
     time.now = 2 * RETENTION_DEFAULTS.retentionMs
     layer.subscriber.tick()
     expect(layer.subscriber.dependenciesOf('t')).toContainEqual({ publisher: B, sequence: 1 })
+  })
+
+  it('reports a gap and goes back if the publisher rejects what another member sent in its name', () => {
+    const { env, layer, receive } = setUp()
+    for (const first of [1, 2, 3]) receive(A, { first })
+    env.takeEvents()
+    const status = {
+      publisher: A,
+      name: '1',
+      topic: 't',
+      head: 1,
+      first: 1,
+      clock: 0,
+      isResponse: true,
+      isStartLost: false,
+    }
+    layer.onMessage(A, { ...status, tag: TOPIC_TAGS.status }) // merely outdated
+    layer.onMessage(B, { ...status, tag: TOPIC_TAGS.status, rejected: 3 })
+    expect(env.takeEvents()).toEqual([])
+    layer.onMessage(A, { ...status, tag: TOPIC_TAGS.status, rejected: 3 })
+    receive(A, { first: 2 })
+    expect(env.takeEvents()).toMatchObject([{ type: 'gap', reason: 'lost' }, { batch: { first: 2 } }])
   })
 })

@@ -120,6 +120,8 @@ export interface Status {
   readonly start?: number | undefined
   /** In response to `since`: the sender cannot tell, because it has dropped messages from around that time. */
   readonly isStartLost: boolean
+  /** From the publisher: a sequence number that the receiver has acknowledged, but that was never published. */
+  readonly rejected?: number | undefined
 }
 
 /** Asks for messages of a stream, followed by its status. Without `range` or `since`, it asks only for the status. */

@@ -279,6 +279,11 @@ export class Publisher {
     if (member === undefined) return
     for (const { topic, sequence, received } of streams) {
       const [cursor, stream] = [member.cursors.get(topic), this.#streams.get(topic)]
+      const held = stream ?? this.#fromSummary(topic)
+      if (received > held.log.head) {
+        const status = statusOf(this.#context, held)
+        this.#context.router.send(from, { ...status, isResponse: true, rejected: received }, 'datagram')
+      }
       if (cursor === undefined || stream === undefined || Math.max(sequence, received) > stream.log.head) continue
       cursor.received = Math.max(cursor.received, received)
       if (sequence <= cursor.acked) continue
@@ -292,8 +297,7 @@ export class Publisher {
 
   onRequest(from: PeerId, request: Request): void {
     if (request.topic === undefined) return
-    const empty = (): Stream => new Stream(this.#context, request.topic as string, undefined)
-    respond(this.#context, from, this.#streams.get(request.topic) ?? empty(), request)
+    respond(this.#context, from, this.#streams.get(request.topic) ?? this.#fromSummary(request.topic), request)
   }
 
   /** Repeats what has gone unanswered. Returns whether there is still work to do. */
@@ -332,9 +336,14 @@ export class Publisher {
 
   #open(topic: string): Stream {
     if (this.#streams.size >= this.#evictAt) this.#evictStreams()
-    const stream = new Stream(this.#context, topic, this.#summaries.get(hashTopic(topic) % SUMMARIES))
+    const stream = this.#fromSummary(topic)
     this.#streams.set(topic, stream)
     return stream
+  }
+
+  /** Returns the stream of a topic that is not in the table, which is empty unless it may have been evicted. */
+  #fromSummary(topic: string): Stream {
+    return new Stream(this.#context, topic, this.#summaries.get(hashTopic(topic) % SUMMARIES))
   }
 
   /** A topic continues from its summary, so its sequence numbers never repeat and an absent subscriber gets a gap. */

@@ -199,7 +199,7 @@ export class Subscriber implements PublisherListener {
     info.unconsumedCost -= cost
     info.unackedCost += cost
     const sequence = info.unconsumedCost === 0 ? (info.log as BatchLog).head : batch.first + count - 1
-    info.consumed = Math.max(info.consumed, sequence)
+    info.consumed = Math.min(Math.max(info.consumed, sequence), (info.log as BatchLog).head)
     if (info.unackedCost >= WINDOW / 4) this.#ack(info.source, [info], 'connection')
     else this.#ackLater(info)
   }
@@ -393,7 +393,8 @@ export class Subscriber implements PublisherListener {
     this.#buffered += cost
   }
 
-  #onPublisherStatus(stream: Stream, { head, first, start, isStartLost, isResponse }: Status): void {
+  #onPublisherStatus(stream: Stream, { head, first, start, isStartLost, isResponse, rejected }: Status): void {
+    if (rejected !== undefined && rejected === stream.log?.head && head < rejected) this.#rewind(stream, head)
     // a response corrects a wrong head, which would otherwise be requested for ever
     stream.head = isResponse ? head : Math.max(stream.head, head)
     if (stream.log === undefined && start !== undefined) this.#open(stream, start)
@@ -437,6 +438,17 @@ export class Subscriber implements PublisherListener {
     this.#gap(topic, 'lost', source.name, log.head + 1, next - log.head - 1)
     this.#context.retention.clear(log)
     this.#restart(stream, next - 1, now)
+  }
+
+  /** Returns a stream to the publisher's head, after another member has sent batches that the publisher never did. */
+  #rewind(stream: Stream, head: number): void {
+    this.#gap(stream.topic, 'lost', stream.source.name) // real messages may have been taken for duplicates
+    this.#context.retention.clear(stream.log as BatchLog)
+    this.#addPending(stream, -stream.pendingCost)
+    stream.pending.clear()
+    stream.subscription.blocked.delete(stream)
+    stream.head = stream.consumed = head
+    this.#restart(stream, head, this.#context.clock())
   }
 
   #restart(stream: Stream, head: number, at: number): void {
