@@ -3,6 +3,7 @@ import {
   BoundedCounter,
   type Coordinate,
   createNode,
+  type LeaveResult,
   type LinkChange,
   type Gauge,
   HearsayError,
@@ -109,7 +110,7 @@ export function methods(node: HearsayNode): void {
   same<ReturnType<HearsayNode['member']>, Member | undefined>(true)
   same<ReturnType<HearsayNode['sendEvent']>, SendResult>(true)
   same<ReturnType<HearsayNode['join']>, Promise<JoinResult>>(true)
-  same<ReturnType<HearsayNode['leave']>, Promise<void>>(true)
+  same<ReturnType<HearsayNode['leave']>, Promise<LeaveResult>>(true)
   const stats = node.stats()
   same<typeof stats, NodeStats>(true)
   same<ReturnType<HearsayNode['trace']>, Promise<MessageTrace>>(true)

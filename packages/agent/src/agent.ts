@@ -259,7 +259,7 @@ export class Agent implements AsyncDisposable {
 
   #leave(): Promise<void> {
     this.#readiness.leave()
-    this.#leaving ??= this.node.leave()
+    this.#leaving ??= this.node.leave().then(() => {})
     return this.#leaving
   }
 

@@ -3,6 +3,7 @@ import type { Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeStats, JoinResult, Member, ProtocolStatus } from './api.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import type { JoinOptions } from './joiner.ts'
+import type { LeaveOptions, LeaveResult } from './leave.ts'
 
 /** The part of a node that does not come from a plugin: its identity, its member list and its lifecycle. */
 export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable {
@@ -118,13 +119,17 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    */
   findings(): readonly Finding[]
   /**
-   * Leaves the cluster gracefully, then closes the node. Other members emit `leave` instead of `fail`. Waits at most 5
-   * seconds for the plugins to finish, and 15 seconds for the leave to be gossiped.
+   * Hands this node's state over to its peers, leaves the cluster, and closes the node. Other members emit `leave`
+   * instead of `fail`. Waits at most `timeoutMs` for peers to confirm the state, and then at most 15 seconds for the leave
+   * to be gossiped. Further calls return the result of the first.
    *
+   * @returns The stores, CRDTs, messages and payloads that no peer confirmed. Each is also an `ERR_UNCONFIRMED` warning.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, in which case the node keeps running.
    * @example
-   * process.once('SIGTERM', () => void node.leave())
+   * const { unconfirmed } = await node.leave({ timeoutMs: 20_000 })
+   * for (const { message } of unconfirmed) console.error(message)
    */
-  leave(): Promise<void>
+  leave(options?: LeaveOptions): Promise<LeaveResult>
   /**
    * Stops the node immediately, without notifying the cluster. Other members will detect a failure; use {@link leave}
    * to avoid that.

@@ -1,21 +1,25 @@
 import { badOption, errorMessage, HearsayError, type NodeWarning } from '../base/errors.ts'
 import type { Host } from '../host/host.ts'
 import type { Finding } from '../transport/ports.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type Drain, type LeaveOptions, type UnconfirmedState } from './leave.ts'
 import type { AnyPlugin, PluginContext, PluginEvent } from './plugin.ts'
 
 /** The part of a plugin's context that is the same for all plugins of a node. */
 export type SharedContext = Omit<PluginContext<PluginEvent>, 'use' | 'hook' | 'stats' | 'diagnose'>
 
-type Phase = Parameters<PluginContext['hook']>[0]
+const PHASES = ['start', 'leave', 'drain', 'closing', 'close'] as const
+type Phase = (typeof PHASES)[number]
 
 interface Hook {
   readonly plugin: string
   readonly phase: Phase
-  readonly action: () => void | Promise<void>
+  readonly action: (drain?: Drain) => void | Promise<void>
 }
 
-/** How long all the hooks of a phase may take together, in milliseconds. */
-const HOOK_TIMEOUTS_MS = { leave: 5000, close: 30_000 } as const
+/** How long the `close` hooks may take together. */
+const CLOSE_TIMEOUT_MS = 30_000
+/** How long a `drain` hook has to report after its signal is aborted. */
+const REPORT_TIMEOUT_MS = 500
 
 /** Installs a node's plugins, and collects their hooks, statistics and findings. */
 export class PluginRegistry {
@@ -25,6 +29,7 @@ export class PluginRegistry {
   readonly #installed = new Map<string, object | undefined>()
   /** Ordered so that a plugin's hooks follow those of the plugins it uses. */
   readonly #hooks: Hook[] = []
+  readonly #draining = new AbortController()
   readonly #stats: (() => object)[] = []
   readonly #checks: (() => readonly Finding[])[] = []
 
@@ -53,16 +58,59 @@ export class PluginRegistry {
 
   /** Runs the `closing` hooks in reverse order, synchronously. */
   closing(): void {
+    this.#draining.abort()
     for (const hook of this.#hooks.filter(({ phase }) => phase === 'closing').reverse()) {
       const run = async (): Promise<void> => hook.action()
       run().catch((error: unknown) => this.#shared.warn(hookWarning(hook, error)))
     }
   }
 
-  /** Runs the hooks of a phase in reverse order. A hook that fails or is too slow causes a warning. */
-  async stop(phase: 'leave' | 'close'): Promise<void> {
+  /** Runs the `leave` hooks for at most half of the time, and then all `drain` hooks at once. */
+  async leave({ timeoutMs = DEFAULT_LEAVE_TIMEOUT_MS, signal }: LeaveOptions): Promise<UnconfirmedState[]> {
     const { host, warn } = this.#shared
-    const deadline = host.now() + HOOK_TIMEOUTS_MS[phase]
+    const abort = (): void => this.#draining.abort()
+    const cancelTimeout = host.schedule(timeoutMs, abort)
+    if (signal?.aborted === true) abort()
+    signal?.addEventListener('abort', abort)
+    await this.#runInReverse('leave', timeoutMs / 2)
+    const unconfirmed: UnconfirmedState[] = []
+    const report = (state: UnconfirmedState): void => {
+      unconfirmed.push(state)
+      warn({ code: 'ERR_UNCONFIRMED', message: state.message, peer: `${state.kind} ${state.name}` })
+    }
+    await this.#drain({ signal: this.#draining.signal, report })
+    cancelTimeout()
+    signal?.removeEventListener('abort', abort)
+    return unconfirmed
+  }
+
+  /** Runs the `close` hooks. */
+  close(): Promise<void> {
+    return this.#runInReverse('close', CLOSE_TIMEOUT_MS)
+  }
+
+  async #drain(drain: Drain): Promise<void> {
+    const { host, warn } = this.#shared
+    const { signal } = drain
+    const aborted = new Promise<void>((resolve) =>
+      signal.aborted ? resolve() : signal.addEventListener('abort', () => resolve()),
+    )
+    const run = async (hook: Hook): Promise<void> => {
+      try {
+        const work = Promise.resolve(hook.action(drain))
+        await Promise.race([work, aborted])
+        await withTimeout(host, work, REPORT_TIMEOUT_MS)
+      } catch (error) {
+        warn(hookWarning(hook, error))
+      }
+    }
+    await Promise.all(this.#hooks.filter(({ phase }) => phase === 'drain').map(run))
+  }
+
+  /** A hook that fails or is too slow causes a warning. */
+  async #runInReverse(phase: Phase, timeoutMs: number): Promise<void> {
+    const { host, warn } = this.#shared
+    const deadline = host.now() + timeoutMs
     for (const hook of this.#hooks.filter((other) => other.phase === phase).reverse()) {
       try {
         const result = hook.action()
@@ -98,11 +146,11 @@ export class PluginRegistry {
     return {
       ...this.#shared,
       use: (other) => this.#use(other) as never,
-      hook: (phase, action) => {
+      hook: (phase: Phase, action: (drain: never) => void | Promise<void>) => {
         if (this.#installed.get(name) !== undefined) throw badPlugin(name, 'must register its hooks during setup')
-        if (phase !== 'start' && phase !== 'closing' && !Object.hasOwn(HOOK_TIMEOUTS_MS, phase))
-          throw badPlugin(name, `has a hook for "${phase}", but the phases are "start", "leave", "closing" and "close"`)
-        hooks.push({ plugin: name, phase, action })
+        if (!PHASES.includes(phase))
+          throw badPlugin(name, `has a hook for "${phase}", but the phases are ${PHASES.join(', ')}`)
+        hooks.push({ plugin: name, phase, action: action as Hook['action'] })
       },
       stats: (collect) => void this.#stats.push(collect),
       diagnose: (check) => void this.#checks.push(check),

@@ -16,6 +16,7 @@ import type { Keyring } from '../transport/keyring.ts'
 import type { DrainOptions, Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent } from './api.ts'
 import type { BaseNode } from './base-node.ts'
+import type { Drain } from './leave.ts'
 import type { NodeSettings } from './settings.ts'
 
 /**
@@ -109,7 +110,10 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * Registers an action for a phase of the node's life. The node waits for a returned promise.
    *
    * - `start`: the layers have started, and `createNode` has not resolved yet. A rejection makes it fail.
-   * - `leave`: `leave()` was called, and the cluster has not been told yet. The node waits at most 5 seconds.
+   * - `leave`: `leave()` was called, and the cluster has not been told yet. Make your last writes here. The node waits
+   *   for half of the leave's timeout at most, which is 5 seconds by default.
+   * - `drain`: the `leave` hooks have run. Hand your state over to peers, and report what they did not confirm. The
+   *   `drain` hooks of all plugins run concurrently, until the leave's timeout.
    * - `closing`: the network is about to close, with or without a leave. Send what you have buffered. The node does not
    *   wait for a promise.
    * - `close`: the network is closed. Release resources and reject pending promises.
@@ -117,6 +121,8 @@ export interface PluginContext<E extends PluginEvent = never, Stats extends obje
    * `leave` and `close` hooks are called in reverse order, so a plugin's hook runs before those of the plugins it uses.
    */
   hook(phase: 'start' | 'leave' | 'closing' | 'close', action: () => void | Promise<void>): void
+  /** Registers a `drain` hook, as described above. */
+  hook(phase: 'drain', action: (drain: Drain) => void | Promise<void>): void
   /** Emits an event on the node. An exception in a listener does not reach the caller. */
   emit(event: E): void
   /** Adds a listener for all of the node's events, as `node.events()` yields them. Applications cannot remove it. */

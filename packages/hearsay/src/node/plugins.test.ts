@@ -135,6 +135,28 @@ describe('a plugin', () => {
     ])
   })
 
+  it('drains together with the other plugins, and reports what is unconfirmed when the time is up', async () => {
+    const net = virtualNetwork()
+    const state = { kind: 'note', name: 'n', reason: 'timeout', isOnDisk: false, message: 'n is unconfirmed' } as const
+    const startedAt: number[] = []
+    const slow = (name: string): AnyPlugin =>
+      plugin(name, (context) =>
+        context.hook('drain', async ({ signal, report }) => {
+          startedAt.push(net.now)
+          await new Promise((resolve) => signal.addEventListener('abort', resolve))
+          report({ ...state, name })
+        }),
+      )
+    const stuck = plugin('stuck', (context) => context.hook('drain', () => new Promise(() => {})))
+    const node = await net.createNode({ plugins: [slow('a'), slow('b'), stuck] })
+    const warnings = warningsOf(node)
+    await expect(node.leave({ timeoutMs: -1 })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+    const { unconfirmed } = await net.settle(node.leave({ timeoutMs: 2000 }), 4000)
+    expect(unconfirmed.map(({ name }) => name)).toEqual(['a', 'b'])
+    expect(new Set(startedAt).size).toBe(1)
+    expect(warnings.map(({ code }) => code)).toEqual(['ERR_UNCONFIRMED', 'ERR_UNCONFIRMED', 'ERR_PLUGIN_HOOK'])
+  })
+
   it('is closed if a later plugin fails to start', async () => {
     let isClosed = false
     const first = plugin('first', (context) => context.hook('close', () => void (isClosed = true)))

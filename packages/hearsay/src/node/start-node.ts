@@ -33,6 +33,7 @@ import { EventDispatcher } from './event-dispatcher.ts'
 import type { EventStream, EventStreamOptions } from './event-stream.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
+import { checkLeaveOptions, type LeaveOptions, type LeaveResult } from './leave.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
@@ -88,7 +89,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   /** Set once the plugins are installed, because it lists their protocols. */
   #trailer: Uint8Array | undefined
   #resolveLeft: () => void = () => {}
-  #leaving: Promise<void> | undefined
+  #leaving: Promise<LeaveResult> | undefined
   #closing: Promise<void> | undefined
 
   static async start(host: NodeHost, plan: NodePlan): Promise<HearsayNode> {
@@ -252,8 +253,9 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     return [...this.#directory.findings(), ...this.#transport.findings(), ...this.#plugins.findings()]
   }
 
-  leave(): Promise<void> {
-    this.#leaving ??= this.#leave()
+  async leave(options: LeaveOptions = {}): Promise<LeaveResult> {
+    checkLeaveOptions(options)
+    this.#leaving ??= this.#leave(options)
     return this.#leaving
   }
 
@@ -291,9 +293,8 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     else this.#rejoiner.start()
   }
 
-  async #leave(): Promise<void> {
-    if (this.isClosed) return this.close()
-    await this.#plugins.stop('leave') // a plugin may need a join that is still in progress
+  async #leave(options: LeaveOptions): Promise<LeaveResult> {
+    const unconfirmed = this.isClosed ? [] : await this.#plugins.leave(options) // a plugin may need a join that is still in progress
     this.#rejoiner.stop()
     if (this.#closing === undefined) {
       await new Promise<void>((resolve) => {
@@ -302,7 +303,8 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
         this.#layers.run(() => this.#serf.layer.leave())
       })
     }
-    return this.close()
+    await this.close()
+    return { unconfirmed }
   }
 
   async #close(): Promise<void> {
@@ -313,7 +315,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     this.#transport.close()
     await this.#host.stop()
     this.#joiner.close()
-    await this.#plugins.stop('close')
+    await this.#plugins.close()
     this.#events.endStreams()
     this.#members.close()
     this.#host.close()

@@ -76,6 +76,7 @@ export type {
   ProtocolPeers,
 } from '../node/plugin.ts'
 export type { NodeSettings } from '../node/settings.ts'
+export type { Drain } from '../node/leave.ts'
 export type { DrainOptions, Finding } from '../transport/ports.ts'
 
 // Writing a protocol

@@ -66,6 +66,16 @@ describe('HybridClock', () => {
     expect(clock.next({ wallMs: 9_000_000, logical: 4, node: 3 })).toEqual({ wallMs: 9_000_000, logical: 5, node: 1 })
   })
 
+  it('follows the wall clock again after it was far ahead, or after a timestamp that was', () => {
+    let wallMs = 86_400_000
+    const clock = new HybridClock(() => wallMs, { node: 1 })
+    const ahead = clock.next()
+    wallMs = 1000
+    expect(clock.next()).toEqual({ wallMs: 1000, logical: 0, node: 1 })
+    expect(clock.next(ahead)).toEqual({ ...ahead, logical: 1 })
+    expect(clock.next()).toEqual({ wallMs: 1000, logical: 1, node: 1 })
+  })
+
   it('requires a uint32 node id', () => {
     for (const node of [-1, 0.5, 2 ** 32]) expect(() => new HybridClock(() => 0, { node })).toThrow(OptionError)
   })

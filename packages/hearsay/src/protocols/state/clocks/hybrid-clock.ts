@@ -35,7 +35,8 @@ const LIMITS = {
 
 /**
  * A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks", OPODIS 2014). Its
- * timestamps stay close to wall-clock time, respect causality, and never repeat, even if the wall clock moves backward.
+ * timestamps stay close to wall-clock time, respect causality, and keep increasing if the wall clock moves backward by up
+ * to `maxAheadMs`. After a larger step, the clock follows the wall clock again.
  *
  * @example
  * const timestampWrite = ({ clock }: ReplicaContext<never>): HybridTimestamp => clock.next()
@@ -70,13 +71,19 @@ export class HybridClock {
     return this.#now() + this.#options.maxAheadMs
   }
 
-  /** Returns a timestamp later than `seen` and than every timestamp issued or observed so far. */
-  next(seen: HybridTimestamp = this.#last): HybridTimestamp {
+  /**
+   * Returns a timestamp later than `seen` and than every timestamp issued or observed so far, except those that are more
+   * than `maxAheadMs` ahead of the wall clock. A wrong clock therefore affects only the keys that were written with it.
+   */
+  next(seen?: HybridTimestamp): HybridTimestamp {
     const wallMs = this.#now()
-    const last = compareTimestamps(seen, this.#last) > 0 ? seen : this.#last
-    const { node } = this.#options
-    this.#last = wallMs > last.wallMs ? { wallMs, logical: 0, node } : { ...successor(last), node }
-    return this.#last
+    const { node, maxAheadMs } = this.#options
+    const isPlausible = (stamp: HybridTimestamp): boolean => stamp.wallMs - wallMs <= maxAheadMs
+    const own = isPlausible(this.#last) ? this.#last : undefined
+    const last = seen !== undefined && (own === undefined || compareTimestamps(seen, own) > 0) ? seen : own
+    const stamp = last === undefined || wallMs > last.wallMs ? { wallMs, logical: 0, node } : successor(last, node)
+    if (isPlausible(stamp)) this.#last = stamp
+    return stamp
   }
 
   /** Advances the clock to a remote timestamp. @throws {ClockAheadError} Leaves the clock unchanged. */
@@ -94,6 +101,6 @@ export class HybridClock {
 }
 
 /** Increments the logical counter, carrying into the next millisecond on overflow. */
-function successor({ wallMs, logical }: HybridTimestamp): Pick<HybridTimestamp, 'wallMs' | 'logical'> {
-  return logical < MAX_LOGICAL ? { wallMs, logical: logical + 1 } : { wallMs: wallMs + 1, logical: 0 }
+function successor({ wallMs, logical }: HybridTimestamp, node: number): HybridTimestamp {
+  return logical < MAX_LOGICAL ? { wallMs, logical: logical + 1, node } : { wallMs: wallMs + 1, logical: 0, node }
 }

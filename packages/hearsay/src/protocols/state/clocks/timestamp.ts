@@ -14,6 +14,12 @@ export interface HybridTimestamp {
 /** The largest logical counter. Its 16 bits and 48 bits of time make up the 64 bits of the paper. */
 export const MAX_LOGICAL = 0xffff
 
+/**
+ * How far ahead of the local clock a received timestamp may be: 100 years. A write made under a wrong clock is accepted,
+ * because rejecting it would lose it. The bound only leaves room for the later writes that must be ordered after it.
+ */
+export const MAX_FUTURE_MS: number = 100 * 365 * 86_400_000
+
 const HIGH = 0x100000000
 
 /** Orders timestamps by time, then logical counter, then node. Returns a negative number if `a` is earlier. */

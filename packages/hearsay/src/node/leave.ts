@@ -1,0 +1,46 @@
+import { checkDelay, checkOptionTypes } from './option-types.ts'
+
+/** Options for `node.leave()`. */
+export interface LeaveOptions {
+  /** How long to wait for peers to confirm this node's state, in milliseconds. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+  /** Stops waiting for confirmations when aborted. The node still leaves, and `leave()` still resolves. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The result of `node.leave()`. */
+export interface LeaveResult {
+  /** The state that no peer confirmed. If it is empty, nothing was lost with this node. */
+  readonly unconfirmed: readonly UnconfirmedState[]
+}
+
+/** State that a leaving node could not hand over to a peer. */
+export interface UnconfirmedState {
+  /** The kind of state: `'store'`, `'crdt'`, `'topic'`, `'payload'`, or a name that a plugin has chosen. */
+  readonly kind: string
+  /** The name of the store, CRDT or topic, or the id of the payload. */
+  readonly name: string
+  /** `'no-peer'` if no other member could take it, or `'timeout'` if none confirmed it in time. */
+  readonly reason: 'no-peer' | 'timeout'
+  /** Whether the state remains on this node's disk, from which a restart recovers it. */
+  readonly isOnDisk: boolean
+  /** A sentence that says what is affected, and what to do. */
+  readonly message: string
+}
+
+/** The argument of a plugin's `drain` hook. */
+export interface Drain {
+  /** Aborted when the time is up. The hook must then report what is still unconfirmed, and return. */
+  readonly signal: AbortSignal
+  /** Adds an entry to the result of `leave()`, and emits it as the warning `ERR_UNCONFIRMED`. */
+  report(state: UnconfirmedState): void
+}
+
+/** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */
+export const DEFAULT_LEAVE_TIMEOUT_MS = 10_000
+
+/** @throws {HearsayError} `ERR_BAD_OPTION` */
+export function checkLeaveOptions(options: LeaveOptions): void {
+  checkOptionTypes(options, { timeoutMs: ['number'], signal: ['object'] })
+  checkDelay('timeoutMs', options.timeoutMs)
+}
