@@ -121,6 +121,12 @@ export interface Peers extends PeerSampler {
   peerOf(name: string): PeerId | undefined
 }
 
+/** Where a member runs, from its `region` and `zone` options. A part that is not set is the empty string. */
+export interface MemberLocation {
+  readonly region: string
+  readonly zone: string
+}
+
 /** Finds the members that share an interest (identified by a hash) when only part of the cluster has that interest. */
 export interface PeerDiscovery {
   /** Returns whether a peer supports discovery. */

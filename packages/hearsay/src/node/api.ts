@@ -21,6 +21,10 @@ export interface Member {
   readonly address: string
   readonly host: string
   readonly port: number
+  /** The member's `region` option. Undefined if it is not set. */
+  readonly region: string | undefined
+  /** The member's `zone` option. Undefined if it is not set. */
+  readonly zone: string | undefined
   readonly status: MemberStatus
   readonly tags: Readonly<Record<string, string>>
   /** SWIM's incarnation number. A member increments it to refute a suspicion or to publish new tags. */
@@ -118,6 +122,13 @@ export interface BaseNodeOptions {
    * `srv:_gossip._tcp.example.com`, `mdns:name`, `file:/path` or `exec:command`.
    */
   readonly join?: string | readonly string[] | undefined
+  /**
+   * The region or data center that the node runs in, such as `eu-west-1`: up to 63 letters, digits, `.`, `_` and `-`.
+   * Other members see it as `member.region`. It cannot change while the node runs. Default: none.
+   */
+  readonly region?: string | undefined
+  /** The availability zone or rack within the region, such as `eu-west-1a`, with the same rules. Default: none. */
+  readonly zone?: string | undefined
   /** Key-value metadata that is visible to all members. At most 512 bytes when encoded. */
   readonly tags?: Readonly<Record<string, string>> | undefined
   /**

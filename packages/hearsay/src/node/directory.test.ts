@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import type { PeerId } from '../core/env.ts'
 import type { MemberView } from '../core/ports.ts'
 import { MemberDirectory } from './directory.ts'
+import { NO_LOCATION } from './location.ts'
 import { writeTrailer } from './metadata.ts'
 
 it('restores only one of several displaced members that claim the same instance id', () => {
@@ -11,6 +12,7 @@ it('restores only one of several displaced members that claim the same instance 
   let replaced = 0
   const directory = new MemberDirectory({
     self: 0 as PeerId,
+    location: NO_LOCATION,
     random: () => 0,
     find: (name) => members.find(({ node }) => node === name),
     onGone: () => expect(++replaced).toBeLessThanOrEqual(3), // ends what would otherwise be an endless loop

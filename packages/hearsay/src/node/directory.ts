@@ -2,11 +2,18 @@ import { sameBytes } from '../base/bytes.ts'
 import type { NodeWarning } from '../base/errors.ts'
 import { randomInt } from '../base/rng.ts'
 import type { PeerId } from '../core/env.ts'
-import type { MemberGoneEvent, MemberJoinedEvent, MemberUpdatedEvent, MemberView } from '../core/ports.ts'
+import type {
+  MemberGoneEvent,
+  MemberJoinedEvent,
+  MemberLocation,
+  MemberUpdatedEvent,
+  MemberView,
+} from '../core/ports.ts'
 import type { Protocol } from '../core/protocol.ts'
 import type { Finding } from '../transport/ports.ts'
 import type { ProtocolStatus } from './api.ts'
-import { type ProtocolSupport, readProtocols, readTrailer, supportOf } from './metadata.ts'
+import { NO_LOCATION } from './location.ts'
+import { type ProtocolSupport, readLocation, readProtocols, readTrailer, supportOf, type Trailer } from './metadata.ts'
 import type { ProtocolPeers } from './plugin.ts'
 
 /** A change among the members that speak a protocol. */
@@ -15,6 +22,7 @@ export type PeerEvent = MemberJoinedEvent | MemberGoneEvent | MemberUpdatedEvent
 /** The services that a {@link MemberDirectory} needs from its node. */
 export interface DirectoryOwner {
   readonly self: PeerId
+  readonly location: MemberLocation
   random(): number
   /** Returns the failure detector's record of a member. */
   find(name: string): MemberView | undefined
@@ -28,6 +36,7 @@ interface Instance {
   readonly name: string
   readonly peer: PeerId
   readonly id: number
+  readonly location: MemberLocation
   /** Undefined unless the instance is the live member at its address. */
   group: Group | undefined
   /** The position in `group.peers`. */
@@ -92,7 +101,7 @@ export class MemberDirectory {
       if (!isSameName) this.#displaced.set(current.name, current)
       this.#remove(current, { ...(this.#owner.find(current.name) ?? member), state: 'dead' })
     }
-    if (trailer !== undefined) this.#add(member, trailer.instance, this.#groupFor(trailer.protocols))
+    if (trailer !== undefined) this.#add(member, trailer)
   }
 
   /** Handles a member that has failed or left. */
@@ -121,6 +130,11 @@ export class MemberDirectory {
   /** Returns the name of the live member at an address. */
   nameAt(peer: PeerId): string | undefined {
     return this.#liveAt(peer)?.name
+  }
+
+  /** Returns the location of this node, or of the latest member at an address. */
+  locationAt(peer: PeerId): MemberLocation {
+    return peer === this.#owner.self ? this.#owner.location : (this.#byPeer[peer]?.location ?? NO_LOCATION)
   }
 
   /** Returns the address of a live instance that {@link findSender} has found before. */
@@ -189,12 +203,13 @@ export class MemberDirectory {
     if (member !== undefined) this.onAlive(member)
   }
 
-  #add(member: MemberView, id: number, group: Group): void {
+  #add(member: MemberView, { instance: id, location, protocols }: Trailer): void {
     const { node: name, peer } = member
+    const group = this.#groupFor(protocols)
     const previous = this.#byPeer[peer]
     if (previous !== undefined) this.#senders.delete(previous.id)
     while (this.#byPeer.length < peer) this.#byPeer.push(undefined) // a gap would turn the array into a hash table
-    this.#byPeer[peer] = { name, peer, id, group, index: group.peers.push(peer) - 1 }
+    this.#byPeer[peer] = { name, peer, id, location: readLocation(location), group, index: group.peers.push(peer) - 1 }
     this.#senders.delete(id)
     this.#revision++
     if (group.mismatches.size > 0) {
@@ -283,6 +298,10 @@ class ProtocolView implements ProtocolPeers {
 
   instanceOf(peer: PeerId): number | undefined {
     return this.includes(peer) ? this.#directory.instanceAt(peer) : undefined
+  }
+
+  locationOf(peer: PeerId): MemberLocation {
+    return this.#directory.locationAt(peer)
   }
 
   randomLive(): PeerId | undefined {

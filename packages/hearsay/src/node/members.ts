@@ -8,7 +8,7 @@ import { LANES } from '../protocols/membership/serf/lanes.ts'
 import type { Member, MemberStatus, MembershipStats } from './api.ts'
 import type { MemberDirectory } from './directory.ts'
 import type { EventDispatcher } from './event-dispatcher.ts'
-import { formatInstance, readTrailer, withoutTrailer } from './metadata.ts'
+import { formatInstance, readLocation, readTrailer, withoutTrailer } from './metadata.ts'
 import type { PluginMembership } from './plugin.ts'
 
 type MembershipLayers = Pick<PluginMembership, 'swim' | 'serf'>
@@ -157,12 +157,15 @@ export class Members {
       old.transports.stream === transports.stream
     if (isSame) return old
     const trailer = readTrailer(row.meta)
+    const location = trailer && readLocation(trailer.location)
     const member: Member = Object.freeze({
       name: row.node,
       instance: trailer && formatInstance(trailer.instance),
       address,
       host: this.#book.hostOf(row.peer),
       port: Number(address.slice(address.lastIndexOf(':') + 1)),
+      region: location?.region || undefined,
+      zone: location?.zone || undefined,
       status,
       tags: Object.freeze(readTags(row.meta)),
       incarnation,

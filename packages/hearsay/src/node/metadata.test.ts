@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Protocol } from '../core/protocol.ts'
-import { readProtocols, readTrailer, supportOf, withoutTrailer, writeTrailer } from './metadata.ts'
+import { readLocation, readProtocols, readTrailer, supportOf, withoutTrailer, writeTrailer } from './metadata.ts'
 
 function protocol(id: number, version: number, minVersion = version): Protocol {
   return { name: `p${id}`, id, version, minVersion, tags: {}, codecs: {} }
@@ -11,6 +11,24 @@ describe('the metadata trailer', () => {
   it('has the documented layout', () => {
     const trailer = writeTrailer(0x0102_0304_0506, [protocol(3, 1), protocol(4, 7, 5)])
     expect([...trailer]).toEqual([1, 2, 3, 4, 5, 6, 6, 1, 9, 7, 5, 11, 0x68, 0xc1])
+  })
+
+  it('has the location between the instance id and the protocols', () => {
+    const bytes = writeTrailer(1, [protocol(3, 1)], { region: 'eu', zone: 'a' })
+    expect([...bytes]).toEqual([0, 0, 0, 0, 0, 1, 0, 2, 0x65, 0x75, 1, 0x61, 6, 1, 14, 0x68, 0xc1])
+    expect(readTrailer(bytes)?.protocols).toEqual(Uint8Array.of(6, 1))
+  })
+
+  it('yields only valid names from a malformed location', () => {
+    const byte = fc.oneof(fc.nat(4), fc.constantFrom(0x1b, 0x61, 0xff))
+    fc.assert(
+      fc.property(fc.array(byte, { maxLength: 8 }), (bytes) => {
+        const trailer = readTrailer(Uint8Array.of(0, 0, 0, 0, 0, 1, 0, ...bytes, 7 + bytes.length, 0x68, 0xc1))
+        const { region, zone } = readLocation(trailer?.location as Uint8Array)
+        expect(region + zone).toMatch(/^a*$/)
+      }),
+      { numRuns: 2000 },
+    )
   })
 
   it('is read back after any tags', () => {

@@ -1,7 +1,10 @@
 import { hashText } from '../base/text-hash.ts'
+import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
 import { VarintReader, writeVarint } from '../base/varint.ts'
 import { badOption } from '../base/errors.ts'
+import type { MemberLocation } from '../core/ports.ts'
 import { FIRST_APPLICATION_PROTOCOL, type Protocol } from '../core/protocol.ts'
+import { isLocationName, NO_LOCATION } from './location.ts'
 
 /**
  * A hearsay node appends a trailer to its memberlist metadata, after Serf's tags. Serf, Consul and Nomad decode the tags
@@ -12,10 +15,14 @@ const INSTANCE_BYTES = 6
 /** The length byte and the magic. */
 const FOOTER_BYTES = 3
 const MAX_BODY_BYTES = 255
+/** Precedes the optional location. A list of protocols cannot start with it, because no protocol has the id 0. */
+const LOCATION_MARKER = 0
 
 /** The contents of a trailer. */
 export interface Trailer {
   readonly instance: number
+  /** The encoded location, as a view of the metadata. Decode it with {@link readLocation}. */
+  readonly location: Uint8Array
   /** The encoded list of protocols, as a view of the metadata. Decode it with {@link readProtocols}. */
   readonly protocols: Uint8Array
 }
@@ -37,10 +44,12 @@ export function supportOf({ id, name, version, minVersion = version }: Protocol)
  * Encodes a node's trailer.
  * @throws {HearsayError} `ERR_BAD_OPTION` if there are too many protocols.
  */
-export function writeTrailer(instance: number, protocols: readonly Protocol[]): Uint8Array {
-  const bytes = new Uint8Array(INSTANCE_BYTES + 8 * protocols.length + FOOTER_BYTES)
+export function writeTrailer(instance: number, protocols: readonly Protocol[], location = NO_LOCATION): Uint8Array {
+  const encodedLocation = encodeLocation(location)
+  const bytes = new Uint8Array(INSTANCE_BYTES + encodedLocation.length + 8 * protocols.length + FOOTER_BYTES)
   for (let i = 0; i < INSTANCE_BYTES; i++) bytes[i] = Math.floor(instance / 256 ** (INSTANCE_BYTES - 1 - i)) % 256
-  let length = INSTANCE_BYTES
+  bytes.set(encodedLocation, INSTANCE_BYTES)
+  let length = INSTANCE_BYTES + encodedLocation.length
   for (const protocol of protocols) {
     const { version, minVersion, nameHash } = supportOf(protocol)
     const hasRange = minVersion !== version
@@ -52,7 +61,7 @@ export function writeTrailer(instance: number, protocols: readonly Protocol[]): 
     bytes[length++] = nameHash & 255
   }
   if (length > MAX_BODY_BYTES) {
-    const message = `${protocols.length} protocols are too many to advertise: install fewer plugins`
+    const message = `${protocols.length} protocols are too many to advertise: install fewer plugins, or shorten the region and zone`
     throw badOption(message)
   }
   bytes.set([length, ...MAGIC], length)
@@ -65,7 +74,14 @@ export function readTrailer(meta: Uint8Array): Trailer | undefined {
   if (start === meta.length) return undefined
   let instance = 0
   for (let i = 0; i < INSTANCE_BYTES; i++) instance = instance * 256 + (meta[start + i] as number)
-  return instance === 0 ? undefined : { instance, protocols: meta.subarray(start + INSTANCE_BYTES, -FOOTER_BYTES) }
+  if (instance === 0) return undefined
+  const locationStart = start + INSTANCE_BYTES
+  let end = locationStart
+  if (meta[end] === LOCATION_MARKER) {
+    end += 2 + (meta[end + 1] ?? 0)
+    end = Math.min(end + 1 + (meta[end] ?? 0), meta.length - FOOTER_BYTES)
+  }
+  return { instance, location: meta.subarray(locationStart, end), protocols: meta.subarray(end, -FOOTER_BYTES) }
 }
 
 /** Returns the instance id in a member's metadata, or `undefined` if the member is not a hearsay node. */
@@ -76,6 +92,16 @@ export function instanceIn(meta: Uint8Array): number | undefined {
 /** Returns the metadata without its trailer. */
 export function withoutTrailer(meta: Uint8Array): Uint8Array {
   return meta.subarray(0, trailerStart(meta))
+}
+
+/** Decodes a location. A malformed one counts as not set. */
+export function readLocation(bytes: Uint8Array): MemberLocation {
+  if (bytes.length === 0) return NO_LOCATION
+  const zoneStart = 3 + (bytes[1] ?? 0)
+  if (zoneStart + (bytes[zoneStart - 1] ?? 0) !== bytes.length) return NO_LOCATION
+  const region = decodeUtf8(bytes, 2, zoneStart - 1)
+  const zone = decodeUtf8(bytes, zoneStart)
+  return isLocationName(region) && isLocationName(zone) ? Object.freeze({ region, zone }) : NO_LOCATION
 }
 
 /** Decodes a list of protocols by id. A malformed entry ends the list. */
@@ -98,6 +124,11 @@ export function readProtocols(bytes: Uint8Array): Map<number, ProtocolSupport> {
 export function formatInstance(instance: number): string {
   const half = (bits: number): string => bits.toString(16).padStart(INSTANCE_BYTES, '0')
   return half(Math.floor(instance / 2 ** 24)) + half(instance & 0xffffff) // much faster than one 48-bit number
+}
+
+function encodeLocation({ region, zone }: MemberLocation): number[] {
+  if (region === '' && zone === '') return []
+  return [LOCATION_MARKER, region.length, ...encodeUtf8(region), zone.length, ...encodeUtf8(zone)]
 }
 
 /** Returns the offset of the trailer, or the length of the metadata if there is none. */

@@ -5,7 +5,14 @@ import type { PeerPins } from '../core/address-book.ts'
 import type { Addresses } from '../core/fields.ts'
 import type { Layer } from '../core/layer.ts'
 import type { Message } from '../core/message.ts'
-import type { MemberGoneEvent, MemberJoinedEvent, MembershipEvent, MemberUpdatedEvent, Peers } from '../core/ports.ts'
+import type {
+  MemberGoneEvent,
+  MemberJoinedEvent,
+  MemberLocation,
+  MembershipEvent,
+  MemberUpdatedEvent,
+  Peers,
+} from '../core/ports.ts'
 import type { Protocol } from '../core/protocol.ts'
 import type { Host } from '../host/host.ts'
 import type { SeedSource } from '../host/seed-source.ts'
@@ -187,6 +194,8 @@ export interface ProtocolPeers extends Peers {
   versionOf(peer: PeerId): number | undefined
   /** Returns a peer's instance id, which is random and changes at each start, or `undefined` if it is not one of these. */
   instanceOf(peer: PeerId): number | undefined
+  /** Returns the region and zone of a peer or of this node. They are empty if they are not set, or the peer is unknown. */
+  locationOf(peer: PeerId): MemberLocation
 }
 
 /** The node's membership protocols, and the mapping between member names and the peer ids that layers use. */

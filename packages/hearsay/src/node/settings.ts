@@ -3,12 +3,14 @@ import type { Overrides } from '../base/overrides.ts'
 import { utf8Length } from '../base/utf8.ts'
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
+import type { MemberLocation } from '../core/ports.ts'
 import { SERF_DEFAULTS, type SerfOptions } from '../protocols/membership/serf/options.ts'
 import { MAX_META_BYTES, MAX_NAME_BYTES } from '../protocols/membership/swim/limits.ts'
 import { swimOptions, type SwimOptions } from '../protocols/membership/swim/options.ts'
 import { type KeyInput, parseKey } from '../transport/keyring.ts'
 import { MIN_DATAGRAM_BYTES } from '../transport/path-mtu.ts'
 import type { BaseNodeOptions, Dialect, Logger } from './api.ts'
+import { checkLocation } from './location.ts'
 import { type OptionTypes, unknownNameMessage } from './option-types.ts'
 
 /** Every push-pull exchange carries the whole event buffer, at one byte per empty slot. Serf uses 512 slots. */
@@ -24,6 +26,7 @@ export interface NodeSettings {
   readonly name: string
   /** The seeds as configured. */
   readonly join: readonly string[]
+  readonly location: MemberLocation
   /** The tags that the node started with. */
   readonly tags: Readonly<Record<string, string>>
   /** The keys from the `key` option. Empty if a plugin loads them, and undefined if the cluster is not encrypted. */
@@ -42,6 +45,8 @@ export interface NodeSettings {
 export const BASE_OPTION_TYPES: OptionTypes<BaseNodeOptions> = {
   name: ['string'],
   join: ['string', 'array'],
+  region: ['string'],
+  zone: ['string'],
   tags: ['object'],
   key: ['string', 'object', 'array'],
   label: ['string'],
@@ -68,6 +73,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
   return {
     name: checkName(options.name ?? defaultName),
     join: seedList(options.join),
+    location: checkLocation(options.region, options.zone),
     tags,
     keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
     label: checkLabel(options.label),

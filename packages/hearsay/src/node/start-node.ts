@@ -272,7 +272,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     const { signal } = this.#settings
     const { stack } = this.#layers
     this.#plugins.installAll()
-    this.#trailer = writeTrailer(this.#instance, [...this.#protocols.values()])
+    this.#trailer = writeTrailer(this.#instance, [...this.#protocols.values()], this.#settings.location)
     this.#swim.layer.setMeta(this.#metadata(this.#tags))
     await this.#seeds.load()
     this.#host.network.book.pin(this.#host.network.self)
@@ -336,10 +336,12 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
     const alive: Alive = { tag: SWIM_TAGS.alive, incarnation: 0xffffffff, node, peer, meta, versions: SERF_VERSIONS }
     const excess = this.#transport.sizeOf(alive) + PART_OVERHEAD - this.#transport.packetBudget
     if (excess <= 0) return meta
+    const { region, zone } = this.#settings.location
+    const parts = region === '' && zone === '' ? 'name and tags' : 'name, region, zone and tags'
     const advice = 'shorten the tags, or raise maxDatagramBytes'
     throw new HearsayError(
       'ERR_TAGS_TOO_LARGE',
-      `the name and tags are ${excess} bytes too large for a datagram of ${maxDatagramBytes}: ${advice}`,
+      `the ${parts} are ${excess} bytes too large for a datagram of ${maxDatagramBytes}: ${advice}`,
     )
   }
 
@@ -360,6 +362,7 @@ class HearsayNode extends EventEmitter<BaseNodeEvents> implements BaseNode {
   #createDirectory(): MemberDirectory {
     const directory = new MemberDirectory({
       self: this.#host.network.self,
+      location: this.#settings.location,
       random: () => this.#host.random(),
       find: (name) => this.#swim.layer.find(name),
       onGone: (peer, hasLeft) => this.#transport.disconnect(peer, hasLeft),

@@ -92,6 +92,13 @@ export type {
 export { BYTES, type Field, FLAG, FLOAT, HASH, INT, list, optional, PEER, record, TEXT, UINT } from '../core/fields.ts'
 export type { Layer } from '../core/layer.ts'
 export type { Message } from '../core/message.ts'
-export type { MemberGoneEvent, MemberJoinedEvent, MemberUpdatedEvent, MemberView, Peers } from '../core/ports.ts'
+export type {
+  MemberGoneEvent,
+  MemberJoinedEvent,
+  MemberLocation,
+  MemberUpdatedEvent,
+  MemberView,
+  Peers,
+} from '../core/ports.ts'
 export { type Codecs, defineProtocol, type Protocol, type TrafficClass } from '../core/protocol.ts'
 export { WireError } from '../core/wire-error.ts'

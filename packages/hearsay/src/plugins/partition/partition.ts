@@ -14,8 +14,6 @@ export interface DataRepair {
   resume(): void
 }
 
-const NO_DATA: guard.RepairProgress = { replicas: 0, unrepaired: 0, unverified: 0 }
-
 /**
  * Tracks whether this node is in the majority of its cluster and whether it may write. Available as `node.partition`.
  *
@@ -26,7 +24,7 @@ const NO_DATA: guard.RepairProgress = { replicas: 0, unrepaired: 0, unverified: 
 export class Partition {
   readonly #context: PluginContext<PartitionEvent>
   readonly #guard: PartitionGuard
-  #repair: DataRepair | undefined
+  readonly #repairs: DataRepair[] = []
   #sourceView: guard.PartitionView | undefined
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
 
@@ -34,7 +32,7 @@ export class Partition {
   constructor(context: PluginContext<PartitionEvent>, { policy, ...options }: guard.PartitionOptions<string>) {
     this.#context = context
     const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
-    const progress = (): guard.RepairProgress => this.#repair?.progress ?? NO_DATA
+    const progress = (): guard.RepairProgress => totalProgress(this.#repairs)
     const mounted = context.mount(
       PARTITION_PROTOCOL,
       (env, peers) => new PartitionGuard(env, peers, settings, progress, context.membership.addresses),
@@ -48,8 +46,10 @@ export class Partition {
       context.emit({ type: 'healing', progress: { phase, done, total } }),
     )
     mounted.on('repair', ({ isNewRound }) => {
-      if (isNewRound) this.#repair?.restart()
-      this.#repair?.resume()
+      for (const repair of this.#repairs) {
+        if (isNewRound) repair.restart()
+        repair.resume()
+      }
     })
     mounted.on('healed', ({ report }) => {
       const returned = report.returned.map((peer) => this.#nameOf(peer))
@@ -89,9 +89,9 @@ export class Partition {
     this.#context.run(() => this.#guard.removeMissing())
   }
 
-  /** @internal Registers the data that healing repairs and verifies. */
+  /** @internal Adds data that healing repairs and verifies. Each plugin with replicated data calls it once. */
   healWith(repair: DataRepair): void {
-    this.#repair = repair
+    this.#repairs.push(repair)
   }
 
   #namedView(view: guard.PartitionView): PartitionView {
@@ -107,4 +107,14 @@ export class Partition {
     const { membership } = this.#context
     return membership.nameOf(peer) ?? membership.addressOf(peer)
   }
+}
+
+function totalProgress(repairs: readonly DataRepair[]): guard.RepairProgress {
+  const total = { replicas: 0, unrepaired: 0, unverified: 0 }
+  for (const { progress } of repairs) {
+    total.replicas += progress.replicas
+    total.unrepaired += progress.unrepaired
+    total.unverified += progress.unverified
+  }
+  return total
 }
