@@ -67,7 +67,7 @@ function records(round: number): [string, Uint8Array][] {
 }
 
 function contents(storage: LmdbStorage): string {
-  return [...storage.keys('')].map((key) => `${key} ${storage.get(key)?.length}`).join()
+  return [...storage.entries('')].map(([key, record]) => `${key} ${record.length}`).join()
 }
 
 await respondToParent(run)

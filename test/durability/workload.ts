@@ -42,7 +42,7 @@ export class StorageChecker {
     const last = lastBatchIn(storage)
     if (last < acknowledged) return `batch ${acknowledged} was acknowledged, but the last stored batch is ${last}`
     let digest = 0n
-    for (const key of storage.keys('')) digest ^= digestOf(key, storage.get(key))
+    for (const [key, record] of storage.entries('')) digest ^= digestOf(key, record)
     return digest === this.#digestAfter(last) ? undefined : `the contents differ from the state after batch ${last}`
   }
 

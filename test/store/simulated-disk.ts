@@ -27,13 +27,13 @@ export class SimulatedDisk implements RecordStorage {
     return this.#seen.get(key)
   }
 
-  keys(prefix: string): Iterable<string> {
-    return this.#seen.keys(prefix)
+  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    return this.#seen.entries(from)
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
     this.#seen.write(batch, () => undefined)
-    this.#pending.push({ batch, onDurable })
+    this.#pending.push({ batch: batch.map(([key]) => [key, this.#seen.get(key)]), onDurable })
     if (this.#pending.length === 1) this.#flushLater(this.#opened)
   }
 
@@ -42,7 +42,7 @@ export class SimulatedDisk implements RecordStorage {
     this.#opened++
     this.#pending = []
     this.#seen = new MemoryStorage()
-    for (const key of this.#flushed.keys('')) this.#seen.write([[key, this.#flushed.get(key)]], () => undefined)
+    for (const [key, record] of this.#flushed.entries('')) this.#seen.set(key, record)
     return this
   }
 

@@ -5,7 +5,25 @@ import type { RecordStorage, StorageWrite } from '../../packages/hearsay/src/pro
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text))
 
 /** Sorted by `<`, which differs from UTF-8 byte order: the emoji is a surrogate pair starting at U+D83D. */
-const KEYS = ['', 'a', 'a/1', 'a/2', 'a0', 'b', 'é'.repeat(256), '世', '😀', '\uffee']
+const KEYS = [
+  '',
+  '\0',
+  '\0\0',
+  '\0a',
+  'a',
+  'a\0',
+  'a/1',
+  'b'.repeat(520),
+  'é'.repeat(260),
+  '世',
+  '😀',
+  '😀'.repeat(130),
+  '\ufeff',
+  '\uffee',
+]
+
+/** Not valid as keys, but valid as the start of an iteration. */
+const BOUNDS = ['\ud83d', '\ud83d\uffff', '\ude00', 'b'.repeat(5000), `${'😀'.repeat(130)}\0`, '\uffff'.repeat(5000)]
 
 /**
  * Defines the tests for the `RecordStorage` contract.
@@ -25,22 +43,26 @@ export function describeStorage(
         ])
         expect([storage.get('a'), storage.get('b'), storage.get('c')].map(textOf)).toEqual(['1', '2', undefined])
         const isDeleted = written(storage, [['a', undefined]])
-        expect([storage.get('a'), [...storage.keys('')]]).toEqual([undefined, ['b']])
+        expect([storage.get('a'), keysOf(storage)]).toEqual([undefined, ['b']])
         await Promise.all([isDurable, isDeleted])
-        expect([storage.get('a'), textOf(storage.get('b')), [...storage.keys('')]]).toEqual([undefined, '2', ['b']])
+        expect([storage.get('a'), textOf(storage.get('b')), keysOf(storage)]).toEqual([undefined, '2', ['b']])
       }))
 
     it('lists keys in UTF-16 order', () =>
       withStorage(async (storage) => {
         expect(KEYS.toSorted()).toEqual(KEYS)
-        await written(
+        const isDurable = written(
           storage,
           KEYS.toReversed().map((key) => [key, bytes(key)]),
         )
-        expect([...storage.keys('')]).toEqual(KEYS)
-        expect([...storage.keys('a/')]).toEqual(['a/1', 'a/2'])
-        expect([...storage.keys('c')]).toEqual([])
-        expect(KEYS.map((key) => textOf(storage.get(key)))).toEqual(KEYS)
+        const check = (): void => {
+          for (const from of [...KEYS, ...BOUNDS])
+            expect(keysOf(storage, from)).toEqual(KEYS.filter((key) => key >= from))
+          expect(KEYS.map((key) => textOf(storage.get(key)))).toEqual(KEYS)
+        }
+        check()
+        await isDurable
+        check()
       }))
 
     it('acknowledges each write once, in order', () =>
@@ -62,23 +84,43 @@ export function describeStorage(
           const isDurable = written(storage, [['a', packet.subarray(0, length)]])
           packet.fill(0)
           await isDurable
-          const before = storage.get('a')
+          const views = [storage.get('a'), [...storage.entries('a')][0]?.[1]]
           await written(storage, [['a', new Uint8Array(length)]])
           await written(storage, [['b', new Uint8Array(length)]])
-          expect(before && Buffer.alloc(length, 'record').equals(before)).toBe(true)
+          expect([storage.get('b')?.length, keysOf(storage)]).toEqual([length, ['a', 'b']])
+          for (const view of views) expect(view && Buffer.alloc(length, 'record').equals(view)).toBe(true)
         }
       }))
 
-    it('behaves like a Map under random writes', () =>
+    it('allows reads during an iteration, and iterations that are never finished', () =>
+      withStorage(async (storage) => {
+        const keys = Array.from({ length: 200 }, (_, i) => `${1000 + i}`)
+        for (const text of ['first', 'second', 'third']) {
+          await written(
+            storage,
+            keys.map((key) => [key, bytes(text + key)]),
+          )
+          storage.entries('')[Symbol.iterator]().next()
+          const seen = Array.from(storage.entries(''), ([key, record]) => {
+            const [inner] = storage.entries(key)
+            return [inner?.[1], storage.get(key), record].map(textOf)
+          })
+          expect(seen).toEqual(keys.map((key) => Array(3).fill(text + key)))
+        }
+      }))
+
+    it('behaves like a sorted Map while it grows and shrinks', () =>
       withStorage(async (storage) => {
         const rng = new Rng(1)
         const random = (bound: number): number => randomInt(() => rng.next(), bound)
         const map = new Map<string, string>()
-        for (let round = 0; round < 300; round++) {
-          const batch = Array.from(
-            { length: random(5) },
-            () => [`${random(50)}`, random(3) === 0 ? undefined : 'x'.repeat(random(9000))] as const,
-          )
+        const views: [view: Uint8Array | undefined, text: string | undefined][] = []
+        for (let round = 0; round < 240; round++) {
+          const deletedPercent = round % 120 < 50 ? 20 : 98
+          const batch = Array.from({ length: random(120) }, () => {
+            const text = `${random(1e6)}`.repeat(random(random(10) === 0 ? 1500 : 30))
+            return [`${random(1000)}`, random(100) < deletedPercent ? undefined : text] as const
+          })
           for (const [key, text] of batch) {
             if (text === undefined) map.delete(key)
             else map.set(key, text)
@@ -87,11 +129,16 @@ export function describeStorage(
             storage,
             batch.map(([key, text]) => [key, text === undefined ? undefined : bytes(text)]),
           )
-          if (random(4) === 0) await isDurable
-          expect([...storage.keys('')]).toEqual([...map.keys()].toSorted())
-          const key = `${random(50)}`
-          expect(textOf(storage.get(key))).toBe(map.get(key))
+          if (random(8) === 0) await isDurable
+          else if (random(2) === 0) await new Promise((resolve) => setImmediate(resolve))
+          const from = `${random(1000)}`.slice(random(4))
+          const expected = [...map.keys()].filter((key) => key >= from).sort()
+          expect(Array.from(storage.entries(from), ([key, record]) => `${key}=${textOf(record)}`).join()).toBe(
+            expected.map((key) => `${key}=${map.get(key)}`).join(),
+          )
+          for (const [key] of batch.slice(0, 3)) views.push([storage.get(key), map.get(key)])
         }
+        expect(views.map(([view]) => textOf(view))).toEqual(views.map(([, text]) => text))
       }))
   })
 }
@@ -99,6 +146,11 @@ export function describeStorage(
 /** Writes a batch and resolves when it is acknowledged. */
 export function written(storage: RecordStorage, batch: readonly StorageWrite[]): Promise<void> {
   return new Promise((resolve) => storage.write(batch, resolve))
+}
+
+/** Returns the keys that are not less than `from`. */
+export function keysOf(storage: RecordStorage, from = ''): string[] {
+  return Array.from(storage.entries(from), ([key]) => key)
 }
 
 function textOf(record: Uint8Array | undefined): string | undefined {

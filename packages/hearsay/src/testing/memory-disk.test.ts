@@ -69,6 +69,6 @@ describe('MemoryDisk', () => {
     await new Promise<void>((resolve) => storage.write([['a', Uint8Array.of(1)]], resolve))
     storage.write([['b', Uint8Array.of(2)]], () => expect.unreachable())
     disk.cutPower()
-    expect([...(await disk.mount().openStorage('db', () => {})).keys('')]).toEqual(['a'])
+    expect([...(await disk.mount().openStorage('db', () => {})).entries('')].map(([key]) => key)).toEqual(['a'])
   })
 })

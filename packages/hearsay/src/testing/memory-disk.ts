@@ -33,6 +33,11 @@ export class MemoryDisk {
     this.#volume = new Volume(clock)
   }
 
+  /** The space that files and durable stores occupy, in bytes. */
+  get usedBytes(): number {
+    return this.#volume.usedBytes
+  }
+
   /** Creates or replaces a file, durably, even if the disk is full. A string is written as UTF-8. */
   writeFile(path: string, contents: string | Uint8Array): void {
     const name = absolute(path)
@@ -94,9 +99,11 @@ export class MemoryDisk {
 const CAPACITY_BYTES = 0x10000000000
 const PAGE_BYTES = 4096
 
-/** The committed records in a storage folder. */
+/** The folder of a durable store. */
 interface StorageFolder {
-  readonly records: Map<string, Uint8Array>
+  /** The storage that opened the folder last, and holds its records. */
+  storage: FolderStorage | undefined
+  /** The size of the committed keys and records. */
   bytes: number
   /** The mount that has the folder open. */
   lockedBy: Mount | undefined
@@ -314,7 +321,7 @@ class Mount implements FileSystem {
 
   openStorage(path: string, onFailure: (error: Error) => void): ClosableStorage {
     const volume = this.#volume
-    const folder = volume.folders.get(absolute(path)) ?? { records: new Map(), bytes: 0, lockedBy: undefined }
+    const folder = volume.folders.get(absolute(path)) ?? { storage: undefined, bytes: 0, lockedBy: undefined }
     if (folder.lockedBy !== undefined) throw new HearsayError('ERR_BUSY', `${path} is in use by another store`)
     if (volume.freeBytes === 0) throw fileError(diskFull(), path)
     volume.folders.set(absolute(path), folder)
@@ -366,49 +373,60 @@ class Mount implements FileSystem {
 class FolderStorage extends MemoryStorage implements ClosableStorage {
   readonly #volume: Volume
   readonly #folder: StorageFolder
-  readonly #owner: Mount | undefined
   readonly #onFailure: (error: Error) => void
+  /** For each uncommitted write, oldest first, the records that it replaced. */
+  readonly #undoLog = new Set<readonly StorageWrite[]>()
   #committed = Promise.resolve()
   #hasFailed = false
   #isClosed = false
 
+  /** Takes over the committed records of the folder's previous storage, which its ended process may still use. */
   constructor(volume: Volume, folder: StorageFolder, onFailure: (error: Error) => void) {
     super()
     this.#volume = volume
     this.#folder = folder
-    this.#owner = folder.lockedBy
     this.#onFailure = onFailure
-    super.write([...folder.records], () => {})
+    const previous = folder.storage
+    folder.storage = this
+    if (previous === undefined) return
+    for (const [key, record] of previous.entries('')) this.set(key, record)
+    super.write([...previous.#undoLog].flat().reverse(), () => {})
   }
 
   override write(batch: readonly StorageWrite[], onDurable: () => void): void {
     if (this.#isClosed) throw new HearsayError('ERR_CLOSED', 'the store is closed')
-    super.write(batch, () => {})
-    const copies = new Map(batch.map(([key]) => [key, this.get(key)]))
-    this.#committed = Promise.resolve().then(() => this.#commit(copies, onDurable))
+    const undo: StorageWrite[] = []
+    let growth = 0
+    for (const [key, record] of batch) {
+      const replaced = this.get(key)
+      undo.push([key, replaced])
+      growth += storedBytes(key, record) - storedBytes(key, replaced)
+      if (record === undefined) this.delete(key)
+      else this.set(key, record)
+    }
+    this.#undoLog.add(undo)
+    this.#committed = Promise.resolve().then(() => this.#commit(undo, growth, onDurable))
   }
 
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
     await this.#committed
-    if (this.#folder.lockedBy === this.#owner) this.#folder.lockedBy = undefined
+    if (this.#folder.storage === this) this.#folder.lockedBy = undefined
   }
 
-  #commit(batch: ReadonlyMap<string, Uint8Array | undefined>, onDurable: () => void): void {
-    const { records, lockedBy } = this.#folder
-    if (this.#hasFailed || lockedBy !== this.#owner) return
-    let growth = 0
-    for (const [key, record] of batch) growth += (record?.length ?? 0) - (records.get(key)?.length ?? 0)
-    this.#hasFailed = growth > this.#volume.freeBytes
+  #commit(undo: readonly StorageWrite[], growth: number, onDurable: () => void): void {
+    if (this.#hasFailed || this.#folder.storage !== this || this.#folder.lockedBy === undefined) return
+    this.#hasFailed = growth > 0 && growth > this.#volume.freeBytes
     if (this.#hasFailed) return this.#onFailure(diskFull())
-    for (const [key, record] of batch) {
-      if (record === undefined) records.delete(key)
-      else records.set(key, record)
-    }
+    this.#undoLog.delete(undo)
     this.#folder.bytes += growth
     onDurable()
   }
+}
+
+function storedBytes(key: string, record: Uint8Array | undefined): number {
+  return record === undefined ? 0 : key.length + record.length
 }
 
 function absolute(path: string): string {

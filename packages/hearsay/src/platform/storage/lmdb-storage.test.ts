@@ -61,7 +61,7 @@ describe('LmdbStorage', () => {
       await first.close().then(() => order.push('closed'))
       expect(order).toEqual(['durable: 3 bytes', 'closed'])
       const second = await LmdbStorage.open(join(folder, 'new'), { onFailure })
-      expect([...second.keys('')]).toEqual(['', '😀'])
+      expect([...second.entries('')].map(([key]) => key)).toEqual(['', '😀'])
       expect(second.get('😀')).toEqual(BYTES)
       await second.close()
       expect(await readdir(join(folder, 'new'))).toEqual(['records.mdb', 'records.mdb-lock'])

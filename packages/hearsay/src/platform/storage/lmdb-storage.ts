@@ -65,8 +65,8 @@ export class LmdbStorage implements RecordStorage {
     return buffer && new Uint8Array(buffer, byteOffset, length)
   }
 
-  keys(prefix: string): Iterable<string> {
-    return this.#keys.from(prefix)
+  *entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    for (const key of this.#keys.from(from)) yield [key, this.get(key) as Uint8Array]
   }
 
   /** @throws {HearsayError} `ERR_CLOSED` after `close()`. */

@@ -15,8 +15,8 @@ export class AsyncStorageAdapter implements RecordStorage {
     return this.#storage.get(key)
   }
 
-  keys(prefix: string): Iterable<string> {
-    return this.#storage.keys(prefix)
+  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    return this.#storage.entries(from)
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {

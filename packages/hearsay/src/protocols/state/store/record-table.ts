@@ -122,7 +122,10 @@ export class RecordTable {
 
   /** Yields the keys that start with `prefix`, in order. */
   *keys(prefix: string): Generator<string> {
-    for (const key of this.#storage.keys(prefix)) if (key !== SYNC_STATE_KEY) yield key
+    for (const [key] of this.#storage.entries(prefix)) {
+      if (!key.startsWith(prefix)) return
+      if (key !== SYNC_STATE_KEY) yield key
+    }
   }
 
   /** Returns the key of the indexed record with this id. */

@@ -120,7 +120,13 @@ describe('a deleted key', () => {
     expect(storeCluster.sim.runUntil(() => read(storeCluster.stores[4], 'a') === undefined, MINUTE, 100)).toBe(true)
     storeCluster.sim.run(20 * MINUTE)
     expect(everywhere(storeCluster, 'a')).toEqual([1, 2, 3, 4, 5].map(() => undefined))
-    expect(storeCluster.disks.map((disk) => [...disk.keys('a')])).toEqual([[], [], [], [], []])
+    expect(storeCluster.disks.map((disk) => [...disk.entries('a')].filter(([key]) => key.startsWith('a')))).toEqual([
+      [],
+      [],
+      [],
+      [],
+      [],
+    ])
   })
 
   it('is dropped by a node that outlasted the tombstone, which keeps its own newer writes', () => {

@@ -12,11 +12,8 @@ export class SortedKeys {
     this.#keys.delete(key)
   }
 
-  /** Yields the keys that start with `prefix`. The set must not be modified during iteration. */
-  *from(prefix: string): Generator<string> {
-    for (const key of this.#keys.from(prefix)) {
-      if (!key.startsWith(prefix)) return
-      yield key
-    }
+  /** Yields the keys that are not less than `key`. The set must not be modified during iteration. */
+  from(key: string): Generator<string> {
+    return this.#keys.from(key)
   }
 }

@@ -1,4 +1,4 @@
-import { SortedKeys } from './sorted-keys.ts'
+import { RecordBlock, upperBound } from './record-block.ts'
 
 /** A key and its encoded record. An undefined record deletes the key. */
 export type StorageWrite = readonly [key: string, record: Uint8Array | undefined]
@@ -7,46 +7,91 @@ export type StorageWrite = readonly [key: string, record: Uint8Array | undefined
  * The storage engine of a store: an ordered map from keys to bytes. Implement it to use a custom database.
  *
  * An implementation must meet this contract:
- * - `get` and `keys` reflect a write immediately, even before it is durable.
+ * - Keys are well-formed strings of up to 520 UTF-8 bytes, and may contain U+0000.
+ * - `get` and `entries` reflect a write immediately, even before it is durable.
  * - Each write is atomic, and a write that survives a crash implies that all earlier writes do.
  * - `onDurable` is called once the write would survive a crash, in write order, either during `write` or later between
  *   two of the node's handlers. After a failure it is never called again: no further write is acknowledged or pushed to
  *   peers, and the process must restart.
- * - Neither side modifies bytes passed to the other. Copy any bytes that you retain, because they may be a view of a
- *   large packet.
+ * - `write` copies the bytes that it retains. Bytes returned by `get` and `entries` never change afterward, and the
+ *   caller does not modify them.
  */
 export interface RecordStorage {
   /** Returns the encoded record, or undefined if the key is absent. */
   get(key: string): Uint8Array | undefined
-  /** Returns the keys that start with `prefix`, ordered by the `<` operator. No write occurs during iteration. */
-  keys(prefix: string): Iterable<string>
-  /** Applies the batch atomically, and calls `onDurable` once it would survive a crash. */
+  /**
+   * Returns the entries whose key is not less than `from`, ordered by the `<` operator (UTF-16 code units). `from` may
+   * be any string. Read lazily, because the caller often stops early. No write occurs during iteration.
+   */
+  entries(from: string): Iterable<readonly [key: string, record: Uint8Array]>
+  /** Applies the batch atomically and in order, and calls `onDurable` once it would survive a crash. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }
 
-/** Keeps records in memory for the lifetime of the process. */
+/** A block with more keys is split in half. */
+const MAX_BLOCK_KEYS = 128
+/** A block with fewer keys is merged with a neighbor. */
+const MIN_BLOCK_KEYS = 24
+
+/** Keeps records in memory for the lifetime of the process, packed into sorted blocks. */
 export class MemoryStorage implements RecordStorage {
-  readonly #records = new Map<string, Uint8Array>()
-  readonly #keys = new SortedKeys()
+  readonly #blocks = [new RecordBlock()]
+  /** The lowest key that belongs in each block. */
+  readonly #bounds = ['']
 
   get(key: string): Uint8Array | undefined {
-    return this.#records.get(key)
+    return this.#block(this.#blockIndex(key)).get(key)
   }
 
-  keys(prefix: string): Iterable<string> {
-    return this.#keys.from(prefix)
+  *entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
+    const first = this.#blockIndex(from)
+    for (let number = first; number < this.#blocks.length; number++) {
+      const block = this.#block(number)
+      for (let index = number === first ? block.lowerBound(from) : 0; index < block.size; index++)
+        yield [block.keyAt(index), block.recordAt(index)]
+    }
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
     for (const [key, record] of batch) {
-      if (record === undefined) {
-        this.#records.delete(key)
-        this.#keys.delete(key)
-      } else {
-        if (!this.#records.has(key)) this.#keys.add(key)
-        this.#records.set(key, new Uint8Array(record)) // `slice` would not copy a Buffer
-      }
+      if (record === undefined) this.delete(key)
+      else this.set(key, record)
     }
     onDurable()
+  }
+
+  /** Stores a copy of one record. */
+  set(key: string, record: Uint8Array): void {
+    const number = this.#blockIndex(key)
+    this.#block(number).set(key, record)
+    this.#splitIfLarge(number)
+  }
+
+  /** Removes one record, if it exists. */
+  delete(key: string): void {
+    const number = this.#blockIndex(key)
+    const block = this.#block(number)
+    block.delete(key)
+    if (block.size >= MIN_BLOCK_KEYS || this.#blocks.length === 1) return
+    const left = Math.max(0, number - 1)
+    this.#block(left).append(this.#block(left + 1))
+    this.#blocks.splice(left + 1, 1)
+    this.#bounds.splice(left + 1, 1)
+    this.#splitIfLarge(left)
+  }
+
+  #splitIfLarge(number: number): void {
+    if (this.#block(number).size <= MAX_BLOCK_KEYS) return
+    const right = this.#block(number).split()
+    this.#blocks.splice(number + 1, 0, right)
+    this.#bounds.splice(number + 1, 0, right.keyAt(0))
+  }
+
+  #blockIndex(key: string): number {
+    return upperBound(this.#bounds, key) - 1
+  }
+
+  #block(number: number): RecordBlock {
+    return this.#blocks[number] as RecordBlock
   }
 }

@@ -103,9 +103,9 @@ describe('StoreReplica', () => {
     }
     expect(() => write('c', 'd')).toThrow('the store has 2 records: adding 2 would exceed maxRecords')
     expect(() => fixture.store.set('c', bytes('c'), { ttlMs: 0 })).toThrow(RangeError)
-    expect([...fixture.storage.keys('')]).toEqual(['a', 'b'])
+    expect([...fixture.storage.entries('')].map(([key]) => key)).toEqual(['a', 'b'])
     write('a', 'c')
-    expect([...fixture.storage.keys('')]).toEqual(['a', 'b', 'c'])
+    expect([...fixture.storage.entries('')].map(([key]) => key)).toEqual(['a', 'b', 'c'])
   })
 
   it('expires a value and notifies watchers', () => {
@@ -225,7 +225,7 @@ describe('a pushed record', () => {
       damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7))
       fixture.store.onMessage(C, push(damaged))
     }
-    expect([fixture.sent(), [...fixture.storage.keys('')]]).toEqual([[], []])
+    expect([fixture.sent(), [...fixture.storage.entries('')].map(([key]) => key)]).toEqual([[], []])
     const events = fixture.env.takeEvents()
     expect(events).toHaveLength(8 * whole.length)
     expect(events.at(-1)).toEqual({
