@@ -81,7 +81,8 @@ export function compareSettled(
 
 function registerIn(state: DotStore): MvRegister {
   const clock = new HybridClock(() => 0, { node: 0 })
-  return new MvRegister({ replica: 'reader', clock, state, apply: (delta) => state.merge(delta) })
+  const apply = (delta: DotStore): boolean => state.merge(delta)
+  return new MvRegister({ replica: 'reader', writer: 'reader', clock, state, apply, publish() {} })
 }
 
 function contextOf(counts: Counts): CausalContext {

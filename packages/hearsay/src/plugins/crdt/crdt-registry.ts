@@ -86,7 +86,16 @@ export class CrdtRegistry {
         assertOpen()
         this.#context.run(() => replica.apply(delta))
       }
-      return new type({ replica: replica.replica, clock, state, apply })
+      return new type({
+        replica: replica.replica,
+        get writer() {
+          return replica.writer
+        },
+        clock,
+        state,
+        apply,
+        publish: () => replica.writerIds.hasDraft && this.#context.run(() => replica.publish()),
+      })
     }
     const onClose = (closed: ReplicatedValue<Api>): void => this.#release(name, shared, closed)
     const owner = { host: this.#context.host, createValue, onClose, catchUp: () => this.#catchUp(name, shared) }

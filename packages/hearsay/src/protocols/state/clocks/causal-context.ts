@@ -42,6 +42,16 @@ export class CausalContext {
     return this.#runs.get(replica)?.max ?? 0
   }
 
+  /** Returns how many events of one replica there are. */
+  sizeOf(replica: string): number {
+    return this.#runs.get(replica)?.size ?? 0
+  }
+
+  /** Removes all events of one replica. */
+  forget(replica: string): void {
+    this.#runs.delete(replica)
+  }
+
   /** Adds a replica's events from `first` to `last`. Returns whether any was new. */
   add(replica: string, first: number, last: number = first): boolean {
     return this.#of(replica).add(first, last)

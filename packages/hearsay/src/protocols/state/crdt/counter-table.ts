@@ -1,13 +1,14 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
-import type { CrdtState } from './crdt.ts'
+import { type WriterState, WriterTable } from './writer-table.ts'
 
 /**
  * The state of the counter types: a table of counts that only increase, with one row per replica. Merging takes the
  * maximum of each count.
  */
-export class CounterTable implements CrdtState<CounterTable> {
+export class CounterTable implements WriterState<CounterTable> {
+  readonly writers: WriterTable = new WriterTable()
   readonly #rows = new Map<string, Map<string, number>>()
   #version = 0
 
@@ -54,8 +55,25 @@ export class CounterTable implements CrdtState<CounterTable> {
     for (const [replica, row] of this.#rows) for (const [name, count] of row) yield [replica, name, count]
   }
 
+  progressOf(writer: string): number {
+    let sum = 0
+    for (const [, count] of this.row(writer)) sum += count
+    return Math.min(sum, Number.MAX_SAFE_INTEGER)
+  }
+
+  rebase(from: string, to: string): CounterTable | undefined {
+    if (this.progressOf(from) + this.progressOf(to) >= Number.MAX_SAFE_INTEGER) return undefined
+    const delta = new CounterTable()
+    for (const [name, count] of this.row(from)) delta.raise(to, name, this.get(to, name) + count)
+    return delta
+  }
+
+  forget(writer: string): void {
+    if (this.#rows.delete(writer)) this.#version++
+  }
+
   merge(other: CounterTable): boolean {
-    let isNew = false
+    let isNew = this.writers.merge(other.writers)
     for (const [replica, name, count] of other.entries()) isNew = this.raise(replica, name, count) || isNew
     return isNew
   }
@@ -70,6 +88,7 @@ export class CounterTable implements CrdtState<CounterTable> {
     for (const [replica, name, count] of this.entries()) {
       if (count > known.get(replica, name)) delta.raise(replica, name, count)
     }
+    delta.writers.merge(this.writers, known.writers)
     return delta
   }
 
@@ -84,6 +103,7 @@ export class CounterTable implements CrdtState<CounterTable> {
         into.integer(row.get(name) as number)
       }
     }
+    this.writers.write(into)
   }
 
   /** @throws DecodeError */
@@ -94,6 +114,7 @@ export class CounterTable implements CrdtState<CounterTable> {
       replica = from.nextText('a replica', replica)
       table.#rows.set(replica, readRow(from))
     }
+    table.writers.read(from)
     return table
   }
 }

@@ -38,10 +38,17 @@ export interface ReplicaContext<S> {
    * with one id would number different updates alike, and one of them would be lost.
    */
   readonly replica: string
+  /**
+   * The id under which to record the next update. It may be the id of a closed replica, and it may change after the
+   * first update, so read it each time.
+   */
+  readonly writer: string
   readonly clock: HybridClock
   readonly state: S
   /** Merges a local delta into the state and sends it to peers. */
   apply(delta: S): void
+  /** Makes the `writer` of all updates so far final, and sends those that were waiting for an id to reuse. */
+  publish(): void
 }
 
 /** Optional lifecycle hooks that a replica calls on its CRDT object. */

@@ -42,8 +42,8 @@ export class DdSketch {
   add(value: number): void {
     if (!(typeof value === 'number' && Math.abs(value) <= 1e300))
       throw new OptionError('DdSketch', 'value', value, 'a number from -1e300 to 1e300')
-    const { state, replica } = this.#context
-    this.#context.apply(state.incrementDelta(replica, bucketOf(value), 1))
+    const { state, writer } = this.#context
+    this.#context.apply(state.incrementDelta(writer, bucketOf(value), 1))
   }
 
   /**

@@ -3,8 +3,8 @@ import { HearsayError } from '../../../base/errors.ts'
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
 import { type PlainValue, readValue, writeValue } from '../encoding/plain-value.ts'
-import type { CrdtState } from './crdt.ts'
 import { type Entry, type Path, PathTree } from './path-tree.ts'
+import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** Maximum path length, enough for 31 nested maps. It prevents a peer from causing a stack overflow. */
 const MAX_PATH_LENGTH = 64
@@ -19,7 +19,8 @@ const MAX_OWN_DOT = 0x10000000000000
  * Source: the causal δ-CRDTs of Almeida, Shoker and Baquero, JPDC 2018, section 7. Their nested dot stores are
  * flattened here into one store with paths.
  */
-export class DotStore implements CrdtState<DotStore> {
+export class DotStore implements WriterState<DotStore> {
+  readonly writers: WriterTable = new WriterTable()
   /** All observed dots. */
   readonly context: CausalContext = new CausalContext()
   readonly #entries = new Map<string, Map<number, Entry>>()
@@ -41,22 +42,28 @@ export class DotStore implements CrdtState<DotStore> {
     return dotsOfEntries(this.#tree.under(path))
   }
 
+  /**
+   * Returns the value of the counter at this path: the sum of each writer's newest total. After a lost delta, an older
+   * total remains until the next anti-entropy round.
+   */
+  sumAt(path: Path): number {
+    let sum = 0
+    for (const entry of newestOf(this.at(path)).values()) sum += amountOf(entry)
+    return sum
+  }
+
   /** Returns the delta that writes a value at `path` and removes the entries in `seen`. */
-  putDelta(replica: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
-    if (path.length > MAX_PATH_LENGTH)
-      throw new HearsayError('ERR_TOO_LARGE', `maps can be nested at most ${MAX_PATH_LENGTH / 2 - 1} levels deep`)
+  putDelta(writer: string, path: Path, value: PlainValue, seen: CausalContext): DotStore {
     const delta = this.removeDelta(seen)
-    const writer = this.writerOf(replica)
-    const n = Math.max(this.context.latest(writer), seen.latest(writer)) + 1
-    delta.#insert({ replica: writer, n, path, value })
+    this.#put(delta, this.#usableId(writer), { path, value })
     return delta
   }
 
-  /** Returns the id under which a replica writes: its own, unless a peer's delta has used up the numbers of that id. */
-  writerOf(replica: string): string {
-    let writer = replica
-    while (this.context.latest(writer) >= MAX_OWN_DOT) writer += '+'
-    return writer
+  /** Returns the delta that adds `amount` to a writer's total in the counter at `path`. */
+  addDelta(writer: string, path: Path, amount: number): DotStore {
+    const delta = new DotStore()
+    this.#add(delta, this.#usableId(writer), path, amount)
+    return delta
   }
 
   /** Returns the delta that removes the entries in `seen`. */
@@ -66,12 +73,33 @@ export class DotStore implements CrdtState<DotStore> {
     return delta
   }
 
+  progressOf(writer: string): number {
+    return this.context.sizeOf(writer)
+  }
+
+  rebase(from: string, to: string): DotStore | undefined {
+    if (this.#usableId(to) !== to) return undefined
+    const delta = new DotStore()
+    for (const entry of this.#entries.get(from)?.values() ?? []) {
+      if (entry.isTotal) this.#add(delta, to, entry.path, amountOf(entry))
+      else this.#put(delta, to, entry)
+    }
+    return delta
+  }
+
+  forget(writer: string): void {
+    for (const entry of this.#entries.get(writer)?.values() ?? []) this.#delete(entry)
+    this.#entries.delete(writer)
+    this.context.forget(writer)
+  }
+
   merge(other: DotStore): boolean {
+    const hasTransfers = this.writers.merge(other.writers)
     const gone = [...this.#removedBy(other)]
     const added = [...other.#all()].filter((entry) => !this.context.has(entry))
     for (const entry of gone) this.#delete(entry)
     for (const entry of added) this.#insert(entry)
-    return this.context.merge(other.context) || gone.length > 0 || added.length > 0
+    return this.context.merge(other.context) || gone.length > 0 || added.length > 0 || hasTransfers
   }
 
   /** Writes the observed dots and the live dots. Each run takes a few bytes, however many entries it covers. */
@@ -84,6 +112,7 @@ export class DotStore implements CrdtState<DotStore> {
       this.context.writeRuns(replica, into)
       live.writeRuns(replica, into)
     }
+    this.writers.write(into)
   }
 
   since(summary: ByteReader): DotStore {
@@ -91,6 +120,7 @@ export class DotStore implements CrdtState<DotStore> {
     const delta = this.removeDelta(this.context.without(seen))
     delta.context.merge(live.without(dotsOfEntries(this.#all())).within(this.context))
     for (const entry of this.#all()) if (!seen.has(entry)) delta.#insert(entry)
+    delta.writers.merge(this.writers, new WriterTable().read(summary))
     return delta
   }
 
@@ -104,6 +134,7 @@ export class DotStore implements CrdtState<DotStore> {
       into.integer(entries.length)
       for (const [i, entry] of entries.entries()) writeEntry(entry, entries[i - 1]?.n ?? 0, into)
     }
+    this.writers.write(into)
   }
 
   /** @throws DecodeError */
@@ -115,7 +146,28 @@ export class DotStore implements CrdtState<DotStore> {
       store.context.readRuns(replica, from)
       store.#readEntries(replica, from)
     }
+    store.writers.read(from)
     return store
+  }
+
+  /** Returns the id under which a writer writes: its own, unless a peer's delta has used up the numbers of that id. */
+  #usableId(writer: string): string {
+    let id = writer
+    while (this.context.latest(id) >= MAX_OWN_DOT) id += '+'
+    return id
+  }
+
+  /** Inserts an entry into `delta`, with the writer's next dot. */
+  #put(delta: DotStore, replica: string, content: Omit<Entry, keyof Dot>): void {
+    if (content.path.length > MAX_PATH_LENGTH)
+      throw new HearsayError('ERR_TOO_LARGE', `maps can be nested at most ${MAX_PATH_LENGTH / 2 - 1} levels deep`)
+    delta.#insert({ ...content, replica, n: Math.max(this.context.latest(replica), delta.context.latest(replica)) + 1 })
+  }
+
+  #add(delta: DotStore, writer: string, path: Path, amount: number): void {
+    const own = this.at(path).filter(({ replica }) => replica === writer)
+    delta.context.merge(dotsOfEntries(own))
+    this.#put(delta, writer, { path, value: amountOf(newestOf(own).get(writer)) + amount, isTotal: true })
   }
 
   #readEntries(replica: string, from: ByteReader): void {
@@ -167,6 +219,18 @@ export function dotsOfEntries(entries: Iterable<Entry>): CausalContext {
   const context = new CausalContext()
   for (const { replica, n } of entries) context.add(replica, n)
   return context
+}
+
+/** Returns each writer's newest entry. */
+function newestOf(entries: readonly Entry[]): Map<string, Entry> {
+  const newest = new Map<string, Entry>()
+  for (const entry of entries) if (entry.n > (newest.get(entry.replica)?.n ?? 0)) newest.set(entry.replica, entry)
+  return newest
+}
+
+/** Treats a non-numeric value from a peer as 0. */
+function amountOf(entry: Entry | undefined): number {
+  return typeof entry?.value === 'number' ? entry.value : 0
 }
 
 function readSummary(from: ByteReader): [seen: CausalContext, live: CausalContext] {

@@ -28,8 +28,8 @@ export class Flag {
 
   /** Sets the flag to true. */
   enable(): void {
-    const { state, replica } = this.#context
-    this.#context.apply(state.putDelta(replica, this.#path, null, state.dotsUnder(this.#path)))
+    const { state, writer } = this.#context
+    this.#context.apply(state.putDelta(writer, this.#path, null, state.dotsUnder(this.#path)))
   }
 
   /** Sets the flag to false, unless another replica enables it concurrently. */

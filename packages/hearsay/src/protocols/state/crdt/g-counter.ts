@@ -27,7 +27,7 @@ export class GCounter {
 
   /** Increments the counter. @throws {OptionError} Unless `amount` is a positive integer. */
   add(amount = 1): void {
-    const { state, replica } = this.#context
-    this.#context.apply(state.incrementDelta(replica, '', validateAmount('GCounter', amount)))
+    const { state, writer } = this.#context
+    this.#context.apply(state.incrementDelta(writer, '', validateAmount('GCounter', amount)))
   }
 }

@@ -52,6 +52,7 @@ interface Scenario<S> {
   readonly states: readonly [S, S, S]
   /** The same states, rebuilt from each replica's own and received deltas. */
   readonly fromDeltas: readonly S[]
+  readonly empty: S
   /** Merges two states into a new one. */
   readonly join: (a: S, b: S) => S
   readonly read: (bytes: Uint8Array) => S
@@ -85,8 +86,8 @@ const LAWS: Readonly<Record<string, Law>> = {
     expectSame(join(b, lacked), join(b, a))
     expect(join(a, b).merge(lacked)).toBe(false)
   },
-  'the delta for an up-to-date replica is empty'({ states: [a, b], join }) {
-    expect(encodeState(a.since(summaryReader(join(a, b)))).length).toBe(1)
+  'the delta for an up-to-date replica is empty'({ states: [a, b], join, empty }) {
+    expectSame(a.since(summaryReader(join(a, b))), empty)
   },
   'summaries are equal exactly when the states are'({ states: [a, b, c], join }) {
     for (const [one, other] of [
@@ -116,7 +117,7 @@ const LAWS: Readonly<Record<string, Law>> = {
 }
 
 function checkCrdtLaws<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, act: (value: Api, n: number) => unknown): void {
-  const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(7), fc.nat(9)), { maxLength: 20 })
+  const steps = fc.array(fc.tuple(fc.nat(2), fc.nat(10), fc.nat(9)), { maxLength: 30, size: 'max' })
   const noise = fc.array(fc.tuple(fc.nat(1000), fc.nat(255)), { maxLength: 8 })
   describe(type.kind, () => {
     for (const [name, law] of Object.entries(LAWS)) {
@@ -129,7 +130,7 @@ function checkCrdtLaws<S extends CrdtState<S>, Api>(type: Crdt<S, Api>, act: (va
 }
 
 /**
- * Runs a history of local updates, full-state merges, and single deltas delivered out of order. The clocks are stopped
+ * Runs a history of local updates, transfers of writer ids, full-state merges, and single deltas delivered out of order. The clocks are stopped
  * and share a node id, so that many timestamps collide.
  */
 function play<S extends CrdtState<S>, Api>(
@@ -146,24 +147,33 @@ function play<S extends CrdtState<S>, Api>(
       latest = encodeState(delta)
       copy.merge(read(latest))
     }
-    return new CrdtReplica(type, { replica: 'abc'.charAt(i), clock: new HybridClock(() => 0, { node: 0 }), onDelta })
+    const reuse = { newId: 'xyz'.charAt(i), onDraft() {} }
+    const clock = new HybridClock(() => 0, { node: 0 })
+    return new CrdtReplica(type, { replica: 'abc'.charAt(i), clock, onDelta, reuse })
   })
   const deliver = (index: number, bytes: Uint8Array): void => {
     replicas[index]?.receive(bytes)
     fromDeltas[index]?.merge(read(bytes))
   }
   for (const [index, from, n] of steps) {
+    const own = replicas[index] as CrdtReplica<S, Api>
     const other = replicas[from]
     if (other !== undefined) deliver(index, other.encode())
     else if (from === 5) deliver((index + 1) % 3, latest)
-    else act((replicas[index] as CrdtReplica<S, Api>).value, n)
+    else if (from === 8) own.writerIds.release('abc'.charAt(n % 3))
+    else if (from === 9) own.writerIds.lend('abc'.charAt(n % 3))
+    else {
+      act(own.value, n)
+      if (from !== 10) own.publish()
+    }
   }
   const join = (a: S, b: S): S => {
     const both = read(encodeState(a))
     both.merge(b)
     return both
   }
-  return { states: replicas.map(({ state }) => state) as unknown as [S, S, S], fromDeltas, join, read, noise }
+  const states = replicas.map(({ writerIds }) => writerIds.shared) as unknown as [S, S, S]
+  return { states, fromDeltas, empty: new type.State(), join, read, noise }
 }
 
 function summaryReader<S extends CrdtState<S>>(state: S): ByteReader {

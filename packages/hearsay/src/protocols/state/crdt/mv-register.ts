@@ -39,6 +39,7 @@ export class MvRegister {
    * map it returns only the current entries, because the shared context also covers other keys.
    */
   get seen(): CausalContext {
+    this.#context.publish() // the caller keeps the dots, so they must be final
     const { state } = this.#context
     return this.#path.length === 0 ? state.removeDelta(state.context).context : state.dotsUnder(this.#path)
   }
@@ -49,7 +50,7 @@ export class MvRegister {
    */
   set(value: PlainValue, seen: CausalContext = this.#context.state.dotsUnder(this.#path)): void {
     if (!(seen instanceof CausalContext)) throw badOption('seen must be a value that the `seen` property has returned')
-    this.#context.apply(this.#context.state.putDelta(this.#context.replica, this.#path, copyValue(value), seen))
+    this.#context.apply(this.#context.state.putDelta(this.#context.writer, this.#path, copyValue(value), seen))
   }
 
   /**

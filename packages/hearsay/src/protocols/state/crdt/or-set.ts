@@ -36,9 +36,9 @@ export class OrSet {
 
   /** Adds a copy of `element`. @throws {PlainValueError} If it is not a plain value. */
   add(element: PlainValue): void {
-    const { state, replica } = this.#context
+    const { state, writer } = this.#context
     const path = [...this.#path, copyValue(element)]
-    this.#context.apply(state.putDelta(replica, path, null, state.dotsUnder(path)))
+    this.#context.apply(state.putDelta(writer, path, null, state.dotsUnder(path)))
   }
 
   /** Removes an element. Returns whether it existed. */

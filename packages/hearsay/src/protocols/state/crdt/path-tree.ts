@@ -8,6 +8,8 @@ export type Path = readonly PlainValue[]
 export interface Entry extends Dot {
   readonly path: Path
   readonly value: PlainValue
+  /** Marks a counter's total, for `DotStore.rebase`. It is not encoded, because only local entries are rebased. */
+  readonly isTotal?: true
 }
 
 interface Branch {

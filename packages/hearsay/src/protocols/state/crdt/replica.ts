@@ -10,6 +10,7 @@ import {
   type CrdtState,
 } from './crdt.ts'
 import { validateReplicaId } from './names.ts'
+import { type WriterIdReuse, WriterIds } from './writer-ids.ts'
 
 /** Options for a {@link CrdtReplica}. */
 export interface CrdtReplicaOptions<S> {
@@ -18,59 +19,69 @@ export interface CrdtReplicaOptions<S> {
   readonly clock: HybridClock
   /** Called with each local delta, to send it to peers. Deltas may be merged before they are sent. */
   readonly onDelta?: (delta: S) => void
+  /** Enables the reuse of writer ids. Without it, the replica writes under its own id. */
+  readonly reuse?: WriterIdReuse
 }
 
 /** One in-memory replica of a CRDT. */
 export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<S> {
   readonly replica: string
   readonly clock: HybridClock
+  /** Includes updates that wait for a writer id, so it must not be sent or persisted: use {@link encode}. */
   readonly state: S
+  readonly writerIds: WriterIds<S>
   /** The CRDT object that the application reads and updates. */
   readonly value: Api
   /** The same object, typed for its lifecycle hooks. */
   readonly hooks: CrdtHooks<S>
   readonly #type: Crdt<S, Api>
-  readonly #onDelta: ((delta: S) => void) | undefined
 
   /** @throws {OptionError} If the replica id is invalid. */
-  constructor(type: Crdt<S, Api>, { replica, clock, onDelta }: CrdtReplicaOptions<S>) {
+  constructor(type: Crdt<S, Api>, { replica, clock, onDelta, reuse }: CrdtReplicaOptions<S>) {
     this.replica = validateReplicaId('Replica', replica)
     this.clock = clock
     this.state = new type.State()
+    this.writerIds = new WriterIds({ replica, state: this.state, State: type.State, onDelta, reuse })
     this.value = new type(this)
     this.hooks = this.value as CrdtHooks<S>
     this.#type = type
-    this.#onDelta = onDelta
+  }
+
+  get writer(): string {
+    return this.writerIds.current
   }
 
   apply(delta: S): void {
-    this.state.merge(delta)
-    this.#onDelta?.(delta)
+    this.writerIds.apply(delta)
+  }
+
+  publish(): void {
+    this.writerIds.publish()
   }
 
   /** Merges an encoded delta or full state. Returns whether the state changed. @throws {DecodeError} */
   receive(bytes: Uint8Array): boolean {
     const delta = decodeState(this.#type, bytes, this.clock.maxTimestampMs)
-    const isNew = this.state.merge(delta)
+    const isNew = this.writerIds.receive(delta)
     if (isNew) this.hooks.onRemoteDelta?.(delta)
     return isNew
   }
 
   /** Returns the summary from which a peer computes the delta that this replica lacks. */
   summary(): Uint8Array {
-    return encodeSummary(this.state)
+    return encodeSummary(this.writerIds.shared)
   }
 
   /** Returns the encoded delta for a peer's summary, or undefined if the peer lacks nothing. @throws {DecodeError} */
   since(summary: Uint8Array): Uint8Array | undefined {
     const reader = new ByteReader(summary)
-    const delta = this.state.since(reader)
+    const delta = this.writerIds.shared.since(reader)
     reader.end()
     return new this.#type.State().merge(delta) ? encodeState(delta) : undefined
   }
 
-  /** Encodes the full state. */
+  /** Encodes the full state, without updates that wait for a writer id. To include them, call {@link publish} first. */
   encode(): Uint8Array {
-    return encodeState(this.state)
+    return encodeState(this.writerIds.shared)
   }
 }

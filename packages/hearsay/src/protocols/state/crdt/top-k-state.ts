@@ -1,6 +1,6 @@
 import type { ByteReader } from '../encoding/byte-reader.ts'
 import type { ByteWriter } from '../encoding/byte-writer.ts'
-import type { CrdtState } from './crdt.ts'
+import { type WriterState, WriterTable } from './writer-table.ts'
 
 /** The number of counters per replica. A count is off by at most 1/256 of the total. */
 export const CAPACITY = 256
@@ -21,7 +21,8 @@ export interface ItemCounters {
 const EMPTY: ItemCounters = { total: 0, items: new Map() }
 
 /** The state of a `TopK`: one set of counters per replica, written only by that replica. */
-export class TopKState implements CrdtState<TopKState> {
+export class TopKState implements WriterState<TopKState> {
+  readonly writers: WriterTable = new WriterTable()
   readonly #byReplica = new Map<string, ItemCounters>()
 
   get(replica: string): ItemCounters {
@@ -39,8 +40,25 @@ export class TopKState implements CrdtState<TopKState> {
     return isLater
   }
 
+  progressOf(writer: string): number {
+    return this.get(writer).total
+  }
+
+  rebase(from: string, to: string): TopKState | undefined {
+    const total = this.progressOf(from) + this.progressOf(to)
+    if (!Number.isSafeInteger(total)) return undefined
+    const items = sumCounters([this.get(from), this.get(to)]).slice(0, CAPACITY)
+    const delta = new TopKState()
+    delta.replace(to, { total, items: new Map(items.map(({ item, ...estimate }) => [item, estimate])) })
+    return delta
+  }
+
+  forget(writer: string): void {
+    this.#byReplica.delete(writer)
+  }
+
   merge(other: TopKState): boolean {
-    let isNew = false
+    let isNew = this.writers.merge(other.writers)
     for (const [replica, counters] of other.#byReplica) isNew = this.replace(replica, counters) || isNew
     return isNew
   }
@@ -55,6 +73,7 @@ export class TopKState implements CrdtState<TopKState> {
     for (const [replica, counters] of this.#byReplica) {
       if (counters.total > known.get(replica).total) delta.replace(replica, counters)
     }
+    delta.writers.merge(this.writers, known.writers)
     return delta
   }
 
@@ -64,6 +83,7 @@ export class TopKState implements CrdtState<TopKState> {
       into.text(replica)
       writeCounters(this.get(replica), into)
     }
+    this.writers.write(into)
   }
 
   /** @throws DecodeError */
@@ -74,8 +94,39 @@ export class TopKState implements CrdtState<TopKState> {
       replica = from.nextText('a replica', replica)
       state.#byReplica.set(replica, readCounters(from))
     }
+    state.writers.read(from)
     return state
   }
+}
+
+/** Adds up several sets of counters. Returns the items, most frequent first. */
+export function sumCounters(all: Iterable<ItemCounters>): (CountEstimate & { readonly item: string })[] {
+  const summaries = Array.from(all, ({ items }) => ({ items, unlisted: unlistedEstimate(items) }))
+  const names = new Set(summaries.flatMap(({ items }) => [...items.keys()]))
+  return [...names]
+    .map((item) => {
+      const estimates = summaries.map(({ items, unlisted }) => items.get(item) ?? unlisted)
+      return { item, count: sumOf(estimates, 'count'), error: sumOf(estimates, 'error') }
+    })
+    .sort((a, b) => b.count - a.count || (a.item < b.item ? -1 : 1))
+}
+
+/** Returns the bounds for an unlisted item: zero if counters are free, otherwise up to the rarest item's count. */
+export function unlistedEstimate(items: ReadonlyMap<string, CountEstimate>): CountEstimate {
+  if (items.size < CAPACITY) return { count: 0, error: 0 }
+  const count = items.get(rarestOf(items))?.count ?? 0
+  return { count, error: count }
+}
+
+/** Returns the item with the lowest count. */
+export function rarestOf(items: ReadonlyMap<string, CountEstimate>): string {
+  let [rarest, minCount] = ['', Number.POSITIVE_INFINITY]
+  for (const [item, { count }] of items) if (count < minCount) [rarest, minCount] = [item, count]
+  return rarest
+}
+
+function sumOf(estimates: readonly CountEstimate[], field: keyof CountEstimate): number {
+  return estimates.reduce((sum, estimate) => sum + estimate[field], 0)
 }
 
 function writeCounters({ total, items }: ItemCounters, into: ByteWriter): void {

@@ -3,7 +3,15 @@ import { OptionError } from '../../../base/option-error.ts'
 import { HearsayError } from '../../../base/errors.ts'
 import type { ReplicaContext } from './crdt.ts'
 import { normalizeText } from './names.ts'
-import { CAPACITY, type CountEstimate, TopKState, type ItemCounters } from './top-k-state.ts'
+import {
+  CAPACITY,
+  type CountEstimate,
+  type ItemCounters,
+  rarestOf,
+  sumCounters,
+  TopKState,
+  unlistedEstimate,
+} from './top-k-state.ts'
 
 /** An item that occurred at least `count - error` times and at most `count` times. */
 export interface FrequentItem extends CountEstimate {
@@ -36,24 +44,16 @@ export class TopK {
    * @throws {OptionError} Unless `times` is a positive integer.
    */
   add(item: string, times = 1): void {
-    const { state, replica } = this.#context
+    const { state, writer } = this.#context
     const delta = new TopKState()
-    delta.replace(replica, addToCounters(state.get(replica), normalizeText(item), validateAmount('TopK', times)))
+    delta.replace(writer, addToCounters(state.get(writer), normalizeText(item), validateAmount('TopK', times)))
     this.#context.apply(delta)
   }
 
   /** Returns up to `limit` items, most frequent first. */
   top(limit: number): FrequentItem[] {
     if (!(typeof limit === 'number' && limit >= 0)) throw new OptionError('TopK', 'limit', limit, 'a number from 0')
-    const summaries = [...this.#context.state.all()].map(({ items }) => ({ items, unlisted: unlistedEstimate(items) }))
-    const names = new Set(summaries.flatMap(({ items }) => [...items.keys()]))
-    return [...names]
-      .map((item) => {
-        const estimates = summaries.map(({ items, unlisted }) => items.get(item) ?? unlisted)
-        return { item, count: sumOf(estimates, 'count'), error: sumOf(estimates, 'error') }
-      })
-      .sort((a, b) => b.count - a.count || (a.item < b.item ? -1 : 1))
-      .slice(0, limit)
+    return sumCounters(this.#context.state.all()).slice(0, limit)
   }
 }
 
@@ -66,21 +66,4 @@ function addToCounters({ total, items }: ItemCounters, item: string, times: numb
   if (!counts.has(item) && counts.size === CAPACITY) counts.delete(rarestOf(items))
   counts.set(item, { count: known.count + times, error: known.error })
   return { total: total + times, items: counts }
-}
-
-/** Returns the bounds for an unlisted item: zero if counters are free, otherwise up to the rarest item's count. */
-function unlistedEstimate(items: ReadonlyMap<string, CountEstimate>): CountEstimate {
-  if (items.size < CAPACITY) return { count: 0, error: 0 }
-  const count = items.get(rarestOf(items))?.count ?? 0
-  return { count, error: count }
-}
-
-function rarestOf(items: ReadonlyMap<string, CountEstimate>): string {
-  let [rarest, minCount] = ['', Number.POSITIVE_INFINITY]
-  for (const [item, { count }] of items) if (count < minCount) [rarest, minCount] = [item, count]
-  return rarest
-}
-
-function sumOf(estimates: readonly CountEstimate[], field: keyof CountEstimate): number {
-  return estimates.reduce((sum, estimate) => sum + estimate[field], 0)
 }

@@ -1,0 +1,176 @@
+import type { CrdtState, CrdtStateClass } from './crdt.ts'
+import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
+
+/** Enables a replica to reuse writer ids. */
+export interface WriterIdReuse {
+  /** The writer id to create if there is none to reuse. Like a replica id, it must be unique. */
+  readonly newId: string
+  /** Called after each update that waits for an id. The caller must ask a peer to `lend` one, or call `publish`. */
+  onDraft(): void
+}
+
+/** The replica to which a {@link WriterIds} belongs. */
+export interface WriterIdsOwner<S> {
+  readonly replica: string
+  readonly state: S
+  readonly State: CrdtStateClass<S>
+  readonly onDelta: ((delta: S) => void) | undefined
+  readonly reuse: WriterIdReuse | undefined
+}
+
+/** The updates that a replica has made while it has no writer id. */
+interface Draft<S> {
+  readonly delta: S & WriterState<S>
+  /** The replica's state without these updates. */
+  readonly shared: S & WriterState<S>
+}
+
+/**
+ * Lets a replica continue under the writer id of a closed replica, so that the state does not grow with restarts.
+ *
+ * An id has one holder at a time, and only the holder transfers it. Until a replica has an id, its updates form a draft
+ * that only it can see. The draft is then either rebased onto a reused id, or published under a new id. The README in
+ * this folder explains why this is exact.
+ */
+export class WriterIds<S extends CrdtState<S>> {
+  readonly #owner: WriterIdsOwner<S>
+  /** The replica's state, or undefined if ids are not reused. */
+  readonly #state: WriterState<S> | undefined
+  /** The id that this replica creates if it gets none to reuse. The draft is written under it. */
+  #newId: string
+  #id: string | undefined
+  #draft: Draft<S> | undefined
+
+  constructor(owner: WriterIdsOwner<S>) {
+    const { replica, state, reuse } = owner
+    this.#owner = owner
+    this.#state = reuse !== undefined && isWriterState(state) ? state : undefined
+    this.#newId = reuse?.newId ?? replica
+  }
+
+  /** The id for the next update. */
+  get current(): string {
+    return this.#id ?? this.#newId
+  }
+
+  /** Whether there are updates that wait for an id. */
+  get hasDraft(): boolean {
+    return this.#draft !== undefined
+  }
+
+  /** Whether this replica has ids that it should {@link release} before it closes. */
+  get holdsIds(): boolean {
+    return this.#id !== undefined || this.#spares(this.#owner.replica).length > 0
+  }
+
+  /** The state that may be sent to peers or persisted. A copy of the draft would be counted twice after a rebase. */
+  get shared(): S {
+    return this.#draft?.shared ?? this.#owner.state
+  }
+
+  /** Returns the other replicas that hold spare ids. Some of them may have crashed. */
+  lenders(): string[] {
+    const holders = new Set(Array.from(this.#state?.writers.entries() ?? [], ([, { holder }]) => holder))
+    return [...holders].filter((holder) => holder !== '' && holder !== this.#owner.replica)
+  }
+
+  /** Merges a local delta, and either sends it or adds it to the draft. */
+  apply(delta: S): void {
+    const { state, reuse } = this.#owner
+    if (this.#draft === undefined) {
+      if (!this.#needsId(delta)) return this.#send(delta)
+      this.#draft = { delta: this.#createState(), shared: this.#createState() }
+      this.#draft.shared.merge(state)
+    }
+    this.#draft.delta.merge(delta)
+    state.merge(delta)
+    this.#adoptSpare()
+    if (this.hasDraft) reuse?.onDraft()
+  }
+
+  /** Merges a remote delta. Returns whether {@link shared} changed. */
+  receive(delta: S): boolean {
+    const isNew = this.shared.merge(delta)
+    if (isNew && this.hasDraft) {
+      this.#owner.state.merge(delta)
+      this.#adoptSpare()
+    }
+    return isNew
+  }
+
+  /** Stops waiting for an id to reuse, and sends the draft under a new id. */
+  publish(): void {
+    if (this.#draft !== undefined) this.#sendDraft(this.#draft, this.#newId)
+  }
+
+  /** Transfers one spare id to another replica, unless that replica has one or this one needs it. */
+  lend(to: string): void {
+    const [spare] = this.#spares(this.#owner.replica)
+    if (spare === undefined || this.hasDraft || this.#spares(to).length > 0) return
+    this.#send(this.#transferDelta(spare[0], to, spare[1].progress))
+  }
+
+  /** Publishes the draft and transfers all ids to a successor. An update after this starts a new draft. */
+  release(successor: string): void {
+    this.publish()
+    const state = this.#state
+    if (state === undefined || !this.holdsIds) return
+    const delta = this.#createState()
+    for (const [id, { progress }] of this.#spares(this.#owner.replica))
+      delta.merge(this.#transferDelta(id, successor, progress))
+    if (this.#id !== undefined) delta.merge(this.#transferDelta(this.#id, successor, state.progressOf(this.#id)))
+    if (this.#id === this.#newId) this.#newId += '.'
+    this.#id = undefined
+    this.#send(delta)
+  }
+
+  /** A removal needs no id, and neither does a type that writes under its replica id. */
+  #needsId(delta: S): boolean {
+    if (this.#state === undefined || this.#id !== undefined) return false
+    return isWriterState(delta) && delta.progressOf(this.#newId) > 0
+  }
+
+  /** Rebases the draft onto a spare id, if this replica holds one and has all of that id's updates. */
+  #adoptSpare(): void {
+    const [state, draft] = [this.#state, this.#draft]
+    if (state === undefined || draft === undefined) return
+    for (const [id, { progress }] of this.#spares(this.#owner.replica)) {
+      const rebased = draft.shared.progressOf(id) >= progress ? state.rebase(this.#newId, id) : undefined
+      if (rebased === undefined) continue
+      state.forget(this.#newId)
+      draft.delta.forget(this.#newId)
+      draft.delta.merge(rebased)
+      draft.delta.merge(this.#transferDelta(id, '', 0))
+      return this.#sendDraft(draft, id)
+    }
+  }
+
+  #sendDraft({ delta }: Draft<S>, id: string): void {
+    this.#id = id
+    this.#draft = undefined
+    this.#send(delta)
+  }
+
+  #send(delta: S): void {
+    this.#owner.state.merge(delta)
+    this.#owner.onDelta?.(delta)
+  }
+
+  /** Skips an id with a forged generation that cannot be incremented. */
+  #spares(replica: string): (readonly [id: string, transfer: WriterTransfer])[] {
+    return [...(this.#state?.writers.entries() ?? [])].filter(
+      ([, { holder, generation }]) => holder === replica && generation < Number.MAX_SAFE_INTEGER,
+    )
+  }
+
+  #transferDelta(id: string, holder: string, progress: number): S {
+    const delta = this.#createState()
+    const generation = (this.#state?.writers.get(id)?.generation ?? 0) + 1
+    if (Number.isSafeInteger(generation)) delta.writers.record(id, { generation, holder, progress })
+    return delta
+  }
+
+  #createState(): S & WriterState<S> {
+    return new this.#owner.State() as S & WriterState<S>
+  }
+}
