@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto'
-import { assertIntact, inUseError } from './lmdb-integrity.ts'
 import { access, constants, link, mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
@@ -8,16 +7,19 @@ import { optionalDependencyError } from '../optional-dependency.ts'
 import { flushFolder } from '../node-files.ts'
 import { PRIVATE_FILE_MODE } from '../../host/file-system.ts'
 import { fileError } from '../../host/file-error.ts'
+import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
+import { assertIntact, inUseError } from './lmdb-integrity.ts'
+import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 
-/** An open LMDB database with binary keys and values. */
-export type LmdbDatabase = RootDatabase<Buffer, Buffer>
+/** An open LMDB database of records. Only the layout version has a binary key. */
+export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 
 const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   /** The mode of the database and its lock file. lmdb's types omit this option. */
   permissionsMode: PRIVATE_FILE_MODE,
   noSubdir: true,
-  encoding: 'binary',
-  keyEncoding: 'binary',
+  encoder: recordEncoder,
+  keyEncoder,
   /** Commits only after the flush, so that recovery does not depend on LMDB detecting a reboot. */
   overlappingSync: false,
   /** Each `batch` call is exactly one transaction. */
@@ -28,10 +30,6 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
 
 /** The error code `MDB_READERS_FULL`. */
 const READERS_FULL = -30_790
-
-/** Version of the file layout, stored under the key 0x00. Records are stored under 0x01 followed by their key. */
-const LAYOUT = 1
-const LAYOUT_KEY = Buffer.of(0)
 
 /**
  * Minimum free disk space. LMDB maps its file into memory, and touching a page that the disk cannot hold kills the
@@ -53,10 +51,10 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
     if (!(await exists(path))) await create(lmdb, path)
     await assertWritableFile(path)
     if (await exists(`${path}-lock`)) await assertWritableFile(`${path}-lock`)
-    assertIntact(path)
+    await assertIntact(path)
     await flushFolder(folder)
     return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
-      lockAndCheckLayout(database, path)
+      assertLayout(readLayout(database, path), path)
       return use(database)
     })
   } catch (error) {
@@ -137,17 +135,6 @@ async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabas
     await database.close()
     throw error
   }
-}
-
-function lockAndCheckLayout(database: LmdbDatabase, path: string): void {
-  const layout = readLayout(database, path)
-  if (layout === LAYOUT) return
-  if (layout === undefined) throw new HearsayError('ERR_FILE', `${path} is an LMDB database, but not a hearsay store`)
-  const versions = `file layout ${layout}, supported layout ${LAYOUT}`
-  throw new HearsayError(
-    'ERR_UNSUPPORTED',
-    `${path} was written by a newer version of hearsay (${versions}): upgrade hearsay`,
-  )
 }
 
 /**

@@ -1,54 +1,34 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { endianness } from 'node:os'
 import { HearsayError } from '../../base/errors.ts'
+import { isRecordKey } from './lmdb-codec.ts'
+import { assertLayout, LAYOUT_KEY } from './lmdb-layout.ts'
+import { LmdbPages, META_PAGES, PAGE, PAGE_FLAGS, type Tree, uint64 } from './lmdb-pages.ts'
 
-// The offsets and constants of LMDB's file format, version 2, on a 64-bit little-endian machine. See `mdb.c`.
-const MAGIC = 0xbeefc0de
-const VERSION = 2
-const PAGE = { number: 0, transaction: 8, flags: 18, lower: 20, upper: 22, overflowPages: 20, body: 24 } as const
-const PAGE_FLAGS = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const
-const META = {
-  magic: 24,
-  version: 28,
-  mapBytes: 40,
-  freeTree: 48,
-  mainTree: 96,
-  lastPage: 144,
-  transaction: 152,
-} as const
-const META_BYTES = 160
-const META_PAGES = 2
-const TREE = { pageBytes: 0, flags: 4, depth: 6, entries: 32, root: 40 } as const
+/** The offsets in a node. In a branch, the first six bytes are the number of the child page. */
 const NODE = { size: 0, flags: 4, keyBytes: 6, key: 8 } as const
 const NODE_IN_OVERFLOW = 1
 const OVERFLOW_REFERENCE = { page: 0, transaction: 8, pages: 16, bytes: 24 } as const
-/** The flags that change how a tree is read or its file is mapped, and the one that the free list has. */
-const TREE_FLAGS = 0x207f
-const INTEGER_KEYS = 0x08
-const MAX_DEPTH = 32
-/** Far below the address space of a process, which mapping the file must not exhaust. */
-const MAX_MAP_BYTES = 2 ** 44
 const ID_BYTES = 8
 
 /**
- * Checks the structure of an LMDB file with ordinary reads. LMDB maps the file into memory and trusts it, so a truncated
- * file or a damaged page would kill the process with SIGBUS or SIGSEGV. The contents of records are not checked here:
- * each has its own checksum.
+ * Checks the layout version and the structure of an LMDB file with ordinary reads, and changes nothing. LMDB maps the
+ * file into memory and trusts it, so a truncated file or a damaged page would kill the process with SIGBUS or SIGSEGV.
+ * The contents of records are not checked here: each has its own checksum.
  *
- * @throws {HearsayError} `ERR_CORRUPT` if the file is damaged; `ERR_BUSY` if another process is writing to it.
+ * @throws {HearsayError} `ERR_CORRUPT` if the file is damaged; `ERR_BUSY` if another process is writing to it; the
+ *   errors of {@link assertLayout}.
  */
-export function assertIntact(path: string): void {
+export async function assertIntact(path: string): Promise<void> {
   if (endianness() !== 'LE' || ['arm', 'ia32'].includes(process.arch)) return // the format differs
-  const fd = openSync(path, 'r')
+  const file = await open(path, 'r')
   try {
-    const file = new LmdbFile(fd, path)
-    try {
-      file.checkTrees()
-    } catch (error) {
-      throw new LmdbFile(fd, path).transaction === file.transaction ? error : inUseError(path)
-    }
+    const pages = new LmdbPages(file, path)
+    await checkFile(pages, path).catch((error: unknown) => {
+      throw new LmdbPages(file, path).transaction === pages.transaction ? error : inUseError(path)
+    })
   } finally {
-    closeSync(fd)
+    await file.close()
   }
 }
 
@@ -60,195 +40,236 @@ export function inUseError(path: string): HearsayError {
   )
 }
 
-/** The state of a walk through one B+tree. */
-interface Walk {
-  readonly isFreeList: boolean
-  entries: number
-  lastKey: Buffer | undefined
+/** Reads the version first, because another layout may have a structure that is not valid in this one. */
+async function checkFile(pages: LmdbPages, path: string): Promise<void> {
+  const layout = readLayout(pages)
+  pages.isStore = layout !== undefined
+  if (pages.isStore) assertLayout(layout, path)
+  const uses = new Uint32Array(pages.count)
+  await new TreeCheck(pages, pages.tree('mainTree'), uses).run()
+  await new TreeCheck(pages, pages.tree('freeTree'), uses).run()
+  assertLayout(layout, path)
 }
 
-/** The most recent transaction in an LMDB file. */
-class LmdbFile {
-  readonly transaction: number
-  readonly #fd: number
-  readonly #path: string
-  readonly #fileBytes: number
-  readonly #pageBytes: number
-  readonly #meta: Buffer
-  readonly #lastPage: number
-  readonly #usedPages = new Set<number>()
+/** Returns the layout version in the file's first entry, or undefined if that entry is something else. */
+function readLayout(pages: LmdbPages): number | undefined {
+  let { root: number, depth: height } = pages.tree('mainTree')
+  for (; height > 0; height--) {
+    const page = pages.readPage(number, height === 1 ? PAGE_FLAGS.leaf : PAGE_FLAGS.branch)
+    const node = nodeAt(page, 0)
+    pages.assertPage(number, node + NODE.key <= page.byteLength)
+    if (height > 1) number = childOf(page, node)
+    else if (page.getUint32(node + NODE.size, true) === 1 && node + NODE.key + 2 <= page.byteLength) {
+      const isLayout = keyBytes(page, node) === 1 && page.getUint8(node + NODE.key) === LAYOUT_KEY[0]
+      if (isLayout) return page.getUint8(node + NODE.key + 1)
+    }
+  }
+  return undefined
+}
+
+/** The pages at one height of a tree, in key order. The keys of page `i` lie between bounds `i` and `i + 1`. */
+interface Level {
+  readonly pages: readonly number[]
+  readonly bounds: readonly string[]
+}
+
+/** Checks one B+tree level by level, so that the file is read sequentially. Allocates nothing per entry. */
+class TreeCheck {
+  readonly #file: LmdbPages
+  readonly #tree: Tree
+  /** By page number: 0 if the page is not in use, and otherwise 1 plus its index in its level. */
+  readonly #uses: Uint32Array
+  /** By offset in the current page: the end of the node that starts there, or 0. */
+  readonly #nodeEnds: Uint32Array
+  /** The first page of each large value, and its number of pages. */
+  readonly #overflow = { pages: [] as number[], lengths: [] as number[] }
   readonly #freeRuns: [first: number, end: number][] = []
+  #entries = 0
 
-  constructor(fd: number, path: string) {
-    this.#fd = fd
-    this.#path = path
-    this.#fileBytes = fstatSync(fd).size
-    const first = this.#readMeta(0)
-    this.#pageBytes = pageBytesOf(first)
-    const second = this.#readMeta(this.#pageBytes)
-    this.#assert(pageBytesOf(second) === this.#pageBytes, 'its headers disagree')
-    this.#meta = uint64(first, META.transaction) >= uint64(second, META.transaction) ? first : second
-    this.transaction = uint64(this.#meta, META.transaction)
-    this.#lastPage = uint64(this.#meta, META.lastPage)
-    const isInPlace = this.#meta === (this.transaction % META_PAGES === 0 ? first : second)
-    const gap = Math.abs(uint64(first, META.transaction) - uint64(second, META.transaction))
-    this.#assert(isInPlace && gap <= 1, 'its headers disagree')
+  constructor(file: LmdbPages, tree: Tree, uses: Uint32Array) {
+    this.#file = file
+    this.#tree = tree
+    this.#uses = uses
+    this.#nodeEnds = new Uint32Array(file.pageBytes + 1)
   }
 
-  checkTrees(): void {
-    this.#checkTree(META.mainTree, false)
-    this.#checkTree(META.freeTree, true)
-    for (const [first, end] of this.#freeRuns)
-      for (let page = first; page < end; page++)
-        this.#assert(!this.#usedPages.has(page), 'a page in use is marked as free')
-  }
-
-  #readMeta(position: number): Buffer {
-    const meta = this.#read(position, META_BYTES)
-    const pageBytes = pageBytesOf(meta)
-    this.#assert(
-      meta.readUInt16LE(PAGE.flags) === PAGE_FLAGS.meta &&
-        meta.readUInt32LE(META.magic) === MAGIC &&
-        meta.readUInt16LE(META.version) === VERSION &&
-        pageBytes >= 512 &&
-        pageBytes <= 65_536 &&
-        (pageBytes & (pageBytes - 1)) === 0 &&
-        Math.max(uint64(meta, META.mapBytes), uint64(meta, META.lastPage) * pageBytes) <= MAX_MAP_BYTES,
-      'its header is invalid',
+  async run(): Promise<void> {
+    const { depth, root, entries } = this.#tree
+    let level: Level = { pages: depth === 0 ? [] : [root], bounds: [''] }
+    for (let height = depth; height > 1; height--) level = await this.#checkBranches(level)
+    await this.#scan(level.pages, PAGE_FLAGS.leaf, (number, page, index) => this.#checkLeaf(number, page, level, index))
+    this.#file.assert(this.#entries === entries, 'entries are missing')
+    await this.#scan(this.#overflow.pages, PAGE_FLAGS.overflow, (number, page, index) =>
+      this.#file.assertPage(number, page.getUint32(PAGE.overflowPages, true) === this.#overflow.lengths[index]),
     )
-    return meta
-  }
-
-  #checkTree(offset: number, isFreeList: boolean): void {
-    const tree = this.#meta.subarray(offset)
-    const depth = tree.readUInt16LE(TREE.depth)
-    const isEmpty = tree.readBigInt64LE(TREE.root) === -1n
-    const hasFlags = (tree.readUInt16LE(TREE.flags) & TREE_FLAGS) === (isFreeList ? INTEGER_KEYS : 0)
-    this.#assert(hasFlags && depth <= MAX_DEPTH && isEmpty === (depth === 0), 'its header is invalid')
-    const walk: Walk = { isFreeList, entries: 0, lastKey: undefined }
-    if (!isEmpty) this.#checkPage(uint64(tree, TREE.root), depth, walk)
-    this.#assert(walk.entries === uint64(tree, TREE.entries), 'entries are missing')
-  }
-
-  /** @param height - 1 for a leaf. */
-  #checkPage(number: number, height: number, walk: Walk): void {
-    const page = this.#readPage(number, height === 1 ? PAGE_FLAGS.leaf : PAGE_FLAGS.branch, this.#pageBytes)
-    const body = page.subarray(PAGE.body)
-    const [lower, upper] = [page.readUInt16LE(PAGE.lower), page.readUInt16LE(PAGE.upper)]
-    const minNodes = height > 1 && !walk.isFreeList ? 2 : 1
-    this.#assertPage(number, lower % 2 === 0 && lower >= 2 * minNodes && lower <= upper && upper <= body.length)
-    const extents: [start: number, end: number][] = []
-    for (let slot = 0; slot < lower; slot += 2) {
-      const start = body.readUInt16LE(slot)
-      const node = body.subarray(start)
-      this.#assertPage(number, node.length >= NODE.key && node.length >= nodeBytes(node, height === 1))
-      extents.push([start, start + nodeBytes(node, height === 1)])
-      if (height > 1 && slot > 0) this.#checkOrder(number, keyOf(node), walk) // the first key of a branch is implicit
-      if (height > 1) this.#checkPage(node.readUIntLE(NODE.size, 6), height - 1, walk)
-      else this.#checkEntry(number, node, walk)
+    for (const [first, end] of this.#freeRuns) {
+      const isFree = this.#uses.subarray(first, end).every((use) => use === 0)
+      this.#file.assert(isFree, 'a page in use is marked as free')
     }
-    let next = upper // the nodes fill the end of the page, each at an even offset
-    for (const [start, end] of extents.sort(([a], [b]) => a - b)) {
-      this.#assertPage(number, start === next)
-      next = end + (end % 2)
+  }
+
+  #scan(
+    pages: readonly number[],
+    flags: number,
+    visit: (number: number, page: DataView, index: number) => void,
+  ): Promise<void> {
+    for (const [index, page] of pages.entries()) this.#claim(page, index)
+    return this.#file.scan(pages, flags, (number, page) => visit(number, page, (this.#uses[number] as number) - 1))
+  }
+
+  /** Asserts that a page exists and is referenced only once. */
+  #claim(page: number, index: number): void {
+    this.#file.assertExists(page)
+    this.#file.assert(this.#uses[page] === 0, 'a page number is invalid')
+    this.#uses[page] = index + 1
+  }
+
+  /** Returns the level below. The first key of a branch is implicit: it is the branch's own lower bound. */
+  async #checkBranches(level: Level): Promise<Level> {
+    const children = new Array<Level>(level.pages.length)
+    await this.#scan(level.pages, PAGE_FLAGS.branch, (number, page, index) => {
+      const count = this.#checkNodes(number, page, false)
+      this.#checkKeys(number, page, 1, level, index)
+      const nodes = Array.from({ length: count }, (_, slot) => nodeAt(page, slot))
+      children[index] = {
+        pages: nodes.map((node) => childOf(page, node)),
+        bounds: nodes.map((node, slot) => (slot === 0 ? (level.bounds[index] as string) : this.#keyOf(page, node))),
+      }
+    })
+    return { pages: children.flatMap(({ pages }) => pages), bounds: children.flatMap(({ bounds }) => bounds) }
+  }
+
+  #checkLeaf(number: number, page: DataView, level: Level, index: number): void {
+    const count = this.#checkNodes(number, page, true)
+    this.#checkKeys(number, page, 0, level, index)
+    this.#entries += count
+    const holdsRecords = this.#file.isStore && !this.#tree.isFreeList
+    for (let slot = 0; slot < count; slot++) {
+      const node = nodeAt(page, slot)
+      const key = node + NODE.key
+      const isLayout = index === 0 && slot === 0
+      if (holdsRecords && !isLayout) this.#file.assertPage(number, isRecordKey(page, key, key + keyBytes(page, node)))
+      if (this.#tree.isFreeList || page.getUint16(node + NODE.flags, true) !== 0) this.#checkValue(number, page, node)
     }
-    this.#assertPage(number, next === body.length)
   }
 
-  #checkEntry(page: number, node: Buffer, walk: Walk): void {
-    const flags = node.readUInt16LE(NODE.flags)
-    const size = node.readUInt32LE(NODE.size)
-    const data = node.subarray(NODE.key + keyOf(node).length)
-    this.#assertPage(page, flags === 0 || flags === NODE_IN_OVERFLOW)
-    this.#checkOrder(page, keyOf(node), walk)
-    walk.entries++
-    const position = flags === NODE_IN_OVERFLOW ? this.#checkOverflow(data, size) : undefined
-    if (walk.isFreeList)
-      this.#checkFreePages(page, position === undefined ? data.subarray(0, size) : this.#read(position, size))
+  /** Checks that the nodes exactly fill the end of the page, each at an even offset. Returns their number. */
+  #checkNodes(number: number, page: DataView, isLeaf: boolean): number {
+    const { pageBytes } = this.#file
+    const ends = this.#nodeEnds
+    const lower = page.getUint16(PAGE.lower, true)
+    let next = PAGE.body + page.getUint16(PAGE.upper, true)
+    const count = lower >> 1
+    const minNodes = isLeaf || this.#tree.isFreeList ? 1 : 2
+    this.#file.assertPage(
+      number,
+      lower % 2 === 0 && count >= minNodes && PAGE.body + lower <= next && next <= pageBytes,
+    )
+    for (let slot = 0; slot < count; slot++) {
+      const node = nodeAt(page, slot)
+      this.#file.assertPage(number, node + NODE.key <= pageBytes)
+      const end = node + NODE.key + keyBytes(page, node) + (isLeaf ? dataBytes(page, node) : 0)
+      this.#file.assertPage(number, end <= pageBytes)
+      ends[node] = end + (end & 1)
+    }
+    for (let slot = 0; slot < count; slot++) {
+      const end = ends[next] as number
+      this.#file.assertPage(number, end !== 0 && (next & 1) === 0)
+      ends[next] = 0
+      next = end
+    }
+    this.#file.assertPage(number, next === pageBytes)
+    return count
   }
 
-  #checkOrder(page: number, key: Buffer, walk: Walk): void {
-    this.#assertPage(page, walk.isFreeList ? key.length === ID_BYTES : key.length > 0)
-    const comparable = walk.isFreeList ? Buffer.from(key).reverse() : key
-    this.#assertPage(page, walk.lastKey === undefined || walk.lastKey.compare(comparable) <= 0)
-    walk.lastKey = comparable
+  /** Checks that the keys from slot `first` on are in order, and within the page's bounds. */
+  #checkKeys(number: number, page: DataView, first: number, { bounds }: Level, index: number): void {
+    const count = page.getUint16(PAGE.lower, true) >> 1
+    if (first === count) return
+    const { isFreeList } = this.#tree
+    let previous = nodeAt(page, first)
+    this.#file.assertPage(number, (bounds[index] as string) <= this.#keyOf(page, previous))
+    for (let slot = first; slot < count; slot++) {
+      const node = nodeAt(page, slot)
+      const isValid = isFreeList
+        ? keyBytes(page, node) === ID_BYTES && uint64(page, previous + NODE.key) <= uint64(page, node + NODE.key)
+        : keyBytes(page, node) > 0 && areInOrder(page, previous, node)
+      this.#file.assertPage(number, isValid)
+      previous = node
+    }
+    this.#file.assertPage(
+      number,
+      index + 1 === bounds.length || this.#keyOf(page, previous) <= (bounds[index + 1] as string),
+    )
   }
 
-  /** Checks the pages that hold a large value, and returns the position of the value in the file. */
-  #checkOverflow(reference: Buffer, size: number): number {
-    const first = uint64(reference, OVERFLOW_REFERENCE.page)
-    const pages = this.#readPage(first, PAGE_FLAGS.overflow, PAGE.body).readUInt32LE(PAGE.overflowPages)
-    const isCommitted = uint64(reference, OVERFLOW_REFERENCE.transaction) <= this.transaction
-    const isSized = pages === uint64(reference, OVERFLOW_REFERENCE.pages) && PAGE.body + size <= pages * this.#pageBytes
-    this.#assertPage(first, isCommitted && isSized)
-    for (let page = first + 1; page < first + pages; page++) this.#claim(page)
-    return first * this.#pageBytes + PAGE.body
+  /** Returns a key as a string that sorts as LMDB sorts the key. The free list's keys are little-endian integers. */
+  #keyOf(page: DataView, node: number): string {
+    const key = Buffer.from(page.buffer, page.byteOffset + node + NODE.key, keyBytes(page, node))
+    return (this.#tree.isFreeList ? Buffer.from(key).reverse() : key).toString('latin1')
+  }
+
+  #checkValue(number: number, page: DataView, node: number): void {
+    const flags = page.getUint16(node + NODE.flags, true)
+    const size = page.getUint32(node + NODE.size, true)
+    const data = node + NODE.key + keyBytes(page, node)
+    this.#file.assertPage(number, flags === 0 || flags === NODE_IN_OVERFLOW)
+    const position = flags === 0 ? number * this.#file.pageBytes + data : this.#checkOverflow(number, page, data, size)
+    if (this.#tree.isFreeList) this.#checkFreePages(number, this.#file.read(position, size))
+  }
+
+  /** Checks the reference to the pages that hold a large value, and returns the position of the value in the file. */
+  #checkOverflow(number: number, page: DataView, reference: number, size: number): number {
+    const { pageBytes, transaction } = this.#file
+    const first = uint64(page, reference + OVERFLOW_REFERENCE.page)
+    const length = uint64(page, reference + OVERFLOW_REFERENCE.pages)
+    const isCommitted = uint64(page, reference + OVERFLOW_REFERENCE.transaction) <= transaction
+    this.#file.assertPage(number, isCommitted && PAGE.body + size <= length * pageBytes)
+    this.#file.assertExists(first)
+    for (let i = 1; i < length; i++) this.#claim(first + i, 0)
+    this.#overflow.pages.push(first)
+    this.#overflow.lengths.push(length)
+    return first * pageBytes + PAGE.body
   }
 
   /** A list of free pages is a count, followed by page numbers. A negative number is the length of the next run. */
-  #checkFreePages(page: number, list: Buffer): void {
-    this.#assertPage(page, list.length >= ID_BYTES && (uint64(list, 0) + 1) * ID_BYTES <= list.length)
+  #checkFreePages(number: number, list: DataView): void {
+    this.#file.assertPage(number, list.byteLength >= ID_BYTES && (uint64(list, 0) + 1) * ID_BYTES <= list.byteLength)
     let length = 1
     for (let index = 1; index <= uint64(list, 0); index++) {
-      const entry = Number(list.readBigInt64LE(index * ID_BYTES))
+      const entry = Number(list.getBigInt64(index * ID_BYTES, true))
       if (entry > 0) {
-        this.#assertPage(page, entry >= META_PAGES && entry + length - 1 <= this.#lastPage)
+        this.#file.assertPage(number, entry >= META_PAGES && entry + length - 1 <= this.#file.lastPage)
         this.#freeRuns.push([entry, entry + length])
       }
       length = Math.max(1, -entry)
     }
   }
-
-  #readPage(number: number, flags: number, length: number): Buffer {
-    this.#claim(number)
-    const page = this.#read(number * this.#pageBytes, length)
-    const isCommitted = uint64(page, PAGE.transaction) <= this.transaction
-    this.#assertPage(
-      number,
-      uint64(page, PAGE.number) === number && page.readUInt16LE(PAGE.flags) === flags && isCommitted,
-    )
-    return page
-  }
-
-  /** Asserts that a page exists and is referenced only once. */
-  #claim(page: number): void {
-    this.#assert(page >= META_PAGES && page <= this.#lastPage && !this.#usedPages.has(page), 'a page number is invalid')
-    this.#assert((page + 1) * this.#pageBytes <= this.#fileBytes, 'it is truncated')
-    this.#usedPages.add(page)
-  }
-
-  #read(position: number, length: number): Buffer {
-    const bytes = Buffer.allocUnsafe(length)
-    this.#assert(readSync(this.#fd, bytes, 0, length, position) === length, 'it is truncated')
-    return bytes
-  }
-
-  #assertPage(page: number, condition: boolean): void {
-    if (!condition) this.#assert(false, `page ${page} is invalid`)
-  }
-
-  #assert(condition: boolean, problem: string): void {
-    if (condition) return
-    const advice = 'restore it from a backup, or move it away so that the store is fetched from other replicas'
-    throw new HearsayError('ERR_CORRUPT', `${this.#path} is damaged (${problem}): ${advice}`)
-  }
 }
 
-function pageBytesOf(meta: Buffer): number {
-  return meta.readUInt32LE(META.freeTree + TREE.pageBytes)
+/** Returns the offset of a node in its page. */
+function nodeAt(page: DataView, slot: number): number {
+  return PAGE.body + page.getUint16(PAGE.body + 2 * slot, true)
 }
 
-function keyOf(node: Buffer): Buffer {
-  return node.subarray(NODE.key, NODE.key + node.readUInt16LE(NODE.keyBytes))
+function childOf(page: DataView, node: number): number {
+  return page.getUint32(node, true) + 2 ** 32 * page.getUint16(node + 4, true)
 }
 
-function nodeBytes(node: Buffer, isLeaf: boolean): number {
-  const isInOverflow = node.readUInt16LE(NODE.flags) === NODE_IN_OVERFLOW
-  const dataBytes = isInOverflow ? OVERFLOW_REFERENCE.bytes : node.readUInt32LE(NODE.size)
-  return NODE.key + node.readUInt16LE(NODE.keyBytes) + (isLeaf ? dataBytes : 0)
+function keyBytes(page: DataView, node: number): number {
+  return page.getUint16(node + NODE.keyBytes, true)
 }
 
-/** Values from 2^53 are rounded, which is harmless because they are invalid everywhere. */
-function uint64(bytes: Buffer, offset: number): number {
-  return bytes.readUInt32LE(offset) + 2 ** 32 * bytes.readUInt32LE(offset + 4)
+function dataBytes(page: DataView, node: number): number {
+  const isInOverflow = page.getUint16(node + NODE.flags, true) === NODE_IN_OVERFLOW
+  return isInOverflow ? OVERFLOW_REFERENCE.bytes : page.getUint32(node + NODE.size, true)
+}
+
+/** Returns whether the key of node `a` is not greater than the key of node `b`. */
+function areInOrder(page: DataView, a: number, b: number): boolean {
+  const end = NODE.key + Math.min(keyBytes(page, a), keyBytes(page, b))
+  let at: number = NODE.key
+  while (at + 4 <= end && page.getInt32(a + at, true) === page.getInt32(b + at, true)) at += 4
+  while (at < end && page.getUint8(a + at) === page.getUint8(b + at)) at++
+  return at < end ? page.getUint8(a + at) < page.getUint8(b + at) : keyBytes(page, a) <= keyBytes(page, b)
 }

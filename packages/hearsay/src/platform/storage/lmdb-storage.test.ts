@@ -1,12 +1,12 @@
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { open } from 'lmdb'
+import { open, type RootDatabase } from 'lmdb'
 import { describe, expect, it } from 'vitest'
 import type { DamageOutcomes, DamagePlan } from '../../../../../test/durability/damaged-file-process.ts'
 import { runInChild } from '../../../../../test/support/run-in-child.ts'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
-import { describeStorage, written } from '../../../../../test/support/storage-contract.ts'
+import { describeStorage, keysOf, written } from '../../../../../test/support/storage-contract.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { LmdbStorage } from './lmdb-storage.ts'
 
@@ -46,6 +46,24 @@ function otherProgram(folder: string, maxReaders: number): TestProcess {
   return new TestProcess(process.execPath, ['-e', script])
 }
 
+/** Expects that opening fails, and that no file in the folder is created, removed or written. */
+async function expectRefusal(folder: string, code: string, message: RegExp): Promise<void> {
+  const describeFile = async (name: string): Promise<unknown> => {
+    const path = join(folder, name)
+    return [name, (await stat(path)).mtimeMs, await readFile(path, 'base64')]
+  }
+  const snapshot = async (): Promise<unknown> => [
+    (await stat(folder)).mtimeMs,
+    await Promise.all((await readdir(folder)).map(describeFile)),
+  ]
+  const before = await snapshot()
+  await expect(LmdbStorage.open(folder, { onFailure })).rejects.toMatchObject({
+    code,
+    message: expect.stringMatching(message),
+  })
+  expect(await snapshot()).toEqual(before)
+}
+
 describe('LmdbStorage', () => {
   it('keeps records across close and reopen', () =>
     withFolder(async (folder) => {
@@ -61,7 +79,7 @@ describe('LmdbStorage', () => {
       await first.close().then(() => order.push('closed'))
       expect(order).toEqual(['durable: 3 bytes', 'closed'])
       const second = await LmdbStorage.open(join(folder, 'new'), { onFailure })
-      expect([...second.entries('')].map(([key]) => key)).toEqual(['', '😀'])
+      expect(keysOf(second)).toEqual(['', '😀'])
       expect(second.get('😀')).toEqual(BYTES)
       await second.close()
       expect(await readdir(join(folder, 'new'))).toEqual(['records.mdb', 'records.mdb-lock'])
@@ -74,6 +92,7 @@ describe('LmdbStorage', () => {
       await storage.close()
       const closed = expect.objectContaining({ code: 'ERR_CLOSED' })
       expect(() => storage.get('a')).toThrow(closed)
+      expect(() => keysOf(storage)).toThrow(closed)
       expect(() => storage.write([['a', BYTES]], () => undefined)).toThrow(closed)
     }))
 
@@ -101,23 +120,93 @@ describe('LmdbStorage', () => {
       }
     }))
 
-  it('rejects a file from a newer version and a foreign database', () =>
+  const foreign = (database: RootDatabase): unknown => database.put(Buffer.from('key'), BYTES)
+  const layout = (version: number) => (database: RootDatabase) => database.put(Buffer.of(0), Buffer.of(version))
+  const named = (database: RootDatabase): unknown => database.openDB('named', {}).put('key', BYTES)
+  it.each([
+    ['a newer layout', [layout(3)], 'ERR_UNSUPPORTED', /newer .*layout 3, supported layout 2\): upgrade hearsay/],
+    ['a newer layout with another structure', [layout(3), named], 'ERR_UNSUPPORTED', /newer version/],
+    ['an older layout', [layout(1), foreign], 'ERR_UNSUPPORTED', /older .*layout 1, supported layout 2\): export/],
+    ['a foreign database', [foreign], 'ERR_FILE', /not a hearsay store/],
+    ['an empty database', [], 'ERR_FILE', /not a hearsay store/],
+    ['a foreign file with named databases', [named], 'ERR_CORRUPT', /not a hearsay store/],
+  ])('rejects %s and leaves the folder untouched', (_name, steps, code, message) =>
     withFolder(async (folder) => {
-      await LmdbStorage.open(folder, { onFailure }).then((storage) => storage.close())
-      for (const [layout, code, text] of [
-        [Buffer.of(2), 'ERR_UNSUPPORTED', 'file layout 2, supported layout 1): upgrade hearsay'],
-        [undefined, 'ERR_FILE', 'not a hearsay store'],
+      const database = open(join(folder, 'records.mdb'), {
+        encoding: 'binary',
+        keyEncoding: 'binary',
+        overlappingSync: false,
+      })
+      for (const step of steps) await step(database)
+      await database.close()
+      await rm(join(folder, 'records.mdb-lock'))
+      await expectRefusal(folder, code, message)
+    }),
+  )
+
+  it('rejects a damaged file or one of another type, and leaves the folder untouched', () =>
+    withFolder(async (folder) => {
+      const path = join(folder, 'records.mdb')
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      await written(
+        storage,
+        Array.from({ length: 1000 }, (_, i) => [`key ${i}`, new Uint8Array(100)]),
+      )
+      await storage.close()
+      await rm(`${path}-lock`)
+      const whole = await readFile(path)
+      const misordered = Buffer.from(whole)
+      misordered.write('key 999', whole.indexOf('key 500'))
+      const malformed = Buffer.from(whole)
+      malformed[whole.indexOf('key 999') + 6] = 0xc0
+      for (const [contents, message] of [
+        [malformed, /is damaged \(page \d+ is invalid\)/],
+        [misordered, /is damaged \(page \d+ is invalid\): restore it/],
+        [whole.subarray(0, whole.length / 2), /is damaged \(it is truncated\)/],
+        ['SQLite format 3'.repeat(1000), /not a hearsay store/],
+        ['', /not a hearsay store/],
       ] as const) {
-        const database = open<Buffer, Buffer>(join(folder, 'records.mdb'), {
-          encoding: 'binary',
-          keyEncoding: 'binary',
-        })
-        if (layout === undefined) await database.remove(Buffer.of(0))
-        else await database.put(Buffer.of(0), layout)
-        await database.close()
-        const rejection = expect.objectContaining({ code, message: expect.stringContaining(text) })
-        await expect(LmdbStorage.open(folder, { onFailure })).rejects.toEqual(rejection)
+        await writeFile(path, contents)
+        await expectRefusal(folder, 'ERR_CORRUPT', message)
       }
+    }))
+
+  it('uses a folder that holds other files, and ignores them', () =>
+    withFolder(async (folder) => {
+      await writeFile(join(folder, 'data.mdb'), 'other')
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      await written(storage, [['a', BYTES]])
+      await storage.close()
+      expect(await readFile(join(folder, 'data.mdb'), 'utf8')).toBe('other')
+    }))
+
+  it('reopens a file that has several levels, large values and free pages', () =>
+    withFolder(async (folder) => {
+      const keys = Array.from({ length: 3000 }, (_, i) => `${(i * 7919) % 3000}`.padStart(290, 'k') + 'é世😀')
+      for (let round = 0; round < 4; round++) {
+        const storage = await LmdbStorage.open(folder, { onFailure })
+        expect(keysOf(storage).length).toBe(round === 0 ? 0 : 2000)
+        const recordOf = (i: number) => (i % 3 === 0 ? undefined : new Uint8Array(i % 50 === 1 ? 9000 : 300))
+        await written(
+          storage,
+          keys.map((key, i) => [key, recordOf(i + round)]),
+        )
+        await storage.close()
+      }
+    }))
+
+  it('refuses a batch with a key that is too long, and applies none of it', () =>
+    withFolder(async (folder) => {
+      const storage = await LmdbStorage.open(folder, { onFailure })
+      const long = '世'.repeat(5000)
+      await expect(
+        written(storage, [
+          ['a', BYTES],
+          [long, BYTES],
+        ]),
+      ).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
+      expect([storage.get(long), keysOf(storage)]).toEqual([undefined, []])
+      await storage.close()
     }))
 
   // regression: damaged-file-kills-process

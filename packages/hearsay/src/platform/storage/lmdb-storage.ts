@@ -1,9 +1,10 @@
-import { decodeUtf8, utf8Length, writeUtf8 } from '../../base/utf8.ts'
-import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts'
-import { SortedKeys } from '../../protocols/state/store/sorted-keys.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HearsayError } from '../../base/errors.ts'
 import { fileError } from '../../host/file-error.ts'
+import type { RecordStorage, StorageWrite } from '../../protocols/state/index.ts'
+import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
+import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 
 /** Options for {@link LmdbStorage.open}. */
 export interface LmdbStorageOptions {
@@ -14,24 +15,19 @@ export interface LmdbStorageOptions {
   readonly onFailure: (error: HearsayError) => void
 }
 
-/** The arguments of one `write` call, with its records copied. */
-interface Write {
-  readonly batch: readonly StorageWrite[]
-  readonly onDurable: () => void
-}
-
-/** The prefix byte of every record key. */
-const RECORD_PREFIX = 1
+/** An iteration reads ahead in chunks, each twice as long as the one before, up to these limits. */
+const FIRST_CHUNK_ENTRIES = 18
+const MAX_CHUNK_ENTRIES = 256
+const MAX_CHUNK_BYTES = 1 << 16
 
 /** Stores records in an LMDB file that survives crashes and power loss. See `plugins/store/README.md`. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
-  readonly #keys = new SortedKeys()
-  /** Unflushed writes by key. Undefined marks a deletion. */
-  readonly #pending = new Map<string, Uint8Array | undefined>()
-  #queue: Write[] = []
+  /** The writes in the running commit, and those that wait for the next. After a failure, both are kept for reads. */
+  #committing: WriteBuffer | undefined
+  #queued = new WriteBuffer()
   #flushing: Promise<void> | undefined
   #closing: Promise<void> | undefined
   #isClosed = false
@@ -41,12 +37,12 @@ export class LmdbStorage implements RecordStorage {
     this.#database = database
     this.#folder = folder
     this.#onFailure = onFailure
-    for (const key of database.getKeys({ start: Buffer.of(RECORD_PREFIX) })) this.#keys.add(decodeUtf8(key, 1))
   }
 
   /**
-   * Opens the storage in `folder`, creating the folder if necessary.
-   * @throws {HearsayError} `ERR_BUSY` if the folder is in use; `ERR_UNSUPPORTED` if a newer version wrote it or lmdb
+   * Opens the storage in `folder`, creating the folder if necessary. Other files in the folder are ignored. A file that
+   * is damaged, foreign or has another layout is left untouched.
+   * @throws {HearsayError} `ERR_BUSY` if the folder is in use; `ERR_UNSUPPORTED` if its layout differs or lmdb
    *   cannot be loaded; `ERR_DISK_FULL` if less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent folder does not
    *   exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
    */
@@ -60,27 +56,24 @@ export class LmdbStorage implements RecordStorage {
    */
   get(key: string): Uint8Array | undefined {
     if (this.#isClosed) throw this.#closedError()
-    if (this.#pending.has(key)) return this.#pending.get(key)
-    const { buffer, byteOffset, length } = this.#database.get(encodeKey(key)) ?? {}
-    return buffer && new Uint8Array(buffer, byteOffset, length)
+    let record = this.#queued.get(key)
+    if (record === undefined) record = this.#committing?.get(key)
+    if (record === undefined && key.length <= MAX_KEY_LENGTH) record = this.#database.get(key)
+    return record ?? undefined
   }
 
-  *entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
-    for (const key of this.#keys.from(from)) yield [key, this.get(key) as Uint8Array]
+  entries(from: string): Iterable<StorageEntry> {
+    const stored = this.#storedEntries(from)
+    return this.#queued.overlay(this.#committing?.overlay(stored, from) ?? stored, from)
   }
 
-  /** @throws {HearsayError} `ERR_CLOSED` after `close()`. */
+  /** @throws {HearsayError} `ERR_CLOSED` after `close()`; `ERR_TOO_LARGE` if a key is longer than LMDB allows. */
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
     if (this.#closing !== undefined) throw this.#closedError()
-    const copies = batch.map(([key, record]) => [key, record && new Uint8Array(record)] as const)
-    for (const [key, record] of copies) {
-      this.#pending.set(key, record)
-      if (record === undefined) this.#keys.delete(key)
-      else this.#keys.add(key)
-    }
-    if (this.#hasFailed) return
-    this.#queue.push({ batch: copies, onDurable })
-    this.#flushing ??= this.#flushAll()
+    if (batch.some(([key]) => key.length > MAX_KEY_LENGTH))
+      throw new HearsayError('ERR_TOO_LARGE', `a storage key must have at most ${MAX_KEY_LENGTH} characters`)
+    this.#queued.add(batch, onDurable)
+    if (!this.#hasFailed) this.#flushing ??= this.#flushAll()
   }
 
   /** Flushes pending writes and releases the lock on the folder. */
@@ -99,52 +92,72 @@ export class LmdbStorage implements RecordStorage {
     return new HearsayError('ERR_CLOSED', `the store in ${this.#folder} is closed`)
   }
 
+  /**
+   * Yields the committed entries. No cursor stays open between two of them: an abandoned cursor would keep its snapshot,
+   * and with it the only reader slot.
+   */
+  *#storedEntries(from: string): Generator<StorageEntry> {
+    let start = from.slice(0, MAX_KEY_LENGTH + 1) // no key is long enough for the rest to matter
+    let exclusiveStart = false
+    for (let limit = FIRST_CHUNK_ENTRIES; ; limit = Math.min(2 * limit, MAX_CHUNK_ENTRIES)) {
+      if (this.#isClosed) throw this.#closedError()
+      const chunk: StorageEntry[] = []
+      let bytes = 0
+      for (const { key, value } of this.#database.getRange({ start, exclusiveStart })) {
+        start = key as string
+        bytes += value.length
+        if (chunk.push([start, value]) === limit || bytes >= MAX_CHUNK_BYTES) break
+      }
+      for (const entry of chunk) yield entry
+      if (chunk.length < limit && bytes < MAX_CHUNK_BYTES) return
+      exclusiveStart = true
+    }
+  }
+
   /** Group commit: writes that arrive during one flush share the next. */
   async #flushAll(): Promise<void> {
-    await Promise.resolve() // lets writes from the same tick share the first flush
-    while (this.#queue.length > 0 && !this.#hasFailed) {
-      const writes = this.#queue
-      this.#queue = []
-      try {
-        await this.#flush(writes)
-      } catch (error) {
-        await this.#fail(error)
+    try {
+      while (this.#queued.callbacks.length > 0) {
+        await nextTurn() // lets the callers that were just acknowledged write again and share this flush
+        const writes = this.#queued
+        this.#committing = writes
+        this.#queued = new WriteBuffer()
+        if (writes.hasChanges) await this.#commit(writes)
+        this.#committing = undefined
+        for (const onDurable of writes.callbacks) acknowledge(onDurable)
       }
+    } catch (error) {
+      await this.#fail(error)
     }
     this.#flushing = undefined
   }
 
-  async #flush(writes: readonly Write[]): Promise<void> {
-    if (writes.some(({ batch }) => batch.length > 0))
-      await this.#database.batch(() => {
-        for (const { batch } of writes) for (const one of batch) this.#put(one)
-      })
-    for (const { batch, onDurable } of writes) {
-      for (const [key, record] of batch) if (this.#pending.get(key) === record) this.#pending.delete(key)
-      queueMicrotask(onDurable) // so that an exception in the callback is not mistaken for a storage failure
-    }
-  }
-
-  #put([key, record]: StorageWrite): void {
-    if (record === undefined) void this.#database.remove(encodeKey(key))
-    else void this.#database.put(encodeKey(key), record as Buffer)
+  async #commit({ deleted, records }: WriteBuffer): Promise<void> {
+    await this.#database.batch(() => {
+      for (const key of deleted) void this.#database.remove(key)
+      for (const [key, record] of records.entries('')) void this.#database.put(key, record)
+    })
+    this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
   }
 
   /** Checks the free space itself, because LMDB reports a full disk like any other failure. */
   async #fail(failure: unknown): Promise<void> {
     this.#hasFailed = true
-    this.#queue = []
     const cause = await causeOf(failure)
     const full: unknown = await assertFreeSpace(this.#folder).catch((error: unknown) => error)
     this.#onFailure(fileError(full ?? cause, this.#folder))
   }
 }
 
-function encodeKey(key: string): Buffer {
-  const bytes = Buffer.allocUnsafe(1 + utf8Length(key))
-  bytes[0] = RECORD_PREFIX
-  writeUtf8(key, bytes, 1)
-  return bytes
+/** Throws a callback's exception outside the flush, so that it is not mistaken for a storage failure. */
+function acknowledge(onDurable: () => void): void {
+  try {
+    onDurable()
+  } catch (error) {
+    queueMicrotask(() => {
+      throw error
+    })
+  }
 }
 
 /** Returns the cause of a failed commit, which the lmdb package exposes as a rejected promise. */

@@ -1,0 +1,23 @@
+import { HearsayError } from '../../base/errors.ts'
+
+/** The version of the file layout, including the format of the records. */
+export const LAYOUT = 2
+
+/** In every layout, the first entry of the file has this key, and the version as its one-byte value. */
+export const LAYOUT_KEY: Uint8Array = Uint8Array.of(0)
+
+/**
+ * Rejects a file that this version cannot read.
+ * @param layout - The version in the file, or undefined if it has none.
+ */
+export function assertLayout(layout: number | undefined, path: string): void {
+  if (layout === LAYOUT) return
+  if (layout === undefined)
+    throw new HearsayError('ERR_FILE', `${path} is an LMDB database, but not a hearsay store: use another folder`)
+  const versions = `version of hearsay (file layout ${layout}, supported layout ${LAYOUT})`
+  const problem =
+    layout > LAYOUT
+      ? `a newer ${versions}: upgrade hearsay`
+      : `an older ${versions}: export its entries with that version, and write them to a store in a new folder`
+  throw new HearsayError('ERR_UNSUPPORTED', `${path} was written by ${problem}`)
+}

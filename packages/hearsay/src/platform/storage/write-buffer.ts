@@ -1,0 +1,55 @@
+import { MemoryStorage, type StorageWrite } from '../../protocols/state/index.ts'
+
+/** A key and its record. */
+export type StorageEntry = readonly [key: string, record: Uint8Array]
+
+/** The writes of one group commit. Keeps only the last write of each key. */
+export class WriteBuffer {
+  readonly records = new MemoryStorage()
+  /** The deleted keys. None of them is in `records`. */
+  readonly deleted = new Set<string>()
+  /** The `onDurable` callback of each write, in order. */
+  readonly callbacks: (() => void)[] = []
+  hasChanges = false
+
+  add(batch: readonly StorageWrite[], onDurable: () => void): void {
+    for (const [key, record] of batch) {
+      this.hasChanges = true
+      if (record === undefined) {
+        this.records.delete(key)
+        this.deleted.add(key)
+      } else {
+        this.records.set(key, record)
+        if (this.deleted.size > 0) this.deleted.delete(key)
+      }
+    }
+    this.callbacks.push(onDurable)
+  }
+
+  /** Returns a key's record, `null` if the key was deleted, or `undefined` if it was not written. */
+  get(key: string): Uint8Array | null | undefined {
+    if (!this.hasChanges) return undefined
+    return this.records.get(key) ?? (this.#isDeleted(key) ? null : undefined)
+  }
+
+  /** Applies the writes to `older`, the sorted entries that start at `from`. */
+  overlay(older: Iterable<StorageEntry>, from: string): Iterable<StorageEntry> {
+    return this.hasChanges ? this.#merge(older, from) : older
+  }
+
+  *#merge(older: Iterable<StorageEntry>, from: string): Generator<StorageEntry> {
+    const written = this.records.entries(from)[Symbol.iterator]()
+    let next = written.next()
+    for (const entry of older) {
+      const key = entry[0]
+      for (; !next.done && next.value[0] < key; next = written.next()) yield next.value
+      const isReplaced = !next.done && next.value[0] === key
+      if (!isReplaced && !this.#isDeleted(key)) yield entry
+    }
+    for (; !next.done; next = written.next()) yield next.value
+  }
+
+  #isDeleted(key: string): boolean {
+    return this.deleted.size > 0 && this.deleted.has(key)
+  }
+}
