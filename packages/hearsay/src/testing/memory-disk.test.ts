@@ -62,6 +62,22 @@ describe('MemoryDisk', () => {
     expect(textOf(disk, '/log')).toBe('synced')
   })
 
+  it('clones its files and committed records while it is in use', async () => {
+    const disk = new MemoryDisk()
+    const storage = await disk.mount().openStorage('db', () => {})
+    const commit = (key: string) => new Promise<void>((resolve) => storage.write([[key, Uint8Array.of(1)]], resolve))
+    disk.writeFile('/file', 'old')
+    await commit('committed')
+    const pending = commit('pending')
+    const clone = disk.clone()
+    await pending
+    await commit('later')
+    disk.writeFile('/file', 'new')
+    expect(textOf(clone, '/file')).toBe('old')
+    const copy = await clone.mount().openStorage('db', () => {})
+    expect([...copy.entries('')].map(([key]) => key)).toEqual(['committed'])
+  })
+
   it('locks a storage folder, and keeps exactly the acknowledged writes', async () => {
     const disk = new MemoryDisk()
     const storage = await disk.mount().openStorage('db', () => {})

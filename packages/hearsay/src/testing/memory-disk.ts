@@ -77,6 +77,26 @@ export class MemoryDisk {
     }
   }
 
+  /**
+   * Returns a new disk with the current files and the committed records of each durable store, like a snapshot of a
+   * volume. The disk may be in use.
+   *
+   * @example
+   * const backup = net.disk(a).clone()
+   * await net.advance(60_000)
+   * await net.restart(a, { disk: backup })
+   */
+  clone(): MemoryDisk {
+    const copy = new MemoryDisk(this.#volume.clock)
+    for (const [name, file] of this.#volume.files) copy.writeFile(name, file.readAll())
+    for (const [name, original] of this.#volume.folders) {
+      const folder = { ...original, lockedBy: undefined }
+      folder.storage = new FolderStorage(copy.#volume, folder, () => {})
+      copy.#volume.folders.set(name, folder)
+    }
+    return copy
+  }
+
   /** Discards everything that has not been synced, and ends all mounts. */
   cutPower(): void {
     for (const mount of this.#mounts) mount.unmount()
@@ -116,11 +136,11 @@ class Volume {
   /** The directory entries that survive a power cut. */
   readonly syncedFiles = new Map<string, File>()
   readonly folders = new Map<string, StorageFolder>()
-  readonly #clock: () => number
+  readonly clock: () => number
   #lastId = 0
 
   constructor(clock: () => number) {
-    this.#clock = clock
+    this.clock = clock
   }
 
   get usedBytes(): number {
@@ -135,7 +155,7 @@ class Volume {
   }
 
   create(name: string): File {
-    const file = new File(`0:${++this.#lastId}`, this.#clock)
+    const file = new File(`0:${++this.#lastId}`, this.clock)
     this.files.set(name, file)
     return file
   }
