@@ -98,6 +98,7 @@ const hash = fc.uint8Array({ minLength: 32, maxLength: 32 })
 const parts = fc.array(uint, { maxLength: 9 })
 const peer = fc.constantFrom(...ARBITRARY_PEERS)
 const float = fc.double()
+const valueHeader = { name: topic, kind: topic, replica: topic, isSynced: flag, canTakeOver: flag, request: uint }
 const sender = { store: uint, isCatchingUp: flag }
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 8 })
 const configuration = fc.record({ id: uint, number: uint, members: few(uint) })
@@ -213,9 +214,11 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     message: fc.record({ tag: fc.constant(TOPIC_TAGS.request), publisher: uint, since: uint }),
   }),
   of(FLOW_PROTOCOL, FLOW_TAGS.pause, { topic, forMs: uint }),
-  of(VALUES_PROTOCOL, VALUES_TAGS.digest, { name: topic, hash: uint, isReply: flag }),
-  of(VALUES_PROTOCOL, VALUES_TAGS.part, { id: uint, size: uint, at: uint, bytes }),
-  of(VALUES_PROTOCOL, VALUES_TAGS.more, { id: uint, at: uint }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.digest, { ...valueHeader, hash: uint, isQuery: flag, isReply: flag }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.status, { ...valueHeader, hasMerged: flag, isEqual: flag }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.summary, { ...valueHeader, hash: uint, isReply: flag, bytes }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.delta, { ...valueHeader, hash: uint, respondsTo: uint, isReply: flag, bytes }),
+  of(VALUES_PROTOCOL, VALUES_TAGS.notOpen, { name: topic, request: uint }),
   of(STORE_PROTOCOL, STORE_TAGS.updates, { ...sender, requestId: uint, isDirect: flag, records: few(bytes) }),
   of(STORE_PROTOCOL, STORE_TAGS.writeAck, { ...sender, requestId: uint }),
   of(STORE_PROTOCOL, STORE_TAGS.request, {

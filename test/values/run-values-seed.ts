@@ -110,7 +110,7 @@ class Shop {
   }
 
   get #syncMessages(): number {
-    return this.sim.counters.sent(VALUES_PROTOCOL, VALUES_TAGS.part)
+    return this.sim.counters.sent(VALUES_PROTOCOL, VALUES_TAGS.summary)
   }
 
   get #live(): Replicas[] {

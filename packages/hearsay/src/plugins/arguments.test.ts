@@ -134,7 +134,7 @@ type Node = Awaited<
 const store = await a.store('store')
 const gauge = a.aggregate('gauge')
 const shared = await net.settle(b.share(Uint8Array.of(1, 2, 3)))
-const set = a.crdt('set', OrSet)
+const set = await net.settle(a.crdt('set', OrSet, { durable: 'set' }))
 const map = a.crdt('map', OrMap).value
 set.value.add('element')
 map.at('entry', Flag).enable()
@@ -225,7 +225,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
   ],
   ['gauge', gauge, { set: [{ valid: 1, invalid: [...except('number', 'function'), undefined, Number.NaN] }] }],
   ['aggregate', gauge.latest as object, { quantile: [FRACTION] }],
-  ['value', set, { ready: [ABORTABLE], changes: [ABORTABLE] }],
+  ['value', set, { ready: [ABORTABLE], flush: [ABORTABLE], changes: [ABORTABLE] }],
   ['OrSet', set.value, { add: [PLAIN], has: [PLAIN], delete: [PLAIN] }],
   [
     'OrMap',

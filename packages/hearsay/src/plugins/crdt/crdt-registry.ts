@@ -1,29 +1,19 @@
 import { badOption, HearsayError } from '../../base/errors.ts'
-import { checkSignalOption } from '../../node/option-types.ts'
+import type { PeerId } from '../../core/env.ts'
+import type { Drain } from '../../node/leave.ts'
+import { checkOptionTypes } from '../../node/option-types.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { PLUMTREE_PROTOCOL } from '../../protocols/dissemination/index.ts'
-import {
-  type Crdt,
-  type CrdtReplica,
-  CrdtReplicator,
-  type CrdtState,
-  HybridClock,
-  VALUES_PROTOCOL,
-} from '../../protocols/state/index.ts'
+import { type Crdt, CrdtReplicator, type CrdtState, HybridClock, VALUES_PROTOCOL } from '../../protocols/state/index.ts'
+import type { Finding } from '../../transport/ports.ts'
 import { mountTree } from '../overlay/tree.ts'
+import { partition } from '../partition/index.ts'
 import { rendezvous } from '../rendezvous/index.ts'
 import { checkName } from '../shared/validation.ts'
-import { type CrdtOptions, ReplicatedValue } from './replicated-value.ts'
-
-/** One CRDT replica, shared by all handles that this node has open under its name. */
-interface SharedReplica {
-  readonly kind: string
-  readonly type: unknown
-  readonly replica: unknown
-  readonly handles: Set<Pick<ReplicatedValue<unknown>, 'notify' | 'close'>>
-  /** Callbacks to run when the replica has caught up. */
-  readonly waiting: (() => void)[]
-}
+import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import { SharedReplica, type UntypedSharedReplica } from './shared-replica.ts'
+import { ValueFolder } from './value-folder.ts'
+import { rejectedFinding, unavailableError } from './value-reports.ts'
 
 /** Deltas have their own broadcast tree, so they neither depend on pub/sub nor queue behind it. */
 const VALUES_TREE: typeof PLUMTREE_PROTOCOL = { ...PLUMTREE_PROTOCOL, id: 13, name: 'values_tree' }
@@ -32,7 +22,14 @@ const VALUES_TREE: typeof PLUMTREE_PROTOCOL = { ...PLUMTREE_PROTOCOL, id: 13, na
 export class CrdtRegistry {
   readonly #context: PluginContext
   readonly #replicator: CrdtReplicator
-  readonly #shared = new Map<string, SharedReplica>()
+  /** The newest replica of each name. */
+  readonly #current = new Map<string, UntypedSharedReplica>()
+  /** The replicas that are open or closing, by id. */
+  readonly #all = new Map<string, UntypedSharedReplica>()
+  /** For each name, the last durable opening that is in progress. It never rejects. */
+  readonly #opening = new Map<string, Promise<unknown>>()
+  #hasJoined = false
+  #isDraining = false
 
   constructor(context: PluginContext) {
     this.#context = context
@@ -40,94 +37,165 @@ export class CrdtRegistry {
     const discovery = context.use(rendezvous())
     const tree = mountTree(context, VALUES_TREE, { rebuilds: 'once-used' })
     const clock = new HybridClock(() => host.wallClock(), { node: host.random() })
-    const ports = { broadcasts: tree.layer, rendezvous: discovery.layer }
+    const ports = { broadcasts: tree.layer, rendezvous: discovery.layer, hasJoined: () => this.#hasJoined }
     const values = context.mount(
       VALUES_PROTOCOL,
-      (env, members) => new CrdtReplicator(env, settings.name, clock, { ...ports, members }),
+      (env, members) => {
+        const isNearby = (peer: PeerId): boolean =>
+          members.locationOf(peer).region === members.locationOf(env.self).region
+        return new CrdtReplicator(env, settings.name, clock, { ...ports, members, isNearby })
+      },
       { listensTo: [tree, discovery] },
     )
-    this.#replicator = values.layer
-    values.on('value-changed', ({ name }) => {
-      for (const handle of this.#shared.get(name)?.handles ?? []) handle.notify()
+    const replicator = values.layer
+    this.#replicator = replicator
+    values.on('value-changed', ({ name }) => this.#current.get(name)?.onChange())
+    values.on('value-ready', ({ name }) => this.#current.get(name)?.onCaughtUp())
+    values.on('value-unavailable', ({ name, problem }) =>
+      this.#current.get(name)?.onCaughtUp(unavailableError(name, problem)),
+    )
+    values.on('value-closed', ({ replica, failure }) => this.#all.get(replica)?.onClosed(failure))
+    values.on('value-rejected', (event) => {
+      const peer = membership.addressOf(event.peer)
+      const { code, message } = rejectedFinding(event.name, peer, event)
+      context.warn({ code, message, peer })
     })
-    values.on('value-ready', ({ name }) => {
-      for (const resolve of this.#shared.get(name)?.waiting.splice(0) ?? []) resolve()
-    })
-    values.on('value-rejected', ({ name, peer: from, reason }) => {
-      const peer = membership.addressOf(from)
-      context.warn({
-        code: 'ERR_VALUE_REJECTED',
-        message: `cannot merge value "${name}" from ${peer}: ${reason}`,
-        peer,
-      })
+    context.use(partition()).partition?.healWith({
+      get progress() {
+        return replicator.healingProgress
+      },
+      restart: () => context.run(() => replicator.verify()),
+      resume: () => {}, // the replicator retries on its own
     })
   }
 
-  /** Implements `node.crdt`. */
+  /** Call when the node has joined its cluster. */
+  onJoined(): void {
+    this.#hasJoined = true
+    this.#context.run(() => this.#replicator.onJoined())
+  }
+
+  /** Implements `node.crdt` for a value in memory. */
   open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options: CrdtOptions): ReplicatedValue<Api> {
+    this.#check(name, type, options)
+    if (this.#opening.has(name) && this.#current.get(name)?.isOpen !== true)
+      throw new HearsayError('ERR_BUSY', `value "${name}" is being read from its folder: await that call first`)
+    return this.#openHandle(name, type, options, undefined)
+  }
+
+  /** Implements `node.crdt` for a durable value. Openings of one name take turns, because the folder is locked. */
+  async openDurable<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    options: DurableCrdtOptions,
+  ): Promise<ReplicatedValue<Api>> {
+    this.#check(name, type, options)
+    if (options.durable === '') throw badOption('durable must be the path of a folder')
+    const opening = Promise.resolve(this.#opening.get(name)).then(() => this.#openFolder(name, type, options))
+    const turn = opening.catch(() => {})
+    this.#opening.set(name, turn)
+    try {
+      return await opening
+    } finally {
+      if (this.#opening.get(name) === turn) this.#opening.delete(name)
+    }
+  }
+
+  /** Hands all values over, including those that are closing already. */
+  async drain({ signal, report }: Drain): Promise<void> {
+    this.#isDraining = true
+    const drain = async (shared: UntypedSharedReplica): Promise<void> => {
+      shared.drain(signal)
+      const state = await shared.result
+      if (state !== undefined) report(state)
+    }
+    await Promise.all([...this.#all.values()].map(drain))
+  }
+
+  /** Closes all values without a handover. Their pending deltas are broadcast and saved. */
+  abort(): void {
+    this.#isDraining = true
+    for (const shared of [...this.#all.values()]) shared.abort()
+  }
+
+  /** Resolves when all folders are unlocked. */
+  async released(): Promise<void> {
+    await Promise.all([...this.#opening.values(), ...[...this.#all.values()].map(({ released }) => released)])
+  }
+
+  findings(): Finding[] {
+    const { membership } = this.#context
+    const rejected = this.#replicator.problems().map((problem) => {
+      const peer = membership.nameOf(problem.peer) ?? membership.addressOf(problem.peer)
+      return rejectedFinding(problem.name, peer, problem)
+    })
+    const advice = 'The value accepts no more updates on this node. Fix the disk, and then reopen the value.'
+    const failures = [...this.#current.values()].flatMap(({ folder }) => folder?.failure ?? [])
+    return [...rejected, ...failures.map(({ code, message }) => ({ code, message, advice }))]
+  }
+
+  #check<S extends CrdtState<S>>(name: string, type: Crdt<S, unknown>, options: CrdtOptions): void {
     this.#context.assertOpen()
+    if (this.#isDraining) throw new HearsayError('ERR_CLOSED', 'the node is leaving')
     checkName('value', name)
     if (typeof type !== 'function' || typeof type.kind !== 'string' || typeof type.State !== 'function')
       throw badOption('the type of a value must be a CRDT class, such as GCounter')
-    if (checkSignalOption(options).signal?.aborted === true)
+    checkOptionTypes<CrdtOptions & Partial<DurableCrdtOptions>>(options, { signal: ['object'], durable: ['string'] })
+    if (options.signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', `cannot open value "${name}": the signal is already aborted`)
-    const shared = this.#shared.get(name) ?? this.#openReplica(name, type)
-    if (shared.type !== type) {
-      const problem =
-        shared.kind === type.kind
-          ? `with another copy of the ${type.kind} class; load hearsay with either import or require, not both`
-          : `as ${shared.kind}, not ${type.kind}`
-      throw badOption(`value "${name}" is already open ${problem}`)
+  }
+
+  async #openFolder<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    options: DurableCrdtOptions,
+  ): Promise<ReplicatedValue<Api>> {
+    const path = this.#context.host.files.resolve(options.durable)
+    const current = this.#current.get(name)
+    if (current?.isOpen === true) {
+      if (current.folder?.path === path) return this.#openHandle(name, type, options, undefined)
+      const place = current.folder === undefined ? 'in memory' : `in the folder ${current.folder.path}`
+      throw badOption(`value "${name}" is already open ${place}: close it first`)
     }
-    const replica = shared.replica as CrdtReplica<S, Api>
-    const { clock, state } = replica
-    const createValue = (assertOpen: () => void): Api => {
-      const apply = (delta: S): void => {
-        assertOpen()
-        this.#context.run(() => replica.apply(delta))
-      }
-      return new type({
-        replica: replica.replica,
-        get writer() {
-          return replica.writer
-        },
-        clock,
-        state,
-        apply,
-        publish: () => replica.writerIds.hasDraft && this.#context.run(() => replica.publish()),
-      })
+    if (current?.folder !== undefined) await current.released
+    const folder = await ValueFolder.open(this.#context, path, name, type)
+    try {
+      this.#check(name, type, options)
+      return this.#openHandle(name, type, options, folder)
+    } catch (error) {
+      await folder.close()
+      throw error
     }
-    const onClose = (closed: ReplicatedValue<Api>): void => this.#release(name, shared, closed)
-    const owner = { host: this.#context.host, createValue, onClose, catchUp: () => this.#catchUp(name, shared) }
-    const opened = new ReplicatedValue<Api>(owner, name, replica.replica, options)
-    shared.handles.add(opened)
-    return opened
   }
 
-  /** Closes all values. Pending deltas are broadcast if the node is still running. */
-  close(): void {
-    for (const { handles } of [...this.#shared.values()]) for (const handle of [...handles]) handle.close()
+  #openHandle<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    options: CrdtOptions,
+    folder: ValueFolder<S> | undefined,
+  ): ReplicatedValue<Api> {
+    const current = this.#current.get(name)
+    const shared = current?.isOpen === true ? current : this.#context.run(() => this.#openReplica(name, type, folder))
+    if (shared.type === type) return shared.openHandle(options) as ReplicatedValue<Api>
+    const problem =
+      shared.type.kind === type.kind
+        ? `with another copy of the ${type.kind} class; load hearsay with either import or require, not both`
+        : `as ${shared.type.kind}, not ${type.kind}`
+    throw badOption(`value "${name}" is already open ${problem}`)
   }
 
-  #openReplica<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>): SharedReplica {
-    const replica = this.#context.run(() => this.#replicator.open(name, type))
-    const shared: SharedReplica = { kind: type.kind, type, replica, handles: new Set(), waiting: [] }
-    this.#shared.set(name, shared)
-    return shared
-  }
-
-  #release(name: string, shared: SharedReplica, closed: Pick<ReplicatedValue<unknown>, 'notify' | 'close'>): void {
-    shared.handles.delete(closed)
-    if (shared.handles.size > 0) return
-    this.#shared.delete(name)
-    this.#context.run(() => this.#replicator.close(name))
-  }
-
-  async #catchUp(name: string, { waiting }: SharedReplica): Promise<void> {
-    await this.#context.node.ready
-    await new Promise<void>((resolve) => {
-      waiting.push(resolve)
-      this.#context.run(() => this.#replicator.catchUp(name))
+  #openReplica<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    folder: ValueFolder<S> | undefined,
+  ): UntypedSharedReplica {
+    const shared = new SharedReplica(this.#context, this.#replicator, name, type, folder)
+    this.#current.set(name, shared)
+    this.#all.set(shared.id, shared)
+    void shared.released.then(() => {
+      this.#all.delete(shared.id)
+      if (this.#current.get(name) === shared) this.#current.delete(name)
     })
+    return shared
   }
 }

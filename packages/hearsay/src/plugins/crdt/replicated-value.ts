@@ -1,4 +1,5 @@
 import { EventEmitter } from 'events'
+import { checkLeaveOptions, type LeaveOptions, type LeaveResult, type UnconfirmedState } from '../../node/leave.ts'
 import { checkSignalOption } from '../../node/option-types.ts'
 import { Iterators } from '../shared/iterators.ts'
 import { PendingOperations } from '../shared/pending-operations.ts'
@@ -10,6 +11,12 @@ import { safely } from '../../node/safely.ts'
 export interface CrdtOptions {
   /** Closes the value, or stops the operation, when aborted. */
   readonly signal?: AbortSignal
+}
+
+/** Options for `node.crdt` that keep the value on disk. */
+export interface DurableCrdtOptions extends CrdtOptions {
+  /** The folder for this value, which is created if necessary. Each value needs its own folder on each node. */
+  readonly durable: string
 }
 
 /** The events that a {@link ReplicatedValue} emits. */
@@ -25,7 +32,10 @@ export interface ReplicatedValueOwner<Api> {
   createValue(assertOpen: () => void): Api
   /** Resolves when the value has synced with a peer, or has found that no peer has it open. */
   catchUp(): Promise<void>
-  onClose(closed: ReplicatedValue<Api>): void
+  /** Resolves when the updates so far are on disk. */
+  flush(): Promise<void>
+  /** Hands the state over if this was the last handle. Resolves with what was not confirmed. */
+  onClose(closed: ReplicatedValue<Api>, options: LeaveOptions): Promise<UnconfirmedState | undefined>
 }
 
 /**
@@ -37,7 +47,10 @@ export interface ReplicatedValueOwner<Api> {
  * likes.on('change', (counter) => console.log(counter.value))
  * likes.value.add(1)
  */
-export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api>> implements Disposable {
+export class ReplicatedValue<Api>
+  extends EventEmitter<ReplicatedValueEvents<Api>>
+  implements Disposable, AsyncDisposable
+{
   readonly name: string
   /**
    * The id of this replica: the node name plus a random suffix. A value that is closed and reopened gets a new id,
@@ -50,14 +63,18 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
   readonly #signal: AbortSignal | undefined
   readonly #iterators = new Iterators<Api>()
   readonly #pending: PendingOperations
-  readonly #close = (): void => this.close()
+  /** Not rejected on close, because closing saves the updates. */
+  readonly #flushes: PendingOperations
+  readonly #close = (): void => void this.close()
   #isClosed = false
+  #handover: Promise<UnconfirmedState | undefined> | undefined
 
   /** @internal Use `node.crdt`. */
   constructor(owner: ReplicatedValueOwner<Api>, name: string, replica: string, { signal }: CrdtOptions) {
     super()
     this.#owner = owner
     this.#pending = new PendingOperations(owner.host)
+    this.#flushes = new PendingOperations(owner.host)
     this.name = name
     this.replica = replica
     this.value = owner.createValue(() => this.#assertOpen())
@@ -72,9 +89,10 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
 
   /**
    * Resolves when this node has joined the cluster and synced the value with a peer, or has found that no peer has it
-   * open.
+   * open. After a rejection, the replica keeps trying, and `ready()` can be called again.
    *
-   * @throws {HearsayError} `ERR_ABORTED` or `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_TOO_LARGE` or `ERR_UNAVAILABLE` if the peers' states cannot be merged; `ERR_TIMEOUT` if
+   *   the peers have not sent them after 60 seconds; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * await likes.ready()
    */
@@ -82,6 +100,21 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
     const { signal } = checkSignalOption(options)
     this.#assertOpen()
     await this.#pending.run(() => this.#owner.catchUp(), signal)
+  }
+
+  /**
+   * Resolves when all local and remote updates so far are on this node's disk.
+   *
+   * @throws {HearsayError} `ERR_UNSUPPORTED` if the value is not durable; `ERR_FILE` or `ERR_DISK_FULL` if its storage has
+   *   failed; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * likes.value.add(1)
+   * await likes.flush()
+   */
+  async flush(options: CrdtOptions = {}): Promise<void> {
+    const { signal } = checkSignalOption(options)
+    this.#assertOpen()
+    await this.#flushes.run(() => this.#owner.flush(), signal)
   }
 
   /**
@@ -96,23 +129,36 @@ export class ReplicatedValue<Api> extends EventEmitter<ReplicatedValueEvents<Api
   }
 
   /**
-   * Closes this handle. CRDTs are held in memory only, so the state is lost when the last node closes the value.
+   * Closes this handle at once. Closing the node's last handle of a value also hands the state over, like `node.leave()`:
+   * it waits until a peer confirms that it has merged the whole state, for 10 seconds by default.
    *
+   * @returns The value in `unconfirmed` if no peer has it open, or none confirmed in time. That also causes the warning
+   *   `ERR_UNCONFIRMED`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    * @example
-   * likes.close()
+   * const { unconfirmed } = await likes.close()
    */
-  close(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.#signal?.removeEventListener('abort', this.#close)
-    this.#iterators.end()
-    this.#pending.rejectAll(this.#closedError())
-    this.#owner.onClose(this)
+  async close(options: LeaveOptions = {}): Promise<LeaveResult> {
+    checkLeaveOptions(options)
+    if (!this.#isClosed) {
+      this.#isClosed = true
+      this.#signal?.removeEventListener('abort', this.#close)
+      this.#iterators.end()
+      this.#pending.rejectAll(this.#closedError())
+      this.#handover = this.#owner.onClose(this, options)
+    }
+    const state = await this.#handover
+    return { unconfirmed: state === undefined ? [] : [state] }
   }
 
-  /** Calls {@link close} at the end of a `using` block. */
+  /** Calls {@link close} at the end of a `using` block. The handover continues in the background. */
   [Symbol.dispose](): void {
-    this.close()
+    this.#close()
+  }
+
+  /** Awaits {@link close} at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
   }
 
   /** @internal Notifies listeners and iterators of a change. */

@@ -57,8 +57,24 @@ export interface CrdtHooks<S> {
   onRemoteDelta?(delta: S): void
   /** Called when the replicas whose ids start with `prefix` are believed to have stopped. */
   onReplicaGone?(prefix: string): void
-  /** Called before this replica closes. */
-  onClose?(): void
+  /**
+   * Called when this replica begins to close, and again whenever the list of successors changes. The application can no
+   * longer update the replica, but hooks can, and `onRemoteDelta` is still called. The replica closes once `unconfirmed`
+   * returns nothing and one peer that is not closing has confirmed all local updates, or when the time is up.
+   *
+   * @param successors - The ids of the replicas that have responded since the closing began, and were not closing
+   *   themselves; those in this node's region first. The list of the first call is empty. A successor can begin to close
+   *   or crash at any time, and the confirmation may come from any of them.
+   */
+  onClose?(successors: readonly string[]): void
+  /**
+   * Lets a closing replica finish a protocol of several steps. It is called after `onClose`, after each message and four
+   * times a second. While it returns a description, the replica stays open and exchanges updates with all peers, including
+   * those that are closing. If the time runs out or no successor exists, the description is reported to the application.
+   *
+   * @returns What has not been handed over yet, such as `'the rights to 40 units'`, or `undefined`.
+   */
+  unconfirmed?(): string | undefined
 }
 
 /** A CRDT type: a class whose instances the application reads and updates. */

@@ -17,11 +17,19 @@ export interface CrdtReplicaOptions<S> {
   /** See {@link ReplicaContext.replica}. */
   readonly replica: string
   readonly clock: HybridClock
+  /** The initial state, which the replica takes over. Default: the empty state. */
+  readonly state?: S | undefined
   /** Called with each local delta, to send it to peers. Deltas may be merged before they are sent. */
   readonly onDelta?: (delta: S) => void
   /** Enables the reuse of writer ids. Without it, the replica writes under its own id. */
   readonly reuse?: WriterIdReuse
 }
+
+/** The part of a replica that does not depend on its type. */
+export type UntypedReplica = Pick<
+  CrdtReplica<never, unknown>,
+  'replica' | 'kind' | 'isEmpty' | 'receive' | 'summary' | 'since' | 'encode' | 'hooks'
+>
 
 /** One in-memory replica of a CRDT. */
 export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<S> {
@@ -35,12 +43,14 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   /** The same object, typed for its lifecycle hooks. */
   readonly hooks: CrdtHooks<S>
   readonly #type: Crdt<S, Api>
+  #isEmpty: boolean
 
   /** @throws {OptionError} If the replica id is invalid. */
-  constructor(type: Crdt<S, Api>, { replica, clock, onDelta, reuse }: CrdtReplicaOptions<S>) {
+  constructor(type: Crdt<S, Api>, { replica, clock, state, onDelta, reuse }: CrdtReplicaOptions<S>) {
     this.replica = validateReplicaId('Replica', replica)
     this.clock = clock
-    this.state = new type.State()
+    this.state = state ?? new type.State()
+    this.#isEmpty = state === undefined || !new type.State().merge(state)
     this.writerIds = new WriterIds({ replica, state: this.state, State: type.State, onDelta, reuse })
     this.value = new type(this)
     this.hooks = this.value as CrdtHooks<S>
@@ -51,7 +61,18 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     return this.writerIds.current
   }
 
+  /** The type's name on the wire. */
+  get kind(): string {
+    return this.#type.kind
+  }
+
+  /** Whether the state has never been updated. */
+  get isEmpty(): boolean {
+    return this.#isEmpty
+  }
+
   apply(delta: S): void {
+    this.#isEmpty &&= !new this.#type.State().merge(delta)
     this.writerIds.apply(delta)
   }
 
@@ -62,9 +83,10 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
   /** Merges an encoded delta or full state. Returns whether the state changed. @throws {DecodeError} */
   receive(bytes: Uint8Array): boolean {
     const delta = decodeState(this.#type, bytes, this.clock.maxTimestampMs)
-    const isNew = this.writerIds.receive(delta)
-    if (isNew) this.hooks.onRemoteDelta?.(delta)
-    return isNew
+    if (!this.writerIds.receive(delta)) return false
+    this.#isEmpty = false
+    this.hooks.onRemoteDelta?.(delta)
+    return true
   }
 
   /** Returns the summary from which a peer computes the delta that this replica lacks. */

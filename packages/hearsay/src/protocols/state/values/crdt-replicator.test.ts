@@ -46,9 +46,9 @@ class TestCluster {
   }
 
   /** The number of messages sent so far, by tag. */
-  get sent(): Readonly<Record<keyof typeof VALUES_TAGS, number>> {
+  get sent(): Readonly<Record<'digest' | 'summary' | 'delta', number>> {
     const count = (tag: number): number => this.sim.counters.sent(VALUES_PROTOCOL, tag)
-    return { digest: count(VALUES_TAGS.digest), part: count(VALUES_TAGS.part), more: count(VALUES_TAGS.more) }
+    return { digest: count(VALUES_TAGS.digest), summary: count(VALUES_TAGS.summary), delta: count(VALUES_TAGS.delta) }
   }
 
   #make(env: Env): Stack {
@@ -132,7 +132,7 @@ describe('CrdtReplicator', () => {
     expect(copies[0]?.value.values()).toHaveLength(10)
     const before = cluster.sent
     cluster.sim.run(640_000)
-    expect(cluster.sent).toMatchObject({ part: before.part, more: before.more })
+    expect(cluster.sent).toMatchObject({ summary: before.summary, delta: before.delta })
     expect((cluster.sent.digest - before.digest) / copies.length).toBeLessThan(20) // one every 48 s
   })
 
@@ -145,7 +145,6 @@ describe('CrdtReplicator', () => {
     second.value.set('own', 1)
     cluster.sim.run(30_000)
     expect([second.value.get('key 299'), first.value.get('own')]).toEqual(['x'.repeat(1000), 1])
-    expect(cluster.sent.more).toBeGreaterThan(5)
   })
 
   it('never merges different kinds, and both nodes report the mismatch', () => {

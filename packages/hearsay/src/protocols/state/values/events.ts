@@ -1,6 +1,20 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { LayerEvent } from '../../../core/event.ts'
 
+/** Why a replica cannot merge a peer's state. */
+export interface ValueProblem {
+  readonly peer: PeerId
+  readonly cause: 'type' | 'size' | 'malformed'
+  readonly reason: string
+}
+
+/** The reason that a handover ended without a confirmation. */
+export interface HandoverFailure {
+  readonly reason: 'no-peer' | 'timeout'
+  /** What the type's `unconfirmed` hook named, if anything. */
+  readonly detail: string | undefined
+}
+
 /** Emitted after a local or remote change to a value. */
 interface ValueChangedEvent extends LayerEvent {
   readonly type: 'value-changed'
@@ -13,14 +27,32 @@ interface ValueReadyEvent extends LayerEvent {
   readonly name: string
 }
 
-/** Emitted when a state cannot be merged from or sent to a peer, so the two replicas stay apart. */
-interface ValueRejectedEvent extends LayerEvent {
-  readonly type: 'value-rejected'
-  /** Empty if the name could not be decoded. */
+/** Emitted when a value cannot sync for now. It keeps trying. */
+interface ValueUnavailableEvent extends LayerEvent {
+  readonly type: 'value-unavailable'
   readonly name: string
-  readonly peer: PeerId
-  readonly reason: string
+  /** Undefined if the peers did not respond in time. */
+  readonly problem: ValueProblem | undefined
+}
+
+/** Emitted when a peer's state cannot be merged, so the two replicas stay apart. */
+interface ValueRejectedEvent extends LayerEvent, ValueProblem {
+  readonly type: 'value-rejected'
+  readonly name: string
+}
+
+/** Emitted when a replica has finished its handover, and is closed. */
+interface ValueClosedEvent extends LayerEvent {
+  readonly type: 'value-closed'
+  readonly name: string
+  readonly replica: string
+  readonly failure: HandoverFailure | undefined
 }
 
 /** Any event that the CRDT replicator emits. */
-export type CrdtReplicatorEvent = ValueChangedEvent | ValueReadyEvent | ValueRejectedEvent
+export type CrdtReplicatorEvent =
+  | ValueChangedEvent
+  | ValueReadyEvent
+  | ValueUnavailableEvent
+  | ValueRejectedEvent
+  | ValueClosedEvent

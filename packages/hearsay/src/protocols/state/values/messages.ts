@@ -3,22 +3,81 @@ import type { Message } from '../../../core/message.ts'
 /** The tags of the CRDT replication messages. */
 export const VALUES_TAGS = {
   digest: 0,
-  part: 1,
-  more: 2,
+  status: 1,
+  summary: 2,
+  delta: 3,
+  notOpen: 4,
 } as const
 
-/** Announces the hash of the sender's summary of a value. Equal replicas have equal hashes. */
-export interface ValueDigest extends Message {
-  readonly tag: typeof VALUES_TAGS.digest
+/** Identifies the value, and describes the sending replica. */
+export interface ValueHeader {
   readonly name: string
-  /** {@link NOT_OPEN} if the sender does not have the value open. */
+  /** The `Crdt.kind`. States of different kinds are never merged. */
+  readonly kind: string
+  readonly replica: string
+  /** Whether the replica has finished its first sync, so that a newcomer can rely on its state. */
+  readonly isSynced: boolean
+  /** False if the replica is closing or its disk has failed, so that it cannot take over another replica's state. */
+  readonly canTakeOver: boolean
+}
+
+/** Asks the receiver to compare its state with the sender's. Equal replicas have equal hashes. */
+export interface ValueDigest extends Message, ValueHeader {
+  readonly tag: typeof VALUES_TAGS.digest
   readonly hash: number
+  /** A sequence number to echo in a {@link ValueStatus}, or 0 if the sender needs none. */
+  readonly request: number
+  /** Whether the receiver only reports a difference, instead of starting an exchange. */
+  readonly isQuery: boolean
   /** Whether this belongs to the reverse half of an exchange, which triggers no further round. */
   readonly isReply: boolean
 }
 
+/** The response to a digest or a delta that carries a sequence number. */
+export interface ValueStatus extends Message, ValueHeader {
+  readonly tag: typeof VALUES_TAGS.status
+  readonly request: number
+  /** Whether the sender has all that the receiver had when it issued `request`; on disk, if the sender is durable. */
+  readonly hasMerged: boolean
+  /** Whether the sender had nothing beyond that. */
+  readonly isEqual: boolean
+}
+
+/** Requests the updates that the sender lacks. */
+export interface ValueSummary extends Message, ValueHeader {
+  readonly tag: typeof VALUES_TAGS.summary
+  readonly hash: number
+  /** A sequence number to echo in the delta. */
+  readonly request: number
+  readonly isReply: boolean
+  readonly bytes: Uint8Array
+}
+
+/** The response to a summary. */
+export interface ValueDelta extends Message, ValueHeader {
+  readonly tag: typeof VALUES_TAGS.delta
+  readonly hash: number
+  /** The `request` of the summary. */
+  readonly respondsTo: number
+  /** A sequence number to echo in a {@link ValueStatus} once the delta is merged, or 0. */
+  readonly request: number
+  readonly isReply: boolean
+  /** Empty if nothing is missing. */
+  readonly bytes: Uint8Array
+}
+
+/** The response of a node that does not have the value open. */
+export interface ValueNotOpen extends Message {
+  readonly tag: typeof VALUES_TAGS.notOpen
+  readonly name: string
+  readonly request: number
+}
+
+/** Any point-to-point message of the CRDT replicator. Local deltas are broadcast instead. */
+export type CrdtReplicatorMessage = ValueDigest | ValueStatus | ValueSummary | ValueDelta | ValueNotOpen
+
 /** One fragment of a message, or all of a small message. Each layer that uses fragments has its own tags. */
-export interface MessageFragment<Tag extends number = typeof VALUES_TAGS.part> extends Message {
+export interface MessageFragment<Tag extends number> extends Message {
   readonly tag: Tag
   /** A random 48-bit message id. */
   readonly id: number
@@ -30,14 +89,8 @@ export interface MessageFragment<Tag extends number = typeof VALUES_TAGS.part> e
 }
 
 /** Requests the fragment that starts at offset `at`. */
-export interface FragmentRequest<Tag extends number = typeof VALUES_TAGS.more> extends Message {
+export interface FragmentRequest<Tag extends number> extends Message {
   readonly tag: Tag
   readonly id: number
   readonly at: number
 }
-
-/** Any point-to-point message of the CRDT replicator. Local deltas are broadcast instead. */
-export type CrdtReplicatorMessage = ValueDigest | MessageFragment | FragmentRequest
-
-/** The hash that means that the sender does not have the value open. */
-export const NOT_OPEN = 0

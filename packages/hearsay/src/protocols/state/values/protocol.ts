@@ -3,6 +3,8 @@ import type { Protocol } from '../../../core/protocol.ts'
 import type { CrdtReplicatorEvent } from './events.ts'
 import { type CrdtReplicatorMessage, VALUES_TAGS } from './messages.ts'
 
+const HEADER = { name: TEXT, kind: TEXT, replica: TEXT, isSynced: FLAG, canTakeOver: FLAG }
+
 /** The wire protocol of `CrdtReplicator`. */
 export const VALUES_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEvent> = {
   name: 'values',
@@ -10,9 +12,19 @@ export const VALUES_PROTOCOL: Protocol<CrdtReplicatorMessage, CrdtReplicatorEven
   version: 1,
   tags: VALUES_TAGS,
   codecs: {
-    [VALUES_TAGS.digest]: record({ name: TEXT, hash: UINT, isReply: FLAG }),
-    [VALUES_TAGS.part]: record({ id: UINT, size: UINT, at: UINT, bytes: BYTES }),
-    [VALUES_TAGS.more]: record({ id: UINT, at: UINT }),
+    [VALUES_TAGS.digest]: record({ ...HEADER, hash: UINT, request: UINT, isQuery: FLAG, isReply: FLAG }),
+    [VALUES_TAGS.status]: record({ ...HEADER, request: UINT, hasMerged: FLAG, isEqual: FLAG }),
+    [VALUES_TAGS.summary]: record({ ...HEADER, hash: UINT, request: UINT, isReply: FLAG, bytes: BYTES }),
+    [VALUES_TAGS.delta]: record({
+      ...HEADER,
+      hash: UINT,
+      respondsTo: UINT,
+      request: UINT,
+      isReply: FLAG,
+      bytes: BYTES,
+    }),
+    [VALUES_TAGS.notOpen]: record({ name: TEXT, request: UINT }),
   },
-  trafficClass: ({ tag }) => (tag === VALUES_TAGS.part ? 'bulk' : 'messages'),
+  maxMessageBytes: 40 * 1024 * 1024,
+  trafficClass: ({ tag }) => (tag === VALUES_TAGS.summary || tag === VALUES_TAGS.delta ? 'bulk' : 'messages'),
 }

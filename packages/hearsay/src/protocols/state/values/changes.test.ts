@@ -1,40 +1,15 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ByteReader } from '../encoding/byte-reader.ts'
-import { DecodeError } from '../encoding/decode-error.ts'
 import { type Change, decodeChanges, encodeChanges, MAX_CHANGE_BYTES } from './changes.ts'
-import { encodeSyncMessage, type SyncMessage, readSyncMessage } from './sync-message.ts'
 
 const text = fc.string({ unit: 'binary', maxLength: 20 })
 const bytes = fc.uint8Array({ maxLength: 40 })
-const syncMessages: fc.Arbitrary<SyncMessage> = fc.record({
-  name: text,
-  kind: text,
-  content: fc.constantFrom('summary', 'delta'),
-  isReply: fc.boolean(),
-  hash: fc.maxSafeNat(),
-  bytes,
-})
 const changes: fc.Arbitrary<Change[]> = fc.array(fc.record({ name: text, kind: text, delta: bytes }), { minLength: 1 })
 
 /** Returns a truncated copy and a copy with one byte replaced. */
 function corrupted(whole: Uint8Array, at: number, byte: number): Uint8Array[] {
   return [whole.subarray(0, at % whole.length), whole.with(at % whole.length, byte)]
 }
-
-describe('a sync message', () => {
-  it('round-trips through its encoding and throws only DecodeError when corrupt', () => {
-    fc.assert(
-      fc.property(syncMessages, fc.nat(), fc.nat(255), (message, at, byte) => {
-        const whole = encodeSyncMessage(message)
-        expect(readSyncMessage(new ByteReader(whole))).toEqual(message)
-        const [short, other] = corrupted(whole, at, byte) as [Uint8Array, Uint8Array]
-        expect(() => readSyncMessage(new ByteReader(short))).toThrow(DecodeError)
-        expect(() => unlessDecodeError(() => readSyncMessage(new ByteReader(other)))).not.toThrow()
-      }),
-    )
-  })
-})
 
 describe('a delta broadcast', () => {
   it('round-trips through its encoding and is ignored when malformed', () => {
@@ -59,11 +34,3 @@ describe('a delta broadcast', () => {
     expect(encodeChanges([])).toEqual([])
   })
 })
-
-function unlessDecodeError(read: () => unknown): void {
-  try {
-    read()
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error
-  }
-}

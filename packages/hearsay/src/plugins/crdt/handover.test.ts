@@ -1,0 +1,168 @@
+import { describe, expect, it } from 'vitest'
+import { createConnectedCluster } from '../../../../../test/support/virtual-cluster.ts'
+import type { HearsayNode, NodeWarning } from '../../index.ts'
+import { GCounter, LwwMap, OrSet, type ReplicaContext } from '../../protocols/state/index.ts'
+import type { LwwState } from '../../protocols/state/crdt/lww-state.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+
+type Pair = [HearsayNode, HearsayNode]
+type Trio = [HearsayNode, HearsayNode, HearsayNode]
+
+/** A type whose handover has two steps: the closing replica names a successor, which must accept. */
+class Baton extends LwwMap {
+  readonly #replica: string
+  #successor: string | undefined
+
+  constructor(context: ReplicaContext<LwwState>) {
+    super(context)
+    this.#replica = context.replica
+  }
+
+  onClose([successor]: readonly string[]): void {
+    this.#successor = successor
+    if (successor !== undefined && this.get('holder') === this.#replica) this.set('offer', successor)
+  }
+
+  onRemoteDelta(): void {
+    if (this.get('offer') === this.#replica && this.get('holder') !== this.#replica) this.set('holder', this.#replica)
+  }
+
+  unconfirmed(): string | undefined {
+    return this.get('holder') === this.#replica
+      ? `the baton${this.#successor === undefined ? '' : ' offer'}`
+      : undefined
+  }
+}
+
+describe('the handover of a CRDT', () => {
+  it.each([0, 0.2])('keeps the update of a job that leaves before it has joined (loss %d)', async (loss) => {
+    const net = virtualNetwork({ seed: 2, loss })
+    const counter = (await net.createNode({ name: 'a' })).crdt('jobs', GCounter)
+    for (let i = 1; i <= 6; i++) {
+      const job = await net.createNode({ name: `job${i}`, join: 'a' })
+      job.crdt('jobs', GCounter).value.add(1)
+      expect(await net.settle(job.leave())).toEqual({ unconfirmed: [] })
+      expect(counter.value.value).toBe(i)
+    }
+  })
+
+  it.each([1, 2, 3])('loses nothing when all nodes are replaced without a pause, %d at a time', async (step) => {
+    const net = virtualNetwork({ seed: step })
+    let nodes = await createConnectedCluster(net, 3)
+    let added = 0
+    const write = (node: HearsayNode): void => node.crdt('names', OrSet).value.add(added++)
+    for (const node of nodes) write(node)
+    for (let round = 0; round < 9 / step; round++) {
+      const [leaving, staying] = [nodes.slice(0, step), nodes.slice(step)]
+      const join = nodes.map(({ address }) => address)
+      for (let i = 0; i < step; i++) staying.push(await net.createNode({ name: `r${round}-${i}`, join }))
+      for (const node of [...staying, ...leaving]) write(node)
+      if (step === 3)
+        await net.until(() => leaving.every((node) => node.members().some(({ name }) => name === `r${round}-0`)))
+      const results = await net.settle(Promise.all(leaving.map((node) => node.leave())))
+      expect(results.flatMap(({ unconfirmed }) => unconfirmed)).toEqual([])
+      nodes = staying
+    }
+    const sets = nodes.map((node) => node.crdt('names', OrSet))
+    await net.until(() => sets.every(({ value }) => value.values().length === added), 10_000)
+  })
+
+  it('does not count the confirmation of a peer that is leaving too', async () => {
+    const net = virtualNetwork()
+    const nodes = await createConnectedCluster(net, 3)
+    for (const node of nodes) node.crdt('likes', GCounter).value.add(1)
+    await net.advance(5000)
+    const results = await net.settle(Promise.all(nodes.map((node) => node.leave())))
+    const lost = { kind: 'crdt', name: 'likes', reason: 'no-peer', isOnDisk: false }
+    expect(results).toMatchObject(nodes.map(() => ({ unconfirmed: [lost] })))
+  })
+
+  it('refuses updates from its start, and reports a peer that does not confirm in time', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [own] = [a.crdt('likes', GCounter), b.crdt('likes', GCounter), a.crdt('empty', GCounter)]
+    await net.advance(1000)
+    net.drop('tcp')
+    own.value.add(1)
+    const leaving = a.leave({ timeoutMs: 3000 })
+    await net.advance(10)
+    expect(() => own.value.add(1)).toThrow(expect.objectContaining({ code: 'ERR_CLOSED' }))
+    expect(() => a.crdt('other', GCounter)).toThrow(expect.objectContaining({ code: 'ERR_CLOSED' }))
+    expect(await net.settle(leaving)).toMatchObject({ unconfirmed: [{ name: 'likes', reason: 'timeout' }] })
+  })
+
+  it('waits for a member that opens the value a little later', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    a.crdt('likes', GCounter).value.add(7)
+    const leaving = a.leave()
+    await net.advance(4000)
+    const late = b.crdt('likes', GCounter)
+    expect(await net.settle(leaving)).toEqual({ unconfirmed: [] })
+    expect(late.value.value).toBe(7)
+  })
+
+  it('happens when the last handle closes, even for a delta that is too large to broadcast', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [own, other] = [a.crdt('map', LwwMap), b.crdt('map', LwwMap)]
+    own.value.set('large', 'x'.repeat(200_000))
+    expect(await net.settle(own.close())).toEqual({ unconfirmed: [] })
+    expect(other.value.get('large')).toHaveLength(200_000)
+    const warnings: NodeWarning[] = []
+    b.on('warning', (warning) => warnings.push(warning))
+    expect(await net.settle(other.close())).toMatchObject({ unconfirmed: [{ name: 'map', reason: 'no-peer' }] })
+    expect(warnings).toMatchObject([{ code: 'ERR_UNCONFIRMED' }])
+  })
+
+  it('lets a type finish its own protocol, with a peer or with a replica that reopens the value', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    const [first, other] = [a.crdt('baton', Baton), b.crdt('baton', Baton)]
+    first.value.set('holder', first.replica)
+    const closing = first.close()
+    const second = a.crdt('baton', Baton)
+    expect(await net.settle(closing)).toEqual({ unconfirmed: [] })
+    expect(second.value.get('holder')).toBe(second.replica)
+    expect(await net.settle(a.leave())).toEqual({ unconfirmed: [] })
+    expect(other.value.get('holder')).toBe(other.replica)
+    const { unconfirmed } = await net.settle(b.leave())
+    expect(unconfirmed[0]?.message).toContain('no peer could take over the baton of value "baton"')
+  })
+
+  it('finds a peer in a cluster that is too large to ask every member', async () => {
+    const net = virtualNetwork()
+    const nodes = await createConnectedCluster(net, 36)
+    const kept = (nodes[20] as HearsayNode).crdt('likes', GCounter)
+    const job = await net.createNode({ name: 'job', join: 'n0' })
+    job.crdt('likes', GCounter).value.add(1)
+    expect(await net.settle(job.leave())).toEqual({ unconfirmed: [] })
+    expect(kept.value.value).toBe(1)
+  })
+})
+
+describe('ready()', () => {
+  it('waits for an older node, although another newcomer responds first', async () => {
+    const net = virtualNetwork()
+    const [old, b, c] = (await createConnectedCluster(net, 3)) as Trio
+    old.crdt('likes', GCounter).value.add(5)
+    await net.advance(5000)
+    net.addLatency(200, [old], [b, c])
+    const newcomers = [b.crdt('likes', GCounter), c.crdt('likes', GCounter)]
+    const seen = newcomers.map((handle) => handle.ready().then(() => handle.value.value))
+    expect(await net.settle(Promise.all(seen))).toEqual([5, 5])
+  })
+
+  it('rejects if the only peer cannot be reached, and resolves once it can', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createConnectedCluster(net, 2)) as Pair
+    a.crdt('likes', GCounter).value.add(5)
+    await net.advance(5000)
+    const restore = net.drop('tcp')
+    const late = b.crdt('likes', GCounter)
+    await expect(net.settle(late.ready(), 120_000)).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+    restore()
+    await net.settle(late.ready())
+    expect(late.value.value).toBe(5)
+  })
+})

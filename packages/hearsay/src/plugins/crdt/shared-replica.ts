@@ -1,0 +1,192 @@
+import { HearsayError } from '../../base/errors.ts'
+import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import type { Crdt, CrdtReplica, CrdtReplicator, CrdtState, HandoverFailure } from '../../protocols/state/index.ts'
+import { type CrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import type { ValueFolder } from './value-folder.ts'
+import { unconfirmedState } from './value-reports.ts'
+
+/** How long a closing replica waits for its disk after its time is up. Less than a `drain` hook has to report. */
+const DISK_GRACE_MS = 400
+
+/** A shared replica of any type. */
+export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 'folder' | 'openHandle'> & {
+  readonly type: { readonly kind: string }
+  readonly folder: Pick<ValueFolder<never>, 'path' | 'failure'> | undefined
+  openHandle(options: CrdtOptions): unknown
+}
+
+/** One CRDT replica, shared by all handles that this node has open under its name. */
+export class SharedReplica<S extends CrdtState<S>, Api> {
+  readonly type: Crdt<S, Api>
+  readonly folder: ValueFolder<S> | undefined
+  /** Resolves with the outcome of the handover, once the replica is closed. */
+  readonly result: Promise<UnconfirmedState | undefined>
+  /** Resolves when the replica is closed and its folder is unlocked. */
+  readonly released: Promise<void>
+  readonly #context: PluginContext
+  readonly #replicator: CrdtReplicator
+  readonly #name: string
+  readonly #replica: CrdtReplica<S, Api>
+  readonly #handles = new Set<ReplicatedValue<Api>>()
+  readonly #catchingUp: { resolve(): void; reject(error: Error): void }[] = []
+  readonly #closed = deferred<HandoverFailure | undefined>()
+  readonly #overdue = deferred<void>()
+  #phase: 'open' | 'closing' | 'closed' = 'open'
+  #cancelDeadline = (): void => {}
+
+  constructor(
+    context: PluginContext,
+    replicator: CrdtReplicator,
+    name: string,
+    type: Crdt<S, Api>,
+    folder: ValueFolder<S> | undefined,
+  ) {
+    this.#context = context
+    this.#replicator = replicator
+    this.#name = name
+    this.type = type
+    this.folder = folder
+    this.#replica = replicator.open(name, type, folder && { state: folder.state, journal: folder })
+    this.released = this.#closed.promise.then(() => folder?.close())
+    this.result = this.#result()
+  }
+
+  get id(): string {
+    return this.#replica.replica
+  }
+
+  get isOpen(): boolean {
+    return this.#phase === 'open'
+  }
+
+  openHandle(options: CrdtOptions): ReplicatedValue<Api> {
+    const owner = {
+      host: this.#context.host,
+      createValue: (assertOpen: () => void) => this.#createValue(assertOpen),
+      catchUp: () => this.#catchUp(),
+      flush: () => this.#flush(),
+      onClose: (handle: ReplicatedValue<Api>, leave: LeaveOptions) => this.#release(handle, leave),
+    }
+    const handle = new ReplicatedValue(owner, this.#name, this.id, options)
+    this.#handles.add(handle)
+    return handle
+  }
+
+  onChange(): void {
+    for (const handle of this.#handles) handle.notify()
+  }
+
+  onCaughtUp(error?: Error): void {
+    for (const { resolve, reject } of this.#catchingUp.splice(0)) {
+      if (error === undefined) resolve()
+      else reject(error)
+    }
+  }
+
+  onClosed(failure: HandoverFailure | undefined): void {
+    this.#phase = 'closed'
+    this.#closed.resolve(failure)
+  }
+
+  /** Closes all handles, and hands the state over until the signal aborts. */
+  drain(signal: AbortSignal): void {
+    // a durable state survives without a successor, so it does not delay the leave in the hope of one
+    this.#handOver(this.folder?.hasFailed !== false, undefined, signal)
+  }
+
+  /** Closes the replica now. */
+  abort(): void {
+    this.#closeHandles()
+    if (this.#phase !== 'closed') this.#context.run(() => this.#replicator.abort(this.#name))
+  }
+
+  #createValue(assertOpen: () => void): Api {
+    const replica = this.#replica
+    const apply = (delta: S): void => {
+      assertOpen()
+      if (this.folder?.failure !== undefined) throw this.folder.failure
+      this.#context.run(() => replica.apply(delta))
+    }
+    return new this.type({
+      replica: replica.replica,
+      get writer() {
+        return replica.writer
+      },
+      clock: replica.clock,
+      state: replica.state,
+      apply,
+      publish: () => replica.writerIds.hasDraft && this.#context.run(() => replica.publish()),
+    })
+  }
+
+  async #catchUp(): Promise<void> {
+    await this.#context.node.ready
+    if (!this.isOpen) return
+    await new Promise<void>((resolve, reject) => {
+      this.#catchingUp.push({ resolve, reject })
+      this.#context.run(() => this.#replicator.catchUp(this.#name))
+    })
+  }
+
+  async #flush(): Promise<void> {
+    const { folder } = this
+    if (folder === undefined)
+      throw new HearsayError('ERR_UNSUPPORTED', `value "${this.#name}" is not durable: open it with the durable option`)
+    this.#context.run(() => {
+      this.#replica.publish()
+      this.#replicator.flush()
+    })
+    await new Promise<void>((resolve) => folder.whenSaved(resolve))
+    if (folder.failure !== undefined) throw folder.failure
+  }
+
+  async #release(handle: ReplicatedValue<Api>, options: LeaveOptions): Promise<UnconfirmedState | undefined> {
+    this.#handles.delete(handle)
+    if (!this.isOpen) return this.result
+    if (this.#handles.size > 0) return undefined
+    this.#handOver(false, options.timeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS, options.signal)
+    const state = await this.result
+    if (state !== undefined)
+      this.#context.warn({ code: 'ERR_UNCONFIRMED', message: state.message, peer: `crdt ${state.name}` })
+    return state
+  }
+
+  #closeHandles(): void {
+    if (this.isOpen) this.#phase = 'closing'
+    for (const handle of [...this.#handles]) void handle.close()
+  }
+
+  #handOver(waitsForSuccessor: boolean, timeoutMs: number | undefined, signal: AbortSignal | undefined): void {
+    const { host } = this.#context
+    this.#closeHandles()
+    this.#cancelDeadline()
+    const onDeadline = (): void => {
+      this.abort()
+      host.schedule(DISK_GRACE_MS, () => this.#overdue.resolve())
+    }
+    const cancelTimer = timeoutMs === undefined ? undefined : host.schedule(timeoutMs, onDeadline)
+    signal?.addEventListener('abort', onDeadline)
+    this.#cancelDeadline = () => {
+      cancelTimer?.()
+      signal?.removeEventListener('abort', onDeadline)
+    }
+    if (this.#phase !== 'closed') this.#context.run(() => this.#replicator.close(this.#name, waitsForSuccessor))
+    if (signal?.aborted === true) onDeadline()
+  }
+
+  async #result(): Promise<UnconfirmedState | undefined> {
+    const failure = await this.#closed.promise
+    await Promise.race([this.released, this.#overdue.promise])
+    this.#cancelDeadline()
+    return failure && unconfirmedState(this.#name, failure, this.folder?.isSaved ?? false)
+  }
+}
+
+function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void } {
+  let resolve = (_: T): void => {}
+  const promise = new Promise<T>((settle) => {
+    resolve = settle
+  })
+  return { promise, resolve }
+}

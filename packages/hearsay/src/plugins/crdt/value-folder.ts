@@ -1,0 +1,223 @@
+import { badOption, errorMessage, HearsayError } from '../../base/errors.ts'
+import { crc32 } from '../../codec/index.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import type { PluginContext } from '../../node/plugin.ts'
+import { ByteReader } from '../../protocols/state/encoding/byte-reader.ts'
+import { ByteWriter } from '../../protocols/state/encoding/byte-writer.ts'
+import {
+  type Crdt,
+  type CrdtState,
+  DecodeError,
+  decodeState,
+  type StorageWrite,
+  type ValueJournal,
+} from '../../protocols/state/index.ts'
+
+/** The version of the format that docs/reference/wire.md describes. */
+const FORMAT_VERSION = 1
+const HEADER_KEY = '\0crdt'
+const CHECKSUM_BYTES = 4
+/** What a row costs the storage besides its bytes, roughly. */
+const ROW_COST = 64
+/** The log is replaced by a snapshot once it is larger than both this and the last snapshot. */
+const MIN_COMPACTION_BYTES = 65_536
+
+/** Identifies the value that a folder belongs to, and the rows that hold its state. */
+interface Header {
+  readonly name: string
+  readonly kind: string
+  /** The number of the first row, which is a snapshot. The later rows are deltas. */
+  first: number
+  /** The number of the last row, plus one. */
+  next: number
+}
+
+/** The state of a CRDT in a data folder: a snapshot, followed by a log of deltas. */
+export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
+  readonly path: string
+  /** The state that was read. The replica updates it in place. */
+  readonly state: S
+  /** The error of the storage, once it has failed. */
+  failure: HearsayError | undefined
+  readonly #context: PluginContext
+  readonly #storage: ClosableStorage
+  readonly #header: Header
+  readonly #waiting: { readonly writes: number; readonly callback: () => void }[] = []
+  #snapshotBytes = 0
+  #logBytes = 0
+  #writes = 0
+  #savedWrites = 0
+  #closing: Promise<void> | undefined
+
+  /**
+   * Reads a folder, or creates it. A folder that is refused is left as it is.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `host.openStorage`.
+   */
+  static async open<S extends CrdtState<S>>(
+    context: PluginContext,
+    path: string,
+    name: string,
+    type: Crdt<S, unknown>,
+  ): Promise<ValueFolder<S>> {
+    let folder: ValueFolder<S> | undefined
+    const storage = await context.host.openStorage(path, (error) => folder && folder.#fail(error))
+    try {
+      folder = new ValueFolder(context, path, storage, name, type)
+      return folder
+    } catch (error) {
+      await storage.close?.()
+      if (!(error instanceof DecodeError)) throw error
+      const advice = 'restore a backup, or move the folder away to sync the value from a peer'
+      throw new HearsayError(
+        'ERR_CORRUPT',
+        `the folder ${path} of value "${name}" is damaged (${error.message}): ${advice}`,
+      )
+    }
+  }
+
+  private constructor(
+    context: PluginContext,
+    path: string,
+    storage: ClosableStorage,
+    name: string,
+    type: Crdt<S, unknown>,
+  ) {
+    this.#context = context
+    this.path = path
+    this.#storage = storage
+    this.state = new type.State()
+    const stored = readHeader(storage, path)
+    this.#header = stored ?? { name, kind: type.kind, first: 0, next: 0 }
+    if (stored === undefined) this.#write([])
+    else if (stored.name !== name || stored.kind !== type.kind)
+      throw badOption(
+        `the folder ${path} holds the value "${stored.name}" (${stored.kind}), not "${name}" (${type.kind}): give each value its own folder`,
+      )
+    for (let row = this.#header.first; row < this.#header.next; row++) {
+      const bytes = verified(storage.get(keyOf(row)), `row ${row}`)
+      this.state.merge(decodeState(type, bytes))
+      if (row === this.#header.first) this.#snapshotBytes = bytes.length
+      else this.#logBytes += bytes.length + ROW_COST
+    }
+  }
+
+  get hasFailed(): boolean {
+    return this.failure !== undefined
+  }
+
+  /** Whether all deltas so far are on disk. */
+  get isSaved(): boolean {
+    return !this.hasFailed && this.#savedWrites === this.#writes
+  }
+
+  append(delta: Uint8Array, replica: { encode(): Uint8Array }): void {
+    if (this.hasFailed) return
+    const header = this.#header
+    const batch: StorageWrite[] = []
+    let bytes = delta
+    this.#logBytes += delta.length + ROW_COST
+    if (this.#logBytes > Math.max(this.#snapshotBytes, MIN_COMPACTION_BYTES)) {
+      for (; header.first < header.next; header.first++) batch.push([keyOf(header.first), undefined])
+      bytes = replica.encode()
+      this.#snapshotBytes = bytes.length
+      this.#logBytes = 0
+    }
+    batch.push([keyOf(header.next++), withChecksum(bytes)])
+    this.#write(batch)
+  }
+
+  whenSaved(callback: () => void): void {
+    if (this.hasFailed || this.isSaved) callback()
+    else this.#waiting.push({ writes: this.#writes, callback })
+  }
+
+  /** Resolves when the deltas are on disk or the storage has failed, and the folder is unlocked. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.#storage.close?.()
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #write(batch: readonly StorageWrite[]): void {
+    const writes = ++this.#writes
+    try {
+      this.#storage.write([...batch, [HEADER_KEY, encodeHeader(this.#header)]], () => {
+        this.#savedWrites = writes
+        this.#release(writes)
+      })
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #release(savedWrites: number): void {
+    const due = this.#waiting.splice(0, this.#waiting.findLastIndex(({ writes }) => writes <= savedWrites) + 1)
+    for (const { callback } of due) this.#context.run(callback)
+  }
+
+  #fail(cause: unknown): void {
+    if (this.hasFailed) return
+    const code = cause instanceof HearsayError && cause.code === 'ERR_DISK_FULL' ? cause.code : 'ERR_FILE'
+    const problem = `the storage of value "${this.#header.name}" failed: ${errorMessage(cause)}`
+    this.failure = new HearsayError(code, `${problem}; fix the disk, then close and reopen the value`, { cause })
+    this.#context.warn({ code, message: this.failure.message, peer: this.path })
+    this.#release(Number.POSITIVE_INFINITY)
+  }
+}
+
+function keyOf(row: number): string {
+  return `\0crdt/${row.toString(16).padStart(14, '0')}`
+}
+
+function encodeHeader({ name, kind, first, next }: Header): Uint8Array {
+  const writer = new ByteWriter()
+  writer.integer(FORMAT_VERSION)
+  writer.text(name)
+  writer.text(kind)
+  writer.integer(first)
+  writer.integer(next)
+  return withChecksum(writer.toBytes())
+}
+
+/** Returns undefined for an empty folder. Every format version begins with its number, and ends with the checksum. */
+function readHeader(storage: ClosableStorage, path: string): Header | undefined {
+  const bytes = storage.get(HEADER_KEY)
+  if (bytes === undefined) {
+    const [first] = storage.entries('')
+    if (first === undefined) return undefined
+    if (!first[0].startsWith(HEADER_KEY))
+      throw badOption(`the folder ${path} holds a store or other data, not a CRDT: give each value its own folder`)
+  }
+  const reader = new ByteReader(verified(bytes, 'the header'))
+  const version = reader.integer('the format version', 1)
+  if (version > FORMAT_VERSION)
+    throw new HearsayError(
+      'ERR_UNSUPPORTED',
+      `the folder ${path} has format version ${version}, but this version of hearsay reads only ${FORMAT_VERSION}: upgrade hearsay`,
+    )
+  const [name, kind, first] = [reader.text('the name'), reader.text('the type'), reader.integer('the first row')]
+  return { name, kind, first, next: reader.integer('the next row', first) }
+}
+
+function withChecksum(bytes: Uint8Array): Uint8Array {
+  const row = new Uint8Array(bytes.length + CHECKSUM_BYTES)
+  row.set(bytes)
+  new DataView(row.buffer).setUint32(bytes.length, crc32(bytes))
+  return row
+}
+
+/** Returns a row without its checksum. @throws {DecodeError} */
+function verified(row: Uint8Array | undefined, label: string): Uint8Array {
+  if (row === undefined) throw new DecodeError(`${label} is missing`, 0)
+  const end = row.length - CHECKSUM_BYTES
+  if (end < 0 || new DataView(row.buffer, row.byteOffset).getUint32(end) !== crc32(row.subarray(0, end)))
+    throw new DecodeError(`${label} has a wrong checksum`, 0)
+  return new Uint8Array(row.buffer, row.byteOffset, end) // `slice` would not copy from a Buffer
+}

@@ -1,0 +1,47 @@
+import { randomFloat, randomInt } from '../../../base/rng.ts'
+import type { PeerId } from '../../../core/env.ts'
+import type { ValueSync } from './value-sync.ts'
+
+/** Bounds of the anti-entropy interval, which resets after a change and doubles while the value is idle. */
+const MIN_INTERVAL_MS = 1000
+const MAX_INTERVAL_MS = 64_000
+/** Limits the summary traffic of a constantly changing value, in bytes per millisecond. */
+const MAX_RATE = 256
+/** One in this many rounds goes to another region, if the value has peers both there and in this node's region. */
+const ROUNDS_PER_REMOTE_ROUND = 4
+
+/** Decides when a value is compared with a peer, and with which. */
+export class AntiEntropySchedule {
+  readonly #value: ValueSync
+  readonly #random: () => number
+  #intervalMs = MIN_INTERVAL_MS
+  #rounds = 0
+
+  constructor(value: ValueSync, random: () => number) {
+    this.#value = value
+    this.#random = random
+  }
+
+  /** Returns the time until the next round. Half of the interval is random, to desynchronize the nodes. */
+  nextDelayMs(): number {
+    return this.#intervalMs * (0.5 + randomFloat(this.#random) / 2)
+  }
+
+  /** Doubles the interval, and returns the peer for this round if one is known. */
+  nextRound(): PeerId | undefined {
+    this.#intervalMs = Math.min(2 * this.#intervalMs, MAX_INTERVAL_MS)
+    const { peers } = this.#value
+    const { live } = peers
+    const wantsNearby = ++this.#rounds % ROUNDS_PER_REMOTE_ROUND !== 0
+    const preferred = live.filter((peer) => peers.isNearby(peer) === wantsNearby)
+    const candidates = preferred.length > 0 ? preferred : live
+    return candidates[randomInt(this.#random, candidates.length)]?.id
+  }
+
+  /** Resets the interval to the minimum for the summary's size. Returns whether it became shorter. */
+  reset(): boolean {
+    const before = this.#intervalMs
+    this.#intervalMs = Math.min(Math.max(MIN_INTERVAL_MS, this.#value.summaryBytes / MAX_RATE), MAX_INTERVAL_MS)
+    return before > this.#intervalMs
+  }
+}

@@ -1,0 +1,55 @@
+import type { ValueProblem } from './events.ts'
+import type { PeerSearch } from './peer-search.ts'
+import { leastTried, type ValuePeer } from './value-peers.ts'
+import type { ValueSync } from './value-sync.ts'
+
+/**
+ * Brings a replica up to date. One peer is enough if that peer has synced itself. Otherwise the replica needs the states
+ * of all peers, so that two newcomers cannot make each other ready while an older node has the data.
+ */
+export class CatchUp {
+  readonly #value: ValueSync
+  readonly #newSearch: () => PeerSearch
+  readonly #since: number
+  #search: PeerSearch
+  #departures: number
+
+  constructor(value: ValueSync, newSearch: () => PeerSearch) {
+    this.#value = value
+    this.#newSearch = newSearch
+    this.#search = newSearch()
+    this.#since = this.#search.since
+    this.#departures = value.peers.departures
+  }
+
+  /** The reason why the replica cannot catch up, if the only states that it lacks cannot be merged. */
+  get problem(): ValueProblem | undefined {
+    const remaining = this.#remaining
+    const isStuck = this.#search.isComplete && remaining.every(({ problem }) => problem !== undefined)
+    return isStuck ? remaining[0]?.problem : undefined
+  }
+
+  /** Sends the next requests. Returns whether the replica has caught up. */
+  step(): boolean {
+    const value = this.#value
+    if (value.pulledFromSynced > this.#since) return true
+    if (value.peers.departures !== this.#departures) {
+      // the departed replica may have handed its state to a member that has responded already
+      this.#departures = value.peers.departures
+      this.#search = this.#newSearch()
+    }
+    const sources = this.#remaining.filter(({ isSynced, problem }) => isSynced && problem === undefined)
+    if (sources.every(({ tries }) => tries > 1)) this.#search.poll()
+    if (sources.length > 0) {
+      if (!sources.some((peer) => value.isExchanging(peer))) value.pull(leastTried(sources))
+      return false
+    }
+    if (!this.#search.isComplete) return false
+    for (const peer of this.#remaining) value.pull(peer)
+    return this.#remaining.length === 0
+  }
+
+  get #remaining(): ValuePeer[] {
+    return this.#search.found.filter(({ pulled }) => pulled < this.#search.since)
+  }
+}

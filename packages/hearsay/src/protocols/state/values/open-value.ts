@@ -1,0 +1,235 @@
+import { randomUint48 } from '../../../base/rng.ts'
+import type { Env, TimerId } from '../../../core/env.ts'
+import type { HybridClock } from '../clocks/hybrid-clock.ts'
+import type { Crdt, CrdtState } from '../crdt/crdt.ts'
+import { CrdtReplica } from '../crdt/replica.ts'
+import { AntiEntropySchedule } from './anti-entropy-schedule.ts'
+import { CatchUp } from './catch-up.ts'
+import { DeltaBuffer } from './delta-buffer.ts'
+import type { CrdtReplicatorEvent, HandoverFailure } from './events.ts'
+import { Handover } from './handover.ts'
+import type { CrdtReplicatorMessage } from './messages.ts'
+import { PeerSearch } from './peer-search.ts'
+import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
+import { Predecessor } from './predecessor.ts'
+import { ValueSync } from './value-sync.ts'
+import { Verification } from './verification.ts'
+
+/** The timer kinds of the CRDT replicator. The key of all but `flush` is the id of a value. */
+export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
+
+/** How often an unfinished catch-up, handover or verification checks for overdue responses. */
+const STEP_INTERVAL_MS = 250
+/** How long a catch-up may take before it is reported: enough for the largest state at 5 Mbit/s. */
+const CATCH_UP_TIMEOUT_MS = 60_000
+
+/** What the open values of one node share. */
+export interface ValueHost {
+  readonly env: Env<CrdtReplicatorMessage, CrdtReplicatorEvent>
+  readonly ports: CrdtReplicatorPorts
+  readonly node: string
+  readonly clock: HybridClock
+  /** Schedules the broadcast of the local deltas. */
+  onLocalChange(): void
+  /** Broadcasts the local deltas now. */
+  flush(): void
+  onClosed(name: string): void
+}
+
+/** The storage of a durable value. */
+export interface DurableValue<S> {
+  /** The state that was read from the storage. */
+  readonly state: S
+  readonly journal: ValueJournal
+}
+
+/** An open value of any type. */
+export type UntypedValue = Omit<OpenValue<never, unknown>, 'replica'>
+
+/** One replica from its opening to the end of its handover, with its timers. */
+export class OpenValue<S extends CrdtState<S>, Api> {
+  readonly replica: CrdtReplica<S, Api>
+  readonly sync: ValueSync
+  /** The key of this value's timers. */
+  readonly id: number
+  /** The current round of partition healing, until the value is verified. */
+  verification: Verification | undefined
+  readonly #host: ValueHost
+  readonly #journal: ValueJournal | undefined
+  readonly #deltas: DeltaBuffer<S>
+  readonly #schedule: AntiEntropySchedule
+  #catchUp: CatchUp | undefined
+  /** When the catch-up began, or undefined once its outcome has been reported. */
+  #catchUpStartedAt: number | undefined
+  #handover: Handover | undefined
+  #waitsForSuccessor = false
+  #predecessors: Predecessor[] = []
+  #antiEntropyTimer: TimerId = 0
+  #stepTimer: TimerId | undefined
+  #isStepping = false
+
+  constructor(host: ValueHost, id: number, name: string, type: Crdt<S, Api>, durable?: DurableValue<S>) {
+    const { env, ports, node, clock } = host
+    const random = (): number => env.random()
+    this.#host = host
+    this.id = id
+    this.#journal = durable?.journal
+    this.#deltas = new DeltaBuffer(type)
+    this.replica = new CrdtReplica(type, {
+      // A stored state may be an old copy, so even a durable value must not continue under an earlier id.
+      replica: `${node}/${randomUint48(random).toString(36)}`,
+      clock,
+      state: durable?.state,
+      onDelta: (delta) => this.#onLocalDelta(delta),
+    })
+    this.sync = new ValueSync({
+      ...{ env, ports, name, replica: this.replica, journal: this.#journal },
+      onRemoteChange: () => this.#onChange(),
+      flush: () => host.flush(),
+    })
+    this.#schedule = new AntiEntropySchedule(this.sync, random)
+    this.#scheduleAntiEntropy()
+  }
+
+  /** Returns the local updates since the last call as one encoded delta, and appends it to the journal. */
+  takeDelta(): Uint8Array | undefined {
+    const delta = this.#deltas.take()
+    if (delta !== undefined) this.#journal?.append(delta, this.replica)
+    return delta
+  }
+
+  /** Continues the handover of the replica that this one replaces. */
+  succeed(previous: UntypedValue): void {
+    this.#predecessors.push(new Predecessor(previous.sync.replica, this.sync, this.#host.env.now()))
+    for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
+    this.step(true)
+  }
+
+  catchUp(): void {
+    if (this.sync.isClosing || this.#catchUpStartedAt !== undefined) return
+    this.sync.peers.resetRetries()
+    this.#catchUp = new CatchUp(this.sync, () => this.#newSearch())
+    this.#catchUpStartedAt = this.#host.env.now()
+    this.step()
+  }
+
+  verify(): void {
+    if (this.sync.isClosing) return
+    this.verification = new Verification(this.sync, this.#newSearch())
+    this.step()
+  }
+
+  /** @param waitsForSuccessor - Whether to keep waiting if no member has the value open yet. */
+  handOver(waitsForSuccessor: boolean): void {
+    this.#waitsForSuccessor = waitsForSuccessor
+    this.verification = undefined
+    this.#handover ??= new Handover(this.sync, this.#newSearch())
+    this.step(true)
+  }
+
+  /** Closes the value now, and reports its handover as failed. */
+  abort(): void {
+    this.close(this.#handover?.failure ?? { reason: 'timeout', detail: undefined })
+  }
+
+  close(failure: HandoverFailure | undefined): void {
+    const { env } = this.#host
+    const { name } = this.sync
+    this.sync.isClosing = true
+    this.#host.flush()
+    env.clearTimer(this.#antiEntropyTimer)
+    if (this.#stepTimer !== undefined) env.clearTimer(this.#stepTimer)
+    this.#host.onClosed(name)
+    env.emit({ type: 'value-closed', name, replica: this.replica.replica, failure })
+  }
+
+  onTimer(kind: number): void {
+    if (kind === VALUE_TIMERS.step) {
+      this.#stepTimer = undefined
+      return this.step(true)
+    }
+    if (this.#stepTimer === undefined) this.sync.peers.trim()
+    const peer = this.#schedule.nextRound() ?? this.#host.ports.members.sample(1)[0]
+    if (peer !== undefined && this.#catchUp === undefined) this.sync.compare(peer)
+    this.#scheduleAntiEntropy()
+  }
+
+  resetInterval(): void {
+    if (this.#schedule.reset()) this.#scheduleAntiEntropy()
+  }
+
+  /** Calls the type's hook for all replicas of a node, whose ids start with the node's name. */
+  onNodeGone(node: string): void {
+    this.replica.hooks.onReplicaGone?.(`${node}/`)
+  }
+
+  /** Advances the catch-up, the verification and the handover. Call it after anything that they may be waiting for. */
+  step(isPeriodic = false): void {
+    if (this.#isStepping) return // a tracker on this node responds synchronously
+    this.#isStepping = true
+    try {
+      this.#step(isPeriodic)
+    } finally {
+      this.#isStepping = false
+    }
+  }
+
+  #step(isPeriodic: boolean): void {
+    const { env } = this.#host
+    if (isPeriodic) this.#predecessors = this.#predecessors.filter((predecessor) => !predecessor.step(env.now()))
+    if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp)
+    if (this.verification?.step()) this.verification = undefined
+    const handover = this.#handover
+    this.sync.needsConfirmations = handover !== undefined || this.verification !== undefined
+    if (handover?.step(isPeriodic)) return this.close(undefined)
+    if (handover !== undefined && this.#isHopeless(handover)) return this.abort()
+    if (this.sync.needsConfirmations || this.#catchUp !== undefined || this.#predecessors.length > 0)
+      this.#stepTimer ??= env.setTimer(STEP_INTERVAL_MS, VALUE_TIMERS.step, this.id)
+  }
+
+  /** During a deploy, a member that is not closing may be about to open the value. */
+  #isHopeless({ hasNoSuccessor, closingPeers }: Handover): boolean {
+    return hasNoSuccessor && (!this.#waitsForSuccessor || closingPeers >= this.#host.ports.members.neighbors.length)
+  }
+
+  #stepCatchUp(catchUp: CatchUp): void {
+    const { env, ports, node } = this.#host
+    const { name } = this.sync
+    if (!(ports.hasJoined?.() ?? true)) this.#catchUpStartedAt = env.now()
+    if (catchUp.step()) {
+      this.#catchUp = undefined
+      this.#catchUpStartedAt = undefined
+      this.sync.isSynced = true
+      if (!this.sync.isClosing) this.onNodeGone(node) // marks this node's earlier replicas as stopped
+      return env.emit({ type: 'value-ready', name })
+    }
+    const { problem } = catchUp
+    if (this.#catchUpStartedAt === undefined) return
+    if (problem === undefined && env.now() - this.#catchUpStartedAt < CATCH_UP_TIMEOUT_MS) return
+    this.#catchUpStartedAt = undefined
+    env.emit({ type: 'value-unavailable', name, problem })
+  }
+
+  #newSearch(): PeerSearch {
+    return new PeerSearch(this.sync, this.#host.ports, () => this.#host.env.now())
+  }
+
+  #onLocalDelta(delta: S): void {
+    this.#deltas.add(delta)
+    this.sync.invalidate()
+    this.#handover?.onLocalChange()
+    this.#host.onLocalChange()
+    this.#onChange()
+  }
+
+  #onChange(): void {
+    this.resetInterval()
+    this.#host.env.emit({ type: 'value-changed', name: this.sync.name })
+  }
+
+  #scheduleAntiEntropy(): void {
+    const { env } = this.#host
+    env.clearTimer(this.#antiEntropyTimer)
+    this.#antiEntropyTimer = env.setTimer(this.#schedule.nextDelayMs(), VALUE_TIMERS.antiEntropy, this.id)
+  }
+}

@@ -1,0 +1,26 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { Dissemination, PeerDiscovery, PeerSampler } from '../../../core/ports.ts'
+
+/** The dependencies of a `CrdtReplicator`. */
+export interface CrdtReplicatorPorts {
+  /** Best-effort broadcast for deltas. */
+  readonly broadcasts: Dissemination
+  /** Finds the peers that have the same value open. */
+  readonly rendezvous: PeerDiscovery
+  /** The members that support CRDTs. */
+  readonly members: PeerSampler
+  /** Returns whether this node has joined its cluster, so that `members` is complete. Default: always. */
+  hasJoined?(): boolean
+  /** Returns whether a peer is in this node's region. Default: all are. */
+  isNearby?(peer: PeerId): boolean
+}
+
+/** The log in which a durable replica records its changes. */
+export interface ValueJournal {
+  /** Whether the storage has failed. Nothing is saved after that. */
+  readonly hasFailed: boolean
+  /** Records an encoded delta that `replica` has merged, or a snapshot of the replica instead. */
+  append(delta: Uint8Array, replica: { encode(): Uint8Array }): void
+  /** Calls back once all deltas so far are on disk, or the storage has failed. */
+  whenSaved(callback: () => void): void
+}

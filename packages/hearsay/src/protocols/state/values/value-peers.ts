@@ -1,0 +1,124 @@
+import { BoundedMap } from '../../../base/bounded-map.ts'
+import type { PeerId } from '../../../core/env.ts'
+import type { ValueProblem } from './events.ts'
+import type { ValueHeader } from './messages.ts'
+import type { CrdtReplicatorPorts } from './ports.ts'
+
+/** Peers kept for an idle value, which is more than its node contacts in half an hour. */
+export const MAX_PEERS = 32
+/** Peers tracked between two trims. A search would not finish if new peers kept evicting those that have responded. */
+const MAX_ACTIVE_PEERS = 1024
+
+/** What a replica knows about a peer's replica. The numbers are this replica's own sequence numbers. */
+export class ValuePeer {
+  readonly id: PeerId
+  /** The peer's replica id, or the empty string until it has sent a message. */
+  replica = ''
+  isSynced = false
+  canTakeOver = false
+  /** The latest request that the peer has responded to. */
+  responded = 0
+  /** This replica has everything that the peer had at this number. */
+  pulled = 0
+  /** The peer has everything that this replica had at this number. */
+  confirmed = 0
+  /** The number of exchanges that were started since one last succeeded. */
+  tries = 0
+  /** The earliest time for another exchange. */
+  retryAt = 0
+  problem: ValueProblem | undefined
+
+  constructor(id: PeerId) {
+    this.id = id
+  }
+
+  endExchange(): void {
+    this.tries = 0
+    this.retryAt = 0
+  }
+}
+
+/** The peers that have one value open, and the members that are known not to. */
+export class ValuePeers {
+  readonly #ports: CrdtReplicatorPorts
+  readonly #peers = new BoundedMap<PeerId, ValuePeer>(MAX_ACTIVE_PEERS)
+  /** The latest request that each member without the value has responded to. */
+  readonly #notOpen = new BoundedMap<PeerId, number>(2 * MAX_PEERS)
+  #departures = 0
+
+  constructor(ports: CrdtReplicatorPorts) {
+    this.#ports = ports
+  }
+
+  /** The peers that are members now, those in this node's region first. */
+  get live(): ValuePeer[] {
+    const live = [...this.#peers.values()].filter(({ id }) => this.#ports.rendezvous.includes(id))
+    return live.sort((a, b) => Number(this.isNearby(b)) - Number(this.isNearby(a)))
+  }
+
+  /** Counts the times that a member has left or a peer has closed the value. Its state may have moved to any other. */
+  get departures(): number {
+    return this.#departures
+  }
+
+  isNearby({ id }: ValuePeer): boolean {
+    return this.#ports.isNearby?.(id) ?? true
+  }
+
+  /** Returns whether a member has responded to a request after `since`, with or without the value. */
+  hasResponded(id: PeerId, since: number): boolean {
+    return Math.max(this.#peers.get(id)?.responded ?? 0, this.#notOpen.get(id) ?? 0) > since
+  }
+
+  /** Adds a peer that a tracker has listed. */
+  add(id: PeerId): void {
+    if (!this.#peers.has(id)) this.#peers.set(id, new ValuePeer(id))
+  }
+
+  /** Records the sender of a message. A new replica id invalidates all that was known about the peer. */
+  update(id: PeerId, { replica, isSynced, canTakeOver }: ValueHeader): ValuePeer {
+    const known = this.#peers.get(id)
+    const peer = known !== undefined && [replica, ''].includes(known.replica) ? known : new ValuePeer(id)
+    if (peer.replica !== replica) peer.canTakeOver = true
+    peer.replica = replica
+    // Messages of different traffic classes overtake each other, but each flag changes only once.
+    peer.isSynced ||= isSynced
+    peer.canTakeOver &&= canTakeOver
+    this.#peers.set(id, peer)
+    this.#notOpen.delete(id)
+    return peer
+  }
+
+  onNotOpen(id: PeerId, request: number): void {
+    if (this.#peers.get(id)?.replica) this.#departures++
+    this.#peers.delete(id)
+    this.#notOpen.set(id, Math.max(request, this.#notOpen.get(id) ?? 0))
+  }
+
+  /** Lets exchanges that have failed be tried again at once. */
+  resetRetries(): void {
+    for (const peer of this.#peers.values()) {
+      if (peer.problem === undefined || peer.problem.cause === 'type') continue
+      peer.problem = undefined
+      peer.endExchange()
+    }
+  }
+
+  /** Forgets the oldest peers beyond {@link MAX_PEERS}, beginning with those that are no longer members. */
+  trim(): void {
+    const ids = [...this.#peers.keys()]
+    const gone = ids.filter((id) => !this.#ports.rendezvous.includes(id))
+    for (const id of [...gone, ...ids]) if (this.#peers.size > MAX_PEERS) this.#peers.delete(id)
+  }
+
+  /** Keeps a peer's address, so that the replicas find each other as soon as a partition ends. */
+  onMemberGone(id: PeerId): void {
+    if (this.#peers.has(id)) this.#peers.set(id, new ValuePeer(id))
+    if (!this.#notOpen.delete(id)) this.#departures++
+  }
+}
+
+/** Returns the first of the peers with the fewest unfinished exchanges. The list must not be empty. */
+export function leastTried(peers: readonly ValuePeer[]): ValuePeer {
+  return peers.reduce((best, peer) => (peer.tries < best.tries ? peer : best))
+}

@@ -1,0 +1,41 @@
+import type { PeerSearch } from './peer-search.ts'
+import type { ValueSync } from './value-sync.ts'
+
+/**
+ * The data and verification phases of partition healing, for one value. The replica first fetches the state of every
+ * peer, and then has every peer confirm the result. All replicas then hold every update that was made before the round
+ * began, so their states are equal except for later updates.
+ */
+export class Verification {
+  /** The number of peers whose states remain to be fetched. An unfinished search counts as one. */
+  unrepaired = 1
+  /** The number of peers that have yet to confirm. */
+  unverified = 1
+  readonly #value: ValueSync
+  readonly #search: PeerSearch
+  #repairedAt: number | undefined
+
+  constructor(value: ValueSync, search: PeerSearch) {
+    this.#value = value
+    this.#search = search
+  }
+
+  /** Sends the next requests. Returns whether the value is verified. */
+  step(): boolean {
+    const [value, search] = [this.#value, this.#search]
+    search.poll()
+    const unrepaired = search.found.filter(({ pulled }) => pulled < search.since)
+    for (const peer of unrepaired) value.pull(peer)
+    this.unrepaired = unrepaired.length + (search.isComplete ? 0 : 1)
+    this.#repairedAt = this.unrepaired > 0 ? undefined : (this.#repairedAt ?? value.nextSequence())
+    const repairedAt = this.#repairedAt
+    if (repairedAt === undefined) {
+      this.unverified = Math.max(1, search.found.length)
+      return false
+    }
+    const unverified = search.found.filter(({ confirmed }) => confirmed < repairedAt)
+    for (const peer of unverified) value.push(peer)
+    this.unverified = unverified.length
+    return unverified.length === 0
+  }
+}
