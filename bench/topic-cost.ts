@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util'
 import { findPeer, missingPeer } from '../test/support/peers.ts'
+import { select } from './support/select.ts'
 import { summarize } from './support/statistics.ts'
 import type { Load } from './topic-cost/client-process.ts'
 import { Deployment, SERVERS } from './topic-cost/deployment.ts'
@@ -57,14 +58,6 @@ function print({ topic, subscribers, perSecond, isTimed }: Load, results: readon
     const figure = summarize(theirs).median.toPrecision(3)
     process.stdout.write(`  ${deployments[i]?.name.padEnd(16)} ${figure.padStart(6)}${ratio}\n`)
   }
-}
-
-/** Returns the named items, or all if there are no names. */
-function select<T>(all: readonly T[], nameOf: (item: T) => string, names: readonly string[]): readonly T[] {
-  const known = all.map(nameOf)
-  const unknown = names.find((name) => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`unknown name "${unknown}": choose from ${known.join(', ')}`)
-  return names.length === 0 ? all : all.filter((item) => names.includes(nameOf(item)))
 }
 
 function isInstalled(name: keyof typeof SERVERS): boolean {

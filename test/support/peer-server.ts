@@ -21,12 +21,15 @@ export class PeerServer implements AsyncDisposable {
     this.#process = new TestProcess(program, ['--port', String(port), ...args])
   }
 
-  /** Starts a server on a free port and waits until it accepts connections. Throws if the program is not installed. */
-  static async start(name: keyof typeof ARGUMENTS): Promise<PeerServer> {
+  /**
+   * Starts a server on a free port and waits until it accepts connections. Throws if the program is not installed.
+   * @param args - Arguments that add to the defaults or override them.
+   */
+  static async start(name: keyof typeof ARGUMENTS, args: readonly string[] = []): Promise<PeerServer> {
     const program = findPeer(name)
     if (program === undefined) throw new Error(missingPeer(name))
     const port = await freePort()
-    const server = new PeerServer(program, ARGUMENTS[name], port)
+    const server = new PeerServer(program, [...ARGUMENTS[name], ...args], port)
     const seen = (): string => server.#process.output.slice(-500)
     await waitUntil(`${name} accepts connections`, () => isOpen(port), { seen })
     return server

@@ -26,6 +26,11 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number } = {
   eventTurnBatching: false,
   /** The single reader slot acts as an exclusive lock. LMDB releases it however the process exits. */
   maxReaders: 1,
+  /**
+   * Reserves address space only. LMDB keeps every map that it has outgrown, and each counts toward the resident memory.
+   * Other systems may lack the address space or extend the file.
+   */
+  ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
 
 /** The error code `MDB_READERS_FULL`. */

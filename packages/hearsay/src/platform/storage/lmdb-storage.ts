@@ -16,7 +16,7 @@ export interface LmdbStorageOptions {
 }
 
 /** An iteration reads ahead in chunks, each twice as long as the one before, up to these limits. */
-const FIRST_CHUNK_ENTRIES = 18
+const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
 const MAX_CHUNK_BYTES = 1 << 16
 
