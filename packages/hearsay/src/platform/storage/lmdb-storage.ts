@@ -20,7 +20,7 @@ const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
 const MAX_CHUNK_BYTES = 1 << 16
 
-/** Stores records in an LMDB file that survives crashes and power loss. See `plugins/store/README.md`. */
+/** Stores records in an LMDB file that survives crashes and power loss. See `README.md`. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #folder: string
