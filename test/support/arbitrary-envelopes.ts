@@ -112,12 +112,13 @@ const logState = fc.record({ origin: uint, through: uint, highest: uint, floor: 
 const range = fc.record({ origin: uint, first: uint, last: uint })
 const peers = few(peer)
 const row = {
-  ...{ instanceId: uint, peer, beat: uint, ended: few(uint), agreed: uint, highest: uint, votes: few(uint) },
+  ...{ instanceId: uint, peer, beat: uint, agreed: uint, highest: uint, votes: few(uint) },
   links: few(fc.record({ instanceId: uint, isReachable: flag })),
 }
-const data = fc.record({ round: uint, replicas: uint, unrepaired: uint, unverified: uint })
+const data = fc.record({ round: uint, isConnected: flag, replicas: uint, unrepaired: uint, unverified: uint })
 const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
 const sightings = { from: uint, sightings: few(fc.record({ record: rows, ageMs: float })) }
+const configurations = { ...sightings, agreed: configuration, proposed: few(configuration), left: parts, restarted: parts }
 const agedPeers = few(fc.record({ peer, age: uint }))
 const digest = {
   lines: few(fc.record({ peer, instance: uint, version: uint, checksum: uint })),
@@ -138,7 +139,8 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(PARTITION_PROTOCOL, PARTITION_TAGS.request, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.response, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, { agreed: configuration, proposed: few(configuration) }),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, configurations),
+  of(PARTITION_PROTOCOL, PARTITION_TAGS.poll, configurations),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.join, {}),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.forwardJoin, { newcomer: peer, hops: uint }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.neighbor, { isUrgent: flag }),

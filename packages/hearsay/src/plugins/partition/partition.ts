@@ -1,4 +1,5 @@
 import type { PeerId } from '../../core/env.ts'
+import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import type * as guard from '../../protocols/guard/index.ts'
 import { PartitionGuard } from '../../protocols/guard/index.ts'
@@ -55,7 +56,8 @@ export class Partition {
       const returned = report.returned.map((peer) => this.#nameOf(peer))
       context.emit({ type: 'healed', report: { ...report, returned } })
     })
-    context.hook('leave', () => context.run(() => this.#guard.leave()))
+    const departed = new Promise<void>((resolve) => mounted.on('departed', () => resolve()))
+    context.hook('drain', (drain) => this.#drain(drain, departed))
     context.hook('close', () => this.#guard.close())
   }
 
@@ -92,6 +94,24 @@ export class Partition {
   /** @internal Adds data that healing repairs and verifies. Each plugin with replicated data calls it once. */
   healWith(repair: DataRepair): void {
     this.#repairs.push(repair)
+  }
+
+  /** Hands this node's vote over. When the time is up, it still announces that it has left. */
+  async #drain({ signal, report }: Drain, departed: Promise<void>): Promise<void> {
+    const { run, node } = this.#context
+    await new Promise<void>((resolve) => {
+      const giveUp = (): void => resolve(run(() => this.#guard.leave()))
+      if (signal.aborted) return giveUp()
+      signal.addEventListener('abort', giveUp)
+      void departed.then(resolve)
+      run(() => this.#guard.handOver())
+    })
+    if (this.#guard.isDepartureConfirmed) return
+    const advice = 'if they lose their majority and no partition is to blame, call partition.forgetMissing() on one of them'
+    const message = `no peer confirmed that ${node.name} has left, so the others may count it as missing: ${advice}`
+    const { members, missing } = this.#guard.view
+    const reason = missing.length < members ? 'timeout' : 'no-peer'
+    report({ kind: 'vote', name: node.name, reason, isOnDisk: false, message })
   }
 
   #namedView(view: guard.PartitionView): PartitionView {

@@ -7,18 +7,18 @@ import type { InstanceId, InstanceRecord } from './messages.ts'
 class Voters {
   readonly nodes: ConfigurationAgreement[] = []
   readonly #records: Map<InstanceId, InstanceRecord>[] = []
-  readonly #ended: Set<InstanceId>[] = []
-  #lastId = 100
+  readonly #ended: Map<InstanceId, string>[] = []
 
   constructor(count: number, expected = count) {
     for (let instanceId = 0; instanceId < count; instanceId++) this.add(expected)
   }
 
   add(expected: number): void {
-    const [records, ended] = [new Map<InstanceId, InstanceRecord>(), new Set<InstanceId>()]
+    const [records, ended] = [new Map<InstanceId, InstanceRecord>(), new Map<InstanceId, string>()]
     const directory: InstanceDirectory = {
       record: (instanceId) => records.get(instanceId),
       hasEnded: (instanceId) => ended.has(instanceId),
+      hasLeft: (instanceId) => ended.get(instanceId) === 'left',
     }
     this.nodes.push(new ConfigurationAgreement(this.nodes.length, expected, directory))
     this.#records.push(records)
@@ -30,21 +30,21 @@ class Voters {
   }
 
   propose(by: InstanceId, present: readonly InstanceId[]): void {
-    this.node(by).propose(this.#lastId++, new Set(present))
+    this.node(by).propose(new Set(present))
   }
 
   /** Copies one node's knowledge to another. */
   sync(from: InstanceId, to: InstanceId): void {
     const { agreed, proposed, vote } = this.node(from)
-    const others = { peer: from as PeerId, beat: 0, ended: [], links: [], data: undefined }
+    const others = { peer: from as PeerId, beat: 0, links: [], data: undefined }
     this.#records[to]?.set(from, { instanceId: from, ...others, ...vote })
     for (const [instanceId, record] of this.#records[from] ?? [])
       if (instanceId !== to) this.#records[to]?.set(instanceId, record)
     this.node(to).learn(agreed, proposed)
   }
 
-  end(instanceId: InstanceId): void {
-    for (const ended of this.#ended) ended.add(instanceId)
+  end(instanceId: InstanceId, how = 'left'): void {
+    for (const ended of this.#ended) ended.set(instanceId, how)
   }
 
   /** Lets the nodes of one side exchange state and vote for several rounds. */
@@ -107,6 +107,15 @@ describe('a configuration', () => {
     for (const instanceId of [2, 3, 4]) voters.end(instanceId)
     expect(voters.hasMajority([0, 1])).toEqual([true, true])
     expect(voters.hasMajority([0])).toEqual([false])
+  })
+
+  it('counts restarted instances while members are missing, which may have adopted another with them', () => {
+    const voters = new Voters(9)
+    voters.agreeOn([0, 1, 2, 3, 4, 5, 6, 7, 8])
+    voters.agreeOn([0, 1, 2, 3, 4])
+    for (const instanceId of [3, 4]) voters.end(instanceId, 'restarted')
+    expect(voters.hasMajority([0, 1, 2])).not.toContain(false)
+    expect(voters.hasMajority([5, 6, 7, 8])).not.toContain(true)
   })
 })
 

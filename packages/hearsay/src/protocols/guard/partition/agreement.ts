@@ -1,9 +1,12 @@
+import { hashText } from '../../../base/text-hash.ts'
 import type { Configuration, InstanceId, InstanceRecord } from './messages.ts'
 
 /** The view of other instances that {@link Agreement} needs. */
 export interface InstanceDirectory {
   record(instanceId: InstanceId): InstanceRecord | undefined
   hasEnded(instanceId: InstanceId): boolean
+  /** Returns whether an instance has ended, and has announced that itself. */
+  hasLeft(instanceId: InstanceId): boolean
 }
 
 /** The limit on concurrent proposals. There is more than one only when proposals race. */
@@ -14,8 +17,8 @@ export const MAX_PROPOSED = 8
  * Consistent Primary Components", PODC 1997).
  *
  * A new configuration needs the votes of all its members, which must include a majority of the previous configuration.
- * A node that has voted for a proposal that may have been adopted elsewhere also needs a majority of that proposal. As
- * a result, two sides of a partition never both have a majority.
+ * A node that knows of a proposal that may have been adopted elsewhere also needs a majority of that proposal. As a
+ * result, two sides of a partition never both have a majority.
  */
 export class ConfigurationAgreement {
   readonly #self: InstanceId
@@ -47,20 +50,33 @@ export class ConfigurationAgreement {
     return { agreed: this.#agreed.number, highest: this.#highest, votes: [...this.#votes] }
   }
 
+  /** The members of the adopted configuration and of the open proposals. */
+  get voters(): Set<InstanceId> {
+    return new Set([this.#agreed, ...this.#proposed.values()].flatMap(({ members }) => members))
+  }
+
+  /** Returns whether this node knows all the configurations that a record mentions. */
+  knowsAllOf({ agreed, highest, votes }: InstanceRecord): boolean {
+    const { number } = this.#agreed
+    return agreed <= number && (highest <= number || votes.every((id) => this.#proposed.has(id)))
+  }
+
   /** Returns whether `present` is a majority of the adopted configuration and of every open proposal. */
   isMajority(present: ReadonlySet<InstanceId>): boolean {
     return [this.#agreed, ...this.#proposed.values()].every((proposal) => this.#isMajorityOf(proposal, present))
   }
 
-  /** Merges configurations received from a peer. */
-  learn(agreed: Configuration, proposed: readonly Configuration[]): void {
+  /** Merges configurations received from a peer. Returns whether there was room for all of them. */
+  learn(agreed: Configuration, proposed: readonly Configuration[]): boolean {
     if (agreed.number > this.#agreed.number) this.#agree(agreed)
-    for (const proposal of proposed) this.#addProposal(proposal)
+    return proposed.filter((proposal) => !this.#addProposal(proposal)).length === 0
   }
 
-  /** Proposes the reachable instances as the next configuration. */
-  propose(id: number, present: ReadonlySet<InstanceId>): void {
-    this.#addProposal({ id, number: this.#numberAfter(present), members: [...present] })
+  /** Proposes the reachable instances as the next configuration. Equal proposals get the same id, so they do not race. */
+  propose(present: ReadonlySet<InstanceId>): void {
+    const number = this.#numberAfter(present)
+    const members = [...present].sort((a, b) => a - b)
+    this.#addProposal({ id: hashText(`${number}:${members.join()}`) >>> 0, number, members })
   }
 
   /** Adopts the reachable instances as the configuration without a vote, on an operator's request. */
@@ -84,9 +100,11 @@ export class ConfigurationAgreement {
     return 1 + Math.max(this.#agreed.number, this.#highest, ...voted, ...this.proposed.map(({ number }) => number))
   }
 
-  #addProposal(proposal: Configuration): void {
-    const isOpen = proposal.number > this.#agreed.number && !this.#hasFailed(proposal)
-    if (isOpen && this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
+  /** Returns `false` if the proposal is open, but there is no room for it. */
+  #addProposal(proposal: Configuration): boolean {
+    if (proposal.number <= this.#agreed.number || this.#hasFailed(proposal)) return true
+    if (this.#proposed.size < MAX_PROPOSED) this.#proposed.set(proposal.id, proposal)
+    return this.#proposed.has(proposal.id)
   }
 
   #agree(agreed: Configuration): void {
@@ -101,9 +119,13 @@ export class ConfigurationAgreement {
 
   #mayVoteFor(proposal: Configuration): boolean {
     if (proposal.number <= this.#highest || !proposal.members.includes(this.#self)) return false
+    if (this.#instances.hasEnded(this.#self)) return false
     const members = new Set(proposal.members)
-    const own = this.proposed.filter(({ id }) => this.#votes.has(id))
-    return [this.#agreed, ...own].every((other) => this.#isMajorityOf(other, members))
+    // A voter that has left cannot refuse a conflicting proposal, so the others take over its possible votes.
+    const binding = this.proposed.filter(
+      (other) => this.#votes.has(other.id) || other.members.some((instanceId) => this.#instances.hasEnded(instanceId)),
+    )
+    return [this.#agreed, ...binding].every((other) => other === proposal || this.#isMajorityOf(other, members))
   }
 
   #voteFor({ id, number }: Configuration): void {
@@ -125,11 +147,16 @@ export class ConfigurationAgreement {
     })
   }
 
-  /** Stopped instances are not counted. If no members remain, all expected nodes must be present. */
+  /**
+   * Members that have left are not counted. A restarted member has lost its votes, and may have adopted a configuration
+   * that only the missing members know, so it is counted unless nobody is missing. If no members remain, all expected nodes
+   * must be present.
+   */
   #isMajorityOf({ members }: Configuration, present: ReadonlySet<InstanceId>): boolean {
     const remaining = members.filter((instanceId) => !this.#instances.hasEnded(instanceId))
     if (remaining.length === 0) return present.size >= this.#expected
-    return 2 * remaining.filter((instanceId) => present.has(instanceId)).length > remaining.length
+    const count = remaining.filter((instanceId) => present.has(instanceId)).length
+    return count === remaining.length || 2 * count > members.filter((id) => !this.#instances.hasLeft(id)).length
   }
 }
 

@@ -88,5 +88,10 @@ export interface RepairEvent extends LayerEvent {
   readonly isNewRound: boolean
 }
 
+/** Emitted when a peer has confirmed that this node has left, or no peer needs to know. */
+export interface DepartedEvent extends LayerEvent {
+  readonly type: 'departed'
+}
+
 /** The events that the partition guard emits. */
-export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent | RepairEvent
+export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent | RepairEvent | DepartedEvent

@@ -8,7 +8,6 @@ function record(instanceId: number, data?: DataState): InstanceRecord {
     instanceId,
     peer: instanceId as PeerId,
     beat: 1,
-    ended: [],
     agreed: 1,
     highest: 1,
     votes: [],
@@ -18,18 +17,18 @@ function record(instanceId: number, data?: DataState): InstanceRecord {
 }
 
 function repair(unrepaired: number, unverified: number, round = 1): DataState {
-  return { round, replicas: 1, unrepaired, unverified }
+  return { round, isConnected: true, replicas: 1, unrepaired, unverified }
 }
 
 describe('Healing', () => {
   it('does not count progress from an earlier repair round', () => {
     const progress = new Healing(0).step([record(1, repair(0, 0, 2)), record(2, repair(0, 0, 1))], [1, 2], 2, 10)
-    expect(progress.at(-1)).toEqual({ phase: 'data', done: 1, total: 2 })
+    expect(progress.at(-1)).toEqual({ phase: 'membership', done: 1, total: 2 })
   })
 
   it('reports the membership, data and verification phases in order', () => {
     const healing = new Healing(1000)
-    healing.addReturned([{ peer: 2 as PeerId, missingMs: 70 }], 1000)
+    healing.addReturned([{ instanceId: 2, peer: 2 as PeerId, missingMs: 70 }], 1000)
     const behind = [record(1, repair(0, 0)), record(2, repair(3, 3))]
     expect(healing.step(behind, [1], 1, 2000)).toEqual([{ phase: 'membership', done: 1, total: 2 }])
     expect(healing.step(behind, [1], 1, 3000)).toEqual([])
@@ -55,16 +54,16 @@ describe('Healing', () => {
 
   it('has only the membership phase if no node reports data', () => {
     const healing = new Healing(0)
-    healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
+    healing.addReturned([{ instanceId: 2, peer: 2 as PeerId, missingMs: 5 }], 0)
     healing.step([record(1), record(2)], [1, 2], 1, 10)
     expect(healing.report()).toMatchObject({ phases: [{ phase: 'membership', ms: 10 }], isComplete: true })
   })
 
   it('restarts when more members return', () => {
     const healing = new Healing(0)
-    healing.addReturned([{ peer: 2 as PeerId, missingMs: 5 }], 0)
+    healing.addReturned([{ instanceId: 2, peer: 2 as PeerId, missingMs: 5 }], 0)
     healing.step([record(1), record(2)], [1, 2], 1, 10)
-    healing.addReturned([{ peer: 3 as PeerId, missingMs: 9 }], 20)
+    healing.addReturned([{ instanceId: 3, peer: 3 as PeerId, missingMs: 9 }], 20)
     expect(healing.isComplete).toBe(false)
     expect(healing.report()).toMatchObject({ returned: [2, 3], missingMs: 9, phases: [] })
   })

@@ -1,12 +1,11 @@
-import type { PeerId } from '../../../core/env.ts'
 import type { HealingPhase, HealingReport, PhaseProgress } from './events.ts'
 import type { InstanceId, InstanceRecord } from './messages.ts'
 import type { ReturnedMember } from './instance-table.ts'
 
 /** Tracks the phases of healing after missing members return. */
 export class Healing {
-  readonly #startedAt: number
-  readonly #returned = new Map<PeerId, number>()
+  #startedAt: number
+  readonly #returned = new Map<InstanceId, ReturnedMember>()
   #phase = 0
   #phaseStartedAt: number
   readonly #phases = new Map<HealingPhase, PhaseProgress & { ms: number }>()
@@ -16,9 +15,10 @@ export class Healing {
     this.#phaseStartedAt = now
   }
 
-  /** Adds returned members and restarts from the first phase. */
+  /** Adds returned members and restarts from the first phase, with a new deadline. */
   addReturned(returned: readonly ReturnedMember[], now: number): void {
-    for (const { peer, missingMs } of returned) this.#returned.set(peer, missingMs)
+    for (const member of returned) this.#returned.set(member.instanceId, member)
+    this.#startedAt = now
     this.#phase = 0
     this.#phases.clear()
     this.#phaseStartedAt = now
@@ -27,15 +27,19 @@ export class Healing {
   /**
    * Advances as far as possible, skipping phases that apply to no node. Returns the progress that changed.
    * @param round - The current repair round. A node that reports an earlier one has not started its repair yet.
+   * @param missing - The instances that are unreachable. Healing waits for those that had returned.
    */
   step(
     present: readonly InstanceRecord[],
     members: readonly InstanceId[],
     round: number,
     now: number,
+    missing: readonly InstanceRecord[] = [],
   ): PhaseProgress[] {
     const updates: PhaseProgress[] = []
-    const measured = [membership(present, members), ...dataPhases(present, round)]
+    const lost = missing.filter(({ instanceId }) => this.#returned.has(instanceId)).length
+    const measured = [membership(present, members, round, lost), ...dataPhases(present, round)]
+    if (lost > 0) this.#phase = 0
     for (const progress of measured.slice(this.#phase)) {
       if (progress.total > 0 && this.#record(progress, now)) updates.push(progress)
       if (progress.done < progress.total) break
@@ -61,9 +65,10 @@ export class Healing {
   }
 
   report(): HealingReport {
+    const returned = [...this.#returned.values()]
     return {
-      returned: [...this.#returned.keys()],
-      missingMs: Math.max(...this.#returned.values()),
+      returned: [...new Set(returned.map(({ peer }) => peer))],
+      missingMs: Math.max(...returned.map(({ missingMs }) => missingMs)),
       phases: [...this.#phases.values()],
       isComplete: this.isComplete,
     }
@@ -72,10 +77,11 @@ export class Healing {
 
 const PHASE_COUNT = 3
 
-function membership(present: readonly InstanceRecord[], members: readonly InstanceId[]): PhaseProgress {
+/** A record from before the round does not count, because its node may have opened a store since. */
+function membership(present: readonly InstanceRecord[], members: readonly InstanceId[], round: number, lost: number): PhaseProgress {
   const agreed = new Set(members)
-  const done = present.filter(({ instanceId }) => agreed.has(instanceId)).length
-  return { phase: 'membership', done, total: present.length }
+  const done = present.filter(({ instanceId, data }) => agreed.has(instanceId) && (data?.round ?? round) >= round).length
+  return { phase: 'membership', done, total: present.length + lost }
 }
 
 function dataPhases(present: readonly InstanceRecord[], round: number): PhaseProgress[] {

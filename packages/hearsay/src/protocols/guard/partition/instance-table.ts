@@ -1,9 +1,10 @@
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { PeerPins } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
-import type { InstanceId, InstanceRecord, AgedRecord } from './messages.ts'
+import type { AgedRecord, EndedInstances, InstanceId, InstanceRecord } from './messages.ts'
 
 interface InstanceTableLimits {
+  readonly periodMs: number
   readonly missingAfterMs: number
   readonly forgetMs: number
   readonly maxMembers: number
@@ -20,6 +21,7 @@ interface Entry {
 
 /** A member that was missing and is reachable again. */
 export interface ReturnedMember {
+  readonly instanceId: InstanceId
   readonly peer: PeerId
   readonly missingMs: number
 }
@@ -31,19 +33,25 @@ export interface ReturnedMember {
 export class InstanceTable {
   readonly #limits: InstanceTableLimits
   readonly #entries = new Map<InstanceId, Entry>()
-  readonly #ended: BoundedMap<InstanceId, true>
+  /** The instances that have ended. They have no entry. */
+  readonly #ended: BoundedMap<InstanceId, keyof EndedInstances>
+  /** The ended instances that peers may still have a record of, with the time of the last sign of that. */
+  readonly #recentlyEnded: BoundedMap<InstanceId, number>
   readonly #pins: PeerPins | undefined
+  #inClusterSince = Number.POSITIVE_INFINITY
 
   constructor(limits: InstanceTableLimits, pins?: PeerPins) {
     this.#pins = pins
     this.#limits = limits
     this.#ended = new BoundedMap(4 * limits.maxMembers)
+    this.#recentlyEnded = new BoundedMap(limits.maxMembers)
   }
 
   /** Stores a record if it is newer than the known one. In a full table, only an instance that is present displaces another. */
   merge({ record, ageMs }: AgedRecord, now: number): void {
     const known = this.#entries.get(record.instanceId)
-    if (known === undefined) this.#add(record, now - ageMs, now)
+    if (this.hasEnded(record.instanceId)) this.#recentlyEnded.set(record.instanceId, now)
+    else if (known === undefined) this.#add(record, now - ageMs, now)
     else if (record.beat > known.record.beat) {
       if (record.peer !== known.record.peer) {
         this.#pins?.pin(record.peer)
@@ -51,8 +59,27 @@ export class InstanceTable {
       }
       known.record = record
       known.writtenAt = Math.max(known.writtenAt, now - ageMs)
-    } else return
-    for (const instanceId of record.ended) this.#ended.set(instanceId, true)
+    }
+  }
+
+  /** Records that an instance has ended for good, and drops its record. */
+  end(instanceId: InstanceId, how: keyof EndedInstances, now: number): void {
+    if (!this.hasEnded(instanceId)) this.#recentlyEnded.set(instanceId, now)
+    if (!this.hasLeft(instanceId)) this.#ended.set(instanceId, how)
+    this.#remove(instanceId)
+  }
+
+  /** Returns the ended instances that peers need to know of: the given voters, and those that ended recently. */
+  ended(voters: ReadonlySet<InstanceId>): EndedInstances {
+    const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])]
+    const list = (how: keyof EndedInstances): InstanceId[] =>
+      instances.filter((instanceId) => this.#ended.get(instanceId) === how).slice(0, this.#limits.maxMembers)
+    return { left: list('left'), restarted: list('restarted') }
+  }
+
+  /** Records that this node knows a configuration, and so will soon know all instances that it can reach. */
+  onInCluster(now: number): void {
+    this.#inClusterSince = Math.min(this.#inClusterSince, now)
   }
 
   /** Records a direct message from an instance. */
@@ -76,6 +103,10 @@ export class InstanceTable {
   /** Returns whether an instance has stopped permanently. */
   hasEnded(instanceId: InstanceId): boolean {
     return this.#ended.has(instanceId)
+  }
+
+  hasLeft(instanceId: InstanceId): boolean {
+    return this.#ended.get(instanceId) === 'left'
   }
 
   /** Returns the milliseconds since the last direct message from an instance. */
@@ -108,13 +139,15 @@ export class InstanceTable {
 
   /** Marks silent instances as missing and removes expired ones. Returns the instances that have come back. */
   sweep(now: number): ReturnedMember[] {
+    for (const [instanceId, at] of this.#recentlyEnded.entries())
+      if (!this.#isFresh({ writtenAt: at }, now)) this.#recentlyEnded.delete(instanceId)
     const returned: ReturnedMember[] = []
     for (const [instanceId, entry] of this.#entries) {
       const { record, writtenAt, missingSince } = entry
       if (now - writtenAt >= this.#limits.forgetMs) this.#remove(instanceId)
       else if (!this.#isFresh(entry, now)) entry.missingSince ??= writtenAt
       else if (missingSince !== undefined) {
-        returned.push({ peer: record.peer, missingMs: writtenAt - missingSince })
+        returned.push({ instanceId, peer: record.peer, missingMs: writtenAt - missingSince })
         entry.missingSince = undefined
       }
     }
@@ -134,13 +167,22 @@ export class InstanceTable {
       record,
       writtenAt,
       lastDirectAt: Number.NEGATIVE_INFINITY,
-      missingSince: undefined,
+      missingSince: this.#unseenSince(record, writtenAt),
     })
   }
 
-  /** Makes room by forgetting an instance that has ended, or else one that is missing. Returns whether there was one. */
+  /**
+   * An unknown instance that has long been in a cluster was behind a partition: it started there, or has been forgotten.
+   * Returns the estimated time since which both it and this node have been running.
+   */
+  #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
+    const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)
+    return agreed > 0 && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
+  }
+
+  /** Makes room by forgetting an instance that is missing. Returns whether there was one. */
   #evict(now: number): boolean {
-    const instanceId = [...this.#entries.keys()].find((id) => this.hasEnded(id)) ?? this.missing(now)[0]?.instanceId
+    const instanceId = this.missing(now)[0]?.instanceId
     return instanceId !== undefined && this.#remove(instanceId)
   }
 
@@ -156,8 +198,7 @@ export class InstanceTable {
 
   #records(isWanted: (entry: Entry) => boolean): InstanceRecord[] {
     const records: InstanceRecord[] = []
-    for (const [instanceId, entry] of this.#entries)
-      if (!this.hasEnded(instanceId) && isWanted(entry)) records.push(entry.record)
+    for (const entry of this.#entries.values()) if (isWanted(entry)) records.push(entry.record)
     return records
   }
 }

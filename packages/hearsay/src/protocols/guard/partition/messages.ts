@@ -7,6 +7,7 @@ export const PARTITION_TAGS = {
   response: 1,
   more: 2,
   configurations: 3,
+  poll: 4,
 } as const
 
 /** Identifies one run of a process: 48 random bits that change on restart. */
@@ -41,6 +42,8 @@ export interface RepairProgress {
 export interface DataState extends RepairProgress {
   /** Increases when a missing member returns to any node, so that progress from before does not count. */
   readonly round: number
+  /** Whether the node's lower layers have readmitted all present instances. */
+  readonly isConnected: boolean
 }
 
 /** The state that an instance publishes about itself. Only that instance writes it; other nodes relay it. */
@@ -49,8 +52,6 @@ export interface InstanceRecord {
   readonly peer: PeerId
   /** A heartbeat counter that increases every period. The record with the higher value wins. */
   readonly beat: number
-  /** Instances known to have stopped: earlier ones at the same address, and this one when it leaves. */
-  readonly ended: readonly InstanceId[]
   /** The number of the latest configuration it knows to be adopted, or 0. */
   readonly agreed: number
   /** The highest configuration number it has voted for. It never votes for a number twice. */
@@ -74,9 +75,24 @@ export interface Sightings extends Message {
   readonly sightings: readonly AgedRecord[]
 }
 
-/** The adopted configuration and the open proposals, sent to a peer that is behind. */
-export interface Configurations extends Message {
-  readonly tag: typeof PARTITION_TAGS.configurations
+/** Instances that have ended for good. */
+export interface EndedInstances {
+  /** Those that announced their own departure. */
+  readonly left: readonly InstanceId[]
+  /** Those whose address has a new instance. */
+  readonly restarted: readonly InstanceId[]
+}
+
+/**
+ * The adopted configuration, the open proposals and the instances that have ended. They travel together, so that a node
+ * that knows of a departure also knows everything that the departed voter agreed to. A `poll` expects `configurations` in
+ * response.
+ */
+export interface Configurations extends Message, EndedInstances {
+  readonly tag: typeof PARTITION_TAGS.configurations | typeof PARTITION_TAGS.poll
+  readonly from: InstanceId
+  /** The records of the sender and of the proposed newcomers, which the receiver would otherwise count as missing. */
+  readonly sightings: readonly AgedRecord[]
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
 }

@@ -3,7 +3,7 @@ import { AddressBook } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import type { PartitionEvent } from './events.ts'
-import { type InstanceRecord, PARTITION_TAGS, type PartitionMessage, type Sightings } from './messages.ts'
+import { type Configurations, type InstanceRecord, PARTITION_TAGS, type PartitionMessage, type Sightings } from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { PartitionGuard } from './partition-guard.ts'
 
@@ -19,11 +19,16 @@ function guard(options: Partial<PartitionOptions> = {}): [PartitionGuard, Record
 
 function record(changes: Partial<InstanceRecord> = {}): InstanceRecord {
   const votes = { agreed: 0, highest: 0, votes: [] }
-  return { instanceId: 7, peer: B, beat: 1, ended: [], ...votes, links: [], data: undefined, ...changes }
+  return { instanceId: 7, peer: B, beat: 1, ...votes, links: [], data: undefined, ...changes }
 }
 
 function sightings(changes: Partial<Sightings> = {}): Sightings {
   return { tag: PARTITION_TAGS.request, from: 7, sightings: [{ record: record(), ageMs: 0 }], ...changes }
+}
+
+function configurations(changes: Partial<Configurations> = {}): Configurations {
+  const state = { agreed: { id: 0, number: 0, members: [] }, proposed: [], left: [], restarted: [] }
+  return { tag: PARTITION_TAGS.configurations, from: 7, sightings: [], ...state, ...changes }
 }
 
 describe('PartitionGuard', () => {
@@ -43,11 +48,7 @@ describe('PartitionGuard', () => {
     const absurd = 2 ** 52 - 1
     for (const changes of [{ beat: absurd }, { highest: absurd }])
       layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
-    layer.onMessage(B, {
-      tag: PARTITION_TAGS.configurations,
-      agreed: { id: 1, number: absurd, members: [7] },
-      proposed: [],
-    })
+    layer.onMessage(B, configurations({ agreed: { id: 1, number: absurd, members: [7] } }))
     env.advance(layer, 7000)
     expect([layer.rejected, layer.view.quorumStatus]).toEqual([3, 'majority'])
   })
@@ -90,12 +91,11 @@ describe('PartitionGuard', () => {
 
   it('makes room for a new instance when its table is full of instances that have ended', () => {
     const [layer, env] = guard({ maxMembers: 3 })
-    for (const changes of [{ instanceId: 5, ended: [5] }, { instanceId: 6, ended: [6] }, { instanceId: 7 }])
-      layer.onMessage(B, sightings({ sightings: [{ record: record(changes), ageMs: 0 }] }))
-    const known = ((env.takeSent().at(-1) as SentMessage).message as Sightings).sightings.map(
-      (sighting) => sighting.record.instanceId,
-    )
-    expect(known.slice(1)).toEqual([6, 7])
+    const ended = [5, 6].map((instanceId) => ({ record: record({ instanceId }), ageMs: 0 }))
+    layer.onMessage(B, configurations({ sightings: ended, left: [5, 6] }))
+    layer.onMessage(B, sightings())
+    const known = (env.takeSent()[0]?.message as Sightings).sightings.map((sighting) => sighting.record.instanceId)
+    expect(known.slice(1)).toEqual([7])
   })
 
   it('responds with all records, its own first, and sends configurations to a peer that is behind', () => {
@@ -122,8 +122,7 @@ describe('PartitionGuard', () => {
   it('treats another instance at its own address as stopped', () => {
     const [layer, env] = guard()
     layer.onMessage(B, sightings({ sightings: [{ record: record({ instanceId: 3, peer: env.self }), ageMs: 100 }] }))
-    env.advance(layer, 1000)
-    expect(env.takeSent().at(-1)?.message).toMatchObject({ sightings: [{ record: { ended: [3] } }, {}] })
+    expect(env.takeSent().at(-1)?.message).toMatchObject({ left: [], restarted: [3] })
   })
 
   it('applies the write policy', () => {
@@ -142,8 +141,8 @@ describe('PartitionGuard', () => {
     other.onMessage(B, sightings())
     others.advance(other, 1000)
     other.leave()
-    const leaveMessage = others.takeSent().at(-1)?.message as Sightings
-    expect(leaveMessage.sightings[0]?.record.ended).toEqual([leaveMessage.from])
+    const leaveMessage = others.takeSent().at(-1)?.message as Configurations
+    expect(leaveMessage.left).toEqual([leaveMessage.from])
     layer.onMessage(B, leaveMessage)
     env.advance(layer, 60_000)
     expect(layer.view.missing).toEqual([])
@@ -158,18 +157,16 @@ describe('PartitionGuard', () => {
       sightings({ sightings: [{ record: record(), ageMs: Number.NaN }] }),
       ...[
         { beat: 0.5 },
-        { ended: [2 ** 60] },
+        { votes: [2 ** 60] },
         { votes: Array.from({ length: 9 }, () => 1) },
         { links: Array.from({ length: 9 }, () => ({ instanceId: 1, isReachable: true })) },
-        { data: { round: 0, replicas: 1, unrepaired: -1, unverified: 0 } },
+        { data: { round: 0, isConnected: true, replicas: 1, unrepaired: -1, unverified: 0 } },
       ].map((invalid) => sightings({ sightings: [{ record: record(invalid), ageMs: 0 }] })),
-      { tag: PARTITION_TAGS.configurations, agreed: { ...configuration, number: Number.NaN }, proposed: [] },
-      { tag: PARTITION_TAGS.configurations, agreed: configuration, proposed: [{ ...configuration, members: [0.5] }] },
-      {
-        tag: PARTITION_TAGS.configurations,
-        agreed: configuration,
-        proposed: Array.from({ length: 9 }, () => configuration),
-      },
+      configurations({ agreed: { ...configuration, number: Number.NaN } }),
+      configurations({ proposed: [{ ...configuration, members: [0.5] }] }),
+      configurations({ proposed: Array.from({ length: 9 }, () => configuration) }),
+      configurations({ left: [2 ** 60] }),
+      configurations({ restarted: Array.from({ length: 1025 }, () => 1) }),
     ]
     for (const message of bad) layer.onMessage(B, message)
     expect(layer.rejected).toBe(bad.length)
@@ -187,7 +184,7 @@ describe('PartitionGuard', () => {
       layer.onMessage(B, sightings({ sightings: [{ record: record({ beat, agreed: 1, highest: 1 }), ageMs: 0 }] }))
       const instances = [7, (env.sent[0]?.message as Sightings | undefined)?.from ?? 7]
       const agreed = { id: 1, number: 1, members: instances }
-      if (beat > 2) layer.onMessage(B, { tag: PARTITION_TAGS.configurations, agreed, proposed: [] })
+      if (beat > 2) layer.onMessage(B, configurations({ agreed }))
       env.advance(layer, 1000)
     }
     expect(layer.view).toMatchObject({ quorumStatus: 'majority', members: 2, missing: [] })

@@ -5,15 +5,16 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
-import type { PeerSampler } from '../../../core/ports.ts'
+import type { MemberJoinedEvent, PeerSampler } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
+import { Departure } from './departure.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
-import { highestCounter, isValidPartitionMessage, MAX_COUNTER, MAX_ENDED, MAX_SIGHTINGS } from './validate.ts'
+import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
 import {
+  type AgedRecord,
   type Configurations,
-  type DataState,
   type InstanceId,
   type InstanceRecord,
   PARTITION_TAGS,
@@ -24,9 +25,15 @@ import {
 import { mayWrite } from './may-write.ts'
 import { type PartitionOptions, partitionOptions, type PartitionSetup } from './options.ts'
 import { type ReturnedMember, InstanceTable } from './instance-table.ts'
+import { RepairRound } from './repair-round.ts'
 
 /** The number of periods within which two connected nodes exchange at least one message, even with heavy loss. */
 const LINK_SILENCE_PERIODS = 10
+/** How often a leaving node polls its peers in one period. */
+const POLLS_PER_PERIOD = 4
+/** The number of members that a new node contacts as soon as it learns of them. */
+const FIRST_CONTACTS = 3
+const TIMER = { period: 0, poll: 1 } as const
 
 /**
  * Determines whether this node is in the majority of its cluster.
@@ -40,7 +47,7 @@ const LINK_SILENCE_PERIODS = 10
  * const createGuard = (setup: PartitionSetup) => new PartitionGuard(env, sampler, setup)
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
-  readonly eventTypes: readonly string[] = []
+  readonly eventTypes: readonly string[] = ['member-joined']
   readonly #env: Env<PartitionMessage>
   readonly #sampler: PeerSampler
   readonly #options: PartitionOptions
@@ -50,7 +57,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #table: InstanceTable
   readonly #agreement: ConfigurationAgreement
   readonly #links: LinkMonitor
-  readonly #ended: InstanceId[] = []
+  readonly #round: RepairRound
   #record: InstanceRecord
   #present: readonly InstanceRecord[] = []
   #changedAt = 0
@@ -58,9 +65,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   #majoritySince = Number.POSITIVE_INFINITY
   #view: PartitionView = { quorumStatus: 'forming', members: 0, missing: [], brokenLinks: [] }
   #healing: Healing | undefined
-  #round = 0
-  /** When this node stops working on the current repair round. */
-  #roundEndsAt = Number.NEGATIVE_INFINITY
+  #departure: Departure | undefined
+  #hasHadMajority = false
+  #contacts = 0
   #rejected = 0
   readonly #counters = new StepLimit()
 
@@ -86,8 +93,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#table = new InstanceTable(this.#options, pins)
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
+    this.#round = new RepairRound(env.self, this.#table, sampler, this.#options)
     this.#record = {
-      ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, ended: [], agreed: 0, highest: 0 },
+      ...{ instanceId: this.#instanceId, peer: env.self, beat: 0, agreed: 0, highest: 0 },
       ...{ votes: [], links: [], data: undefined },
     }
   }
@@ -107,16 +115,26 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return this.#rejected
   }
 
+  /** Whether a peer that stays knows that this node has left, or no peer needs to know. */
+  get isDepartureConfirmed(): boolean {
+    return this.#hasLeft && this.#departure?.isConfirmed(this.#env.now()) === true
+  }
+
   /**
-   * Announces that this node is leaving, so that peers do not count it as missing. Call it before the lower layers
-   * leave.
+   * Starts a graceful leave: has the running instances adopted as the configuration, and then calls {@link leave}. Emits
+   * `departed` when the lower layers may leave.
    */
+  handOver(): void {
+    this.#startDeparture()
+    this.#depart(true)
+  }
+
+  /** Announces at once that this node has left, so that peers do not count it as missing. It never votes again. */
   leave(): void {
-    this.#ended.push(this.#instanceId)
-    this.#updateOwnRecord()
-    const sightings = [{ record: this.#record, ageMs: 0 }]
-    const leaveMessage: Sightings = { tag: PARTITION_TAGS.more, from: this.#instanceId, sightings }
-    for (const { peer } of this.#present) if (peer !== this.#env.self) this.#env.send(peer, leaveMessage, 'datagram')
+    if (this.#hasLeft) return
+    this.#startDeparture()
+    this.#table.end(this.#instanceId, 'left', this.#env.now())
+    this.#depart(true)
   }
 
   /**
@@ -135,58 +153,127 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   start(): void {
     this.#updateOwnRecord()
-    this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, 0, 0)
+    this.#env.setTimer(randomFloat(this.#random) * this.#options.periodMs, TIMER.period, 0)
   }
 
-  onTimer(): void {
-    this.#env.setTimer(this.#options.periodMs, 0, 0)
+  onTimer(kind: number): void {
+    if (kind === TIMER.poll) {
+      this.#setPollTimer()
+      return this.#depart(true)
+    }
+    this.#env.setTimer(this.#options.periodMs, TIMER.period, 0)
     const now = this.#env.now()
     const returned = this.#table.sweep(now)
     this.#updatePresent(now)
     this.#agree(now)
     this.#updateOwnRecord()
     this.#updateView(now)
+    if (this.#hasLeft) return
     this.#repair(returned.length > 0, now)
     this.#heal(returned, now)
     this.#sendRequests()
   }
 
-  onMessage(from: PeerId, message: PartitionMessage): void {
-    if (!isValidPartitionMessage(message, this.#options.maxMembers) || !this.#counters.admits(highestCounter(message)))
+  onMessage(peer: PeerId, message: PartitionMessage): void {
+    if (!isValidPartitionMessage(message, this.#options.maxMembers) || !this.#counters.admits(highestCounter(message))) {
       this.#rejected++
-    else if (message.tag === PARTITION_TAGS.configurations) this.#agreement.learn(message.agreed, message.proposed)
-    else this.#onSightings(from, message)
+      return
+    }
+    const now = this.#env.now()
+    for (const sighting of message.sightings) this.#merge(sighting, now)
+    this.#table.onDirectMessage(message.from, now)
+    if ('agreed' in message) this.#onConfigurations(peer, message, now)
+    else this.#onSightings(peer, message)
+    if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return
+    this.#updatePresent(now)
+    if (this.#agreement.isMajority(instanceIds(this.#present))) this.#updateView(now)
   }
 
-  /**
-   * Ages all records after a local pause, during which the others may have agreed on a configuration without this node.
-   */
   onEvent(event: LayerEvent): void {
-    if (event.type !== 'lag') return
-    this.#table.age((event as LagEvent).ms)
+    if (event.type === 'lag') this.#onLag((event as LagEvent).ms)
+    else if (event.type === 'member-joined' && this.#contacts++ < FIRST_CONTACTS)
+      this.#sendRecords((event as MemberJoinedEvent).member.peer, PARTITION_TAGS.request)
+  }
+
+  get #hasLeft(): boolean {
+    return this.#table.hasLeft(this.#instanceId)
+  }
+
+  /** Ages all records after a local pause, during which the others may have agreed on a configuration without this node. */
+  #onLag(ms: number): void {
+    this.#table.age(ms)
     this.#updateOwnRecord()
     this.#updatePresent(this.#env.now())
     this.#updateView(this.#env.now())
   }
 
-  #onSightings(peer: PeerId, { tag, from, sightings }: Sightings): void {
-    const now = this.#env.now()
-    for (const { record, ageMs } of sightings) {
-      if (record.instanceId !== this.#instanceId) this.#merge(record, ageMs, now)
-      // Peers would ignore this node until it had caught up with a heartbeat that it never sent.
-      else if (record.beat > this.#record.beat) this.#record = { ...this.#record, beat: record.beat }
-    }
-    this.#table.onDirectMessage(from, now)
+  #onSightings(peer: PeerId, { tag, from }: Sightings): void {
     if (tag === PARTITION_TAGS.response) this.#links.onResponse(from)
     if (tag === PARTITION_TAGS.request) this.#sendRecords(peer, PARTITION_TAGS.response)
-    if (tag !== PARTITION_TAGS.more) this.#sendConfigurations(peer, this.#table.record(from))
+    if (tag !== PARTITION_TAGS.more && this.#mayBeBehind(this.#table.record(from)))
+      this.#sendConfigurations([peer], PARTITION_TAGS.configurations)
+  }
+
+  #onConfigurations(peer: PeerId, message: Configurations, now: number): void {
+    const knowsAllProposals = this.#agreement.learn(message.agreed, message.proposed)
+    const { voters } = this.#agreement
+    for (const how of knowsAllProposals ? (['left', 'restarted'] as const) : []) {
+      for (const id of message[how]) {
+        const isRelevant = voters.has(id) || this.#table.record(id) !== undefined
+        if (isRelevant && id !== this.#instanceId) this.#table.end(id, how, now)
+      }
+    }
+    if (message.tag === PARTITION_TAGS.poll) {
+      this.#agreement.step()
+      this.#updateOwnRecord()
+      this.#sendConfigurations([peer], PARTITION_TAGS.configurations)
+    }
+    this.#departure?.onResponse(peer, message)
+    this.#depart(false)
   }
 
   /** Merges a record. Another instance at this node's address must have stopped, which only this node can know. */
-  #merge(record: InstanceRecord, ageMs: number, now: number): void {
-    this.#table.merge({ record, ageMs }, now)
-    if (record.peer === this.#env.self && !this.#ended.includes(record.instanceId)) this.#ended.push(record.instanceId)
-    if (this.#ended.length > this.#options.maxMembers + MAX_ENDED) this.#ended.shift()
+  #merge(sighting: AgedRecord, now: number): void {
+    const { instanceId, peer, beat } = sighting.record
+    if (instanceId !== this.#instanceId) {
+      if (peer === this.#env.self) this.#table.end(instanceId, 'restarted', now)
+      this.#table.merge(sighting, now)
+    }
+    // Peers would ignore this node until it had caught up with a heartbeat that it never sent.
+    else if (beat > this.#record.beat) this.#record = { ...this.#record, beat }
+  }
+
+  #startDeparture(): void {
+    if (this.#departure !== undefined) return
+    const { periodMs } = this.#options
+    this.#departure = new Departure(this.#instanceId, this.#table, this.#agreement, periodMs, this.#env.now())
+    this.#setPollTimer()
+  }
+
+  /** The jitter separates nodes that leave at the same time, whose proposals would keep defeating each other. */
+  #setPollTimer(): void {
+    const delayMs = ((0.5 + randomFloat(this.#random)) * this.#options.periodMs) / POLLS_PER_PERIOD
+    this.#env.setTimer(delayMs, TIMER.poll, 0)
+  }
+
+  /** Advances the departure, if there is one. Peers are polled when it is due, and after each vote of this node. */
+  #depart(isPollDue: boolean): void {
+    const departure = this.#departure
+    if (departure === undefined) return
+    const now = this.#env.now()
+    const present = this.#table.present(now).flatMap(({ peer }) => (peer === this.#env.self ? [] : peer))
+    const peers = [...new Set([...present, ...this.#sampler.neighbors])]
+    const { highest } = this.#agreement.vote
+    if (!this.#hasLeft) {
+      this.#agreement.step()
+      if (departure.handOver(peers, now)) return this.leave()
+      this.#agreement.step()
+    }
+    if (isPollDue || this.#agreement.vote.highest > highest) {
+      this.#updateOwnRecord()
+      this.#sendConfigurations(departure.uninformed(peers), PARTITION_TAGS.poll)
+    }
+    if (this.isDepartureConfirmed) this.#emit({ type: 'departed' })
   }
 
   #updatePresent(now: number): void {
@@ -203,16 +290,18 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const instances = instanceIds(this.#present)
     const isSettled = now - this.#changedAt >= this.#options.settleMs
     const isFirst = this.#present.every(({ instanceId }) => instanceId >= this.#instanceId)
-    const known = [this.#agreement.agreed, ...this.#agreement.proposed]
+    const { agreed, proposed } = this.#agreement
+    const known = proposed.length > 0 ? proposed : [agreed] // a proposal that cannot complete must be superseded
     const isKnown = known.some(({ members }) => isSameSet(new Set(members), instances))
     if (
       isSettled &&
+      !this.#hasLeft &&
       isFirst &&
       !isKnown &&
       this.#haveNewcomersLasted(instances) &&
       this.#agreement.isMajority(instances)
     )
-      this.#agreement.propose(randomUint48(this.#random), instances)
+      this.#agreement.propose(instances)
     this.#agreement.step()
   }
 
@@ -228,15 +317,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   #updateOwnRecord(): void {
     const now = this.#env.now()
+    const progress = this.#data?.()
     this.#record = {
-      ...{
-        instanceId: this.#instanceId,
-        peer: this.#env.self,
-        beat: this.#record.beat + 1,
-        ended: this.#ended.slice(-MAX_ENDED),
-      },
+      ...{ instanceId: this.#instanceId, peer: this.#env.self, beat: this.#record.beat + 1 },
       ...this.#agreement.vote,
-      ...{ links: this.#links.ends(this.#present, now), data: this.#dataState() },
+      ...{ links: this.#links.ends(this.#present, now), data: progress && this.#round.state(progress, now) },
     }
     this.#table.merge({ record: this.#record, ageMs: 0 }, now)
   }
@@ -245,7 +330,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const { agreed } = this.#agreement
     const instances = instanceIds(this.#present)
     if (!this.#agreement.isMajority(instances)) this.#majoritySince = Number.POSITIVE_INFINITY
+    else if (this.#isNewAndInformed()) this.#majoritySince = Number.NEGATIVE_INFINITY
     else if (this.#majoritySince > now) this.#majoritySince = now
+    if (agreed.number > 0) this.#table.onInCluster(now)
     const remaining = agreed.members.filter((instanceId) => !this.#table.hasEnded(instanceId))
     const missing = remaining
       .filter((instanceId) => !instances.has(instanceId))
@@ -258,12 +345,19 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     }
     const before = this.#view
     this.#view = view
+    this.#hasHadMajority ||= view.quorumStatus === 'majority'
     this.#emitLinkChanges(before.brokenLinks, view.brokenLinks)
     if (view.quorumStatus !== before.quorumStatus || !isSameSet(new Set(missing), new Set(before.missing)))
       this.#emit({ type: 'partition', view })
   }
 
-  /** Losing the majority takes effect immediately; gaining it takes effect after `settleMs`. */
+  /** A new node need not wait for its first majority, unless a peer knows a configuration that it has yet to learn. */
+  #isNewAndInformed(): boolean {
+    if (this.#hasHadMajority || this.#agreement.agreed.number === 0) return false
+    return this.#present.every((record) => this.#agreement.knowsAllOf(record))
+  }
+
+  /** Losing the majority takes effect immediately; regaining it takes effect after `settleMs`. */
   #quorumStatus(now: number): QuorumStatus {
     if (this.#agreement.agreed.number === 0) return 'forming'
     return now - this.#majoritySince >= this.#options.settleMs ? 'majority' : 'minority'
@@ -279,27 +373,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     emitMissingFrom(after, before, true)
   }
 
-  /** A present member that the lower layers have not readmitted yet counts as unrepaired: it may have data. */
-  #dataState(): DataState | undefined {
-    const progress = this.#data?.()
-    if (progress === undefined) return undefined
-    const awaited = this.#present.filter(
-      ({ peer }) => peer !== this.#env.self && this.#sampler.includes?.(peer) === false,
-    )
-    return { ...progress, round: this.#round, unrepaired: progress.unrepaired + awaited.length }
-  }
-
-  /** Starts a repair round when a member returns, or follows another node into one. */
   #repair(hasReturned: boolean, now: number): void {
-    const { data } = this.#record
-    if (data === undefined) return
-    const latest = Math.max(this.#round, ...this.#present.map((record) => record.data?.round ?? 0))
-    const isNewRound = hasReturned || latest > this.#round
-    if (isNewRound) {
-      this.#round = Math.min(hasReturned ? latest + 1 : latest, MAX_COUNTER - 1)
-      this.#roundEndsAt = now + this.#options.healingTimeoutMs
-    }
-    if (isNewRound || (data.unverified > 0 && now < this.#roundEndsAt)) this.#emit({ type: 'repair', isNewRound })
+    const progress = this.#data?.()
+    const request = progress && this.#round.step(hasReturned, progress, now)
+    if (request !== undefined) this.#emit(request)
   }
 
   #heal(returned: readonly ReturnedMember[], now: number): void {
@@ -309,7 +386,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     }
     const healing = this.#healing
     if (healing === undefined) return
-    for (const progress of healing.step(this.#present, this.#agreement.agreed.members, this.#round, now))
+    const { members } = this.#agreement.agreed
+    for (const progress of healing.step(this.#present, members, this.#round.number, now, this.#table.missing(now)))
       this.#emit({ type: 'healing', ...progress })
     if (!healing.isComplete && healing.age(now) < this.#options.healingTimeoutMs) return
     this.#healing = undefined
@@ -346,14 +424,24 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     }
   }
 
-  /** Sends the configurations to a peer that lacks the latest one or has not voted on a proposal. */
-  #sendConfigurations(peer: PeerId, record: InstanceRecord | undefined): void {
-    const { agreed, proposed } = this.#agreement
-    const isBehind =
-      (record?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => record?.votes.includes(id) !== true)
-    if (!isBehind) return
-    const message: Configurations = { tag: PARTITION_TAGS.configurations, agreed, proposed }
-    this.#env.send(peer, message, packetChannel(this.#env, message))
+  /** Returns whether a peer lacks the latest configuration, has not voted on a proposal, or may not know of an end. */
+  #mayBeBehind(record: InstanceRecord | undefined): boolean {
+    const { agreed, proposed, voters } = this.#agreement
+    if ((record?.agreed ?? 0) < agreed.number || proposed.some(({ id }) => record?.votes.includes(id) !== true))
+      return true
+    const { left, restarted } = this.#table.ended(voters)
+    return left.length + restarted.length > 0
+  }
+
+  #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag']): void {
+    const { agreed, proposed, voters } = this.#agreement
+    const from = this.#instanceId
+    const newcomers = this.#table
+      .sightings(this.#env.now())
+      .filter(({ record: { instanceId: id } }) => id !== from && voters.has(id) && !agreed.members.includes(id))
+    const sightings = [{ record: this.#record, ageMs: 0 }, ...newcomers].slice(0, MAX_SIGHTINGS)
+    const message: Configurations = { tag, from, sightings, agreed, proposed, ...this.#table.ended(voters.add(from)) }
+    for (const peer of peers) this.#env.send(peer, message, packetChannel(this.#env, message))
   }
 
   #emit(event: PartitionGuardEvent): void {

@@ -3,23 +3,31 @@ import type { Protocol } from '../../../core/protocol.ts'
 import type { PartitionGuardEvent } from './events.ts'
 import { PARTITION_TAGS, type PartitionMessage } from './messages.ts'
 
-/** The maximum number of ended instances, votes, links or proposals in one record or message. */
+/** The maximum number of votes, links or proposals in one record or message. */
 const MAX_LIST_ITEMS = 8
-const NUMBERS = list(UINT, MAX_LIST_ITEMS)
 const ROW = record({
   instanceId: UINT,
   peer: PEER,
   beat: UINT,
-  ended: NUMBERS,
   agreed: UINT,
   highest: UINT,
-  votes: NUMBERS,
+  votes: list(UINT, MAX_LIST_ITEMS),
   links: list(record({ instanceId: UINT, isReachable: FLAG }), MAX_LIST_ITEMS),
-  data: optional(record({ round: UINT, replicas: UINT, unrepaired: UINT, unverified: UINT })),
+  data: optional(record({ round: UINT, isConnected: FLAG, replicas: UINT, unrepaired: UINT, unverified: UINT })),
 })
-const SIGHTINGS = record({ from: UINT, sightings: list(record({ record: ROW, ageMs: FLOAT }), 16) })
+const ROWS = list(record({ record: ROW, ageMs: FLOAT }), 16)
+const SIGHTINGS = record({ from: UINT, sightings: ROWS })
 /** Each member takes seven bytes, and the whole list must fit in one packet on a connection. */
-const CONFIGURATION = record({ id: UINT, number: UINT, members: list(UINT, 16_384) })
+const INSTANCES = list(UINT, 16_384)
+const CONFIGURATION = record({ id: UINT, number: UINT, members: INSTANCES })
+const CONFIGURATIONS = record({
+  from: UINT,
+  sightings: ROWS,
+  agreed: CONFIGURATION,
+  proposed: list(CONFIGURATION, MAX_LIST_ITEMS),
+  left: INSTANCES,
+  restarted: INSTANCES,
+})
 
 /** The wire protocol of `PartitionGuard`. */
 export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent> = {
@@ -31,7 +39,8 @@ export const PARTITION_PROTOCOL: Protocol<PartitionMessage, PartitionGuardEvent>
     [PARTITION_TAGS.request]: SIGHTINGS,
     [PARTITION_TAGS.response]: SIGHTINGS,
     [PARTITION_TAGS.more]: SIGHTINGS,
-    [PARTITION_TAGS.configurations]: record({ agreed: CONFIGURATION, proposed: list(CONFIGURATION, MAX_LIST_ITEMS) }),
+    [PARTITION_TAGS.configurations]: CONFIGURATIONS,
+    [PARTITION_TAGS.poll]: CONFIGURATIONS,
   },
   trafficClass: () => 'control',
 }

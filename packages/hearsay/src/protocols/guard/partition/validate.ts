@@ -2,51 +2,44 @@ import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
 import {
   type AgedRecord,
-  type Configuration,
   type InstanceRecord,
-  PARTITION_TAGS,
   type PartitionMessage,
 } from './messages.ts'
 
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16
-/** The number of most recently stopped instances that a record lists. */
-export const MAX_ENDED = 8
 
 /** Larger numbers are rejected, so that counters always have room to grow. */
 export const MAX_COUNTER = 0x10000000000000
 
 /** Returns whether a message is within the protocol's bounds. */
 export function isValidPartitionMessage(message: PartitionMessage, maxMembers: number): boolean {
-  if (message.tag !== PARTITION_TAGS.configurations) {
-    const { from, sightings } = message
-    return isCount(from) && sightings.length <= MAX_SIGHTINGS && sightings.every(isValidSighting)
-  }
-  const { agreed, proposed } = message
+  const { from, sightings } = message
+  if (!isCount(from) || sightings.length > MAX_SIGHTINGS || !sightings.every(isValidSighting)) return false
+  if (!('agreed' in message)) return true
+  const { agreed, proposed, left, restarted } = message
+  const isList = (instances: readonly number[]): boolean => instances.length <= maxMembers && instances.every(isCount)
   return (
     proposed.length <= MAX_PROPOSED &&
-    [agreed, ...proposed].every((configuration) => isConfiguration(configuration, maxMembers))
+    [agreed, ...proposed].every(({ id, number, members }) => isCount(id) && isCount(number) && isList(members)) &&
+    [left, restarted].every(isList)
   )
 }
 
 /** Returns the highest heartbeat or configuration number in a valid message. */
 export function highestCounter(message: PartitionMessage): number {
-  if (message.tag === PARTITION_TAGS.configurations)
-    return Math.max(message.agreed.number, ...message.proposed.map(({ number }) => number))
-  return Math.max(0, ...message.sightings.map(({ record }) => Math.max(record.beat, record.agreed, record.highest)))
-}
-
-function isConfiguration({ id, number, members }: Configuration, maxMembers: number): boolean {
-  return isCount(id) && isCount(number) && members.length <= maxMembers && members.every(isCount)
+  const numbers = 'agreed' in message ? [message.agreed, ...message.proposed].map(({ number }) => number) : []
+  const counters = message.sightings.map(({ record }) => Math.max(record.beat, record.agreed, record.highest))
+  return Math.max(0, ...numbers, ...counters)
 }
 
 function isValidSighting({ record, ageMs }: AgedRecord): boolean {
   return Number.isFinite(ageMs) && ageMs >= 0 && isValidRecord(record)
 }
 
-function isValidRecord({ instanceId, beat, ended, agreed, highest, votes, links, data }: InstanceRecord): boolean {
-  const isBounded = ended.length <= MAX_ENDED && votes.length <= MAX_PROPOSED && links.length <= MAX_LINKS
-  const numbers = [instanceId, beat, agreed, highest, ...ended, ...votes, ...links.map((end) => end.instanceId)]
+function isValidRecord({ instanceId, beat, agreed, highest, votes, links, data }: InstanceRecord): boolean {
+  const isBounded = votes.length <= MAX_PROPOSED && links.length <= MAX_LINKS
+  const numbers = [instanceId, beat, agreed, highest, ...votes, ...links.map((end) => end.instanceId)]
   const progress = data === undefined ? [] : [data.round, data.replicas, data.unrepaired, data.unverified]
   return isBounded && numbers.every(isCount) && progress.every(isCount)
 }

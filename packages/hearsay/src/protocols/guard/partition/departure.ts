@@ -1,0 +1,76 @@
+import type { PeerId } from '../../../core/env.ts'
+import { type ConfigurationAgreement, MAX_PROPOSED } from './agreement.ts'
+import type { InstanceTable } from './instance-table.ts'
+import type { Configurations, InstanceId } from './messages.ts'
+
+/** The periods after which a peer that has not responded is left out of the next configuration. */
+const RESPONSE_PERIODS = 2
+/** The periods after which a voter leaves even if no new configuration has been adopted. */
+const HANDOVER_PERIODS = 5
+
+/**
+ * A graceful leave, in two steps. In the handover, the voter has the instances that respond to it adopted as the
+ * configuration, so that its successors can vote and unreachable members do not outnumber those that stay. It then
+ * announces that it has left, until a peer confirms that.
+ */
+export class Departure {
+  readonly #self: InstanceId
+  readonly #table: InstanceTable
+  readonly #agreement: ConfigurationAgreement
+  readonly #periodMs: number
+  readonly #startedAt: number
+  readonly #responded = new Set<PeerId>()
+  /** The peers that know that this node has left. */
+  readonly #informed = new Set<PeerId>()
+  #isConfirmed = false
+
+  constructor(self: InstanceId, table: InstanceTable, agreement: ConfigurationAgreement, periodMs: number, now: number) {
+    this.#self = self
+    this.#table = table
+    this.#agreement = agreement
+    this.#periodMs = periodMs
+    this.#startedAt = now
+  }
+
+  /** Whether a peer that has not left knows of the departure, or no peer needs to know. */
+  isConfirmed(now: number): boolean {
+    if (this.#isConfirmed) return true
+    const voters = [...this.#agreement.voters]
+    const ended = voters.filter((id) => this.#table.hasEnded(id))
+    // A node that is no voter may still be the only one to know that a voter has ended.
+    return ended.length === 0 || (ended.length === voters.length && this.#table.present(now).length === 0)
+  }
+
+  onResponse(peer: PeerId, { from, left }: Configurations): void {
+    this.#responded.add(peer)
+    if (!left.includes(this.#self)) return
+    this.#informed.add(peer)
+    this.#isConfirmed ||= !left.includes(from)
+  }
+
+  /** Returns those of the peers that have not confirmed the departure. */
+  uninformed(peers: readonly PeerId[]): PeerId[] {
+    return peers.filter((peer) => !this.#informed.has(peer))
+  }
+
+  /**
+   * Proposes a configuration if one is needed. Returns whether the handover is over.
+   * @param peers - The peers that are being polled.
+   */
+  handOver(peers: readonly PeerId[], now: number): boolean {
+    const agreement = this.#agreement
+    const periods = (now - this.#startedAt) / this.#periodMs
+    const present = this.#table.present(now).map(({ instanceId }) => instanceId)
+    if (periods >= HANDOVER_PERIODS || !agreement.voters.has(this.#self) || !agreement.isMajority(new Set(present)))
+      return true
+    if (periods < RESPONSE_PERIODS && peers.some((peer) => !this.#responded.has(peer))) return false
+    const running = new Set(present.filter((id) => id === this.#self || this.#table.hasRunSince(id, this.#startedAt)))
+    const remaining = agreement.agreed.members.filter((id) => !this.#table.hasEnded(id))
+    if (remaining.length === running.size && remaining.every((id) => running.has(id))) return true
+    const { proposed } = agreement
+    const isVoting = proposed.some(({ members }) => members.every((id) => running.has(id)))
+    // Proposals that cannot complete stay open, and must leave room for one that can.
+    if (!isVoting && proposed.length < MAX_PROPOSED / 2 && agreement.isMajority(running)) agreement.propose(running)
+    return false
+  }
+}

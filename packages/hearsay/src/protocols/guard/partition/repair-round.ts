@@ -1,0 +1,68 @@
+import type { PeerId } from '../../../core/env.ts'
+import type { PeerSampler } from '../../../core/ports.ts'
+import type { RepairEvent } from './events.ts'
+import type { InstanceTable } from './instance-table.ts'
+import type { DataState, RepairProgress } from './messages.ts'
+import type { PartitionOptions } from './options.ts'
+import { MAX_COUNTER } from './validate.ts'
+
+/** The periods that the data layer gets to find the replicas on the other side, before its progress counts. */
+const DISCOVERY_PERIODS = 2
+
+/**
+ * This node's part in the current repair round. The data layer starts only when every node has readmitted every other,
+ * because until then it would compare with the replicas of its own side and find nothing to repair.
+ */
+export class RepairRound {
+  readonly #self: PeerId
+  readonly #table: InstanceTable
+  readonly #sampler: PeerSampler
+  readonly #options: PartitionOptions
+  #number = 0
+  /** When the data layer was asked to start. Undefined until then. */
+  #startedAt: number | undefined = Number.NEGATIVE_INFINITY
+  #endsAt = Number.NEGATIVE_INFINITY
+
+  constructor(self: PeerId, table: InstanceTable, sampler: PeerSampler, options: PartitionOptions) {
+    this.#self = self
+    this.#table = table
+    this.#sampler = sampler
+    this.#options = options
+  }
+
+  get number(): number {
+    return this.#number
+  }
+
+  /**
+   * Returns the state to publish. The data layer's progress covers only the peers that it knows, so it is incomplete
+   * while it looks for them, and while a node that takes part in the round is unreachable.
+   */
+  state(progress: RepairProgress, now: number): DataState {
+    const isConnected = this.#table
+      .present(now)
+      .every(({ peer }) => peer === this.#self || this.#sampler.includes?.(peer) !== false)
+    const hasDiscovered = now - (this.#startedAt ?? now) >= DISCOVERY_PERIODS * this.#options.periodMs
+    const hasLostPeer = this.#table.missing(now).some(({ data }) => data?.round === this.#number)
+    const unknown = isConnected && hasDiscovered && !hasLostPeer ? 0 : 1
+    return { ...progress, round: this.#number, isConnected, unrepaired: progress.unrepaired + unknown }
+  }
+
+  /** Starts a round when a member returns, or follows another node into one. Returns a request to the data layer, if any. */
+  step(hasReturned: boolean, progress: RepairProgress, now: number): RepairEvent | undefined {
+    const present = this.#table.present(now)
+    const latest = Math.max(this.#number, ...[...present, ...this.#table.missing(now)].map(({ data }) => data?.round ?? 0))
+    if (hasReturned || latest > this.#number) {
+      this.#number = Math.min(hasReturned ? latest + 1 : latest, MAX_COUNTER - 1)
+      this.#startedAt = undefined
+      this.#endsAt = now + this.#options.healingTimeoutMs
+    }
+    if (now >= this.#endsAt) return undefined
+    if (this.#startedAt !== undefined)
+      return progress.unrepaired + progress.unverified > 0 ? { type: 'repair', isNewRound: false } : undefined
+    if (present.some(({ data }) => data !== undefined && !(data.round >= this.#number && data.isConnected)))
+      return undefined
+    this.#startedAt = now
+    return { type: 'repair', isNewRound: true }
+  }
+}
