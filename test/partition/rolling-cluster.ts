@@ -58,7 +58,13 @@ export class RollingCluster {
   }
 
   /** Replaces the oldest nodes. Does not wait for the new ones to join. */
-  async replace({ count, pauseMs, isSurge = false, keepsName = false, keepsAddress = false }: Replacement): Promise<void> {
+  async replace({
+    count,
+    pauseMs,
+    isSurge = false,
+    keepsName = false,
+    keepsAddress = false,
+  }: Replacement): Promise<void> {
     const old = this.nodes.slice(0, count)
     if (isSurge) for (const node of old) await this.#start(node, false, false)
     this.nodes.splice(0, count)
@@ -75,7 +81,8 @@ export class RollingCluster {
 
   /** Waits until all nodes are voters that may write, and returns the violations of the whole run. */
   async finish(): Promise<string[]> {
-    const isAgreed = (node: HearsayNode): boolean => mayWrite(node) && node.partition?.view.members === this.nodes.length
+    const isAgreed = (node: HearsayNode): boolean =>
+      mayWrite(node) && node.partition?.view.members === this.nodes.length
     await this.net.advance(20_000)
     for (let second = 0; second < 120 && !this.nodes.every(isAgreed); second++) await this.net.advance(1000)
     if (!this.nodes.every(isAgreed))

@@ -118,7 +118,13 @@ const row = {
 const data = fc.record({ round: uint, isConnected: flag, replicas: uint, unrepaired: uint, unverified: uint })
 const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
 const sightings = { from: uint, sightings: few(fc.record({ record: rows, ageMs: float })) }
-const configurations = { ...sightings, agreed: configuration, proposed: few(configuration), left: parts, restarted: parts }
+const configurations = {
+  ...sightings,
+  agreed: configuration,
+  proposed: few(configuration),
+  left: parts,
+  restarted: parts,
+}
 const agedPeers = few(fc.record({ peer, age: uint }))
 const digest = {
   lines: few(fc.record({ peer, instance: uint, version: uint, checksum: uint })),

@@ -105,6 +105,8 @@ export const SETTINGS: readonly Setting[] = [
     placeholder: 'FILE',
     help: 'Serf JSON keyring in which key changes are saved; initialized from --key',
   },
+  { key: 'region', kind: 'text', placeholder: 'REGION', help: 'region or data center of this member' },
+  { key: 'zone', kind: 'text', placeholder: 'ZONE', help: 'availability zone or rack of this member' },
   { key: 'label', kind: 'text', placeholder: 'LABEL', help: 'cluster label; packets with another label are dropped' },
   { key: 'profile', kind: 'text', placeholder: 'NAME', help: 'timing profile: lan, wan or local (default lan)' },
   {

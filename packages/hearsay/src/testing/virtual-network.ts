@@ -21,6 +21,7 @@ import {
 } from '../sim/index.ts'
 import { Macrotasks } from './macrotasks.ts'
 import { MemoryDisk } from './memory-disk.ts'
+import { type RegionLatency, withRegionLatency } from './region-latency.ts'
 import { VirtualHost } from './virtual-host.ts'
 import { DATAGRAM_WIRE, type VirtualMachine, VirtualWorld } from './virtual-machine.ts'
 import { VirtualTcp } from './virtual-tcp.ts'
@@ -29,6 +30,11 @@ import { VirtualTcp } from './virtual-tcp.ts'
 export interface VirtualNetworkOptions extends NetworkOptions, Pick<SimOptions, 'trace' | 'serviceMs' | 'driftPpm'> {
   /** The seed for all randomness. The same seed reproduces the same run. Default: 1. */
   readonly seed?: number
+  /**
+   * The one-way latency between nodes with different `region` options, in milliseconds, in addition to `latency`: a
+   * constant, or a function of the two regions. It does not apply to nodes without a region. Default: 0.
+   */
+  readonly regionLatencyMs?: RegionLatency
   /** The largest IP packet in bytes. A datagram that exceeds it, with its 28 bytes of headers, is lost. Default: none. */
   readonly mtu?: number
   /** The bytes that a TCP connection buffers before the sender must wait for the receiver to read. Default: 262144. */
@@ -127,8 +133,10 @@ export class VirtualNetwork {
   /** Errors that reject the call that advances time: bugs in protocols, and failed restarts of a fault schedule. */
   readonly #failures: unknown[] = []
 
-  constructor(options: VirtualNetworkOptions) {
+  constructor({ regionLatencyMs, ...options }: VirtualNetworkOptions) {
     const { seed = 1, trace = 'hash', serviceMs, driftPpm = 0, mtu, sendBufferBytes = 262_144, ...network } = options
+    const regionOf = (index: number): string | undefined => this.#processes[index]?.options.region
+    if (regionLatencyMs !== undefined) network.latency = withRegionLatency(network.latency, regionLatencyMs, regionOf)
     const cpu = serviceMs === undefined ? {} : { serviceMs }
     this.#sim = new Simulation({ seed, trace, driftPpm, network, wire: DATAGRAM_WIRE, ...cpu })
     const tcp = new VirtualTcp(this.#sim, integer(sendBufferBytes, 1, 'sendBufferBytes'), 'bandwidth' in network)
@@ -192,7 +200,7 @@ export class VirtualNetwork {
    * @param options - The options of all nodes, or a function that returns them for the positions 0, 1, 2 and so on.
    * @throws {HearsayError} For invalid options, like {@link createNode}.
    * @example
-   * const nodes = await net.createCluster(100, (i) => ({ tags: { zone: `zone-${i % 3}` } }))
+   * const nodes = await net.createCluster(100, (i) => ({ zone: `zone-${i % 3}` }))
    */
   async createCluster<const P extends readonly AnyPlugin[] = []>(
     size: number,

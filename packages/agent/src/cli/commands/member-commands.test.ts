@@ -27,7 +27,15 @@ describe('hearsay members', () => {
 
   it('adds the incarnation and versions with --long', async () => {
     const [first = ''] = (await ask('members', '--long', '--tag', 'role=web')).stdout.split('\n')
-    expect(first.split('\t').slice(4)).toEqual([String(a.node.incarnation), '1.5.2.2.5.5'])
+    expect(first.split('\t').slice(4)).toEqual([String(a.node.incarnation), '1.5.2.2.5.5', '', ''])
+  })
+
+  it('shows regions and zones if a member has them', async () => {
+    const { httpAddress = '' } = await start('located', { region: 'eu', zone: 'eu-1' })
+    const { stdout } = await runCli(['members', '--http', httpAddress], { isTerminal: true })
+    expect(stdout).toMatch(/^NAME +ADDRESS +STATUS +TAGS +REGION +ZONE\nlocated .* eu +eu-1\n$/)
+    const json = await runCli(['members', '--json', '--http', httpAddress])
+    expect(JSON.parse(json.stdout)).toMatchObject({ members: [{ region: 'eu', zone: 'eu-1' }] })
   })
 
   it('prints a table with a header on a terminal', async () => {

@@ -25,7 +25,7 @@ export function membersCommand(): Command {
     .description('list the cluster members known to the agent')
     .addOption(new Option('--status <STATUS>', 'show only members with this status').choices(STATUSES))
     .option('--tag <KEY=VALUE>', 'show only members with this tag; repeatable', collect, [])
-    .option('-l, --long', 'also show incarnation numbers and protocol versions')
+    .option('-l, --long', 'also show incarnation numbers, protocol versions, regions and zones')
     .option('--watch', 'refresh every second')
     .action(run)
   return examples(addClientOptions(command), [
@@ -59,9 +59,13 @@ function print(
   if (output.mode === 'json') return output.json({ ...response, members })
   const long = options.long === true
   const header = ['NAME', 'ADDRESS', 'STATUS', 'TAGS', ...(long ? ['INCARNATION', 'VERSIONS'] : [])]
-  const cells = members.map(({ name, address, status: word, tags, incarnation, versions }) => {
+  // Scripts get the same columns whatever the members are.
+  const hasLocation = long || (output.mode === 'human' && members.some(({ region, zone }) => region ?? zone))
+  if (hasLocation) header.push('REGION', 'ZONE')
+  const cells = members.map(({ name, address, status: word, tags, incarnation, versions, region = '', zone = '' }) => {
     const row = [name, address, word, describeTags(tags)]
-    return long ? [...row, String(incarnation), versions.join('.')] : row
+    if (long) row.push(String(incarnation), versions.join('.'))
+    return hasLocation ? [...row, region, zone] : row
   })
   output.rows(header, cells, (column, text) => (column === STATUS_COLUMN ? colorStatus(text) : text))
 }

@@ -107,7 +107,8 @@ export class Partition {
       run(() => this.#guard.handOver())
     })
     if (this.#guard.isDepartureConfirmed) return
-    const advice = 'if they lose their majority and no partition is to blame, call partition.forgetMissing() on one of them'
+    const advice =
+      'if they lose their majority and no partition is to blame, call partition.forgetMissing() on one of them'
     const message = `no peer confirmed that ${node.name} has left, so the others may count it as missing: ${advice}`
     const { members, missing } = this.#guard.view
     const reason = missing.length < members ? 'timeout' : 'no-peer'

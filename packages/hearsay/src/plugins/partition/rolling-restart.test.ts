@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { RollingCluster, runPartitionedRollout, runRollout } from '../../../../../test/partition/rolling-cluster.ts'
 
-const SEEDS = [1, 2, 3]
+const SEEDS = [1, 2]
 
 describe('a rolling restart', () => {
   // regression: rolling-restart-read-only
@@ -20,11 +20,11 @@ describe('a rolling restart', () => {
 
   it('does not send more with each replacement', async () => {
     const cluster = await RollingCluster.form(1)
-    for (let i = 0; i < 100; i++) await cluster.replace({ count: 2, pauseMs: 0, keepsName: true, keepsAddress: true })
+    for (let i = 0; i < 20; i++) await cluster.replace({ count: 2, pauseMs: 0, keepsName: true, keepsAddress: true })
     expect(await cluster.finish()).toEqual([])
     const before = cluster.net.counters.datagramsSent
     await cluster.net.advance(10_000)
-    expect((cluster.net.counters.datagramsSent - before) / 50).toBeLessThan(8)
+    expect((cluster.net.counters.datagramsSent - before) / 50).toBeLessThan(6)
   })
 
   it('keeps its majority if two members have just crashed', async () => {

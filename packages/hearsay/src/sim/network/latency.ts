@@ -26,7 +26,7 @@ export interface ZoneLatency {
 /**
  * One-way latency in milliseconds: a constant, a distribution, a zone matrix, or a function of the sender and receiver.
  */
-export type Latency = LinkLatency | ZoneLatency | ((from: PeerId, to: PeerId) => number)
+export type Latency = LinkLatency | ZoneLatency | LatencySampler
 
 /** Samples the one-way latency of a message, in milliseconds. */
 export type LatencySampler = (from: PeerId, to: PeerId, random: () => number) => number

@@ -1,9 +1,10 @@
 import type { PeerId } from '../../../core/env.ts'
 import { type ConfigurationAgreement, MAX_PROPOSED } from './agreement.ts'
 import type { InstanceTable } from './instance-table.ts'
-import type { Configurations, InstanceId } from './messages.ts'
+import { type Configurations, type InstanceId, PARTITION_TAGS } from './messages.ts'
+import type { PartitionOptions } from './options.ts'
 
-/** The periods after which a peer that has not responded is left out of the next configuration. */
+/** The periods for which a voter waits for peers to respond, and for new nodes to join if few would stay. */
 const RESPONSE_PERIODS = 2
 /** The periods after which a voter leaves even if no new configuration has been adopted. */
 const HANDOVER_PERIODS = 5
@@ -17,18 +18,26 @@ export class Departure {
   readonly #self: InstanceId
   readonly #table: InstanceTable
   readonly #agreement: ConfigurationAgreement
-  readonly #periodMs: number
+  readonly #options: PartitionOptions
   readonly #startedAt: number
   readonly #responded = new Set<PeerId>()
+  /** The instances that are leaving too. */
+  readonly #leaving = new Set<InstanceId>()
   /** The peers that know that this node has left. */
   readonly #informed = new Set<PeerId>()
   #isConfirmed = false
 
-  constructor(self: InstanceId, table: InstanceTable, agreement: ConfigurationAgreement, periodMs: number, now: number) {
+  constructor(
+    self: InstanceId,
+    table: InstanceTable,
+    agreement: ConfigurationAgreement,
+    options: PartitionOptions,
+    now: number,
+  ) {
     this.#self = self
     this.#table = table
     this.#agreement = agreement
-    this.#periodMs = periodMs
+    this.#options = options
     this.#startedAt = now
   }
 
@@ -41,7 +50,8 @@ export class Departure {
     return ended.length === 0 || (ended.length === voters.length && this.#table.present(now).length === 0)
   }
 
-  onResponse(peer: PeerId, { from, left }: Configurations): void {
+  onResponse(peer: PeerId, { tag, from, left }: Configurations): void {
+    if (tag === PARTITION_TAGS.poll && this.#table.record(from) !== undefined) this.#leaving.add(from)
     this.#responded.add(peer)
     if (!left.includes(this.#self)) return
     this.#informed.add(peer)
@@ -59,13 +69,17 @@ export class Departure {
    */
   handOver(peers: readonly PeerId[], now: number): boolean {
     const agreement = this.#agreement
-    const periods = (now - this.#startedAt) / this.#periodMs
+    const { expected, periodMs } = this.#options
+    const periods = (now - this.#startedAt) / periodMs
     const present = this.#table.present(now).map(({ instanceId }) => instanceId)
-    if (periods >= HANDOVER_PERIODS || !agreement.voters.has(this.#self) || !agreement.isMajority(new Set(present)))
-      return true
-    if (periods < RESPONSE_PERIODS && peers.some((peer) => !this.#responded.has(peer))) return false
-    const running = new Set(present.filter((id) => id === this.#self || this.#table.hasRunSince(id, this.#startedAt)))
     const remaining = agreement.agreed.members.filter((id) => !this.#table.hasEnded(id))
+    const isNeeded = agreement.voters.has(this.#self) || remaining.length === 0
+    if (periods >= HANDOVER_PERIODS || !isNeeded || !agreement.isMajority(new Set(present))) return true
+    const running = new Set(present.filter((id) => id === this.#self || this.#table.hasRunSince(id, this.#startedAt)))
+    const staying = [...running].filter((id) => id !== this.#self && !this.#leaving.has(id))
+    const mayGetSuccessors = expected > 1 && 2 * staying.length <= expected
+    if (periods < RESPONSE_PERIODS && (mayGetSuccessors || peers.some((peer) => !this.#responded.has(peer))))
+      return false
     if (remaining.length === running.size && remaining.every((id) => running.has(id))) return true
     const { proposed } = agreement
     const isVoting = proposed.some(({ members }) => members.every((id) => running.has(id)))

@@ -94,4 +94,10 @@ export interface DepartedEvent extends LayerEvent {
 }
 
 /** The events that the partition guard emits. */
-export type PartitionGuardEvent = PartitionEvent | LinkBrokenEvent | HealingEvent | HealedEvent | RepairEvent | DepartedEvent
+export type PartitionGuardEvent =
+  | PartitionEvent
+  | LinkBrokenEvent
+  | HealingEvent
+  | HealedEvent
+  | RepairEvent
+  | DepartedEvent

@@ -78,9 +78,16 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /** A record from before the round does not count, because its node may have opened a store since. */
-function membership(present: readonly InstanceRecord[], members: readonly InstanceId[], round: number, lost: number): PhaseProgress {
+function membership(
+  present: readonly InstanceRecord[],
+  members: readonly InstanceId[],
+  round: number,
+  lost: number,
+): PhaseProgress {
   const agreed = new Set(members)
-  const done = present.filter(({ instanceId, data }) => agreed.has(instanceId) && (data?.round ?? round) >= round).length
+  const done = present.filter(
+    ({ instanceId, data }) => agreed.has(instanceId) && (data?.round ?? round) >= round,
+  ).length
   return { phase: 'membership', done, total: present.length + lost }
 }
 

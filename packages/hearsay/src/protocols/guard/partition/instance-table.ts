@@ -49,6 +49,7 @@ export class InstanceTable {
 
   /** Stores a record if it is newer than the known one. In a full table, only an instance that is present displaces another. */
   merge({ record, ageMs }: AgedRecord, now: number): void {
+    if (ageMs >= this.#limits.forgetMs) return // otherwise peers would keep reminding each other of it
     const known = this.#entries.get(record.instanceId)
     if (this.hasEnded(record.instanceId)) this.#recentlyEnded.set(record.instanceId, now)
     else if (known === undefined) this.#add(record, now - ageMs, now)

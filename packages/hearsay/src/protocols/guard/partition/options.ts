@@ -25,7 +25,8 @@ interface PartitionNumericOptions {
    */
   readonly missingAfterMs: number
   /**
-   * How long a majority or a membership change must be stable before it takes effect, in milliseconds. Default: 5000.
+   * How long a regained majority or a membership change must be stable before it takes effect, in milliseconds. A
+   * graceful leave does not wait for it. Default: 5000.
    */
   readonly settleMs: number
   /** How long a missing member is remembered, in milliseconds. Default: one hour. */

@@ -3,7 +3,13 @@ import { AddressBook } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { RecordingEnv, type SentMessage } from '../../../core/recording-env.ts'
 import type { PartitionEvent } from './events.ts'
-import { type Configurations, type InstanceRecord, PARTITION_TAGS, type PartitionMessage, type Sightings } from './messages.ts'
+import {
+  type Configurations,
+  type InstanceRecord,
+  PARTITION_TAGS,
+  type PartitionMessage,
+  type Sightings,
+} from './messages.ts'
 import type { PartitionOptions } from './options.ts'
 import { PartitionGuard } from './partition-guard.ts'
 

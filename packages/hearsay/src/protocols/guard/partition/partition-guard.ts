@@ -175,7 +175,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   onMessage(peer: PeerId, message: PartitionMessage): void {
-    if (!isValidPartitionMessage(message, this.#options.maxMembers) || !this.#counters.admits(highestCounter(message))) {
+    if (
+      !isValidPartitionMessage(message, this.#options.maxMembers) ||
+      !this.#counters.admits(highestCounter(message))
+    ) {
       this.#rejected++
       return
     }
@@ -245,8 +248,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   #startDeparture(): void {
     if (this.#departure !== undefined) return
-    const { periodMs } = this.#options
-    this.#departure = new Departure(this.#instanceId, this.#table, this.#agreement, periodMs, this.#env.now())
+    this.#departure = new Departure(this.#instanceId, this.#table, this.#agreement, this.#options, this.#env.now())
     this.#setPollTimer()
   }
 

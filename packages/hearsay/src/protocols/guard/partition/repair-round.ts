@@ -51,7 +51,10 @@ export class RepairRound {
   /** Starts a round when a member returns, or follows another node into one. Returns a request to the data layer, if any. */
   step(hasReturned: boolean, progress: RepairProgress, now: number): RepairEvent | undefined {
     const present = this.#table.present(now)
-    const latest = Math.max(this.#number, ...[...present, ...this.#table.missing(now)].map(({ data }) => data?.round ?? 0))
+    const latest = Math.max(
+      this.#number,
+      ...[...present, ...this.#table.missing(now)].map(({ data }) => data?.round ?? 0),
+    )
     if (hasReturned || latest > this.#number) {
       this.#number = Math.min(hasReturned ? latest + 1 : latest, MAX_COUNTER - 1)
       this.#startedAt = undefined

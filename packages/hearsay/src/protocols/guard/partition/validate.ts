@@ -1,10 +1,6 @@
 import { MAX_PROPOSED } from './agreement.ts'
 import { MAX_LINKS } from './link-monitor.ts'
-import {
-  type AgedRecord,
-  type InstanceRecord,
-  type PartitionMessage,
-} from './messages.ts'
+import { type AgedRecord, type InstanceRecord, type PartitionMessage } from './messages.ts'
 
 /** The number of records per message, small enough to fit in a packet. */
 export const MAX_SIGHTINGS = 16

@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+import type { PartitionSettings } from './partition-api.ts'
+
+/** A cluster of five that records, for each `healed` event, whether all replicas were equal at that moment. */
+class Cluster {
+  readonly net: VirtualNetwork
+  readonly outcomes: string[] = []
+  readonly #partition: PartitionSettings
+  /** Returns the contents of each replica, by the name of its data. */
+  readonly #replicas = new Map<string, (() => string)[]>()
+
+  constructor(seed: number, settings: Partial<PartitionSettings> = {}) {
+    this.net = virtualNetwork({ seed, latency: { kind: 'uniform', minMs: 1, maxMs: 40 } })
+    this.#partition = { expected: 5, ...settings }
+    this.net.onNode((node) => node.on('healed', ({ isComplete }) => this.#onHealed(node, isComplete)))
+  }
+
+  async form(): Promise<HearsayNode[]> {
+    const nodes = await this.net.createCluster(5, { partition: this.#partition })
+    await this.net.until(() => nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'))
+    return nodes
+  }
+
+  /** Opens a store on each of the nodes. Returns a function that writes a key of its own on each. */
+  async open(name: string, nodes: readonly HearsayNode[]): Promise<() => Promise<unknown>> {
+    const stores = await this.net.settle(Promise.all(nodes.map((node) => node.store(name))))
+    this.#replicas.set(name, [...(this.#replicas.get(name) ?? []), ...stores.map((store) => () => store.digest)])
+    return () =>
+      this.net.settle(Promise.all(stores.map((store, i) => store.set(`${nodes[i]?.name} ${this.net.now}`, 'v'))))
+  }
+
+  /** Waits for one `healed` event from each of the nodes, and expects equal replicas at each. */
+  async expectHealed(nodes: readonly HearsayNode[]): Promise<void> {
+    await this.net.advance(180_000, () => this.outcomes.length >= nodes.length)
+    expect(this.outcomes.toSorted()).toEqual(nodes.map(({ name }) => `${name} equal`).sort())
+  }
+
+  #onHealed({ name }: HearsayNode, isComplete: boolean): void {
+    const differing = [...this.#replicas].filter(([, replicas]) => new Set(replicas.map((read) => read())).size > 1)
+    const outcome = differing.length === 0 ? 'equal' : `differs in ${differing.map(([data]) => data).join()}`
+    this.outcomes.push(`${name} ${isComplete ? outcome : 'incomplete'}`)
+  }
+}
+
+describe('the healed event', () => {
+  it.each([14_000, 17_000, 26_000, 43_000])(
+    'covers stores that were opened during a partition of %i ms',
+    async (ms) => {
+      const cluster = new Cluster(ms)
+      const { net } = cluster
+      const nodes = await cluster.form()
+      const [left, right] = [nodes.slice(0, 2), nodes.slice(2)]
+      await cluster.open('on the left, later also on the right', left)
+      await cluster.open('idle', nodes)
+      await net.advance(3000)
+      net.setTimeout(net.partition(left, right), ms)
+      await (await cluster.open('on the left, later also on the right', right.slice(0, 1)))()
+      await (await cluster.open('on one side', right))()
+      for (const name of ['x', 'y', 'z']) await (await cluster.open(name, nodes.slice(1, 3)))()
+      await cluster.expectHealed(nodes)
+    },
+  )
+
+  it.each([300, 1500, 3000, 4500])('waits out a second partition that starts after %i ms', async (ms) => {
+    const cluster = new Cluster(ms)
+    const { net } = cluster
+    const nodes = await cluster.form()
+    const write = await cluster.open('s', nodes)
+    for (const wholeMs of [ms, 0]) {
+      const heal = net.partition(nodes.slice(0, 2), nodes.slice(2))
+      await write()
+      await net.advance(45_000)
+      heal()
+      await net.advance(wholeMs)
+    }
+    await cluster.expectHealed(nodes)
+  })
+
+  it('follows a partition that outlasts the memory of the missing members', async () => {
+    const cluster = new Cluster(1, { forgetMs: 30_000 })
+    const nodes = await cluster.form()
+    const write = await cluster.open('s', nodes)
+    cluster.net.setTimeout(cluster.net.partition(nodes.slice(0, 2), nodes.slice(2)), 60_000)
+    await write()
+    await cluster.expectHealed(nodes)
+  })
+
+  it('reports incomplete healing if a node that returned is lost again', async () => {
+    const cluster = new Cluster(1, { healingTimeoutMs: 60_000 })
+    const { net } = cluster
+    const [lost, ...others] = (await cluster.form()) as [HearsayNode, ...HearsayNode[]]
+    await cluster.open('s', [lost, ...others])
+    net.setTimeout(net.partition([lost], others), 30_000)
+    for (const node of others) node.once('healing', () => net.partition([lost], others))
+    await net.advance(120_000)
+    expect(cluster.outcomes).toEqual(expect.arrayContaining(others.map(({ name }) => `${name} incomplete`)))
+  })
+
+  it('does not wait for a node that leaves during healing', async () => {
+    const cluster = new Cluster(1)
+    const { net } = cluster
+    const [leaving, ...others] = (await cluster.form()) as [HearsayNode, ...HearsayNode[]]
+    const write = await cluster.open('s', others)
+    net.setTimeout(net.partition([leaving, ...others.slice(0, 1)], others.slice(1)), 30_000)
+    await write()
+    leaving.once('healing', () => void leaving.leave())
+    await cluster.expectHealed(others)
+  })
+})
