@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { written } from '../../../../test/support/storage-contract.ts'
 import { decodeUtf8, encodeUtf8 } from '../base/utf8.ts'
 import type { FileSystem } from '../host/file-system.ts'
 import { MemoryDisk } from './memory-disk.ts'
@@ -86,5 +87,36 @@ describe('MemoryDisk', () => {
     storage.write([['b', Uint8Array.of(2)]], () => expect.unreachable())
     disk.cutPower()
     expect([...(await disk.mount().openStorage('db', () => {})).entries('')].map(([key]) => key)).toEqual(['a'])
+  })
+
+  it('reverts uncommitted overwrites and deletions, and ignores the writes of an ended process', async () => {
+    const disk = new MemoryDisk()
+    const ended = await disk.mount().openStorage('db', () => {})
+    await written(ended, [
+      ['a', Uint8Array.of(1)],
+      ['b', Uint8Array.of(1)],
+    ])
+    void written(ended, [
+      ['a', Uint8Array.of(2)],
+      ['a', Uint8Array.of(3)],
+    ])
+    void written(ended, [
+      ['a', Uint8Array.of(4)],
+      ['b', undefined],
+    ])
+    disk.cutPower()
+    const storage = await disk.mount().openStorage('db', () => {})
+    ended.write([['c', Uint8Array.of(5)]], () => expect.unreachable())
+    await ended.close?.()
+    expect([...storage.entries('')]).toEqual([
+      ['a', Uint8Array.of(1)],
+      ['b', Uint8Array.of(1)],
+    ])
+    expect(disk.usedBytes).toBe(4)
+    await written(storage, [
+      ['a', new Uint8Array(100)],
+      ['b', undefined],
+    ])
+    expect(disk.usedBytes).toBe(101)
   })
 })

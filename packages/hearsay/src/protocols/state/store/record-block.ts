@@ -7,6 +7,7 @@ const MAX_PACKED_BYTES = (1 << LENGTH_BITS) - 1
 /** Free space after a compaction: a share of the live bytes, plus a constant. Trades memory for copying. */
 const SPARE_SHARE = 0.25
 const SPARE_BYTES = 512
+const TAIL_KEYS = 8
 const NO_BYTES = new Uint8Array(0)
 
 /**
@@ -48,13 +49,13 @@ export class RecordBlock {
 
   set(key: string, record: Uint8Array): void {
     let index = upperBound(this.#keys, key)
-    if (this.#isBefore(index, key)) this.#release(--index)
-    else {
+    const isNew = !this.#isBefore(index, key)
+    if (isNew) {
       insert(this.#keys, index, key)
       insert(this.#slots, index, 0)
-    }
+    } else this.#release(--index)
     this.#store(index, record)
-    this.#shrinkIfSparse()
+    if (!isNew) this.#shrinkIfSparse()
   }
 
   delete(key: string): void {
@@ -68,15 +69,20 @@ export class RecordBlock {
 
   /** Moves the upper half of the records to a new block. */
   split(): RecordBlock {
-    const half = this.size >> 1
-    const right = new RecordBlock()
-    right.#keys = this.#keys.slice(half)
-    right.#slots = this.#slots.slice(half)
-    right.#buffer = this.#buffer
+    const right = this.#takeFrom(this.size >> 1)
     right.#compact(0)
-    this.#keys = this.#keys.slice(0, half)
-    this.#slots = this.#slots.slice(0, half)
     this.#compact(0)
+    return right
+  }
+
+  /**
+   * Moves the last few records to a new block that has room for as many as this one. Ascending writes, as in a first
+   * sync, then fill one buffer after another and leave no garbage.
+   */
+  splitTail(): RecordBlock {
+    const capacity = this.#liveBytes + SPARE_BYTES
+    const right = this.#takeFrom(this.size - TAIL_KEYS)
+    right.#moveTo(capacity)
     return right
   }
 
@@ -94,6 +100,19 @@ export class RecordBlock {
   /** Returns whether `key` is the key just before `index`. */
   #isBefore(index: number, key: string): boolean {
     return index > 0 && this.#keys[index - 1] === key
+  }
+
+  /** Moves the records from `index` on to a new block, which needs its own buffer before it is used. */
+  #takeFrom(index: number): RecordBlock {
+    const right = new RecordBlock()
+    right.#keys = this.#keys.slice(index)
+    right.#slots = this.#slots.slice(index)
+    right.#buffer = this.#buffer
+    for (const slot of right.#slots) right.#liveBytes += packedLength(slot)
+    this.#keys = this.#keys.slice(0, index)
+    this.#slots = this.#slots.slice(0, index)
+    this.#liveBytes -= right.#liveBytes
+    return right
   }
 
   #store(index: number, record: Uint8Array): void {
@@ -120,10 +139,12 @@ export class RecordBlock {
 
   /** Copies the live records to a new buffer that has room for `extraBytes` more. */
   #compact(extraBytes: number): void {
+    this.#moveTo(Math.ceil((this.#liveBytes + extraBytes) * (1 + SPARE_SHARE)) + SPARE_BYTES)
+  }
+
+  #moveTo(capacity: number): void {
     const slots = this.#slots
-    let liveBytes = 0
-    for (const slot of slots) liveBytes += packedLength(slot)
-    const buffer = new ArrayBuffer(Math.ceil((liveBytes + extraBytes) * (1 + SPARE_SHARE)) + SPARE_BYTES)
+    const buffer = new ArrayBuffer(capacity)
     const bytes = new Uint8Array(buffer)
     // Adjacent records are copied together: `start` to `end` in the old buffer, which ends at `used` in the new one.
     let [start, end, used] = [0, 0, 0]
@@ -142,7 +163,7 @@ export class RecordBlock {
     bytes.set(new Uint8Array(this.#buffer, start, end - start), used - (end - start))
     this.#buffer = buffer
     this.#bytes = bytes
-    this.#usedBytes = this.#liveBytes = liveBytes
+    this.#usedBytes = used
   }
 }
 

@@ -28,9 +28,9 @@ export interface RecordStorage {
   write(batch: readonly StorageWrite[], onDurable: () => void): void
 }
 
-/** A block with more keys is split in half. */
+/** A block with more keys is split. */
 const MAX_BLOCK_KEYS = 128
-/** A block with fewer keys is merged with a neighbor. */
+/** A block with fewer keys is merged with a neighbor, unless it is the last and is not empty. */
 const MIN_BLOCK_KEYS = 24
 
 /** Keeps records in memory for the lifetime of the process, packed into sorted blocks. */
@@ -63,8 +63,11 @@ export class MemoryStorage implements RecordStorage {
   /** Stores a copy of one record. */
   set(key: string, record: Uint8Array): void {
     const number = this.#blockIndex(key)
-    this.#block(number).set(key, record)
-    this.#splitIfLarge(number)
+    const block = this.#block(number)
+    block.set(key, record)
+    if (block.size <= MAX_BLOCK_KEYS) return
+    const isAscending = number === this.#blocks.length - 1 && block.keyAt(block.size - 1) === key
+    this.#insertAfter(number, isAscending ? block.splitTail() : block.split())
   }
 
   /** Removes one record, if it exists. */
@@ -72,17 +75,16 @@ export class MemoryStorage implements RecordStorage {
     const number = this.#blockIndex(key)
     const block = this.#block(number)
     block.delete(key)
-    if (block.size >= MIN_BLOCK_KEYS || this.#blocks.length === 1) return
+    const minKeys = number === this.#blocks.length - 1 ? 1 : MIN_BLOCK_KEYS
+    if (block.size >= minKeys || this.#blocks.length === 1) return
     const left = Math.max(0, number - 1)
     this.#block(left).append(this.#block(left + 1))
     this.#blocks.splice(left + 1, 1)
     this.#bounds.splice(left + 1, 1)
-    this.#splitIfLarge(left)
+    if (this.#block(left).size > MAX_BLOCK_KEYS) this.#insertAfter(left, this.#block(left).split())
   }
 
-  #splitIfLarge(number: number): void {
-    if (this.#block(number).size <= MAX_BLOCK_KEYS) return
-    const right = this.#block(number).split()
+  #insertAfter(number: number, right: RecordBlock): void {
     this.#blocks.splice(number + 1, 0, right)
     this.#bounds.splice(number + 1, 0, right.keyAt(0))
   }
