@@ -50,7 +50,7 @@ spec:
     spec:
       # Otherwise Kubernetes injects HEARSAY_* variables for the service, which the agent reads as settings.
       enableServiceLinks: false
-      # On SIGTERM the agent leaves the cluster gracefully, within 10 s.
+      # On SIGTERM the agent hands over its data and leaves. Allow leaveTimeoutMs (default: 10 s) plus 20 s.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

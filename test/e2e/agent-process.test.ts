@@ -41,6 +41,15 @@ describe('the agent process', () => {
     expect(b.process.child.exitCode).toBe(0)
   })
 
+  it('exits with 4 on SIGTERM if no peer confirms its data within the leave timeout', async () => {
+    const agent = await start('lost', ['--leave-timeout-ms', '100'], '127.0.0.1:1')
+    const event = ['event', 'deploy', '--http', `127.0.0.1:${agent.options.httpPort}`]
+    await runProgram(process.execPath, [HEARSAY, ...event])
+    agent.process.signal('SIGTERM')
+    await agent.process.exited
+    expect([agent.process.child.exitCode, agent.process.output]).toEqual([4, expect.stringContaining('event deploy')])
+  })
+
   it('reloads its configuration on SIGHUP or by command, and keeps the old one if the new one is invalid', async () => {
     const file = join(folder, 'agent.yaml')
     writeFileSync(file, 'tags: { role: web }')

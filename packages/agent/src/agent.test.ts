@@ -36,6 +36,21 @@ function recordingLogger(): { lines: string[]; logger: Logger } {
 }
 
 describe('Agent', () => {
+  it('returns and logs what it could not hand over within leaveTimeoutMs', async () => {
+    const { lines, logger } = recordingLogger()
+    const agent = await start({ logger, leaveTimeoutMs: 50 })
+    agent.node.handle('stuck', () => new Promise(() => {}))
+    agent.node.request('a', 'stuck').catch(() => {})
+    await waitUntil('the handler runs', () => agent.node.stats().rpc.running === 1)
+    expect((await agent.leave()).unconfirmed).toMatchObject([{ kind: 'request', name: 'stuck' }])
+    expect(lines).toContain('error left the cluster with data that no peer confirmed')
+    expect(lines).toContainEqual(expect.stringMatching(/^warn requests for "stuck"/))
+  })
+
+  it.each([0, Number.NaN, '5'])('rejects a leaveTimeoutMs of %s at startup', async (leaveTimeoutMs) => {
+    await expect(start({ leaveTimeoutMs: leaveTimeoutMs as number })).rejects.toThrow(/leaveTimeoutMs/)
+  })
+
   it('keeps its default store when a request opens another one', async () => {
     const agent = await start({ stores: { config: {} } })
     await agent.store('confg')

@@ -3,11 +3,13 @@ import {
   createNode,
   HearsayError,
   type HearsayNode,
+  type LeaveResult,
   type Member,
   type MemberStatus,
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
+import { checkDelay, checkOptionTypes, DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import { checkAccess } from './access/agent-access.ts'
 import { AgentServers } from './agent-servers.ts'
 import { AgentStores, createDataDir } from './agent-stores.ts'
@@ -49,15 +51,17 @@ export class Agent implements AsyncDisposable {
   readonly #warnings: RecentWarnings
   readonly #handlers: EventHandlers
   readonly #startedAt: number = performance.now()
+  readonly #log: RecentLog
   readonly #stopLog = new AbortController()
   #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
-  #leaving: Promise<void> | undefined
+  #leaving: Promise<LeaveResult> | undefined
 
   /** @internal Use `createAgent()`. */
   constructor(options: AgentOptions, node: HearsayNode, log: RecentLog) {
     this.#options = options
     this.node = node
+    this.#log = log
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve
     })
@@ -134,6 +138,7 @@ export class Agent implements AsyncDisposable {
       version: VERSION,
       pid: process.pid,
       uptimeMs: this.#uptimeMs(),
+      leaveTimeoutMs: this.#options.leaveTimeoutMs ?? DEFAULT_LEAVE_TIMEOUT_MS,
       profile,
       dialect,
       encrypted: this.node.keys.ring.length > 0,
@@ -213,13 +218,16 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Leaves the cluster gracefully, then stops the agent.
+   * Hands the agent's data over to its peers, leaves the cluster gracefully, then stops the agent.
    *
+   * @returns The state that no peer confirmed within `leaveTimeoutMs`, as `node.leave()` does. It is also logged.
    * @example
    * process.once('SIGTERM', () => void agent.leave())
    */
-  leave(): Promise<void> {
-    return this.#leave().then(() => this.close())
+  async leave(): Promise<LeaveResult> {
+    const result = await this.#leave()
+    await this.close()
+    return result
   }
 
   /**
@@ -234,8 +242,8 @@ export class Agent implements AsyncDisposable {
   }
 
   /** Calls {@link leave} at the end of an `await using` block. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.leave()
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.leave()
   }
 
   #createHandlers(): EventHandlers {
@@ -257,16 +265,21 @@ export class Agent implements AsyncDisposable {
     return partition === undefined ? null : { ...partition.view, mayWrite: partition.mayWrite }
   }
 
-  #leave(): Promise<void> {
+  #leave(): Promise<LeaveResult> {
     this.#readiness.leave()
-    this.#leaving ??= this.node.leave().then(() => {})
+    this.#leaving ??= this.node.leave({ timeoutMs: this.#options.leaveTimeoutMs }).then((result) => {
+      const unconfirmed = result.unconfirmed.map(({ kind, name }) => `${kind} ${name}`)
+      if (unconfirmed.length > 0) this.#log.error({ unconfirmed }, 'left the cluster with data that no peer confirmed')
+      return result
+    })
     return this.#leaving
   }
 
   /** Handles a leave request. Closing is delayed so that the response can be sent first. */
-  async #leaveThenClose(): Promise<void> {
-    await this.#leave()
+  async #leaveThenClose(): Promise<LeaveResult> {
+    const result = await this.#leave()
     setTimeout(() => void this.close(), RESPONSE_GRACE_MS)
+    return result
   }
 
   /** Closes the agent when its node is closed directly or aborted. During a leave, the caller closes the agent. */
@@ -280,6 +293,11 @@ export class Agent implements AsyncDisposable {
     this.#stopLog.abort()
     this.#resolveClosed()
   }
+}
+
+function checkLeaveTimeout({ leaveTimeoutMs }: AgentOptions): void {
+  checkOptionTypes({ leaveTimeoutMs }, { leaveTimeoutMs: ['number'] })
+  checkDelay('leaveTimeoutMs', leaveTimeoutMs)
 }
 
 function namesByStatus(members: readonly Member[]): StatusResponse['members'] {
@@ -309,6 +327,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   const { dataDir, handlers = [], logger } = options
   handlers.forEach(checkHandler)
   checkAccess(options)
+  checkLeaveTimeout(options)
   if (dataDir !== undefined) await createDataDir(dataDir)
   const { snapshot = dataDir === undefined ? undefined : join(dataDir, SNAPSHOT_FILE) } = options
   const log = new RecentLog(logger)

@@ -56,6 +56,8 @@ export interface AgentOptions extends Omit<NodeOptions, 'insecure' | 'portCount'
   readonly dataDir?: string | undefined
   /** Stores to open at startup, by name. Other stores are opened on first use. */
   readonly stores?: Readonly<Record<string, AgentStoreOptions>> | undefined
+  /** How long a leave waits for peers to confirm the agent's data, in milliseconds. Default: 10,000. */
+  readonly leaveTimeoutMs?: number | undefined
   /** Programs to run on membership events, user events and queries. */
   readonly handlers?: readonly HandlerOptions[] | undefined
   /** The implementation of `agent.reload()`. Without it, `reload()` rejects with `ERR_UNSUPPORTED`. */
@@ -77,6 +79,7 @@ export function toNodeOptions(options: AgentOptions): NodeOptions {
     metricsCompat: _metricsCompat,
     dataDir: _dataDir,
     stores: _stores,
+    leaveTimeoutMs: _leaveTimeoutMs,
     handlers: _handlers,
     reload: _reload,
     ...nodeOptions

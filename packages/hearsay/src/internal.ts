@@ -17,6 +17,8 @@ export { OPINION, SURVEY, VIEW, viewRequest } from './plugins/diagnostics/respon
 export { GROUPS, differingGroups, isRunning } from './plugins/diagnostics/view-digest.ts'
 
 // Validation of configuration files, requests and scenarios without starting a node
+export { DEFAULT_LEAVE_TIMEOUT_MS } from './node/leave.ts'
+export { checkDelay, checkOptionTypes } from './node/option-types.ts'
 export { DIALECTS } from './node/settings.ts'
 export { TRANSPORTS, checkOptions } from './platform/options.ts'
 export { planNode } from './plugins/plan-node.ts'

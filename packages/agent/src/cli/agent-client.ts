@@ -49,6 +49,7 @@ import {
 } from './agent-connection.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { jsonLines } from './json-lines.ts'
+import { maxLeaveMs } from './leave-outcome.ts'
 
 /** Parameters of a topic subscription. */
 export interface SubscribeQuery {
@@ -253,8 +254,9 @@ export class AgentClient {
     return this.#request('POST', 'remove', { name, ...options })
   }
 
-  leave(): Promise<LeaveResponse> {
-    return this.#request('POST', 'leave', {})
+  async leave(): Promise<LeaveResponse> {
+    const timeoutMs = Math.max(this.#timeoutMs, maxLeaveMs((await this.info()).leaveTimeoutMs))
+    return this.#withTimeout((signal) => this.#exchange('POST', 'leave', {}, signal), timeoutMs)
   }
 
   /** Yields node events until the signal aborts or the agent stops. */
@@ -287,13 +289,13 @@ export class AgentClient {
     return this.#withTimeout((timeout) => this.#exchange<T>(method, path, body, timeout))
   }
 
-  async #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const timeout = AbortSignal.timeout(this.#timeoutMs)
+  async #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>, timeoutMs = this.#timeoutMs): Promise<T> {
+    const timeout = AbortSignal.timeout(timeoutMs)
     try {
       return await work(timeout)
     } catch (error) {
       if (!timeout.aborted || error instanceof CliError) throw error
-      const seconds = this.#timeoutMs / 1000
+      const seconds = timeoutMs / 1000
       throw new CliError(EXIT.timeout, `the agent on ${this.address} did not respond within ${seconds} s`)
     }
   }
@@ -337,7 +339,7 @@ export class AgentClient {
   }
 }
 
-/** Longer than any request should take: a leave takes at most 15 s, and a join as long as its slowest seed. */
+/** Longer than any request should take: a join takes as long as its slowest seed. */
 const REQUEST_TIMEOUT_MS = 60_000
 
 function withQuery(path: string, query: Query): string {

@@ -50,6 +50,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     insecureRpc: settingValue(settings, 'insecureRpc'),
     snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
     rejoin: settingValue(settings, 'rejoin'),
+    leaveTimeoutMs: readNumber(settings, 'leaveTimeoutMs'),
     http: parseOff(settingValue<string>(settings, 'http')),
     token: readSecret(settings, 'tokenFile'),
     tokenDir: settingValue(settings, 'tokenDir'),

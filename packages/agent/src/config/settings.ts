@@ -163,6 +163,12 @@ export const SETTINGS: readonly Setting[] = [
   },
   { key: 'rejoin', kind: 'switch', placeholder: '', help: 'rejoin the snapshot’s cluster even after a graceful leave' },
   {
+    key: 'leaveTimeoutMs',
+    kind: 'text',
+    placeholder: 'MS',
+    help: 'how long a graceful leave waits for peers to confirm data (default 10000)',
+  },
+  {
     key: 'handlers',
     flag: 'on',
     alias: 'event-handler',

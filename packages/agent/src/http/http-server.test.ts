@@ -98,7 +98,7 @@ describe('the HTTP API', () => {
     expect(sent.body).toMatchObject({ ltime: 1, recipients: 1 })
     expect(await received).toMatchObject({ name: 'deploy' })
     expect((await call(b, 'PUT', 'tags', { tags: { x: '1' } })).body).toEqual({ schema: 1, tags: { x: '1' } })
-    expect((await call(b, 'POST', 'leave', {})).body).toEqual({ schema: 1, left: true })
+    expect((await call(b, 'POST', 'leave', {})).body).toEqual({ schema: 1, left: true, unconfirmed: [] })
     await b.closed
     await waitUntil('a sees b left', () => a.node.member('b')?.status === 'left')
   })

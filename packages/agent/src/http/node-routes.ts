@@ -1,5 +1,5 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode, NodeEvent } from 'hearsay'
+import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
 import { eventBody, eventsQuery, joinBody, decodePayload, removeBody, tagChangesBody, tagsBody } from './bodies.ts'
@@ -37,7 +37,7 @@ export interface RouteTarget extends MonitorTarget, ControlTarget {
   /** The agent's settings without its secrets. */
   settings(): Readonly<Record<string, unknown>>
   /** Leaves the cluster, then stops the agent. Resolves once the leave has been broadcast. */
-  leave(): Promise<void>
+  leave(): Promise<LeaveResult>
 }
 
 const EVENT_TYPES: readonly NodeEvent['type'][] = [
@@ -106,7 +106,7 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
   })
   http.post(
     '/v1/hearsay/leave',
-    (): Promise<LeaveResponse> => agent.leave().then(() => ({ schema: SCHEMA, left: true })),
+    (): Promise<LeaveResponse> => agent.leave().then((result) => ({ schema: SCHEMA, left: true, ...result })),
   )
 }
 

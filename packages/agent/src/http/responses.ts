@@ -2,6 +2,7 @@ import type {
   Aggregate,
   Coordinate,
   JoinResult,
+  LeaveResult,
   Member,
   MessageArrival,
   MessageTrace,
@@ -49,6 +50,8 @@ export interface InfoResponse extends Versioned {
   readonly pid: number
   /** Milliseconds since the agent was started. */
   readonly uptimeMs: number
+  /** How long a leave waits for peers to confirm the agent's data, in milliseconds. */
+  readonly leaveTimeoutMs: number
   readonly profile: string
   readonly dialect: string
   readonly encrypted: boolean
@@ -129,7 +132,7 @@ export interface RemoveResponse extends Versioned {
 }
 
 /** `POST leave`. */
-export interface LeaveResponse extends Versioned {
+export interface LeaveResponse extends Versioned, LeaveResult {
   readonly left: true
 }
 

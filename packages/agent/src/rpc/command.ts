@@ -12,7 +12,7 @@ export interface RpcTarget {
   readonly log: RecentLog
   info(): InfoResponse
   /** Leaves the cluster, then stops the agent. Resolves once the leave has been broadcast. */
-  leave(): Promise<void>
+  leave(): Promise<unknown>
 }
 
 /** The per-connection state that commands can access. */

@@ -185,10 +185,21 @@ describe('hearsay remove', () => {
 })
 
 describe('hearsay leave', () => {
+  it.each([
+    ['memory', Uint8Array.of(1), 4],
+    ['disk', import.meta.filename, 0],
+  ])('prints a payload that remains only in %s, and fails if it is lost', async (name, source, code) => {
+    const agent = await start(name)
+    const { id } = await agent.node.share(source)
+    const end = await runCli(['leave', '--json', '--http', agent.httpAddress ?? ''])
+    expect(end).toMatchObject({ code, stderr: expect.stringContaining(`unconfirmed: payload ${id}`) })
+    expect(JSON.parse(end.stdout)).toMatchObject({ unconfirmed: [{ kind: 'payload', name: id, reason: 'no-peer' }] })
+  })
+
   it('makes the agent leave and stop, and prints data only with --json', async () => {
     for (const [name, flags, stdout] of [
       ['l1', [], ''],
-      ['l2', ['--json'], '{"schema":1,"left":true}\n'],
+      ['l2', ['--json'], '{"schema":1,"left":true,"unconfirmed":[]}\n'],
     ] as const) {
       const agent = await start(name)
       await agent.node.join(a.node.address)

@@ -1,4 +1,5 @@
 import { HearsayError } from 'hearsay'
+import { DEFAULT_LEAVE_TIMEOUT_MS } from 'hearsay/internal'
 import { OptionError } from 'hearsay/internal/base'
 import {
   type AdjustableLogger,
@@ -12,17 +13,15 @@ import {
   openLog,
 } from '../../index.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
+import { hasLostData, maxLeaveMs } from '../leave-outcome.ts'
 import { notifyServiceManager } from '../service-manager.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
-
-/** The process exits if a graceful leave takes longer than this, in milliseconds. */
-const LEAVE_TIMEOUT_MS = 10_000
 
 /** Runs an agent until it is stopped. @throws {CliError} */
 export async function runAgent(file: string | undefined, collected: CollectedFlags): Promise<void> {
   const { options, logger } = await configure(file, collected)
   const starting = startAgent(options)
-  leaveOnSignals(starting, logger)
+  const signals = leaveOnSignals(starting, options, logger)
   const agent = await starting
   const { node } = agent
   logger.info(
@@ -35,6 +34,8 @@ export async function runAgent(file: string | undefined, collected: CollectedFla
   notifySystemd(logger, 'READY=1', `STATUS=${node.name} on ${node.address}`)
   await agent.closed
   logger.info({ member: node.name }, 'agent stopped')
+  if (signals.isLeaving && hasLostData(await agent.leave()))
+    throw new CliError(EXIT.partial, 'the agent left with data that no peer confirmed: see the log')
 }
 
 async function configure(
@@ -89,20 +90,25 @@ function stopWithParent(agent: Agent): void {
  * Leaves the cluster gracefully on the first signal, and exits immediately on the second. Peers may learn of the agent
  * before startup completes, so the handlers are installed before then.
  */
-function leaveOnSignals(starting: Promise<Agent>, logger: AdjustableLogger): void {
-  let isLeaving = false
+function leaveOnSignals(
+  starting: Promise<Agent>,
+  { leaveTimeoutMs = DEFAULT_LEAVE_TIMEOUT_MS }: AgentOptions,
+  logger: AdjustableLogger,
+): { readonly isLeaving: boolean } {
+  const state = { isLeaving: false }
   const onSignal = (signal: NodeJS.Signals): void => {
-    if (isLeaving) process.exit(EXIT.interrupted)
-    isLeaving = true
+    if (state.isLeaving) process.exit(EXIT.interrupted)
+    state.isLeaving = true
     logger.info({ signal }, 'leaving the cluster')
     notifySystemd(logger, 'STOPPING=1', 'STATUS=leaving the cluster')
-    setTimeout(() => process.exit(EXIT.failed), LEAVE_TIMEOUT_MS).unref()
+    setTimeout(() => process.exit(EXIT.failed), maxLeaveMs(leaveTimeoutMs)).unref()
     void starting.then(
       (agent) => agent.leave(),
       () => {}, // reported by runAgent()
     )
   }
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, onSignal)
+  return state
 }
 
 function reloadOnSignal(agent: Agent, logger: AdjustableLogger): void {
