@@ -142,6 +142,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.push, { epoch: uint, ageMs: float, id: uint, share, wantsResponse: flag }),
   of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.response, { epoch: uint, ageMs: float, id: uint, share }),
   of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.response, { epoch: uint, ageMs: float, id: uint }),
+  of(AGGREGATION_PROTOCOL, AGGREGATION_TAGS.handover, { epoch: uint, ageMs: float, id: uint, share }),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.request, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.response, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),

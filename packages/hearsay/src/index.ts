@@ -62,7 +62,14 @@ export {
   type RpcStats,
 } from './plugins/rpc/index.ts'
 export type { JoinOptions } from './node/joiner.ts'
-export type { FetchOptions, PayloadProgress, PayloadStats, ShareOptions } from './plugins/blobs/payload-api.ts'
+export type {
+  FetchOptions,
+  PayloadOffer,
+  PayloadOfferHandler,
+  PayloadProgress,
+  PayloadStats,
+  ShareOptions,
+} from './plugins/blobs/payload-api.ts'
 export type { SharedPayload } from './plugins/blobs/shared-payload.ts'
 export type {
   BrokenLink,

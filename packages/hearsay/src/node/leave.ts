@@ -33,7 +33,7 @@ export interface Drain {
   /** Aborted when the time is up. The hook must then report what is still unconfirmed, and return. */
   readonly signal: AbortSignal
   /** Adds an entry to the result of `leave()`, and emits it as the warning `ERR_UNCONFIRMED`. */
-  report(state: UnconfirmedState): void
+  readonly report: (state: UnconfirmedState) => void
 }
 
 /** The default of {@link LeaveOptions.timeoutMs}: a third of Kubernetes' default grace period. */

@@ -53,7 +53,10 @@ export class PluginRegistry {
 
   /** Runs the start hooks in order. Rejects if one fails. */
   async start(): Promise<void> {
-    for (const { phase, action } of this.#hooks) if (phase === 'start') await action()
+    for (const { phase, action } of this.#hooks) {
+      const result = phase === 'start' ? action() : undefined
+      if (result !== undefined) await result
+    }
   }
 
   /** Runs the `closing` hooks in reverse order, synchronously. */

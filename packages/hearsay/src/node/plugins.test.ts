@@ -148,7 +148,7 @@ describe('a plugin', () => {
         }),
       )
     const stuck = plugin('stuck', (context) => context.hook('drain', () => new Promise(() => {})))
-    const node = await net.createNode({ plugins: [slow('a'), slow('b'), stuck] })
+    const node: HearsayNode = await net.createNode({ plugins: [slow('a'), slow('b'), stuck] })
     const warnings = warningsOf(node)
     await expect(node.leave({ timeoutMs: -1 })).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
     const { unconfirmed } = await net.settle(node.leave({ timeoutMs: 2000 }), 4000)

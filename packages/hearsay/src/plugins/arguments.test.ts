@@ -155,6 +155,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         required(text('b', '', 'b:70000')),
         options({ signal: SIGNAL, timeoutMs: number(1, 0, -1, 2 ** 31), replay: FLAG }),
       ],
+      leave: [options({ signal: SIGNAL, timeoutMs: number(1, 0, -1, 2 ** 31) })],
       events: [options({ ...STREAM, types: STRINGS })],
       sendEvent: [required(text('event', 'x'.repeat(2000))), PAYLOAD, options({ coalesce: FLAG })],
       query: [required(text('query', '_serf_conflict', 'x'.repeat(2000))), PAYLOAD, QUERY],
@@ -181,6 +182,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         { valid: new Uint8Array(1), invalid: [...except(), undefined, ''] },
         options({ signal: SIGNAL, onProgress: CALLBACK }),
       ],
+      acceptPayloads: [required(CALLBACK)],
       fetch: [
         name(shared.id),
         required(text('/copy', '')),
@@ -312,7 +314,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 
 /** Methods that have no parameters, are not public, or belong to topics. */
 const OTHER_METHODS = new Set(
-  `constructor close leave members stats protocols findings aggregates stores seeds values keys entries scores silences
+  `constructor close members stats protocols findings aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose isOwn isGone payable count pay
   computeBalances topic topics broadcast trace`.split(/\s+/),
 )
@@ -377,6 +379,7 @@ describe('invalid arguments', () => {
     }
     expect(accepted).toEqual([])
     expect(observableState()).toEqual(before)
+    if (method === 'leave') return // the other cases need the node
     await net.settle(call(handle, method, valid))
     await net.advance(3000) // nothing throws later, for example while encoding
   })

@@ -1,6 +1,7 @@
 import { type Aggregate, AGGREGATION_PROTOCOL, Aggregation, type QuantitySource } from '../../protocols/state/index.ts'
 import { checkSignalOption } from '../../node/option-types.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
+import { DrainState } from '../shared/drain-state.ts'
 import { checkName } from '../shared/validation.ts'
 import { Gauge, type GaugeHost, type GaugeOptions } from './gauge.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -22,6 +23,10 @@ export class Gauges implements GaugeHost {
     const options = { maxQuantities: MAX_GAUGES }
     const mounted = context.mount(AGGREGATION_PROTOCOL, (env, peers) => new Aggregation(env, peers, options))
     this.#layer = mounted.layer
+    const state: DrainState = new DrainState(context, () => {
+      context.run(() => this.#layer.leave())
+      return state.until(() => !this.#layer.isExchanging)
+    })
     mounted.on('aggregated', ({ aggregates }) => {
       for (const [name, result] of aggregates.quantities)
         for (const gauge of this.#open.get(name) ?? []) gauge.emit(result)

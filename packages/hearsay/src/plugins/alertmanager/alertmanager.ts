@@ -12,10 +12,13 @@ import { AlertmanagerState } from '../../protocols/membership/alertmanager/alert
 import { toMs } from '../../protocols/membership/alertmanager/state-entry.ts'
 import { badOption, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { BestEffortDrain } from '../shared/best-effort-drain.ts'
 import type { AlertNotification, Silence, StateData } from './alertmanager-api.ts'
 
 /** Leaves headroom under the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
+/** A leaving node gossips the state that it shared last for this many rounds. */
+const LINGER_ROUNDS = 5
 
 /**
  * The silences and notification log of the Alertmanager cluster that this node belongs to. Available as
@@ -29,6 +32,7 @@ const MAX_SHARED_BYTES = 4 * 1024 * 1024
 export class Alertmanager {
   readonly #context: PluginContext
   readonly #state: AlertmanagerState
+  readonly #drain: BestEffortDrain
 
   /** @internal Use `createNode({ dialect: 'alertmanager' })`. */
   constructor(context: PluginContext) {
@@ -47,6 +51,7 @@ export class Alertmanager {
     })
     this.#context = context
     this.#state = mounted.layer
+    this.#drain = new BestEffortDrain(context, 'alertmanager', LINGER_ROUNDS * context.settings.swim.gossipIntervalMs)
   }
 
   /**
@@ -92,7 +97,8 @@ export class Alertmanager {
    * are gossiped, and larger state is sent to every member over a stream.
    *
    * @returns Whether the local state changed.
-   * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the data cannot be parsed; `ERR_TOO_LARGE` if it exceeds 4 MiB;
+   *   `ERR_CLOSED` if the node is leaving or closed.
    * @example
    * node.alertmanager?.share({ key: 'sil', data: await readFile('backup.sil') })
    */
@@ -106,6 +112,7 @@ export class Alertmanager {
     const [part] = ALERTMANAGER_PARTS.readPart(ALERTMANAGER_PARTS.writePart({ key, data }), (reason) => {
       throw badOption(`invalid state for key "${key}": ${reason}`)
     })
+    this.#drain.beforeSend()
     return part !== undefined && this.#context.run(() => this.#state.share(part))
   }
 }

@@ -3,6 +3,7 @@ import { CHUNK_BYTES } from '../../protocols/dissemination/index.ts'
 /** The bytes of a payload, in memory or in a file. */
 export interface Content {
   readonly size: number
+  readonly isOnDisk: boolean
   /**
    * Reads a chunk.
    *
@@ -17,6 +18,7 @@ export interface Content {
 
 /** Payload content held in memory. */
 export class BytesContent implements Content {
+  readonly isOnDisk = false
   readonly #bytes: Uint8Array
 
   constructor(bytes: Uint8Array) {

@@ -3,7 +3,7 @@ import { safely } from '../../node/safely.ts'
 import type { Host } from '../../host/host.ts'
 import type { Operation } from '../shared/pending-operations.ts'
 import { withChunkBuffer } from './chunk-buffers.ts'
-import type { Content } from './content.ts'
+import type { LocalPayload } from './local-payloads.ts'
 import type { FetchOptions } from './payload-api.ts'
 import { TargetFile } from './target-file.ts'
 
@@ -15,13 +15,13 @@ import { TargetFile } from './target-file.ts'
 export async function copyInto(
   host: Host,
   path: string,
-  content: Content,
+  { id, content }: LocalPayload,
   operation: Operation,
   { onProgress }: FetchOptions,
 ): Promise<void> {
   if (await content.isAt(path)) return
   const { size } = content
-  const target = new TargetFile(host, path, size)
+  const target = new TargetFile(host, path, { id, size }, operation)
   try {
     await target.begin()
     for (let bytes = 0; bytes < size; bytes += CHUNK_BYTES) {

@@ -49,8 +49,8 @@ export class Download {
       const found = new Promise<Manifest>((resolve) => (this.onFound = resolve))
       context.run(() => bulk.lookUp(hexToBytes(id)))
       const manifest = await operation.race(found)
-      this.#checkSize(manifest.size)
-      target = new TargetFile(context.host, path, manifest.size)
+      checkSize(id, manifest.size, this.#setup.options)
+      target = new TargetFile(context.host, path, { id, size: manifest.size }, operation)
       const store = this.#createStore(target)
       const done = new Promise<void>((resolve) => (this.onDone = resolve))
       context.run(() => bulk.fetch(manifest, store))
@@ -79,11 +79,10 @@ export class Download {
     const message = `received no data for payload ${id} in ${idleTimeoutMs} ms: ${advice}`
     operation.setIdleTimeout(idleTimeoutMs, new HearsayError('ERR_UNAVAILABLE', message))
   }
+}
 
-  #checkSize(size: number): void {
-    const { id, options } = this.#setup
-    const { maxBytes = size } = options
-    if (size <= maxBytes) return
-    throw new HearsayError('ERR_TOO_LARGE', `payload ${id} is ${size} bytes, which exceeds maxBytes (${maxBytes})`)
-  }
+/** @throws {HearsayError} `ERR_TOO_LARGE` if a payload exceeds `maxBytes`. */
+export function checkSize(id: string, size: number, { maxBytes = size }: FetchOptions): void {
+  if (size <= maxBytes) return
+  throw new HearsayError('ERR_TOO_LARGE', `payload ${id} is ${size} bytes, which exceeds maxBytes (${maxBytes})`)
 }

@@ -1,9 +1,16 @@
 import type { Plugin } from '../../node/plugin.ts'
-import type { FetchOptions, PayloadStats, ShareOptions } from './payload-api.ts'
+import type { FetchOptions, PayloadOfferHandler, PayloadStats, ShareOptions } from './payload-api.ts'
 import { Payloads } from './payloads.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
-export type * from './payload-api.ts'
+export type {
+  FetchOptions,
+  PayloadOffer,
+  PayloadOfferHandler,
+  PayloadProgress,
+  PayloadStats,
+  ShareOptions,
+} from './payload-api.ts'
 export { SharedPayload } from './shared-payload.ts'
 
 /** The methods that {@link blobs} adds to a node. */
@@ -25,7 +32,7 @@ export interface BlobsApi {
    * Downloads a shared payload to a file from any members that have all or part of it, and shares it in turn.
    *
    * The download is written to `path` + `.part` until it is complete and its hash has been verified. An interrupted
-   * download resumes where it stopped.
+   * download resumes where it stopped. If another node or process is fetching to the same path, the call waits for it.
    *
    * @param id - The id returned by {@link share}.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if no member has the payload; `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or
@@ -37,6 +44,19 @@ export interface BlobsApi {
    * }
    */
   fetch(id: string, path: string, options?: FetchOptions): Promise<SharedPayload>
+
+  /**
+   * Lets leaving members hand over to this node the payloads that no other member holds. With a handler on every node,
+   * payloads survive the replacement of all nodes.
+   *
+   * @param handler - Called for each offer. The handover is confirmed if this node shares the payload once the result
+   *   has settled. An exception declines the offer, and emits the warning `ERR_CALLBACK`.
+   * @returns A function that removes the handler.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if the node already has a handler; `ERR_CLOSED`.
+   * @example
+   * node.acceptPayloads(({ id }) => node.fetch(id, `/var/lib/models/${id}`, { maxBytes: 2 ** 30 }))
+   */
+  acceptPayloads(handler: PayloadOfferHandler): () => void
 }
 
 /** The fields that {@link blobs} adds to `node.stats()`. */
@@ -58,11 +78,11 @@ export function blobs(): Plugin<BlobsApi, never, BlobsStats> {
     setup(context) {
       const payloads = new Payloads(context)
       context.stats(() => ({ payloads: payloads.stats() }))
-      context.hook('leave', () => context.run(() => payloads.leave()))
       context.hook('close', () => payloads.close())
       return {
         share: (pathOrBytes, options = {}) => payloads.share(pathOrBytes, options),
         fetch: (id, path, options = {}) => payloads.fetch(id, path, options),
+        acceptPayloads: (handler) => payloads.handover.accept(handler),
       }
     },
   }

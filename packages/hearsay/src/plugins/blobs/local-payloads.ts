@@ -27,6 +27,15 @@ export class LocalPayloads {
     return this.#payloads.size
   }
 
+  /** Whether a peer is fetching one of the payloads. */
+  get isUploading(): boolean {
+    return this.#bulk.isUploading
+  }
+
+  all(): Iterable<LocalPayload> {
+    return this.#payloads.values()
+  }
+
   get(id: string): LocalPayload | undefined {
     return this.#payloads.get(id)
   }
@@ -57,7 +66,7 @@ export class LocalPayloads {
 
   /** Notifies peers that this node no longer shares any payload. */
   leave(): void {
-    for (const id of this.#payloads.keys()) this.#bulk.close(id)
+    for (const id of this.#payloads.keys()) this.#context.run(() => this.#bulk.close(id))
   }
 
   async close(): Promise<void> {

@@ -1,3 +1,27 @@
+/**
+ * Maximum number of payloads shared or fetched at once. Each costs an open file and a message to three members every 30
+ * seconds.
+ */
+export const MAX_PAYLOADS = 256
+
+/** Returns whether a string has the form of a payload id. */
+export function isPayloadId(text: string): boolean {
+  return /^[0-9a-f]{64}$/.test(text)
+}
+
+/** A payload that a leaving member offers, because no other member holds it. */
+export interface PayloadOffer {
+  /** 64 hexadecimal digits, so it is safe to use as a file name. */
+  readonly id: string
+  /** The size in bytes, according to the member. Pass it as `maxBytes` to enforce it. */
+  readonly size: number
+  /** The name of the member. */
+  readonly from: string
+}
+
+/** Accepts an offer by returning the promise of `node.fetch()`, or declines it by returning without a fetch. */
+export type PayloadOfferHandler = (offer: PayloadOffer) => unknown
+
 /** The progress of `node.share()` or `node.fetch()`. */
 export interface PayloadProgress {
   /** Total size of the payload, in bytes. */

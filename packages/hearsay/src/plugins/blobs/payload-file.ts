@@ -7,6 +7,7 @@ import { assertRegularFile, fileError } from '../../host/file-error.ts'
 /** Payload content in a file, either complete or still being written. */
 export class PayloadFile implements Content {
   readonly size: number
+  readonly isOnDisk = true
   readonly #files: FileSystem
   readonly #path: string
   readonly #handle: FileHandle

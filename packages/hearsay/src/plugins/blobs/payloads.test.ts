@@ -227,6 +227,18 @@ describe('large payloads', () => {
     expect(hasFile(net, b, '/x', payload(CHUNK))).toBe(true)
   })
 
+  it('accepts a payload of exactly maxBytes and rejects a larger one, whether it is remote or local', async () => {
+    const net = virtualNetwork()
+    const nodes = await cluster(net, 2)
+    const { id } = await net.settle((nodes[0] as HearsayNode).share(payload(CHUNK + 1)))
+    for (const node of nodes) {
+      await expect(net.settle(node.fetch(id, '/copy', { maxBytes: CHUNK }))).rejects.toMatchObject({
+        code: 'ERR_TOO_LARGE',
+      })
+      expect((await net.settle(node.fetch(id, '/copy', { maxBytes: CHUNK + 1 }))).size).toBe(CHUNK + 1)
+    }
+  })
+
   it('rejects a payload that does not fit on the disk before writing anything', async () => {
     const net = virtualNetwork()
     const [a, b] = (await cluster(net, 2)) as [HearsayNode, HearsayNode]

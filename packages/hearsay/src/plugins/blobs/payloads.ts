@@ -5,24 +5,20 @@ import { Bulk, BULK_PROTOCOL, payloadId, createManifest, MAX_BYTES } from '../..
 import { badOption, checkString, HearsayError } from '../../base/errors.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { safely } from '../../node/safely.ts'
+import { nameOf } from '../shared/context.ts'
 import { Operation } from '../shared/pending-operations.ts'
 import { rendezvous } from '../rendezvous/index.ts'
 import { hashChunks } from './chunk-hashes.ts'
 import { BytesContent, type Content } from './content.ts'
 import { ContentSource, type TransferContext } from './content-source.ts'
 import { copyInto } from './copy-into.ts'
-import { Download } from './download.ts'
+import { checkSize, Download } from './download.ts'
+import { Handover } from './handover.ts'
 import { type LocalPayload, LocalPayloads } from './local-payloads.ts'
-import type { FetchOptions, PayloadStats, ShareOptions } from './payload-api.ts'
+import { type FetchOptions, isPayloadId, MAX_PAYLOADS, type PayloadStats, type ShareOptions } from './payload-api.ts'
 import { PayloadFile } from './payload-file.ts'
 import type { SharedPayload } from './shared-payload.ts'
 
-/**
- * Maximum number of payloads shared or fetched at once. Each costs an open file and a message to three members every 30
- * seconds.
- */
-const MAX_PAYLOADS = 256
-const ID = /^[0-9a-f]{64}$/
 const SHARE_OPTION_TYPES: OptionTypes<ShareOptions> = { signal: ['object'], onProgress: ['function'] }
 
 /** A fetch in progress. */
@@ -34,6 +30,7 @@ interface Fetch {
 
 /** Implements `node.share()` and `node.fetch()`. */
 export class Payloads {
+  readonly handover: Handover
   readonly #context: PluginContext
   readonly #transfer: TransferContext
   readonly #bulk: Bulk
@@ -56,6 +53,12 @@ export class Payloads {
     this.#bulk = bulk.layer
     this.#transfer = { host: context.host, run: (action) => context.run(action), bulk }
     this.#local = new LocalPayloads(context, bulk.layer)
+    this.handover = new Handover(context, {
+      local: this.#local,
+      peers: () => bulk.peers.sample(bulk.peers.neighbors.length).map((peer) => nameOf(context, peer)),
+      fetched: (id) => this.#fetches.get(id)?.settled,
+      cancelCalls: () => this.#cancelCalls('the node is leaving'),
+    })
   }
 
   stats(): PayloadStats {
@@ -92,22 +95,19 @@ export class Payloads {
     })
   }
 
-  /** Notifies peers that this node is leaving. */
-  leave(): void {
-    this.#local.leave()
-    for (const id of this.#fetches.keys()) this.#bulk.close(id)
-  }
-
   /** Cancels all operations and closes all files. */
   async close(): Promise<void> {
-    const closed = new HearsayError('ERR_CLOSED', 'the node is closed')
-    for (const operation of this.#operations) operation.fail(closed)
+    this.#cancelCalls('the node is closed')
     await Promise.all([this.#local.close(), ...[...this.#fetches.values()].map(({ settled }) => settled)])
+  }
+
+  #cancelCalls(message: string): void {
+    for (const operation of this.#operations) operation.fail(new HearsayError('ERR_CLOSED', message))
   }
 
   /** Runs an operation that is canceled when the signal aborts or the node closes. */
   async #run<T>(signal: AbortSignal | undefined, action: (operation: Operation) => Promise<T>): Promise<T> {
-    this.#context.assertOpen()
+    this.handover.state.assertAccepting('share or fetch a payload')
     const operation = new Operation(this.#context.host, signal)
     this.#operations.add(operation)
     try {
@@ -132,6 +132,7 @@ export class Payloads {
     const id = payloadId(manifest, sha256)
     await this.#dropIfDamaged(id, operation)
     while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
+    operation.throwIfFailed()
     const existing = this.#local.get(id)
     if (existing !== undefined) {
       const shared = this.#local.open(existing, signal)
@@ -148,9 +149,10 @@ export class Payloads {
     await this.#dropIfDamaged(id, operation)
     while (this.#fetches.has(id)) await operation.race(this.#fetches.get(id)?.settled)
     const existing = this.#local.get(id)
+    if (existing !== undefined) checkSize(id, existing.content.size, options)
     const payload = this.#local.open(existing ?? (await this.#download(id, path, operation, options)), options.signal)
     try {
-      if (existing !== undefined) await copyInto(this.#context.host, path, existing.content, operation, options)
+      if (existing !== undefined) await copyInto(this.#context.host, path, existing, operation, options)
       return payload
     } catch (error) {
       await payload.close()
@@ -186,12 +188,12 @@ export class Payloads {
 
   #checkCapacity(): void {
     if (this.#local.size + this.#fetches.size < MAX_PAYLOADS) return
-    throw new HearsayError('ERR_BUSY', `more than ${MAX_PAYLOADS} payloads are open: close some first`)
+    throw new HearsayError('ERR_BUSY', `the limit of ${MAX_PAYLOADS} open payloads is reached: close some first`)
   }
 }
 
 function checkFetch(id: string, path: string, options: FetchOptions): void {
-  if (!ID.test(checkString('a payload id', id)))
+  if (!isPayloadId(checkString('a payload id', id)))
     throw badOption(`invalid payload id "${id}": expected 64 lower-case hexadecimal digits`)
   checkPath(path)
   checkOptionTypes(options, { ...SHARE_OPTION_TYPES, idleTimeoutMs: ['number'], maxBytes: ['number'] })

@@ -2,9 +2,11 @@ import type { FileStatus } from '../../host/file-system.ts'
 import type { Host } from '../../host/host.ts'
 import { HASH_BYTES } from '../../protocols/dissemination/index.ts'
 import { HearsayError } from '../../base/errors.ts'
+import type { Operation } from '../shared/pending-operations.ts'
 import { hashChunks, matchingChunks } from './chunk-hashes.ts'
 import type { Content } from './content.ts'
 import { fileError } from '../../host/file-error.ts'
+import { PartLock } from './part-lock.ts'
 import { PayloadFile } from './payload-file.ts'
 
 /**
@@ -13,37 +15,42 @@ import { PayloadFile } from './payload-file.ts'
  */
 export class TargetFile implements Content {
   readonly size: number
+  readonly isOnDisk = true
   readonly #host: Host
   readonly #path: string
+  readonly #operation: Operation
+  readonly #lock: PartLock
   #file: PayloadFile | undefined
   /** Resolves when existing data has been scanned. */
   #resuming: Promise<number[]> | undefined
   #isComplete = false
 
-  constructor(host: Host, path: string, size: number) {
+  constructor(host: Host, path: string, { id, size }: { id: string; size: number }, operation: Operation) {
     this.#host = host
     this.#path = path
     this.size = size
+    this.#operation = operation
+    this.#lock = new PartLock(host, this.#partPath, id)
   }
 
   /**
    * Opens the file and returns the indexes of the chunks that are already valid.
    *
    * @param hashes - The expected hashes of all chunks.
-   * @param onStep - Called after each chunk. Throw from it to cancel.
    * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
    */
-  resume(hashes: Uint8Array, onStep: () => void): Promise<number[]> {
-    this.#resuming = this.#resume(hashes, onStep)
+  resume(hashes: Uint8Array): Promise<number[]> {
+    this.#resuming = this.#resume(hashes)
     return this.#resuming
   }
 
   /**
-   * Opens the partial file for writing.
+   * Locks the partial file and opens it for writing.
    *
    * @throws {HearsayError} `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE`.
    */
   async begin(): Promise<void> {
+    await this.#lock.acquire(this.#operation)
     await this.#checkFreeSpace()
     this.#file = await PayloadFile.openForWriting(this.#host.files, this.#partPath, this.size)
   }
@@ -52,7 +59,8 @@ export class TargetFile implements Content {
     return this.#opened.read(chunk, buffer)
   }
 
-  write(chunk: number, bytes: Uint8Array): Promise<void> {
+  async write(chunk: number, bytes: Uint8Array): Promise<void> {
+    await this.#lock.assertHeld()
     return this.#opened.write(chunk, bytes)
   }
 
@@ -66,11 +74,13 @@ export class TargetFile implements Content {
    * @throws {HearsayError} `ERR_DISK_FULL` or `ERR_FILE`.
    */
   async finish(): Promise<void> {
-    if (this.#isComplete) return
+    if (this.#isComplete) return this.#lock.release()
     try {
       await this.#opened.finalize()
+      await this.#lock.assertHeld()
       await this.#host.files.rename(this.#partPath, this.#path)
       await this.#host.files.syncFolderOf(this.#path)
+      await this.#lock.release()
     } catch (error) {
       throw fileError(error, this.#path)
     }
@@ -78,6 +88,7 @@ export class TargetFile implements Content {
 
   async close(): Promise<void> {
     await this.#resuming?.catch(() => {}) // it may be about to open the file
+    await this.#lock.release()
     await this.#file?.close()
   }
 
@@ -90,19 +101,30 @@ export class TargetFile implements Content {
     return this.#file
   }
 
-  async #resume(hashes: Uint8Array, onStep: () => void): Promise<number[]> {
-    const existing = await this.#stat(this.#path)
-    if (existing?.isFile === false) throw new HearsayError('ERR_FILE', `${this.#path} exists and is not a regular file`)
-    if (existing?.size === this.size) {
-      this.#file = await PayloadFile.open(this.#host.files, this.#path) // an earlier fetch may have completed
-      const valid = matchingChunks(await hashChunks(this.#host, this.#file, onStep), hashes)
-      this.#isComplete = valid.length * HASH_BYTES === hashes.length
-      if (this.#isComplete) return valid
-      await this.#file.close()
-    }
+  async #resume(hashes: Uint8Array): Promise<number[]> {
+    // an earlier fetch may have completed the file, or the one that this fetch waits for
+    this.#isComplete =
+      (await this.#openIfComplete(hashes)) ||
+      ((await this.#lock.acquire(this.#operation)) && (await this.#openIfComplete(hashes)))
+    if (this.#isComplete) return matchingChunks(hashes, hashes)
     const isNew = (await this.#stat(this.#partPath)) === undefined
     await this.begin()
-    return isNew ? [] : matchingChunks(await hashChunks(this.#host, this, onStep), hashes)
+    return isNew ? [] : this.#validChunks(hashes)
+  }
+
+  async #openIfComplete(hashes: Uint8Array): Promise<boolean> {
+    const existing = await this.#stat(this.#path)
+    if (existing?.isFile === false) throw new HearsayError('ERR_FILE', `${this.#path} exists and is not a regular file`)
+    if (existing?.size !== this.size) return false
+    this.#file = await PayloadFile.open(this.#host.files, this.#path)
+    if (this.#file.size === this.size && (await this.#validChunks(hashes)).length * HASH_BYTES === hashes.length)
+      return true
+    await this.#file.close()
+    return false
+  }
+
+  async #validChunks(hashes: Uint8Array): Promise<number[]> {
+    return matchingChunks(await hashChunks(this.#host, this, () => this.#operation.throwIfFailed()), hashes)
   }
 
   /** Fails early if the payload will not fit on the disk. */

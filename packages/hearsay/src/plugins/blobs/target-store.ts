@@ -35,8 +35,7 @@ export class TargetStore extends ContentSource implements PartStore {
   }
 
   check(hashes: Uint8Array, done: (chunks: Iterable<number>) => void): void {
-    const scan = this.#target.resume(hashes, () => this.#operation.throwIfFailed())
-    this.#whenDone(scan, (chunks) => {
+    this.#whenDone(this.#target.resume(hashes), (chunks) => {
       const { size } = this.#target
       const bytes = chunks.reduce((sum, chunk) => sum + Math.min(CHUNK_BYTES, size - chunk * CHUNK_BYTES), 0)
       this.#count(bytes, 0)

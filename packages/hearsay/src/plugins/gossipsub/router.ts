@@ -8,6 +8,7 @@ import type { MountedProtocol } from '../../node/plugin.ts'
 import type { GossipSub } from '../../protocols/dissemination/pubsub/gossip-sub.ts'
 import type { MessageId, PubSubMessage } from '../../protocols/dissemination/pubsub/messages.ts'
 import { topicQueue } from '../../protocols/dissemination/pubsub/protocol.ts'
+import { BestEffortDrain } from '../shared/best-effort-drain.ts'
 import { type Context, nameOf, warnOfCallback } from '../shared/context.ts'
 import { checkedPayload } from '../shared/payload.ts'
 import { assertCanSend, type SendOptions } from '../shared/sending.ts'
@@ -29,6 +30,8 @@ export interface GossipsubReceipt {
   readonly isQueued: boolean
 }
 
+/** How long a leaving node stays after its last message: one default heartbeat, and time to answer requests. */
+const LINGER_MS = 1500
 const EMPTY = new Uint8Array(0)
 const VERDICTS: readonly unknown[] = ['accept', 'reject', 'ignore']
 
@@ -42,6 +45,7 @@ export class Gossipsub {
   readonly #context: Context
   readonly #mounted: MountedProtocol<GossipSub, TopicMessageEvent>
   readonly #settings: GossipsubSettings
+  readonly #drain: BestEffortDrain
   readonly #subscriptions = new Map<string, GossipsubSubscription>()
 
   /** @internal Use the `gossipsub` plugin. */
@@ -49,6 +53,7 @@ export class Gossipsub {
     this.#context = context
     this.#mounted = mounted
     this.#settings = settings
+    this.#drain = new BestEffortDrain(context, 'gossipsub', LINGER_MS)
     mounted.on('topic-message', (event) => this.#subscriptions.get(event.topic)?.deliver(this.#toMessage(event)))
     context.hook('close', () => {
       for (const subscription of this.#subscriptions.values()) subscription.close()
@@ -101,6 +106,7 @@ export class Gossipsub {
     checkText('topic', topic, maxTopicLength)
     const bytes = checkedPayload(payload, maxMessageBytes, 'gossipsub.maxMessageBytes')
     assertCanSend(this.#context, signal)
+    this.#drain.beforeSend()
     const receipt = this.#context.run(() => this.#mounted.layer.publish(topic, bytes))
     await this.#mounted.drained({ key: topicQueue(topic), signal })
     return { ...receipt, id: formatMessageId(receipt.id) }

@@ -1,5 +1,6 @@
 import { HearsayError } from '../../base/errors.ts'
 import type { Host } from '../../host/host.ts'
+import type { Drain } from '../../node/leave.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import {
   hashTopic,
@@ -12,6 +13,8 @@ import {
   type TopicEvent,
   Topics,
 } from '../../protocols/dissemination/index.ts'
+import { memberOf } from '../shared/context.ts'
+import { DrainState } from '../shared/drain-state.ts'
 import { copyPayload } from '../shared/payload.ts'
 import { Backpressure, Turn } from './backpressure.ts'
 import { Dispatcher } from './dispatcher.ts'
@@ -22,8 +25,10 @@ import { Tracing } from './tracing.ts'
 
 /** How long a node stays subscribed after its last handle has closed, so that reopening a topic costs nothing. */
 const LINGER_MS = 5000
-/** How long `leave()` waits for subscribers. The other plugins share the rest of the kernel's five seconds. */
-const LEAVE_TIMEOUT_MS = 3000
+/** How long `leave()` waits for calls that a slow subscriber blocks. They have not resolved, and reject afterward. */
+const BLOCKED_PUBLISH_MS = 1500
+/** The number of members that a report names. */
+const MAX_NAMED = 10
 
 /** A node's topics: connects the handles to the topic layer. */
 export class TopicRegistry implements TopicHost {
@@ -39,8 +44,7 @@ export class TopicRegistry implements TopicHost {
   readonly #waiting = new Set<() => void>()
   /** By topic: resolves when its subscribers have caught up. */
   readonly #closedWindows = new Map<string, Promise<void>>()
-  #isNodeReady = false
-  #hasLeft = false
+  readonly #state: DrainState
   #missed = 0
 
   constructor(context: PluginContext, options: RetentionOptions) {
@@ -62,14 +66,8 @@ export class TopicRegistry implements TopicHost {
     mounted.on('drop', ({ code }) => context.countDrop(code))
     mounted.on('progress', () => this.#wake())
     mounted.on('member-joined', () => this.#wake())
-    context.hook('start', () => {
-      const onReady = (): void => {
-        this.#isNodeReady = true
-        this.#wake()
-      }
-      node.ready.then(onReady, onReady)
-    })
-    context.hook('leave', () => this.#leave())
+    this.#state = new DrainState(context, (drain) => this.#drain(drain))
+    context.hook('start', () => void node.ready.then(() => this.#wake()))
     context.hook('closing', () => this.#turn.end())
     context.hook('close', () => this.#close())
   }
@@ -126,8 +124,7 @@ export class TopicRegistry implements TopicHost {
     mode: PublishMode,
     signal?: AbortSignal,
   ): Promise<PublishResult> | PublishResult {
-    this.#context.assertOpen()
-    if (this.#hasLeft) throw new HearsayError('ERR_CLOSED', 'cannot publish, because the node is leaving')
+    this.#state.assertAccepting('publish')
     if (signal?.aborted === true)
       throw new HearsayError('ERR_ABORTED', 'publish was aborted before the message was sent')
     if (payload.length > MAX_PAYLOAD_BYTES) {
@@ -149,7 +146,7 @@ export class TopicRegistry implements TopicHost {
 
   async ready(isSubscribed: boolean, { minPeers = 0, signal }: ReadyOptions): Promise<void> {
     const { publisher, subscriber } = this.#layer
-    await this.#until(() => this.#isNodeReady && this.#mounted.peers.neighbors.length >= minPeers, signal)
+    await this.#until(() => this.#state.isReady && this.#mounted.peers.neighbors.length >= minPeers, signal)
     if (!isSubscribed && !this.isClosed) this.#context.run(() => publisher.discover())
     await this.#until(() => (isSubscribed ? subscriber.announcer.isAnnounced : !publisher.isDiscovering), signal)
     if (signal?.aborted === true) throw new HearsayError('ERR_ABORTED', 'waiting for the topic was aborted')
@@ -218,30 +215,40 @@ export class TopicRegistry implements TopicHost {
     return opened
   }
 
-  /** Waits for the subscribers to acknowledge this node's messages, and warns about those that do not. */
-  async #leave(): Promise<void> {
+  /** Waits for the subscribers to acknowledge this node's messages, and reports the topics on which they do not. */
+  async #drain({ signal, report }: Drain): Promise<void> {
     const { publisher } = this.#layer
-    const endsAt = this.clock.now() + LEAVE_TIMEOUT_MS
-    const until = (isMet: () => boolean, share = 1): Promise<void> =>
-      this.#until(isMet, undefined, share * (endsAt - this.clock.now()))
-    if (!this.backpressure.isEmpty) await until(() => this.backpressure.isEmpty, 0.5)
-    this.#hasLeft = true
+    if (!this.backpressure.isEmpty) await this.#until(() => this.backpressure.isEmpty, signal, BLOCKED_PUBLISH_MS)
     this.backpressure.close()
-    if (!publisher.hasPublished) return this.#context.run(() => publisher.flush())
-    const hasJoined = (): boolean => this.#isNodeReady || this.#mounted.peers.neighbors.length > 0
-    if (!this.#isNodeReady) await until(() => this.#isNodeReady, hasJoined() ? 0.5 : 1)
+    this.#context.run(() => publisher.flush())
+    if (!publisher.hasPublished) return
+    await this.#until(() => this.#state.isReady, signal)
     this.#context.run(() => publisher.leave())
-    await until(() => publisher.unconfirmed.length === 0)
-    if (this.isClosed) return
-    const warn = (message: string): void => this.#context.warn({ code: 'ERR_UNCONFIRMED', message })
-    const names = publisher.unconfirmed.slice(0, 10).map((peer) => this.#context.membership.nameOf(peer))
-    const isCutOff =
-      this.#mounted.peers.liveCount === 1 && this.#context.node.members().some(({ status }) => status === 'failed')
-    if (isCutOff) warn('left while all other members were failed or unreachable, so they may lack its last messages')
-    else if (!hasJoined())
-      warn('left before joining a cluster, so no other member has the messages that this node published')
-    else if (names.length > 0)
-      warn(`left before ${names.join(', ')} confirmed the last messages; subscribers there get a gap`)
+    await this.#until(() => publisher.isConfirmed, signal)
+    const { isolation } = this.#state
+    const problems = new Map<string, string>()
+    for (const [topic, names] of this.#membersBehind()) {
+      const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
+      problems.set(topic, `${names.slice(0, MAX_NAMED).join(', ')}${more} did not confirm them, and will get a gap`)
+    }
+    if (isolation !== undefined) for (const topic of publisher.stranded) problems.set(topic, isolation)
+    for (const [name, problem] of problems) {
+      const message = `the last ${name === '' ? 'broadcasts' : `messages on topic "${name}"`} may be lost: ${problem}`
+      report({ kind: 'topic', name, reason: problem === isolation ? 'no-peer' : 'timeout', isOnDisk: false, message })
+    }
+  }
+
+  /** Returns the names of the members that may lack messages, by topic. A member that has left needs none. */
+  #membersBehind(): Map<string, string[]> {
+    const byTopic = new Map<string, string[]>()
+    for (const [peer, topics] of this.#layer.publisher.unconfirmed) {
+      const member = memberOf(this.#context, peer)
+      if (member === undefined || member.status === 'left') continue
+      for (const topic of topics) {
+        if (byTopic.get(topic)?.push(member.name) === undefined) byTopic.set(topic, [member.name])
+      }
+    }
+    return byTopic
   }
 
   /** Closes all handles and settles all pending calls. */

@@ -83,7 +83,6 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
         (env) => new BatchRelay(new ConnectionEnv(env), overlay.layer, batchSetup, settings.batch),
         { listensTo: [overlay, items] },
       )
-      context.hook('leave', () => context.run(() => overlay.layer.leave()))
       context.stats(() => ({
         relay: {
           neighbors: overlay.layer.neighbors.length,
@@ -92,7 +91,7 @@ export function relay(options: RelayPluginOptions = {}): Plugin<RelayApi, never,
           batches: { ...batches.layer.counters },
         },
       }))
-      return { relay: new Relay(context, items, batches, settings) }
+      return { relay: new Relay(context, items, batches, settings, () => context.run(() => overlay.layer.leave())) }
     },
   }
 }

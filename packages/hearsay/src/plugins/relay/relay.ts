@@ -2,6 +2,7 @@ import { EventEmitter } from 'events'
 import { badOption, HearsayError } from '../../base/errors.ts'
 import type { DeliveredEvent } from '../../core/ports.ts'
 import type { BoundedStreamOptions } from '../../node/bounded-stream.ts'
+import { BestEffortDrain } from '../shared/best-effort-drain.ts'
 import { type Context, nameOf } from '../shared/context.ts'
 import { Iterators } from '../shared/iterators.ts'
 import { checkedPayload, copyPayload } from '../shared/payload.ts'
@@ -14,7 +15,7 @@ import type { StemRelay } from '../../protocols/dissemination/relay/stem/stem-re
 import { formatId, PublishQueue, type SendOptions } from '../shared/sending.ts'
 import type { RelaySettings } from './options.ts'
 
-/** Stays below the time that a leaving node gives its plugins. */
+/** Stays well below the default timeout of a leave. */
 const MAX_LINGER_MS = 4000
 
 /** An item that has reached this node. */
@@ -64,6 +65,7 @@ export class Relay extends EventEmitter<RelayEvents> {
     items: MountedProtocol<StemRelay, DeliveredEvent>,
     batches: MountedProtocol<BatchRelay, BatchEvent>,
     settings: RelaySettings,
+    onDrained: () => void,
   ) {
     super()
     this.#items = items
@@ -72,10 +74,10 @@ export class Relay extends EventEmitter<RelayEvents> {
     this.#itemIterators = new Iterators(context)
     this.#batchIterators = new Iterators(context)
     const { trickleMs, reconcileMs } = settings.announce
-    this.#itemPacer = new Pacer(context, Math.max(1000, 10 * (trickleMs + reconcileMs)))
-    this.#batchPacer = new Pacer(context, 1000)
-    context.hook('leave', () => this.#itemPacer.linger())
-    context.hook('leave', () => this.#batchPacer.linger())
+    const windowMs = Math.max(1000, 10 * (trickleMs + reconcileMs))
+    const drain = new BestEffortDrain(context, 'relay', Math.min(windowMs, MAX_LINGER_MS), onDrained)
+    this.#itemPacer = new Pacer(context, drain, windowMs)
+    this.#batchPacer = new Pacer(context, drain, 1000)
     context.hook('close', () => {
       this.#itemIterators.end()
       this.#batchIterators.end()
@@ -167,12 +169,13 @@ export class Relay extends EventEmitter<RelayEvents> {
 /** Limits how much is published per time window, so that nothing is evicted before the neighbors have requested it. */
 class Pacer {
   readonly #context: Context
+  readonly #drain: BestEffortDrain
   readonly #windowMs: number
   readonly #queue: PublishQueue
   #window = { endsAt: 0, used: 0 }
-  #sentAt = Number.NEGATIVE_INFINITY
 
-  constructor(context: Context, windowMs: number) {
+  constructor(context: Context, drain: BestEffortDrain, windowMs: number) {
+    this.#drain = drain
     this.#context = context
     this.#windowMs = windowMs
     this.#queue = new PublishQueue(context, windowMs / 10, 2 * windowMs)
@@ -186,17 +189,10 @@ class Pacer {
       return this.#window.used < 1
     }
     const send = (): number => {
+      this.#drain.beforeSend()
       this.#window.used += share
-      this.#sentAt = this.#context.host.now()
       return this.#context.run(broadcast)
     }
     return this.#queue.run(hasRoom, send, options)
-  }
-
-  /** Waits until a window has passed since the last broadcast, so that the neighbors can still request it. */
-  linger(): Promise<void> | undefined {
-    const { host } = this.#context
-    const delayMs = this.#sentAt + Math.min(this.#windowMs, MAX_LINGER_MS) - host.now()
-    return delayMs > 0 ? new Promise((resolve) => host.schedule(delayMs, resolve)) : undefined
   }
 }

@@ -2,10 +2,12 @@ import { badOption } from '../../base/errors.ts'
 import { utf8Length } from '../../base/utf8.ts'
 import type { PeerId } from '../../core/env.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { DrainState } from '../shared/drain-state.ts'
 import type { RpcApi, RpcStats } from './api.ts'
 import { RpcClient } from './client.ts'
 import { Outbox } from './outbox.ts'
 import { RPC_PROTOCOL, RPC_TAGS, RpcLayer } from './protocol.ts'
+import { RecentResponses } from './recent-responses.ts'
 import { checkedPayload, RpcServer } from './server.ts'
 
 export {
@@ -38,16 +40,25 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       const mounted = context.mount(RPC_PROTOCOL, (env) => new RpcLayer(env))
       const outbox = new Outbox(context, mounted)
       const client = new RpcClient(context, mounted, outbox)
-      const server = new RpcServer(node.name, outbox, () => context.countDrop('ERR_OVERLOADED'))
+      const responses = new RecentResponses(context.host, outbox)
+      const server = new RpcServer(
+        node.name,
+        outbox,
+        () => context.countDrop('ERR_OVERLOADED'),
+        (peer, method) => responses.add(peer, method),
+      )
       const onLost = (peer: PeerId, reason: string): void => {
         client.onLost(peer, reason)
         server.onLost(peer, reason)
         outbox.clear(peer)
+        responses.delete(peer)
       }
 
       mounted.on('received', ({ from, message }) => {
         if (message.tag === RPC_TAGS.request) server.onRequest(from, membership.nameOf(from) ?? '', message)
         else if (message.tag === RPC_TAGS.cancel) server.onCancel(from, message.id)
+        else if (message.tag === RPC_TAGS.flush) server.onFlush(from, message.id)
+        else if (message.tag === RPC_TAGS.flushed) responses.onFlushed(from, message.id)
         else client.onResponse(from, message)
       })
       mounted.on('unsent', ({ message, reason }) => {
@@ -57,7 +68,14 @@ export function rpc(): Plugin<RpcApi, never, { readonly rpc: RpcStats }> {
       mounted.on('connection-lost', ({ peer }) => onLost(peer, 'the connection broke'))
       mounted.on('member-gone', ({ member }) => onLost(member.peer, 'the member failed, left or restarted'))
 
-      context.hook('leave', () => server.leave())
+      context.hook('leave', () => server.leave()) // before the drain, so that running handlers can still write
+      const state: DrainState = new DrainState(context, async ({ report }) => {
+        await state.until(() => responses.flush() && server.running === 0)
+        for (const name of new Set([...server.runningMethods, ...responses.unconfirmed])) {
+          const message = `requests for "${name}" were unfinished when the leave timed out: their callers get ERR_MEMBER_LOST`
+          report({ kind: 'request', name, reason: 'timeout', isOnDisk: false, message })
+        }
+      })
       context.hook('close', () => {
         client.close()
         server.close()

@@ -68,5 +68,6 @@ function queueOf(to: PeerId, message: RpcMessage): number {
 /** Estimates the memory of a response or failure. Requests are bounded by the application that sends them. */
 function responseBytes(message: RpcMessage): number {
   if (message.tag === RPC_TAGS.response) return 256 + message.payload.length
+  if (message.tag === RPC_TAGS.flushed) return 256
   return message.tag === RPC_TAGS.failure ? 256 + message.message.length : 0
 }

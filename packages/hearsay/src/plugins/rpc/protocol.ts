@@ -10,7 +10,7 @@ export const MAX_PAYLOAD_BYTES: number = 16 * 1024 * 1024
 const LARGE_PAYLOAD_BYTES = 65_536
 
 /** The tags of the rpc messages. */
-export const RPC_TAGS = { request: 0, response: 1, failure: 2, cancel: 3 } as const
+export const RPC_TAGS = { request: 0, response: 1, failure: 2, cancel: 3, flush: 4, flushed: 5 } as const
 
 /** The reasons for which a member declines to run a request. */
 export const REFUSALS = ['ERR_NO_HANDLER', 'ERR_BUSY', 'ERR_UNAVAILABLE'] as const
@@ -28,6 +28,9 @@ export type RpcMessage = { readonly id: number } & (
     }
   /** `isLarge` puts it in the same queue as its request, so that it cannot overtake it. */
   | { readonly tag: typeof RPC_TAGS.cancel; readonly isLarge: boolean }
+  /** Follows a leaving node's last response in one of the two queues. The caller answers with `flushed`. */
+  | { readonly tag: typeof RPC_TAGS.flush; readonly isLarge: boolean }
+  | { readonly tag: typeof RPC_TAGS.flushed }
 )
 
 /** The events of the {@link RpcLayer}. */
@@ -38,8 +41,8 @@ export type RpcEvent =
 
 /** Returns whether a message belongs in the bulk queue. */
 export function isLarge(message: RpcMessage): boolean {
-  if (message.tag === RPC_TAGS.cancel) return message.isLarge
-  return message.tag !== RPC_TAGS.failure && message.payload.length > LARGE_PAYLOAD_BYTES
+  if ('isLarge' in message) return message.isLarge
+  return 'payload' in message && message.payload.length > LARGE_PAYLOAD_BYTES
 }
 
 /** Requests and responses between two members, over their connection. */
@@ -53,6 +56,8 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
     [RPC_TAGS.response]: record({ id: UINT, payload: BYTES }),
     [RPC_TAGS.failure]: record({ id: UINT, code: TEXT, message: TEXT, isFromHandler: FLAG }),
     [RPC_TAGS.cancel]: record({ id: UINT, isLarge: FLAG }),
+    [RPC_TAGS.flush]: record({ id: UINT, isLarge: FLAG }),
+    [RPC_TAGS.flushed]: record({ id: UINT }),
   },
   maxMessageBytes: MAX_PAYLOAD_BYTES + 1024,
   trafficClass: (message) => (isLarge(message) ? 'bulk' : 'messages'),

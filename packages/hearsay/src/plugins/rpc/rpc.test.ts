@@ -177,7 +177,11 @@ describe('rpc', () => {
 
   it('reports a member without the protocol', async () => {
     const [net, a] = await pair()
-    await net.createNode({ name: 'c', join: 'a', plugins: [{ name: 'rpc', replacesDefault: true, setup: () => ({}) }] })
+    await net.createNode({
+      name: 'c',
+      join: 'a',
+      plugins: [{ name: 'rpc', replacesDefault: true, setup: () => ({ handle: () => {} }) }],
+    })
     await net.until(() => a.member('c') !== undefined)
     expect(await codeOf(net, a.request('c', 'echo'))).toBe('ERR_UNSUPPORTED')
   })

@@ -17,12 +17,14 @@ type Request = Extract<RpcMessage, { readonly tag: typeof RPC_TAGS.request }>
 /** A request whose handler has not finished. */
 class RunningRequest implements RequestContext {
   readonly from: string
+  readonly method: string
   readonly bytes: number
   /** Created on demand, because most handlers never read the signal. */
   #controller: AbortController | undefined
 
-  constructor(from: string, bytes: number) {
+  constructor(from: string, method: string, bytes: number) {
     this.from = from
+    this.method = method
     this.bytes = bytes
   }
 
@@ -47,13 +49,20 @@ export class RpcServer {
   readonly #name: string
   readonly #outbox: Outbox
   readonly #onOverload: () => void
+  readonly #onResponse: (peer: PeerId, method: string) => void
   readonly #handlers = new Map<string, RequestHandler>()
   readonly #callers = new Map<PeerId, Caller>()
   #onIdle: (() => void) | undefined
   #isLeaving = false
 
   /** @param onOverload - Called for each request that is dropped without a response. */
-  constructor(name: string, outbox: Outbox, onOverload: () => void) {
+  constructor(
+    name: string,
+    outbox: Outbox,
+    onOverload: () => void,
+    onResponse: (peer: PeerId, method: string) => void = () => {},
+  ) {
+    this.#onResponse = onResponse
     this.#onOverload = onOverload
     this.#name = name
     this.#outbox = outbox
@@ -61,6 +70,13 @@ export class RpcServer {
 
   get running(): number {
     return [...this.#callers.values()].reduce((sum, { requests }) => sum + requests.size, 0)
+  }
+
+  /** The methods that have a running handler. */
+  get runningMethods(): Set<string> {
+    return new Set(
+      [...this.#callers.values()].flatMap(({ requests }) => [...requests.values()].map(({ method }) => method)),
+    )
   }
 
   handle(method: string, handler: RequestHandler): () => void {
@@ -85,12 +101,17 @@ export class RpcServer {
     if (caller.requests.size >= MAX_RUNNING || bytes > MAX_RUNNING_BYTES)
       return this.#refuse(peer, id, 'ERR_BUSY', `is running too many requests from ${from}: retry later`)
     if (caller.requests.has(id)) return // only a faulty caller reuses an id
-    const running = new RunningRequest(from, payload.length)
+    const running = new RunningRequest(from, method, payload.length)
     caller.requests.set(id, running)
     caller.bytes += running.bytes
     this.#callers.set(peer, caller)
     this.handled++
     void this.#run(peer, request, handler, running)
+  }
+
+  onFlush(peer: PeerId, id: number): void {
+    if (this.#outbox.waitingResponseBytes(peer) > 2 * MAX_RUNNING_BYTES) this.#onOverload()
+    else this.#outbox.send(peer, { tag: RPC_TAGS.flushed, id })
   }
 
   onCancel(peer: PeerId, id: number): void {
@@ -121,6 +142,7 @@ export class RpcServer {
     }
     if (this.#callers.get(peer)?.requests.get(id) !== running) return // it was aborted
     this.#outbox.send(peer, response)
+    this.#onResponse(peer, running.method)
     this.#remove(peer, id)
   }
 

@@ -11,11 +11,15 @@ import { RUMOR_DEFAULTS, type RumorOptions, rumorOptions } from '../../protocols
 import { MAX_RUMOR_BYTES, RUMOR_PROTOCOL } from '../../protocols/dissemination/rumor/protocol.ts'
 import { Rumor, type RumorCounters } from '../../protocols/dissemination/rumor/rumor.ts'
 import { WeightedSampler } from '../../protocols/sampling/weighted/weighted-sampler.ts'
+import { BestEffortDrain } from '../shared/best-effort-drain.ts'
 import { guarded, memberOf, nameOf } from '../shared/context.ts'
 import { Iterators } from '../shared/iterators.ts'
 import { checkedPayload } from '../shared/payload.ts'
 import { formatId, PublishQueue, type SendOptions } from '../shared/sending.ts'
 import { checkAtMost, checkNames, checkTypes } from '../shared/validation.ts'
+
+/** A leaving node spreads its last rumor for this many cycles, so that several members carry it on. */
+const LINGER_CYCLES = 4
 
 /** Options for {@link rumor}. All members should use the same `mode`, `stop` and `maxPayloadBytes` (at most 1 MiB). */
 export interface RumorPluginOptions extends Partial<RumorOptions> {
@@ -103,6 +107,7 @@ export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<R
   readonly #options: RumorOptions
   readonly #iterators: Iterators<ReceivedRumor>
   readonly #queue: PublishQueue
+  readonly #drain: BestEffortDrain
 
   /** @internal Use the {@link rumor} plugin. */
   constructor(
@@ -116,6 +121,7 @@ export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<R
     this.#options = options
     this.#iterators = new Iterators(context)
     this.#queue = new PublishQueue(context, options.cycleMs, 2 * (options.cutOff + 1) * options.cycleMs)
+    this.#drain = new BestEffortDrain(context, 'rumor', LINGER_CYCLES * options.cycleMs)
     context.hook('close', () => this.#iterators.end())
     mounted.on('delivered', ({ id, payload, from, hops }) => {
       const received = { id: formatId(id), payload, via: nameOf(context, from), hops }
@@ -140,7 +146,11 @@ export class Rumors extends EventEmitter<RumorEvents> implements AsyncIterable<R
     const { layer } = this.#mounted
     const hasRoom = (): boolean =>
       layer.active < Math.min(MAX_ENTRIES, maxActive) && layer.usage.bytes + bytes.length <= maxRetainedBytes
-    const id = await this.#queue.run(hasRoom, () => this.#context.run(() => layer.broadcast(bytes)), options)
+    const send = (): number => {
+      this.#drain.beforeSend()
+      return this.#context.run(() => layer.broadcast(bytes))
+    }
+    const id = await this.#queue.run(hasRoom, send, options)
     await this.#mounted.drained(options)
     return formatId(id)
   }

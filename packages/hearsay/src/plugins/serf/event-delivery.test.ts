@@ -124,18 +124,3 @@ describe('a node that restarts with a snapshot', () => {
     expect(seen).toEqual(['v1', 'v2', 'v3'])
   })
 })
-
-describe('an event that is sent before the node has joined', () => {
-  it('causes a warning, unlike a later one', async () => {
-    const net = virtualNetwork({ latency: 20 })
-    const seed = await net.createNode({ name: 'seed' })
-    const warnings: string[] = []
-    for (const name of ['early', 'patient']) {
-      const node = await net.createNode({ name, join: seed.address })
-      node.on('warning', ({ code }) => warnings.push(`${name} ${code}`))
-      if (name === 'patient') await net.settle(node.ready)
-      node.sendEvent('up')
-    }
-    expect(warnings).toEqual(['early ERR_NOT_READY'])
-  })
-})

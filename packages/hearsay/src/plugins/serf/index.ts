@@ -8,6 +8,7 @@ import type { Plugin, PluginContext } from '../../node/plugin.ts'
 import { type CoordinateRejectedEvent, Coordinates } from '../../protocols/membership/coordinates/coordinates.ts'
 import { SERF_TAGS, type UserEvent } from '../../protocols/membership/serf/messages.ts'
 import { deliveryLog } from './delivery-log.ts'
+import { EventSender } from './event-sender.ts'
 import { NameConflicts } from './name-conflicts.ts'
 import { queryEngine } from './query-engine.ts'
 import type { RemoveOptions, SendOptions, SendResult, SerfApi, SerfPluginEvent, SerfStats } from './serf-api.ts'
@@ -20,12 +21,7 @@ export type * from './serf-api.ts'
  * The `serf` option of `createNode()` configures it.
  *
  * @example
- * const EARLY_EVENT = {
-  code: 'ERR_NOT_READY',
-  message: 'an event was sent before the node had joined, so other members may discard it as old: await node.ready first',
-}
-
-function setup(context: PluginContext): void {
+ * function setup(context: PluginContext): void {
  *   const events = context.use(serf())
  *   context.hook('leave', () => void events.sendEvent('stopping'))
  * }
@@ -34,20 +30,13 @@ export function serf(): Plugin<SerfApi, SerfPluginEvent, SerfStats> {
   return { name: 'serf', setup }
 }
 
-const EARLY_EVENT = {
-  code: 'ERR_NOT_READY',
-  message:
-    'an event was sent before the node had joined, so other members may discard it as old: await node.ready first',
-}
-
 function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
   const { node, membership } = context
   const queries = context.use(queryEngine())
   const log = context.use(deliveryLog())
   const coordinates = mountCoordinates(context)
   const pendingRemovals = new Set<() => void>()
-  let isJoining = context.settings.join.length > 0
-  context.hook('start', () => void node.ready.then(() => (isJoining = false)))
+  const sender = new EventSender(context)
   new NameConflicts(context, queries).listen()
   queries.onQuery((query) => context.emit({ type: 'query', query }))
   membership.serf.on('user-event', ({ name, payload, ltime, coalesce }) => {
@@ -58,11 +47,7 @@ function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
     for (const finish of pendingRemovals) finish()
   })
   return {
-    sendEvent(name, payload = '', options = {}) {
-      const result = sendEvent(context, name, payload, options)
-      if (isJoining && result.recipients === 0) context.warn(EARLY_EVENT)
-      return result
-    },
+    sendEvent: (name, payload = '', options = {}) => sendEvent(context, sender, name, payload, options),
     query(name, payload = '', options = {}) {
       assertSerf(context, 'queries')
       return queries.send(name, payload, options)
@@ -85,7 +70,13 @@ function mountCoordinates(context: PluginContext): Coordinates | undefined {
   return mounted.layer
 }
 
-function sendEvent(context: PluginContext, name: string, data: string | Uint8Array, options: SendOptions): SendResult {
+function sendEvent(
+  context: PluginContext,
+  sender: EventSender,
+  name: string,
+  data: string | Uint8Array,
+  options: SendOptions,
+): SendResult {
   assertSerf(context, 'user events')
   checkString('an event name', name)
   checkOptionTypes(options, { coalesce: ['boolean'] })
@@ -99,7 +90,7 @@ function sendEvent(context: PluginContext, name: string, data: string | Uint8Arr
     const advice = 'send a reference to the data instead'
     throw new HearsayError('ERR_EVENT_TOO_LARGE', `event "${name}" is ${size} bytes, the limit is ${limit}: ${advice}`)
   }
-  const ltime = context.run(() => layer.sendEvent(name, payload, options.coalesce ?? false))
+  const ltime = sender.send(name, payload, options.coalesce ?? false)
   return { ltime, recipients: membership.swim.layer.liveCount - 1 }
 }
 

@@ -12,12 +12,13 @@ export interface SerfApi {
    * A member that stays unreachable for more than 512 Lamport times
    * (`serf.eventBuffer`) misses it without notice. Use `topic()` for ordering, gap detection or larger payloads.
    *
-   * Await `node.ready` first. Until it has joined, a node does not know the cluster's Lamport time, so other members may
-   * discard the event as old, and the node emits an `ERR_NOT_READY` warning.
+   * An event that is sent before the node is ready is delivered locally at once, and to the other members after the
+   * join, with a later Lamport time. `leave()` waits until the node's events have been gossiped.
    *
    * @param payload - A string (sent as UTF-8) or bytes.
    * @throws {HearsayError} `ERR_EVENT_TOO_LARGE` if the name and payload exceed `serf.userEventLimit` (default: 512
-   *   bytes) or do not fit in a packet; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
+   *   bytes) or do not fit in a packet; `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_BUSY` if
+   *   `serf.eventBuffer` events are waiting for the join; `ERR_CLOSED` if the node is leaving or closed.
    * @example
    * node.sendEvent('deploy', 'v1.4.2')
    */

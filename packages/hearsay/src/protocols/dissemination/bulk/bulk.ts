@@ -70,6 +70,13 @@ export class Bulk implements Layer<BulkMessage> {
     return this.#counters
   }
 
+  /** Whether a peer is fetching a payload that this node has completely. */
+  get isUploading(): boolean {
+    return [...this.#transfers.values()].some(
+      ({ have, peers }) => have.isComplete && [...peers.values()].some(({ has }) => !has.isComplete),
+    )
+  }
+
   /** Looks up the manifest of a payload until it is found or {@link close} is called. */
   lookUp(id: Uint8Array): void {
     this.#lookups.set(toHex(id), id)
@@ -128,7 +135,8 @@ export class Bulk implements Layer<BulkMessage> {
     if (message.tag === BULK_TAGS.part) return this.#onPart(transfer, from, remote, message)
     if (message.tag === BULK_TAGS.received) for (const part of message.parts) remote.has.add(part)
     else this.#onHave(transfer, from, remote, message)
-    this.#requestParts(transfer, from)
+    if (transfer.have.isComplete && remote.has.isComplete) this.#endExchange(transfer, from)
+    else this.#requestParts(transfer, from)
   }
 
   onTimer(kind: number): void {
@@ -231,12 +239,13 @@ export class Bulk implements Layer<BulkMessage> {
 
   /** Disconnects from peers that are also complete, and emits `bulk-done`. */
   #onDone(transfer: Transfer): void {
-    for (const [peer, { has }] of transfer.peers) {
-      if (!has.isComplete) continue
-      transfer.removePeer(peer)
-      this.#sendEndExchange(peer, transfer.id)
-    }
+    for (const [peer, { has }] of transfer.peers) if (has.isComplete) this.#endExchange(transfer, peer)
     this.#emit({ type: 'bulk-done', key: transfer.key })
+  }
+
+  #endExchange(transfer: Transfer, peer: PeerId): void {
+    transfer.removePeer(peer)
+    this.#sendEndExchange(peer, transfer.id)
   }
 
   #requestParts(transfer: Transfer, peer: PeerId): void {

@@ -109,6 +109,8 @@ class Stream {
   windowEnd = 0
   /** Cleared when a subscriber is added or removed, stalls or resumes. */
   targets: Targets | undefined
+  /** Whether messages were published while there was no other member, or a subscriber was lost before it had them. */
+  isStranded = false
 
   constructor({ instance, name }: TopicContext, topic: string, before: StreamSummary | undefined) {
     this.publisher = instance
@@ -133,6 +135,8 @@ export class Publisher {
   readonly #unacked = new Set<Stream>()
   /** The members that have not acknowledged the current hello. */
   readonly #ungreeted = new Set<Member>()
+  /** The topics that members lacked when they disappeared during the leave. */
+  readonly #abandoned = new Map<PeerId, string[]>()
   /** While the initial members' subscriptions are being collected: the batches sent so far. */
   #discovery: { ticks: number; cost: number; readonly sent: Map<string, Data[]> } | undefined
   #evictAt = MAX_STREAMS
@@ -157,10 +161,20 @@ export class Publisher {
     return this.#topics?.length !== 0
   }
 
-  /** After {@link leave}: the members that have not confirmed that they have everything. */
-  get unconfirmed(): PeerId[] {
-    const members = [...this.#members.values()].filter((member) => !member.isDone || this.#ungreeted.has(member))
-    return members.map(({ peer }) => peer)
+  /** After {@link leave}: whether every member has everything, and knows that nothing more follows. */
+  get isConfirmed(): boolean {
+    return this.#ungreeted.size === 0 && [...this.#members.values()].every(({ isDone }) => isDone)
+  }
+
+  /** After {@link leave}: the topics whose messages each member may lack, including members that have gone since. */
+  get unconfirmed(): Map<PeerId, string[]> {
+    const live = [...this.#members.values()].map((member) => [member.peer, this.#topicsBehind(member)] as const)
+    return new Map([...this.#abandoned, ...live])
+  }
+
+  /** The topics whose last messages may have reached no other member, because this node lost contact with them. */
+  get stranded(): string[] {
+    return [...this.#streams.values()].filter(({ isStranded }) => isStranded).map(({ log }) => log.topic)
   }
 
   /** Starts collecting the members' subscriptions, unless that has already begun. */
@@ -248,6 +262,9 @@ export class Publisher {
   onMemberGone(peer: PeerId): void {
     const member = this.#members.get(peer)
     if (member === undefined) return
+    const behind = this.#topicsBehind(member)
+    for (const topic of behind) (this.#streams.get(topic) as Stream).isStranded = true
+    if (this.#isLeaving) this.#abandoned.set(peer, behind)
     for (const topic of member.cursors.keys()) this.#unsubscribe(member, topic)
     this.#members.delete(peer)
     this.#ungreeted.delete(member)
@@ -286,6 +303,7 @@ export class Publisher {
       }
       if (cursor === undefined || stream === undefined || Math.max(sequence, received) > stream.log.head) continue
       cursor.received = Math.max(cursor.received, received)
+      if (received === stream.log.head) stream.isStranded = false
       if (sequence <= cursor.acked) continue
       if (cursor.ticks > STALL_TICKS) stream.targets = undefined
       cursor.acked = sequence
@@ -399,6 +417,7 @@ export class Publisher {
     if (!isBestEffort) {
       this.#publishedAt = clock()
       retention.append(stream.log, data, this.#publishedAt)
+      stream.isStranded = this.#members.size === 0
       this.#unacked.add(stream)
       this.#context.wake()
     }
@@ -461,6 +480,13 @@ export class Publisher {
     return [...(this.#subscribers.get(topic) ?? [])].filter(({ acked }) => acked < head)
   }
 
+  /** A member that has not sent its subscriptions may subscribe to any topic. */
+  #topicsBehind({ known, cursors }: Member): string[] {
+    const isBehind = (topic: string): boolean =>
+      (cursors.get(topic)?.received ?? 0) < (this.#streams.get(topic)?.log.head ?? 0)
+    return [...(known === 0 ? this.#streams : cursors).keys()].filter(isBehind)
+  }
+
   /** One relayed status per member is enough to find a working path. A large batch is given time to arrive first. */
   #followUp(stream: Stream, cursor: Cursor, rerouted: Set<Member>): void {
     const { member, acked, begin } = cursor
@@ -488,9 +514,7 @@ export class Publisher {
   /** Sends the final hello to a member, if this node is leaving and the member has received everything. */
   #finish(member: Member): void {
     if (!this.#isLeaving || member.isDone || member.known === 0) return
-    for (const [topic, { received }] of member.cursors) {
-      if (received < (this.#streams.get(topic)?.log.head ?? 0)) return
-    }
+    if (this.#topicsBehind(member).length > 0) return
     member.isDone = true
     this.#greet(member)
   }

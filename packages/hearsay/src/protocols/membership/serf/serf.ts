@@ -196,12 +196,25 @@ export class Serf implements Layer<SerfMessage> {
     this.queries.resume(seen.query)
   }
 
-  /** Broadcasts a user event, which this node also receives. Returns its Lamport time. */
-  sendEvent(name: string, payload: Uint8Array, coalesce: boolean): number {
+  /**
+   * Broadcasts a user event, which this node also receives. Returns its Lamport time.
+   * @param onSent - Called when the event leaves the gossip queue.
+   * @param isDelivered - Whether this node has already received it, through {@link deliverEvent}.
+   */
+  sendEvent(name: string, payload: Uint8Array, coalesce: boolean, onSent?: () => void, isDelivered = false): number {
     const ltime = this.#eventClock.tick()
     const event: UserEvent = { tag: SERF_TAGS.userEvent, ltime, name, payload, coalesce }
-    this.#admitEvent(event)
+    this.#recentEvents.admit(ltime, { name, payload }, this.#eventClock.time)
+    this.#emit(isDelivered ? { type: 'events-skipped', ltime } : { type: 'user-event', ltime, name, payload, coalesce })
+    if (this.#options.enabled) this.#membership.broadcast(event, LANES.events, onSent)
     this.#sendEventDirectly(event)
+    return ltime
+  }
+
+  /** Delivers a user event on this node only, and returns its Lamport time. */
+  deliverEvent(name: string, payload: Uint8Array, coalesce: boolean): number {
+    const ltime = this.#eventClock.time
+    this.#emit({ type: 'user-event', ltime, name, payload, coalesce })
     return ltime
   }
 

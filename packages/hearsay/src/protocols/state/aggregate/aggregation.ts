@@ -9,7 +9,14 @@ import type { PeerSampler } from '../../../core/ports.ts'
 import type { AggregatedEvent, Aggregates } from './aggregates.ts'
 import { isValidMessage, MAX_NAME_BYTES } from './validate.ts'
 import { Mass } from './mass.ts'
-import { AGGREGATION_TAGS, type AggregationMessage, type Push, type PushResponse, type Share } from './messages.ts'
+import {
+  AGGREGATION_TAGS,
+  type AggregationMessage,
+  type MassHandover,
+  type Push,
+  type PushResponse,
+  type Share,
+} from './messages.ts'
 import { type AggregationOptions, aggregationOptions } from './options.ts'
 
 const TIMER = { cycle: 0, retry: 1 } as const
@@ -17,6 +24,8 @@ const TIMER = { cycle: 0, retry: 1 } as const
 const RETRIES_PER_PERIOD = 4
 /** Attempts before the peer is presumed dead and the share is reclaimed. Not from the paper. */
 const MAX_ATTEMPTS = 8
+/** The number of peers to which a leaving node tries to hand over its mass. */
+const HANDOVER_PEERS = 3
 /** Responses cached per epoch to deduplicate retransmitted pushes. About one push arrives per cycle. */
 const MAX_CACHED_RESPONSES = 1024
 
@@ -30,6 +39,7 @@ export type QuantitySource = number | (() => number | undefined)
 interface PendingPush {
   readonly to: PeerId
   readonly share: Share
+  readonly isHandover: boolean
   attempts: number
 }
 
@@ -65,6 +75,8 @@ export class Aggregation implements Layer<AggregationMessage> {
   #latest: Aggregates | undefined
   #isIdle = false
   #rejected = 0
+  /** Once the node is leaving: the peers that it has yet to try. */
+  #successors: PeerId[] | undefined
 
   /** @throws OptionError */
   constructor(env: Env<AggregationMessage>, sampler: PeerSampler, options: Partial<AggregationOptions> = {}) {
@@ -84,6 +96,17 @@ export class Aggregation implements Layer<AggregationMessage> {
   /** The number of invalid messages dropped. */
   get rejected(): number {
     return this.#rejected
+  }
+
+  /** Whether a peer has yet to answer. After {@link leave}, the handover is over when this is false. */
+  get isExchanging(): boolean {
+    return this.#pendingPushes.size > 0
+  }
+
+  /** Stops taking part, and hands this node's mass to a peer, so that the result of the current epoch stays exact. */
+  leave(): void {
+    this.#successors ??= this.#isIdle ? [] : [...this.#sampler.sample(HANDOVER_PEERS)]
+    this.#handOver()
   }
 
   /**
@@ -115,7 +138,8 @@ export class Aggregation implements Layer<AggregationMessage> {
 
   onTimer(kind: number, key: number): void {
     if (kind === TIMER.retry) this.#retryPush(key)
-    else this.#cycle()
+    else if (this.#successors === undefined) this.#cycle()
+    this.#handOver()
   }
 
   onMessage(from: PeerId, message: AggregationMessage): void {
@@ -127,9 +151,10 @@ export class Aggregation implements Layer<AggregationMessage> {
     if (epoch > this.#epoch) this.#startEpoch(epoch, ageMs)
     const isCurrent = epoch === this.#epoch
     if (isCurrent) this.#startedAt = Math.min(this.#startedAt, this.#env.now() - ageMs)
-    if (message.tag === AGGREGATION_TAGS.push) this.#onPush(from, message, isCurrent)
+    if (message.tag !== AGGREGATION_TAGS.response) this.#onPush(from, message, isCurrent)
     else if (isCurrent) this.#onResponse(message)
-    if (this.#isIdle && this.#ageMs < this.#epochMs) this.#follow()
+    if (this.#successors !== undefined) this.#handOver()
+    else if (this.#isIdle && this.#ageMs < this.#epochMs) this.#follow()
   }
 
   onEvent(): void {}
@@ -140,7 +165,7 @@ export class Aggregation implements Layer<AggregationMessage> {
 
   /** Whether enough of the epoch remains for a new contribution to spread evenly. */
   get #canContribute(): boolean {
-    return this.#ageMs < this.#epochMs / 3
+    return this.#successors === undefined && this.#ageMs < this.#epochMs / 3
   }
 
   /** Starts a new epoch, which also wakes idle peers. */
@@ -210,21 +235,30 @@ export class Aggregation implements Layer<AggregationMessage> {
 
   #exchange(): void {
     const [peer] = this.#sampler.sample(1)
-    if (peer !== undefined) this.#startPush(peer)
+    if (peer !== undefined) this.#startPush({ to: peer, share: this.#mass.split(), isHandover: false, attempts: 0 })
   }
 
-  #startPush(to: PeerId): void {
-    const id = randomUint48(this.#random)
-    const pending: PendingPush = { to, share: this.#mass.split(), attempts: 0 }
-    if (this.#options.method === 'push-pull') this.#pendingPushes.set(id, pending)
-    this.#push(id, pending)
+  /** Waits for the exchanges in progress first, because their responses bring mass. */
+  #handOver(): void {
+    const to = this.isExchanging || this.#mass.weight === 0 ? undefined : this.#successors?.pop()
+    if (to === undefined) return
+    const share = this.#mass.toShare()
+    this.#mass = new Mass(this.#options.maxQuantities)
+    this.#startPush({ to, share, isHandover: true, attempts: 0 })
+  }
+
+  #startPush(pending: PendingPush): void {
+    this.#push(randomUint48(this.#random), pending)
   }
 
   #push(id: number, pending: PendingPush): void {
-    const { to, share } = pending
-    const wantsResponse = this.#options.method === 'push-pull'
-    this.#send(to, { tag: AGGREGATION_TAGS.push, epoch: this.#epoch, ageMs: this.#ageMs, id, share, wantsResponse })
+    const { to, share, isHandover } = pending
+    const wantsResponse = isHandover || this.#options.method === 'push-pull'
+    const fields = { epoch: this.#epoch, ageMs: this.#ageMs, id, share }
+    if (isHandover) this.#send(to, { tag: AGGREGATION_TAGS.handover, ...fields })
+    else this.#send(to, { tag: AGGREGATION_TAGS.push, ...fields, wantsResponse })
     if (!wantsResponse) return
+    this.#pendingPushes.set(id, pending)
     pending.attempts++
     this.#env.setTimer(this.#options.periodMs / RETRIES_PER_PERIOD, TIMER.retry, id)
   }
@@ -240,21 +274,27 @@ export class Aggregation implements Layer<AggregationMessage> {
     else if (this.#pendingPushes.delete(id)) this.#mass.merge(pending.share)
   }
 
-  #onPush(from: PeerId, push: Push, isCurrent: boolean): void {
+  #onPush(from: PeerId, push: Push | MassHandover, isCurrent: boolean): void {
     if (isCurrent && !this.#responses.has(push.id)) this.#responses.set(push.id, this.#mergePush(push))
     const response = isCurrent ? this.#responses.get(push.id) : this.#createResponse(push.id, undefined)
     if (response !== undefined) this.#send(from, response)
   }
 
   /** Halves the local mass before adding the peer's share, so that both nodes end up with the same mass. */
-  #mergePush({ id, share, wantsResponse }: Push): PushResponse | undefined {
-    const response = wantsResponse ? this.#createResponse(id, this.#mass.split()) : undefined
-    this.#mass.merge(share)
-    return response
+  #mergePush(push: Push | MassHandover): PushResponse | undefined {
+    if (this.#successors !== undefined) return this.#createResponse(push.id, undefined)
+    const isHandover = push.tag === AGGREGATION_TAGS.handover
+    const returned = isHandover ? new Mass(0).toShare() : push.wantsResponse ? this.#mass.split() : undefined
+    this.#mass.merge(push.share)
+    return returned && this.#createResponse(push.id, returned)
   }
 
+  /** A share that the peer has refused is reclaimed. */
   #onResponse({ id, share }: PushResponse): void {
-    if (share !== undefined && this.#pendingPushes.delete(id)) this.#mass.merge(share)
+    const pending = this.#pendingPushes.get(id)
+    if (pending === undefined) return
+    this.#pendingPushes.delete(id)
+    this.#mass.merge(share ?? pending.share)
   }
 
   #createResponse(id: number, share: Share | undefined): PushResponse {

@@ -49,6 +49,12 @@ export class Mass {
     return { weight: this.#weight, tokens: this.#tokens, quantities: this.#splitQuantities() }
   }
 
+  /** Returns all of the mass, without removing it. */
+  toShare(): Share {
+    const quantities = Array.from(this.#quantities.values(), (quantity) => quantity.toShare())
+    return { weight: this.#weight, tokens: this.#tokens, quantities }
+  }
+
   /** Adds a share received from a peer. */
   merge({ weight, tokens, quantities }: Share): void {
     this.#weight += weight

@@ -4,6 +4,7 @@ import type { Message } from '../../../core/message.ts'
 export const AGGREGATION_TAGS = {
   push: 0,
   response: 1,
+  handover: 2,
 } as const
 
 /** A part of the unit weight that is used to count nodes. When two tokens meet, only the lower rank survives. */
@@ -38,7 +39,7 @@ export interface Share {
   readonly quantities: readonly QuantityShare[]
 }
 
-/** The fields common to both messages. */
+/** The fields common to all messages. */
 interface Transfer extends Message {
   /** The epoch number, starting at 1. */
   readonly epoch: number
@@ -56,11 +57,17 @@ export interface Push extends Transfer {
   readonly wantsResponse: boolean
 }
 
-/** The response to a push. It carries no share if the push belonged to an earlier epoch. */
+/** The response to a push. It carries no share if the push is refused: it is of an earlier epoch, or the node is leaving. */
 export interface PushResponse extends Transfer {
   readonly tag: typeof AGGREGATION_TAGS.response
   readonly share: Share | undefined
 }
 
+/** Transfers all mass of a leaving node. The response acknowledges it with an empty share. */
+export interface MassHandover extends Transfer {
+  readonly tag: typeof AGGREGATION_TAGS.handover
+  readonly share: Share
+}
+
 /** Any message of the aggregation protocol. */
-export type AggregationMessage = Push | PushResponse
+export type AggregationMessage = Push | PushResponse | MassHandover

@@ -17,6 +17,7 @@ export const AGGREGATION_PROTOCOL: Protocol<AggregationMessage, AggregatedEvent>
   codecs: {
     [AGGREGATION_TAGS.push]: record({ epoch: UINT, ageMs: FLOAT, id: UINT, share: SHARE, wantsResponse: FLAG }),
     [AGGREGATION_TAGS.response]: record({ epoch: UINT, ageMs: FLOAT, id: UINT, share: optional(SHARE) }),
+    [AGGREGATION_TAGS.handover]: record({ epoch: UINT, ageMs: FLOAT, id: UINT, share: SHARE }),
   },
   maxMessageBytes: 1 << 20, // 64 quantities with all their buckets
   trafficClass: () => 'control',

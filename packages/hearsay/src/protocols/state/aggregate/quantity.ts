@@ -32,6 +32,11 @@ export class Quantity {
     this.#weight /= 2
     this.#sum /= 2
     for (const [index, weight] of this.#buckets) this.#buckets.set(index, weight / 2)
+    return this.toShare()
+  }
+
+  /** Returns all of the mass, without removing it. */
+  toShare(): QuantityShare {
     return { name: this.#name, sum: this.#sum, min: this.#min, max: this.#max, buckets: this.#list() }
   }
 

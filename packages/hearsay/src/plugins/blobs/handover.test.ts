@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest'
+import type { HearsayNode, LeaveResult } from '../../index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
+
+type Three = [HearsayNode, HearsayNode, HearsayNode]
+const SLOW = { bandwidth: { bytesPerSecond: 200_000 } }
+const BYTES = new Uint8Array(600_000).fill(7)
+
+async function cluster(net: VirtualNetwork): Promise<Three> {
+  return (await net.createCluster(3, (i) => ({ name: 'abc'[i] as string }))) as Three
+}
+
+function accept(node: HearsayNode): HearsayNode {
+  node.acceptPayloads(({ id, size }) => node.fetch(id, `/${id}`, { maxBytes: size }))
+  return node
+}
+
+function reasons({ unconfirmed }: LeaveResult): string[] {
+  return unconfirmed.map(({ reason }) => reason)
+}
+
+describe('leave() with payloads', () => {
+  it('reports exactly the payloads that no other member holds', async () => {
+    const net = virtualNetwork()
+    const [a, b] = await cluster(net)
+    net.disk(a).writeFile('/file', 'on disk')
+    const [file, bytes, copied] = await net.settle(
+      Promise.all([a.share('/file'), a.share(BYTES), a.share(Uint8Array.of(1))]),
+    )
+    await net.settle(b.fetch(copied.id, '/copy'))
+    const leaving = a.leave()
+    await net.advance(1)
+    await expect(a.share(BYTES)).rejects.toMatchObject({ code: 'ERR_CLOSED' })
+    const { unconfirmed } = await net.settle(leaving)
+    expect(new Map(unconfirmed.map(({ name, kind, reason, isOnDisk }) => [name, [kind, reason, isOnDisk]]))).toEqual(
+      new Map([
+        [file.id, ['payload', 'no-peer', true]],
+        [bytes.id, ['payload', 'no-peer', false]],
+      ]),
+    )
+  })
+
+  it('serves all fetches of a payload that a short job has announced', async () => {
+    const net = virtualNetwork({ latency: 20, ...SLOW })
+    const nodes = await cluster(net)
+    const fetches: Promise<{ size: number }>[] = []
+    for (const node of nodes) node.topic('models').on('message', ({ text }) => fetches.push(node.fetch(text, '/model')))
+    const job = await net.createNode({ join: 'a' })
+    await job.topic('models').publish((await net.settle(job.share(BYTES))).id)
+    expect(reasons(await net.settle(job.leave({ timeoutMs: 30_000 })))).toEqual([])
+    expect((await net.settle(Promise.all(fetches))).map(({ size }) => size)).toEqual([600_000, 600_000, 600_000])
+  })
+
+  it('keeps payloads while all nodes are replaced twice', async () => {
+    const net = virtualNetwork({ latency: 5 })
+    const nodes = (await cluster(net)).map(accept)
+    const shared = await net.settle(Promise.all(nodes.map((node, i) => node.share(BYTES.subarray(0, i * 70_000)))))
+    for (let i = 0; i < 6; i++) {
+      expect(reasons(await net.settle((nodes.shift() as HearsayNode).leave()))).toEqual([])
+      nodes.push(accept(await net.createNode({ join: (nodes[0] as HearsayNode).address })))
+    }
+    const fetched = await net.settle(
+      Promise.all(shared.map(({ id }, i) => (nodes[2] as HearsayNode).fetch(id, `/${i}`))),
+    )
+    expect(fetched.map(({ size }) => size)).toEqual([0, 70_000, 140_000])
+  })
+
+  it('does not count a member that is leaving too', async () => {
+    const net = virtualNetwork({ latency: 5 })
+    const [a, b] = await cluster(net)
+    await net.settle(Promise.all([a, b].map((node) => accept(node).share(BYTES))))
+    const results = await net.settle(Promise.all([a.leave(), b.leave()]))
+    expect(results.map(reasons)).toEqual([['no-peer'], ['no-peer']])
+  })
+
+  it('tries the next member if one declines, fails or is silent', async () => {
+    const net = virtualNetwork()
+    const [a, declines, fails] = await cluster(net)
+    const [accepts, silent] = [accept(await net.createNode({ join: 'a' })), await net.createNode({ join: 'a' })]
+    await net.advance(2000)
+    net.addLatency(50, [accepts], [a])
+    const warnings: string[] = []
+    declines.acceptPayloads(() => {})
+    fails.acceptPayloads(({ id }) => fails.fetch(id, '/small', { maxBytes: 1 }))
+    fails.on('warning', ({ code }) => warnings.push(code))
+    await net.settle(a.share(BYTES))
+    net.pause(silent)
+    expect(reasons(await net.settle(a.leave({ timeoutMs: 4000 })))).toEqual([])
+    expect([accepts.stats().payloads.offered, warnings]).toEqual([1, ['ERR_CALLBACK']])
+  })
+
+  it('reports a handover that takes too long', async () => {
+    const net = virtualNetwork(SLOW)
+    const [a, b] = await cluster(net)
+    accept(b)
+    await net.settle(a.share(BYTES))
+    expect(reasons(await net.settle(a.leave({ timeoutMs: 1000 })))).toEqual(['timeout'])
+  })
+
+  it('hands over as many payloads as a node may have', async () => {
+    const net = virtualNetwork()
+    const [a, b] = await cluster(net)
+    accept(b)
+    await net.settle(Promise.all(Array.from({ length: 256 }, (_, i) => a.share(Uint8Array.of(i)))))
+    await expect(net.settle(a.share(BYTES))).rejects.toMatchObject({ code: 'ERR_BUSY' })
+    await net.settle(a.share(Uint8Array.of(0))) // another handle is not another payload
+    expect(reasons(await net.settle(a.leave()))).toEqual([])
+    expect(b.stats().payloads.offered).toBe(256)
+    await expect(net.settle(b.fetch('0'.repeat(64), '/more'))).rejects.toMatchObject({ code: 'ERR_BUSY' })
+  })
+})

@@ -1,0 +1,60 @@
+import type { PeerId } from '../../core/env.ts'
+import type { Host } from '../../host/host.ts'
+import type { Outbox } from './outbox.ts'
+import { RPC_TAGS } from './protocol.ts'
+
+/** An older response is assumed to have arrived. */
+const RECENT_MS = 60_000
+
+interface LastResponse {
+  readonly method: string
+  readonly at: number
+  /** The ids of the unanswered flushes that follow it, once they have been sent. */
+  flushes?: Set<number>
+}
+
+/** The last response to each caller, so that a leaving node can make sure that all responses have arrived. */
+export class RecentResponses {
+  readonly #host: Pick<Host, 'now'>
+  readonly #outbox: Outbox
+  readonly #callers = new Map<PeerId, LastResponse>()
+  #lastId = 0
+
+  constructor(host: Pick<Host, 'now'>, outbox: Outbox) {
+    this.#host = host
+    this.#outbox = outbox
+  }
+
+  /** After {@link flush}: the methods of the responses that may not have arrived. */
+  get unconfirmed(): string[] {
+    return [...this.#callers.values()].map(({ method }) => method)
+  }
+
+  add(peer: PeerId, method: string): void {
+    this.#callers.set(peer, { method, at: this.#host.now() })
+  }
+
+  delete(peer: PeerId): void {
+    this.#callers.delete(peer)
+  }
+
+  /** Asks each caller, once per response, to confirm everything sent so far. Returns whether all have. */
+  flush(): boolean {
+    for (const [peer, response] of this.#callers) {
+      if (response.flushes !== undefined) continue
+      if (this.#host.now() - response.at > RECENT_MS) this.#callers.delete(peer)
+      else response.flushes = new Set([this.#send(peer, false), this.#send(peer, true)])
+    }
+    return this.#callers.size === 0
+  }
+
+  onFlushed(peer: PeerId, id: number): void {
+    const flushes = this.#callers.get(peer)?.flushes
+    if (flushes?.delete(id) === true && flushes.size === 0) this.#callers.delete(peer)
+  }
+
+  #send(peer: PeerId, isLarge: boolean): number {
+    this.#outbox.send(peer, { tag: RPC_TAGS.flush, id: ++this.#lastId, isLarge })
+    return this.#lastId
+  }
+}
