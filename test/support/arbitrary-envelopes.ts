@@ -98,7 +98,15 @@ const hash = fc.uint8Array({ minLength: 32, maxLength: 32 })
 const parts = fc.array(uint, { maxLength: 9 })
 const peer = fc.constantFrom(...ARBITRARY_PEERS)
 const float = fc.double()
-const valueHeader = { name: topic, kind: topic, replica: topic, isSynced: flag, canTakeOver: flag, request: uint }
+const valueHeader = {
+  name: topic,
+  kind: topic,
+  replica: topic,
+  isSynced: flag,
+  canTakeOver: flag,
+  hasDraft: flag,
+  request: uint,
+}
 const sender = { store: uint, isCatchingUp: flag }
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 8 })
 const configuration = fc.record({ id: uint, number: uint, members: few(uint) })

@@ -50,6 +50,7 @@ export class CrdtRegistry {
     const replicator = values.layer
     this.#replicator = replicator
     values.on('value-changed', ({ name }) => this.#current.get(name)?.onChange())
+    values.on('value-published', ({ name }) => this.#current.get(name)?.onPublished())
     values.on('value-ready', ({ name }) => this.#current.get(name)?.onCaughtUp())
     values.on('value-unavailable', ({ name, problem }) =>
       this.#current.get(name)?.onCaughtUp(unavailableError(name, problem)),

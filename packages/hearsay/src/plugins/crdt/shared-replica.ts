@@ -30,6 +30,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #replica: CrdtReplica<S, Api>
   readonly #handles = new Set<ReplicatedValue<Api>>()
   readonly #catchingUp: { resolve(): void; reject(error: Error): void }[] = []
+  /** Callbacks to run once the replica's updates have a writer id. */
+  readonly #flushing: (() => void)[] = []
   readonly #closed = deferred<HandoverFailure | undefined>()
   readonly #overdue = deferred<void>()
   #phase: 'open' | 'closing' | 'closed' = 'open'
@@ -77,6 +79,10 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     for (const handle of this.#handles) handle.notify()
   }
 
+  onPublished(): void {
+    for (const resolve of this.#flushing.splice(0)) resolve()
+  }
+
   onCaughtUp(error?: Error): void {
     for (const { resolve, reject } of this.#catchingUp.splice(0)) {
       if (error === undefined) resolve()
@@ -87,6 +93,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   onClosed(failure: HandoverFailure | undefined): void {
     this.#phase = 'closed'
     this.#closed.resolve(failure)
+    this.onPublished()
   }
 
   /** Closes all handles, and hands the state over until the signal aborts. */
@@ -133,10 +140,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     const { folder } = this
     if (folder === undefined)
       throw new HearsayError('ERR_UNSUPPORTED', `value "${this.#name}" is not durable: open it with the durable option`)
-    this.#context.run(() => {
-      this.#replica.publish()
-      this.#replicator.flush()
-    })
+    if (this.#replica.writerIds.hasDraft) await new Promise<void>((resolve) => this.#flushing.push(resolve))
+    this.#context.run(() => this.#replicator.flush())
     await new Promise<void>((resolve) => folder.whenSaved(resolve))
     if (folder.failure !== undefined) throw folder.failure
   }

@@ -29,7 +29,7 @@ export interface CrdtReplicaOptions<S> {
 export type UntypedReplica = Pick<
   CrdtReplica<never, unknown>,
   'replica' | 'kind' | 'isEmpty' | 'receive' | 'summary' | 'since' | 'encode' | 'hooks'
->
+> & { readonly writerIds: Omit<WriterIds<never>, 'apply' | 'receive' | 'shared' | 'inherit'> }
 
 /** One in-memory replica of a CRDT. */
 export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<S> {

@@ -1,6 +1,9 @@
 import type { CrdtState, CrdtStateClass } from './crdt.ts'
 import { isWriterState, type WriterState, type WriterTransfer } from './writer-table.ts'
 
+/** How many earlier replicas of its node a replica stands in for. An id may still be on its way to one of them. */
+const MAX_PREDECESSORS = 64
+
 /** Enables a replica to reuse writer ids. */
 export interface WriterIdReuse {
   /** The writer id to create if there is none to reuse. Like a replica id, it must be unique. */
@@ -38,19 +41,33 @@ export class WriterIds<S extends CrdtState<S>> {
   readonly #state: WriterState<S> | undefined
   /** The id that this replica creates if it gets none to reuse. The draft is written under it. */
   #newId: string
+  /** The replica ids under which this replica holds spare ids: its own, and those that it has inherited. */
+  #holders: readonly string[]
   #id: string | undefined
   #draft: Draft<S> | undefined
+  #updates = 0
 
   constructor(owner: WriterIdsOwner<S>) {
     const { replica, state, reuse } = owner
     this.#owner = owner
     this.#state = reuse !== undefined && isWriterState(state) ? state : undefined
     this.#newId = reuse?.newId ?? replica
+    this.#holders = [replica]
+  }
+
+  /** Whether ids are reused for this type of state. */
+  get isEnabled(): boolean {
+    return this.#state !== undefined
   }
 
   /** The id for the next update. */
   get current(): string {
     return this.#id ?? this.#newId
+  }
+
+  /** Counts the local and remote deltas, except those that only transfer ids, which the application cannot see. */
+  get updates(): number {
+    return this.#updates
   }
 
   /** Whether there are updates that wait for an id. */
@@ -60,7 +77,7 @@ export class WriterIds<S extends CrdtState<S>> {
 
   /** Whether this replica has ids that it should {@link release} before it closes. */
   get holdsIds(): boolean {
-    return this.#id !== undefined || this.#spares(this.#owner.replica).length > 0
+    return this.#id !== undefined || this.#spares().length > 0
   }
 
   /** The state that may be sent to peers or persisted. A copy of the draft would be counted twice after a rebase. */
@@ -71,12 +88,13 @@ export class WriterIds<S extends CrdtState<S>> {
   /** Returns the other replicas that hold spare ids. Some of them may have crashed. */
   lenders(): string[] {
     const holders = new Set(Array.from(this.#state?.writers.entries() ?? [], ([, { holder }]) => holder))
-    return [...holders].filter((holder) => holder !== '' && holder !== this.#owner.replica)
+    return [...holders].filter((holder) => holder !== '' && !this.#holders.includes(holder))
   }
 
   /** Merges a local delta, and either sends it or adds it to the draft. */
   apply(delta: S): void {
     const { state, reuse } = this.#owner
+    this.#updates++
     if (this.#draft === undefined) {
       if (!this.#needsId(delta)) return this.#send(delta)
       this.#draft = { delta: this.#createState(), shared: this.#createState() }
@@ -91,6 +109,7 @@ export class WriterIds<S extends CrdtState<S>> {
   /** Merges a remote delta. Returns whether {@link shared} changed. */
   receive(delta: S): boolean {
     const isNew = this.shared.merge(delta)
+    if (isNew && !this.#isOnlyTransfers(delta)) this.#updates++
     if (isNew && this.hasDraft) {
       this.#owner.state.merge(delta)
       this.#adoptSpare()
@@ -105,8 +124,8 @@ export class WriterIds<S extends CrdtState<S>> {
 
   /** Transfers one spare id to another replica, unless that replica has one or this one needs it. */
   lend(to: string): void {
-    const [spare] = this.#spares(this.#owner.replica)
-    if (spare === undefined || this.hasDraft || this.#spares(to).length > 0) return
+    const [spare] = this.#spares()
+    if (spare === undefined || this.hasDraft || this.#spares([to]).length > 0) return
     this.#send(this.#transferDelta(spare[0], to, spare[1].progress))
   }
 
@@ -116,12 +135,31 @@ export class WriterIds<S extends CrdtState<S>> {
     const state = this.#state
     if (state === undefined || !this.holdsIds) return
     const delta = this.#createState()
-    for (const [id, { progress }] of this.#spares(this.#owner.replica))
-      delta.merge(this.#transferDelta(id, successor, progress))
+    for (const [id, { progress }] of this.#spares()) delta.merge(this.#transferDelta(id, successor, progress))
     if (this.#id !== undefined) delta.merge(this.#transferDelta(this.#id, successor, state.progressOf(this.#id)))
     if (this.#id === this.#newId) this.#newId += '.'
     this.#id = undefined
     this.#send(delta)
+  }
+
+  /**
+   * Takes over the ids and the draft of a replica in the same process, which must not be updated again. Call it before the
+   * first update, and after merging that replica's state.
+   */
+  inherit(previous: WriterIds<S>): void {
+    const [id, draft] = [previous.#id, previous.#draft]
+    this.#holders = [...this.#holders, ...previous.#holders.slice(0, MAX_PREDECESSORS)]
+    if (id !== undefined && this.#state?.progressOf(id) === previous.#state?.progressOf(id)) this.#id = id
+    if (draft === undefined) return
+    this.#newId = previous.#newId
+    this.apply(draft.delta)
+  }
+
+  #isOnlyTransfers(delta: S): boolean {
+    if (!isWriterState(delta) || delta.writers.isEmpty) return false
+    const transfers = this.#createState()
+    transfers.writers.merge(delta.writers)
+    return !transfers.merge(delta)
   }
 
   /** A removal needs no id, and neither does a type that writes under its replica id. */
@@ -134,7 +172,7 @@ export class WriterIds<S extends CrdtState<S>> {
   #adoptSpare(): void {
     const [state, draft] = [this.#state, this.#draft]
     if (state === undefined || draft === undefined) return
-    for (const [id, { progress }] of this.#spares(this.#owner.replica)) {
+    for (const [id, { progress }] of this.#spares()) {
       const rebased = draft.shared.progressOf(id) >= progress ? state.rebase(this.#newId, id) : undefined
       if (rebased === undefined) continue
       state.forget(this.#newId)
@@ -157,9 +195,9 @@ export class WriterIds<S extends CrdtState<S>> {
   }
 
   /** Skips an id with a forged generation that cannot be incremented. */
-  #spares(replica: string): (readonly [id: string, transfer: WriterTransfer])[] {
+  #spares(holders = this.#holders): (readonly [id: string, transfer: WriterTransfer])[] {
     return [...(this.#state?.writers.entries() ?? [])].filter(
-      ([, { holder, generation }]) => holder === replica && generation < Number.MAX_SAFE_INTEGER,
+      ([, { holder, generation }]) => holders.includes(holder) && generation < Number.MAX_SAFE_INTEGER,
     )
   }
 

@@ -33,6 +33,10 @@ export class WriterTable {
   /** Created on demand, because every delta has a table and nearly all of them are empty. */
   #transfers: Map<string, WriterTransfer> | undefined
 
+  get isEmpty(): boolean {
+    return this.#transfers === undefined
+  }
+
   get(writer: string): WriterTransfer | undefined {
     return this.#transfers?.get(writer)
   }

@@ -13,6 +13,7 @@ export class CatchUp {
   readonly #since: number
   #search: PeerSearch
   #departures: number
+  #hasSynced = false
 
   constructor(value: ValueSync, newSearch: () => PeerSearch) {
     this.#value = value
@@ -29,8 +30,22 @@ export class CatchUp {
     return isStuck ? remaining[0]?.problem : undefined
   }
 
-  /** Sends the next requests. Returns whether the replica has caught up. */
-  step(): boolean {
+  /**
+   * Sends the next requests. Returns whether the replica has caught up. That includes its peers' drafts, but its own
+   * draft does not wait for those, or two replicas would wait for each other.
+   * @param isPeriodic - Whether a timer caused the call, rather than a message.
+   */
+  step(isPeriodic: boolean): boolean {
+    const value = this.#value
+    this.#hasSynced ||= this.#sync()
+    if (!this.#hasSynced) return false
+    value.knowsLenders = true
+    const drafting = value.peers.live.filter(({ isDraftMissing, tries }) => isDraftMissing && tries <= 1)
+    for (const peer of drafting) if (isPeriodic || !peer.hasDraft) value.pull(peer)
+    return drafting.length === 0
+  }
+
+  #sync(): boolean {
     const value = this.#value
     if (value.pulledFromSynced > this.#since) return true
     if (value.peers.departures !== this.#departures) {

@@ -21,6 +21,12 @@ interface ValueChangedEvent extends LayerEvent {
   readonly name: string
 }
 
+/** Emitted when a replica's first updates have a writer id, so that they can be sent and saved. */
+interface ValuePublishedEvent extends LayerEvent {
+  readonly type: 'value-published'
+  readonly name: string
+}
+
 /** Emitted when a value has synced with a peer, or no peer has it open. */
 interface ValueReadyEvent extends LayerEvent {
   readonly type: 'value-ready'
@@ -52,6 +58,7 @@ interface ValueClosedEvent extends LayerEvent {
 /** Any event that the CRDT replicator emits. */
 export type CrdtReplicatorEvent =
   | ValueChangedEvent
+  | ValuePublishedEvent
   | ValueReadyEvent
   | ValueUnavailableEvent
   | ValueRejectedEvent

@@ -2,6 +2,7 @@ import type { HandoverFailure } from './events.ts'
 import type { PeerSearch } from './peer-search.ts'
 import { leastTried, type ValuePeer } from './value-peers.ts'
 import type { ValueSync } from './value-sync.ts'
+import { WriterIdRelease } from './writer-id-release.ts'
 
 /**
  * Hands the state of a closing replica to a peer. Only a confirmation of a request that was sent after the closing began
@@ -10,6 +11,7 @@ import type { ValueSync } from './value-sync.ts'
 export class Handover {
   readonly #value: ValueSync
   readonly #search: PeerSearch
+  readonly #release: WriterIdRelease
   /** The sequence number of the last local change. Later remote changes are the responsibility of their senders. */
   #changedAt: number
   #announced: string | undefined
@@ -17,12 +19,14 @@ export class Handover {
   constructor(value: ValueSync, search: PeerSearch) {
     this.#value = value
     this.#search = search
+    this.#release = new WriterIdRelease(value)
     this.#changedAt = search.since
     value.isClosing = true
   }
 
-  /** What to report if the handover ends now. */
-  get failure(): HandoverFailure {
+  /** What to report if the handover ends now, or undefined if it only waits for the sake of writer ids. */
+  get failure(): HandoverFailure | undefined {
+    if (this.#isConfirmed && this.#value.replica.hooks.unconfirmed?.() === undefined) return undefined
     const hasPeer = this.#value.peers.live.some(({ canTakeOver, problem }) => canTakeOver && problem?.cause !== 'type')
     const reason = hasPeer ? 'timeout' : 'no-peer'
     return { reason, detail: this.#value.replica.hooks.unconfirmed?.() }
@@ -46,7 +50,7 @@ export class Handover {
    * Sends the next requests. Returns whether the handover is complete.
    * @param isPeriodic - Whether a timer caused the call, rather than a message.
    */
-  step(isPeriodic: boolean): boolean {
+  step(isPeriodic: boolean, now: number): boolean {
     const value = this.#value
     const successors = this.#successors
     this.#announce(successors.map(({ replica }) => replica))
@@ -56,11 +60,21 @@ export class Handover {
       for (const peer of this.#search.found) if (isPeriodic || peer.confirmed < this.#changedAt) value.push(peer)
       return false
     }
-    if (value.replica.isEmpty || value.handedOver > this.#changedAt) return true
+    if (value.replica.writerIds.hasDraft) return false
+    const isReleased = this.#release.step(successors, now)
+    if (this.#isConfirmed) {
+      if (value.replica.writerIds.holdsIds) this.#search.poll()
+      return isReleased
+    }
     if (successors.every(({ tries }) => tries > 0)) this.#search.poll()
     if (successors.length > 0 && !successors.some((peer) => value.isExchanging(peer)))
       value.push(leastTried(successors))
     return false
+  }
+
+  get #isConfirmed(): boolean {
+    const { replica, handedOver } = this.#value
+    return !replica.writerIds.hasDraft && (replica.isEmpty || handedOver > this.#changedAt)
   }
 
   get #successors(): ValuePeer[] {

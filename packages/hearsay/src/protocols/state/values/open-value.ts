@@ -14,6 +14,7 @@ import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
 import { Predecessor } from './predecessor.ts'
 import { ValueSync } from './value-sync.ts'
 import { Verification } from './verification.ts'
+import { WriterIdSearch } from './writer-id-search.ts'
 
 /** The timer kinds of the CRDT replicator. The key of all but `flush` is the id of a value. */
 export const VALUE_TIMERS = { flush: 0, antiEntropy: 1, step: 2 } as const
@@ -58,6 +59,8 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   readonly #journal: ValueJournal | undefined
   readonly #deltas: DeltaBuffer<S>
   readonly #schedule: AntiEntropySchedule
+  /** Defined while the replica has a draft. */
+  #idSearch: WriterIdSearch | undefined
   #catchUp: CatchUp | undefined
   /** When the catch-up began, or undefined once its outcome has been reported. */
   #catchUpStartedAt: number | undefined
@@ -67,6 +70,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #antiEntropyTimer: TimerId = 0
   #stepTimer: TimerId | undefined
   #isStepping = false
+  #reportedUpdates = 0
 
   constructor(host: ValueHost, id: number, name: string, type: Crdt<S, Api>, durable?: DurableValue<S>) {
     const { env, ports, node, clock } = host
@@ -75,12 +79,14 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.id = id
     this.#journal = durable?.journal
     this.#deltas = new DeltaBuffer(type)
+    const token = randomUint48(random).toString(36)
     this.replica = new CrdtReplica(type, {
       // A stored state may be an old copy, so even a durable value must not continue under an earlier id.
-      replica: `${node}/${randomUint48(random).toString(36)}`,
+      replica: `${node}/${token}`,
       clock,
       state: durable?.state,
       onDelta: (delta) => this.#onLocalDelta(delta),
+      reuse: { newId: token, onDraft: () => this.#onDraft() },
     })
     this.sync = new ValueSync({
       ...{ env, ports, name, replica: this.replica, journal: this.#journal },
@@ -102,6 +108,9 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   succeed(previous: UntypedValue): void {
     this.#predecessors.push(new Predecessor(previous.sync.replica, this.sync, this.#host.env.now()))
     for (const { id } of previous.sync.peers.live) this.sync.peers.add(id)
+    const old = previous as OpenValue<S, Api>
+    if (old.#idSearch !== undefined) this.#idSearch = new WriterIdSearch(this.sync, this.#host.ports, old.#idSearch)
+    this.replica.writerIds.inherit(old.replica.writerIds)
     this.step(true)
   }
 
@@ -129,13 +138,15 @@ export class OpenValue<S extends CrdtState<S>, Api> {
 
   /** Closes the value now, and reports its handover as failed. */
   abort(): void {
-    this.close(this.#handover?.failure ?? { reason: 'timeout', detail: undefined })
+    this.replica.publish()
+    this.close(this.#handover === undefined ? { reason: 'timeout', detail: undefined } : this.#handover.failure)
   }
 
   close(failure: HandoverFailure | undefined): void {
     const { env } = this.#host
     const { name } = this.sync
     this.sync.isClosing = true
+    if (this.#journal !== undefined) this.replica.publish() // otherwise a draft passes to the next replica
     this.#host.flush()
     env.clearTimer(this.#antiEntropyTimer)
     if (this.#stepTimer !== undefined) env.clearTimer(this.#stepTimer)
@@ -177,13 +188,15 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #step(isPeriodic: boolean): void {
     const { env } = this.#host
     if (isPeriodic) this.#predecessors = this.#predecessors.filter((predecessor) => !predecessor.step(env.now()))
-    if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp)
+    if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp, isPeriodic)
+    this.#idSearch?.step(env.now(), this.#journal !== undefined)
     if (this.verification?.step()) this.verification = undefined
     const handover = this.#handover
     this.sync.needsConfirmations = handover !== undefined || this.verification !== undefined
-    if (handover?.step(isPeriodic)) return this.close(undefined)
+    if (handover?.step(isPeriodic, env.now())) return this.close(undefined)
     if (handover !== undefined && this.#isHopeless(handover)) return this.abort()
-    if (this.sync.needsConfirmations || this.#catchUp !== undefined || this.#predecessors.length > 0)
+    const isSearching = this.#catchUp !== undefined || this.#idSearch !== undefined
+    if (this.sync.needsConfirmations || isSearching || this.#predecessors.length > 0)
       this.#stepTimer ??= env.setTimer(STEP_INTERVAL_MS, VALUE_TIMERS.step, this.id)
   }
 
@@ -192,11 +205,11 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return hasNoSuccessor && (!this.#waitsForSuccessor || closingPeers >= this.#host.ports.members.neighbors.length)
   }
 
-  #stepCatchUp(catchUp: CatchUp): void {
+  #stepCatchUp(catchUp: CatchUp, isPeriodic: boolean): void {
     const { env, ports, node } = this.#host
     const { name } = this.sync
     if (!(ports.hasJoined?.() ?? true)) this.#catchUpStartedAt = env.now()
-    if (catchUp.step()) {
+    if (catchUp.step(isPeriodic)) {
       this.#catchUp = undefined
       this.#catchUpStartedAt = undefined
       this.sync.isSynced = true
@@ -214,9 +227,22 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     return new PeerSearch(this.sync, this.#host.ports, () => this.#host.env.now())
   }
 
+  #onDraft(): void {
+    if (this.#idSearch === undefined) {
+      this.#idSearch = new WriterIdSearch(this.sync, this.#host.ports)
+      this.step()
+    }
+    this.#onChange()
+  }
+
   #onLocalDelta(delta: S): void {
     this.#deltas.add(delta)
     this.sync.invalidate()
+    if (this.#idSearch !== undefined && !this.replica.writerIds.hasDraft) {
+      this.#idSearch = undefined
+      this.sync.announceDraft()
+      this.#host.env.emit({ type: 'value-published', name: this.sync.name })
+    }
     this.#handover?.onLocalChange()
     this.#host.onLocalChange()
     this.#onChange()
@@ -224,6 +250,9 @@ export class OpenValue<S extends CrdtState<S>, Api> {
 
   #onChange(): void {
     this.resetInterval()
+    const { updates } = this.replica.writerIds
+    if (updates === this.#reportedUpdates) return
+    this.#reportedUpdates = updates
     this.#host.env.emit({ type: 'value-changed', name: this.sync.name })
   }
 

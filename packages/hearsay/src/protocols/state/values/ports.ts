@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { Dissemination, PeerDiscovery, PeerSampler } from '../../../core/ports.ts'
+import type { Dissemination, PeerDiscovery, Peers } from '../../../core/ports.ts'
 
 /** The dependencies of a `CrdtReplicator`. */
 export interface CrdtReplicatorPorts {
@@ -8,7 +8,7 @@ export interface CrdtReplicatorPorts {
   /** Finds the peers that have the same value open. */
   readonly rendezvous: PeerDiscovery
   /** The members that support CRDTs. */
-  readonly members: PeerSampler
+  readonly members: Peers
   /** Returns whether this node has joined its cluster, so that `members` is complete. Default: always. */
   hasJoined?(): boolean
   /** Returns whether a peer is in this node's region. Default: all are. */

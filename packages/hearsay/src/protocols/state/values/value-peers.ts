@@ -16,10 +16,17 @@ export class ValuePeer {
   replica = ''
   isSynced = false
   canTakeOver = false
+  hasDraft = false
+  /** Whether the peer withheld a draft when this replica last synced with it. */
+  isDraftMissing = false
+  /** Whether this replica withheld a draft when the peer last synced with it. */
+  awaitsDraft = false
   /** The latest request that the peer has responded to. */
   responded = 0
   /** This replica has everything that the peer had at this number. */
   pulled = 0
+  /** The latest summary that the peer has responded to. */
+  fetched = 0
   /** The peer has everything that this replica had at this number. */
   confirmed = 0
   /** The number of exchanges that were started since one last succeeded. */
@@ -76,11 +83,12 @@ export class ValuePeers {
   }
 
   /** Records the sender of a message. A new replica id invalidates all that was known about the peer. */
-  update(id: PeerId, { replica, isSynced, canTakeOver }: ValueHeader): ValuePeer {
+  update(id: PeerId, { replica, isSynced, canTakeOver, hasDraft }: ValueHeader): ValuePeer {
     const known = this.#peers.get(id)
     const peer = known !== undefined && [replica, ''].includes(known.replica) ? known : new ValuePeer(id)
     if (peer.replica !== replica) peer.canTakeOver = true
     peer.replica = replica
+    peer.hasDraft = hasDraft
     // Messages of different traffic classes overtake each other, but each flag changes only once.
     peer.isSynced ||= isSynced
     peer.canTakeOver &&= canTakeOver

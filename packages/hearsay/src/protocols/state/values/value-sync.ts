@@ -49,6 +49,8 @@ export class ValueSync {
   /** The rendezvous key under which the nodes that have the value open find each other. */
   readonly interest: Uint8Array
   isSynced = false
+  /** Whether the replica has synced except for its peers' drafts, so that it knows who holds spare writer ids. */
+  knowsLenders = false
   isClosing = false
   /** Whether peers are asked to confirm the deltas that they receive in an exchange. */
   needsConfirmations = false
@@ -104,6 +106,19 @@ export class ValueSync {
     if (this.#beginExchange(peer)) this.#sendSummary(peer.id, false)
   }
 
+  /** Asks a member to lend a writer id for this replica's draft. */
+  requestWriterId(peer: PeerId): void {
+    this.#sendSummary(peer, false)
+  }
+
+  /** Offers the state to the peers that have synced without this replica's draft. Call it once that is published. */
+  announceDraft(): void {
+    for (const peer of this.peers.live) {
+      if (peer.awaitsDraft) this.compare(peer.id)
+      peer.awaitsDraft = false
+    }
+  }
+
   /** Asks a peer to fetch and confirm this replica's state, unless an exchange with it is in progress. */
   push(peer: ValuePeer): void {
     if (this.#beginExchange(peer)) this.#sendDigest(peer.id, { request: this.nextSequence() })
@@ -136,7 +151,14 @@ export class ValueSync {
   get #header(): ValueHeader {
     const { name, replica, isSynced } = this
     const canTakeOver = !this.isClosing && this.#setup.journal?.hasFailed !== true
-    return { name, kind: replica.kind, replica: replica.replica, isSynced, canTakeOver }
+    return {
+      name,
+      kind: replica.kind,
+      replica: replica.replica,
+      isSynced,
+      canTakeOver,
+      hasDraft: replica.writerIds.hasDraft,
+    }
   }
 
   #merge(delta: Uint8Array): void {
@@ -177,6 +199,7 @@ export class ValueSync {
   #onDigest(peer: ValuePeer, { hash, request, isQuery, isReply }: ValueDigest): void {
     if (hash === this.#summaryHash) {
       peer.problem = undefined
+      peer.awaitsDraft = this.replica.writerIds.hasDraft
       this.#confirm(peer.id, request, true)
     } else if (isQuery) this.#sendDiffers(peer.id, request)
     else this.#sendSummary(peer.id, isReply)
@@ -193,6 +216,8 @@ export class ValueSync {
   }
 
   #onSummary(peer: ValuePeer, { hash, request: respondsTo, isReply, bytes: summary }: ValueSummary): void {
+    if (peer.hasDraft) this.replica.writerIds.lend(peer.replica)
+    peer.awaitsDraft = this.replica.writerIds.hasDraft
     const bytes = (hash === this.#summaryHash ? undefined : this.replica.since(summary)) ?? NOTHING
     const request = this.needsConfirmations ? this.nextSequence() : 0
     const delta = { hash: this.#summaryHash, respondsTo, request, isReply, bytes }
@@ -203,6 +228,7 @@ export class ValueSync {
     this.#merge(bytes)
     if (this.#own(respondsTo) === 0) return // it was computed for another replica, and may be incomplete for this one
     this.#onPulled(peer, respondsTo, isSynced)
+    peer.fetched = Math.max(peer.fetched, respondsTo)
     peer.endExchange()
     const isEqual = hash === this.#summaryHash
     this.#confirm(peer.id, request, isEqual)
@@ -212,6 +238,7 @@ export class ValueSync {
   #onPulled(peer: ValuePeer, sequence: number, isSynced: boolean): void {
     if (isSynced) this.pulledFromSynced = Math.max(this.pulledFromSynced, sequence)
     peer.pulled = Math.max(peer.pulled, sequence)
+    peer.isDraftMissing = peer.hasDraft
     peer.responded = Math.max(peer.responded, sequence)
     peer.problem = undefined
   }
@@ -220,9 +247,17 @@ export class ValueSync {
   #confirm(to: PeerId, request: number, isEqual: boolean): void {
     if (request === 0) return
     const { journal } = this.#setup
-    const { isSynced } = this // it describes the state that was compared
+    const { isSynced, hasDraft } = this.#header // they describe the state that was compared
     const send = (): void =>
-      this.#send(to, { tag: VALUES_TAGS.status, ...this.#header, isSynced, request, hasMerged: true, isEqual })
+      this.#send(to, {
+        tag: VALUES_TAGS.status,
+        ...this.#header,
+        isSynced,
+        hasDraft,
+        request,
+        hasMerged: true,
+        isEqual,
+      })
     if (journal === undefined) return send()
     this.#setup.flush()
     journal.whenSaved(send)

@@ -1,0 +1,47 @@
+import type { ValuePeer } from './value-peers.ts'
+import type { ValueSync } from './value-sync.ts'
+
+/** How long a closing replica waits for the sake of its writer ids. Losing one costs a few bytes, but no data. */
+const TIMEOUT_MS = 1000
+
+/**
+ * Transfers the writer ids of a closing replica to a successor. A transfer cannot be revoked, and the successor may begin
+ * to close before it arrives. So a replica also syncs with the peers that were closing before it, and passes on their ids.
+ */
+export class WriterIdRelease {
+  readonly #value: ValueSync
+  readonly #since: number
+  /** The peers that may have chosen this replica as their successor. */
+  readonly #closingPeers: ValuePeer[]
+  #transfer: { readonly to: ValuePeer; readonly sequence: number } | undefined
+  #expiresAt: number | undefined
+
+  constructor(value: ValueSync) {
+    this.#value = value
+    this.#since = value.nextSequence()
+    const { isEnabled } = value.replica.writerIds
+    this.#closingPeers = value.peers.live.filter(({ replica, canTakeOver }) => isEnabled && replica && !canTakeOver)
+  }
+
+  /** Sends the next requests. Returns whether there is nothing left to wait for. */
+  step(successors: readonly ValuePeer[], now: number): boolean {
+    const value = this.#value
+    const { writerIds } = value.replica
+    const to = successors.find(({ isSynced }) => isSynced) ?? successors[0]
+    if (writerIds.holdsIds && to !== undefined) {
+      writerIds.release(to.replica)
+      this.#transfer = { to, sequence: value.nextSequence() }
+      this.#expiresAt = undefined
+    }
+    this.#expiresAt ??= now + TIMEOUT_MS
+    if (now >= this.#expiresAt) return true
+    const { live } = value.peers
+    const unheard = this.#closingPeers.filter((peer) => live.includes(peer) && peer.pulled < this.#since)
+    for (const peer of unheard) value.pull(peer)
+    const transfer = this.#transfer
+    const isInTransit =
+      transfer !== undefined && live.includes(transfer.to) && transfer.to.confirmed < transfer.sequence
+    if (isInTransit) value.push(transfer.to)
+    return !writerIds.holdsIds && !isInTransit && unheard.length === 0
+  }
+}
