@@ -40,7 +40,7 @@ export async function measureHearsay(workload: Workload, setup: HearsaySetup): P
   })
   const full = await cluster.all({ type: 'collect-garbage' })
 
-  const newcomer = await cluster.startNode('new')
+  const newcomer = await cluster.startProcess('new')
   empty.push(await newcomer.request({ type: 'collect-garbage' }))
   const syncMs = await cluster.profile('sync', async () => {
     const started = performance.now()
@@ -72,7 +72,7 @@ export async function measureRestart(
   await replica.request({ type: 'wait-for', workload })
   await replica.request({ type: 'close' })
   const { size: fileBytes } = await stat(join(setup.folder, 'replica', 'records.mdb'))
-  const restarted = await cluster.startNode('restarted')
+  const restarted = await cluster.startProcess('restarted')
   const times = await cluster.profile('restart', async () => {
     const started = performance.now()
     await cluster.open(restarted, 'replica')
@@ -98,7 +98,7 @@ class Cluster implements AsyncDisposable {
     this.#setup = setup
   }
 
-  async startNode(name: string): Promise<Process> {
+  async startProcess(name: string): Promise<Process> {
     const child: Process = new ForkedProcess(SCRIPT)
     this.#processes.set(name, child)
     const { address } = await child.request({ type: 'start', join: this.#seed === undefined ? [] : [this.#seed] })
@@ -107,7 +107,7 @@ class Cluster implements AsyncDisposable {
   }
 
   async startReplica(name: string): Promise<Process> {
-    const child = await this.startNode(name)
+    const child = await this.startProcess(name)
     await this.open(child, name)
     await child.request({ type: 'ready' })
     return child

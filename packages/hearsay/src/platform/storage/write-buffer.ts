@@ -5,9 +5,9 @@ export type StorageEntry = readonly [key: string, record: Uint8Array]
 
 /** The writes of one group commit. Keeps only the last write of each key. */
 export class WriteBuffer {
-  readonly records = new MemoryStorage()
+  readonly records: MemoryStorage = new MemoryStorage()
   /** The deleted keys. None of them is in `records`. */
-  readonly deleted = new Set<string>()
+  readonly deleted: Set<string> = new Set()
   /** The `onDurable` callback of each write, in order. */
   readonly callbacks: (() => void)[] = []
   hasChanges = false
